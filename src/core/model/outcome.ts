@@ -1,7 +1,7 @@
 /**
  * Says why a destination rejected a message.
  * - `event`: The event is malformed, too large or has forbidden characters. It can never be sent unchanged.
- * - `busy`: The destination throttles or does not respond.
+ * - `busy`: The destination is unavailable: it throttles, does not respond, or says that it is down. No event is charged.
  * - `unclear`: Any other error, such as an internal error, a missing permission or a missing queue, may affect all events or
  *   only this one.
  */
@@ -18,7 +18,7 @@ export type EntryAnswer =
       readonly fault: Fault
       readonly code: string
       readonly reason: string
-      /** Set if the destination works and refused only this message, so that the refusal never pauses it. */
+      /** Set if the destination works and refused only this message, or only its partition is unavailable. */
       readonly destinationUp?: true
     }
   | { readonly kind: 'missing' }

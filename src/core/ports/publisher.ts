@@ -14,6 +14,16 @@ export type Preparation<Entry = unknown> =
   | { readonly ok: true; readonly message: Message<Entry>; readonly droppedHeaders: number }
   | { readonly ok: false; readonly code: string; readonly reason: string }
 
+/** A destination sets its own pace with these. The relay's settings apply to the first two if they are left out. */
+export interface Pace {
+  /** The publisher ends each request within this time, and the relay makes its leases long enough for that. */
+  readonly requestTimeoutMs?: number | undefined
+  /** The maximum number of concurrent requests from one relay. */
+  readonly requestsInFlight?: number | undefined
+  /** All relays together send at most this many events a second. It is an integer of at least 1. */
+  readonly maxPerSecond?: number | undefined
+}
+
 export interface Publisher<Entry = unknown> {
   /** Limits the number of messages in one request and their total size. */
   readonly limits: {
@@ -27,6 +37,7 @@ export interface Publisher<Entry = unknown> {
    * order, and none without those before it, even if the request fails or times out.
    */
   readonly keepsKeyOrder?: boolean
+  readonly pace?: Pace | undefined
   /** Names the queue, topic or bus in logs. */
   readonly resource?: string | undefined
   /** Encodes and validates an event, without side effects. */
