@@ -25,7 +25,7 @@ try {
   // the path of a file (cdk.json, or `-c config=FILE`), or the configuration itself
   const context: unknown = app.node.tryGetContext('config')
   if (context === undefined)
-    throw new ConfigurationError('config', 'config is not set. Give a file: npx cdk synth -c config=FILE')
+    throw new ConfigurationError('config', 'config is not set. Give a file: npx --no-install cdk synth -c config=FILE')
   if (typeof context !== 'string') synthesise(app, context)
   else useConfigFile(context, (json) => synthesise(app, json))
 } catch (error) {

@@ -24,7 +24,7 @@ export const entryPoints = Object.fromEntries(
 )
 /** The migration function reads the SQL of these folders relative to its bundle. */
 const migrationSqlFolders = ['src/store', 'src/compat/takeover']
-/** What `npx aurora-outbox-relay` runs. */
+/** What `npx --no-install aurora-outbox-relay` runs. */
 const command = 'bin/outbox.ts'
 
 /** 20: what runs it on a laptop; Lambda runs it on 24. */

@@ -49,7 +49,10 @@ export function refuseMigrationProps(props: OutboxRelayProps, installation: stri
     refuse(
       'takeOverFrom',
       `is "${takeOverFrom}", but the schema is managed elsewhere. Remove it, and run ` +
-        inSchema(`aurora-outbox-relay migrate --installation ${installation} --take-over-from ${takeOverFrom}`, schema),
+        inSchema(
+          `npx --no-install aurora-outbox-relay migrate --installation ${installation} --take-over-from ${takeOverFrom}`,
+          schema,
+        ),
     )
   if (passwordRotation !== undefined && passwordRotation.toDays() > 0)
     refuse(

@@ -8,7 +8,7 @@ export interface AlarmText {
   readonly firstCommand: string
 }
 
-const status = 'npx aurora-outbox-relay status'
+const status = 'npx --no-install aurora-outbox-relay status'
 const logsOf = (handler: 'relay' | 'monitor' | 'canary') => `aws logs tail "<log group of the ${handler}>" --since 15m`
 
 export const alarmCatalogue = {

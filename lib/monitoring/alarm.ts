@@ -72,7 +72,7 @@ export function createAlarm(scope: Construct, spec: AlarmSpec, options: AlarmOpt
 function description({ name, destination = '', said }: AlarmSpec, options: AlarmOptions): string {
   const { installation, schema, runbookUrl = runbook } = options
   const { meaning, firstCommand, section } = alarmCatalogue[name]
-  const command = firstCommand.startsWith('npx aurora-outbox-relay ') ? inSchema(firstCommand, schema) : firstCommand
+  const command = firstCommand.startsWith('npx --no-install aurora-outbox-relay ') ? inSchema(firstCommand, schema) : firstCommand
   const text = `Outbox ${installation}: ${meaning}. First command: ${command}. Then ${runbookUrl}, section "${section}"`
   const all: Readonly<Record<string, string>> = { destination, ...said }
   return text.replace(/<([^>]+)>/g, (whole, what: string) => all[what] ?? whole)

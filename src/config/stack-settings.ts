@@ -57,7 +57,8 @@ export const stackSettings = {
   },
   /**
    * Who migrates the schema and stores destinations and routes in it. With `managed-elsewhere` the stack has no migrate
-   * function and rotates no passwords, and its functions cannot log in until you run `npx aurora-outbox-relay migrate`.
+   * function and rotates no passwords, and its functions cannot log in until you run
+   * `npx --no-install aurora-outbox-relay migrate`.
    *
    * @default 'at-deployment'
    */

@@ -28,7 +28,7 @@ afterEach(async () => {
   await temporary.remove()
 })
 
-const local = 'npx aurora-outbox-relay local --port 0 --json'
+const local = 'npx --no-install aurora-outbox-relay local --port 0 --json'
 
 async function start(script: string): Promise<ChildProcess> {
   const directory = path.join(temporary.directory, 'service')

@@ -42,8 +42,8 @@ it.each([
   await expect.poll(() => receiver.out, long).toContain('\n')
   await writeFile(path.join(folder, 'outbox.json'), fromGuide(/```json([^`]+)/).replace('8080', receiver.out.trim()))
   const bin = 'node_modules/.bin/aurora-outbox-relay'
-  expect(await node(bin, ...fromGuide(/^npx \S+ (migrate .+)/m).split(' ')).ended).toEqual([0, null])
-  const relay = node(bin, ...fromGuide(/^npx \S+ (run .+)/m).split(' '), '--port', '0')
+  expect(await node(bin, ...fromGuide(/^npx --no-install \S+ (migrate .+)/m).split(' ')).ended).toEqual([0, null])
+  const relay = node(bin, ...fromGuide(/^npx --no-install \S+ (run .+)/m).split(' '), '--port', '0')
   await sql.query(fromGuide(/```sql([^`]+)/))
   await expect.poll(() => receiver.out, long).toContain('"data":{"orderId": 42}')
   relay.child.kill('SIGINT')

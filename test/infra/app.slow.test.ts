@@ -134,7 +134,7 @@ describe('a mistake in the configuration ends the app with exit code 1 and one l
   })
 
   it('for no configuration at all', async () => {
-    expect(await app({})).toEqual(line('config is not set. Give a file: npx cdk synth -c config=FILE'))
+    expect(await app({})).toEqual(line('config is not set. Give a file: npx --no-install cdk synth -c config=FILE'))
   })
 
   it('for a file that is not there', async () => {

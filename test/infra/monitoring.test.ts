@@ -76,10 +76,10 @@ describe('each alarm', () => {
       const [, command = ''] = /First command: (.+)\. Then /.exec(textOf(Properties.AlarmDescription)) ?? []
       return [name, command] as const
     })
-    const ours = commands.filter(([, command]) => command.startsWith('npx aurora-outbox-relay '))
-    expect(ours).toContainEqual(['failedEvents', 'npx aurora-outbox-relay status --schema billing'])
+    const ours = commands.filter(([, command]) => command.startsWith('npx --no-install aurora-outbox-relay '))
+    expect(ours).toContainEqual(['failedEvents', 'npx --no-install aurora-outbox-relay status --schema billing'])
     for (const [name, command] of commands)
-      expect(command.endsWith(' --schema billing'), name).toBe(command.startsWith('npx aurora-outbox-relay '))
+      expect(command.endsWith(' --schema billing'), name).toBe(command.startsWith('npx --no-install aurora-outbox-relay '))
   })
 
   it('every alarm and the dashboard send to the runbook where the team reads it, if that is said', () => {

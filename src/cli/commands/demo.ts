@@ -16,9 +16,9 @@ interface DemoCommandOptions {
 
 const next = `
 Next:
-  npx aurora-outbox-relay local     a stack like this one, for your own service
-  docs/guide/get-started.md         your first event
-  docs/guide/deploy.md              the relay in your AWS account
+  npx --no-install aurora-outbox-relay local     a stack like this one, for your own service
+  docs/guide/get-started.md                      your first event
+  docs/guide/deploy.md                           the relay in your AWS account
 `
 
 /** Creates `outbox demo`. */

@@ -24,7 +24,9 @@ export interface SchemaExpectation {
  */
 export function checkSchema(meta: OutboxMeta | null, { relayVersion, installation, schema }: SchemaExpectation): SchemaCheck {
   if (meta === null)
-    return refuse(`schema "${schema}" has no outbox: run the migration (aurora-outbox-relay migrate --config <file>)`)
+    return refuse(
+      `schema "${schema}" has no outbox: run the migration (npx --no-install aurora-outbox-relay migrate --config <file>)`,
+    )
   if (isOlder(relayVersion, meta.minRelayVersion)) {
     return refuse(
       `the outbox in schema "${schema}" is too new: it needs relay ${meta.minRelayVersion} or later, this is ${relayVersion}; deploy the newer release`,
@@ -32,7 +34,7 @@ export function checkSchema(meta: OutboxMeta | null, { relayVersion, installatio
   }
   if (meta.schemaVersion < schemaVersion) {
     return refuse(
-      `the outbox in schema "${schema}" has schema version ${meta.schemaVersion}, this release needs ${schemaVersion}: run the migration (aurora-outbox-relay migrate)`,
+      `the outbox in schema "${schema}" has schema version ${meta.schemaVersion}, this release needs ${schemaVersion}: run the migration (npx --no-install aurora-outbox-relay migrate)`,
     )
   }
   if (meta.installation !== null && meta.installation !== installation) {

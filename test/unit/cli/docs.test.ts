@@ -15,7 +15,11 @@ describe('docs/reference/cli.md', () => {
   })
 
   it('names only flags that exist, and all that choose events', () => {
-    const there = new Set(['--help', ...commands.flatMap((command) => command.options.map((option) => option.long))])
+    const there = new Set([
+      '--help',
+      '--no-install',
+      ...commands.flatMap((command) => command.options.map((option) => option.long)),
+    ])
     const named: readonly string[] = document.match(/--[a-z][a-z-]+/g) ?? []
     expect(named.filter((flag) => !there.has(flag))).toEqual([])
     expect(filterFlags.filter((flag) => !named.includes(`--${flag}`))).toEqual([])

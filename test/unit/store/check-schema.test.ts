@@ -26,7 +26,11 @@ describe('a relay runs on', () => {
 
 describe('a relay refuses, in one line that says what to do,', () => {
   test.each([
-    ['no outbox', null, 'schema "public" has no outbox: run the migration (aurora-outbox-relay migrate --config <file>)'],
+    [
+      'no outbox',
+      null,
+      'schema "public" has no outbox: run the migration (npx --no-install aurora-outbox-relay migrate --config <file>)',
+    ],
     [
       'an outbox that is too new',
       { ...meta, minRelayVersion: '0.10.3' },
@@ -40,7 +44,7 @@ describe('a relay refuses, in one line that says what to do,', () => {
     [
       'an outbox that was not migrated',
       { ...meta, schemaVersion: 2 },
-      `the outbox in schema "public" has schema version 2, this release needs ${schemaVersion}: run the migration (aurora-outbox-relay migrate)`,
+      `the outbox in schema "public" has schema version 2, this release needs ${schemaVersion}: run the migration (npx --no-install aurora-outbox-relay migrate)`,
     ],
     [
       'the outbox of another installation, naming both',

@@ -1,0 +1,75 @@
+import { execFile, execFileSync } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { alarmCatalogue } from '../../lib/monitoring/alarm-catalogue.js'
+
+const root = path.resolve(import.meta.dirname, '../..')
+
+it('no message, document or example lets npx download a package', () => {
+  const published = ['*.md', 'bin', 'deploy', 'docs', 'examples', 'lambdas', 'lib', 'src']
+  const lines = execFileSync('git', ['grep', '-InE', 'npx|npm exec|dlx|bunx', '--', ...published], {
+    cwd: root,
+    encoding: 'utf8',
+  })
+  const runners = /\b(?:npx|npm exec|dlx|bunx) +(?:-|(?:outbox|aurora-outbox-relay|cdk)\b)[^`'\n]*/g
+  const commands = [...lines.matchAll(runners)].map(([command]) => command)
+  expect(commands.length).toBeGreaterThan(0)
+  expect(commands.filter((command) => !/^npx --no-install (aurora-outbox-relay|cdk)\b/.test(command))).toEqual([])
+})
+
+describe("an alarm's first command", () => {
+  const [program = '', ...words] = alarmCatalogue.failedEvents.firstCommand.split(' ')
+
+  /** Runs the command in a new project, whose registry offers a package of our name. */
+  async function runIn(prepare: (project: string) => void, ...flags: string[]) {
+    const project = mkdtempSync(path.join(tmpdir(), 'outbox-npx-'))
+    onTestFinished(() => rmSync(project, { recursive: true }))
+    writeFileSync(path.join(project, 'package.json'), '{}')
+    prepare(project)
+
+    const { name, bin } = JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8')) as { name: string; bin: object }
+    const requests: string[] = []
+    const registry = createServer((request, response) => {
+      requests.push(request.url ?? '')
+      const version = { name, bin, version: '1.0.0', dist: { tarball: `http://${request.headers.host}/package.tgz` } }
+      response.end(JSON.stringify({ name, 'dist-tags': { latest: '1.0.0' }, versions: { '1.0.0': version } }))
+    }).listen(0, '127.0.0.1')
+    onTestFinished(() => void registry.close())
+    await once(registry, 'listening')
+
+    const env = {
+      PATH: process.env.PATH,
+      HOME: project,
+      npm_config_prefix: path.join(project, 'global'),
+      npm_config_registry: `http://127.0.0.1:${(registry.address() as AddressInfo).port}`,
+      npm_config_audit: 'false',
+      npm_config_update_notifier: 'false',
+      // Even a user who has told npx never to ask must be safe.
+      npm_config_yes: 'true',
+    }
+    return new Promise<{ code: unknown; stdout: string; downloads: string[] }>((resolve) => {
+      execFile(program, [...words, ...flags], { cwd: project, env }, (error, stdout) =>
+        resolve({ code: error?.code ?? 0, stdout, downloads: requests.filter((url) => url.endsWith('.tgz')) }),
+      )
+    })
+  }
+
+  it('fails, and downloads nothing, where the package is not installed', { timeout: 60_000 }, async () => {
+    expect(await runIn(() => undefined, '--yes')).toEqual({ code: 1, stdout: '', downloads: [] })
+  })
+
+  it('gives every flag to the installed command, including those that npm has too', { timeout: 60_000 }, async () => {
+    const install = (project: string): void => {
+      const folder = path.join(project, 'node_modules/.bin')
+      mkdirSync(folder, { recursive: true })
+      writeFileSync(path.join(folder, 'aurora-outbox-relay'), '#!/bin/sh\necho "$@"\n', { mode: 0o755 })
+    }
+    const { stdout } = await runIn(install, '--json', '--dry-run', '--yes', '--help')
+    expect(stdout).toBe('status --json --dry-run --yes --help\n')
+  })
+})
