@@ -4,7 +4,7 @@ import { z } from 'zod'
 import { checked } from '../../src/config/checked.js'
 import { refuse, show } from '../../src/config/problem.js'
 import type { MessageFormat } from '../../src/core/model/destination.js'
-import { messageProperties } from '../../src/destinations/shared/kind.js'
+import { commonProperties } from '../../src/destinations/shared/kind.js'
 
 /** The options that every kind of destination has. */
 export interface OutboxDestinationOptions {
@@ -20,6 +20,24 @@ export interface OutboxDestinationOptions {
    * @default - the MaximumMessageSize of the queue or topic, or the limit of the destination's kind
    */
   readonly maxBytes?: number
+  /**
+   * The timeout of a request in milliseconds, from 500 to 30,000. The relay function's timeout grows with it.
+   *
+   * @default - the `requestTimeoutMs` of the outbox's `relay`
+   */
+  readonly requestTimeoutMs?: number
+  /**
+   * The maximum number of concurrent requests from one relay, from 1 to 64.
+   *
+   * @default - the `requestsInFlight` of the outbox's `relay`
+   */
+  readonly requestsInFlight?: number
+  /**
+   * The maximum number of events a second from all relays and helpers together, from 1 to 100,000.
+   *
+   * @default - no limit
+   */
+  readonly maxPerSecond?: number
 }
 
 /** The options of a destination that the relay reaches by its address. */
@@ -79,12 +97,12 @@ export interface WebhookDestinationProps extends ServerOptions {
   readonly url: string
 }
 
-export interface DebeziumDestinationProps extends OutboxDestinationOptions {
+export interface DebeziumDestinationProps extends Omit<OutboxDestinationOptions, 'maxPerSecond'> {
   /** The Kafka topic to which the connector publishes. */
   readonly topic: string
 }
 
-const destinationOptions = z.strictObject(messageProperties satisfies Record<keyof OutboxDestinationOptions, z.ZodType>)
+const destinationOptions = z.strictObject(commonProperties satisfies Record<keyof OutboxDestinationOptions, z.ZodType>)
 
 /** @throws ConfigurationError if the destination is not a CDK resource, or its options are invalid. */
 export function checkTarget(factory: 'queue' | 'eventBus' | 'topic', resource: unknown, member: string, options: unknown): void {

@@ -1,5 +1,6 @@
 import { Duration, Size } from 'aws-cdk-lib'
 import type { PolicyStatement } from 'aws-cdk-lib/aws-iam'
+import type { CfnFunction } from 'aws-cdk-lib/aws-lambda'
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager'
 import type { IQueue } from 'aws-cdk-lib/aws-sqs'
 import type { Construct } from 'constructs'
@@ -22,7 +23,7 @@ import { createNetwork, type OutboxNetwork } from './network.js'
 import type { OutboxRelayProps } from './outbox-relay-props.js'
 import { proxyPermissions, registerSecrets } from './proxy.js'
 import { type HandlerName, RelayFunction, type RelayFunctionProps } from './relay-function.js'
-import type { Timing } from './timing.js'
+import { resolveTiming, type Timing } from './timing.js'
 
 /** How long a deployment waits for a cluster that resumes (15 to 30 s) or was just created (minutes). */
 const MIGRATE_SECONDS = 300
@@ -50,7 +51,7 @@ export class OutboxFunctions {
     private readonly props: OutboxRelayProps,
     private readonly place: OutboxPlace,
     private readonly installation: string,
-    private readonly timing: Timing,
+    private timing: Timing,
   ) {
     const roles = ['relay', 'cleanup', 'monitor', ...(props.canary === 'on' ? (['canary'] as const) : [])] as const
     this.users = new DatabaseUsers(scope, 'Users', { installation, roles, encryptionKey: props.userSecretsKey })
@@ -125,8 +126,18 @@ export class OutboxFunctions {
     const undecidedBuses = entries
       .filter(([, { bus }]) => bus instanceof CreatedBus && !bus.hasExplicitNaming)
       .map(([name]) => name)
+    this.#fitTiming(settings)
     this.relay.settings.set([...this.#relaySettings(settings), this.#helper.variable])
     this.migrate?.settings.set(this.#migrateSettings(settings, undecidedBuses))
+  }
+
+  /** Lengthens the relay's timeout for a destination whose requests may take longer. A longer one that the app has set stays. */
+  #fitTiming(destinations: Destinations): void {
+    const before = this.timing.relayTimeout.toSeconds()
+    this.timing = resolveTiming(this.props, destinations)
+    const needed = this.timing.relayTimeout.toSeconds()
+    const resource = this.relay.function.node.defaultChild as CfnFunction
+    if (needed > before) resource.timeout = Math.max(resource.timeout ?? 0, needed)
   }
 
   #secretOf(role: UserRole | 'master'): ISecret {

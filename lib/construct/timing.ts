@@ -1,7 +1,8 @@
 import { Duration } from 'aws-cdk-lib'
 import { MAX_RELAYS, MAX_RETENTION_DAYS, MAX_ROTATION_DAYS, stackSettings } from '../../src/config/stack-settings.js'
 import { refuse, show } from '../../src/config/problem.js'
-import { type ResolvedTuning, resolveTuning } from '../../src/config/relay-tuning.js'
+import { relayTimeoutSeconds, type ResolvedTuning, resolveTuning } from '../../src/config/relay-tuning.js'
+import type { Destinations } from '../../src/destinations/kinds.js'
 import type { OutboxRelayProps } from './outbox-relay-props.js'
 
 /** How often things happen, and how long they may take. */
@@ -23,7 +24,7 @@ export interface Timing {
 const DRAIN_TICKS = [10, 12, 15, 20, 30, 60]
 
 /** @throws ConfigurationError naming the property, its value and the fix. */
-export function resolveTiming(props: OutboxRelayProps): Timing {
+export function resolveTiming(props: OutboxRelayProps, destinations: Destinations = {}): Timing {
   const { profile = stackSettings.profile.default, relays = stackSettings.relays.default } = props
   const tick = props.tick ?? Duration.minutes(profile === 'drain' ? 10 : 1)
   const tuning = resolveTuning(props.relay ?? {})
@@ -32,8 +33,7 @@ export function resolveTiming(props: OutboxRelayProps): Timing {
     tick,
     tuning,
     relays,
-    // The pass ends by itself. Then the last requests return (5 s by default), and 10 s remain for settling and as a margin.
-    relayTimeout: Duration.seconds(tuning.passSeconds + Math.ceil(tuning.requestTimeoutMs / 1000) + 10),
+    relayTimeout: Duration.seconds(relayTimeoutSeconds(tuning, destinations)),
     backlogAge: props.alarms?.backlogAge ?? Duration.seconds(profile === 'drain' ? 2 * secondsOf(tick) : 60),
     // The canary runs together with the relay and the monitor, so that a cluster can pause in between.
     canaryPeriod: profile === 'drain' ? tick : (props.canaryInterval ?? Duration.minutes(stackSettings.canaryInterval.default)),

@@ -12,6 +12,7 @@ import { CreatedBus, CreatedQueue, CreatedTopic } from '../construct/created-des
 import { OutboxDestination } from '../construct/destination.js'
 import type { DestinationConfig, DestinationType } from '../../src/destinations/kinds.js'
 import type { CredentialSource } from '../../src/destinations/shared/credentials.js'
+import { commonOptionsOf } from '../../src/destinations/shared/kind.js'
 import { queueDefaults } from '../../src/destinations/sqs/kind.js'
 import { connectionsOf } from './stack-network.js'
 import { refuse } from '../../src/config/problem.js'
@@ -22,8 +23,7 @@ type Binding<Type extends DestinationType> = (config: DestinationConfig<Type>, s
 /** The compiler requires one binding for each kind in the registry. */
 const bindings: { readonly [Type in DestinationType]: Binding<Type> } = {
   debezium: (config) => OutboxDestination.debezium(config),
-  eventbridge: ({ format, maxBytes, ...bus }, scope, id) =>
-    OutboxDestination.eventBus(busOf(scope, id, bus), { format, maxBytes }),
+  eventbridge: (config, scope, id) => OutboxDestination.eventBus(busOf(scope, id, config), commonOptionsOf(config)),
   kafka: (config, scope, id) => OutboxDestination.kafka(withResources(config, scope, id)),
   rabbitmq: (config, scope, id) => {
     const { secret, ...props } = withResources(config, scope, id)
@@ -32,8 +32,8 @@ const bindings: { readonly [Type in DestinationType]: Binding<Type> } = {
       secret: secret ?? refuse('secretArn', `is missing. A deployed relay needs it for ${config.url}`),
     })
   },
-  sns: ({ format, maxBytes, ...topic }, scope, id) => OutboxDestination.topic(topicOf(scope, id, topic), { format, maxBytes }),
-  sqs: ({ format, maxBytes, ...queue }, scope, id) => OutboxDestination.queue(queueOf(scope, id, queue), { format, maxBytes }),
+  sns: (config, scope, id) => OutboxDestination.topic(topicOf(scope, id, config), commonOptionsOf(config)),
+  sqs: (config, scope, id) => OutboxDestination.queue(queueOf(scope, id, config), commonOptionsOf(config)),
   webhook: (config, scope, id) => OutboxDestination.webhook(withResources(config, scope, id)),
 }
 

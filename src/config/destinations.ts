@@ -30,6 +30,15 @@ export function targetsOf(destinations: Destinations): Readonly<Record<string, s
   return Object.fromEntries(Object.entries(destinations).map(([name, destination]) => [name, targetOf(destination)]))
 }
 
+/** Returns the timeout of the slowest destination. The deadline of a relay pass must leave this much time for its last request. */
+export function longestRequestTimeoutMs(relay: {
+  readonly requestTimeoutMs: number
+  readonly destinations: Readonly<Record<string, Destination | DestinationConfig>>
+}): number {
+  const own = Object.values(relay.destinations).map(({ requestTimeoutMs }) => requestTimeoutMs ?? 0)
+  return Math.max(relay.requestTimeoutMs, ...own)
+}
+
 /** Returns what the database must know about the destinations of type `debezium`. */
 export function debeziumSettingsOf(
   destinations: Readonly<Record<string, Destination | DestinationConfig>>,

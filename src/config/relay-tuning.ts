@@ -1,3 +1,5 @@
+import type { Destinations } from '../destinations/kinds.js'
+import { longestRequestTimeoutMs } from './destinations.js'
 import { refuse, show, whatItMustBe } from './problem.js'
 import { checkRelaySettings } from './relay-checks.js'
 import type { SettingValues } from './setting.js'
@@ -41,4 +43,9 @@ export function resolveTuning(tuning: RelayTuning): ResolvedTuning {
   const resolved = Object.fromEntries(entries) as ResolvedTuning
   checkRelaySettings(resolved, (name) => `relay.${name}`)
   return resolved
+}
+
+/** Returns the timeout of the relay function. A pass ends by itself, its last requests return, and 10 s remain for settling. */
+export function relayTimeoutSeconds(tuning: ResolvedTuning, destinations: Destinations): number {
+  return tuning.passSeconds + Math.ceil(longestRequestTimeoutMs({ ...tuning, destinations }) / 1000) + 10
 }

@@ -1,7 +1,7 @@
 import type { Publisher, Telemetry } from '../core/ports/index.js'
 import { systemClock } from '../db/shared/system-clock.js'
 import { type Destination, type Destinations, type DestinationType, targetOf } from './kinds.js'
-import type { Connect, ConnectOptions } from './shared/connection.js'
+import type { Connect, Connection, ConnectOptions } from './shared/connection.js'
 import { DestinationCheck } from './shared/destination-check.js'
 
 export interface PublisherSettings extends ConnectOptions {
@@ -34,10 +34,10 @@ export function createPublishers(settings: PublisherSettings): Publishers {
 }
 
 /** Throws a `ConfigurationError` if a destination cannot work in this process, for example because its client is missing. */
-export async function preflightDestinations({ destinations, source, requestTimeoutMs, store }: PublisherSettings): Promise<void> {
-  for (const destination of Object.values(destinations)) {
-    const connect = await loadConnect(destination.type)
-    await connect(destination, { source, requestTimeoutMs, store }).preflight?.()
+export async function preflightDestinations(settings: PublisherSettings): Promise<void> {
+  for (const destination of Object.values(settings.destinations)) {
+    const connection = await connectOne(destination, settings)
+    await connection.preflight?.()
   }
 }
 
@@ -50,17 +50,25 @@ export async function loadConnect(type: DestinationType): Promise<Connect<Destin
   return connect
 }
 
+/** Connects a destination of any kind, with its own timeout, and tells the relay its pace. */
+async function connectOne(destination: Destination, options: ConnectOptions): Promise<Connection> {
+  const { requestTimeoutMs = options.requestTimeoutMs, requestsInFlight, maxPerSecond } = destination
+  const connect = await loadConnect(destination.type)
+  const connection = connect(destination, { ...options, requestTimeoutMs })
+  const pace = { requestTimeoutMs, requestsInFlight, maxPerSecond }
+  return { ...connection, publisher: (state) => ({ ...connection.publisher(state), pace }) }
+}
+
 /** Each destination gets its own client, so that one which hangs cannot exhaust the sockets of the others. */
 async function connectAll(settings: PublisherSettings, logger: Pick<Telemetry, 'log'>): Promise<Publishers> {
   const { destinations, source, requestTimeoutMs, store } = settings
   const connected = await Promise.all(
     Object.entries(destinations).map(async ([name, destination]) => {
-      const connect = await loadConnect(destination.type)
       const onStaleSecret = (problem: string): void => {
         const reason = `${problem}. The previous credentials stay in use`
         logger.log('configuration-error', { setting: `destinations.${name}`, reason })
       }
-      const connection = connect(destination, { source, requestTimeoutMs, store, onStaleSecret })
+      const connection = await connectOne(destination, { source, requestTimeoutMs, store, onStaleSecret })
       return { name, resource: targetOf(destination), connection }
     }),
   )

@@ -1,3 +1,4 @@
+import { longestRequestTimeoutMs } from '../config/destinations.js'
 import type { SettingValues } from '../config/setting.js'
 import type { relaySettings } from '../config/settings.js'
 import { deadlineAfter, earlier } from '../core/model/deadline.js'
@@ -34,7 +35,7 @@ export function createRelay(context: JobContext<RelaySettings>): (run: RelayRun)
 
   return async ({ id, deadline: hardDeadline, drain, account, stop, store = context.store }) => {
     const endOfPass = deadlineAfter(systemClock, settings.passSeconds * 1000)
-    const lastRequest = deadlineAfter(systemClock, hardDeadline.remainingMs() - settings.requestTimeoutMs - SETTLE_MS)
+    const lastRequest = deadlineAfter(systemClock, hardDeadline.remainingMs() - longestRequestTimeoutMs(settings) - SETTLE_MS)
     const totals = await relayPass({
       store,
       publishers: await publishers.open(telemetry, account),

@@ -1,7 +1,8 @@
 import { z } from 'zod'
 import { debeziumTarget } from '../../core/model/debezium.js'
+import { ConfigurationError } from '../../core/model/errors.js'
 import { kafkaTopic, property } from '../shared/config-property.js'
-import { defineKind, messageProperties } from '../shared/kind.js'
+import { defineKind, commonProperties } from '../shared/kind.js'
 
 /** A record that Kafka refuses stops the connector, so this stays below Kafka's default limits of about 1 MiB. */
 export const MAX_RECORD_BYTES = 1_000_000
@@ -9,7 +10,7 @@ export const MAX_RECORD_BYTES = 1_000_000
 const schema = z.strictObject({
   type: z.literal('debezium'),
   topic: property(kafkaTopic, 'The Kafka topic to which [the connector](../guide/debezium.md) publishes', 'required'),
-  ...messageProperties,
+  ...commonProperties,
 })
 
 export type DebeziumDestination = z.output<typeof schema>
@@ -18,6 +19,11 @@ export const debezium = defineKind({
   configSchema: schema,
   settingsSchema: schema,
   placeholders: { topic: 't'.repeat(249) },
+  checkConfig({ maxPerSecond }, path) {
+    if (maxPerSecond === undefined) return
+    const problem = "cannot limit Debezium, which is handed most events in the writer's transaction. Remove it"
+    throw new ConfigurationError(`${path}.maxPerSecond`, `${path}.maxPerSecond ${problem}`)
+  },
   toSettings: (config) => config,
   target: ({ topic }) => debeziumTarget(topic),
   advise: (code) =>

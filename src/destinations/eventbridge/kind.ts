@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { arn, property, requireArnOrCreate } from '../shared/config-property.js'
 import { isAccessDenied, plainCode } from '../shared/fault-codes.js'
-import { defineKind, messageProperties } from '../shared/kind.js'
+import { commonOptionsOf, commonProperties, defineKind } from '../shared/kind.js'
 
 const configSchema = z.strictObject({
   type: property(z.literal('eventbridge'), 'An event bus', 'required'),
@@ -25,10 +25,10 @@ const configSchema = z.strictObject({
     'A new bus: `{}`. It is retained when the stack is deleted',
     'required without `eventBusArn`',
   ),
-  ...messageProperties,
+  ...commonProperties,
 })
 
-const settingsSchema = z.strictObject({ type: z.literal('eventbridge'), eventBusName: z.string().min(1), ...messageProperties })
+const settingsSchema = z.strictObject({ type: z.literal('eventbridge'), eventBusName: z.string().min(1), ...commonProperties })
 
 export type EventBridgeDestination = Readonly<z.output<typeof settingsSchema>>
 
@@ -39,13 +39,12 @@ export const eventbridge = defineKind({
   checkConfig(config, path) {
     requireArnOrCreate(path, config, 'eventBusArn')
   },
-  toSettings: ({ type, eventBusArn, format, maxBytes }) =>
-    eventBusArn === undefined ? undefined : { type, eventBusName: eventBusArn, format, maxBytes },
-  toLocalSettings: ({ type, eventBusArn, format, maxBytes }, local) => ({
+  toSettings: ({ type, eventBusArn, ...config }) =>
+    eventBusArn === undefined ? undefined : { type, eventBusName: eventBusArn, ...commonOptionsOf(config) },
+  toLocalSettings: ({ type, eventBusArn, ...config }, local) => ({
     type,
     eventBusName: local.bus(eventBusArn),
-    format,
-    maxBytes,
+    ...commonOptionsOf(config),
   }),
   target: ({ eventBusName }) => eventBusName,
   advise: (code, target) =>

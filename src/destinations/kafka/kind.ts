@@ -3,7 +3,7 @@ import { ConfigurationError } from '../../core/model/errors.js'
 import { arn, kafkaTopic, property } from '../shared/config-property.js'
 import { checkCredentials, credentialPlaceholders, credentialProperties } from '../shared/credentials.js'
 import { isLoopback } from '../shared/endpoint-url.js'
-import { defineKind, type ErrorAdvice, messageProperties } from '../shared/kind.js'
+import { commonProperties, defineKind, type ErrorAdvice } from '../shared/kind.js'
 import { networkProperties } from '../shared/network-properties.js'
 
 const schema = z.strictObject({
@@ -32,7 +32,7 @@ const schema = z.strictObject({
   ),
   ...credentialProperties,
   ...networkProperties,
-  ...messageProperties,
+  ...commonProperties,
 })
 
 export type KafkaDestination = Readonly<z.output<typeof schema>>

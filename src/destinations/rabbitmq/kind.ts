@@ -3,7 +3,7 @@ import { ConfigurationError } from '../../core/model/errors.js'
 import { property } from '../shared/config-property.js'
 import { checkCredentials, credentialPlaceholders, credentialProperties } from '../shared/credentials.js'
 import { endpointUrl, isLoopback } from '../shared/endpoint-url.js'
-import { defineKind, type ErrorAdvice, messageProperties } from '../shared/kind.js'
+import { commonProperties, defineKind, type ErrorAdvice } from '../shared/kind.js'
 import { networkProperties } from '../shared/network-properties.js'
 
 /** AMQP 0-9-1 encodes names, routing keys and most properties as short strings. */
@@ -28,7 +28,7 @@ const schema = z.strictObject({
   routingKey: property(shortString, 'The routing key of every message', 'the event type'),
   ...credentialProperties,
   ...networkProperties,
-  ...messageProperties,
+  ...commonProperties,
 })
 
 export type RabbitmqDestination = Readonly<z.output<typeof schema>>

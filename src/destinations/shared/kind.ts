@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { property } from './config-property.js'
 
 /** The properties that every kind has, both in the configuration file and in the relay's settings. */
-export const messageProperties = {
+export const commonProperties = {
   format: property(
     z.enum(['cloudevents', 'raw']),
     '`cloudevents` wraps the payload in [a CloudEvent](messages.md). `raw` sends the payload alone',
@@ -14,6 +14,28 @@ export const messageProperties = {
     'The maximum size of a message, in bytes',
     "[the service's limit](limits.md)",
   ),
+  requestTimeoutMs: property(
+    z.number().int().min(500).max(30_000),
+    'The timeout of a request to this destination, in milliseconds',
+    '`relay.requestTimeoutMs`',
+  ),
+  requestsInFlight: property(
+    z.number().int().min(1).max(64),
+    'The maximum number of concurrent requests from one relay to this destination',
+    '`relay.requestsInFlight`',
+  ),
+  maxPerSecond: property(
+    z.number().int().min(1).max(100_000),
+    'The maximum number of events a second, from all relays and helpers together. They are spread over the second',
+    'no limit',
+  ),
+}
+
+export type CommonOptions = z.output<z.ZodObject<typeof commonProperties>>
+
+/** Returns the properties that every kind has, without those of the destination's own kind. */
+export function commonOptionsOf(destination: CommonOptions): CommonOptions {
+  return Object.fromEntries(Object.entries(destination).filter(([name]) => Object.hasOwn(commonProperties, name)))
 }
 
 /** What `outbox status` and the console say about an error. */

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { property, requireArnOrCreate, topicArn as topicArnSchema } from '../shared/config-property.js'
 import { isAccessDenied, plainCode } from '../shared/fault-codes.js'
-import { defineKind, messageProperties } from '../shared/kind.js'
+import { commonOptionsOf, commonProperties, defineKind } from '../shared/kind.js'
 import { checkKeyArn, destinationKeyArn, order } from '../shared/queue-or-topic.js'
 
 const configSchema = z.strictObject({
@@ -9,10 +9,10 @@ const configSchema = z.strictObject({
   topicArn: property(topicArnSchema, 'An existing topic, standard or FIFO', 'required without `create`'),
   keyArn: destinationKeyArn,
   create: property(z.strictObject({ order }), 'A new topic', 'required without `topicArn`'),
-  ...messageProperties,
+  ...commonProperties,
 })
 
-const settingsSchema = z.strictObject({ type: z.literal('sns'), topicArn: z.string().startsWith('arn:'), ...messageProperties })
+const settingsSchema = z.strictObject({ type: z.literal('sns'), topicArn: z.string().startsWith('arn:'), ...commonProperties })
 
 export type SnsDestination = Readonly<z.output<typeof settingsSchema>>
 
@@ -24,13 +24,12 @@ export const sns = defineKind({
     requireArnOrCreate(path, config, 'topicArn')
     checkKeyArn(path, config)
   },
-  toSettings: ({ type, topicArn, format, maxBytes }) =>
-    topicArn === undefined ? undefined : { type, topicArn, format, maxBytes },
-  toLocalSettings: ({ type, topicArn, create, format, maxBytes }, local) => ({
+  toSettings: ({ type, topicArn, ...config }) =>
+    topicArn === undefined ? undefined : { type, topicArn, ...commonOptionsOf(config) },
+  toLocalSettings: ({ type, topicArn, create, ...config }, local) => ({
     type,
     topicArn: local.topic(topicArn, create?.order),
-    format,
-    maxBytes,
+    ...commonOptionsOf(config),
   }),
   target: ({ topicArn }) => topicArn,
   advise: (code, target) =>

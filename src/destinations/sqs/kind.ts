@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { arn, property, requireArnOrCreate } from '../shared/config-property.js'
 import { isAccessDenied, plainCode } from '../shared/fault-codes.js'
-import { defineKind, messageProperties } from '../shared/kind.js'
+import { commonOptionsOf, commonProperties, defineKind } from '../shared/kind.js'
 import { checkKeyArn, destinationKeyArn, order } from '../shared/queue-or-topic.js'
 
 /** The defaults of a new queue. With 60 receives 30 seconds apart, a message outlasts a consumer's outage of half an hour. */
@@ -37,10 +37,10 @@ const configSchema = z.strictObject({
     'A new queue, with a dead-letter queue. Both are retained when the stack is deleted',
     'required without `queueArn`',
   ),
-  ...messageProperties,
+  ...commonProperties,
 })
 
-const settingsSchema = z.strictObject({ type: z.literal('sqs'), queueUrl: z.url(), ...messageProperties })
+const settingsSchema = z.strictObject({ type: z.literal('sqs'), queueUrl: z.url(), ...commonProperties })
 
 export type SqsDestination = Readonly<z.output<typeof settingsSchema>>
 
@@ -52,13 +52,12 @@ export const sqs = defineKind({
     requireArnOrCreate(path, config, 'queueArn')
     checkKeyArn(path, config)
   },
-  toSettings: ({ type, queueArn, format, maxBytes }) =>
-    queueArn === undefined ? undefined : { type, queueUrl: queueUrlOf(queueArn), format, maxBytes },
-  toLocalSettings: ({ type, queueArn, create, format, maxBytes }, local) => ({
+  toSettings: ({ type, queueArn, ...config }) =>
+    queueArn === undefined ? undefined : { type, queueUrl: queueUrlOf(queueArn), ...commonOptionsOf(config) },
+  toLocalSettings: ({ type, queueArn, create, ...config }, local) => ({
     type,
     queueUrl: local.queue(queueArn, create?.order),
-    format,
-    maxBytes,
+    ...commonOptionsOf(config),
   }),
   target: ({ queueUrl }) => queueUrl,
   advise: (code, target) =>

@@ -1,3 +1,4 @@
+import { longestRequestTimeoutMs } from '../../config/destinations.js'
 import type { ProcessSettings } from '../../config/file/process-config.js'
 import type { Backlog } from '../../core/model/backlog.js'
 import { type Deadline, deadlineAfter, unlessStopped } from '../../core/model/deadline.js'
@@ -42,7 +43,7 @@ export class ProcessJobs {
     private readonly telemetry: ProcessTelemetry,
     private readonly signals: ProcessSignals,
   ) {
-    this.health = new Health(systemClock, settings.requestTimeoutMs, signals.stop)
+    this.health = new Health(systemClock, longestRequestTimeoutMs(settings), signals.stop)
     this.#outbox = openOutbox(connection, settings)
     this.#relay = createRelay({ ...this.#outbox, store: this.health.watch(this.#outbox.store), settings, telemetry })
     this.#timeoutMs = connection.defaultDeadlineMs ?? 60_000
@@ -108,7 +109,9 @@ export class ProcessJobs {
   }
 
   async #pass({ drain }: { readonly drain: boolean }): Promise<void> {
-    const run = this.#newRun((this.settings.passSeconds + this.settings.leaseSeconds) * 1000 + SETTLE_MS)
+    const { passSeconds, leaseSeconds } = this.settings
+    const lastRequestMs = Math.max(leaseSeconds * 1000, longestRequestTimeoutMs(this.settings))
+    const run = this.#newRun(passSeconds * 1000 + lastRequestMs + SETTLE_MS)
     // A pass reports missing destinations only if there are some.
     this.telemetry.metric('DestinationsMissing', 0)
     this.health.passDeadline = run.deadline

@@ -1,0 +1,34 @@
+import { Template } from 'aws-cdk-lib/assertions'
+import { expect, test } from 'vitest'
+import { OutboxDestination, OutboxRelay } from '../../lib/index.js'
+import { environmentOf, exampleStack, otherStack, propsOf, resource } from './synthesis.js'
+
+const slowWebhook = OutboxDestination.webhook({ url: 'https://partner.example.com/events', requestTimeoutMs: 30_000 })
+
+test("each destination's pace reaches the relay", () => {
+  const pace = { requestTimeoutMs: 6000, requestsInFlight: 2, maxPerSecond: 10 }
+  const destinations = {
+    bus: { type: 'eventbridge', create: {}, ...pace },
+    queue: { type: 'sqs', create: {}, ...pace },
+    topic: { type: 'sns', create: {}, ...pace },
+    partner: { type: 'webhook', url: 'https://partner.example.com/events', ...pace },
+  }
+  const template = Template.fromStack(exampleStack({ destinations, routes: [{ eventType: '*', to: Object.keys(destinations) }] }))
+  const settings = JSON.stringify(environmentOf(template, 'OutboxRelay').OUTBOX_DESTINATIONS).replaceAll('\\', '')
+  expect(settings.match(/"requestTimeoutMs":6000,"requestsInFlight":2,"maxPerSecond":10/g)).toHaveLength(4)
+})
+
+test("the relay's and the helper's timeouts leave time for the last request to the slowest destination", () => {
+  const stack = otherStack()
+  const outbox = new OutboxRelay(stack, 'Outbox', propsOf(stack, { routes: [{ eventType: '*', to: 'partner' }] }))
+  outbox.addDestination('partner', slowWebhook)
+  const template = Template.fromStack(stack)
+  for (const id of ['OutboxRelay', 'OutboxHelper'])
+    expect(resource(template, 'AWS::Lambda::Function', id).Properties.Timeout).toBe(75 + 30 + 10)
+})
+
+test('a destination whose timeout makes more passes overlap than are reserved is refused', () => {
+  const stack = otherStack()
+  const outbox = new OutboxRelay(stack, 'Outbox', propsOf(stack, { reservedConcurrency: 2, relay: { passSeconds: 100 } }))
+  expect(() => outbox.addDestination('partner', slowWebhook)).toThrow(/^reservedConcurrency is 2, .* up to 140 s .* Set it to 3/)
+})

@@ -1,0 +1,85 @@
+import { once } from 'node:events'
+import { type AddressInfo, createServer } from 'node:net'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { parsePartialConfig } from '../../../src/config/file/parse.js'
+import { parseProcessConfig } from '../../../src/config/file/process-config.js'
+import type { Publisher } from '../../../src/core/ports/index.js'
+import type { Destination } from '../../../src/destinations/kinds.js'
+import { createPublishers } from '../../../src/destinations/publishers.js'
+import { readLocalConfig } from '../../../src/local/config/local-config.js'
+import { planResources } from '../../../src/local/config/resources.js'
+import { send } from '../../support/open-publisher.js'
+import { RecordingTelemetry } from '../../support/recording-telemetry.js'
+
+/** No test waits for this. */
+const RELAY_TIMEOUT_MS = 600_000
+const pace = { requestTimeoutMs: 500, requestsInFlight: 2, maxPerSecond: 10 }
+
+const configsAt = (port: number) => ({
+  eventbridge: { type: 'eventbridge', eventBusArn: 'arn:aws:events:us-east-1:123456789012:event-bus/orders' },
+  kafka: { type: 'kafka', bootstrapServers: `127.0.0.1:${port}`, topic: 'orders' },
+  rabbitmq: { type: 'rabbitmq', url: `amqp://127.0.0.1:${port}`, exchange: 'orders' },
+  sns: { type: 'sns', topicArn: 'arn:aws:sns:us-east-1:123456789012:orders' },
+  sqs: { type: 'sqs', queueArn: 'arn:aws:sqs:us-east-1:123456789012:orders' },
+  webhook: { type: 'webhook', url: `http://127.0.0.1:${port}/events` },
+})
+const types = Object.keys(configsAt(1)) as (keyof ReturnType<typeof configsAt>)[]
+
+function settingsOf(config: object): Destination {
+  return parseProcessConfig({ installation: 'orders', destinations: { out: config } }).settings.destinations.out!
+}
+
+async function open(out: Destination): Promise<Publisher> {
+  const publishers = createPublishers({ destinations: { out }, source: 'orders', requestTimeoutMs: RELAY_TIMEOUT_MS })
+  onTestFinished(() => publishers.close())
+  return (await publishers.open(new RecordingTelemetry(), undefined)).get('out')!
+}
+
+/** Starts a server that reads everything and never responds, and makes it the endpoint of every AWS service. */
+async function startSilentServer(): Promise<number> {
+  const server = createServer((socket) => socket.on('error', () => undefined).resume())
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const { port } = server.address() as AddressInfo
+  vi.stubEnv('AWS_ENDPOINT_URL', `http://127.0.0.1:${port}`)
+  vi.stubEnv('AWS_ACCESS_KEY_ID', 'test')
+  vi.stubEnv('AWS_SECRET_ACCESS_KEY', 'test')
+  onTestFinished(() => {
+    vi.unstubAllEnvs()
+    server.close()
+  })
+  return port
+}
+
+describe.each(types)('a destination of type %s', (type) => {
+  it('keeps its pace in the local stack', () => {
+    const { destinations } = readLocalConfig({ destinations: { out: { ...configsAt(1)[type], ...pace } } } as object)
+    expect(planResources(destinations, 'http://127.0.0.1:1').destinations.out).toMatchObject(pace)
+  })
+
+  // On Node.js 20, Kafka's client does not load, so its request fails before the timeout.
+  it('tells the relay its pace, and gives a request up after its own timeout', async () => {
+    const publisher = await open(settingsOf({ ...configsAt(await startSilentServer())[type], ...pace }))
+    expect(publisher.pace).toEqual(pace)
+    expect(await send(publisher)).toMatchObject([{ kind: 'destination-fault', fault: 'busy' }])
+  })
+})
+
+it("a destination without a pace has the relay's timeout, and no limit", async () => {
+  expect((await open(settingsOf(configsAt(1).webhook))).pace).toEqual({ requestTimeoutMs: RELAY_TIMEOUT_MS })
+})
+
+it.each([
+  [{ requestTimeoutMs: 6 }, /^destinations.out.requestTimeoutMs must be .*500.* Seen: 6$/],
+  [{ requestTimeoutMs: 30_001 }, /^destinations.out.requestTimeoutMs must be .*30000.* Seen: 30001$/],
+  [{ requestsInFlight: 65 }, /^destinations.out.requestsInFlight must be .*64.* Seen: 65$/],
+  [{ maxPerSecond: 0 }, /^destinations.out.maxPerSecond must be .*1.* Seen: 0$/],
+  [{ maxPerSecond: 0.5 }, /^destinations.out.maxPerSecond must be .*whole.* Seen: 0.5$/],
+])('refuses the pace %j', (wrong, message) => {
+  expect(() => settingsOf({ ...configsAt(1).webhook, ...wrong })).toThrow(message)
+})
+
+it('refuses maxPerSecond for Debezium, whose events bypass the relay', () => {
+  expect(() => parsePartialConfig({ destinations: { out: { type: 'debezium', topic: 'orders', maxPerSecond: 10 } } })).toThrow(
+    'destinations.out.maxPerSecond cannot limit Debezium',
+  )
+})
