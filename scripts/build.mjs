@@ -269,10 +269,12 @@ export async function reachedFrom(sources) {
   return Object.keys(metafile.inputs).sort()
 }
 
+const isSchemaFile = (file) => file.endsWith('.sql') || path.basename(file) === 'manifest.json'
+
 /** A migration that was renamed must not be applied under its old name too: what is not in the source goes. */
 export async function copySql(folders, to) {
   const sources = await Promise.all(
-    folders.map(async (from) => (await filesIn(from, '.sql')).map((source) => ({ from, source }))),
+    folders.map(async (from) => (await filesIn(from, '')).filter(isSchemaFile).map((source) => ({ from, source }))),
   )
   const copied = await Promise.all(
     sources.flat().map(async ({ from, source }) => {

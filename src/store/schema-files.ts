@@ -1,15 +1,57 @@
 import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
+import { SchemaError } from '../core/model/errors.js'
 import type { EngineName } from './shared/engine-name.js'
 import { engines } from './engine.js'
+import { withInstalledNames, type RoutineNames } from './mysql/routine-text.js'
+import type { Manifest } from './schema/manifest.js'
 import type { SchemaDefinition, SchemaFile } from './schema/port.js'
+import type { StatementEffect } from './schema/statements.js'
+
+/** The text of an SQL file, as the database gets it. */
+export interface SqlSource {
+  /** The path below the engine's folder. */
+  readonly path: string
+  readonly text: string
+}
+
+/** The files of one engine, each group in the order of its names. */
+export type SqlSources = Readonly<Record<'migrations' | 'functions' | 'grants' | 'inbox', readonly SqlSource[]>>
+
+// Paths are relative to this module, because the bundled handler has copies of these files beside it.
+const locate = (path: string): URL => new URL(`./${path}`, import.meta.url)
+
+export const readManifest = (): Manifest => JSON.parse(readFileSync(locate('manifest.json'), 'utf8')) as Manifest
+
+export function readSqlSources(engine: EngineName, routineNames: RoutineNames): SqlSources {
+  const read = (path: string): SqlSource => {
+    // A checkout with CRLF line endings gives the same checksum.
+    const text = readFileSync(locate(`${engine}/${path}`), 'utf8').replaceAll('\r\n', '\n')
+    return { path, text: engine === 'mysql' && path.startsWith('functions/') ? withInstalledNames(text, routineNames) : text }
+  }
+  const readFolder = (folder: string): readonly SqlSource[] =>
+    readdirSync(locate(`${engine}/${folder}`))
+      .filter((name) => name.endsWith('.sql'))
+      .sort()
+      .map((name) => read(`${folder}/${name}`))
+  return {
+    migrations: readFolder('migrations'),
+    functions: [...readFolder('functions'), ...(engine === 'mysql' ? readFolder('released') : [])],
+    grants: [read('rights.sql')],
+    inbox: [read('inbox.sql'), ...readFolder('inbox-migrations')],
+  }
+}
+
+function readFiles(engine: EngineName): (group: keyof SqlSources) => readonly SchemaFile[] {
+  const manifest = readManifest()
+  const sources = readSqlSources(engine, manifest.mysqlRoutines)
+  return (group) => sources[group].map(({ path, text }) => schemaFile(engine, path, text, manifest.files[engine][path]?.effects))
+}
 
 export function readSchemaDefinition(engine: EngineName = 'postgres'): SchemaDefinition {
-  return {
-    migrations: readFolder(engine, 'migrations/').map(numbered),
-    functions: readFolder(engine, 'functions/'),
-    grants: readFile(engine, 'rights.sql'),
-  }
+  const read = readFiles(engine)
+  const [grants] = read('grants') as [SchemaFile]
+  return { migrations: read('migrations').map(numbered), functions: read('functions'), grants }
 }
 
 export const allFiles = ({ migrations, functions, grants }: SchemaDefinition): readonly SchemaFile[] => [
@@ -26,31 +68,29 @@ export const readFunctions = (engine: EngineName = 'postgres'): readonly SchemaF
   allFiles(readSchemaDefinition(engine)).filter(({ version }) => version === null)
 
 /** The numbered migrations of the inbox, in order. They are frozen once released. */
-export function readInboxMigrations(engine: EngineName = 'postgres'): readonly SchemaFile[] {
-  return [{ ...readFile(engine, 'inbox.sql'), version: 1 }, ...readFolder(engine, 'inbox-migrations/').map(numbered)]
-}
+export const readInboxMigrations = (engine: EngineName = 'postgres'): readonly SchemaFile[] =>
+  readFiles(engine)('inbox').map((file) => (file.name === 'inbox.sql' ? { ...file, version: 1 } : numbered(file)))
 
-export function schemaFile(engine: EngineName, name: string, text: string): SchemaFile {
-  const checksum = createHash('sha256').update(text).digest('hex')
-  return { name, version: null, checksum, text, statements: engines[engine].migration.split(text) }
+export const checksumOf = (text: string): string => createHash('sha256').update(text).digest('hex')
+
+/** Pairs the statements of a file with their effects. */
+export function schemaFile(engine: EngineName, name: string, text: string, effects?: readonly StatementEffect[]): SchemaFile {
+  const statements = engines[engine].migration.split(text)
+  if (effects?.length !== statements.length) {
+    throw new SchemaError(`manifest.json does not describe the statements of ${engine}/${name}: run "npm run schema"`)
+  }
+  const described = effects.map((effect, index) => ({ ...effect, sql: statements[index] ?? '' }))
+  return {
+    name,
+    version: null,
+    checksum: checksumOf(text),
+    text,
+    statements: described.filter(({ grants }) => grants === undefined),
+    grants: effects.flatMap(({ grants = [] }) => grants),
+  }
 }
 
 function numbered(file: SchemaFile): SchemaFile {
-  const name = file.name.replace(/.*\//, '')
+  const name = file.name.slice(file.name.indexOf('/') + 1)
   return { ...file, name, version: Number.parseInt(name, 10) }
-}
-
-// The path is relative to this module, because the bundled handler has copies of these folders beside it.
-const locate = (engine: EngineName, name: string): URL => new URL(`./${engine}/${name}`, import.meta.url)
-
-function readFolder(engine: EngineName, folder: string): readonly SchemaFile[] {
-  return readdirSync(locate(engine, folder))
-    .filter((name) => name.endsWith('.sql'))
-    .sort()
-    .map((name) => readFile(engine, folder + name))
-}
-
-/** A checkout with CRLF line endings gives the same checksum. */
-function readFile(engine: EngineName, name: string): SchemaFile {
-  return schemaFile(engine, name, readFileSync(locate(engine, name), 'utf8').replaceAll('\r\n', '\n'))
 }

@@ -31,10 +31,14 @@ test('a later release that adds a column and edits a routine and the trigger can
   const writer = await memberOf('outbox_writer')
   await query(`CREATE TRIGGER ${schema}.enqueue_audit AFTER INSERT ON ${schema}.events FOR EACH ROW DO 0`)
   const comment = (text: string) => `-- later\n${text}`
-  const definition = laterRelease('ALTER TABLE outbox.queue ADD COLUMN later INT, ALGORITHM=INSTANT', {
-    'functions/write_events.sql': comment,
-    'functions/enqueue.sql': comment,
-  })
+  const sql = 'ALTER TABLE outbox.queue ADD COLUMN later INT, ALGORITHM=INSTANT'
+  const definition = laterRelease(
+    { sql, effects: [{ kind: 'column', name: 'queue.later' }] },
+    {
+      'functions/write_events.sql': comment,
+      'functions/enqueue.sql': comment,
+    },
+  )
   const interruptions = await interruptAtEachStatement(
     database,
     (through) => migrate(through, { ...context(schema), definition }),
@@ -100,7 +104,9 @@ test.each(['migrator', 'script'])(
 )
 
 test('no migration drops anything or lets MySQL copy a table', () => {
-  const statements = [...readMigrations('mysql'), ...readInboxMigrations('mysql')].flatMap((file) => file.statements)
+  const statements = [...readMigrations('mysql'), ...readInboxMigrations('mysql')].flatMap((file) =>
+    file.statements.map(({ sql }) => sql),
+  )
   const alterations = statements.filter((sql) => /^(ALTER|CREATE (UNIQUE )?INDEX)/.test(sql))
   expect(alterations.length).toBeGreaterThan(0)
   expect(alterations.filter((sql) => !/ALGORITHM ?= ?INSTANT|LOCK ?= ?NONE/.test(sql))).toEqual([])

@@ -19,10 +19,14 @@ testConvergence(rig)
 
 test('a later release can add a column to status and a parameter to a granted function, and be rolled back', async () => {
   const schema = await install()
-  const definition = laterRelease('', {
-    'functions/status.sql': (text) => text.replace(/(VIEW status AS)([^]*);/, '$1 SELECT s.*, 1 AS later FROM ($2\n) s;'),
-    'functions/doctor.sql': (text) => text + text.replace('doctor()', 'doctor(p_later integer)'),
-  })
+  const definition = laterRelease(
+    { sql: '', effects: [] },
+    {
+      'functions/status.sql': (text) => text.replace(/(VIEW status AS)([^]*);/, '$1 SELECT s.*, 1 AS later FROM ($2\n) s;'),
+      'functions/doctor.sql': (text) => text + text.replace('doctor()', 'doctor(p_later integer)'),
+    },
+    { 'functions/doctor.sql': [{ kind: 'routine', name: 'doctor' }] },
+  )
   await migrate(database, { ...context(schema), definition })
   expect((await converge(schema)).applied).toEqual([])
   expect((await released.migrate(database, context(schema))).applied).toEqual([])

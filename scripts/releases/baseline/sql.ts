@@ -1,24 +1,26 @@
-import { createHash } from 'node:crypto'
 import path from 'node:path'
 import type pg from 'pg'
+import { withInstalledNames } from '../../../src/store/mysql/routine-text.js'
+import { checksumOf } from '../../../src/store/schema-files.js'
+import type { Manifest } from '../../../src/store/schema/manifest.js'
+import { hashOf, routinesIn } from '../../schema/routines.js'
 import { readFiles } from './built-package.js'
 import type { Facts } from './facts.js'
 
-const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex')
-
 /** Returns the checksums of the SQL that never changes after its release: migrations, inbox.sql and MySQL's routines. */
 export function readFrozenSql(folder: string): Facts {
+  const handler = path.join(folder, 'dist/lambdas/migrate')
+  // Releases without a manifest have the installed names in their files.
+  const [manifest] = readFiles(handler, 'manifest.json')
+  const names = manifest === undefined ? {} : (JSON.parse(manifest.text) as Manifest).mysqlRoutines
   const facts: Facts = {}
-  for (const { file, text } of readFiles(path.join(folder, 'dist/lambdas/migrate'), '.sql')) {
+  for (const { file, text } of readFiles(handler, '.sql')) {
     const engine = /\bmysql\b/.test(file) ? 'mysql' : 'postgres'
     const name = path.basename(file)
-    if (/^(\d{4}-.+|inbox)\.sql$/.test(name)) facts[`${engine} ${name}`] = sha256(text)
+    if (/^(\d{4}-.+|inbox)\.sql$/.test(name)) facts[`${engine} ${name}`] = checksumOf(text)
     if (engine !== 'mysql') continue
-    // A routine can share its file with a view or a grant, which may change.
-    for (const statement of text.split(/^\/\/$/m)) {
-      const routine = /^CREATE (?:FUNCTION|PROCEDURE) outbox\.(\w+)/m.exec(statement)?.[1]
-      if (routine !== undefined) facts[`mysql routine ${routine}`] = sha256(statement.trim())
-    }
+    const installed = file.includes('functions') ? withInstalledNames(text, names) : text
+    for (const routine of routinesIn([installed])) facts[`mysql routine ${routine.name}`] = hashOf(routine)
   }
   return facts
 }

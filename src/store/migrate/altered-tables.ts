@@ -1,6 +1,6 @@
 import type { Engine } from '../shared/engine-port.js'
 import type { Catalogue } from '../schema/port.js'
-import type { ColumnDefinition, SchemaStatement } from '../schema/statements.js'
+import { columnSql, type ColumnDefinition, type SchemaStatement } from '../schema/statements.js'
 
 /** A difference that the migration leaves to a person, because correcting it can rewrite a table or lose data. */
 export interface SchemaProblem {
@@ -26,14 +26,13 @@ export function findAlteredTables(
 
     const columns = allColumns.filter((column) => column.table === table)
     for (const column of columns) {
-      const { name, definition } = column
+      const { name } = column
       const found = catalogue.get(`column ${table}.${name}`)
       const difference = found === undefined ? undefined : compareColumn(column, found)
-      if (difference !== undefined)
-        report(`column ${table}.${name} ${difference}`, engine.migration.restoreColumn(name, definition))
+      if (difference !== undefined) report(`column ${table}.${name} ${difference}`, engine.migration.restoreColumn(column))
       // A column of a later migration has a statement of its own, which the migrator can run again.
       if (found === undefined && original.includes(column))
-        report(`column ${table}.${name} is missing`, `ADD COLUMN ${name} ${definition}`)
+        report(`column ${table}.${name} is missing`, `ADD COLUMN ${name} ${columnSql(column)}`)
     }
 
     for (const [key, found] of catalogue) {
@@ -65,19 +64,15 @@ function findNonUnicodeRoutines(outbox: string, catalogue: Catalogue): readonly 
   return [{ problem, cure: drops.join('; ') }]
 }
 
-function compareColumn({ definition }: ColumnDefinition, found: string): string | undefined {
-  const [foundType, wantedType] = [typeOf(found), typeOf(definition)]
-  if (foundType !== wantedType && !(textCapacity(foundType) >= textCapacity(wantedType))) {
-    return `has type ${foundType}, and must have ${wantedType}`
+function compareColumn(column: ColumnDefinition, found: string): string | undefined {
+  const type = found.replace(' NOT NULL', '').replace(' DEFAULT', '')
+  if (type !== column.type && !(textCapacity(type) >= textCapacity(column.type))) {
+    return `has type ${type}, and must have ${column.type}`
   }
-  if (found.includes(' NOT NULL') && !/NOT NULL|PRIMARY KEY/.test(definition)) return 'is NOT NULL, and must allow nulls'
-  if (!found.endsWith(' DEFAULT') && /\b(DEFAULT (?!NULL)|AUTO_INCREMENT|IDENTITY)/.test(definition))
-    return 'has lost its default'
+  if (found.includes(' NOT NULL') && column.isNullable) return 'is NOT NULL, and must allow nulls'
+  if (!found.endsWith(' DEFAULT') && (column.default ?? column.identity) !== undefined) return 'has lost its default'
   return undefined
 }
-
-/** The type that a column's definition begins with. */
-export const typeOf = (definition: string): string => definition.split(' ')[0]?.toLowerCase() ?? ''
 
 /** The number of characters that a text type holds, or NaN for any other type. */
 function textCapacity(type: string): number {

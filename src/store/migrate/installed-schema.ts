@@ -1,7 +1,7 @@
 import type { SqlExecutor } from '../../core/ports/index.js'
 import type { Engine } from '../shared/engine-port.js'
 import { boolean, integer, integerOrNull, single, text, textOrNull } from '../shared/row.js'
-import { compareGrants, grantKey, parseGrants, type Grant, type Permissions } from '../schema/grants.js'
+import { compareGrants, grantKey, type Grant, type Permissions } from '../schema/grants.js'
 import { objectNames } from '../schema/plan.js'
 import type { Catalogue, MigrationContext, RequiredState, SchemaFile } from '../schema/port.js'
 import type { SchemaStatement } from '../schema/statements.js'
@@ -23,7 +23,7 @@ export function describeFiles(engine: Engine, files: readonly SchemaFile[]): Omi
   const statements = files.flatMap((file) => engine.migration.describe(file))
   return {
     statements,
-    grants: parseGrants(files.flatMap((file) => file.statements)),
+    grants: files.flatMap((file) => file.grants),
     routines: objectNames(statements.filter(({ kind }) => kind === 'routine')),
   }
 }

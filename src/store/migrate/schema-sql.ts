@@ -3,11 +3,11 @@ import type { EngineName } from '../shared/engine-name.js'
 import { engines } from '../engine.js'
 import { raiseSchemaVersion } from './converge.js'
 import { describeFiles } from './installed-schema.js'
-import { isInstalledIn } from './installed-since.js'
+import { isInstalledIn } from '../schema/manifest.js'
 import { orderFunctions } from '../schema/plan.js'
 import type { SchemaFile, ScriptStep } from '../schema/port.js'
 import { plainStatement } from '../schema/statements.js'
-import { allFiles, readInboxMigrations, readSchemaDefinition } from '../schema-files.js'
+import { allFiles, readInboxMigrations, readManifest, readSchemaDefinition } from '../schema-files.js'
 
 export interface ScriptOptions {
   readonly schema: string
@@ -31,8 +31,9 @@ export function schemaSql({ schema, engine: engineName = 'postgres', from }: Scr
   const engine = engines[engineName]
   const { migration } = engine
   const definition = readSchemaDefinition(engineName)
+  const { releases } = readManifest()
   // Running a file again could wait for open writers, and hold up new ones.
-  const functions = definition.functions.filter((file) => from === undefined || !isInstalledIn(from, file))
+  const functions = definition.functions.filter((file) => from === undefined || !isInstalledIn(releases, from, engineName, file))
   const { additions, replacements } = orderFunctions(migration, functions, new Map())
   const files = [...migrationsAfter(definition.migrations, from, OLDEST_OUTBOX_VERSION), ...additions, ...replacements]
   const grants = migration.grantStatements(schema, describeFiles(engine, allFiles(definition)))
@@ -47,7 +48,7 @@ export function schemaSql({ schema, engine: engineName = 'postgres', from }: Scr
       record: definition.grants,
     },
   ]
-  return migration.script(schema, steps, from === undefined ? 'install' : 'upgrade')
+  return migration.script(schema, steps, from === undefined ? 'install' : 'upgrade', releases)
 }
 
 /** Returns the installation or an upgrade of the inbox as an SQL script, for a consumer's database. */
@@ -57,7 +58,7 @@ export function inboxSql({ schema, engine = 'postgres', from }: ScriptOptions): 
     name: file.name,
     statements: migration.describe(file),
   }))
-  return migration.script(schema, steps, from === undefined ? 'install' : 'upgrade')
+  return migration.script(schema, steps, from === undefined ? 'install' : 'upgrade', [])
 }
 
 function migrationsAfter(migrations: readonly SchemaFile[], from: number | undefined, oldest: number): readonly SchemaFile[] {

@@ -1,32 +1,27 @@
 import { deadlineAfter } from '../../core/model/deadline.js'
 import { SqlError } from '../../core/model/errors.js'
-import type { MigrationEngine } from '../schema/port.js'
-import { describeStatements } from '../schema/statements.js'
+import { shortChecksum } from '../schema/manifest.js'
+import type { MigrationEngine, SchemaFile } from '../schema/port.js'
 import { single, text } from '../shared/row.js'
-import { quotedSchema } from './sql-name.js'
+import { withUnicodeParameters } from './routine-text.js'
+import { routine } from './sql-name.js'
 
 /**
  * MySQL cannot replace a routine or a trigger in one statement, and a caller would fail or an event be missed in between.
  * So an existing routine is never touched, and a changed trigger is created under a new name before the old one is dropped.
  */
 export const describe: MigrationEngine['describe'] = (file) =>
-  describeStatements(file.statements).map((statement) => {
-    if (statement.kind !== 'routine' && statement.kind !== 'trigger') return statement
-    const name = statement.kind === 'routine' ? statement.name : `${statement.name}_${file.checksum.slice(0, 8)}`
-    const sql = statement.sql.replace(/^(CREATE \w+) outbox\.\w+/, `$1 IF NOT EXISTS outbox.${name}`)
-    if (statement.kind === 'routine') return { ...statement, sql: withUnicodeParameters(sql) }
-    return { ...statement, sql, name, replaces: new RegExp(`^${statement.name}(_[0-9a-f]{8})?$`) }
+  file.statements.map((statement) => {
+    const { kind, name: plainName } = statement
+    if (kind !== 'routine' && kind !== 'trigger') return statement
+    const name = kind === 'routine' ? plainName : triggerName(plainName, file)
+    const sql = statement.sql.replace(`outbox.${plainName}`, `IF NOT EXISTS outbox.${name}`)
+    if (kind === 'routine') return { ...statement, sql: withUnicodeParameters(sql) }
+    return { ...statement, sql, name, replaces: new RegExp(`^${plainName}(_[0-9a-f]{8})?$`) }
   })
 
-/** Without a character set of its own, a parameter takes that of the session's database, which is the service's. */
-function withUnicodeParameters(sql: string): string {
-  return sql.replace(/^[^]*?\b(?:SQL DATA|BEGIN|RETURN)\b/, (header) =>
-    header.replaceAll(
-      /\b(?:(?:VAR)?CHAR\(\d+\)|(?:LONG|MEDIUM)?TEXT\b)(?! CHAR| COLLATE)/g,
-      '$& CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_bin',
-    ),
-  )
-}
+export const triggerName = (plainName: string, file: Pick<SchemaFile, 'checksum'>): string =>
+  `${plainName}_${shortChecksum(file)}`
 
 export const tables: MigrationEngine['tables'] = (schema) => ({
   sql: 'SELECT t.table_name AS name FROM information_schema.tables t WHERE t.table_schema = :schema ORDER BY 1',
@@ -105,7 +100,7 @@ export const readHiddenObjects: NonNullable<MigrationEngine['readHiddenObjects']
 ) => {
   if ([...catalogue.keys()].some((key) => key.startsWith('trigger '))) return []
   try {
-    const sql = `SELECT CAST(${quotedSchema(schema)}.list_routines() AS CHAR) AS objects`
+    const sql = `SELECT CAST(${routine(schema, 'list_routines')}() AS CHAR) AS objects`
     const { rows } = await database.execute({ sql, repeatable: true }, { deadline: deadlineAfter(clock, LIST_TIMEOUT_MS) })
     return JSON.parse(text(single(rows), 'objects')) as string[]
   } catch (error) {

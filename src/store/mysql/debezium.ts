@@ -1,10 +1,16 @@
+import { mysqlRoutines } from '../generated.js'
 import type { DebeziumStatements } from '../shared/debezium-port.js'
-import { quotedSchema } from './sql-name.js'
+import { quotedSchema, routine } from './sql-name.js'
 
 export const debezium: DebeziumStatements = {
   // Triggers fire in the order of their creation, so this one is created again after an upgrade has replaced `enqueue`.
+  // The same goes for one that calls the routine of an earlier release.
   trigger: (schema) => ({
-    sql: `SELECT IF(own.action_order > enqueue.action_order, own.action_statement, '') AS definition
+    sql: `SELECT IF(
+        own.action_order > enqueue.action_order AND INSTR(own.action_statement, '${mysqlRoutines.hand_over_event}(') > 0,
+        own.action_statement,
+        ''
+      ) AS definition
       FROM information_schema.triggers own
       LEFT JOIN information_schema.triggers enqueue
         ON enqueue.trigger_schema = :schema
@@ -17,9 +23,11 @@ export const debezium: DebeziumStatements = {
 
   createTrigger: (schema, generation) => `CREATE TRIGGER IF NOT EXISTS ${quotedSchema(schema)}.hand_over
     AFTER INSERT ON ${quotedSchema(schema)}.events FOR EACH ROW
-    CALL hand_over_event('${generation}', NEW.id, NEW.event_type, NEW.ordering_key)`,
+    CALL ${mysqlRoutines.hand_over_event}('${generation}', NEW.id, NEW.event_type, NEW.ordering_key)`,
 
   dropTrigger: (schema) => `DROP TRIGGER IF EXISTS ${quotedSchema(schema)}.hand_over`,
+
+  handOverFunction: (schema) => routine(schema, 'hand_over_records'),
 
   insertSettings: (schema, generation, settings) => ({
     sql: `INSERT IGNORE INTO ${quotedSchema(schema)}.debezium_destinations (generation, name, topic, source, max_bytes)

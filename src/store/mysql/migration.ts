@@ -8,6 +8,7 @@ import { describe, readCatalogue, readHiddenObjects, tables } from './catalogue.
 import { addColumnChecksIfEmpty, offerColumnChecks } from './column-checks.js'
 import { grantRole, grantStatements, login, readPermissions } from './grants.js'
 import { indexStatements, requiredState, restoreColumn } from './repairs.js'
+import { splitStatements } from './routine-text.js'
 import { inSchema, openSession, recordFile, resetSession, script } from './script.js'
 import { requireSettings } from './settings.js'
 import { quotedSchema } from './sql-name.js'
@@ -22,6 +23,7 @@ const MAX_INDEX_ATTEMPTS = 5
  * resumed from the catalogue. Meanwhile a second transaction keeps the file's record locked, where another migrator waits.
  */
 export const migration: MigrationEngine = {
+  split: splitStatements,
   describe,
   requireSettings,
   completeFirstInstallation: addColumnChecksIfEmpty,
@@ -40,13 +42,6 @@ export const migration: MigrationEngine = {
   makeUsers,
   checkUser,
   script,
-
-  /** "//" on a line of its own ends a statement. Comments are left out, because the Data API may misread a quote in one. */
-  split: (sql) =>
-    sql
-      .split(/^\/\/$/m)
-      .map((part) => part.replace(/('(?:[^'\\]|\\[^])*')|--[^\n]*/g, '$1').trim())
-      .filter((part) => part !== ''),
 
   bootstrap(schema, catalogue) {
     // Tables and the variables of routines take their collation from the schema, which somebody else may have created.

@@ -3,14 +3,14 @@ import type { SqlParameter, SqlStatement } from '../../core/ports/index.js'
 import type { ActionFilter, Engine, EventFilter, ActionName, PlannedAction } from '../shared/engine-port.js'
 import { boolean, integer, single, text } from '../shared/row.js'
 import { conditionsFor } from '../shared/search.js'
-import { quotedSchema } from './sql-name.js'
+import { quotedSchema, routine } from './sql-name.js'
 import { dialect } from './dialect.js'
 
 const { milliseconds } = dialect
 
 export const operations: Engine['operations'] = {
   configure: (schema, destinations, routes) => ({
-    sql: `CALL ${quotedSchema(schema)}.configure_v2(:destinations, :routes)`,
+    sql: `CALL ${routine(schema, 'configure')}(:destinations, :routes)`,
     parameters: { destinations, routes },
     repeatable: true,
   }),
@@ -58,7 +58,6 @@ export const operations: Engine['operations'] = {
       seq: String(row['seq']),
       failed: boolean(row, 'failed'),
     }))
-    const outbox = quotedSchema(schema)
     const replayId = filter.replayId ?? request
     const parameters = {
       events: JSON.stringify(events),
@@ -70,18 +69,18 @@ export const operations: Engine['operations'] = {
     const statement =
       action === 'replay'
         ? {
-            sql: `SELECT ${outbox}.replay(:events, :replay_id, :again, :filter, :actor, :reason, :request) AS events`,
+            sql: `SELECT ${routine(schema, 'replay')}(:events, :replay_id, :again, :filter, :actor, :reason, :request) AS events`,
             parameters: { ...parameters, replay_id: replayId, again: filter.again ?? false },
           }
         : {
-            sql: `SELECT ${outbox}.act(:action, :events, :to, :filter, :actor, :reason, :request) AS events`,
+            sql: `SELECT ${routine(schema, 'act')}(:action, :events, :to, :filter, :actor, :reason, :request) AS events`,
             parameters: { ...parameters, action, to: filter.to ?? null },
           }
     return integer(single((await executor.execute({ ...statement, repeatable: true }, options)).rows), 'events')
   },
 
   setPaused: (schema, { action, destination, actor, reason, request }) => ({
-    sql: `SELECT ${quotedSchema(schema)}.set_paused(:destination, :paused, :actor, :reason, :request) AS changed`,
+    sql: `SELECT ${routine(schema, 'set_paused')}(:destination, :paused, :actor, :reason, :request) AS changed`,
     parameters: { destination, paused: action === 'pause', actor, reason, request },
     repeatable: true,
   }),
@@ -108,14 +107,14 @@ export const operations: Engine['operations'] = {
   }),
 
   openPayload: (schema, reading) => ({
-    sql: `SELECT ${quotedSchema(schema)}.open_payload(:id, :actor, :request) AS recorded`,
+    sql: `SELECT ${routine(schema, 'open_payload')}(:id, :actor, :request) AS recorded`,
     parameters: reading,
     repeatable: true,
   }),
 
   repair: (schema, { after, scan }, repair) => ({
     sql: `SELECT r.next_after, r.lost
-      FROM JSON_TABLE(${quotedSchema(schema)}.repair(:after, :scan, :actor, :reason, :request), '$' COLUMNS (
+      FROM JSON_TABLE(${routine(schema, 'repair')}(:after, :scan, :actor, :reason, :request), '$' COLUMNS (
         next_after CHAR(36) PATH '$.next_after',
         lost BIGINT PATH '$.lost'
       )) r`,

@@ -1,18 +1,36 @@
+import { claimFields, MAX_INLINE_PAYLOAD_BYTES, type ClaimField } from '../shared/claim-fields.js'
 import type { Engine } from '../shared/engine-port.js'
 import { withSettingsCheck } from './settings.js'
-import { quotedSchema } from './sql-name.js'
-
-/** A larger payload is fetched in chunks. The trigger `enqueue` uses the same limit. */
-const MAX_INLINE_PAYLOAD_BYTES = 48_000
+import { quotedSchema, routine, type RoutineName } from './sql-name.js'
 
 /** Without it, a text column of JSON_TABLE takes its character set from the session. */
 const UTF8 = 'CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_bin'
 
-const checkedCall = (schema: string, call: string): string => withSettingsCheck(schema, `${quotedSchema(schema)}.${call}`)
+/** These fields of a claimed event are read from `events`. The routine `claim` returns the others, under their names. */
+const eventFields: Readonly<Record<string, string>> = {
+  event_type: 'event.event_type',
+  event_version: 'event.event_version',
+  aggregate_type: 'event.aggregate_type',
+  aggregate_id: 'event.aggregate_id',
+  ordering_key: 'event.ordering_key',
+  created_at_ms: "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', event.created_at) DIV 1000",
+  payload_bytes: 'OCTET_LENGTH(event.payload)',
+}
+
+const claimedColumns = claimFields
+  .filter(({ column }) => !(column in eventFields))
+  .map(({ column, type }) => `${column} ${type === 'text' ? `VARCHAR(255) ${UTF8}` : 'BIGINT'} PATH '$.${column}' ERROR ON EMPTY`)
+
+/** A JSON number could lose the last digits of a `bigint`. */
+const valueOf = ({ column, type }: ClaimField): string =>
+  eventFields[column] ?? (type === 'bigint' ? `CAST(claimed.${column} AS CHAR)` : `claimed.${column}`)
+
+const checkedCall = (schema: string, name: RoutineName, parameters: string): string =>
+  withSettingsCheck(schema, `${routine(schema, name)}(${parameters})`)
 
 export const queue: Engine['queue'] = {
   wait: (schema, { destinations, waitMs }) => ({
-    sql: `CALL ${quotedSchema(schema)}.wait_v2(:destinations, :wait_ms)`,
+    sql: `CALL ${routine(schema, 'wait')}(:destinations, :wait_ms)`,
     parameters: { destinations: JSON.stringify(destinations), wait_ms: waitMs },
     repeatable: true,
   }),
@@ -20,30 +38,12 @@ export const queue: Engine['queue'] = {
   // FORCE INDEX prevents a scan of `events` when its statistics are stale.
   claim: (schema, { lease, leaseMs, relay, destinations, maxCrashes, maxRows, maxBytes }) => ({
     sql: `SELECT
-        CONVERT(JSON_ARRAY(
-          claimed.id, claimed.destination, CAST(claimed.seq AS CHAR), claimed.attempts, claimed.tries, claimed.crashes,
-          claimed.others_accepted, claimed.skips, claimed.replay_id, claimed.again, claimed.due_at_ms, claimed.failures,
-          event.event_type, event.event_version, event.aggregate_type, event.aggregate_id, event.ordering_key,
-          TIMESTAMPDIFF(MICROSECOND, '1970-01-01', event.created_at) DIV 1000, OCTET_LENGTH(event.payload)
-        ) USING utf8mb4) AS fields,
+        CONVERT(JSON_ARRAY(${claimFields.map(valueOf).join(', ')}) USING utf8mb4) AS fields,
         event.headers,
         IF(OCTET_LENGTH(event.payload) <= ${MAX_INLINE_PAYLOAD_BYTES}, event.payload, NULL) AS payload
       FROM JSON_TABLE(
-        ${checkedCall(schema, 'claim_v2(:token, :relay, :destinations, :crashes, :max_rows, :max_bytes, :lease_ms)')},
-        '$[*]' COLUMNS (
-          id VARCHAR(36) ${UTF8} PATH '$[0]',
-          destination VARCHAR(255) ${UTF8} PATH '$[1]',
-          seq BIGINT PATH '$[2]',
-          attempts INT PATH '$[3]',
-          tries INT PATH '$[4]',
-          crashes INT PATH '$[5]',
-          others_accepted INT PATH '$[6]',
-          skips INT PATH '$[7]',
-          replay_id VARCHAR(36) ${UTF8} PATH '$[8]',
-          again INT PATH '$[9]',
-          due_at_ms BIGINT PATH '$[10]',
-          failures INT PATH '$[11]'
-        )
+        ${checkedCall(schema, 'claim', ':token, :relay, :destinations, :crashes, :max_rows, :max_bytes, :lease_ms')},
+        '$[*]' COLUMNS (${claimedColumns.join(', ')})
       ) claimed
       LEFT JOIN ${quotedSchema(schema)}.events event FORCE INDEX (PRIMARY)
         ON event.id = claimed.id
@@ -63,7 +63,7 @@ export const queue: Engine['queue'] = {
   // Settings are not checked here, because refusing to settle would publish the events again.
   settle: (schema, reports) => ({
     sql: `SELECT lost.destination, lost.id
-      FROM JSON_TABLE(${quotedSchema(schema)}.settle_v2(:reports), '$[*]' COLUMNS (
+      FROM JSON_TABLE(${routine(schema, 'settle')}(:reports), '$[*]' COLUMNS (
         destination VARCHAR(255) ${UTF8} PATH '$.destination',
         id VARCHAR(36) ${UTF8} PATH '$.id'
       )) lost`,
@@ -88,26 +88,26 @@ export const queue: Engine['queue'] = {
   backlog: (schema) => ({ sql: `SELECT * FROM ${quotedSchema(schema)}.backlog`, repeatable: true }),
 
   pruneLocks: (schema, retentionSeconds, maxRows) => ({
-    sql: `CALL ${quotedSchema(schema)}.prune_locks(:retention_seconds, :max_rows)`,
+    sql: `CALL ${routine(schema, 'prune_locks')}(:retention_seconds, :max_rows)`,
     parameters: { retention_seconds: retentionSeconds, max_rows: maxRows },
     repeatable: true,
   }),
 
   cleanup: (schema, retentionSeconds, maxRows) => ({
-    sql: `SELECT ${checkedCall(schema, 'cleanup_v2(:retention_seconds, :max_rows)')} AS events`,
+    sql: `SELECT ${checkedCall(schema, 'cleanup', ':retention_seconds, :max_rows')} AS events`,
     parameters: { retention_seconds: retentionSeconds, max_rows: maxRows },
     repeatable: true,
   }),
 
   takeSlot: (schema, { kind, holder, reservation, slots, holdMs }) => ({
-    sql: `SELECT ${checkedCall(schema, 'take_slot(:kind, :holder, :reservation, :slots, :hold_ms)')} AS taken`,
+    sql: `SELECT ${checkedCall(schema, 'take_slot', ':kind, :holder, :reservation, :slots, :hold_ms')} AS taken`,
     parameters: { kind, holder, reservation: reservation ?? null, slots, hold_ms: holdMs },
     repeatable: true,
   }),
 
   horizonHolders: (schema, { seconds }) => ({
     sql: `SELECT holder.*
-      FROM JSON_TABLE(${quotedSchema(schema)}.horizon_holders(:seconds), '$[*]' COLUMNS (
+      FROM JSON_TABLE(${routine(schema, 'horizon_holders')}(:seconds), '$[*]' COLUMNS (
         kind VARCHAR(30) ${UTF8} PATH '$.kind',
         name VARCHAR(30) ${UTF8} PATH '$.name',
         user_name VARCHAR(255) ${UTF8} PATH '$.user',
@@ -122,7 +122,7 @@ export const queue: Engine['queue'] = {
   }),
 
   recordPass: (schema, { id, kind, version, totals }) => ({
-    sql: `SELECT ${checkedCall(schema, 'record_pass(:id, :kind, :version, :totals)')} AS recorded`,
+    sql: `SELECT ${checkedCall(schema, 'record_pass', ':id, :kind, :version, :totals')} AS recorded`,
     parameters: { id, kind, version, totals: totals === null ? null : JSON.stringify(totals) },
     repeatable: true,
   }),

@@ -1,4 +1,5 @@
 import type { MigrationEngine } from '../schema/port.js'
+import { columnSql } from '../schema/statements.js'
 import { quotedSchema } from './sql-name.js'
 
 export const indexStatements: MigrationEngine['indexStatements'] = (schema, { table, name, isUnique, definition }) => [
@@ -17,6 +18,6 @@ export const requiredState: MigrationEngine['requiredState'] = (schema) => {
   ]
 }
 
-/** Keys and checks survive `MODIFY COLUMN`, and naming them again would fail. */
-export const restoreColumn: MigrationEngine['restoreColumn'] = (name, definition) =>
-  `MODIFY COLUMN ${name} ${definition.replaceAll(/ PRIMARY KEY| UNIQUE| (?:CONSTRAINT|CHECK) .*/g, '')}`
+/** Checks survive `MODIFY COLUMN`, and naming them again would fail. */
+export const restoreColumn: MigrationEngine['restoreColumn'] = (column) =>
+  `MODIFY COLUMN ${column.name} ${columnSql({ ...column, checks: [] })}`

@@ -1,7 +1,8 @@
 import type { SqlParameter, SqlStatement } from '../../core/ports/index.js'
+import { mysqlRoutines } from '../generated.js'
 import type { Engine, EventSearch } from '../shared/engine-port.js'
 import { behind, searchesFor } from '../shared/search.js'
-import { quotedSchema } from './sql-name.js'
+import { quotedSchema, routine } from './sql-name.js'
 import { dialect } from './dialect.js'
 
 const { milliseconds } = dialect
@@ -34,7 +35,7 @@ const statusesOf = (outbox: string, found: string, moreColumns = ''): string => 
     o.ordering_key,
     s.destination,
     s.status,
-    IF(s.due_at IS NULL, NULL, ${outbox}.waits_for(s.seq, s.destination)) AS waits_for,
+    IF(s.due_at IS NULL, NULL, ${outbox}.${mysqlRoutines.waits_for}(s.seq, s.destination)) AS waits_for,
     s.attempts,
     ${milliseconds('s.since', 'since_ms')},
     ${milliseconds('o.created_at', 'created_at_ms')},
@@ -201,7 +202,7 @@ export const reports: Engine['reports'] = {
 
   health: (schema) => ({
     sql: `SELECT d.*
-      FROM JSON_TABLE(${quotedSchema(schema)}.doctor(), '$' COLUMNS (
+      FROM JSON_TABLE(${routine(schema, 'doctor')}(), '$' COLUMNS (
         trigger_on INT PATH '$.trigger_on',
         orphans BIGINT PATH '$.orphans',
         oldest_transaction_ms BIGINT PATH '$.oldest_transaction_ms',

@@ -1,6 +1,6 @@
 import { dropTrigger } from '../schema/plan.js'
 import type { MigrationEngine, SchemaFile } from '../schema/port.js'
-import type { SchemaStatement } from '../schema/statements.js'
+import { unlessExists, type SchemaStatement } from '../schema/statements.js'
 import { backfillScript } from './backfill.js'
 import { columnChecksStatement } from './column-checks.js'
 import { quotedSchema } from './sql-name.js'
@@ -40,16 +40,9 @@ export function runIf(condition: string, sql: string, otherwise = 'DO 0'): reado
   ]
 }
 
-/** The names that released versions gave their triggers. A script cannot look them up, because `DROP TRIGGER` cannot be prepared. */
-const releasedTriggers: readonly string[] = [
-  'enqueue',
-  'enqueue_da11ee05',
-  'enqueue_7029a355',
-  'prepare_event_89f96a34',
-  'keep_pause_4d6499db',
-]
-
-export const script: MigrationEngine['script'] = (schema, steps, purpose) => {
+export const script: MigrationEngine['script'] = (schema, steps, purpose, releases) => {
+  // A script cannot look up the installed triggers, because `DROP TRIGGER` cannot be prepared.
+  const releasedTriggers = releases.flatMap(({ mysqlTriggers }) => mysqlTriggers)
   const terminated = (sql: string): string => `${inSchema(sql, schema)}\n//`
   return [
     'DELIMITER //',
@@ -64,7 +57,7 @@ export const script: MigrationEngine['script'] = (schema, steps, purpose) => {
         ...backfill,
         ...statements.flatMap((statement) => [
           ...repeatable(statement),
-          ...(purpose === 'upgrade' ? dropReplacedTriggers(statement) : []),
+          ...(purpose === 'upgrade' ? dropReplacedTriggers(statement, releasedTriggers) : []),
         ]),
         ...backfill,
         ...(purpose === 'install' && statements.some(createsEvents) ? [columnChecksStatement(schema)] : []),
@@ -81,12 +74,14 @@ export const script: MigrationEngine['script'] = (schema, steps, purpose) => {
 const createsPrepareEvent = ({ kind, name }: SchemaStatement): boolean => kind === 'trigger' && name.startsWith('prepare_event')
 const createsEvents = ({ kind, name }: SchemaStatement): boolean => kind === 'table' && name === 'events'
 
-function dropReplacedTriggers({ name, replaces }: SchemaStatement): readonly string[] {
+function dropReplacedTriggers({ name, replaces }: SchemaStatement, releasedTriggers: readonly string[]): readonly string[] {
   return releasedTriggers.filter((trigger) => trigger !== name && replaces?.test(trigger) === true).map(dropTrigger)
 }
 
-function repeatable({ kind, name, sql }: SchemaStatement): readonly string[] {
-  if (kind !== 'column' && kind !== 'index') return [sql.replace(/^CREATE TABLE (?!IF)/, '$&IF NOT EXISTS ')]
+function repeatable(statement: SchemaStatement): readonly string[] {
+  const { kind, name, sql } = statement
+  if (kind === 'table') return [unlessExists(statement)]
+  if (kind !== 'column' && kind !== 'index') return [sql]
   const [table = '', part = ''] = name.split('.')
   const isMissing = `NOT EXISTS (SELECT 1 FROM information_schema.${kind === 'column' ? 'columns' : 'statistics'}
     WHERE table_schema = 'outbox' AND table_name = '${table}' AND ${kind}_name = '${part}')`

@@ -3,7 +3,7 @@ import { isOlder } from '../shared/check-schema.js'
 import type { MigrationContext } from '../schema/port.js'
 import type { SettingsDiagnosis } from '../shared/engine-port.js'
 import { single, text, textOrNull } from '../shared/row.js'
-import { quotedSchema } from './sql-name.js'
+import { routine } from './sql-name.js'
 
 /** The oldest version that the tests run on. Aurora MySQL has the Data API from 3.07, which is 8.0.36. */
 const MIN_VERSION = '8.0.31'
@@ -87,7 +87,7 @@ function violationSql({ setting, violatedIf, circumstance = '', risk, allowed }:
  * check is part of the statement, because each statement may run in another session.
  */
 export function withSettingsCheck(schema: string, call: string): string {
-  return `IF(${quotedSchema(schema)}.refuse(COALESCE(${sessionRequirements.map(violationSql).join(', ')})), NULL, ${call})`
+  return `IF(${routine(schema, 'refuse')}(COALESCE(${sessionRequirements.map(violationSql).join(', ')})), NULL, ${call})`
 }
 
 /** Returns one message for each requirement that the session does not meet. */

@@ -1,4 +1,11 @@
+import { mysqlRoutines } from '../generated.js'
 import { requireSchema } from '../shared/schema-name.js'
 
 /** Quotes a schema name, which may be a reserved word. Throws `ConfigurationError` if it is invalid. */
 export const quotedSchema = (schema: string): string => `\`${requireSchema(schema)}\``
+
+/** The plain name of a routine, which is also that of its file in `functions/`. */
+export type RoutineName = keyof typeof mysqlRoutines
+
+/** Returns the qualified name under which this release installs a routine. */
+export const routine = (schema: string, name: RoutineName): string => `${quotedSchema(schema)}.${mysqlRoutines[name]}`

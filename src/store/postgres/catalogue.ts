@@ -1,24 +1,24 @@
 import { createHash } from 'node:crypto'
 import type { MigrationEngine } from '../schema/port.js'
-import { describeStatements, type SchemaStatement } from '../schema/statements.js'
+import type { SchemaStatement } from '../schema/statements.js'
 import { text } from '../shared/row.js'
 import { quotedSchema } from './sql-name.js'
 
 export const describe: MigrationEngine['describe'] = (file) =>
-  describeStatements(file.statements).flatMap((statement): readonly SchemaStatement[] => {
+  file.statements.flatMap((statement): readonly SchemaStatement[] => {
     const { kind, name, sql } = statement
     // This form is for a transaction. `indexStatements` has the concurrent one.
     if (kind === 'index')
       return [{ ...statement, sql: sql.replace(' CONCURRENTLY', ''), isConcurrent: sql.includes(' CONCURRENTLY') }]
     // Default privileges must not open a new table to everybody.
-    if (/^CREATE (UNLOGGED )?TABLE|^CREATE OR REPLACE VIEW/.test(sql) && !name.startsWith('inbox')) {
-      return [statement, { kind, name, sql: `REVOKE ALL ON ${name} FROM PUBLIC` }]
+    if ((statement.columns !== undefined && kind === 'table') || kind === 'view') {
+      return name.startsWith('inbox') ? [statement] : [statement, { kind, name, sql: `REVOKE ALL ON ${name} FROM PUBLIC` }]
     }
     // Tools that disable triggers for a while enable them again without ALWAYS.
-    const trigger = /^ALTER TABLE \w+ ENABLE ALWAYS TRIGGER (\w+)/.exec(sql)?.[1]
-    if (trigger !== undefined) return [{ sql, kind: 'trigger', name: trigger, fingerprint: `always or never ${trigger}` }]
-    const body = kind === 'routine' && file.version === null ? /\$\$([^]*)\$\$/.exec(sql)?.[1] : undefined
-    if (body === undefined) return [statement]
+    if (statement.enablesAlwaysOn !== undefined) return [{ ...statement, fingerprint: `always or never ${name}` }]
+    // A function file may replace a function that a migration created.
+    if (kind !== 'routine' || file.version !== null) return [statement]
+    const body = sql.slice(sql.indexOf('$$') + 2, sql.lastIndexOf('$$'))
     return [{ ...statement, fingerprint: `body ${name} ${createHash('sha256').update(body).digest('hex')}` }]
   })
 

@@ -16,6 +16,8 @@ export const debezium: DebeziumStatements = {
 
   dropTrigger: (schema) => `DROP TRIGGER IF EXISTS hand_over ON ${quotedSchema(schema)}.events`,
 
+  handOverFunction: (schema) => `${quotedSchema(schema)}.hand_over_records`,
+
   insertSettings: (schema, generation, settings) => ({
     sql: `INSERT INTO ${quotedSchema(schema)}.debezium_destinations (generation, name, topic, source, max_bytes)
       SELECT :generation, given.*

@@ -1,5 +1,8 @@
+import { claimFields, type ClaimField } from '../shared/claim-fields.js'
 import type { Engine } from '../shared/engine-port.js'
 import { quotedSchema } from './sql-name.js'
+
+const asText = ({ column, type }: ClaimField): string => (type === 'flag' ? `CAST(${column} AS integer)` : column)
 
 export const queue: Engine['queue'] = {
   wait: () => null,
@@ -7,11 +10,7 @@ export const queue: Engine['queue'] = {
   // json_build_array() would look up the type of every value in every row.
   claim: (schema, { lease, leaseMs, relay, destinations, maxCrashes, maxRows, maxBytes, waitMs }) => ({
     sql: `SELECT
-        CAST(to_json(CAST(ARRAY[
-          id, destination, seq, attempts, tries, crashes, CAST(others_accepted AS integer), CAST(skips AS integer), replay_id,
-          CAST(again AS integer), due_at_ms, failures, event_type, event_version, aggregate_type, aggregate_id, ordering_key,
-          created_at_ms, payload_bytes
-        ] AS text[])) AS text) AS fields,
+        CAST(to_json(CAST(ARRAY[${claimFields.map(asText).join(', ')}] AS text[])) AS text) AS fields,
         headers,
         payload
       FROM ${quotedSchema(schema)}.claim(

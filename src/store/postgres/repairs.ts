@@ -1,5 +1,4 @@
 import { SchemaError, SqlError } from '../../core/model/errors.js'
-import { typeOf } from '../migrate/altered-tables.js'
 import type { MigrationContext, MigrationEngine, RequiredState } from '../schema/port.js'
 import { quotedSchema } from './sql-name.js'
 
@@ -68,15 +67,13 @@ export const requiredState: MigrationEngine['requiredState'] = (schema) => {
   ]
 }
 
-export const restoreColumn: MigrationEngine['restoreColumn'] = (name, definition) => {
-  const type = typeOf(definition)
-  const collation = / COLLATE \S+/.exec(definition)?.[0] ?? ''
-  const value = /DEFAULT (.+?)(?= (?:CONSTRAINT|CHECK|PRIMARY KEY)|$)/.exec(definition)?.[1]
+export const restoreColumn: MigrationEngine['restoreColumn'] = (column) => {
+  const { name, type, collation, identity } = column
   return [
-    `TYPE ${type}${collation} USING CAST(${name} AS ${type})`,
-    ...(/NOT NULL|PRIMARY KEY/.test(definition) ? [] : ['DROP NOT NULL']),
-    ...(value === undefined ? [] : [`SET DEFAULT ${value}`]),
-    ...(definition.includes('IDENTITY') ? ['DROP IDENTITY IF EXISTS', 'ADD GENERATED ALWAYS AS IDENTITY'] : []),
+    `TYPE ${type}${collation === undefined ? '' : ` COLLATE ${collation}`} USING CAST(${name} AS ${type})`,
+    ...(column.isNullable ? ['DROP NOT NULL'] : []),
+    ...(column.default === undefined ? [] : [`SET DEFAULT ${column.default}`]),
+    ...(identity === undefined ? [] : ['DROP IDENTITY IF EXISTS', `ADD ${identity}`]),
   ]
     .map((clause) => `ALTER COLUMN ${name} ${clause}`)
     .join(', ')

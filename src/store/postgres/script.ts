@@ -1,5 +1,5 @@
 import type { MigrationEngine, SchemaFile, ScriptStep } from '../schema/port.js'
-import type { IndexDefinition, SchemaStatement } from '../schema/statements.js'
+import { unlessExists, type IndexDefinition, type SchemaStatement } from '../schema/statements.js'
 import { becomeOwner, migrationSettings } from './migration-session.js'
 import { indexStatements } from './repairs.js'
 import { quotedSchema } from './sql-name.js'
@@ -55,14 +55,13 @@ function buildConcurrently(schema: string, index: IndexDefinition): readonly str
   ].map((sql) => `${sql};`)
 }
 
-function repeatable({ kind, name, sql }: SchemaStatement): string {
-  const table = /^ALTER TABLE (\w+) ENABLE ALWAYS TRIGGER/.exec(sql)?.[1]
+function repeatable(statement: SchemaStatement): string {
+  const { kind, name, sql, enablesAlwaysOn: table } = statement
   if (table !== undefined) {
     const isEnabled = `(SELECT tgenabled <> 'D' FROM pg_trigger WHERE tgrelid = to_regclass('${table}') AND tgname = '${name}')`
     return `DO $$ BEGIN\nIF ${isEnabled} THEN\n  ${sql};\nEND IF;\nEND $$`
   }
   if (kind === 'trigger') return `DO $$ BEGIN\n${sql};\nEXCEPTION WHEN duplicate_object THEN NULL;\nEND $$`
-  if (kind === 'routine') return sql.replace(/^CREATE FUNCTION/, 'CREATE OR REPLACE FUNCTION')
-  if (kind === 'other') return sql
-  return sql.replace(/(^CREATE (?:\w+ )?(?:TABLE|INDEX|SEQUENCE)|ADD COLUMN) (?!IF NOT EXISTS)/, '$1 IF NOT EXISTS ')
+  if (kind === 'routine') return sql.replace('CREATE FUNCTION', 'CREATE OR REPLACE FUNCTION')
+  return kind === 'other' || kind === 'view' ? sql : unlessExists(statement)
 }

@@ -7,8 +7,8 @@ import { integer, single, text } from '../shared/row.js'
 export function createDebeziumStore(executor: SqlExecutor, schema: string): DebeziumStore {
   return {
     async handOver(topic, records, options) {
-      const { quoted } = await engineOf(executor, options)
-      const sql = `SELECT ${quoted(schema)}.hand_over_records(:topic, :records) AS handed_over`
+      const { debezium } = await engineOf(executor, options)
+      const sql = `SELECT ${debezium.handOverFunction(schema)}(:topic, :records) AS handed_over`
       // A repeat would write the records twice. The relay decides on that, as it does for any other destination.
       await executor.execute({ sql, parameters: { topic, records: JSON.stringify(records) }, repeatable: false }, options)
     },

@@ -1,5 +1,3 @@
-import { isGrant, splitList } from './statements.js'
-
 /** The roles that all outboxes of a cluster share. Each outbox has a role of its own for each of them. */
 export const sharedRoleNames = ['outbox_writer', 'outbox_relay', 'outbox_cleanup', 'outbox_monitor', 'outbox_operator'] as const
 
@@ -13,7 +11,7 @@ export interface Grant {
   readonly kind: string
   /** The name of the object, or `*` for the schema. */
   readonly object: string
-  readonly column: string | undefined
+  readonly column?: string | undefined
 }
 
 /** The privileges that the outbox's roles hold in the database. */
@@ -28,22 +26,6 @@ export interface Permissions {
 
 export const grantKey = ({ role, privilege, object, column }: Omit<Grant, 'kind'>): string =>
   `${privilege} on ${object}${column === undefined ? '' : `.${column}`} for ${role}`
-
-/** Reads the `GRANT` statements of schema files. */
-export function parseGrants(statements: readonly string[]): readonly Grant[] {
-  return statements.filter(isGrant).flatMap((sql) => {
-    const plain = sql.replaceAll(/\s+/g, ' ').replaceAll('outbox.', '')
-    const [, privileges = '', kind = 'TABLE', objects = '', roles = ''] =
-      /^GRANT (.+?) ON (?:(FUNCTION|PROCEDURE|SCHEMA) )?(.+) TO (.+)$/.exec(plain) ?? []
-    const names = kind === 'SCHEMA' ? ['*'] : splitList(objects).map((object) => object.replace(/ ?\(.*/, ''))
-    return splitList(privileges).flatMap((item) => {
-      const [privilege = '', ...columns] = item.match(/\w+/g) ?? []
-      return (columns.length === 0 ? [undefined] : columns).flatMap((column) =>
-        names.flatMap((object) => splitList(roles).map((role) => ({ role, privilege, kind, object, column }))),
-      )
-    })
-  })
-}
 
 export interface GrantChanges {
   readonly missing: readonly Grant[]

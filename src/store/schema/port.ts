@@ -3,7 +3,8 @@ import type { DatabaseUser } from '../../core/model/database-user.js'
 import type { Deadline } from '../../core/model/deadline.js'
 import type { SqlDatabase, SqlExecutor, SqlStatement } from '../../core/ports/index.js'
 import type { Grant, Permissions } from './grants.js'
-import type { IndexDefinition, SchemaStatement } from './statements.js'
+import type { Release } from './manifest.js'
+import type { ColumnDefinition, IndexDefinition, SchemaStatement } from './statements.js'
 
 /** One SQL file of the schema. */
 export interface SchemaFile {
@@ -14,8 +15,9 @@ export interface SchemaFile {
   /** The SHA-256 of the text, in hexadecimal. */
   readonly checksum: string
   readonly text: string
-  /** The statements of the text, without comments. */
-  readonly statements: readonly string[]
+  /** The statements of the text, without comments and without the grants. */
+  readonly statements: readonly SchemaStatement[]
+  readonly grants: readonly Grant[]
 }
 
 /** All files that define the outbox in one release. */
@@ -57,7 +59,7 @@ export type PlanFile = (executor: SqlExecutor, file: SchemaFile, isRecorded: boo
 /** The part of installing and upgrading that differs between the databases. */
 export interface MigrationEngine {
   split(sql: string): readonly string[]
-  /** Says what each statement of a file creates. Grants are left out. */
+  /** Returns the statements of a file in the form in which this engine runs and recognises them. */
   describe(file: SchemaFile): readonly SchemaStatement[]
   /** Throws `SchemaError` if the server's version or settings do not fit. */
   requireSettings(context: MigrationContext): Promise<void>
@@ -84,7 +86,7 @@ export interface MigrationEngine {
   buildIndex(context: MigrationContext, statements: readonly string[]): Promise<void>
   requiredState(schema: string): readonly RequiredState[]
   /** Returns the clause of `ALTER TABLE` that gives an existing column its definition back. */
-  restoreColumn(name: string, definition: string): string
+  restoreColumn(column: ColumnDefinition): string
   readPermissions(context: MigrationContext): Promise<Permissions>
   /** Returns the statements that create the roles and apply `grants`. Without `current`, they are for a script. */
   grantStatements(
@@ -99,7 +101,7 @@ export interface MigrationEngine {
   makeUsers(context: MigrationContext, users: readonly DatabaseUser[]): Promise<void>
   checkUser(context: MigrationContext, user: DatabaseUser): Promise<void>
   /** Renders steps as a script for the database's own client. The script of an upgrade can be repeated. */
-  script(schema: string, steps: readonly ScriptStep[], purpose: 'install' | 'upgrade'): string
+  script(schema: string, steps: readonly ScriptStep[], purpose: 'install' | 'upgrade', releases: readonly Release[]): string
 }
 
 export interface ScriptStep {

@@ -1,11 +1,20 @@
-// Reads from our own SQL files what they create, so that the files are the only definition of the schema.
-// This is no general SQL parser: it knows the forms that docs/reference/add-a-migration.md allows.
+import type { Grant } from './grants.js'
 
 export interface ColumnDefinition {
   readonly table: string
   readonly name: string
-  /** Everything that follows the name. */
-  readonly definition: string
+  /** The type as `Catalogue` spells it. */
+  readonly type: string
+  /** The collation, unless it is the default one. */
+  readonly collation?: string | undefined
+  readonly isNullable: boolean
+  /** The SQL of the default value. */
+  readonly default?: string | undefined
+  /** The clause that numbers the rows, such as `AUTO_INCREMENT`. */
+  readonly identity?: string | undefined
+  /** Any other clause of the column, such as the expression that generates it. */
+  readonly attributes?: string | undefined
+  readonly checks?: readonly string[] | undefined
 }
 
 export interface IndexDefinition {
@@ -16,17 +25,25 @@ export interface IndexDefinition {
   readonly definition: string
 }
 
-export interface SchemaStatement {
-  readonly sql: string
+/** What a statement did to the catalogue when `npm run schema` ran it. */
+export interface StatementEffect {
   /** What the statement creates. A statement of kind `other` is run whenever its file is, so it must be repeatable. */
   readonly kind: 'table' | 'column' | 'index' | 'sequence' | 'view' | 'routine' | 'trigger' | 'other'
   readonly name: string
-  readonly columns?: readonly ColumnDefinition[]
-  readonly indexes?: readonly IndexDefinition[]
-  /** Whether the file asks for this index to be built outside its transaction. */
-  readonly isConcurrent?: boolean
+  readonly columns?: readonly ColumnDefinition[] | undefined
+  readonly indexes?: readonly IndexDefinition[] | undefined
   /** The columns of a table's primary key, in parentheses. */
   readonly primaryKey?: string | undefined
+  /** Set to the table of a PostgreSQL trigger if the statement only makes it fire in the replica role too. */
+  readonly enablesAlwaysOn?: string | undefined
+  /** Set for a `GRANT`, which the migrator does not run as it stands. */
+  readonly grants?: readonly Grant[] | undefined
+}
+
+export interface SchemaStatement extends StatementEffect {
+  readonly sql: string
+  /** Whether the file asks for this index to be built outside its transaction. */
+  readonly isConcurrent?: boolean
   /** The catalogue key that exists only if the object has this very text, where the database can tell. */
   readonly fingerprint?: string
   /** Matches the names of older triggers that this one replaces. */
@@ -36,93 +53,25 @@ export interface SchemaStatement {
 export const plainStatement = (sql: string): SchemaStatement => ({ sql, kind: 'other', name: '' })
 
 /** The key under which the catalogue lists what a statement creates. */
-export const catalogueKey = ({ kind, name }: SchemaStatement): string => `${kind} ${name}`
+export const catalogueKey = ({ kind, name }: StatementEffect): string => `${kind} ${name}`
 
-export const isGrant = (sql: string): boolean => sql.startsWith('GRANT ')
-
-/** Describes the statements of one file, except for its grants. */
-export function describeStatements(statements: readonly string[]): readonly SchemaStatement[] {
-  const described = statements.filter((sql) => !isGrant(sql)).map(describeStatement)
-  // The first rows of a table are part of creating it. Later, `RequiredState` looks after them.
-  return described.map((statement) => {
-    const name = /^INSERT (?:IGNORE )?INTO (?:outbox\.)?(\w+)/.exec(statement.sql)?.[1]
-    const table = described.find((other) => other.kind === 'table' && other.name === name)
-    return table === undefined ? statement : { sql: statement.sql, kind: 'table', name: table.name }
-  })
+/** Returns the SQL that follows a column's name in a table's definition. */
+export function columnSql(column: ColumnDefinition): string {
+  const { type, collation, identity, attributes, isNullable, checks = [] } = column
+  return [
+    type,
+    ...(collation === undefined ? [] : [`COLLATE ${collation}`]),
+    ...[identity, attributes].filter((clause) => clause !== undefined),
+    ...(isNullable ? [] : ['NOT NULL']),
+    ...(column.default === undefined ? [] : [`DEFAULT ${column.default}`]),
+    ...checks,
+  ].join(' ')
 }
 
-function describeStatement(sql: string): SchemaStatement {
-  const plain = sql
-    .replaceAll(/\s+/g, ' ')
-    .replaceAll(/\boutbox\.|\b(?:IF NOT EXISTS|OR REPLACE|CONCURRENTLY) |, ?(?:ALGORITHM|LOCK) ?= ?\w+/g, '')
-
-  const index =
-    /^CREATE (?<unique>UNIQUE )?INDEX (?<name>\w+) ON (?<table>\w+) (?<definition>.*)/.exec(plain) ??
-    /^ALTER TABLE (?<table>\w+) ADD (?<unique>UNIQUE )?(?:KEY|INDEX) (?<name>\w+) (?<definition>.*)/.exec(plain)
-  if (index !== null) {
-    const { unique, name = '', table = '', definition = '' } = index.groups ?? {}
-    return {
-      sql,
-      kind: 'index',
-      name: `${table}.${name}`,
-      indexes: [{ table, name, isUnique: unique !== undefined, definition }],
-    }
-  }
-
-  const column = /^ALTER TABLE (\w+) ADD COLUMN (\w+) (.*)/.exec(plain)
-  if (column !== null) {
-    const [, table = '', name = '', definition = ''] = column
-    return { sql, kind: 'column', name: `${table}.${name}`, columns: [{ table, name, definition }] }
-  }
-
-  const [, word = '', name = ''] = /^CREATE (?:UNLOGGED )?(\w+) (\w+)/.exec(plain) ?? []
-  if (word === 'TABLE') return describeTable(sql, name, plain)
-  const kind = kindsByKeyword[word]
-  return kind === undefined ? plainStatement(sql) : { sql, kind, name }
-}
-
-const kindsByKeyword: Readonly<Record<string, SchemaStatement['kind']>> = {
-  SEQUENCE: 'sequence',
-  VIEW: 'view',
-  FUNCTION: 'routine',
-  PROCEDURE: 'routine',
-  TRIGGER: 'trigger',
-}
-
-function describeTable(sql: string, table: string, plain: string): SchemaStatement {
-  const columns: ColumnDefinition[] = []
-  const indexes: IndexDefinition[] = []
-  let primaryKey: string | undefined
-  for (const element of splitList(plain.slice(plain.indexOf('(') + 1))) {
-    const index = /^(UNIQUE )?KEY (\w+) (.*)/.exec(element)
-    const column = /^([a-z_]\w*) (.*)/.exec(element)
-    if (index !== null) {
-      indexes.push({ table, name: index[2] ?? '', isUnique: index[1] !== undefined, definition: index[3] ?? '' })
-    } else if (column !== null) {
-      const [, name = '', definition = ''] = column
-      columns.push({ table, name, definition })
-      if (definition.includes('PRIMARY KEY')) primaryKey = `(${name})`
-    } else {
-      primaryKey ??= /PRIMARY KEY (\(.*?\))/.exec(element)?.[1]
-    }
-  }
-  return { sql, kind: 'table', name: table, columns, indexes, primaryKey }
-}
-
-/** Splits at commas outside strings and parentheses, and stops at a closing parenthesis that has no opening one. */
-export function splitList(text: string): readonly string[] {
-  const items: string[] = []
-  let item = ''
-  let depth = 0
-  for (const [token] of text.matchAll(/'[^']*'|[(),]|[^'(),]+/g)) {
-    if (token === '(') depth += 1
-    if (token === ')' && --depth < 0) break
-    if (token === ',' && depth === 0) {
-      items.push(item.trim())
-      item = ''
-    } else {
-      item += token
-    }
-  }
-  return [...items, item.trim()]
+/** Makes a statement that creates a table, column, index or sequence do nothing if that exists. */
+export function unlessExists({ kind, sql }: SchemaStatement): string {
+  const keyword = kind === 'column' ? 'ADD COLUMN' : kind.toUpperCase()
+  // The statement that inserts the first rows of a table has the table's kind too.
+  const isDefinition = sql.startsWith('CREATE ') || kind === 'column'
+  return isDefinition && !sql.includes('IF NOT EXISTS') ? sql.replace(keyword, `${keyword} IF NOT EXISTS`) : sql
 }

@@ -2,9 +2,9 @@ import coerce from 'semver/functions/coerce.js'
 import lt from 'semver/functions/lt.js'
 import { SqlError } from '../../core/model/errors.js'
 import type { OutboxMeta, OutboxStore, SqlCallOptions } from '../../core/ports/index.js'
+import { schemaVersion } from '../generated.js'
 
-/** The number of the newest migration of this release: the relay runs on this schema, or a later one that admits it. */
-export const schemaVersion = 9
+export { schemaVersion }
 
 export type SchemaCheck = { readonly ok: true } | { readonly ok: false; readonly reason: string }
 

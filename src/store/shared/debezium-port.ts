@@ -6,6 +6,8 @@ export interface DebeziumStatements {
   trigger(schema: string): SqlStatement
   createTrigger(schema: string, generation: string): string
   dropTrigger(schema: string): string
+  /** Returns the qualified name of the function that writes a relay's records to the feed. */
+  handOverFunction(schema: string): string
   /** `settings` is a JSON array of objects with the other columns of `debezium_destinations`. */
   insertSettings(schema: string, generation: string, settings: string): SqlStatement
   /** Selects the `name`, `state` and `lag_bytes` of the connector's slot, on an engine that has replication slots. */

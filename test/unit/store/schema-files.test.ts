@@ -1,57 +1,91 @@
-import { createHash } from 'node:crypto'
+import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { schemaVersion } from '../../../src/store/shared/check-schema.js'
+import { shortChecksumOf } from '../../../scripts/schema/release-record.js'
+import { routinesIn, shortHashOf } from '../../../scripts/schema/routines.js'
+import { relayVersion } from '../../../src/core/model/version.js'
+import { mysqlRoutines, schemaVersion } from '../../../src/store/generated.js'
+import { splitStatements } from '../../../src/store/postgres/split-statements.js'
 import {
-  allFiles,
   readFunctions,
   readInboxMigrations,
+  readManifest,
   readMigrations,
-  readSchemaDefinition,
+  readSqlSources,
 } from '../../../src/store/schema-files.js'
-import { splitStatements } from '../../../src/store/postgres/split-statements.js'
+import { isInstalledIn } from '../../../src/store/schema/manifest.js'
 
 const files = [...readMigrations(), ...readFunctions(), ...readInboxMigrations()]
+const manifest = readManifest()
 
-/** Add a line for each new migration. Never change a line that is on `main`. */
-const checksumsByVersion: Readonly<Record<number, string>> = {
-  8: '6e5b5b78bcb84b50',
-  9: 'e109f8859f82aaa0',
-}
-
-describe('the schema files', () => {
-  test('change only together with a new numbered migration, which keeps an older migrator from undoing the change', () => {
-    const checksums = (['postgres', 'mysql'] as const).flatMap((engine) =>
-      allFiles(readSchemaDefinition(engine)).map(({ checksum }) => checksum),
-    )
-    const checksum = createHash('sha256').update(checksums.join()).digest('hex').slice(0, 16)
-    expect(checksum, 'see docs/reference/add-a-migration.md').toBe(checksumsByVersion[schemaVersion])
+describe.each(['postgres', 'mysql'] as const)('the SQL files of %s', (engine) => {
+  test('are those that the manifest was generated from', () => {
+    const sources = Object.values(readSqlSources(engine, mysqlRoutines)).flat()
+    expect(
+      sources.map((source) => `${source.path} ${shortChecksumOf(source)}`),
+      'run "npm run schema"',
+    ).toEqual(Object.entries(manifest.files[engine]).map(([path, { checksum }]) => `${path} ${checksum}`))
   })
 
   test('are numbered from 1 without a gap, up to the version that the relay asks for', () => {
-    const versions = readMigrations().map(({ version }) => version)
+    const versions = readMigrations(engine).map(({ version }) => version)
     expect(versions).toEqual(versions.map((_, index) => index + 1))
     expect(versions).toHaveLength(schemaVersion)
   })
 
-  test('create what their names say, and replace it if it is there; the privileges come last', () => {
-    const functions = [...readFunctions()]
-    expect(functions.pop()?.name).toBe('rights.sql')
-    for (const { name, statements } of functions) {
-      const own = /^functions\/(\w+)\.sql$/.exec(name)?.[1] ?? '?'
-      expect(statements.join('\n')).toMatch(new RegExp(`(^|\\n)CREATE OR REPLACE (FUNCTION|VIEW) ${own}\\b`))
+  test('create what their names say', () => {
+    for (const { name, statements } of readFunctions(engine).filter((file) => file.name !== 'rights.sql')) {
+      const own = name.replace(/.*\/|\.sql/g, '')
+      const installed = engine === 'mysql' && name.startsWith('functions/') ? manifest.mysqlRoutines[own] : undefined
+      expect(statements.map((statement) => statement.name)).toContain(installed ?? own)
     }
   })
 
+  test('are all recorded by a release', () => {
+    const unrecorded = readFunctions(engine).filter((file) => !isInstalledIn(manifest.releases, schemaVersion, engine, file))
+    expect(unrecorded.map(({ name }) => name)).toEqual([])
+  })
+})
+
+describe('each release that changes SQL', () => {
+  test('has a new numbered migration, which keeps an older migrator from undoing the change', () => {
+    const versions = manifest.releases.map((release) => release.schemaVersion)
+    expect(versions).toEqual([...new Set(versions)].sort((a, b) => a - b))
+    expect(versions.at(-1)).toBe(schemaVersion)
+  })
+
+  test('has a section of the changelog that says what changed', () => {
+    const changelog = readFileSync('CHANGELOG.md', 'utf8')
+    for (const version of [...manifest.releases.map((release) => release.version), relayVersion]) {
+      expect(changelog).toMatch(new RegExp(`^## ${version}.*\\s+(?!## )\\S`, 'm'))
+    }
+  })
+
+  test('keeps its MySQL routines in every later release', () => {
+    const installed = routinesIn(readFunctions('mysql').map(({ text }) => text))
+    expect(installed.map((routine) => `${routine.name} ${shortHashOf(routine)}`).sort()).toEqual(
+      manifest.releases.flatMap((release) => Object.entries(release.mysqlRoutines).map((entry) => entry.join(' '))).sort(),
+    )
+  })
+})
+
+describe("PostgreSQL's functions", () => {
+  test('replace the installed ones', () => {
+    const creations = readFunctions().flatMap(({ statements }) =>
+      statements.filter(({ kind }) => ['routine', 'view'].includes(kind)),
+    )
+    expect(creations.filter(({ sql }) => !sql.startsWith('CREATE OR REPLACE')).map(({ name }) => name)).toEqual([])
+  })
+
   test('run with the privileges of the owner only where the path is their own', () => {
-    for (const { statements } of readFunctions().filter(({ statements: [create] }) => create?.includes('SECURITY DEFINER'))) {
-      expect(statements[0]).toContain('SET search_path FROM CURRENT')
+    for (const { sql } of files.flatMap(({ statements }) => statements).filter((one) => one.sql.includes('SECURITY DEFINER'))) {
+      expect(sql).toContain('SET search_path FROM CURRENT')
     }
   })
 
   test('hold nothing that the Data API could take for a parameter, and no statement beyond 65,536 characters', () => {
-    for (const statement of files.flatMap(({ statements }) => statements)) {
-      expect(statement).not.toMatch(/:\w/)
-      expect(statement.length).toBeLessThan(65_536)
+    for (const { sql } of files.flatMap(({ statements }) => statements)) {
+      expect(sql).not.toMatch(/:\w/)
+      expect(sql.length).toBeLessThan(65_536)
     }
   })
 })

@@ -12,7 +12,8 @@ import type { EngineName } from '../../../src/store/shared/engine-name.js'
 import { readMeta } from '../../../src/store/queries/meta.js'
 import { inspectSchema } from '../../../src/store/migrate/inspect.js'
 import { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'
-import { readSchemaDefinition, schemaFile } from '../../../src/store/schema-files.js'
+import { readManifest, readSchemaDefinition, schemaFile } from '../../../src/store/schema-files.js'
+import type { StatementEffect } from '../../../src/store/schema/statements.js'
 import { inboxSql, schemaSql } from '../../../src/store/migrate/schema-sql.js'
 import { readRoleNames } from '../../../src/store/migrate/users.js'
 import type { ServedDataApi } from '../../support/data-api.js'
@@ -62,11 +63,19 @@ export function convergenceRig(
       return createDataApiDatabase({ client, ...api, secretArn: api.secretFor(user) })
     },
     /** The schema of a later release: one more migration, and function files whose text is edited. */
-    laterRelease: (migration: string, edits: Readonly<Record<string, (text: string) => string>>) => {
+    laterRelease: (
+      migration: { sql: string; effects: StatementEffect[] },
+      edits: Readonly<Record<string, (text: string) => string>>,
+      addedEffects: Readonly<Record<string, StatementEffect[]>> = {},
+    ) => {
       const { migrations, functions, grants } = readSchemaDefinition(engine)
+      const files = readManifest().files[engine]
+      const later = schemaFile(engine, 'later.sql', migration.sql, migration.effects)
       return {
-        migrations: [...migrations, { ...schemaFile(engine, 'later.sql', migration), version: migrations.length + 1 }],
-        functions: functions.map(({ name, text }) => schemaFile(engine, name, edits[name]?.(text) ?? text)),
+        migrations: [...migrations, { ...later, version: migrations.length + 1 }],
+        functions: functions.map(({ name, text }) =>
+          schemaFile(engine, name, edits[name]?.(text) ?? text, [...files[name]!.effects, ...(addedEffects[name] ?? [])]),
+        ),
         grants,
       }
     },

@@ -1,56 +1,117 @@
--- A relay claims events: from the queues of p_destinations (JSON list) that are not paused, at most p_rows and about p_bytes together.
--- If events are due with which 1 to p_crashes relays in a row ended, the claim brings some of these and nothing else, from no other
--- destination. Should they end this relay too, no innocent event is blamed.
--- The same token again, after a lost answer, returns the same events; the first p_rows of each queue, if the answer was too large.
--- Returns a JSON list of lists (id, destination, seq, attempts, tries, crashes, others_accepted, skips, replay_id, again, due_at_ms,
--- failures); the caller joins it with events.
-CREATE FUNCTION outbox.claim(p_token CHAR(36), p_relay VARCHAR(255), p_destinations LONGTEXT, p_crashes INT, p_rows INT, p_bytes INT, p_lease_ms INT)
-RETURNS JSON MODIFIES SQL DATA
+-- Leases due events to a relay, from the queues in p_destinations (a JSON array of names) that are not paused. A claim holds at
+-- most p_max_rows events and about p_max_bytes.
+--
+-- An event is a suspect if a relay crashed while holding it. If suspects with at most p_max_crashes crashes are due, the claim
+-- returns some of them and nothing else, so that another crash casts no suspicion on other events.
+--
+-- A repeated call with the same token returns the same events, cut to p_max_rows for each queue.
+--
+-- Returns a JSON array with one object for each event, or NULL if there is none. The caller joins it with the table events.
+CREATE FUNCTION outbox.claim(
+  p_token CHAR(36),
+  p_relay VARCHAR(255),
+  p_destinations LONGTEXT,
+  p_max_crashes INT,
+  p_max_rows INT,
+  p_max_bytes INT,
+  p_lease_ms INT
+)
+RETURNS JSON
+MODIFIES SQL DATA
 BEGIN
-  DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
-  DECLARE v_rows INT DEFAULT p_rows;    -- what there is still room for
-  DECLARE v_bytes INT DEFAULT p_bytes;
-  DECLARE v_name VARCHAR(255);
-  DECLARE v_crashes, v_leases INT;
-  DECLARE v_done BOOLEAN DEFAULT FALSE;
-  DECLARE v_answer JSON;
-  DECLARE queues CURSOR FOR
-    SELECT d.name, s.crashes FROM destinations d JOIN (SELECT 0 AS crashes UNION SELECT p_crashes) s
-     WHERE d.name MEMBER OF (p_destinations) AND d.paused_until <= v_now
-       AND (SELECT q.bytes FROM queue q FORCE INDEX (queue_next)
-             WHERE q.destination = d.name AND q.suspect = (s.crashes > 0) AND q.crashes <= s.crashes AND q.next_at <= v_now LIMIT 1) IS NOT NULL
-     ORDER BY s.crashes DESC, (SELECT MAX(l.taken_at) FROM leases l WHERE l.destination = d.name), d.name;   -- they take turns
-  DECLARE CONTINUE HANDLER FOR NOT FOUND SET v_done = TRUE;
-  CALL doors(JSON_ARRAY_APPEND(p_destinations, '$', ''));
+  DECLARE c_unrouted VARCHAR(255) DEFAULT '';
 
-  SELECT COUNT(*) INTO v_leases FROM leases l WHERE l.token = p_token;
-  IF v_leases > 0 THEN
-    UPDATE leases l FORCE INDEX (leases_token)
-       SET l.events = (SELECT JSON_ARRAYAGG(f.seq) FROM (SELECT e.seq FROM JSON_TABLE(l.events, '$[*]' COLUMNS (seq BIGINT PATH '$')) e ORDER BY e.seq LIMIT p_rows) f)
-     WHERE l.token = p_token AND JSON_LENGTH(l.events) > p_rows;
+  DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
+  DECLARE v_destinations JSON DEFAULT p_destinations;
+  DECLARE v_rows_left INT DEFAULT p_max_rows;
+  DECLARE v_bytes_left INT DEFAULT p_max_bytes;
+  DECLARE v_destination VARCHAR(255);
+  DECLARE v_max_crashes INT;
+  DECLARE v_is_repeat, v_no_more_queues BOOLEAN DEFAULT FALSE;
+  DECLARE v_claimed JSON;
+
+  -- Suspects come first. Destinations take turns, beginning with the one that was claimed from longest ago.
+  DECLARE due_queues CURSOR FOR
+    SELECT destination.name, lane.max_crashes
+    FROM destinations destination
+    CROSS JOIN (SELECT 0 AS max_crashes UNION SELECT p_max_crashes) lane
+    WHERE destination.name MEMBER OF (v_destinations)
+      AND destination.paused_until <= v_now
+      AND has_due_events(destination.name, lane.max_crashes > 0)
+    ORDER BY
+      lane.max_crashes DESC,
+      (SELECT MAX(lease.taken_at) FROM leases lease WHERE lease.destination = destination.name),
+      destination.name;
+  DECLARE CONTINUE HANDLER FOR NOT FOUND SET v_no_more_queues = TRUE;
+
+  -- Take the destination locks before reading anything: the function's only snapshot begins with its first SELECT.
+  CALL doors(JSON_ARRAY_APPEND(v_destinations, '$', c_unrouted));
+
+  SELECT COUNT(*) > 0
+  INTO v_is_repeat
+  FROM leases lease
+  WHERE lease.token = p_token;
+
+  IF v_is_repeat THEN
+    -- The relay asks for fewer rows if the first response was too large.
+    UPDATE leases lease FORCE INDEX (leases_token) -- A scan would lock the leases of other destinations.
+    SET lease.events = (
+      SELECT JSON_ARRAYAGG(kept.seq)
+      FROM (
+        SELECT leased.seq
+        FROM JSON_TABLE(lease.events, '$[*]' COLUMNS (seq BIGINT PATH '$')) leased
+        ORDER BY leased.seq
+        LIMIT p_max_rows
+      ) kept
+    )
+    WHERE lease.token = p_token
+      AND JSON_LENGTH(lease.events) > p_max_rows;
   ELSE
     CALL reroute();
-    CALL expire_leases(p_destinations);
-    OPEN queues;
-    FETCH queues INTO v_name, v_crashes;
-    WHILE NOT v_done DO
-      CALL take(p_token, p_relay, v_name, v_crashes, v_rows, v_bytes, p_lease_ms);
-      IF v_rows <= 0 OR v_bytes <= 0 OR v_crashes > 0 AND v_rows < p_rows THEN
-        SET v_done = TRUE;
-      ELSE
-        FETCH queues INTO v_name, v_crashes;
+    CALL expire_leases(v_destinations);
+
+    OPEN due_queues;
+    fill_claim: LOOP
+      FETCH due_queues INTO v_destination, v_max_crashes;
+      IF v_no_more_queues THEN
+        LEAVE fill_claim;
       END IF;
-    END WHILE;
-    CLOSE queues;
+
+      CALL take(p_token, p_relay, v_destination, v_max_crashes, v_rows_left, v_bytes_left, p_lease_ms);
+
+      -- Stop when the claim is full or holds a suspect.
+      IF v_rows_left <= 0 OR v_bytes_left <= 0 OR (v_max_crashes > 0 AND v_rows_left < p_max_rows) THEN
+        LEAVE fill_claim;
+      END IF;
+    END LOOP fill_claim;
+    CLOSE due_queues;
   END IF;
 
-  SELECT JSON_ARRAYAGG(JSON_ARRAY(q.event_id, q.destination, q.seq, q.attempts, q.tries, q.crashes, COALESCE(d.accepted_at > q.tried_at, 0), q.skips,
-           q.replay_id, q.again, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', q.due_at) DIV 1000, d.failures)) INTO v_answer
-    FROM leases l JOIN destinations d ON d.name = l.destination
-    JOIN JSON_TABLE(l.events, '$[*]' COLUMNS (seq BIGINT PATH '$')) e
-    STRAIGHT_JOIN queue q FORCE INDEX (PRIMARY) ON q.seq = e.seq AND q.destination = l.destination
-   WHERE l.token = p_token;
-  RETURN v_answer;
+  SELECT JSON_ARRAYAGG(JSON_OBJECT(
+    'id', queued.event_id,
+    'destination', queued.destination,
+    'seq', queued.seq,
+    'attempts', queued.attempts,
+    'tries', queued.tries,
+    'crashes', queued.crashes,
+    'others_accepted', IF(destination.accepted_at > queued.tried_at, 1, 0),
+    'skips', queued.skips,
+    'replay_id', queued.replay_id,
+    'again', queued.again,
+    'due_at_ms', TIMESTAMPDIFF(MICROSECOND, '1970-01-01', queued.due_at) DIV 1000,
+    'failures', destination.failures
+  ))
+  INTO v_claimed
+  FROM leases lease
+  JOIN destinations destination
+    ON destination.name = lease.destination
+  CROSS JOIN JSON_TABLE(lease.events, '$[*]' COLUMNS (seq BIGINT PATH '$')) leased
+  STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY) -- One lookup for each event, even if the queue seems empty.
+    ON queued.seq = leased.seq
+    AND queued.destination = lease.destination
+  WHERE lease.token = p_token;
+
+  RETURN v_claimed;
 END
 //
 GRANT EXECUTE ON FUNCTION outbox.claim TO outbox_relay

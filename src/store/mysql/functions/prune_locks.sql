@@ -1,8 +1,8 @@
--- Deletes the rows of writer_locks whose last event the next call of cleanup_v2() will delete. If no event is past retention, it
+-- Deletes the rows of writer_locks whose last event the next call of cleanup() will delete. If no event is past retention, it
 -- looks for rows without any event instead. Deleting a row that nobody holds is always safe: the next writer inserts it again.
 --
 -- An event with an idempotency key is deleted here, together with its row. Without the row, the trigger prepare_event would miss
--- a repeat of the key, and the unique index would reject it with a gap lock. cleanup_v2() then deletes the event's receipts.
+-- a repeat of the key, and the unique index would reject it with a gap lock. cleanup() then deletes the event's receipts.
 --
 -- It never waits for a writer and locks no gap. That takes SKIP LOCKED and READ COMMITTED, neither of which a function can use.
 -- STRAIGHT_JOIN and FORCE INDEX make each join and subquery one lookup for each key, whatever the statistics say.

@@ -1,0 +1,223 @@
+// The comments of the schema dumps, for both engines. They are here because a released migration cannot be edited.
+
+export interface TableComments {
+  readonly table: string
+  readonly columns: Readonly<Record<string, string>>
+}
+
+const inboxColumns = {
+  event_id: "The event's id.",
+  replay_id: 'The id of a replay that is meant to take effect again, or an empty string.',
+  call_id: 'Lets an INSERT that was sent twice recognise its own row.',
+  handled_at: 'When the event was handled.',
+}
+
+/** The dumps list the tables in this order. A table or column that an engine lacks is left out there. */
+export const tableComments: Readonly<Record<string, TableComments>> = {
+  events: {
+    table: 'An event as a service wrote it. It is never updated, and cleanup deletes it after retention.',
+    columns: {
+      id: 'A UUID, by default of version 7. Every delivery of the event carries it.',
+      event_type: 'Selects the route.',
+      event_version: 'The version of the payload format.',
+      aggregate_type: 'The kind of entity that the event is about.',
+      aggregate_id: 'The id of that entity.',
+      ordering_key: 'Events of one key are delivered in the order of their commits.',
+      destination: 'Overrides the routes.',
+      headers: 'A JSON object.',
+      payload: 'JSON text, which is delivered byte for byte.',
+      idempotency_key: 'Prevents a second event with the same key while this one is stored.',
+      available_at: 'Schedules the event. It is due at once if this is null.',
+      created_at: 'When the event was written.',
+    },
+  },
+  queue: {
+    table: 'An undelivered event at one destination. Whoever changes a queue locks its row in destinations first.',
+    columns: {
+      seq: 'The position in the queue. Within an ordering key it follows the order of the commits.',
+      destination: 'The name of the queue. An empty string is the queue of unrouted events.',
+      event_id: 'Refers to events.id.',
+      next_at: 'When the event may be claimed. It is null while the event is parked behind the head of its key, or has failed.',
+      due_at: "The event's age counts from here.",
+      event_type: 'A copy of events.event_type.',
+      failed_at: 'When the event failed. It then waits for an operator.',
+      ordering_key: 'The key whose order the event keeps. It is null for a scheduled event, and for one that left its key.',
+      skips: 'Whether its key continues without the event if it fails.',
+      bytes: 'What the event adds to the response of a claim.',
+      attempts: 'The number of attempts that were charged against maxAttempts.',
+      tries: 'The number of all attempts, including those during outages.',
+      tried_at: 'When the last attempt was settled.',
+      crashes: 'The number of consecutive relays that crashed while they held the event.',
+      suspect: 'Whether it may be a poison event.',
+      replay_id: 'The replay that queued the event.',
+      again: "Whether consumers' inboxes handle this replay although they have handled the original.",
+      acknowledged: 'Whether an operator has silenced its alarms.',
+      last_error_code: 'The error code of the last attempt.',
+      last_error: 'The error message of the last attempt.',
+    },
+  },
+  destinations: {
+    table: 'A destination and its health. Its row is the destination lock, and several are locked in the order of their names.',
+    columns: {
+      name: 'The name from the configuration. An empty string stands for unrouted events.',
+      configured: 'Whether the current deployment has this destination.',
+      target: 'The queue, topic, bus or URL behind it, for display.',
+      paused_until: "No relay claims its events before this time. An operator's pause lasts until the year 9999.",
+      failures: 'The number of consecutive pauses. It is 0 while the destination is healthy.',
+      error_code: 'The error code behind the last pause.',
+      error: 'The error message behind the last pause.',
+      accepted_at: 'The time of the latest claim from which it accepted an event.',
+    },
+  },
+  routes: {
+    table: "One destination of a route. The route with the lowest place that matches an event's type applies.",
+    columns: {
+      place: 'The position of the route in the configuration.',
+      event_type: 'A LIKE pattern.',
+      destination: 'Refers to destinations.name.',
+      skips: 'Whether a key continues without an event that failed.',
+    },
+  },
+  leases: {
+    table: 'The events that one claim holds in one queue. A claim therefore writes nothing to the rows of its events.',
+    columns: {
+      token: 'Identifies the claim, so that a repeated call returns the same events.',
+      destination: 'Refers to destinations.name.',
+      relay: 'The pass that made the claim.',
+      taken_at: 'When the claim was made.',
+      until: 'When the lease expires. The events that it still holds then become suspects.',
+      events: 'The events that are not settled yet: their ids on PostgreSQL, and their seq on MySQL.',
+    },
+  },
+  receipts: {
+    table: 'A delivery, or another exit from a queue. A replayed event has several.',
+    columns: {
+      event_id: 'Refers to events.id.',
+      destination: 'The queue that the event left.',
+      at: 'When it left. A replay keeps the order of these times.',
+      outcome: 'How it left. The outcome "failed" records a failure that was then redriven.',
+      attempts: 'The number of all attempts, including a successful one.',
+      replay_id: 'The replay that had queued the event.',
+      broker_message_id: "The destination's id for the delivered message.",
+      error_code: 'The error code of the last attempt that did not succeed.',
+      error: 'The error message of that attempt.',
+      seq: 'A copy of queue.seq.',
+      event_type: 'A copy of queue.event_type.',
+      ordering_key: 'A copy of queue.ordering_key.',
+      act_id: "Refers to audit.id, if an operator's action caused the exit.",
+    },
+  },
+  key_locks: {
+    table:
+      'On PostgreSQL, the lock on an ordering key, which other transactions never see. On MySQL, only transactions that began ' +
+      'before the upgrade from 0.1.0 use it.',
+    columns: { ordering_key: 'The locked key.', slot: "One of 1,024 locks, chosen by the key's CRC32." },
+  },
+  writer_locks: {
+    table: 'The lock row and the guard row of each ordering key and idempotency key in use. It must have no secondary index.',
+    columns: {
+      bucket: "The key's CRC32 modulo 1,024, which spreads similar keys over many gaps of the index.",
+      kind: 'Either "ordering" or "idempotency".',
+      lock_key: 'The key.',
+      is_lock: 'False for the guard row, which keeps other keys out of the gap before the lock row.',
+      queued_at: 'When the trigger hand_over last left an event of this key to the relay.',
+    },
+  },
+  snapshot_probe: {
+    table: 'Always empty. Reading it fails in a transaction whose snapshot is older than writer_locks.',
+    columns: { id: 'Unused.' },
+  },
+  debezium_feed: {
+    table: "A Kafka record. It is deleted by the transaction that inserts it, so it shows only in the database's log.",
+    columns: {
+      id: 'Identifies the row to delete.',
+      route: 'The topic, followed by "/traced" if the record has a traceparent.',
+      record_key: "The record's key.",
+      record_value: "The record's value.",
+      content_type: "The record's content type.",
+      event_id: "The event's id.",
+      event_type: "The event's type.",
+      traceparent: "The event's trace context.",
+    },
+  },
+  debezium_destinations: {
+    table: 'The settings of the trigger hand_over for one destination of type debezium.',
+    columns: {
+      generation: 'The trigger uses only the settings of the generation that it was created with.',
+      name: 'Refers to destinations.name.',
+      topic: 'The Kafka topic.',
+      source: 'The CloudEvents source, or null if the payload is sent alone.',
+      max_bytes: 'The size of the largest record.',
+    },
+  },
+  audit: {
+    table: "An entry of the audit log, which records operators' actions.",
+    columns: {
+      id: 'Numbers the entries.',
+      at: 'When the action ran.',
+      actor: 'Who ran it.',
+      action: 'The name of the action.',
+      reason: 'The reason that the operator gave.',
+      filter: 'The filter that selected its events.',
+      request: 'Identifies the call, so that a repeated one changes nothing.',
+      event_ids: 'The events that it changed.',
+      destinations: 'Where each of these events was afterwards.',
+      events: 'The number of events that it changed.',
+    },
+  },
+  audit_events: {
+    table: 'An event that an action changed.',
+    columns: { event_id: 'Refers to events.id.', act_id: 'Refers to audit.id.', destination: 'Where the event was afterwards.' },
+  },
+  passes: {
+    table: 'The heartbeat of a relay pass or a cleanup pass. It is kept for a week.',
+    columns: {
+      id: 'Identifies the pass. On Lambda it is the request id.',
+      kind: 'Either "relay" or "cleanup".',
+      version: 'The release that ran it.',
+      started_at: 'When it started.',
+      ended_at: 'When it finished. It is null if the pass is still running, or was killed.',
+      totals: 'Counts its work.',
+    },
+  },
+  slots: {
+    table: 'The permission for one helper or restart. The number of slots bounds them across all relays.',
+    columns: {
+      kind: 'Either "helper" or "restart".',
+      number: 'Numbers the slots of a kind.',
+      holder: 'The invocation that holds the slot.',
+      started: 'False while the slot is only reserved for an invocation that has yet to start.',
+      held_until: 'When the slot is free again.',
+    },
+  },
+  meta: {
+    table: 'The only row describes this outbox.',
+    columns: {
+      one: 'Allows only one row.',
+      schema_version: 'The number of the newest migration, once the whole upgrade has been applied.',
+      min_relay_version: 'An older relay refuses to run.',
+      installation: 'The deployment that delivers from this outbox.',
+      shared_roles: "Whether the roles that all outboxes share have privileges on this one. The outbox's own roles always do.",
+    },
+  },
+  migrations: {
+    table: 'An SQL file that the migrator has applied.',
+    columns: {
+      name: "The file's name.",
+      version: 'The number of a migration. It is null for a function file.',
+      checksum: 'The SHA-256 of its text.',
+      applied_at: 'When it was last applied.',
+    },
+  },
+  inbox_events: {
+    table: "In a consumer's database: an event that a named consumer has handled, written in the transaction of its effect.",
+    columns: { consumer: "The consumer's name.", ...inboxColumns },
+  },
+  inbox: {
+    table: "In a consumer's database: the same for one consumer without a name.",
+    columns: {
+      ...inboxColumns,
+      queue_arn: 'The queue that delivered the event. It reveals two consumers that share this table.',
+    },
+  },
+}

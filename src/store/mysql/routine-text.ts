@@ -1,0 +1,61 @@
+// MySQL cannot replace a routine in one statement, and code of an earlier release may call it at any time. So the sources in
+// `functions/` use plain names, and each routine is installed under a name that changes whenever its statements do.
+
+/** Maps the plain name of each routine to its installed name. */
+export type RoutineNames = Readonly<Record<string, string>>
+
+/** Matches a comment, a string, a quoted name, a word, white space or any other character. */
+const token = /--[^\n]*|'(?:[^'\\]|\\[^])*'|`[^`]*`|\w+|\s+|[^]/g
+
+const tokensOf = (sql: string): readonly string[] => sql.match(token) ?? []
+const isCode = (text: string): boolean => text.trim() !== '' && !text.startsWith('--')
+
+/** Returns the tokens that decide what a statement does, which leaves out comments and white space. */
+export const codeOf = (sql: string): readonly string[] => tokensOf(sql).filter(isCode)
+
+/** Splits a file at the lines that hold only `//`. Each part keeps its comments. */
+export const partsOf = (sql: string): readonly string[] => sql.split(/^\/\/$/m)
+
+/** Splits a file into statements. Comments are left out, because the Data API may misread a quote in one. */
+export function splitStatements(sql: string): readonly string[] {
+  const withoutComments = (part: string): string =>
+    tokensOf(part)
+      .filter((text) => !text.startsWith('--'))
+      .join('')
+  return partsOf(sql)
+    .map((part) => withoutComments(part).trim())
+    .filter((statement) => statement !== '')
+}
+
+/** Replaces the names of the routines that a text creates, grants or calls. Columns, comments and strings stay as they are. */
+export function renameRoutines(sql: string, rename: (name: string) => string | undefined): string {
+  const code = codeOf(sql)
+  const mayNameRoutine = (index: number): boolean => {
+    if (code[index - 1] !== '.') return code[index + 1] === '('
+    return code[index - 2] === 'outbox' && (code[index + 1] === '(' || isRoutineKeyword(code[index - 3]))
+  }
+  let index = 0
+  return tokensOf(sql)
+    .map((text) => (isCode(text) && mayNameRoutine(index++) ? (rename(text) ?? text) : text))
+    .join('')
+}
+
+export const withInstalledNames = (sql: string, names: RoutineNames): string =>
+  renameRoutines(sql, (name) => (Object.hasOwn(names, name) ? names[name] : undefined))
+
+export const isRoutineKeyword = (word: string | undefined): boolean => word === 'FUNCTION' || word === 'PROCEDURE'
+
+const UNICODE = 'CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_bin'
+
+/** Without a character set of its own, a parameter or result takes that of the session's database, which is the service's. */
+export function withUnicodeParameters(createRoutine: string): string {
+  const tokens = [...tokensOf(createRoutine)]
+  const headerLength = tokens.findIndex((text) => ['DATA', 'BEGIN', 'RETURN'].includes(text))
+  for (const [index, text] of tokens.slice(0, headerLength).entries()) {
+    if (!['CHAR', 'VARCHAR', 'TEXT', 'MEDIUMTEXT', 'LONGTEXT'].includes(text)) continue
+    const endOfType = text.endsWith('CHAR') ? tokens.indexOf(')', index) : index
+    const next = tokens.slice(endOfType + 1).find(isCode)
+    if (next !== 'CHARACTER' && next !== 'COLLATE') tokens[endOfType] = `${tokens[endOfType]} ${UNICODE}`
+  }
+  return tokens.join('')
+}

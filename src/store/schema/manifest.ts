@@ -1,0 +1,45 @@
+// The types of `manifest.json`, which `npm run schema` generates from the catalogues of real servers.
+import type { EngineName } from '../shared/engine-name.js'
+import type { SchemaFile } from './port.js'
+import type { StatementEffect } from './statements.js'
+
+export interface Manifest {
+  /** Every release, from the oldest to this one. */
+  readonly releases: readonly Release[]
+  /** Maps the plain name of each MySQL routine to its installed name. */
+  readonly mysqlRoutines: Readonly<Record<string, string>>
+  /** Describes each SQL file, by its path below the engine's folder. */
+  readonly files: Readonly<Record<EngineName, Readonly<Record<string, FileRecord>>>>
+}
+
+export interface FileRecord {
+  /** The `shortChecksum` of the text that was run. */
+  readonly checksum: string
+  /** The effect of each statement, in order. */
+  readonly effects: readonly StatementEffect[]
+}
+
+/** What a release changed in the schema. */
+export interface Release {
+  readonly version: string
+  readonly schemaVersion: number
+  /** The `shortChecksum` of each function file that it added or changed. */
+  readonly files: Readonly<Record<EngineName, Readonly<Record<string, string>>>>
+  /** The hash of each MySQL routine that it added, by installed name. Every later release installs these unchanged. */
+  readonly mysqlRoutines: Readonly<Record<string, string>>
+  /** The installed names of the MySQL triggers that it added. */
+  readonly mysqlTriggers: readonly string[]
+}
+
+export const shortChecksum = ({ checksum }: Pick<SchemaFile, 'checksum'>): string => checksum.slice(0, 8)
+
+/** Tells whether every outbox from this schema version on has this very function file. */
+export function isInstalledIn(
+  releases: readonly Release[],
+  schemaVersion: number,
+  engine: EngineName,
+  file: Pick<SchemaFile, 'name' | 'checksum'>,
+): boolean {
+  const latest = releases.findLast(({ files }) => Object.hasOwn(files[engine], file.name))
+  return latest !== undefined && latest.schemaVersion <= schemaVersion && latest.files[engine][file.name] === shortChecksum(file)
+}

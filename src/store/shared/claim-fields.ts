@@ -1,0 +1,87 @@
+import { SqlError } from '../../core/model/errors.js'
+
+/** A larger payload is fetched in chunks, because the Data API returns at most 64 KB a row. The SQL has the same limit. */
+export const MAX_INLINE_PAYLOAD_BYTES = 48_000
+
+export interface ClaimField<Value = unknown> {
+  /** The name under which the SQL function `claim` returns the field. */
+  readonly column: string
+  readonly type: 'text' | 'integer' | 'bigint' | 'flag'
+  /** Returns undefined for a JSON value of the wrong type. */
+  readonly read: (value: unknown) => Value | undefined
+}
+
+/** PostgreSQL sends numbers as text. */
+const isNumeric = (value: unknown): value is number | string => typeof value === 'number' || typeof value === 'string'
+
+const text = (column: string): ClaimField<string> => ({
+  column,
+  type: 'text',
+  read: (value) => (typeof value === 'string' ? value : undefined),
+})
+
+const numeric = <Value>(
+  column: string,
+  type: ClaimField['type'],
+  convert: (value: number | string) => Value,
+): ClaimField<Value> => ({
+  column,
+  type,
+  read: (value) => (isNumeric(value) ? convert(value) : undefined),
+})
+
+const integer = (column: string): ClaimField<number> => numeric(column, 'integer', Number)
+const bigint = (column: string): ClaimField<bigint> => numeric(column, 'bigint', BigInt)
+const flag = (column: string): ClaimField<boolean> => numeric(column, 'flag', (value) => Number(value) === 1)
+
+const ifNull = <Value, Substitute>(field: ClaimField<Value>, substitute: Substitute): ClaimField<Value | Substitute> => ({
+  ...field,
+  read: (value) => (value === null ? substitute : field.read(value)),
+})
+
+/**
+ * The fields of a claimed event. Both engines send them as one JSON array in this order, because the AWS SDK takes far longer to
+ * decode separate columns. Those from `eventType` on are null if the event's row was deleted by hand.
+ */
+const fields = {
+  id: text('id'),
+  destination: text('destination'),
+  seq: bigint('seq'),
+  attempts: integer('attempts'),
+  tries: integer('tries'),
+  crashes: integer('crashes'),
+  othersAccepted: flag('others_accepted'),
+  skips: flag('skips'),
+  replayId: ifNull(text('replay_id'), null),
+  again: flag('again'),
+  dueAtMs: integer('due_at_ms'),
+  failures: integer('failures'),
+  eventType: ifNull(text('event_type'), null),
+  eventVersion: ifNull(integer('event_version'), 1),
+  aggregateType: ifNull(text('aggregate_type'), null),
+  aggregateId: ifNull(text('aggregate_id'), null),
+  orderingKey: ifNull(text('ordering_key'), null),
+  createdAtMs: ifNull(integer('created_at_ms'), 0),
+  payloadBytes: ifNull(integer('payload_bytes'), 0),
+}
+
+export type ClaimFields = {
+  readonly [Name in keyof typeof fields]: (typeof fields)[Name] extends ClaimField<infer Value> ? Value : never
+}
+
+export const claimFields: readonly ClaimField[] = Object.values(fields)
+const namedFields: readonly (readonly [string, ClaimField])[] = Object.entries(fields)
+
+/** Decodes the JSON array of one event. Throws `SqlError` if a field is missing or has the wrong type. */
+export function readClaimFields(json: string): ClaimFields {
+  const values = JSON.parse(json) as readonly unknown[]
+  const decoded: Record<string, unknown> = {}
+  namedFields.forEach(([name, { column, type, read }], position) => {
+    decoded[name] = read(values[position])
+    if (decoded[name] !== undefined) return
+    throw new SqlError('permanent', `field "${column}" of a claimed event is not of type ${type}`, {
+      errorName: 'UnexpectedAnswer',
+    })
+  })
+  return decoded as ClaimFields
+}
