@@ -6,7 +6,12 @@ import type { JobContext, JobRun } from '../../src/runtime/job.js'
 import type { Invoke } from '../invoke.js'
 
 const failureRecord = z.object({
-  requestContext: z.object({ functionArn: z.string(), condition: z.string(), requestId: z.string().optional() }),
+  requestContext: z.object({
+    functionArn: z.string(),
+    condition: z.string(),
+    approximateInvokeCount: z.number().catch(0),
+    requestId: z.string().optional(),
+  }),
   requestPayload: z.looseObject({ restarted: z.boolean().optional() }).catch({}),
   responsePayload: z.object({ errorType: z.string() }).catch({ errorType: 'Unknown' }),
 })
@@ -21,8 +26,9 @@ export function parseFailureRecord(event: unknown): FailureRecord | undefined {
 
 /** Tells whether a new invocation could succeed where this one failed. */
 export function isWorthRestarting({ requestContext, requestPayload, responsePayload: { errorType } }: FailureRecord): boolean {
-  // Otherwise it never ran, because it was throttled or an operator set the reserved concurrency to 0.
-  if (requestContext.condition !== 'RetriesExhausted') return false
+  // A pass that fails after the maximum event age can be reported as EventAgeExceeded, like an invocation that was throttled.
+  const hasRun = requestContext.condition === 'RetriesExhausted' || requestContext.approximateInvokeCount > 0
+  if (!hasRun) return false
   if (errorType === ConfigurationError.name || errorType === SchemaError.name) return false
   // One more try for each tick bridges a failover. During an outage every ring fails, and those are left to the schedule.
   return errorType !== SqlError.name || !(requestPayload.restarted === true || isRing(requestPayload))

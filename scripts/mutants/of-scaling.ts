@@ -32,7 +32,7 @@ export const mutantsOfScaling: readonly Mutant[] = [
     name: 'restart-a-throttled-relay',
     breaks: 'a relay that an operator has switched off is invoked again and again',
     file: 'lambdas/relay/restart.ts',
-    find: "requestContext.condition !== 'RetriesExhausted'",
+    find: '!hasRun',
     replace: 'false',
     killers: [{ file: 'test/unit/lambdas/reinvocation.test.ts', test: 'a relay that never ran' }],
   },

@@ -9,9 +9,14 @@ import { RecordingTelemetry } from '../../support/recording-telemetry.js'
 
 const functionArn = 'arn:aws:lambda:us-east-1:111122223333:function:name'
 const run = { id: 'request', deadline: { remainingMs: () => 1000 } }
-const failure = (errorType: string | undefined, requestPayload: unknown, condition = 'RetriesExhausted') =>
+const failure = (
+  errorType: string | undefined,
+  requestPayload: unknown,
+  condition = 'RetriesExhausted',
+  approximateInvokeCount = 1,
+) =>
   parseFailureRecord({
-    requestContext: { functionArn: `${functionArn}:$LATEST`, condition },
+    requestContext: { functionArn: `${functionArn}:$LATEST`, condition, approximateInvokeCount },
     requestPayload,
     ...(errorType !== undefined && { responsePayload: { errorType } }),
   })!
@@ -31,7 +36,11 @@ test.each([
 })
 
 test.each(['EventAgeExceeded', 'ZeroReservedConcurrency'])('a relay that never ran (%s) is not restarted', (condition) => {
-  expect(isWorthRestarting(failure(undefined, {}, condition))).toBe(false)
+  expect(isWorthRestarting(failure(undefined, {}, condition, 0))).toBe(false)
+})
+
+test('a relay that ran and failed after the maximum event age is restarted', () => {
+  expect(isWorthRestarting(failure('Sandbox.Timedout', {}, 'EventAgeExceeded', 1))).toBe(true)
 })
 
 test('a restart needs a slot from the database, and a ring stays a ring', async () => {
