@@ -39,3 +39,9 @@ export const engineProps: Readonly<Record<ClusterEngine, (version: string) => En
     cloudwatchLogsExports: ['error'],
   }),
 }
+
+/** The parameters that turn on the log that Debezium reads. They are static, so a running cluster needs a reboot. */
+export const replicationParameters: Readonly<Record<ClusterEngine, Readonly<Record<string, string>>>> = {
+  'aurora-postgresql': { 'rds.logical_replication': '1' },
+  'aurora-mysql': { binlog_format: 'ROW', binlog_row_image: 'full' },
+}

@@ -6,7 +6,7 @@ import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Construct } from 'constructs'
 import type { ClusterEngine } from '../../src/config/file/engine.js'
 import { refuse } from '../../src/config/problem.js'
-import { engineProps } from './database-engine.js'
+import { engineProps, replicationParameters } from './database-engine.js'
 import { importVpc } from './stack-network.js'
 
 export interface OutboxDatabaseProps {
@@ -22,6 +22,12 @@ export interface OutboxDatabaseProps {
   readonly engineVersion: string
   /** Whether deletion protection is enabled. */
   readonly deletionProtection: 'on' | 'off'
+  /**
+   * Whether the cluster writes the log that Debezium reads.
+   *
+   * @default 'off'
+   */
+  readonly logicalReplication?: 'on' | 'off' | undefined
   /** How long its automated backups are kept, 1 to 35 days. */
   readonly backupRetention: Duration
   /**
@@ -54,6 +60,7 @@ export class OutboxDatabase extends Construct {
     const { masterName, ...ofEngine } = engineProps[props.engine](props.engineVersion)
     this.cluster = new DatabaseCluster(this, 'Cluster', {
       ...ofEngine,
+      parameters: { ...ofEngine.parameters, ...(props.logicalReplication === 'on' && replicationParameters[props.engine]) },
       // An upgrade by RDS itself would make the next deployment one to an older version, which RDS refuses.
       writer: ClusterInstance.serverlessV2('Writer', { publiclyAccessible: false, autoMinorVersionUpgrade: false }),
       serverlessV2MinCapacity: props.minCapacity,

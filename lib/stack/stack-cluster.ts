@@ -39,6 +39,7 @@ export function clusterOf(
     engine,
     engineVersion,
     deletionProtection,
+    logicalReplication: chosen.logicalReplication,
     backupRetention: Duration.days(chosen.backupRetentionDays),
     key: imported('DatabaseKey', chosen.keyArn),
     network,

@@ -33,6 +33,20 @@ describe('a cluster that the stack makes', () => {
     })
   })
 
+  it.each([
+    ['aurora-postgresql', 'rds.logical_replication', '1'],
+    ['aurora-mysql', 'binlog_format', 'ROW'],
+  ])('of %s writes the log for Debezium only on request', (engine, parameter, value) => {
+    const parametersOf = (template: Template): unknown =>
+      resource(template, 'AWS::RDS::DBClusterParameterGroup', 'DatabaseCluster').Properties.Parameters
+    const off = parametersOf(created({ engine }))
+    expect(off).not.toHaveProperty([parameter])
+    expect(parametersOf(created({ engine, logicalReplication: 'on' }))).toMatchObject({ ...(off as object), [parameter]: value })
+    expect(() => created({ engine, logicalReplication: 'on', minCapacity: 0 }, { profile: 'drain' })).toThrow(
+      'logicalReplication keeps it from pausing',
+    )
+  })
+
   it('is what the configuration says', () => {
     const keyArn = 'arn:aws:kms:eu-central-1:111122223333:key/orders'
     const template = created(

@@ -39,6 +39,11 @@ const createdCluster = z.strictObject({
     'Deletion protection. If it is off and you delete the stack, a final snapshot is kept',
     clusterDefaults.deletionProtection,
   ),
+  logicalReplication: property(
+    z.enum(['on', 'off']),
+    'Turns on the log that [Debezium](../guide/debezium.md) reads: logical replication, or the binary log on MySQL. Reboot the instance after a change',
+    clusterDefaults.logicalReplication,
+  ),
   backupRetentionDays: property(
     z.number().int().min(1).max(35),
     'How long backups are kept',

@@ -5,5 +5,6 @@ export const clusterDefaults = {
   maxCapacity: 4,
   engine: 'aurora-postgresql',
   deletionProtection: 'on',
+  logicalReplication: 'off',
   backupRetentionDays: 7,
 } as const

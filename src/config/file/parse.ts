@@ -91,6 +91,11 @@ function checkCluster({ create, ...existing }: StackConfig['cluster'], profile: 
       'cluster.create.minCapacity',
       `is ${minCapacity}, more than cluster.create.maxCapacity (${maxCapacity}). Set it to ${maxCapacity} or less`,
     )
+  if (minCapacity === 0 && create.logicalReplication === 'on')
+    refuse(
+      'cluster.create.minCapacity',
+      'is 0, so that the cluster can pause, but cluster.create.logicalReplication keeps it from pausing. Set it to 0.5',
+    )
   if (minCapacity === 0 && profile !== 'drain')
     refuse(
       'cluster.create.minCapacity',
