@@ -1,12 +1,19 @@
 import { randomInt } from 'node:crypto'
 
-const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789'
-/** This length gives 238 bits of entropy. */
+/** MySQL's password validation asks for each of these classes. None of the characters needs escaping in SQL, a URL or a shell. */
+const CLASSES = ['ABCDEFGHIJKLMNOPQRSTUVWXYZ', 'abcdefghijklmnopqrstuvwxyz', '0123456789', '_.']
+const ALPHABET = CLASSES.join('')
+const MIN_OF_EACH_CLASS = 2
+/** This length gives more than 230 bits of entropy. */
 const PASSWORD_CHARACTERS = 40
 
-/** Generates a password of 40 letters and digits, which never need escaping. */
+/** Generates a password of 40 characters, with at least two capitals, small letters, digits and special characters. */
 export function newPassword(): string {
-  return Array.from({ length: PASSWORD_CHARACTERS }, () => ALPHABET[randomInt(ALPHABET.length)]).join('')
+  for (;;) {
+    const characters = Array.from({ length: PASSWORD_CHARACTERS }, () => ALPHABET.charAt(randomInt(ALPHABET.length)))
+    const countOf = (members: string): number => characters.filter((character) => members.includes(character)).length
+    if (CLASSES.every((members) => countOf(members) >= MIN_OF_EACH_CLASS)) return characters.join('')
+  }
 }
 
 /** Returns true for printable ASCII, whose SCRAM verifier can be computed without SASLprep. */

@@ -4,7 +4,7 @@ import {
   type SecretsManagerClient,
 } from '@aws-sdk/client-secrets-manager'
 import type { Clock } from '../core/model/clock.js'
-import { alternateName, type DatabaseUser, type UserRole } from '../core/model/database-user.js'
+import { alternateName, type DatabaseUser, PasswordRefusedError, type UserRole } from '../core/model/database-user.js'
 import { ConfigurationError, OutboxError } from '../core/model/errors.js'
 import type { Login } from './login.js'
 import { newPassword } from './password.js'
@@ -75,6 +75,39 @@ export async function rotate(
   return { role, user: login.username }
 }
 
+/**
+ * Gives a new password to each user whose current one the database's policy refuses, and returns those users. The passwords that
+ * CloudFormation generates have no special character, and a template that asked for one would regenerate every existing secret.
+ *
+ * The user is created before its secret changes, so a failure in between leaves a secret that is refused and replaced again.
+ *
+ * @throws PasswordRefusedError if the new password is refused too. The secret is then unchanged.
+ */
+export async function replaceRefusedPasswords(
+  rotation: Pick<Rotation, 'client' | 'secrets' | 'strategy' | 'make'>,
+): Promise<readonly { readonly role: UserRole; readonly user: string }[]> {
+  const { client, secrets, strategy, make } = rotation
+  const replaced: { role: UserRole; user: string }[] = []
+  for (const [role, SecretId] of Object.entries(secrets) as [UserRole, string][]) {
+    const { login } = await readLogin(client, role, SecretId)
+    try {
+      await make(userOf(role, login))
+    } catch (error) {
+      if (!(error instanceof PasswordRefusedError)) throw error
+      const next = nextLogin(login, strategy)
+      await make(userOf(role, next))
+      const put = new PutSecretValueCommand({ SecretId, SecretString: JSON.stringify(next) })
+      await client.send(put).catch((cause: unknown) => unwritable(role, SecretId, cause))
+      replaced.push({ role, user: next.username })
+    }
+  }
+  return replaced
+}
+
+function nextLogin({ username }: Login, strategy: Rotation['strategy']): Login {
+  return { username: strategy === 'alternating-users' ? alternateName(username) : username, password: newPassword() }
+}
+
 /** Stores the next user with a new password as the secret's pending version. */
 async function createNext(
   { SecretId, ClientRequestToken }: RotationStep,
@@ -82,9 +115,8 @@ async function createNext(
   { client, clock, strategy }: Rotation,
 ): Promise<Login> {
   const current = await readLogin(client, role, SecretId)
-  const { username } = current.login
   const isAlternating = strategy === 'alternating-users'
-  const next = { username: isAlternating ? alternateName(username) : username, password: newPassword() }
+  const next = nextLogin(current.login, strategy)
   const minutesLeft = Math.ceil(MINUTES_BETWEEN - (clock.epochMs() - current.createdMs) / 60_000)
   if (isAlternating && minutesLeft > 0) {
     const previous = await readIfThere(client, role, SecretId, { VersionStage: 'AWSPREVIOUS' })

@@ -1,3 +1,5 @@
+import { SchemaError } from './errors.js'
+
 /** Each of these functions has its own database user. */
 export const userRoles = ['relay', 'cleanup', 'monitor', 'canary'] as const
 export type UserRole = (typeof userRoles)[number]
@@ -41,3 +43,6 @@ export function userName(installation: string, role: UserRole): string {
 /** Maximum length of an installation's name, so that the longest user name still fits. */
 export const MAX_INSTALLATION_CHARACTERS =
   MAX_NAME_BYTES - Math.max(...userRoles.map((role) => alternateName(userName('', role)).length))
+
+/** The database's password policy has refused a user's password. */
+export class PasswordRefusedError extends SchemaError {}

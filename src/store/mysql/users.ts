@@ -1,4 +1,4 @@
-import { databaseRoles, type DatabaseUser } from '../../core/model/database-user.js'
+import { databaseRoles, type DatabaseUser, PasswordRefusedError } from '../../core/model/database-user.js'
 import { SchemaError, SqlError } from '../../core/model/errors.js'
 import type { MigrationContext } from '../schema/port.js'
 import type { Engine } from '../shared/engine-port.js'
@@ -6,10 +6,15 @@ import { ownRole } from '../schema/grants.js'
 import { roleScope } from './grants.js'
 import { integer, single, text } from '../shared/row.js'
 
+const ER_NOT_VALID_PASSWORD = 1819
+/** Every migration sets the same password again, which a server's limits on reuse would refuse. */
+const ALLOW_REUSE = 'PASSWORD HISTORY 0 PASSWORD REUSE INTERVAL 0 DAY'
+
 /**
  * Makes the functions' database users, or gives those that are there their password. Each has its rights by its role.
  *
- * Throws `SchemaError`: the database's own user lacks a right, or a name is no good.
+ * Throws `SchemaError`: the database's own user lacks a right, or a name is no good. It is a `PasswordRefusedError` if the server's
+ * policy refuses a password.
  */
 export const makeUsers: Engine['migration']['makeUsers'] = async (context, users) => {
   const sql = `SELECT REPLACE(DATABASE(), '\`', '\`\`') AS name`
@@ -18,14 +23,28 @@ export const makeUsers: Engine['migration']['makeUsers'] = async (context, users
   for (const user of users) {
     const name = await quotedName(context, user)
     const roles = `${databaseRoles[user.role]}, '${ownRole(databaseRoles[user.role], roleScope(context.schema))}'`
-    // letters and digits, or a secret's own: no parameter is taken here
-    const login = `IDENTIFIED BY '${user.password.replaceAll(/[\\']/g, '\\$&')}'`
-    await run(context, `CREATE USER IF NOT EXISTS ${name} ${login}`, 'CREATE USER')
-    await run(context, `ALTER USER ${name} ${login}`, 'CREATE USER')
+    await setPassword(context, name, user)
     await run(context, `GRANT ${roles} TO ${name}`, 'ROLE_ADMIN')
     await run(context, `SET DEFAULT ROLE ${roles} TO ${name}`, 'CREATE USER')
     // The Data API logs in to the service's database, which takes some right there. Without SELECT this one shows nothing.
     await run(context, `GRANT SHOW VIEW ON \`${home}\`.* TO ${name}`, 'SHOW VIEW, GRANT OPTION')
+  }
+}
+
+/** Creates the user if it is missing. `name` is quoted. */
+async function setPassword(context: MigrationContext, name: string, user: DatabaseUser): Promise<void> {
+  // These statements take no parameters.
+  const login = `IDENTIFIED BY '${user.password.replaceAll(/[\\']/g, '\\$&')}' ${ALLOW_REUSE}`
+  try {
+    await run(context, `CREATE USER IF NOT EXISTS ${name} ${login}`, 'CREATE USER')
+    await run(context, `ALTER USER ${name} ${login}`, 'CREATE USER')
+  } catch (cause) {
+    if (!(cause instanceof SqlError) || cause.errorNumber !== ER_NOT_VALID_PASSWORD) throw cause
+    throw new PasswordRefusedError(
+      `the password of database user "${user.name}" does not satisfy the server's policy. Put one that does into the ` +
+        `${user.role}'s secret, and migrate again. SHOW VARIABLES LIKE 'validate_password%' lists the rules`,
+      { cause },
+    )
   }
 }
 

@@ -16,9 +16,10 @@ describe('a SCRAM verifier', () => {
 })
 
 describe('a new password', () => {
-  it('is 40 letters and digits, another one each time', () => {
+  it('has 40 characters, two or more of each class, and is different each time', () => {
     const passwords = Array.from({ length: 100 }, newPassword)
-    for (const password of passwords) expect(password).toMatch(/^[A-Za-z0-9]{40}$/)
+    for (const pattern of [/^[\w.]{40}$/, /[A-Z].*[A-Z]/, /[a-z].*[a-z]/, /\d.*\d/, /[_.].*[_.]/])
+      for (const password of passwords) expect(password).toMatch(pattern)
     expect(new Set(passwords).size).toBe(100)
     expect(passwords.every(isPlainPassword)).toBe(true)
   })
