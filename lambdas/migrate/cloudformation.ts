@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { Context } from 'aws-lambda'
+import type { Environment } from '../stored-settings.js'
 
 /** Describes the fields that are read from a custom resource request. Every property value arrives as a string. */
 interface DeploymentRequest {
@@ -10,7 +11,7 @@ interface DeploymentRequest {
   readonly RequestId: string
   readonly LogicalResourceId: string
   readonly PhysicalResourceId?: string
-  readonly ResourceProperties?: Readonly<Record<string, unknown>>
+  readonly ResourceProperties?: { readonly Settings?: Environment; readonly [name: string]: unknown }
 }
 
 /** CloudFormation limits a response to 4,096 bytes, and a character has up to 4. */
@@ -22,12 +23,19 @@ const SEND_TIMEOUT_MS = 5_000
  * Wraps a handler as a custom resource. An error fails the deployment and appears in the stack's events. Other kinds of event
  * are passed through.
  *
- * A delete runs nothing, so deleting the stack deletes no event. The physical id identifies the release and settings of the last
- * migration. An update to those same values is a rollback: it restores the routes if it can and never fails, so that a
- * deployment can roll back while the database is unreachable.
+ * The physical id identifies the release and settings of the last migration, so a rollback arrives in one of two forms:
+ *
+ * - If the migration itself failed, it is an update to the values that the id already stands for.
+ * - If a later resource failed, it is a delete of the new id, after the function has got its previous settings back.
+ *
+ * Both restore the routes if they can and always report success, so that a deployment can roll back while the database is
+ * unreachable. A delete with the function's own routes runs nothing, so deleting the stack does not touch the database.
+ *
+ * @param hasOtherRouting tells whether the settings in a request route events differently from the function's own.
  */
 export function answeringCloudFormation<Result>(
   run: (event: unknown, context: Context) => Promise<Result>,
+  hasOtherRouting: (settings: Environment) => Promise<boolean>,
 ): (event: unknown, context: Context) => Promise<Result | undefined> {
   return async (event, context) => {
     if (!isDeploymentRequest(event)) return run(event, context)
@@ -35,8 +43,14 @@ export function answeringCloudFormation<Result>(
     const physicalId = idOf(event.ResourceProperties)
     const succeed = (id: string) => answer(event, { Status: 'SUCCESS', PhysicalResourceId: id })
     if (RequestType === 'Delete') {
-      await succeed(before ?? physicalId)
-      return undefined
+      const settings = event.ResourceProperties?.Settings
+      try {
+        // The cleanup after a successful update looks the same. There the migration finds nothing to change.
+        return settings !== undefined && (await hasOtherRouting(settings)) ? await run(event, context) : undefined
+      } finally {
+        // An error still fails the invocation, which leaves it in the log and in the queue of failed invocations.
+        await succeed(before ?? physicalId)
+      }
     }
     let result: Result | undefined
     try {

@@ -15,8 +15,8 @@ export interface MigrationProps {
 
 /**
  * Runs the migration at each deployment that changes it or one of its settings, such as a route. Only then may the other functions
- * change: a migration that fails fails the deployment with its reason, and leaves the running relay as it is. On delete it does
- * nothing, so removing the stack removes no event.
+ * change: a migration that fails fails the deployment with its reason, and leaves the running relay as it is. A rollback
+ * restores the previous routes. Removing the stack removes no event.
  *
  * CloudFormation invokes the function directly, and the function responds (lambdas/migrate/cloudformation.ts). There is no CDK
  * provider between them, which would need a runtime, a log and permissions of its own.

@@ -1,8 +1,8 @@
 // The app of bin/app.ts for MiniStack: the stack as it is, but for what MiniStack understands otherwise than CloudFormation.
 // With the context `iam=enforced`: deployed with the caller's own credentials, and the relay may not send to the queue
-// `withheld`.
+// `withheld`. With the context `fail=last`: a resource fails after all of the outbox's have been deployed.
 import { readFileSync } from 'node:fs'
-import { App, Aspects, CliCredentialsStackSynthesizer } from 'aws-cdk-lib'
+import { App, Aspects, CliCredentialsStackSynthesizer, CustomResource } from 'aws-cdk-lib'
 import { CfnPolicy } from 'aws-cdk-lib/aws-iam'
 import { OutboxRelayStack } from '../../lib/stack/outbox-relay-stack.js'
 import { parseStackConfig } from '../../src/config/file/parse.js'
@@ -16,6 +16,10 @@ const stack = new OutboxRelayStack(app, `outbox-relay-${config.installation}`, {
   ...(isEnforced ? { synthesizer: new CliCredentialsStackSynthesizer() } : {}),
 })
 if (isEnforced) Aspects.of(stack).add({ visit: adaptSending })
+if (app.node.tryGetContext('fail') === 'last') {
+  const serviceToken = `arn:aws:lambda:${stack.region}:${stack.account}:function:missing`
+  new CustomResource(stack, 'Failing', { serviceToken }).node.addDependency(stack.outbox)
+}
 adaptTemplates(app.synth().stacks.map(({ templateFullPath }) => templateFullPath))
 
 /** On AWS `sqs:SendMessage` is the right for single messages and for batches; MiniStack has an action for each. */

@@ -78,6 +78,26 @@ export async function plainSteps(site: Site, signal: AbortSignal): Promise<reado
       },
     },
     {
+      name: 'a resource fails after the migration, and the rollback restores the routes that the relay serves',
+      async show() {
+        const { code } = await cdk.deploy(...second, '-c', 'fail=last')
+        must(code !== 0, 'the deployment succeeded')
+        const status = await account.stackStatus(STACK)
+        must(status === 'UPDATE_ROLLBACK_COMPLETE', `the stack is ${status ?? 'gone'}`)
+        // Only a migration with the new configuration can have written this row.
+        const { configured } = await site.row(`SELECT configured::text FROM outbox.destinations WHERE name = 'audit'`)
+        must(configured === 'false', 'the database still has the destination that was rolled back')
+        const id = await site.write('AuditRequested')
+        await account.received(bus.target, id)
+        const { destinations } = await site.row(
+          `SELECT string_agg(destination, ', ') AS destinations FROM outbox.status WHERE id = CAST(:id AS uuid)`,
+          { id },
+        )
+        must(destinations === 'bus', `the event was routed to ${destinations ?? 'nothing'}`)
+        return `${status}: event ${id} took the previous route`
+      },
+    },
+    {
       name: 'the relay of before goes on: a scheduled invocation takes a row of an SDK client to the queue',
       async show() {
         const id = await site.write('OrderCreated')

@@ -1,8 +1,9 @@
 import { randomUUID } from 'node:crypto'
 import { GetSecretValueCommand, PutSecretValueCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { splitSettings } from '../../src/config/stored-settings.js'
 import { userRoles } from '../../src/core/model/database-user.js'
+import { keepActiveEvent } from '../../src/core/model/keep-active.js'
 import { openDatabase } from '../../src/db/open-database.js'
 import type { DatabaseHandle } from '../../src/db/shared/handle.js'
 import { lambdaEnvironment } from '../../src/local/lambda/environment.js'
@@ -11,6 +12,7 @@ import { builtFile, handlerBundle } from '../../src/local/lambda/package-root.js
 import { type HandlerName, type LocalStack, startLocalStack } from '../../src/local/stack.js'
 import { loginSecretArn, USER_SECRETS } from '../../src/local/stack/database.js'
 import type { Login } from '../../src/secrets/login.js'
+import { deploymentRequest, startDeploymentAnswers } from './deployment-answers.js'
 import { sdkOptions } from './local-services.js'
 import { outboxClients, type OutboxClients } from './outbox-clients.js'
 
@@ -103,6 +105,28 @@ export function testDirectHandlers(engine: 'postgres' | 'mysql'): void {
     expect(await clients.take('queue', 1)).toEqual([expect.stringMatching(/canary/i)])
     expect(await run(start('cleanup'))).toMatchObject({ deleted: 0, behind: false })
     await expect.poll(() => query(sessionsSql[engine]), { timeout: 60_000 }).toEqual([])
+  })
+
+  it('do nothing when they are invoked only to stay active', async () => {
+    for (const handler of ['relay', 'migrate'] as const)
+      expect(await run(start(handler, { OUTBOX_SECRET_ARN: 'unusable' }), keepActiveEvent)).toBeNull()
+  })
+
+  it('restore the routes when CloudFormation rolls back a migration that had succeeded', async () => {
+    const cloudFormation = await startDeploymentAnswers()
+    onTestFinished(() => cloudFormation.stop())
+    const Settings = {
+      OUTBOX_DESTINATIONS: JSON.stringify({ added: { type: 'sqs', queueUrl: stack.description.queues['queue'] } }),
+    }
+    const request = (RequestType: string): unknown =>
+      deploymentRequest(cloudFormation.url, { RequestType, PhysicalResourceId: 'any', ResourceProperties: { Settings } })
+    const routes = 'SELECT destination FROM direct.routes'
+    await run(start('migrate', Settings), request('Update'))
+    expect(await query(routes)).toEqual([{ destination: 'added' }])
+    await run(migrate, request('Delete'))
+    expect(cloudFormation.received).toMatchObject([{ answer: { Status: 'SUCCESS' } }, { answer: { Status: 'SUCCESS' } }])
+    expect(await query(routes)).toEqual([{ destination: 'queue' }])
+    expect(await deliverOne(relay)).toMatchObject({ type: 'OrderPlaced' })
   })
 
   it('change the password of a single user, and a warm relay reads it again', async () => {

@@ -1,6 +1,8 @@
 import type { Context } from 'aws-lambda'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { answeringCloudFormation } from '../../../lambdas/migrate/cloudformation.js'
+import { hasOtherRouting } from '../../../lambdas/migrate/routing-change.js'
+import type { Environment } from '../../../lambdas/stored-settings.js'
 import { SchemaError } from '../../../src/core/model/errors.js'
 import { deploymentRequest, startDeploymentAnswers, type DeploymentAnswers } from '../../support/deployment-answers.js'
 
@@ -23,16 +25,18 @@ afterAll(() => cloudFormation.stop())
 const request = (RequestType: string, more: Readonly<Record<string, unknown>> = {}) =>
   deploymentRequest(cloudFormation.url, { RequestType, ResourceProperties: properties, ...more })
 
+const differs = (requested: Environment) => hasOtherRouting(requested, settings, () => Promise.resolve(settings))
+
 const handler = answeringCloudFormation((event) => {
   calls.push(event)
   return Promise.resolve('migrated')
-})
+}, differs)
 
 const refusing = (message: string) =>
   answeringCloudFormation((event) => {
     calls.push(event)
     return Promise.reject(new SchemaError(message))
-  })
+  }, differs)
 
 const answers = () => cloudFormation.received.map(({ answer }) => answer)
 
@@ -95,7 +99,30 @@ it('restores the routes when an update is rolled back, and lets the roll-back go
   expect(calls).toHaveLength(4)
 })
 
-it('does nothing on delete', async () => {
+it('migrates on a delete of other routes, and lets the rollback go on if that fails', async () => {
+  const ResourceProperties = { ...properties, Settings: { ...settings, OUTBOX_ROUTES: '[{"eventType":"*","to":"new"}]' } }
+  const rollback = request('Delete', { PhysicalResourceId: 'new', ResourceProperties })
+  expect(await handler(rollback, context)).toBe('migrated')
+  await expect(refusing('unreachable')(rollback, context)).rejects.toThrow('unreachable')
+  const success = { Status: 'SUCCESS', PhysicalResourceId: 'new' }
+  expect(answers()).toMatchObject([success, success])
+})
+
+const stored = { OUTBOX_SETTINGS_REVISION: 'one' }
+
+it.each<[situation: string, requested: Environment, own: Environment, expected: boolean]>([
+  ['another setting', { ...settings, OUTBOX_MIGRATE_SECONDS: '10' }, settings, false],
+  ['no routes', {}, settings, true],
+  ['the same stored settings', stored, stored, false],
+  ['the same stored references', { ...stored, OUTBOX_DESTINATIONS: 'queue-1' }, stored, false],
+  ['other stored references', { ...stored, OUTBOX_DESTINATIONS: 'queue-2' }, stored, true],
+  ['another revision', { OUTBOX_SETTINGS_REVISION: 'two' }, stored, true],
+])('compares the routing of a request with %s', async (_, requested, own, expected) => {
+  const loadStored = () => Promise.resolve({ OUTBOX_DESTINATIONS: 'queue-1', OUTBOX_ROUTES: '[]', ...own })
+  expect(await hasOtherRouting(requested, own, loadStored)).toBe(expected)
+})
+
+it('does nothing when the stack is deleted', async () => {
   await handler(request('Delete', { PhysicalResourceId: 'outbox-schema-0123456789abcdef' }), context)
   expect(calls).toEqual([])
   expect(answers()).toMatchObject([{ Status: 'SUCCESS', PhysicalResourceId: 'outbox-schema-0123456789abcdef' }])
