@@ -27,10 +27,11 @@ interface HelperFunctionProps {
 }
 
 /**
- * A copy of the relay function with a full core, which has no schedule. The relay invokes it during a backlog. It is also the
+ * A copy of the relay function with a full core, which runs no scheduled passes. The relay invokes it during a backlog. It is also the
  * relay's on-failure destination and restarts it, because Lambda lets no function be its own destination.
  */
 export class HelperFunction extends Construct {
+  readonly function: LambdaFunction
   /** Tells the relay this function's name. */
   readonly variable: Variable
 
@@ -51,6 +52,7 @@ export class HelperFunction extends Construct {
       maxEventAge: Duration.minutes(1),
       onFailure: { bind: () => ({ destination: queueArn }) },
     })
+    this.function = helper
     const name = relaySettings.helperFunction.env
     this.variable = { name, value: helper.functionName, estimate: 'x'.repeat(MAX_FUNCTION_NAME_LENGTH), isCollection: false }
     const relayResource = relay.function.node.defaultChild as CfnFunction

@@ -1,6 +1,15 @@
-import { Stack } from 'aws-cdk-lib'
-import { Connections, type ISecurityGroup, type ISubnet, type IVpc, Port, SecurityGroup } from 'aws-cdk-lib/aws-ec2'
-import { Construct, DependencyGroup } from 'constructs'
+import { CfnResource, RemovalPolicy, Stack } from 'aws-cdk-lib'
+import {
+  CfnSecurityGroup,
+  CfnSecurityGroupIngress,
+  Connections,
+  type ISecurityGroup,
+  type ISubnet,
+  type IVpc,
+  Port,
+  SecurityGroup,
+} from 'aws-cdk-lib/aws-ec2'
+import { Construct, DependencyGroup, type IConstruct } from 'constructs'
 import { refuse } from '../../src/config/problem.js'
 import { warn } from '../shared/warnings.js'
 import type { OutboxPlace } from './cluster.js'
@@ -9,6 +18,8 @@ import type { OutboxRelayProps } from './outbox-relay-props.js'
 import type { HandlerName } from './relay-function.js'
 
 const DESCRIPTION = 'The functions of an outbox'
+/** Lambda allows no more for one function. */
+const MAX_SECURITY_GROUPS = 5
 
 type NetworkProps = Pick<OutboxRelayProps, 'connection' | 'vpcSubnets' | 'securityGroups'>
 
@@ -36,8 +47,7 @@ export class OutboxNetwork extends Construct {
       )
     this.subnets = subnets
     this.isPendingLookup = isPendingLookup
-    const groups = props.securityGroups ?? [new SecurityGroup(this, 'SecurityGroup', { vpc, description: DESCRIPTION })]
-    this.connections = new Connections({ securityGroups: [...groups] })
+    this.connections = new Connections({ securityGroups: [...this.#securityGroups()] })
   }
 
   /** Tells whether the functions with this handler run in the VPC. */
@@ -48,16 +58,49 @@ export class OutboxNetwork extends Construct {
   /** Opens a server's security groups for the functions. Between two stacks, the CDK puts the rule into that of the functions. */
   allowTo(server: Connections | undefined, port: number): void {
     if (server === undefined) return
-    const groups = [...this.connections.securityGroups, ...server.securityGroups]
-    const before = new Set(groups.flatMap(({ node }) => node.children))
-    for (const own of this.connections.securityGroups) {
+    for (const source of this.connections.securityGroups) {
+      const groups = [source, ...server.securityGroups]
+      const before = new Set(groups.flatMap(({ node }) => node.children))
       // The CDK warns of an outbound rule in a group that already allows everything.
-      if (!own.allowAllOutbound) own.connections.allowTo(server, Port.tcp(port), DESCRIPTION)
-      else for (const group of server.securityGroups) group.addIngressRule(own, Port.tcp(port), DESCRIPTION, true)
+      if (!source.allowAllOutbound) source.connections.allowTo(server, Port.tcp(port), DESCRIPTION)
+      else for (const group of server.securityGroups) group.addIngressRule(source, Port.tcp(port), DESCRIPTION, true)
+      // Only the new rules count. Others may refer to constructs that in turn depend on the outbox.
+      const rules = groups.flatMap(({ node }) => node.children.filter((rule) => !before.has(rule)))
+      this.ready.add(...rules.filter((rule) => Stack.of(rule) === Stack.of(this)))
+      if (this.#isShared(source)) this.#retain(rules, server)
     }
-    // Only the new rules count. Others may refer to constructs that in turn depend on the outbox.
-    const isHere = (group: ISecurityGroup): boolean => Stack.of(group) === Stack.of(this)
-    this.ready.add(...groups.filter(isHere).flatMap(({ node }) => node.children.filter((rule) => !before.has(rule))))
+  }
+
+  /**
+   * Returns the groups that the app has given, and one of our own if it has given none or shares one. Whoever else uses a shared
+   * group may revoke its rules, but not those of our own.
+   */
+  #securityGroups(): readonly ISecurityGroup[] {
+    const { securityGroups: given } = this.props
+    const create = (allowAllOutbound: boolean): ISecurityGroup =>
+      new SecurityGroup(this, 'SecurityGroup', { vpc: this.vpc, description: DESCRIPTION, allowAllOutbound })
+    if (given === undefined) return [create(true)]
+    const needsOwn = given.length < MAX_SECURITY_GROUPS && given.some((group) => this.#isShared(group))
+    // The given groups decide what else the functions may reach.
+    return needsOwn ? [...given, create(false)] : given
+  }
+
+  /** Tells whether a group outlives this stack. */
+  #isShared(group: ISecurityGroup): boolean {
+    return !CfnSecurityGroup.isCfnSecurityGroup(group.node.defaultChild) || Stack.of(group) !== Stack.of(this)
+  }
+
+  /**
+   * Keeps the rules of a shared group when they leave the stack. CloudFormation accepts a rule that exists already, and deleting
+   * ours would then revoke the one that a service depends on.
+   */
+  #retain(rules: readonly IConstruct[], server: Connections): void {
+    // An outbound rule that remained would keep CloudFormation from deleting the group that it points to.
+    const isServerShared = server.securityGroups.every((group) => this.#isShared(group))
+    for (const rule of rules) {
+      if (CfnResource.isCfnResource(rule) && (isServerShared || CfnSecurityGroupIngress.isCfnSecurityGroupIngress(rule)))
+        rule.applyRemovalPolicy(RemovalPolicy.RETAIN)
+    }
   }
 }
 

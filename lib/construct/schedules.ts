@@ -1,14 +1,17 @@
 import { Duration, Stack } from 'aws-cdk-lib'
 import { PolicyDocument, PolicyStatement, Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam'
 import type { IFunction } from 'aws-cdk-lib/aws-lambda'
-import { Schedule, ScheduleExpression, TimeWindow } from 'aws-cdk-lib/aws-scheduler'
+import { Schedule, ScheduleExpression, ScheduleTargetInput, TimeWindow } from 'aws-cdk-lib/aws-scheduler'
 import { LambdaInvoke } from 'aws-cdk-lib/aws-scheduler-targets'
 import type { Construct } from 'constructs'
+import { keepActiveEvent } from '../../src/core/model/keep-active.js'
 
 export interface TickProps {
   readonly description: string
   readonly expression: ScheduleExpression
   readonly target: IFunction
+  /** @default - Scheduler's own event */
+  readonly input?: ScheduleTargetInput
 }
 
 /**
@@ -34,9 +37,23 @@ export function tick(scope: Construct, id: string, props: TickProps): Schedule {
     timeWindow: TimeWindow.off(),
     target: new LambdaInvoke(props.target, {
       role: role.withoutPolicyUpdates(),
+      input: props.input,
       retryAttempts: 0,
       maxEventAge: Duration.minutes(1),
     }),
+  })
+}
+
+/**
+ * Invokes a function every day with an event that it ignores. Lambda takes the network interface from a function in a VPC that has
+ * been idle for 14 days, and fails its next invocation.
+ */
+export function keepActive(scope: Construct, installation: string, target: IFunction): Schedule {
+  return tick(scope, 'KeepActive', {
+    description: `Outbox ${installation}: keeps an idle function in the VPC active`,
+    expression: ScheduleExpression.rate(Duration.days(1)),
+    target,
+    input: ScheduleTargetInput.fromObject(keepActiveEvent),
   })
 }
 

@@ -29,6 +29,7 @@ import {
   type OutboxRelayProps,
   type StackConfig,
 } from '../../lib/index.js'
+import { keepActiveEvent } from '../../src/core/model/keep-active.js'
 import { ingressOf, isolatedVpc, lintedTemplate, natMessageOf, statementsWith } from './network-support.js'
 import { environmentOf, exampleStack, otherStack, propsOf, resource, resourcesOf, warningIdsOf } from './synthesis.js'
 
@@ -59,6 +60,13 @@ function functionsInVpc(template: Template): readonly string[] {
   return functions.filter(([, { Properties }]) => 'VpcConfig' in Properties).map(([id]) => id)
 }
 
+function keptActive(template: Template): readonly string[] {
+  return Object.values(resourcesOf(template, 'AWS::Scheduler::Schedule'))
+    .map(({ Properties }) => Properties.Target as { readonly Input?: string; readonly Arn: { 'Fn::GetAtt': [string] } })
+    .filter(({ Input }) => Input === JSON.stringify(keepActiveEvent))
+    .map(({ Arn }) => Arn['Fn::GetAtt'][0])
+}
+
 // Programs that were written for Aurora and AWS destinations read these members without narrowing.
 expectTypeOf<OutboxRelayProps['cluster']['clusterArn']>().toBeString()
 expectTypeOf<StackConfig['destinations'][string]>().toHaveProperty('create')
@@ -74,6 +82,7 @@ describe('a direct connection', () => {
       expect(statementsWith(template, `Outbox${name}`, 'ec2:')).toMatchObject([{ Effect: 'Allow' }, { Effect: 'Deny' }])
     }
     expect(ingressOf(template)).toEqual(['DatabaseSecurityGroup Database'])
+    expect(keptActive(template)).toEqual([expect.stringMatching(/^OutboxHelper/), expect.stringMatching(/^OutboxMigrate/)])
     expect(JSON.stringify(template)).not.toMatch(/rds-data|OUTBOX_CLUSTER_ARN|single-user/)
     expect(natMessageOf(stack)).toBe(
       "The functions' subnets have no NAT gateway, so they need VPC endpoints for events, lambda, s3, secretsmanager",
@@ -110,6 +119,7 @@ describe('a direct connection', () => {
     const template = lintedTemplate(stack, 'migration')
     expect(functionsInVpc(template)).toEqual([expect.stringMatching(/^OutboxMigrate/)])
     expect(urlOf(template, 'Migrate')).toContain('mysql://')
+    expect(keptActive(template)).toEqual(functionsInVpc(template))
     expect(migrationWaitsFor(template)).toMatch(/Endpoints3.*Endpointsecretsmanager/)
     template.resourceCountIs('AWS::EC2::VPCEndpoint', 2)
     expect(natMessageOf(stack)).toBeUndefined()
@@ -135,6 +145,45 @@ describe('a direct connection', () => {
     install('Two', 'two.example.com')
     expect(warningIdsOf(stack)).toEqual(['directWithoutVpc', 'directWithoutVpc'])
     expect(() => install('Three', 'one.example.com')).toThrow('where shop/One keeps its events')
+  })
+})
+
+describe("a service's security group", () => {
+  function templateWith(count: number, allowAllOutbound: boolean): Template {
+    const stack = otherStack()
+    const imported = (id: string) => SecurityGroup.fromSecurityGroupId(stack, id, id, { allowAllOutbound })
+    const { connections } = imported('sg-database')
+    outboxIn(stack, {
+      cluster: { endpoint: { ...endpoint, connections }, secret: new Secret(stack, 'Master'), database: 'shop' },
+      vpc: isolatedVpc(stack),
+      securityGroups: Array.from({ length: count }, (_, index) => imported(`sg-service${index}`)),
+    })
+    return lintedTemplate(stack, `shared-group-${count}`)
+  }
+  const groupsOf = (template: Template): unknown =>
+    (resource(template, 'AWS::Lambda::Function', 'OutboxRelay').Properties.VpcConfig as Record<string, unknown>).SecurityGroupIds
+
+  it('keeps its rules when the stack is deleted, and the functions get a group that depends on none of them', () => {
+    const template = templateWith(1, false)
+    const own = { 'Fn::GetAtt': [expect.stringMatching(/^OutboxNetworkSecurityGroup/), 'GroupId'] }
+    expect(groupsOf(template)).toEqual(['sg-service0', own])
+    const rules = (type: string, end: string): unknown =>
+      Object.values(template.findResources(`AWS::EC2::SecurityGroup${type}`)).map((rule) => [
+        (rule['Properties'] as Record<string, unknown>)[end],
+        rule['DeletionPolicy'] as unknown,
+        rule['UpdateReplacePolicy'] as unknown,
+      ])
+    const expected = [
+      ['sg-service0', 'Retain', 'Retain'],
+      [own, undefined, undefined],
+    ]
+    expect(rules('Ingress', 'SourceSecurityGroupId')).toEqual(expected)
+    expect(rules('Egress', 'GroupId')).toEqual(expected)
+    expect(JSON.stringify(resourcesOf(template, 'AWS::EC2::SecurityGroup'))).not.toContain('0.0.0.0/0')
+  })
+
+  it("is not joined by another beyond Lambda's limit of five", () => {
+    expect(groupsOf(templateWith(5, true))).toHaveLength(5)
   })
 })
 
