@@ -23,6 +23,7 @@ import { createNetwork, type OutboxNetwork } from './network.js'
 import type { OutboxRelayProps } from './outbox-relay-props.js'
 import { proxyPermissions, registerSecrets } from './proxy.js'
 import { type HandlerName, RelayFunction, type RelayFunctionProps } from './relay-function.js'
+import { keepActive } from './schedules.js'
 import { resolveTiming, type Timing } from './timing.js'
 
 /** How long a deployment waits for a cluster that resumes (15 to 30 s) or was just created (minutes). */
@@ -95,6 +96,8 @@ export class OutboxFunctions {
     })
     createInvokePolicy(this.cleanup, this.cleanup.role, [this.cleanup.function])
     if (props.schemaManagement !== 'managed-elsewhere') this.migrate = this.#makeMigrate()
+    if (this.network?.contains('relay') === true) keepActive(this.#helper, installation, this.#helper.function)
+    if (this.network !== undefined && this.migrate !== undefined) keepActive(this.migrate, installation, this.migrate.function)
   }
 
   /** Creates a function with the shared network, logging, tracing and encryption settings. */
@@ -119,7 +122,7 @@ export class OutboxFunctions {
     ]
   }
 
-  /** Passes the current destinations to the relay and the migration. */
+  /** Passes the current destinations to the relay, the monitor and the migration. */
   configure(destinations: ReadonlyMap<string, OutboxDestination>): void {
     const entries = [...destinations]
     const settings = Object.fromEntries(entries.map(([name, destination]) => [name, destination.settings]))
@@ -128,6 +131,8 @@ export class OutboxFunctions {
       .map(([name]) => name)
     this.#fitTiming(settings)
     this.relay.settings.set([...this.#relaySettings(settings), this.#helper.variable])
+    const deployedDestinations = [...destinations.keys()]
+    this.monitor.settings.set(handlerEnvironment(monitorSettings, { ...this.placeOf('monitor'), deployedDestinations }))
     this.migrate?.settings.set(this.#migrateSettings(settings, undecidedBuses))
   }
 

@@ -20,7 +20,7 @@ export const alarmCatalogue = {
   unroutedAge: {
     section: 'Unrouted age',
     meaning:
-      'events cannot be delivered, because they have no route or their destination was removed from the configuration. ' +
+      'events cannot be delivered, because they have no route or their destination is not in the deployed configuration. ' +
       'They are not lost. Deploy a route or restore the destination, or reroute or discard them',
     firstCommand: status,
   },

@@ -143,7 +143,8 @@ export const logCatalogue: Readonly<Record<LogMessage, LogDefinition>> = {
   'user-secret-rotated': {
     level: 'INFO',
     text: 'Secret rotation step completed',
-    meaning: 'The rotation for the function `role` has completed `step`. After `finishSecret`, the function logs in as `user`',
+    meaning:
+      'The rotation for the function `role` has completed `step`. After `finishSecret` or `replaceRefusedPassword`, the function logs in as `user`',
   },
   'process-started': {
     level: 'INFO',
@@ -155,7 +156,7 @@ export const logCatalogue: Readonly<Record<LogMessage, LogDefinition>> = {
     level: 'WARN',
     text: 'The configuration file and the database differ',
     meaning:
-      "A relay process's file does not match the last migration for `destination`, as `problem` explains. This is normal during a rolling deployment",
+      "A relay process's file, or the deployed stack, does not match the last migration for `destination`, as `problem` explains. This is normal during a rolling deployment",
   },
   'unexpected-error': {
     level: 'ERROR',

@@ -3,6 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, expect, it } from 'vitest'
+import type { OutboxStore } from '../../src/core/ports/index.js'
+import { measureBacklog } from '../../src/core/relay/measure-backlog.js'
 import { ProcessTelemetry } from '../../src/runtime/process/telemetry.js'
 import { prometheusMetrics } from '../../src/telemetry/prometheus.js'
 
@@ -13,6 +15,13 @@ afterAll(() => rmSync(folder, { recursive: true }))
 function expectSuccess(args: readonly string[], input?: string): void {
   const { status, stdout, stderr } = spawnSync(path.join(bin, 'promtool'), args, { input, encoding: 'utf8' })
   expect(status, stdout + stderr).toBe(0)
+}
+
+function expectRules(input: readonly object[], check: object): void {
+  const tests = [{ interval: '1m', input_series: input, promql_expr_test: [check] }]
+  const file = path.join(folder, 'test.json')
+  writeFileSync(file, JSON.stringify({ rule_files: [path.resolve('examples/prometheus/outbox.rules.yml')], tests }))
+  expectSuccess(['test', 'rules', file])
 }
 
 /** Each series has one value a minute, in promtool's notation. */
@@ -47,10 +56,22 @@ it.each<[situation: string, series: Record<string, string>, time: string, alerts
   )
   const expected = alerts.map((name) => ({ labels: `{alertname="Outbox${name}"}`, value: 1 }))
   const check = { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: time, exp_samples: expected }
-  const tests = [{ interval: '1m', input_series: input, promql_expr_test: [check] }]
-  const file = path.join(folder, 'test.json')
-  writeFileSync(file, JSON.stringify({ rule_files: [path.resolve('examples/prometheus/outbox.rules.yml')], tests }))
-  expectSuccess(['test', 'rules', file])
+  expectRules(input, check)
+})
+
+it('the backlog of a destination that the process does not have fires an alert', async () => {
+  const telemetry = new ProcessTelemetry({ installation: 'shop', destinations: {} })
+  const backlog = { destination: 'unserved', configured: true, target: null, ageSeconds: 90, due: 1, failed: 0, suspected: 0 }
+  const store = { backlog: () => Promise.resolve([backlog]) } as unknown as OutboxStore
+  const deadline = { remainingMs: () => 1000 }
+  await telemetry.replaceGauges('monitor', (monitor) => measureBacklog({ store, telemetry: monitor, deadline }))
+  const input = [...telemetry.prometheusText(true).matchAll(/^(outbox_\S+) (\d+)$/gm)].map(([, series, value]) => ({
+    series,
+    values: `${value}x10`,
+  }))
+  const expr = 'count by (alertname, destination) (ALERTS{alertstate="firing"})'
+  const expected = { labels: '{alertname="OutboxBacklogAge",destination="unserved"}', value: 1 }
+  expectRules(input, { expr, eval_time: '10m', exp_samples: [expected] })
 })
 
 it('promtool accepts the metrics of a process', async () => {

@@ -2,6 +2,7 @@ import { CreateQueueCommand, DeleteQueueCommand } from '@aws-sdk/client-sqs'
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { definition } from './alarm-definition.js'
 import { AlarmRig } from './alarm-rig.js'
+import { environmentOf, exampleTemplate } from './synthesis.js'
 
 let rig: AlarmRig
 beforeAll(async () => {
@@ -119,6 +120,22 @@ describe('the alarm on unrouted events', () => {
     await rig.periods(9, both)
     rig.expectStates('unroutedAge', ['OK', 'ALARM', 'OK'])
     expect(await rig.clients.waiting('queue')).toBe(waiting + 1)
+  }, 120_000)
+
+  it('fires for events of a destination that the database has and the stack does not, as after a rollback', async () => {
+    await deploy([...all, 'rolled-back'], [{ eventType: '*', to: 'rolled-back' }])
+    const { OUTBOX_DEPLOYED_DESTINATIONS = '' } = environmentOf(exampleTemplate(), 'OutboxMonitor')
+    const monitor = rig.configured('monitor', { OUTBOX_DEPLOYED_DESTINATIONS })
+    const measure = async () => rig.record('monitor', await monitor.invoke())
+    // The stack has an alarm for this destination, so its backlog does not count.
+    await rig.clients.insert('Made', '{}', 'bus')
+    await rig.periods(5, measure)
+    rig.expectStates('unroutedAge', ['OK'])
+    await rig.clients.insert('Made', '{}')
+    await rig.periods(9, measure)
+    rig.expectStates('unroutedAge', ['OK', 'ALARM'])
+    expect((await measure()).logs).toContainEqual(expect.stringMatching(/configuration-drift.*rolled-back/))
+    await deploy(all, [{ eventType: '*', to: 'bus' }])
   }, 120_000)
 
   it('fires for events of a destination that a deployment removed, and clears when they are rerouted', async () => {

@@ -16,6 +16,8 @@ export async function measureBacklog(options: {
   readonly store: Pick<OutboxStore, 'backlog' | 'replicationSlot'>
   readonly telemetry: Telemetry
   readonly deadline: Deadline
+  /** The destinations that have a relay and a backlog alarm. By default these are all that the database has. */
+  readonly deployedDestinations?: readonly string[] | null | undefined
 }): Promise<readonly Backlog[]> {
   const { store, telemetry, deadline } = options
   const backlogs = await store.backlog({ deadline })
@@ -24,6 +26,14 @@ export async function measureBacklog(options: {
   }
   // These events wait until they get a route or their destination is configured again.
   const unrouted = backlogs.filter(({ configured }) => !configured)
+  // After a rollback, or a migration without its deployment, the database can route to a destination that has no alarm.
+  for (const backlog of backlogs) {
+    const { configured, destination } = backlog
+    if (!configured || options.deployedDestinations?.includes(destination) !== false) continue
+    unrouted.push(backlog)
+    const problem = 'the deployed relay does not have it, so its events wait. Deploy it, or run the migration without it'
+    telemetry.log('configuration-drift', { destination, problem })
+  }
   telemetry.metric('UnroutedAge', Math.max(0, ...unrouted.map(({ ageSeconds }) => ageSeconds)))
   const total = (what: 'due' | 'failed' | 'suspected') => backlogs.reduce((sum, backlog) => sum + backlog[what], 0)
   telemetry.metric('FailedEvents', total('failed'))
