@@ -1,6 +1,7 @@
 import type { Mutant } from './mutant.js'
 import { mutantsOfConsumers } from './of-consumers.js'
 import { mutantsOfDebezium } from './of-debezium.js'
+import { mutantsOfKafka } from './of-kafka.js'
 import { mutantsOfKeyBatches } from './of-key-batches.js'
 import { mutantsOfMysql } from './of-mysql.js'
 import { mutantsOfOperators } from './of-operators.js'
@@ -21,6 +22,7 @@ export const mutants: readonly Mutant[] = [
   ...mutantsOfMysql,
   ...mutantsOfRelays,
   ...mutantsOfKeyBatches,
+  ...mutantsOfKafka,
   ...mutantsOfWebhooks,
   ...mutantsOfDebezium,
   ...mutantsOfScaling,

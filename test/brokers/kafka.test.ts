@@ -1,4 +1,4 @@
-import { afterAll, afterEach, describe, expect, it, vi } from 'vitest'
+import { afterAll, afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { freePort } from '../../scripts/deploy-check/ministack.js'
 import { connect } from '../../src/destinations/kafka/connect.js'
 import { publisherContract } from '../contract/publisher-contract.js'
@@ -99,6 +99,22 @@ describe('a Kafka destination', () => {
     expect(await publishEvents(publisher)).toEqual(['accepted'])
   })
 
+  it('goes on with the brokers that it discovered when the only configured server is lost, also in the next pass', async () => {
+    await kafka.createTopic('discovered', { partitions: 1 })
+    const alias = await startTcpProxy(port)
+    onTestFinished(() => alias.stop())
+    const connection = connect(
+      { type: 'kafka', bootstrapServers: `127.0.0.1:${alias.port}`, topic: 'discovered' },
+      { source: 'shop', requestTimeoutMs: 120_000 },
+    )
+    onTestFinished(() => connection.close?.())
+    const publisher = connection.publisher(undefined)
+    expect(await publishEvents(publisher)).toEqual(['accepted'])
+    await alias.stop()
+    await connection.close?.()
+    expect(await publishEvents(publisher)).toEqual(['accepted'])
+  })
+
   it('closes its sockets after a pass, and connects again for the next', async () => {
     await kafka.createTopic('passes', { partitions: 1 })
     const connection = connect(
@@ -112,4 +128,16 @@ describe('a Kafka destination', () => {
     }
     expect(await storedIds('passes')).toEqual(['first', 'second'])
   })
+})
+
+it('a quota asks for a pause, and the requests behind the one that exceeded it are not written', async () => {
+  onTestFinished(() => kafka.setQuota(undefined))
+  await kafka.setQuota(100)
+  // The broker applies metadata changes in order, so the quota holds once the topic exists.
+  await kafka.createTopic('quota', { partitions: 1 })
+  const publisher = kafkaPublisher({ bootstrapServers, topic: 'quota' })
+  const requests = ['first', 'second', 'third'].map((id) => publishEvents(publisher, [{ id, payload: text(100_000) }]))
+  expect((await Promise.all(requests)).flat()).toEqual(['accepted', 'busy RetryAfter', 'busy RetryAfter'])
+  expect(await publishEvents(publisher)).toEqual(['busy RetryAfter'])
+  expect(await storedIds('quota')).toEqual(['first'])
 })

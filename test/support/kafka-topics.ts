@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Connection, createTopicsV7, fetchV12, metadataV12 } from '@platformatic/kafka'
+import { alterClientQuotasV1, Connection, createTopicsV7, fetchV12, metadataV12 } from '@platformatic/kafka'
 
 const TIMEOUT_MS = 120_000
 const FETCH_BYTES = 4_000_000
@@ -19,6 +19,8 @@ export interface KafkaTopics {
     name: string,
     options?: { readonly partitions?: number; readonly config?: Readonly<Record<string, string>> },
   ): Promise<void>
+  /** Limits the bytes a second that the relay may write, or removes the limit. It takes effect a moment later. */
+  setQuota(bytesPerSecond: number | undefined): Promise<void>
   /** Returns every record of a topic, ordered by partition and offset. It waits for a broker that is starting. */
   read(topic: string): Promise<StoredRecord[]>
 }
@@ -50,6 +52,14 @@ export function kafkaTopics(port: number): KafkaTopics {
 
   return {
     read,
+    async setQuota(bytesPerSecond) {
+      const key = 'producer_byte_rate'
+      const entry: alterClientQuotasV1.AlterClientQuotasRequestEntry = {
+        entities: [{ entityType: 'client-id', entityName: 'outbox-relay' }],
+        ops: [bytesPerSecond === undefined ? { key, remove: true } : { key, value: bytesPerSecond, remove: false }],
+      }
+      await connected((connection) => alterClientQuotasV1.api.async(connection, [entry], false))
+    },
     async createTopic(name, { partitions = 6, config = {} } = {}) {
       const configs = Object.entries(config).map(([key, value]) => ({ name: key, value }))
       const topic = { name, numPartitions: partitions, replicationFactor: 1, assignments: [], configs }

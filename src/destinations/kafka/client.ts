@@ -5,7 +5,10 @@ import { loadOptional } from '../../core/model/optional-package.js'
 
 const PACKAGE = '@platformatic/kafka@2.15.0'
 
-export type KafkaClient = Pick<typeof Kafka, 'Producer' | 'compatibilityPartitioner' | 'protocolErrorsCodesById'>
+export type KafkaClient = Pick<
+  typeof Kafka,
+  'Base' | 'kGetApi' | 'kGetBootstrapConnection' | 'kGetConnection' | 'compatibilityPartitioner' | 'protocolErrorsCodesById'
+>
 
 /** @throws ConfigurationError if the client is not installed, or does not run on this version of Node.js. */
 export async function loadClient(nodeVersion = process.versions.node): Promise<KafkaClient> {
@@ -21,7 +24,7 @@ export async function loadClient(nodeVersion = process.versions.node): Promise<K
   return client
 }
 
-/** An application may have any version installed, but delivery depends on how this one retries and reports errors. */
+/** An application may have any version installed, but delivery depends on how this one connects and reports errors. */
 export function checkClientVersion(version = 'unknown'): void {
   const [major, minor = 0] = version.split('.').map(Number)
   if (major === 2 && minor >= 15) return

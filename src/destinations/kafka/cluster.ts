@@ -1,18 +1,35 @@
+import { type Deadline, deadlineAfter } from '../../core/model/deadline.js'
 import type { DestinationFault, PublishAnswer } from '../../core/model/outcome.js'
 import type { Message } from '../../core/ports/index.js'
-import type { SecretReader } from '../shared/secret-reader.js'
-import { loadClient } from './client.js'
-import { clientFault } from './faults.js'
-import { type KafkaDestination, splitServers } from './kind.js'
-import { TopicProducer } from './producer.js'
-import { publishBatches } from './publish.js'
+import { systemClock } from '../../db/shared/system-clock.js'
 import type { KafkaRecord } from '../shared/kafka-record.js'
+import type { SecretReader } from '../shared/secret-reader.js'
+import { BrokerQueue } from './broker-queue.js'
+import { loadClient } from './client.js'
+import { clientFault, partitionFault, throttled } from './faults.js'
+import { type KafkaDestination, splitServers } from './kind.js'
+import { type Batches, getOrInsert, type Partition, sparesOtherPartitions } from './partitions.js'
+import { TopicProducer } from './producer.js'
+import { publishBatches, type Send } from './publish.js'
 import { type KafkaSecret, securityOptions } from './security.js'
+import { ServerList } from './server-list.js'
+
+/** What the parts of one request share. */
+interface Request {
+  readonly opening: Promise<TopicProducer>
+  /** A part that has waited for its turn until then is not sent, because too little time would remain for the response. */
+  readonly sendBy: Deadline
+  /** Rejects when the request's timeout expires. `timedOut` aborts at the same moment. */
+  readonly timeout: Promise<never>
+  readonly timedOut: AbortSignal
+}
 
 /** Keeps a destination's producer. It opens one for the first request, and replaces it after an error or a timeout. */
 export class Cluster {
   readonly #secret: SecretReader<KafkaSecret>
-  readonly #servers: string[]
+  readonly #servers: ServerList
+  /** Holds a queue for each leader, by its node id. */
+  readonly #queues = new Map<number, BrokerQueue>()
   #producer: Promise<TopicProducer> | undefined
   /** Counts the requests that use each producer. A replaced one stays open for them, since other brokers may still answer. */
   readonly #requests = new Map<Promise<TopicProducer>, number>()
@@ -23,27 +40,38 @@ export class Cluster {
     private readonly requestTimeoutMs: number,
   ) {
     this.#secret = secret
-    this.#servers = splitServers(destination.bootstrapServers)
+    this.#servers = new ServerList(splitServers(destination.bootstrapServers))
   }
 
-  /** One timeout covers connecting, sending and bisecting, so that no request starts when the lease may have expired. */
+  /** One timeout covers connecting, waiting, sending and bisecting, so that no request starts when the lease may have expired. */
   async publish(messages: readonly Message<KafkaRecord>[]): Promise<PublishAnswer> {
+    const sendBy = deadlineAfter(systemClock, this.requestTimeoutMs / 2)
+    // A broker that throttles would not answer a request for metadata either.
+    const throttleMs = Math.max(0, ...[...this.#queues.values()].map((queue) => queue.throttleMs))
+    if (throttleMs > sendBy.remainingMs()) return throttled(throttleMs)
+
     const opening = (this.#producer ??= this.#open())
     this.#countRequests(opening, 1)
+    const timedOut = new AbortController()
     let timer: NodeJS.Timeout | undefined
     const timeout = new Promise<never>((_, reject) => {
       timer = setTimeout(() => {
         reject(new Error(`Kafka did not answer within ${this.requestTimeoutMs} ms.`))
+        timedOut.abort()
       }, this.requestTimeoutMs)
     })
     try {
       const producer = await Promise.race([timeout, opening])
-      const leaders = await Promise.race([timeout, producer.assign(messages)])
-      return await publishBatches(messages, leaders, (batches) =>
-        Promise.race([timeout, producer.send(batches)]).catch((error: unknown) => {
-          const fault = this.#fail(opening, error)
-          return new Map([...batches.keys()].map((partition) => [partition, fault]))
-        }),
+      const { brokers, partitions } = await Promise.race([timeout, producer.lookUp()])
+      this.#servers.remember(brokers)
+      const request = { opening, sendBy, timeout, timedOut: timedOut.signal }
+      const send: Send = async (batches) => {
+        const answers = await this.#sendToLeader(producer, partitions, batches, request)
+        if ([...answers.values()].some(({ kind }) => kind === 'destination-fault')) producer.forgetMetadata()
+        return answers
+      }
+      return await publishBatches(messages, producer.assign(messages, partitions), send, (code, index) =>
+        sparesOtherPartitions(code, index, partitions),
       )
     } catch (error) {
       return this.#fail(opening, error)
@@ -58,13 +86,49 @@ export class Cluster {
     for (const opening of this.#requests.keys()) destroy(opening)
     this.#requests.clear()
     this.#producer = undefined
+    this.#servers.preferConfigured()
+  }
+
+  /** Sends the batches of one leader when it is their turn, and returns the answer for each partition. It never throws. */
+  async #sendToLeader(
+    producer: TopicProducer,
+    partitions: readonly Partition[],
+    batches: Batches,
+    { opening, sendBy, timeout, timedOut }: Request,
+  ): Promise<ReadonlyMap<number, PublishAnswer>> {
+    const answerAll = (answer: (partition: number) => PublishAnswer): ReadonlyMap<number, PublishAnswer> =>
+      new Map([...batches.keys()].map((partition) => [partition, answer(partition)]))
+    const [first = 0] = batches.keys()
+    const leader = partitions[first]?.leader
+    if (leader === undefined) return answerAll((partition) => partitionFault('LEADER_NOT_AVAILABLE', partition))
+
+    const queue = getOrInsert(this.#queues, leader.nodeId, () => new BrokerQueue(systemClock))
+    const bytes = [...batches.values()].flat().reduce((sum, message) => sum + message.bytes, 0)
+    if (!(await queue.enter(bytes, sendBy))) {
+      const { throttleMs } = queue
+      if (throttleMs > 0) return answerAll(() => throttled(throttleMs))
+      return answerAll((partition) => ({
+        kind: 'answered',
+        entries: (batches.get(partition) ?? []).map(() => ({ kind: 'unsent' })),
+      }))
+    }
+    try {
+      const { answers, throttleTimeMs } = await Promise.race([timeout, producer.send(leader, batches, timedOut)])
+      queue.leave(bytes, throttleTimeMs)
+      return answers
+    } catch (error) {
+      queue.leave(bytes, 0)
+      const fault = this.#fail(opening, error)
+      return answerAll(() => fault)
+    }
   }
 
   async #open(): Promise<TopicProducer> {
     const { destination, requestTimeoutMs } = this
     const client = await loadClient()
     const security = await securityOptions(destination, await this.#secret.read())
-    return new TopicProducer(client, { ...security, bootstrapBrokers: this.#servers, topic: destination.topic, requestTimeoutMs })
+    const bootstrapBrokers = this.#servers.inOrder()
+    return new TopicProducer(client, { ...security, bootstrapBrokers, topic: destination.topic, requestTimeoutMs })
   }
 
   #fail(opening: Promise<TopicProducer>, error: unknown): DestinationFault {
@@ -73,7 +137,7 @@ export class Cluster {
     if (this.#producer === opening) {
       this.#producer = undefined
       // The client would always ask the first server that accepts a connection, even if it is frozen.
-      this.#servers.push(...this.#servers.splice(0, 1))
+      this.#servers.rotate()
     }
     return fault
   }

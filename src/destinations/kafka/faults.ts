@@ -1,5 +1,6 @@
 import { ConfigurationError } from '../../core/model/errors.js'
-import type { DestinationFault, PublishAnswer } from '../../core/model/outcome.js'
+import { type DestinationFault, type PublishAnswer, RETRY_AFTER } from '../../core/model/outcome.js'
+import { MAX_RETRY_AFTER_MS } from '../shared/classify.js'
 import { isTlsFailure } from '../shared/fault-codes.js'
 import { SecretError, secretFault } from '../shared/secret-reader.js'
 import type { KafkaErrorCode } from './kind.js'
@@ -36,6 +37,13 @@ export function partitionFault(errorName: string, partition: number): PublishAns
   return clusterFault(CLUSTER_ERRORS[errorName] ?? 'KafkaError', reason)
 }
 
+/** Asks all relays to wait, because they share the quota. Nothing was sent. */
+export function throttled(throttleMs: number): DestinationFault {
+  const retryAfterMs = Math.min(Math.ceil(throttleMs), MAX_RETRY_AFTER_MS)
+  const reason = `the broker's quota is exceeded, so the relay waits ${Math.ceil(retryAfterMs / 1000)} s`
+  return { kind: 'destination-fault', fault: 'busy', code: RETRY_AFTER, reason, retryAfterMs }
+}
+
 /** Classifies an error that was thrown while connecting or sending. */
 export function clientFault(error: unknown): DestinationFault {
   if (error instanceof SecretError) return secretFault(error)
@@ -60,8 +68,7 @@ function codeOf(causes: readonly ClientError[]): KafkaErrorCode {
   // The client also calls it an authentication error if the connection breaks during the handshake.
   const isCut = causes.some(({ message }) => /^(Connection (closed|error)|Request timed out)/.test(message))
   if (!isCut && causes.some(({ code }) => code === 'PLT_KFK_AUTHENTICATION')) return 'KafkaAuthenticationFailed'
-  if (errorName !== undefined) return CLUSTER_ERRORS[errorName] ?? 'KafkaError'
-  return causes.some(({ message }) => message.startsWith('Unknown topic')) ? 'KafkaTopicNotFound' : 'KafkaUnavailable'
+  return errorName === undefined ? 'KafkaUnavailable' : (CLUSTER_ERRORS[errorName] ?? 'KafkaError')
 }
 
 /** One partition can be down while others accept. `unclear` would then be charged to its events, so every fault is `busy`. */

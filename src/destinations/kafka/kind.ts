@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { ConfigurationError } from '../../core/model/errors.js'
+import { RETRY_AFTER } from '../../core/model/outcome.js'
 import { arn, kafkaTopic, property } from '../shared/config-property.js'
 import { checkCredentials, credentialPlaceholders, credentialProperties } from '../shared/credentials.js'
 import { isLoopback } from '../shared/endpoint-url.js'
@@ -63,6 +64,11 @@ const ADVICE = {
   KafkaError: { kind: 'other', advice: "look for this error in the brokers' logs" },
 } as const satisfies Record<string, ErrorAdvice>
 
+const QUOTA_ADVICE: ErrorAdvice = {
+  kind: 'throttling',
+  advice: "raise the brokers' quota for the relay's user, or for the client id outbox-relay",
+}
+
 export type KafkaErrorCode = keyof typeof ADVICE
 
 export const kafka = defineKind({
@@ -81,7 +87,10 @@ export const kafka = defineKind({
   },
   toSettings: (config) => config,
   target: ({ bootstrapServers, topic }) => `kafka://${splitServers(bootstrapServers).join()}/${topic}`,
-  advise: (code) => (Object.hasOwn(ADVICE, code) ? ADVICE[code as KafkaErrorCode] : undefined),
+  advise(code, target) {
+    if (code === RETRY_AFTER && target.startsWith('kafka://')) return QUOTA_ADVICE
+    return Object.hasOwn(ADVICE, code) ? ADVICE[code as KafkaErrorCode] : undefined
+  },
 })
 
 export function splitServers(bootstrapServers: string): string[] {

@@ -1,9 +1,11 @@
-import type { ConnectionOptions, produceV11, ProduceResult, Producer } from '@platformatic/kafka'
+import type { API, Base, Callback, Connection, ConnectionOptions, metadataV12, produceV11 } from '@platformatic/kafka'
 import type { PublishAnswer } from '../../core/model/outcome.js'
 import type { Message } from '../../core/ports/index.js'
+import { systemClock } from '../../db/shared/system-clock.js'
+import type { KafkaRecord } from '../shared/kafka-record.js'
 import type { KafkaClient } from './client.js'
 import { causesOf, partitionFault } from './faults.js'
-import type { KafkaRecord } from '../shared/kafka-record.js'
+import { assign, type Batches, type Broker, type Partition } from './partitions.js'
 
 const ACKS_ALL = -1
 /** New partitions are used after this time at the latest. A new leader is looked up as soon as the old one refuses. */
@@ -11,125 +13,154 @@ const METADATA_MAX_AGE_MS = 60_000
 /** This is the largest value of `requestsInFlight`, so the client never queues a request. */
 const MAX_IN_FLIGHT = 64
 
-/** Holds the records of each partition. A broker writes all records of a partition's batch in order, or none. */
-export type Batches = ReadonlyMap<number, readonly Message<KafkaRecord>[]>
-
 interface ProducerSettings extends Pick<ConnectionOptions, 'tls' | 'sasl'> {
   readonly bootstrapBrokers: string[]
   readonly topic: string
   readonly requestTimeoutMs: number
 }
 
-/** Adapts the client to one topic: it makes one attempt, waits for all replicas, and reports each partition's result. */
+export interface Metadata {
+  readonly brokers: readonly Broker[]
+  readonly partitions: readonly Partition[]
+}
+
+export interface Produced {
+  /** The answer for each partition. */
+  readonly answers: ReadonlyMap<number, PublishAnswer>
+  /** The request has exceeded a quota, and the broker reads no other for this long. */
+  readonly throttleTimeMs: number
+}
+
+/**
+ * Writes to one topic: it makes one attempt, waits for all replicas, and reports each partition's result. It builds on the
+ * client's connections and protocol, because the client's own producer hides the throttle time, and refuses the whole topic
+ * while one partition has no leader.
+ */
 export class TopicProducer {
   readonly #client: KafkaClient
   readonly #topic: string
-  readonly #producer: Producer
+  readonly #base: Base
+  readonly #replicationTimeoutMs: number
+  #metadata: { readonly reading: Promise<Metadata>; readonly readAtMs: number } | undefined
 
   constructor(client: KafkaClient, { topic, requestTimeoutMs, ...connection }: ProducerSettings) {
     this.#client = client
     this.#topic = topic
-    this.#producer = new client.Producer({
+    // The broker stops waiting for replicas first, so that it can still report the partitions that succeeded.
+    this.#replicationTimeoutMs = Math.ceil(requestTimeoutMs * 0.8)
+    this.#base = new client.Base({
       ...connection,
       clientId: 'outbox-relay',
-      // The client's retries would duplicate the partitions that succeeded.
       retries: 0,
-      repeatOnStaleMetadata: false,
-      metadataMaxAge: METADATA_MAX_AGE_MS,
       maxInflights: MAX_IN_FLIGHT,
       // An unreachable bootstrap server leaves time for the next one.
       connectTimeout: Math.ceil(requestTimeoutMs / 2),
-      // The broker stops waiting for replicas first, so that it can still report the partitions that succeeded.
-      timeout: Math.ceil(requestTimeoutMs * 0.8),
       requestTimeout: requestTimeoutMs,
     })
     // A connection that the broker closed keeps its reauthentication timer, which would keep the process alive.
-    this.#producer.on('client:broker:disconnect', (event) => {
+    this.#base.on('client:broker:disconnect', (event) => {
       event.connection.close(() => undefined)
     })
   }
 
-  /** Assigns records to partitions as Kafka's Java producer does, and returns the batches of each leader. */
-  async assign(messages: readonly Message<KafkaRecord>[]): Promise<readonly Batches[]> {
-    const topic = this.#topic
-    const partitions = (await this.#producer.metadata({ topics: [topic] })).topics.get(topic)?.partitions ?? []
-    if (partitions.length === 0) throw new Error(`Unknown topic ${topic}.`)
-
-    // The records without a key share one partition in each request, which keeps batches large.
-    const byKey = new Map<string | null, number>([[null, Math.floor(Math.random() * partitions.length)]])
-    const byLeader = new Map<number | undefined, Map<number, Message<KafkaRecord>[]>>()
-    for (const message of messages) {
-      const { orderingKey, key } = message.entry
-      const partition = getOrInsert(
-        byKey,
-        orderingKey,
-        () => this.#client.compatibilityPartitioner({ topic }, key) % partitions.length,
-      )
-      const batches = getOrInsert(byLeader, partitions[partition]?.leader, () => new Map())
-      getOrInsert(batches, partition, () => []).push(message)
+  /** Returns the brokers and the topic's partitions. Concurrent calls share one request. */
+  async lookUp(): Promise<Metadata> {
+    const nowMs = systemClock.nowMs()
+    if (this.#metadata === undefined || nowMs - this.#metadata.readAtMs >= METADATA_MAX_AGE_MS) {
+      this.#metadata = { reading: this.#readMetadata(), readAtMs: nowMs }
     }
-    return [...byLeader.values()]
+    return this.#metadata.reading
   }
 
-  /** Sends one request, and returns the answer for each partition. It throws if no broker answered. */
-  async send(batches: Batches): Promise<ReadonlyMap<number, PublishAnswer>> {
-    const answers = new Map<number, PublishAnswer>()
-    for (const { index, errorCode, baseOffset } of await this.#produce(batches)) {
-      if (errorCode === 0) {
-        const entries = (batches.get(index) ?? []).map((_, delta) => ({
-          kind: 'accepted' as const,
-          messageId: `${index}@${baseOffset + BigInt(delta)}`,
-        }))
-        answers.set(index, { kind: 'answered', entries })
-      } else {
-        const fault = partitionFault(this.#client.protocolErrorsCodesById[errorCode] ?? `error ${errorCode}`, index)
-        if (fault.kind === 'destination-fault') this.#producer.clearMetadata()
-        answers.set(index, fault)
-      }
-    }
-    return answers
+  /** Makes the next `lookUp` ask the cluster. */
+  forgetMetadata(): void {
+    this.#metadata = undefined
+  }
+
+  /** Assigns records to partitions as Kafka's Java producer does, and returns the batches of each leader. */
+  assign(messages: readonly Message<KafkaRecord>[], partitions: readonly Partition[]): readonly Batches[] {
+    return assign(messages, partitions, (key) => this.#client.compatibilityPartitioner({ topic: this.#topic }, key))
+  }
+
+  /** Sends one request, unless `signal` aborts while it connects. It throws if the broker did not answer. */
+  async send(leader: Broker, batches: Batches, signal: AbortSignal): Promise<Produced> {
+    const produce = await this.#api<produceV11.ProduceRequest, produceV11.ProduceResponse>('Produce')
+    const connection = await fromCallback<Connection>((done) => this.#base[this.#client.kGetConnection](leader, done))
+    signal.throwIfAborted()
+    const topic = this.#topic
+    const records = [...batches].flatMap(([partition, batch]) =>
+      batch.map(({ entry: { key, value, headers } }) => ({ topic, partition, value, headers, ...(key && { key }) })),
+    )
+    const { responses, throttleTimeMs } = await withErrorCodes(
+      produce.async(connection, ACKS_ALL, this.#replicationTimeoutMs, records, {}),
+    )
+    const results = responses.flatMap(({ partitionResponses }) => partitionResponses)
+    const answers = new Map(results.map((result) => [result.index, this.#answerOf(result, batches.get(result.index) ?? [])]))
+    return { answers, throttleTimeMs }
   }
 
   /** Closes the sockets at once. The client alone would first wait until a frozen broker has read everything. */
   destroy(): void {
-    const sockets = [...this.#producer.connections].map(([, { socket }]) => socket)
-    this.#producer.close(true, () => undefined)
+    const sockets = [...this.#base.connections].map(([, { socket }]) => socket)
+    this.#base.close(() => undefined)
     for (const socket of sockets) socket.destroy()
   }
 
-  async #produce(batches: Batches): Promise<readonly PartitionResult[]> {
-    const topic = this.#topic
-    const messages = [...batches].flatMap(([partition, batch]) =>
-      batch.map(({ entry: { key, value, headers } }) => ({
-        topic,
-        partition,
-        value,
-        headers,
-        ...(key === undefined ? {} : { key }),
-      })),
-    )
-    try {
-      // The client ignores the `acks` of its constructor.
-      return successesOf(await this.#producer.send({ messages, acks: ACKS_ALL }))
-    } catch (error) {
-      // If one partition fails, the results of the others are only in the response that the error carries.
-      const results = causesOf(error)
-        .flatMap(({ response }) => (response as Partial<produceV11.ProduceResponse> | undefined)?.responses ?? [])
-        .flatMap(({ partitionResponses }) => partitionResponses)
-      if (results.length === 0) throw error
-      return results
+  #answerOf({ index, errorCode, baseOffset }: produceV11.ProduceResponsePartition, batch: readonly unknown[]): PublishAnswer {
+    if (errorCode !== 0) return partitionFault(this.#errorName(errorCode), index)
+    const entries = batch.map((_, delta) => ({ kind: 'accepted' as const, messageId: `${index}@${baseOffset + BigInt(delta)}` }))
+    return { kind: 'answered', entries }
+  }
+
+  async #readMetadata(): Promise<Metadata> {
+    const metadata = await this.#api<metadataV12.MetadataRequest, metadataV12.MetadataResponse>('Metadata')
+    const { brokers, topics } = await withErrorCodes(metadata.async(await this.#anyConnection(), [this.#topic], false, false))
+    const [topic] = topics
+    if (topic === undefined || topic.partitions.length === 0) {
+      const apiId = this.#errorName(topic?.errorCode ?? 0)
+      throw Object.assign(new Error(`The broker answered ${apiId} for the topic ${this.#topic}.`), { apiId })
     }
+    const partitions = topic.partitions
+      .toSorted((a, b) => a.partitionIndex - b.partitionIndex)
+      .map(({ leaderId, isrNodes }) => ({
+        leader: brokers.find(({ nodeId }) => nodeId === leaderId),
+        inSyncReplicas: isrNodes.length,
+      }))
+    return { brokers, partitions }
+  }
+
+  /** An open connection comes first, so that an unreachable bootstrap server is waited for only once. */
+  async #anyConnection(): Promise<Connection> {
+    const [, open] = [...this.#base.connections].find(([, connection]) => connection.isConnected()) ?? []
+    return open ?? fromCallback<Connection>((done) => this.#base[this.#client.kGetBootstrapConnection](done))
+  }
+
+  /** Returns the newest version of a request that the cluster knows. */
+  #api<Request extends unknown[], Response>(name: string): Promise<API<Request, Response>> {
+    return fromCallback((done) => this.#base[this.#client.kGetApi](name, done))
+  }
+
+  #errorName(errorCode: number): string {
+    return this.#client.protocolErrorsCodesById[errorCode] ?? `error ${errorCode}`
   }
 }
 
-type PartitionResult = Pick<produceV11.ProduceResponsePartition, 'index' | 'errorCode' | 'baseOffset'>
-
-function successesOf({ offsets = [] }: ProduceResult): PartitionResult[] {
-  return offsets.map(({ partition, offset }) => ({ index: partition, errorCode: 0, baseOffset: offset }))
+/** Returns a response even if it has error codes. The client then throws, and the other partitions' results are in the error. */
+async function withErrorCodes<Response>(request: Promise<Response>): Promise<Response> {
+  try {
+    return await request
+  } catch (error) {
+    const response = causesOf(error).find((cause) => cause.response !== undefined)?.response
+    if (response === undefined) throw error
+    return response as Response
+  }
 }
 
-function getOrInsert<Key, Value>(map: Map<Key, Value>, key: Key, create: () => NoInfer<Value>): Value {
-  let value = map.get(key)
-  if (value === undefined) map.set(key, (value = create()))
-  return value
+function fromCallback<Value>(call: (done: Callback<Value>) => void): Promise<Value> {
+  return new Promise((resolve, reject) => {
+    call((error, value) => {
+      if (error === null) resolve(value as Value)
+      else reject(error)
+    })
+  })
 }

@@ -2,7 +2,7 @@ import type { PublishAnswer } from '../../core/model/outcome.js'
 import type { Message } from '../../core/ports/index.js'
 import { type MessageAnswer, publishBisecting } from '../../core/relay/bisect.js'
 import { partitionFault } from './faults.js'
-import type { Batches } from './producer.js'
+import type { Batches } from './partitions.js'
 import type { KafkaRecord } from '../shared/kafka-record.js'
 
 /** Sends one request to a leader, and returns the answer for each partition. It never throws. */
@@ -11,11 +11,14 @@ export type Send = (batches: Batches) => Promise<ReadonlyMap<number, PublishAnsw
 /**
  * Sends each leader its batches. A batch that is refused for its content is bisected within its partition, because the other
  * partitions of the request have been written. For the same reason, the result is never a `request-fault`.
+ *
+ * @param sparesOthers - whether the topic has other partitions that a partition's error does not affect
  */
 export async function publishBatches(
   messages: readonly Message<KafkaRecord>[],
   leaders: readonly Batches[],
   send: Send,
+  sparesOthers: (code: string, partition: number) => boolean,
 ): Promise<PublishAnswer> {
   const byMessage = new Map<Message, MessageAnswer | undefined>()
   await Promise.all(
@@ -28,7 +31,11 @@ export async function publishBatches(
         }
         const keys = batch.map(({ entry }) => entry.orderingKey)
         const answers = await publishBisecting({ publish }, batch, () => true, keys)
-        batch.forEach((message, index) => byMessage.set(message, answers[index]))
+        for (const [index, message] of batch.entries()) {
+          const answer = answers[index]
+          const isConfined = answer?.kind === 'destination-fault' && sparesOthers(answer.code, partition)
+          byMessage.set(message, isConfined ? { ...answer, kind: 'refused', destinationUp: true } : answer)
+        }
       })
     }),
   )

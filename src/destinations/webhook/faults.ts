@@ -1,12 +1,10 @@
 import { STATUS_CODES } from 'node:http'
 import { RETRY_AFTER, type DestinationFault, type EntryAnswer, type PublishAnswer } from '../../core/model/outcome.js'
-import { describeFailure } from '../shared/classify.js'
+import { describeFailure, MAX_RETRY_AFTER_MS } from '../shared/classify.js'
 import { isTlsFailure } from '../shared/fault-codes.js'
 import { SecretError, secretFault } from '../shared/secret-reader.js'
 import type { Reply } from './http-client.js'
 
-/** One mistaken response must not stop delivery for days. */
-const MAX_RETRY_AFTER_MS = 3_600_000
 /** The endpoint has judged the content, so a retry cannot succeed. */
 const INVALID_EVENT = new Set([413, 422])
 /** The endpoint works and refuses this request. It is retried, because many endpoints answer a wrong signature with 400. */

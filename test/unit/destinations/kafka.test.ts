@@ -87,7 +87,7 @@ describe('the Kafka publisher', () => {
     ])
     const send = vi.fn(() => Promise.resolve(answers))
     const leaders = messages.map((message, partition) => new Map([[partition, [message]]]))
-    expect(await publishBatches(messages, leaders, send)).toMatchObject({
+    expect(await publishBatches(messages, leaders, send, () => false)).toMatchObject({
       entries: [{ kind: 'refused', fault: 'busy', code: 'KafkaNotEnoughReplicas' }, { messageId: '1@7' }],
     })
     expect(send).toHaveBeenCalledTimes(2)

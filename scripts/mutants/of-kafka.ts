@@ -1,0 +1,39 @@
+import type { Mutant } from './mutant.js'
+
+const CLUSTER = 'test/unit/destinations/kafka-cluster.test.ts'
+
+/** These mutants break how a Kafka destination deals with quotas, lost brokers and failing partitions. */
+export const mutantsOfKafka: readonly Mutant[] = [
+  {
+    name: 'ignore-the-throttle-time',
+    breaks: 'a request waits at a broker that throttles, times out, and is written twice',
+    file: 'src/destinations/kafka/broker-queue.ts',
+    find: 'if (this.throttleMs > 0) return false',
+    replace: '',
+    killers: [{ file: CLUSTER, test: 'waits for a short throttle time' }],
+  },
+  {
+    name: 'pipeline-large-requests',
+    breaks: 'requests are already in the socket when the one before them exceeds the quota',
+    file: 'src/destinations/kafka/broker-queue.ts',
+    find: 'this.#bytesInFlight + bytes <= MAX_PIPELINED_BYTES',
+    replace: 'bytes > 0',
+    killers: [{ file: CLUSTER, test: 'sends large ones one at a time' }],
+  },
+  {
+    name: 'forget-discovered-brokers',
+    breaks: 'delivery stops when the only configured broker is lost',
+    file: 'src/destinations/kafka/server-list.ts',
+    find: '[...kept, ...current]',
+    replace: 'kept',
+    killers: [{ file: CLUSTER, test: 'has the discovered brokers' }],
+  },
+  {
+    name: 'pause-for-one-partition',
+    breaks: 'a partition without a leader stops the whole topic',
+    file: 'src/destinations/kafka/publish.ts',
+    find: 'sparesOthers(answer.code, partition)',
+    replace: 'false',
+    killers: [{ file: CLUSTER, test: 'stops only itself' }],
+  },
+]
