@@ -34,6 +34,9 @@ const tier = (
   },
 })
 
+/** The files of test/integration that the project "mysql" runs too. */
+const onBothEngines = ['queue/*', 'races/{race,relays,services,operators,commit-order}', 'plans']
+
 const hasMysql =
   process.env.OUTBOX_MYSQL_URL !== undefined ||
   (await findMysqld().then(
@@ -79,7 +82,7 @@ export default defineConfig({
             tier('mysql', {
               timeoutMs: 120_000,
               alone: true,
-              only: 'test/{mysql/**/*,upgrade/**/mysql*,integration/queue/*,integration/races/{race,relays,services,operators,commit-order}}.test.ts',
+              only: `test/{mysql/**/*,upgrade/**/mysql*,integration/{${onBothEngines.join(',')}}}.test.ts`,
               globalSetup: 'test/support/mysql-setup.ts',
             }),
           ]),

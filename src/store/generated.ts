@@ -7,7 +7,7 @@ export const schemaVersion = 10
 export const mysqlRoutines = {
   act: 'act',
   check_key_idle: 'check_key_idle',
-  claim: 'claim_54762b3d',
+  claim: 'claim_f68214f4',
   cleanup: 'cleanup_v2',
   configure: 'configure_v2',
   doctor: 'doctor',
@@ -36,7 +36,7 @@ export const mysqlRoutines = {
   set_paused: 'set_paused',
   settle: 'settle_v2',
   settle_report: 'settle_report_v2',
-  take: 'take_v2',
+  take: 'take_537fdc6e',
   take_slot: 'take_slot',
   wait: 'wait_v2',
   waits_for: 'waits_for',

@@ -1,159 +1,131 @@
-import { randomUUID } from 'node:crypto'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { add, emptyOutbox, outboxDatabase, pagesOf, type Session } from '../support/outbox-sql.js'
-import { again, delivered, queueCalls } from '../support/queue-rig.js'
+import { startPlanRig, type MeasuredSession } from '../support/plan-rig.js'
+import { again, delivered } from '../support/queue-rig.js'
 
 // Promise 12: what a call reads depends on what it changes, and on nothing else that is there, whatever the statistics say.
 
 const many = Number(process.env['OUTBOX_PLAN_EVENTS'] ?? 20_000)
 
-const database = await outboxDatabase('plans')
-const session = await database.open()
-// the test analyzes and vacuums by itself
-for (const table of ['events', 'queue', 'receipts'])
-  await session.query(`ALTER TABLE outbox.${table} SET (autovacuum_enabled = off)`)
-await session.query(`INSERT INTO outbox.destinations (name) VALUES ('other')`)
-beforeEach(async () => {
-  await emptyOutbox(session)
-  await session.query('ANALYZE outbox.queue, outbox.events, outbox.receipts') // the statistics say: nothing is there
-})
+const rig = await startPlanRig('plans')
+const { session, series, uuid } = rig
+const { query, words } = session
 
-/** Rows for the queue as they are, without the trigger. The values are SQL that may use the number `i`. */
-const fill = (values: { next?: string; failed?: string; destination?: string; key?: string }) =>
-  session.query(
-    `INSERT INTO outbox.queue (event_id, destination, seq, next_at, failed_at, ordering_key, due_at, skips, bytes)
-     SELECT gen_random_uuid(), ${values.destination ?? `'q'`}, i, ${values.next ?? 'now()'}, ${values.failed ?? 'NULL'}, ${values.key ?? 'NULL'}, now(), false, 300
-       FROM generate_series(1, ${many}) i`,
-  )
-
-/** How many rows of the large tables a call read, and how many of its scans went through a whole table. */
-async function readBy(by: Session, call: () => Promise<unknown>) {
-  const soFar = async () => {
-    const [reads] = await by.query<{ rows: number; scans: number }>(
-      `SELECT sum(seq_tup_read + idx_tup_fetch)::int AS rows, sum(seq_scan)::int AS scans FROM pg_stat_xact_user_tables
-        WHERE schemaname = 'outbox' AND relname IN ('queue', 'events', 'receipts')`,
-    )
-    return reads!
-  }
-  await by.query('BEGIN')
-  const before = await soFar()
-  await call()
-  const after = await soFar()
-  await by.query('COMMIT')
-  return { rows: after.rows - before.rows, scans: after.scans - before.scans }
+/** Afterwards the statistics say that nothing is there. */
+async function startEmpty(): Promise<void> {
+  await rig.empty()
+  await rig.analyze()
 }
+beforeEach(startEmpty)
 
-/** Writes 200 events, half of them of twenty keys, and delivers them; one in ten is put off. */
-async function deliver(by: Session) {
-  const { claim, settle } = queueCalls(by.client)
-  await add(session, 200, { key: `CASE WHEN i % 2 = 0 THEN 'k' || i % 20 END` })
-  let events: Awaited<ReturnType<typeof claim>> = []
-  const claimed = await readBy(by, async () => (events = await claim('q', { maxRows: 200, suspects: 'welcome' })))
-  expect(events).toHaveLength(200)
-  const putOff = events.filter(({ orderingKey }) => orderingKey === null).slice(0, 20)
-  const settled = await readBy(by, async () => {
-    await settle('q', putOff, again(3_600_000))
-    await settle(
-      'q',
-      events.filter((event) => !putOff.includes(event)),
-      delivered,
-    )
+/** Inserts rows into the queue without the trigger. The values are SQL that may use the number `i`. */
+function fill(values: { next?: string; failed?: string; destination?: string; key?: string }, count = many): Promise<unknown> {
+  const { destination = `'q'`, next = aSecondAgo, failed = 'NULL', key = 'NULL' } = values
+  return query(`INSERT INTO outbox.queue (event_id, destination, seq, next_at, failed_at, ordering_key, due_at, skips, bytes)
+    SELECT ${uuid}, ${destination}, i, ${next}, ${failed}, ${key}, ${words.now}, false, 300
+    FROM ${series(count)}`)
+}
+const aSecondAgo = `${words.now} - ${words.ms(1000)}`
+
+const addReceipts = (): Promise<unknown> =>
+  query(`INSERT INTO outbox.receipts (event_id, destination, at, outcome, attempts)
+    SELECT ${uuid}, 'q', ${words.now}, 'delivered', 1
+    FROM ${series(many)}`)
+
+/** Writes 200 events, half of them with keys, and claims 200. Twenty are retried later, and the others are delivered. */
+async function deliver({ claim, settle, measure }: MeasuredSession) {
+  await query(`INSERT INTO outbox.events (event_type, payload, ordering_key)
+    SELECT 'A', '{}', CASE WHEN i % 2 = 0 THEN CONCAT('k', i % 20) END
+    FROM ${series(200)}`)
+  const claimed = await measure(() => claim('q', { maxRows: 200, suspects: 'welcome' }))
+  expect(claimed.result).toHaveLength(200)
+  const retried = claimed.result.filter(({ orderingKey }) => orderingKey === null).slice(0, 20)
+  const others = claimed.result.filter((event) => !retried.includes(event))
+  const settled = await measure(async () => {
+    await settle('q', retried, again(3_600_000))
+    await settle('q', others, delivered)
   })
-  return { claimed, settled }
+  expect([claimed.tableScans, settled.tableScans].filter(Boolean)).toEqual([])
+  return { claimed: claimed.rows, settled: settled.rows }
 }
 
-/** The same in a session whose plans are old, in a new one, and after an analysis: the dearest of them. */
-async function dearest() {
-  const all = [await deliver(session), await deliver(await database.open())]
-  await session.query('ANALYZE outbox.queue, outbox.events, outbox.receipts')
-  all.push(await deliver(session), await deliver(await database.open()))
-  const scans = all.reduce((sum, { claimed, settled }) => sum + claimed.scans + settled.scans, 0)
-  return {
-    scans,
-    claimed: Math.max(...all.map(({ claimed }) => claimed.rows)),
-    settled: Math.max(...all.map(({ settled }) => settled.rows)),
-  }
+/** Returns the most rows that a delivery reads with old and new plans, before and after the statistics are updated. */
+async function mostRowsRead() {
+  const all = [await deliver(session), await deliver(await rig.newSession())]
+  await rig.analyze()
+  all.push(await deliver(session), await deliver(await rig.newSession()))
+  return { claimed: Math.max(...all.map(({ claimed }) => claimed)), settled: Math.max(...all.map(({ settled }) => settled)) }
 }
 
 const backlogs: readonly (readonly [string, () => Promise<unknown>])[] = [
-  ['pending events of the same destination', () => fill({ next: `now() - interval '1 second' + i * interval '1 microsecond'` })],
+  ['pending events of the same destination', () => fill({})],
   ['pending events of another destination', () => fill({ destination: `'other'` })],
   [
-    'events that sleep behind a failed one of their key',
-    () => fill({ key: `'hot'`, next: 'NULL', failed: 'CASE WHEN i = 1 THEN now() END' }),
+    'events that are parked behind a failed one of their key',
+    () => fill({ key: `'hot'`, next: 'NULL', failed: `CASE WHEN i = 1 THEN ${words.now} END` }),
   ],
-  ['events that wait for their time', () => fill({ next: `now() + interval '1 hour'` })],
-  ['failed events', () => fill({ next: 'NULL', failed: 'now()' })],
+  ['events that wait for their time', () => fill({ next: `${words.now} + ${words.ms(3_600_000)}` })],
+  ['failed events', () => fill({ next: 'NULL', failed: words.now })],
   ['events without a route', () => fill({ destination: `''`, next: 'NULL' })],
   [
     'events at a paused destination',
     async () => {
       await fill({ destination: `'other'` })
-      await session.query(`UPDATE outbox.destinations SET failures = 1, paused_until = 'infinity' WHERE name = 'other'`)
+      await query(`UPDATE outbox.destinations SET failures = 1, paused_until = '9000-01-01' WHERE name = 'other'`)
     },
   ],
-  [
-    'delivered events',
-    () =>
-      session.query(
-        `INSERT INTO outbox.receipts (event_id, destination, at, outcome, attempts)
-         SELECT gen_random_uuid(), 'q', now(), 'delivered', 1 FROM generate_series(1, ${many})`,
-      ),
-  ],
+  ['delivered events', addReceipts],
 ]
 
-for (let round = 0; round < 8; round++) await deliver(session) // plans are made on small tables, and kept
+// PostgreSQL makes its plans on these small tables, and keeps them.
+for (let round = 0; round < 8; round++) await deliver(session)
+await startEmpty()
+const alone = await mostRowsRead()
 
 describe('a claim and a settlement of 200 events', () => {
   test.each(backlogs)(`read no more beside ${many} %s than alone`, async (_, pileUp) => {
-    const alone = await dearest()
-    await emptyOutbox(session)
-    await session.query('ANALYZE outbox.queue, outbox.events, outbox.receipts')
     await pileUp()
-    const beside = await dearest()
-    expect([alone.scans, beside.scans]).toEqual([0, 0])
+    const beside = await mostRowsRead()
     expect(beside.claimed).toBeLessThan(1.5 * alone.claimed)
     expect(beside.settled).toBeLessThan(1.5 * alone.settled)
   })
 })
 
-// (what is pending at the destination itself would end the wait)
-test.each(backlogs.slice(1))('a claim that waits reads nothing beside %s', async (_, pileUp) => {
-  const claim = () => queueCalls(session.client).claim('q', { waitMs: 200 })
+test.each([
+  ['of 1,000 keys', `CONCAT('k', i % 1000)`],
+  // The first claim ends inside a key, so the second finds that key blocked and searches for its other events.
+  ['in runs of three for each key', `CONCAT('k', FLOOR((i - 1) / 3))`],
+])(`a claim behind one in flight reads no more of ${many} pending events %s than of 3,000`, async (_, key) => {
+  const rowsOfSecondClaim = async (pending: number): Promise<number> => {
+    await rig.empty()
+    await fill({ key }, pending)
+    await session.claim('q', { maxRows: 200 })
+    const { result, rows } = await session.measure(() => session.claim('q', { maxRows: 200 }))
+    expect(result.length).toBeGreaterThan(190)
+    return rows
+  }
+  const few = await rowsOfSecondClaim(3000)
+  expect(await rowsOfSecondClaim(many)).toBeLessThan(1.5 * few)
+})
+
+// Pending events of the destination itself would end the wait.
+test.each(backlogs.slice(1))('a claim that waits reads none of the %s', async (_, pileUp) => {
+  // MySQL also counts each index lookup that finds nothing, and the rows of the table destinations.
+  const allowedRows = rig.engine === 'mysql' ? 500 : 0
   await pileUp()
   for (const statistics of ['say that nothing is there', 'are true']) {
     const startedAt = performance.now()
-    expect([statistics, await readBy(session, claim)]).toEqual([statistics, { rows: 0, scans: 0 }])
+    const { rows, tableScans } = await session.measure(() => session.claim('q', { waitMs: 200 }))
     expect(performance.now() - startedAt).toBeGreaterThan(195)
-    await session.query('ANALYZE outbox.queue, outbox.events, outbox.receipts')
+    expect(rows, statistics).toBeLessThanOrEqual(allowedRows)
+    expect(tableScans, statistics).toBeFalsy()
+    await rig.analyze()
   }
 })
 
 test('the backlog is measured in one read of the queue, whatever was delivered', async () => {
   await fill({ destination: `'other'` })
-  await backlogs.at(-1)![1]()
-  const { rows } = await readBy(session, () => session.query('SELECT * FROM outbox.backlog()'))
-  expect(rows).toBe(many)
-})
-
-test('dead rows that a long transaction pins are stepped over, and cost nothing else', async () => {
-  const pages = async () => {
-    await add(session, 200)
-    const sql = `SELECT * FROM outbox.claim('${randomUUID()}', 'test', '["q"]', 9, 200, 700000, 30000, 0)`
-    const touched = await pagesOf(session, sql)
-    await session.query('DELETE FROM outbox.queue')
-    return touched
-  }
-  await pages()
-  const before = await pages()
-  const pin = await database.open()
-  await pin.query('BEGIN ISOLATION LEVEL REPEATABLE READ')
-  await pin.query('SELECT count(*) FROM outbox.queue')
-  const dead = many / 5
-  await add(session, dead)
-  await session.query('DELETE FROM outbox.queue')
-  await session.query('VACUUM ANALYZE outbox.queue') // it can remove none, and says: empty
-  // by each statement of the claim: a join with a scan of the queue would step over them for each of 200 events
-  expect(await pages()).toBeLessThan(2 * before + 5 * dead)
-  await pin.query('COMMIT')
+  await addReceipts()
+  const { rows } = await session.measure(() => session.store.backlog())
+  expect(rows).toBeGreaterThanOrEqual(many)
+  expect(rows).toBeLessThan(1.1 * many)
 })

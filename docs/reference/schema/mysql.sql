@@ -418,7 +418,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --     int) RETURNS json
 --   Source: released/claim.sql. Only earlier releases call it. Granted to outbox_relay.
 --
--- claim_54762b3d(p_token char(36), p_relay varchar(255), p_destinations longtext, p_max_crashes int, p_max_rows int,
+-- claim_f68214f4(p_token char(36), p_relay varchar(255), p_destinations longtext, p_max_crashes int, p_max_rows int,
 --     p_max_bytes int, p_lease_ms int) RETURNS json
 --   Source: functions/claim.sql. Granted to outbox_relay.
 --
@@ -528,13 +528,17 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --     p_lease_ms int)
 --   Source: released/take.sql. Only earlier releases call it.
 --
+-- take_537fdc6e(p_token char(36), p_relay varchar(255), p_destination varchar(255), p_max_crashes int, INOUT p_rows_left int,
+--     INOUT p_bytes_left int, p_lease_ms int)
+--   Source: functions/take.sql.
+--
 -- take_slot(p_kind varchar(20), p_holder varchar(255), p_reservation varchar(255), p_slots int, p_hold_ms int) RETURNS
 --     tinyint(1)
 --   Source: functions/take_slot.sql. Granted to outbox_relay.
 --
 -- take_v2(p_token char(36), p_relay varchar(255), p_destination varchar(255), p_max_crashes int, INOUT p_rows_left int, INOUT
 --     p_bytes_left int, p_lease_ms int)
---   Source: functions/take.sql.
+--   Source: released/take_v2.sql. Only earlier releases call it.
 --
 -- wait(p_destinations longtext, p_wait_ms int)
 --   Source: released/wait.sql. Only earlier releases call it. Granted to outbox_relay.

@@ -1,7 +1,7 @@
 -- Leases the next events of one queue, and subtracts them from p_rows_left and p_bytes_left. Call it under the destination lock.
 --
 -- Order: only the first event of a key, its head, can be claimed, together with a run of the events directly behind it. Events
--- whose head is not available are put to sleep (next_at is NULL) until wake() finds them first, so a blocked key costs nothing.
+-- whose head is not available are parked (next_at is NULL) until wake() finds them first, so a blocked key costs nothing.
 --
 -- Suspects: with p_max_crashes above 0 it takes only events that were in flight when a relay crashed. They go in small groups
 -- after one crash and alone after two, which isolates a poison event.
@@ -25,15 +25,15 @@ BEGIN
   DECLARE c_max_rows_after_one_crash INT DEFAULT 20;
   -- These two bound the time for which the destination lock is held.
   DECLARE c_max_rounds INT DEFAULT 100;
-  DECLARE c_max_rows_put_to_sleep INT DEFAULT 2000;
+  DECLARE c_max_parked_rows INT DEFAULT 2000;
 
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
   DECLARE v_lease_until DATETIME(3) DEFAULT v_now + INTERVAL p_lease_ms * 1000 MICROSECOND;
   DECLARE v_suspects BOOLEAN DEFAULT p_max_crashes > 0;
   DECLARE v_is_probe BOOLEAN;
   DECLARE v_horizon BIGINT;
-  DECLARE v_scan_rows, v_run_length, v_round, v_taken_bytes INT DEFAULT 0;
-  DECLARE v_in_flight, v_taken, v_newly_blocked_keys, v_sleepers JSON;
+  DECLARE v_scan_rows, v_front_rows, v_run_length, v_round, v_taken_bytes INT DEFAULT 0;
+  DECLARE v_in_flight, v_taken, v_newly_blocked_keys, v_followers JSON;
   DECLARE v_blocked_keys JSON DEFAULT JSON_ARRAY();
 
   -- A destination that was down is probed with a single event.
@@ -175,31 +175,41 @@ BEGIN
   END REPEAT;
 
   IF JSON_LENGTH(v_blocked_keys) > 0 THEN
+    -- Only the front of the queue is searched. Otherwise a blocked key with few events would cost a scan of the whole backlog.
+    SET v_front_rows = v_scan_rows + c_max_parked_rows;
+
     -- An UPDATE with this search would lock gaps and wait for writers. So read first, and update by primary key.
-    SELECT JSON_ARRAYAGG(follower.seq)
-    INTO v_sleepers
-    FROM (
-      SELECT queued.seq
+    WITH front AS (
+      SELECT queued.seq, queued.ordering_key
       FROM queue queued FORCE INDEX (queue_next)
       WHERE queued.destination = p_destination
         AND queued.suspect = v_suspects
+        AND queued.crashes <= p_max_crashes
         AND queued.next_at <= v_now
-        AND queued.ordering_key MEMBER OF (v_blocked_keys)
-        AND queued.seq > (
+      ORDER BY queued.next_at, queued.seq
+      LIMIT v_front_rows
+    ),
+    followers AS (
+      SELECT front.seq
+      FROM front
+      WHERE front.ordering_key MEMBER OF (v_blocked_keys)
+        AND front.seq > (
           SELECT head.seq
           FROM queue head FORCE INDEX (queue_key)
           WHERE head.destination = p_destination
-            AND head.ordering_key = queued.ordering_key
+            AND head.ordering_key = front.ordering_key
           ORDER BY head.destination, head.ordering_key, head.seq
           LIMIT 1
         )
-      ORDER BY queued.next_at, queued.seq
-      LIMIT c_max_rows_put_to_sleep
-    ) follower;
+      LIMIT c_max_parked_rows
+    )
+    SELECT JSON_ARRAYAGG(followers.seq)
+    INTO v_followers
+    FROM followers;
 
-    UPDATE JSON_TABLE(v_sleepers, '$[*]' COLUMNS (seq BIGINT PATH '$')) sleeper
+    UPDATE JSON_TABLE(v_followers, '$[*]' COLUMNS (seq BIGINT PATH '$')) follower
     STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
-      ON queued.seq = sleeper.seq
+      ON queued.seq = follower.seq
       AND queued.destination = p_destination
     SET queued.next_at = NULL;
   END IF;

@@ -1,0 +1,221 @@
+-- Leases the next events of one queue, and subtracts them from p_rows_left and p_bytes_left. Call it under the destination lock.
+--
+-- Order: only the first event of a key, its head, can be claimed, together with a run of the events directly behind it. Events
+-- whose head is not available are put to sleep (next_at is NULL) until wake() finds them first, so a blocked key costs nothing.
+--
+-- Suspects: with p_max_crashes above 0 it takes only events that were in flight when a relay crashed. They go in small groups
+-- after one crash and alone after two, which isolates a poison event.
+--
+-- A queue's statistics are always stale, so each read of it names its index. ORDER BY lists all columns of queue_key, because
+-- MySQL would otherwise read and sort all events of the key.
+CREATE PROCEDURE outbox.take_v2(
+  p_token CHAR(36),
+  p_relay VARCHAR(255),
+  p_destination VARCHAR(255),
+  p_max_crashes INT,
+  INOUT p_rows_left INT,
+  INOUT p_bytes_left INT,
+  p_lease_ms INT
+)
+MODIFIES SQL DATA
+BEGIN
+  -- The keys of a claim share its rows. Short runs of many keys fill parallel requests, and long runs of few keys save claims.
+  DECLARE c_min_run_length INT DEFAULT 5;
+  DECLARE c_max_run_length INT DEFAULT 100;
+  DECLARE c_max_rows_after_one_crash INT DEFAULT 20;
+  -- These two bound the time for which the destination lock is held.
+  DECLARE c_max_rounds INT DEFAULT 100;
+  DECLARE c_max_rows_put_to_sleep INT DEFAULT 2000;
+
+  DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
+  DECLARE v_lease_until DATETIME(3) DEFAULT v_now + INTERVAL p_lease_ms * 1000 MICROSECOND;
+  DECLARE v_suspects BOOLEAN DEFAULT p_max_crashes > 0;
+  DECLARE v_is_probe BOOLEAN;
+  DECLARE v_horizon BIGINT;
+  DECLARE v_scan_rows, v_run_length, v_round, v_taken_bytes INT DEFAULT 0;
+  DECLARE v_in_flight, v_taken, v_newly_blocked_keys, v_sleepers JSON;
+  DECLARE v_blocked_keys JSON DEFAULT JSON_ARRAY();
+
+  -- A destination that was down is probed with a single event.
+  SELECT MAX(destination.failures) > 0
+  INTO v_is_probe
+  FROM destinations destination
+  WHERE destination.name = p_destination;
+
+  SELECT JSON_ARRAYAGG(leased.seq)
+  INTO v_in_flight
+  FROM leases lease
+  CROSS JOIN JSON_TABLE(lease.events, '$[*]' COLUMNS (seq BIGINT PATH '$')) leased
+  WHERE lease.destination = p_destination;
+
+  -- Events in flight are still due in the index, so the scan has to read past them.
+  SET v_scan_rows = p_rows_left + COALESCE(JSON_LENGTH(v_in_flight), 0);
+
+  -- LIMIT takes no subquery, so the keys at the front of the queue are counted beforehand.
+  SELECT LEAST(c_max_run_length, GREATEST(c_min_run_length, p_rows_left DIV GREATEST(1, COUNT(DISTINCT front.ordering_key))))
+  INTO v_run_length
+  FROM (
+    SELECT queued.ordering_key
+    FROM queue queued FORCE INDEX (queue_next)
+    WHERE queued.destination = p_destination
+      AND queued.suspect = v_suspects
+      AND queued.next_at <= v_now
+    ORDER BY queued.next_at, queued.seq
+    LIMIT p_rows_left
+  ) front;
+
+  CALL reroute_horizon(p_destination, v_horizon);
+
+  -- If a round finds only blocked keys, the next one looks behind them.
+  REPEAT
+    WITH in_flight AS (
+      -- DISTINCT makes MySQL materialise the list and index it.
+      SELECT DISTINCT leased.seq
+      FROM JSON_TABLE(v_in_flight, '$[*]' COLUMNS (seq BIGINT PATH '$')) leased
+    ),
+    due AS (
+      SELECT queued.seq, queued.next_at, queued.ordering_key, queued.bytes, queued.crashes, queued.tries
+      FROM queue queued FORCE INDEX (queue_next)
+      WHERE queued.destination = p_destination
+        AND queued.suspect = v_suspects
+        AND queued.crashes <= p_max_crashes
+        AND queued.next_at <= v_now
+        AND (v_round = 0 OR queued.ordering_key IS NULL OR NOT (queued.ordering_key MEMBER OF (v_blocked_keys)))
+      ORDER BY queued.next_at, queued.seq
+      LIMIT v_scan_rows
+    ),
+    available AS (
+      -- An event without a key is its own head.
+      SELECT
+        due.*,
+        COALESCE((
+          SELECT head.seq
+          FROM queue head FORCE INDEX (queue_key)
+          WHERE head.destination = p_destination
+            AND head.ordering_key = due.ordering_key
+          ORDER BY head.destination, head.ordering_key, head.seq
+          LIMIT 1
+        ), due.seq) AS head_seq
+      FROM due
+      LEFT JOIN in_flight
+        ON in_flight.seq = due.seq
+      WHERE in_flight.seq IS NULL
+    ),
+    blocked_keys AS (
+      SELECT DISTINCT follower.ordering_key
+      FROM available follower
+      LEFT JOIN available head
+        ON head.seq = follower.head_seq
+      WHERE head.seq IS NULL
+    ),
+    heads AS (
+      -- A probe uses the event that was refused least often.
+      SELECT available.*, ROW_NUMBER() OVER (ORDER BY IF(v_is_probe, tries, 0), next_at, seq) AS run
+      FROM available
+      WHERE head_seq = seq
+      ORDER BY run
+      LIMIT p_rows_left
+    ),
+    runs AS (
+      -- The lateral join returns each run in order. With an ORDER BY, MySQL would read every run before it applies the limit.
+      SELECT
+        heads.run,
+        COALESCE(of_key.seq, heads.seq) AS seq,
+        COALESCE(of_key.bytes, heads.bytes) AS bytes,
+        COALESCE(of_key.crashes, heads.crashes) AS crashes,
+        COALESCE(of_key.is_ready, TRUE) AS is_ready
+      FROM heads
+      LEFT JOIN LATERAL (
+        SELECT
+          queued.seq,
+          queued.bytes,
+          queued.crashes,
+          queued.failed_at IS NULL
+            AND queued.suspect = v_suspects
+            AND (queued.next_at <= v_now OR queued.next_at IS NULL) AS is_ready
+        FROM queue queued FORCE INDEX (queue_key)
+        WHERE queued.destination = p_destination
+          AND queued.ordering_key = heads.ordering_key
+          AND queued.seq >= heads.seq
+        ORDER BY queued.destination, queued.ordering_key, queued.seq
+        LIMIT v_run_length
+      ) of_key ON TRUE
+      LIMIT p_rows_left
+    ),
+    candidates AS (
+      SELECT
+        runs.seq,
+        runs.bytes,
+        ROW_NUMBER() OVER claim_so_far AS total_rows,
+        SUM(runs.bytes) OVER claim_so_far AS total_bytes,
+        MAX(runs.crashes) OVER claim_so_far AS most_crashes,
+        MIN(runs.is_ready AND in_flight.seq IS NULL) OVER run_so_far AS run_is_unbroken
+      FROM runs
+      LEFT JOIN in_flight
+        ON in_flight.seq = runs.seq
+      WINDOW
+        claim_so_far AS (ORDER BY runs.run, runs.seq ROWS UNBOUNDED PRECEDING),
+        run_so_far AS (PARTITION BY runs.run ORDER BY runs.seq ROWS UNBOUNDED PRECEDING)
+    )
+    SELECT JSON_ARRAYAGG(seq), SUM(bytes), (SELECT JSON_ARRAYAGG(ordering_key) FROM blocked_keys)
+    INTO v_taken, v_taken_bytes, v_newly_blocked_keys
+    FROM candidates
+    WHERE run_is_unbroken
+      AND seq < v_horizon
+      AND (total_rows = 1 OR total_bytes <= p_bytes_left) -- The first event goes whatever its size.
+      AND total_rows <= CASE
+        WHEN v_is_probe OR most_crashes > 1 THEN 1
+        WHEN most_crashes = 1 THEN c_max_rows_after_one_crash
+        ELSE p_rows_left
+      END;
+
+    SET v_blocked_keys = JSON_MERGE_PRESERVE(v_blocked_keys, COALESCE(v_newly_blocked_keys, JSON_ARRAY()));
+    SET v_round = v_round + 1;
+  UNTIL v_taken IS NOT NULL OR v_newly_blocked_keys IS NULL OR v_round = c_max_rounds
+  END REPEAT;
+
+  IF JSON_LENGTH(v_blocked_keys) > 0 THEN
+    -- An UPDATE with this search would lock gaps and wait for writers. So read first, and update by primary key.
+    SELECT JSON_ARRAYAGG(follower.seq)
+    INTO v_sleepers
+    FROM (
+      SELECT queued.seq
+      FROM queue queued FORCE INDEX (queue_next)
+      WHERE queued.destination = p_destination
+        AND queued.suspect = v_suspects
+        AND queued.next_at <= v_now
+        AND queued.ordering_key MEMBER OF (v_blocked_keys)
+        AND queued.seq > (
+          SELECT head.seq
+          FROM queue head FORCE INDEX (queue_key)
+          WHERE head.destination = p_destination
+            AND head.ordering_key = queued.ordering_key
+          ORDER BY head.destination, head.ordering_key, head.seq
+          LIMIT 1
+        )
+      ORDER BY queued.next_at, queued.seq
+      LIMIT c_max_rows_put_to_sleep
+    ) follower;
+
+    UPDATE JSON_TABLE(v_sleepers, '$[*]' COLUMNS (seq BIGINT PATH '$')) sleeper
+    STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
+      ON queued.seq = sleeper.seq
+      AND queued.destination = p_destination
+    SET queued.next_at = NULL;
+  END IF;
+
+  IF v_taken IS NOT NULL THEN
+    INSERT INTO leases (destination, token, relay, taken_at, until, events)
+    VALUES (p_destination, p_token, p_relay, v_now, v_lease_until, v_taken);
+
+    -- Other relays wait for the outcome of the probe.
+    IF v_is_probe THEN
+      UPDATE destinations destination
+      SET destination.paused_until = v_lease_until
+      WHERE destination.name = p_destination;
+    END IF;
+
+    SET p_rows_left = p_rows_left - JSON_LENGTH(v_taken);
+    SET p_bytes_left = p_bytes_left - v_taken_bytes;
+  END IF;
+END
