@@ -409,7 +409,14 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- act(p_action varchar(20), p_events longtext, p_to varchar(255), p_filter longtext, p_actor varchar(255), p_reason longtext,
 --     p_request char(36)) RETURNS int
+--   Source: released/act.sql. Only earlier releases call it. Granted to outbox_operator.
+--
+-- act_58687f76(p_action varchar(20), p_events longtext, p_target varchar(255), p_filter longtext, p_actor varchar(255),
+--     p_reason longtext, p_request char(36)) RETURNS int
 --   Source: functions/act.sql. Granted to outbox_operator.
+--
+-- apply_action_5d42d4e7(p_action varchar(20), p_destination varchar(255), p_seqs json, p_target varchar(255), p_audit_id bigint)
+--   Source: functions/apply_action.sql.
 --
 -- check_key_idle(p_generation varchar(64), p_id char(36), p_key varchar(255), OUT p_idle tinyint(1))
 --   Source: functions/check_key_idle.sql.
@@ -418,7 +425,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --     int) RETURNS json
 --   Source: released/claim.sql. Only earlier releases call it. Granted to outbox_relay.
 --
--- claim_f68214f4(p_token char(36), p_relay varchar(255), p_destinations longtext, p_max_crashes int, p_max_rows int,
+-- claim_90a6c1a4(p_token char(36), p_relay varchar(255), p_destinations longtext, p_max_crashes int, p_max_rows int,
 --     p_max_bytes int, p_lease_ms int) RETURNS json
 --   Source: functions/claim.sql. Granted to outbox_relay.
 --
@@ -429,22 +436,34 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- cleanup(p_retention_seconds bigint, p_max_rows int) RETURNS int
 --   Source: released/cleanup.sql. Only earlier releases call it. Granted to outbox_cleanup.
 --
--- cleanup_v2(p_retention_seconds bigint, p_max_rows int) RETURNS int
+-- cleanup_1bc2dc53(p_retention_seconds bigint, p_max_rows int) RETURNS int
 --   Source: functions/cleanup.sql. Granted to outbox_cleanup.
+--
+-- cleanup_v2(p_retention_seconds bigint, p_max_rows int) RETURNS int
+--   Source: released/cleanup_v2.sql. Only earlier releases call it. Granted to outbox_cleanup.
 --
 -- configure(p_destinations longtext, p_routes longtext)
 --   Source: released/configure.sql. Only earlier releases call it.
 --
--- configure_v2(p_destinations longtext, p_routes longtext)
+-- configure_adaa6343(p_destinations longtext, p_routes longtext)
 --   Source: functions/configure.sql.
+--
+-- configure_v2(p_destinations longtext, p_routes longtext)
+--   Source: released/configure_v2.sql. Only earlier releases call it.
 --
 -- doctor() RETURNS json
 --   Source: functions/doctor.sql. Granted to outbox_operator.
 --
+-- done_before_cedf0da4(p_request char(36)) RETURNS int
+--   Source: functions/done_before.sql.
+--
 -- doors(p_names json)
---   Source: functions/doors.sql.
+--   Source: released/doors.sql. Only earlier releases call it.
 --
 -- expire_leases(p_destinations json)
+--   Source: released/expire_leases.sql. Only earlier releases call it.
+--
+-- expire_leases_372eda88(p_destinations json)
 --   Source: functions/expire_leases.sql.
 --
 -- feed_event(p_id char(36), p_topic varchar(255), p_source varchar(256), p_max_bytes int, OUT p_written tinyint(1))
@@ -471,11 +490,17 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- list_routines() RETURNS json
 --   Source: functions/list_routines.sql. Granted to outbox_operator.
 --
+-- lock_destinations_07e291b5(p_names json)
+--   Source: functions/lock_destinations.sql.
+--
+-- lock_history_40ccb089()
+--   Source: functions/lock_history.sql.
+--
 -- logs_full_rows() RETURNS tinyint(1)
 --   Source: functions/logs_full_rows.sql.
 --
 -- maintain()
---   Source: functions/maintain.sql.
+--   Source: released/maintain.sql. Only earlier releases call it.
 --
 -- may_hand_over(p_generation varchar(64)) RETURNS tinyint(1)
 --   Source: functions/may_hand_over.sql.
@@ -484,25 +509,44 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: functions/open_payload.sql. Granted to outbox_operator.
 --
 -- prune_locks(p_retention_seconds bigint, p_max_rows int)
+--   Source: released/prune_locks.sql. Only earlier releases call it. Granted to outbox_cleanup.
+--
+-- prune_locks_4bb18065(p_retention_seconds bigint, p_max_rows int)
 --   Source: functions/prune_locks.sql. Granted to outbox_cleanup.
 --
 -- record_pass(p_id varchar(255), p_kind varchar(20), p_version varchar(255), p_totals longtext) RETURNS int
+--   Source: released/record_pass.sql. Only earlier releases call it. Granted to outbox_cleanup, outbox_relay.
+--
+-- record_pass_d953e646(p_id varchar(255), p_kind varchar(20), p_version varchar(255), p_totals longtext) RETURNS int
 --   Source: functions/record_pass.sql. Granted to outbox_cleanup, outbox_relay.
 --
 -- refuse(p_reason text) RETURNS tinyint(1)
 --   Source: functions/refuse.sql. Granted to outbox_cleanup, outbox_relay.
 --
 -- repair(p_after char(36), p_scan int, p_actor varchar(255), p_reason longtext, p_request char(36)) RETURNS json
+--   Source: released/repair.sql. Only earlier releases call it. Granted to outbox_operator.
+--
+-- repair_3b938765(p_after char(36), p_scan int, p_actor varchar(255), p_reason longtext, p_request char(36)) RETURNS json
 --   Source: functions/repair.sql. Granted to outbox_operator.
 --
 -- replay(p_events longtext, p_replay_id char(36), p_again tinyint(1), p_filter longtext, p_actor varchar(255), p_reason
 --     longtext, p_request char(36)) RETURNS int
+--   Source: released/replay.sql. Only earlier releases call it. Granted to outbox_operator.
+--
+-- replay_e51a06fe(p_events longtext, p_replay_id char(36), p_again tinyint(1), p_filter longtext, p_actor varchar(255),
+--     p_reason longtext, p_request char(36)) RETURNS int
 --   Source: functions/replay.sql. Granted to outbox_operator.
 --
 -- requeue(p_events json, p_replay_id char(36), p_again tinyint(1), OUT p_count int)
+--   Source: released/requeue.sql. Only earlier releases call it.
+--
+-- requeue_94f514d6(p_events json, p_replay_id char(36), p_again tinyint(1), OUT p_queued_rows int)
 --   Source: functions/requeue.sql.
 --
 -- reroute()
+--   Source: released/reroute.sql. Only earlier releases call it.
+--
+-- reroute_a7399dc8()
 --   Source: functions/reroute.sql.
 --
 -- reroute_horizon(p_destination varchar(255), OUT p_horizon bigint)
@@ -511,17 +555,27 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- settle(p_reports longtext) RETURNS json
 --   Source: released/settle.sql. Only earlier releases call it. Granted to outbox_relay.
 --
+-- settle_e43152b6(p_reports longtext) RETURNS json
+--   Source: functions/settle.sql. Granted to outbox_relay.
+--
 -- settle_report(p_report json, INOUT p_lost json)
 --   Source: released/settle_report.sql. Only earlier releases call it.
 --
--- settle_report_v2(p_report json, INOUT p_lost json)
+-- settle_report_eadec657(p_report json, INOUT p_lost json)
 --   Source: functions/settle_report.sql.
 --
+-- settle_report_v2(p_report json, INOUT p_lost json)
+--   Source: released/settle_report_v2.sql. Only earlier releases call it.
+--
 -- settle_v2(p_reports longtext) RETURNS json
---   Source: functions/settle.sql. Granted to outbox_relay.
+--   Source: released/settle_v2.sql. Only earlier releases call it. Granted to outbox_relay.
 --
 -- set_paused(p_destination varchar(255), p_paused tinyint(1), p_actor varchar(255), p_reason longtext, p_request char(36))
 --     RETURNS tinyint(1)
+--   Source: released/set_paused.sql. Only earlier releases call it. Granted to outbox_operator.
+--
+-- set_paused_9bae5531(p_destination varchar(255), p_paused tinyint(1), p_actor varchar(255), p_reason longtext, p_request
+--     char(36)) RETURNS tinyint(1)
 --   Source: functions/set_paused.sql. Granted to outbox_operator.
 --
 -- take(p_token char(36), p_relay varchar(255), p_destination varchar(255), p_crashes int, INOUT p_rows int, INOUT p_bytes int,
@@ -550,6 +604,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: functions/wait.sql. Granted to outbox_relay.
 --
 -- wake(p_keys json)
+--   Source: released/wake.sql. Only earlier releases call it.
+--
+-- wake_22fb08b8(p_keys json)
 --   Source: functions/wake.sql.
 --
 -- write_events(p_events longtext) RETURNS tinyint(1)

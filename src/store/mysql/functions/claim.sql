@@ -45,7 +45,7 @@ BEGIN
   DECLARE CONTINUE HANDLER FOR NOT FOUND SET v_no_more_queues = TRUE;
 
   -- Take the destination locks before reading anything: the function's only snapshot begins with its first SELECT.
-  CALL doors(JSON_ARRAY_APPEND(v_destinations, '$', c_unrouted));
+  CALL lock_destinations(JSON_ARRAY_APPEND(v_destinations, '$', c_unrouted));
 
   SELECT COUNT(*) > 0
   INTO v_is_repeat

@@ -8,7 +8,7 @@ MODIFIES SQL DATA
 BEGIN
   DECLARE v_candidates, v_expired, v_events, v_receipts JSON;
 
-  CALL maintain();
+  CALL lock_history();
   CALL find_expired_events(p_retention_seconds, p_max_rows, v_candidates);
 
   -- A writer that repeats an idempotency key locks its event. Such events are left to prune_locks(), which can skip them.

@@ -12,7 +12,7 @@ BEGIN
 
   DECLARE v_polls_left INT DEFAULT 50;
   DECLARE v_session_timeout INT DEFAULT @@SESSION.innodb_lock_wait_timeout;
-  DECLARE v_wanted, v_stored, v_locked, v_asleep JSON;
+  DECLARE v_wanted, v_stored, v_locked, v_parked JSON;
   DECLARE v_routes_differ, v_is_busy BOOLEAN;
   DECLARE lock_not_available CONDITION FOR 3572;
   DECLARE CONTINUE HANDLER FOR lock_not_available SET v_is_busy = TRUE;
@@ -86,16 +86,16 @@ BEGIN
 
   -- This wakes the unrouted events, so that reroute() tries the new routes. Updating them by primary key locks no gap.
   SELECT JSON_ARRAYAGG(seq)
-  INTO v_asleep
+  INTO v_parked
   FROM queue FORCE INDEX (queue_next)
   WHERE destination = ''
     AND suspect = FALSE
     AND next_at IS NULL
     AND failed_at IS NULL;
 
-  UPDATE JSON_TABLE(v_asleep, '$[*]' COLUMNS (seq BIGINT PATH '$')) asleep
+  UPDATE JSON_TABLE(v_parked, '$[*]' COLUMNS (seq BIGINT PATH '$')) parked
   STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
-    ON queued.seq = asleep.seq
+    ON queued.seq = parked.seq
     AND queued.destination = ''
   SET queued.next_at = queued.due_at;
 

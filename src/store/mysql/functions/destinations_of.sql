@@ -1,6 +1,16 @@
--- Where an event goes: to the destination that it names, else to those of the first route that matches its type, else nowhere ('').
--- A view, because MySQL can replace one at any time. A function is gone for a moment while it is replaced.
+-- Shows the destinations of each event: the one that its writer chose, or else those of the first route that matches its type,
+-- or else '', the queue of unrouted events.
+--
+-- Keep its columns. The trigger of release 0.1.0 reads it during an upgrade, and released routines read it at any time.
 CREATE OR REPLACE VIEW outbox.destinations_of AS
-SELECT e.id AS event_id, COALESCE(e.destination, r.destination, '') AS destination, COALESCE(r.skips, FALSE) AS skips
-  FROM outbox.events e
-  LEFT JOIN outbox.routes r ON r.place = (SELECT MIN(m.place) FROM outbox.routes m WHERE e.event_type LIKE m.event_type)
+SELECT
+  event.id AS event_id,
+  COALESCE(event.destination, route.destination, '') AS destination,
+  COALESCE(route.skips, FALSE) AS skips
+FROM outbox.events event
+LEFT JOIN outbox.routes route
+  ON route.place = (
+    SELECT MIN(matching.place)
+    FROM outbox.routes matching
+    WHERE event.event_type LIKE matching.event_type
+  )

@@ -1,6 +1,6 @@
 -- Tells whether a queue has a due event among its suspects, or among its other events.
 --
--- As a correlated subquery, this search could use only the first two columns of the index, and would read past every sleeping,
+-- As a correlated subquery, this search could use only the first two columns of the index, and would read past every parked,
 -- failed and scheduled event of the queue. In a function the arguments are constants, so MySQL seeks to the due events.
 CREATE FUNCTION outbox.has_due_events(p_destination VARCHAR(255), p_suspects BOOLEAN)
 RETURNS BOOLEAN

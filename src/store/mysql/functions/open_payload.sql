@@ -1,9 +1,18 @@
--- Records that a person reads the payload of an event.
-CREATE FUNCTION outbox.open_payload(p_id CHAR(36), p_actor VARCHAR(255), p_request CHAR(36)) RETURNS BOOLEAN MODIFIES SQL DATA
+-- Records in the audit log that an operator read the payload of an event. A repeated p_request changes nothing.
+CREATE FUNCTION outbox.open_payload(p_id CHAR(36), p_actor VARCHAR(255), p_request CHAR(36))
+RETURNS BOOLEAN
+MODIFIES SQL DATA
 BEGIN
+  -- INSERT IGNORE would also hide a failed check, such as that of an empty actor.
   INSERT INTO audit (actor, action, reason, filter, request, events)
-  VALUES (p_actor, 'read', 'the payload', JSON_OBJECT('ids', JSON_ARRAY(p_id)), p_request, 1) ON DUPLICATE KEY UPDATE events = 1;
-  INSERT IGNORE INTO audit_events (event_id, act_id) SELECT p_id, a.id FROM audit a WHERE a.request = p_request;
+  VALUES (p_actor, 'read', 'the payload', JSON_OBJECT('ids', JSON_ARRAY(p_id)), p_request, 1)
+  ON DUPLICATE KEY UPDATE events = 1;
+
+  INSERT IGNORE INTO audit_events (event_id, act_id)
+  SELECT p_id, a.id
+  FROM audit a
+  WHERE a.request = p_request;
+
   RETURN TRUE;
 END
 //

@@ -24,7 +24,7 @@ BEGIN
 
   SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
   START TRANSACTION;
-  CALL maintain();
+  CALL lock_history();
   CALL find_expired_events(p_retention_seconds, p_max_rows, v_expired);
 
   IF v_expired IS NOT NULL THEN

@@ -1,21 +1,44 @@
--- Events that were delivered, or discarded, go out once more, with the same id, behind what is in the queues now. p_events: JSON list of
--- {"id", "destination"}. p_again: with the mark that lets consumers act once more. With the same p_request again it returns what the first call did.
-CREATE FUNCTION outbox.replay(p_events LONGTEXT, p_replay_id CHAR(36), p_again BOOLEAN, p_filter LONGTEXT, p_actor VARCHAR(255), p_reason LONGTEXT, p_request CHAR(36))
-RETURNS INT MODIFIES SQL DATA
+-- Queues delivered or discarded events once more, with the same ids, behind what is queued now, and returns their number. With
+-- p_again, consumers' inboxes handle them again. A repeated p_request returns the earlier result and changes nothing.
+--
+-- The caller has chosen the events (mysql/operations.ts). p_events is a JSON array of {"id", "destination"}, in their order.
+CREATE FUNCTION outbox.replay(
+  p_events LONGTEXT,
+  p_replay_id CHAR(36),
+  p_again BOOLEAN,
+  p_filter LONGTEXT,
+  p_actor VARCHAR(255),
+  p_reason LONGTEXT,
+  p_request CHAR(36)
+)
+RETURNS INT
+MODIFIES SQL DATA
 BEGIN
-  DECLARE v_count INT;
-  CALL maintain();
-  SELECT MAX(a.events) INTO v_count FROM audit a WHERE a.request = p_request;
-  IF v_count IS NULL THEN
-    CALL requeue(p_events, p_replay_id, p_again, v_count);
-    IF v_count > 0 THEN
-      INSERT INTO audit (actor, action, reason, filter, request, events) VALUES (p_actor, 'replay', p_reason, p_filter, p_request, v_count);
-      INSERT INTO audit_events (event_id, act_id, destination)
-      SELECT DISTINCT c.id, LAST_INSERT_ID(), c.destination
-        FROM JSON_TABLE(p_events, '$[*]' COLUMNS (id CHAR(36) PATH '$.id', destination VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.destination')) c;
-    END IF;
+  DECLARE v_earlier_result, v_queued_rows INT;
+
+  -- This lock keeps cleanup away from the events. Those that it has deleted already are skipped.
+  CALL lock_history();
+
+  SET v_earlier_result = done_before(p_request);
+  IF v_earlier_result IS NOT NULL THEN
+    RETURN v_earlier_result;
   END IF;
-  RETURN v_count;
+
+  CALL requeue(p_events, p_replay_id, p_again, v_queued_rows);
+
+  IF v_queued_rows > 0 THEN
+    INSERT INTO audit (actor, action, reason, filter, request, events)
+    VALUES (p_actor, 'replay', p_reason, p_filter, p_request, v_queued_rows);
+
+    INSERT INTO audit_events (event_id, act_id, destination)
+    SELECT DISTINCT chosen.id, LAST_INSERT_ID(), chosen.destination
+    FROM JSON_TABLE(p_events, '$[*]' COLUMNS (
+      id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$.id',
+      destination VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.destination'
+    )) chosen;
+  END IF;
+
+  RETURN v_queued_rows;
 END
 //
 GRANT EXECUTE ON FUNCTION outbox.replay TO outbox_operator

@@ -1,23 +1,75 @@
--- Events without a route go where the routes say now, at most 5,000 in a call. They keep their place (seq) and their age (due_at).
--- One that still has no route sleeps until the next configure(), so it is looked at once. Call it behind the door of ''.
-CREATE PROCEDURE outbox.reroute() MODIFIES SQL DATA
+-- Moves one batch of unrouted events to where the routes say now. They keep their order (seq) and their age (due_at). An event
+-- that still has no route is parked until the next configure(), so it is examined once. reroute_horizon() keeps newer events
+-- from overtaking those of later batches. The caller is claim(), which holds the lock of the queue of unrouted events.
+--
+-- Rows are read first and then changed by primary key. A statement that searches and changes would lock gaps, and wait for
+-- writers.
+CREATE PROCEDURE outbox.reroute()
+MODIFIES SQL DATA
 BEGIN
+  DECLARE c_unrouted VARCHAR(255) DEFAULT '';
+  DECLARE c_batch_size INT DEFAULT 5000;
+
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
-  DECLARE v_homeless, v_moves JSON;
-  SELECT JSON_ARRAYAGG(JSON_OBJECT('seq', h.seq, 'id', h.event_id)) INTO v_homeless
-    FROM (SELECT q.seq, q.event_id FROM queue q FORCE INDEX (queue_next)
-           WHERE q.destination = '' AND q.suspect = FALSE AND q.next_at <= v_now ORDER BY q.next_at, q.seq LIMIT 5000) h;
-  IF v_homeless IS NOT NULL THEN
-    SELECT JSON_ARRAYAGG(JSON_OBJECT('seq', h.seq, 'name', d.destination, 'skips', d.skips)) INTO v_moves
-      FROM JSON_TABLE(v_homeless, '$[*]' COLUMNS (seq BIGINT PATH '$.seq', id CHAR(36) PATH '$.id')) h
-      STRAIGHT_JOIN destinations_of d ON d.event_id = h.id WHERE d.destination <> '';
+  DECLARE v_batch, v_moves JSON;
+
+  WITH batch AS (
+    SELECT queued.seq, queued.event_id
+    FROM queue queued FORCE INDEX (queue_next) -- A queue's statistics are always stale.
+    WHERE queued.destination = c_unrouted
+      AND queued.suspect = FALSE
+      AND queued.next_at <= v_now
+    ORDER BY queued.next_at, queued.seq
+    LIMIT c_batch_size
+  )
+  SELECT JSON_ARRAYAGG(JSON_OBJECT('seq', batch.seq, 'id', batch.event_id))
+  INTO v_batch
+  FROM batch;
+
+  IF v_batch IS NOT NULL THEN
+    SELECT JSON_ARRAYAGG(JSON_OBJECT('seq', batch.seq, 'target', route.destination, 'skips', route.skips))
+    INTO v_moves
+    FROM JSON_TABLE(v_batch, '$[*]' COLUMNS (
+      seq BIGINT PATH '$.seq',
+      id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$.id'
+    )) batch
+    STRAIGHT_JOIN destinations_of route
+      ON route.event_id = batch.id
+    WHERE route.destination <> c_unrouted;
+
     INSERT INTO queue (seq, event_id, destination, next_at, due_at, event_type, ordering_key, skips, bytes)
-    SELECT q.seq, q.event_id, m.name, q.next_at, q.due_at, q.event_type, q.ordering_key, m.skips, q.bytes
-      FROM JSON_TABLE(v_moves, '$[*]' COLUMNS (seq BIGINT PATH '$.seq', name VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.name', skips INT PATH '$.skips')) m
-      STRAIGHT_JOIN queue q FORCE INDEX (PRIMARY) ON q.seq = m.seq AND q.destination = '' ON DUPLICATE KEY UPDATE seq = queue.seq;
-    DELETE q FROM JSON_TABLE(v_moves, '$[*]' COLUMNS (seq BIGINT PATH '$.seq')) m
-      STRAIGHT_JOIN queue q FORCE INDEX (PRIMARY) ON q.seq = m.seq AND q.destination = '';
-    UPDATE JSON_TABLE(v_homeless, '$[*]' COLUMNS (seq BIGINT PATH '$.seq')) h
-           STRAIGHT_JOIN queue q FORCE INDEX (PRIMARY) ON q.seq = h.seq AND q.destination = '' SET q.next_at = NULL;
+    SELECT
+      queued.seq,
+      queued.event_id,
+      move.target,
+      queued.next_at,
+      queued.due_at,
+      queued.event_type,
+      queued.ordering_key,
+      move.skips,
+      queued.bytes
+    FROM JSON_TABLE(v_moves, '$[*]' COLUMNS (
+      seq BIGINT PATH '$.seq',
+      target VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.target',
+      skips BOOLEAN PATH '$.skips'
+    )) move
+    STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
+      ON queued.seq = move.seq
+      AND queued.destination = c_unrouted
+    -- The event may be in the target's queue already.
+    ON DUPLICATE KEY UPDATE seq = queue.seq;
+
+    DELETE queued
+    FROM JSON_TABLE(v_moves, '$[*]' COLUMNS (seq BIGINT PATH '$.seq')) move
+    STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
+      ON queued.seq = move.seq
+      AND queued.destination = c_unrouted;
+
+    -- What is left of the batch has no route.
+    UPDATE JSON_TABLE(v_batch, '$[*]' COLUMNS (seq BIGINT PATH '$.seq')) batch
+    STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
+      ON queued.seq = batch.seq
+      AND queued.destination = c_unrouted
+    SET queued.next_at = NULL;
   END IF;
 END

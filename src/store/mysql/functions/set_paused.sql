@@ -12,7 +12,7 @@ MODIFIES SQL DATA
 BEGIN
   DECLARE c_until_resumed DATETIME(3) DEFAULT '9999-01-01';
   DECLARE v_is_repeat BOOLEAN;
-  CALL doors(JSON_ARRAY(p_destination));
+  CALL lock_destinations(JSON_ARRAY(p_destination));
 
   SELECT COUNT(*) > 0
   INTO v_is_repeat

@@ -17,7 +17,7 @@ BEGIN
   DECLARE v_index INT DEFAULT 0;
 
   -- Take the destination locks before reading anything: the function's only snapshot begins with its first SELECT.
-  CALL doors(JSON_EXTRACT(v_reports, '$[*].destination'));
+  CALL lock_destinations(JSON_EXTRACT(v_reports, '$[*].destination'));
 
   WHILE v_index < JSON_LENGTH(v_reports) DO
     CALL settle_report(JSON_EXTRACT(v_reports, CONCAT('$[', v_index, ']')), v_lost);

@@ -1,15 +1,40 @@
--- Something of these keys is through (JSON list of {"destination", "key"}): of each the first event that is left may be claimed again.
--- Call it behind the doors.
-CREATE PROCEDURE outbox.wake(p_keys JSON) MODIFIES SQL DATA
+-- Makes the first queued event of each of these keys claimable, if it is parked. The caller holds the destination locks.
+-- p_keys is a JSON array of {"destination", "key"}. Elements without a key are ignored.
+CREATE PROCEDURE outbox.wake(p_keys JSON)
+MODIFIES SQL DATA
 BEGIN
-  DECLARE v_next JSON;
-  SELECT JSON_ARRAYAGG(JSON_OBJECT('destination', k.destination, 'seq', n.seq)) INTO v_next
-    FROM (SELECT DISTINCT t.* FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (destination VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.destination',
-            ordering_key VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.key')) t WHERE t.ordering_key IS NOT NULL) k
-    JOIN LATERAL (SELECT w.seq, w.next_at, w.failed_at FROM queue w FORCE INDEX (queue_key)
-                   WHERE w.destination = k.destination AND w.ordering_key = k.ordering_key
-                   ORDER BY w.destination, w.ordering_key, w.seq LIMIT 1) n
-   WHERE n.next_at IS NULL AND n.failed_at IS NULL;
-  UPDATE JSON_TABLE(v_next, '$[*]' COLUMNS (destination VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.destination', seq BIGINT PATH '$.seq')) n
-         STRAIGHT_JOIN queue q FORCE INDEX (PRIMARY) ON q.seq = n.seq AND q.destination = n.destination SET q.next_at = q.due_at;
+  DECLARE v_parked_heads JSON;
+
+  WITH changed AS (
+    SELECT DISTINCT given.destination, given.ordering_key
+    FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (
+      destination VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.destination',
+      ordering_key VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.key'
+    )) given
+    WHERE given.ordering_key IS NOT NULL
+  )
+  SELECT JSON_ARRAYAGG(JSON_OBJECT('seq', head.seq, 'destination', changed.destination))
+  INTO v_parked_heads
+  FROM changed
+  -- take.sql explains the index hint and the ORDER BY.
+  CROSS JOIN LATERAL (
+    SELECT queued.seq, queued.next_at, queued.failed_at
+    FROM queue queued FORCE INDEX (queue_key)
+    WHERE queued.destination = changed.destination
+      AND queued.ordering_key = changed.ordering_key
+    ORDER BY queued.destination, queued.ordering_key, queued.seq
+    LIMIT 1
+  ) head
+  WHERE head.next_at IS NULL
+    AND head.failed_at IS NULL;
+
+  -- An UPDATE with the search above would lock gaps and wait for writers. This one uses the primary key.
+  UPDATE JSON_TABLE(v_parked_heads, '$[*]' COLUMNS (
+    seq BIGINT PATH '$.seq',
+    destination VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.destination'
+  )) head
+  STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
+    ON queued.seq = head.seq
+    AND queued.destination = head.destination
+  SET queued.next_at = queued.due_at;
 END

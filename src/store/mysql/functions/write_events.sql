@@ -1,19 +1,48 @@
--- For our writer: writes events (JSON list of objects with the columns' names), sorted by the locks of their keys, so that two calls
--- cannot deadlock. Within a key the order of the list counts. One whose id or idempotency key is in the
--- table already is left out, so the call may be repeated. If another transaction that is still open wrote that key, it waits for its end.
--- A function, because ON DUPLICATE KEY UPDATE asks for a right to change events, which no service has.
-CREATE FUNCTION outbox.write_events(p_events LONGTEXT) RETURNS BOOLEAN MODIFIES SQL DATA
+-- Inserts the events of our writer. p_events is a JSON array of objects whose fields are named like the columns.
+--
+-- An event whose id or idempotency key exists already is left out, so the call can be repeated. If an open transaction wrote
+-- that key, the call waits for its end. This is a function because ON DUPLICATE KEY UPDATE needs the UPDATE privilege, which
+-- services do not have.
+--
+-- Writers call it on the schemas of other releases too, so its statements must not change: that would change its installed name.
+CREATE FUNCTION outbox.write_events(p_events LONGTEXT)
+RETURNS BOOLEAN
+MODIFIES SQL DATA
 BEGIN
-  INSERT INTO events (id, event_type, event_version, aggregate_type, aggregate_id, ordering_key, destination, headers, payload, idempotency_key, available_at)
-  SELECT e.id, e.event_type, COALESCE(e.event_version, 1), e.aggregate_type, e.aggregate_id, e.ordering_key, e.destination, e.headers, e.payload,
-         e.idempotency_key, CAST(REPLACE(LEFT(e.available_at, 23), 'T', ' ') AS DATETIME(3))
-    FROM JSON_TABLE(p_events, '$[*]' COLUMNS (position FOR ORDINALITY, id CHAR(36) PATH '$.id', event_type VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.event_type',
-           event_version INT PATH '$.event_version', aggregate_type VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.aggregate_type',
-           aggregate_id VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.aggregate_id', ordering_key VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.ordering_key',
-           destination VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.destination', headers LONGTEXT COLLATE utf8mb4_0900_bin PATH '$.headers',
-           payload LONGTEXT COLLATE utf8mb4_0900_bin PATH '$.payload', idempotency_key VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.idempotency_key',
-           available_at VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.available_at')) e
-   ORDER BY CRC32(e.ordering_key) % 1024, e.position ON DUPLICATE KEY UPDATE id = events.id;
+  INSERT INTO events (
+    id, event_type, event_version, aggregate_type, aggregate_id, ordering_key, destination, headers, payload, idempotency_key,
+    available_at
+  )
+  SELECT
+    e.id,
+    e.event_type,
+    COALESCE(e.event_version, 1),
+    e.aggregate_type,
+    e.aggregate_id,
+    e.ordering_key,
+    e.destination,
+    e.headers,
+    e.payload,
+    e.idempotency_key,
+    CAST(REPLACE(LEFT(e.available_at, 23), 'T', ' ') AS DATETIME(3))
+  FROM JSON_TABLE(p_events, '$[*]' COLUMNS (
+    position FOR ORDINALITY,
+    id CHAR(36) PATH '$.id',
+    event_type VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.event_type',
+    event_version INT PATH '$.event_version',
+    aggregate_type VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.aggregate_type',
+    aggregate_id VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.aggregate_id',
+    ordering_key VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.ordering_key',
+    destination VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.destination',
+    headers LONGTEXT COLLATE utf8mb4_0900_bin PATH '$.headers',
+    payload LONGTEXT COLLATE utf8mb4_0900_bin PATH '$.payload',
+    idempotency_key VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.idempotency_key',
+    available_at VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.available_at'
+  )) e
+  -- Two calls that lock their keys in the same order cannot deadlock. Within a key, the order of the array counts.
+  ORDER BY CRC32(e.ordering_key) % 1024, e.position
+  ON DUPLICATE KEY UPDATE id = events.id;
+
   RETURN TRUE;
 END
 //

@@ -1,0 +1,42 @@
+-- Pauses or resumes a destination, and records that in the audit log. Returns false if it was in that state already, or does not
+-- exist. A repeated p_request returns true and changes nothing. The trigger keep_pause protects the pause from other updates.
+CREATE FUNCTION outbox.set_paused(
+  p_destination VARCHAR(255),
+  p_paused BOOLEAN,
+  p_actor VARCHAR(255),
+  p_reason LONGTEXT,
+  p_request CHAR(36)
+)
+RETURNS BOOLEAN
+MODIFIES SQL DATA
+BEGIN
+  DECLARE c_until_resumed DATETIME(3) DEFAULT '9999-01-01';
+  DECLARE v_is_repeat BOOLEAN;
+  CALL doors(JSON_ARRAY(p_destination));
+
+  SELECT COUNT(*) > 0
+  INTO v_is_repeat
+  FROM audit a
+  WHERE a.request = p_request;
+  IF v_is_repeat THEN
+    RETURN TRUE;
+  END IF;
+
+  UPDATE destinations d
+  SET d.paused_until = IF(p_paused, c_until_resumed, '1970-01-01'),
+      d.failures = IF(p_paused, 1, 0),
+      d.error_code = IF(p_paused, 'PausedByOperator', NULL),
+      d.error = IF(p_paused, LEFT(p_reason, 2000), NULL)
+  WHERE d.name = p_destination
+    AND d.name <> ''
+    AND (d.paused_until = c_until_resumed) <> p_paused;
+  IF ROW_COUNT() = 0 THEN
+    RETURN FALSE;
+  END IF;
+
+  INSERT INTO audit (actor, action, reason, filter, request, events)
+  VALUES (p_actor, IF(p_paused, 'pause', 'resume'), p_reason, JSON_OBJECT('destination', p_destination), p_request, 0);
+  RETURN TRUE;
+END
+//
+GRANT EXECUTE ON FUNCTION outbox.set_paused TO outbox_operator

@@ -1,0 +1,30 @@
+-- Records what became of leased events, and removes them from their leases. Repeating a call changes nothing.
+--
+-- p_reports is a JSON array of {"destination", "lease", "outcomes", "pause"}. Each outcome has an "id", and:
+--   "messageId"                                 if the event was delivered,
+--   "charge", "errorCode", "error", "delayMs"   if it is to be retried after the delay,
+--   "charge", "errorCode", "error"              if it has failed,
+--   nothing else                                if it was not sent.
+-- "pause" is null, or {"failures", "pauseMs", "code", "reason"} if the destination is down. "failures" is the claim's value.
+--
+-- Returns the events whose lease was lost, as a JSON array of {"destination", "id"}. Nothing is recorded for them.
+CREATE FUNCTION outbox.settle_v2(p_reports LONGTEXT)
+RETURNS JSON
+MODIFIES SQL DATA
+BEGIN
+  DECLARE v_reports JSON DEFAULT p_reports;
+  DECLARE v_lost JSON DEFAULT JSON_ARRAY();
+  DECLARE v_index INT DEFAULT 0;
+
+  -- Take the destination locks before reading anything: the function's only snapshot begins with its first SELECT.
+  CALL doors(JSON_EXTRACT(v_reports, '$[*].destination'));
+
+  WHILE v_index < JSON_LENGTH(v_reports) DO
+    CALL settle_report_v2(JSON_EXTRACT(v_reports, CONCAT('$[', v_index, ']')), v_lost);
+    SET v_index = v_index + 1;
+  END WHILE;
+
+  RETURN v_lost;
+END
+//
+GRANT EXECUTE ON FUNCTION outbox.settle_v2 TO outbox_relay
