@@ -5,10 +5,11 @@ export const schemaVersion = 10
 
 /** The names under which this release installs MySQL's routines. */
 export const mysqlRoutines = {
-  act: 'act_58687f76',
+  act: 'act_b6e32686',
   apply_action: 'apply_action_5d42d4e7',
   check_key_idle: 'check_key_idle',
-  claim: 'claim_90a6c1a4',
+  choose_again: 'choose_again_23659d59',
+  claim: 'claim_64db9ac6',
   cleanup: 'cleanup_1bc2dc53',
   configure: 'configure_adaa6343',
   doctor: 'doctor',
@@ -33,11 +34,11 @@ export const mysqlRoutines = {
   repair: 'repair_3b938765',
   replay: 'replay_e51a06fe',
   requeue: 'requeue_94f514d6',
-  reroute: 'reroute_a7399dc8',
+  reroute: 'reroute_d82c98d3',
   reroute_horizon: 'reroute_horizon',
   set_paused: 'set_paused_9bae5531',
-  settle: 'settle_e43152b6',
-  settle_report: 'settle_report_eadec657',
+  settle: 'settle_389d1321',
+  settle_report: 'settle_report_9a9a842f',
   take: 'take_537fdc6e',
   take_slot: 'take_slot',
   wait: 'wait_v2',

@@ -5,6 +5,7 @@ import { openDatabase } from '../../src/db/open-database.js'
 import { systemClock } from '../../src/db/shared/system-clock.js'
 import { inspectSchema } from '../../src/store/migrate/inspect.js'
 import { migrate } from '../../src/store/migrate/migrator.js'
+import { mysqlRoutines } from '../../src/store/generated.js'
 import { configure } from '../../src/store/queue/configure.js'
 import { createOutboxStore } from '../../src/store/queue/outbox-store.js'
 import { writingOn } from '../../src/store/writing.js'
@@ -43,7 +44,7 @@ export function describeDirectStore(name: string, url: string, runScript: (sql: 
       async letTimePass() {
         const [expire, now] =
           engine === 'mysql'
-            ? [`CALL billing.expire_leases('["queue", "bus"]')`, 'UTC_TIMESTAMP(3)']
+            ? [`CALL billing.${mysqlRoutines.expire_leases}('["queue", "bus"]')`, 'UTC_TIMESTAMP(3)']
             : ['SELECT billing.expire_leases(name) FROM billing.destinations', 'now()']
         await run(database, 'UPDATE billing.leases SET until = taken_at')
         await run(database, expire)

@@ -5,6 +5,7 @@ import { createRdsDataClient } from '../../src/db/data-api/client.js'
 import { createDataApiDatabase } from '../../src/db/data-api/database.js'
 import { systemClock } from '../../src/db/shared/system-clock.js'
 import { checkSchema, readSchemaCheck, schemaVersion } from '../../src/store/shared/check-schema.js'
+import { mysqlRoutines } from '../../src/store/generated.js'
 import { configure } from '../../src/store/queue/configure.js'
 import { migrate } from '../../src/store/migrate/migrator.js'
 import { createOutboxStore } from '../../src/store/queue/outbox-store.js'
@@ -43,7 +44,7 @@ const empty = async () => {
 }
 const letTimePass = async () => {
   await api.query(`UPDATE ${schema}.leases SET until = taken_at`)
-  await api.query(`CALL ${schema}.expire_leases('["queue", "bus"]')`)
+  await api.query(`CALL ${schema}.${mysqlRoutines.expire_leases}('["queue", "bus"]')`)
   await api.query(`UPDATE ${schema}.destinations SET paused_until = '1970-01-01'`)
   await api.query(`UPDATE ${schema}.queue SET next_at = UTC_TIMESTAMP(3) WHERE next_at IS NOT NULL`)
 }

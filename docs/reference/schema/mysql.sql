@@ -411,7 +411,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --     p_request char(36)) RETURNS int
 --   Source: released/act.sql. Only earlier releases call it. Granted to outbox_operator.
 --
--- act_58687f76(p_action varchar(20), p_events longtext, p_target varchar(255), p_filter longtext, p_actor varchar(255),
+-- act_b6e32686(p_action varchar(20), p_events longtext, p_target varchar(255), p_filter longtext, p_actor varchar(255),
 --     p_reason longtext, p_request char(36)) RETURNS int
 --   Source: functions/act.sql. Granted to outbox_operator.
 --
@@ -421,11 +421,14 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- check_key_idle(p_generation varchar(64), p_id char(36), p_key varchar(255), OUT p_idle tinyint(1))
 --   Source: functions/check_key_idle.sql.
 --
+-- choose_again_23659d59(p_action varchar(20), p_filter json, p_chosen json, OUT p_events json)
+--   Source: functions/choose_again.sql.
+--
 -- claim(p_token char(36), p_relay varchar(255), p_destinations longtext, p_crashes int, p_rows int, p_bytes int, p_lease_ms
 --     int) RETURNS json
 --   Source: released/claim.sql. Only earlier releases call it. Granted to outbox_relay.
 --
--- claim_90a6c1a4(p_token char(36), p_relay varchar(255), p_destinations longtext, p_max_crashes int, p_max_rows int,
+-- claim_64db9ac6(p_token char(36), p_relay varchar(255), p_destinations longtext, p_max_crashes int, p_max_rows int,
 --     p_max_bytes int, p_lease_ms int) RETURNS json
 --   Source: functions/claim.sql. Granted to outbox_relay.
 --
@@ -546,7 +549,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- reroute()
 --   Source: released/reroute.sql. Only earlier releases call it.
 --
--- reroute_a7399dc8()
+-- reroute_d82c98d3()
 --   Source: functions/reroute.sql.
 --
 -- reroute_horizon(p_destination varchar(255), OUT p_horizon bigint)
@@ -555,13 +558,13 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- settle(p_reports longtext) RETURNS json
 --   Source: released/settle.sql. Only earlier releases call it. Granted to outbox_relay.
 --
--- settle_e43152b6(p_reports longtext) RETURNS json
+-- settle_389d1321(p_reports longtext) RETURNS json
 --   Source: functions/settle.sql. Granted to outbox_relay.
 --
 -- settle_report(p_report json, INOUT p_lost json)
 --   Source: released/settle_report.sql. Only earlier releases call it.
 --
--- settle_report_eadec657(p_report json, INOUT p_lost json)
+-- settle_report_9a9a842f(p_report json, INOUT p_lost json)
 --   Source: functions/settle_report.sql.
 --
 -- settle_report_v2(p_report json, INOUT p_lost json)

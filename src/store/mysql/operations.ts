@@ -1,7 +1,7 @@
 import { pausedByOperator } from '../../core/model/backlog.js'
 import type { SqlParameter, SqlStatement } from '../../core/ports/index.js'
 import type { ActionFilter, Engine, EventFilter, ActionName, PlannedAction } from '../shared/engine-port.js'
-import { boolean, integer, single, text } from '../shared/row.js'
+import { integer, single, text } from '../shared/row.js'
 import { conditionsFor } from '../shared/search.js'
 import { quotedSchema, routine } from './sql-name.js'
 import { dialect } from './dialect.js'
@@ -47,16 +47,12 @@ export const operations: Engine['operations'] = {
     const { sql, ...choice } = choose(schema, planned)
     // Only these columns are selected, because the Data API limits the size of a response.
     const chosen = (
-      await executor.execute(
-        { ...choice, sql: `SELECT c.id, c.destination, c.seq, c.failed FROM (${sql}) c ORDER BY c.place` },
-        options,
-      )
+      await executor.execute({ ...choice, sql: `SELECT c.id, c.destination, c.seq FROM (${sql}) c ORDER BY c.place` }, options)
     ).rows
     const events = chosen.map((row) => ({
       id: text(row, 'id'),
       destination: text(row, 'destination'),
       seq: String(row['seq']),
-      failed: boolean(row, 'failed'),
     }))
     const replayId = filter.replayId ?? request
     const parameters = {
@@ -123,7 +119,7 @@ export const operations: Engine['operations'] = {
   }),
 }
 
-/** Each action can change only the queue rows `s` that meet its condition. */
+/** Each action can change only the queue rows `s` that meet its condition. choose_again.sql repeats them under the locks. */
 const appliesIf: Readonly<Record<Exclude<ActionName, 'replay'>, string>> = {
   redrive: 's.failed_at IS NOT NULL',
   release: 's.failed_at IS NOT NULL AND s.ordering_key IS NOT NULL',
@@ -139,14 +135,14 @@ const appliesIf: Readonly<Record<Exclude<ActionName, 'replay'>, string>> = {
   discard: 'TRUE',
 }
 
-/** Selects `id`, `destination`, `seq`, `failed`, `ordering_key` and `place` of an action's events, oldest first. */
+/** Selects `id`, `destination`, `seq`, `ordering_key` and `place` of an action's events, oldest first. */
 function choose(schema: string, { action, filter, maxRows }: PlannedAction): SqlStatement {
   const parameters: Record<string, SqlParameter> = { to: filter.to ?? null }
   const limit = maxRows === undefined ? '' : `LIMIT ${maxRows}`
   const sql =
     action === 'replay'
       ? replayed(schema, filter, parameters, limit)
-      : `SELECT s.event_id AS id, s.destination, s.seq, s.failed_at IS NOT NULL AS failed, s.ordering_key, s.seq AS place
+      : `SELECT s.event_id AS id, s.destination, s.seq, s.ordering_key, s.seq AS place
         FROM ${queued(schema, filter, parameters)}
           AND l.until IS NULL
           AND ${appliesIf[action].replace('outbox', quotedSchema(schema))}
@@ -201,7 +197,7 @@ function replayed(schema: string, filter: ActionFilter, parameters: Record<strin
   const order = filter.status === 'discarded' ? 'm.at, m.seq' : 'm.at'
   const sortKey = `CONCAT(m.at, LPAD(COALESCE(m.seq, 0), 20, '0'))`
 
-  return `SELECT m.id, m.target AS destination, 0 AS seq, 0 AS failed, m.ordering_key, ${sortKey} AS place
+  return `SELECT m.id, m.target AS destination, 0 AS seq, m.ordering_key, ${sortKey} AS place
     FROM (
       SELECT s.event_id AS id, s.destination, COALESCE(:to, s.destination) AS target, s.at, s.seq, s.ordering_key
       FROM ${outbox}.receipts s ${indexHint}

@@ -21,6 +21,13 @@ test('an event without a route waits, and goes where the next configuration says
   expect(await query('SELECT DISTINCT seq, due_at FROM outbox.queue')).toEqual(before)
 })
 
+test('an unrouted event whose row was deleted by hand goes to its new route too, where a relay can fail it', async () => {
+  const [id] = await write('Lost')
+  await query('DELETE FROM outbox.events')
+  await configure(['a'], [{ eventType: 'Lost', to: 'a' }])
+  expect(await claim('a')).toMatchObject([{ id, eventType: null }])
+})
+
 test('a transaction that was open during a deployment writes by the old routes, and its event goes on by the new ones', async () => {
   const [old] = await write('New')
   await configure(['a'], [{ eventType: 'New', to: 'a' }])
@@ -74,6 +81,15 @@ test('no other settlement shortens the pause that a destination asked for', asyn
   expect(await state()).toEqual(paused)
   await settle('a', shorter, unsent, pause('RetryAfter', 0))
   await settle('a', accepted, delivered)
+  expect(await claim('a')).toEqual([])
+})
+
+test('a relay that lost its lease does not shorten the pause that a destination asked for', async () => {
+  await write('A1', null, 2)
+  const late = await claim('a', { maxRows: 1 })
+  await settle('a', await claim('a'), unsent, { failures: 0, pauseMs: 3_600_000, code: 'RetryAfter', reason: 'test' })
+  await query('DELETE FROM outbox.leases')
+  await settle('a', late, unsent, { failures: 1, pauseMs: 0, code: 'Down', reason: 'test' })
   expect(await claim('a')).toEqual([])
 })
 

@@ -1,7 +1,9 @@
 import { randomUUID } from 'node:crypto'
 import { beforeEach, describe, expect, test } from 'vitest'
+import type { Outcome } from '../../../src/core/model/outcome.js'
 import { repairPage } from '../../../src/store/queries/doctor.js'
-import { delivered, failed, ids, startQueueRig, type Session } from '../../support/queue-rig.js'
+import { setPaused } from '../../../src/store/queue/pause.js'
+import { again, delivered, failed, ids, startQueueRig, type Session } from '../../support/queue-rig.js'
 import { drain, sqlStateOf, waitsForLock } from './sessions.js'
 
 const rig = await startQueueRig('operators')
@@ -55,6 +57,47 @@ describe('an act', () => {
     await a.query('COMMIT')
     expect(await discarding).toBe(1)
     expect(ids(await drain(rig))).toEqual(all.slice(0, 2))
+  })
+
+  /** Runs an action that chooses its events before `change` commits, and gets its locks afterwards. */
+  const actAfter = async (change: () => Promise<unknown>, action: string, filter: object): Promise<number> => {
+    await a.query('BEGIN')
+    await change()
+    const acting = b.act(action, filter)
+    await waitsForLock(rig, b)
+    await a.query('COMMIT')
+    return acting
+  }
+
+  test.each(['acknowledge', 'release'])('%s counts no event to which another operator did the same meanwhile', async (action) => {
+    await write('A', 'k')
+    await rig.settle('a', await rig.claim('a'), failed)
+    expect(await actAfter(() => a.act(action, {}), action, {})).toBe(0)
+    expect(await query('SELECT action FROM outbox.audit')).toEqual([{ action }])
+  })
+
+  test.each([
+    ['by its error code', { errorCode: 'X' }, 0],
+    ['by its status', { status: 'pending' }, 0],
+    ['by its time', { untilMs: Date.now() - 3_600_000 }, 0],
+    ['by its type', { eventType: 'A' }, 1],
+  ])('applies its filter again to an event that failed while it waited: %s', async (_, filter, discarded) => {
+    await write('A')
+    await rig.settle('a', await rig.claim('a'), again(0))
+    await query(`UPDATE outbox.queue SET due_at = due_at - ${rig.words.ms(86_400_000)}`)
+    const failAnew = async () => a.settle('a', await a.claim('a'), { ...failed, errorCode: 'Y' } as Outcome)
+    expect(await actAfter(failAnew, 'discard', filter)).toBe(discarded)
+  })
+
+  test('sends nothing to a destination that an operator paused while it waited', async () => {
+    await write('A', null, 1, { inMs: 60_000 })
+    const pause = { action: 'pause', destination: 'a', actor: 'test', reason: 'test', request: randomUUID() } as const
+    expect(await actAfter(() => setPaused(a.executor, 'outbox', pause), 'send', {})).toBe(0)
+  })
+
+  test('waits for another one at a destination that a writer misspelled, and counts no event twice', async () => {
+    await write('A', null, 3, { destination: 'misspelled' })
+    expect(await actAfter(() => a.act('discard', {}), 'reroute', { to: 'b' })).toBe(0)
   })
 
   test('leaves alone what a relay has claimed while it waited', async () => {

@@ -2,7 +2,7 @@
 -- returns the earlier result and changes nothing. apply_action.sql describes the actions.
 --
 -- The caller has chosen the events (mysql/operations.ts), because this function must know its destination locks before it reads.
--- p_events is a JSON array of {"seq", "destination", "failed"}.
+-- p_events is a JSON array of {"seq", "destination"}.
 CREATE FUNCTION outbox.act(
   p_action VARCHAR(20),
   p_events LONGTEXT,
@@ -15,7 +15,6 @@ CREATE FUNCTION outbox.act(
 RETURNS INT
 MODIFIES SQL DATA
 BEGIN
-  DECLARE v_now DATETIME(6) DEFAULT UTC_TIMESTAMP(6);
   DECLARE v_earlier_result INT;
   DECLARE v_audit_id BIGINT;
   DECLARE v_events, v_seqs JSON;
@@ -31,7 +30,17 @@ BEGIN
     GROUP BY chosen.destination;
   DECLARE CONTINUE HANDLER FOR NOT FOUND SET v_no_more_queues = TRUE;
 
-  CALL lock_destinations(JSON_ARRAY_APPEND(JSON_EXTRACT(p_events, '$[*].destination'), '$', p_target));
+  -- This takes the destination locks in name order, as lock_destinations() does. It also inserts the row of a destination that a
+  -- writer misspelled, which has none to lock yet.
+  INSERT INTO destinations (name, configured)
+  SELECT DISTINCT given.name, FALSE
+  FROM JSON_TABLE(
+    JSON_ARRAY_APPEND(JSON_EXTRACT(p_events, '$[*].destination'), '$', p_target),
+    '$[*]' COLUMNS (name VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$')
+  ) given
+  WHERE given.name IS NOT NULL
+  ORDER BY given.name
+  ON DUPLICATE KEY UPDATE failures = destinations.failures;
 
   SET v_earlier_result = done_before(p_request);
   IF v_earlier_result IS NOT NULL THEN
@@ -39,30 +48,7 @@ BEGIN
   END IF;
 
   -- The events are checked again, because they may have changed during the wait for the locks.
-  SELECT JSON_ARRAYAGG(JSON_OBJECT(
-    'seq', queued.seq,
-    'destination', queued.destination,
-    'id', queued.event_id,
-    'key', queued.ordering_key
-  ))
-  INTO v_events
-  FROM JSON_TABLE(p_events, '$[*]' COLUMNS (
-    seq BIGINT PATH '$.seq',
-    destination VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.destination',
-    failed BOOLEAN PATH '$.failed'
-  )) chosen
-  STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY) -- One lookup for each event, whatever the statistics say.
-    ON queued.seq = chosen.seq
-    AND queued.destination = chosen.destination
-  WHERE chosen.failed = (queued.failed_at IS NOT NULL)
-    AND 0 = (
-      SELECT COUNT(*)
-      FROM leases lease
-      WHERE lease.destination = queued.destination
-        AND lease.until > v_now
-        AND queued.seq MEMBER OF (lease.events)
-    );
-
+  CALL choose_again(p_action, p_filter, p_events, v_events);
   IF v_events IS NULL THEN
     RETURN 0;
   END IF;

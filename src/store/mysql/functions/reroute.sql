@@ -14,7 +14,7 @@ BEGIN
   DECLARE v_batch, v_moves JSON;
 
   WITH batch AS (
-    SELECT queued.seq, queued.event_id
+    SELECT queued.seq, queued.event_type
     FROM queue queued FORCE INDEX (queue_next) -- A queue's statistics are always stale.
     WHERE queued.destination = c_unrouted
       AND queued.suspect = FALSE
@@ -22,20 +22,24 @@ BEGIN
     ORDER BY queued.next_at, queued.seq
     LIMIT c_batch_size
   )
-  SELECT JSON_ARRAYAGG(JSON_OBJECT('seq', batch.seq, 'id', batch.event_id))
+  SELECT JSON_ARRAYAGG(JSON_OBJECT('seq', batch.seq, 'type', batch.event_type))
   INTO v_batch
   FROM batch;
 
   IF v_batch IS NOT NULL THEN
+    -- This is the rule of the view destinations_of, which would miss an event whose row was deleted by hand.
     SELECT JSON_ARRAYAGG(JSON_OBJECT('seq', batch.seq, 'target', route.destination, 'skips', route.skips))
     INTO v_moves
     FROM JSON_TABLE(v_batch, '$[*]' COLUMNS (
       seq BIGINT PATH '$.seq',
-      id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$.id'
+      event_type VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.type'
     )) batch
-    STRAIGHT_JOIN destinations_of route
-      ON route.event_id = batch.id
-    WHERE route.destination <> c_unrouted;
+    STRAIGHT_JOIN routes route
+      ON route.place = (
+        SELECT MIN(matching.place)
+        FROM routes matching
+        WHERE batch.event_type LIKE matching.event_type
+      );
 
     INSERT INTO queue (seq, event_id, destination, next_at, due_at, event_type, ordering_key, skips, bytes)
     SELECT

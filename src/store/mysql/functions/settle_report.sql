@@ -28,7 +28,7 @@ BEGIN
   WHERE destination.name = v_destination
     AND destination.error_code = 'RetryAfter'
     AND destination.paused_until > v_now
-    AND destination.paused_until <> v_lease_until;
+    AND NOT (destination.paused_until <=> v_lease_until);
 
   -- Find the reported events that the lease still holds.
   WITH leased AS (
