@@ -18,7 +18,7 @@ import { inboxSql, schemaSql } from '../../../src/store/migrate/schema-sql.js'
 import { readRoleNames } from '../../../src/store/migrate/users.js'
 import type { ServedDataApi } from '../../support/data-api.js'
 import { documentSql } from '../../support/document-sql.js'
-import { loadVersion8Migrator, released } from './released.js'
+import { loadRelease, released } from './released.js'
 
 export function convergenceRig(
   engine: EngineName,
@@ -100,7 +100,7 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
   })
 
   test('schema version 8 is upgraded with its events, and its migrator then changes nothing', async () => {
-    const migrateTo8 = await loadVersion8Migrator()
+    const { migrate: migrateTo8 } = await loadRelease('9c13445')
     const schema = newSchema()
     expect(await migrateTo8(database, context(schema))).toMatchObject({ schemaVersion: 8 })
     await write(schema)
@@ -111,15 +111,14 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
     expect(await doctor(schema)).toMatchObject({ ok: true })
   })
 
-  test('a printed upgrade that changes no trigger does not wait for an open writer', async () => {
+  test.each(['9c13445', '095ff58'] as const)('a printed upgrade from %s does not wait for an open writer', async (commit) => {
     const schema = newSchema()
-    await (
-      await loadVersion8Migrator()
-    )(database, context(schema))
+    const release = await loadRelease(commit)
+    await release.migrate(database, context(schema))
     const open = await database.begin()
     try {
       await createOutbox({ schema }).write(open, [{ eventType: 'A', orderingKey: 'k', idempotencyKey: 'i', payload: {} }])
-      await expect(runScript(schemaSql({ schema, engine, from: 8 }))).resolves.not.toThrow()
+      await expect(runScript(schemaSql({ schema, engine, from: release.schemaVersion }))).resolves.not.toThrow()
     } finally {
       await open.rollback()
     }

@@ -5,7 +5,6 @@ import type { createInbox, createOutbox } from '../../../src/client/drivers/pg.j
 import type { startLocalStack } from '../../../src/local/stack.js'
 import type { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'
 import type { createOutboxStore } from '../../../src/store/queue/outbox-store.js'
-import type { readFunctions, readMigrations } from '../../../src/store/schema-files.js'
 import type { inboxSql, schemaSql } from '../../../src/store/migrate/schema-sql.js'
 
 export interface ClientLibrary {
@@ -13,25 +12,30 @@ export interface ClientLibrary {
   readonly createInbox: typeof createInbox
 }
 
-const folder = await buildRelease('506ee93')
-const require = createRequire(path.join(folder, 'dist/esm/src/'))
-const load = (module: string): unknown => require(`./${module}.js`)
+/** The schema version of each release of format 2, by its commit. */
+export const schemaVersions = { '506ee93': 3, '9c13445': 8, '095ff58': 9 } as const
 
-/** Loads the migrator of the last commit with schema version 8. */
-export async function loadVersion8Migrator(): Promise<typeof migrate> {
-  const file = path.join(await buildRelease('9c13445'), 'dist/esm/src/store/migrate/migrator.js')
-  return (require(file) as { migrate: typeof migrate }).migrate
+export type ReleasedCommit = keyof typeof schemaVersions
+export type Release = Awaited<ReturnType<typeof loadRelease>>
+
+/** Builds a release from git, and loads its code. */
+export async function loadRelease(commit: ReleasedCommit) {
+  const folder = await buildRelease(commit)
+  const require = createRequire(path.join(folder, 'dist/esm/src/'))
+  // 0.1.0 has fewer folders.
+  const load = (module: string): unknown =>
+    require(`./${commit === '506ee93' ? module.replace(/client\/|migrate\/|queue\//, '') : module}.js`)
+  return {
+    schemaVersion: schemaVersions[commit],
+    cli: path.join(folder, 'dist/esm/bin/outbox.js'),
+    relayBundle: path.join(folder, 'dist/lambdas/relay/index.mjs'),
+    library: { postgres: load('client/drivers/pg') as ClientLibrary, mysql: load('client/drivers/mysql2') as ClientLibrary },
+    ...(load('local/stack') as { startLocalStack: typeof startLocalStack }),
+    ...(load('store/migrate/migrator') as { migrate: typeof migrate; migrateInbox: typeof migrateInbox }),
+    ...(load('store/queue/outbox-store') as { createOutboxStore: typeof createOutboxStore }),
+    ...(load('store/migrate/schema-sql') as { schemaSql: typeof schemaSql; inboxSql: typeof inboxSql }),
+  }
 }
 
-/** The code of release 0.1.0, built from git. */
-export const released = {
-  schemaVersion: 3,
-  cli: path.join(folder, 'dist/esm/bin/outbox.js'),
-  relayBundle: path.join(folder, 'dist/lambdas/relay/index.mjs'),
-  library: { postgres: load('drivers/pg') as ClientLibrary, mysql: load('drivers/mysql2') as ClientLibrary },
-  ...(load('local/stack') as { startLocalStack: typeof startLocalStack }),
-  ...(load('store/migrator') as { migrate: typeof migrate; migrateInbox: typeof migrateInbox }),
-  ...(load('store/outbox-store') as { createOutboxStore: typeof createOutboxStore }),
-  ...(load('store/schema-files') as { readFunctions: typeof readFunctions; readMigrations: typeof readMigrations }),
-  ...(load('store/schema-sql') as { schemaSql: typeof schemaSql; inboxSql: typeof inboxSql }),
-}
+/** The code of release 0.1.0. */
+export const released = await loadRelease('506ee93')

@@ -40,7 +40,8 @@ export async function startTraffic(engine: EngineName, stack: LocalStackDescript
           idempotencyKey: `${writer}-${turn}-${orderingKey}`,
         }))
         const ids = await library(writer).createOutbox().write(client, events)
-        const commits = turn % 7 !== 0
+        // On MySQL, rolling back the very first event of a key can deadlock those who wait for it, with or without an upgrade.
+        const commits = turn % 7 !== 6
         if (commits) keys.forEach((key, index) => committed.set(key, [...(committed.get(key) ?? []), ids[index]!]))
         await sleep(THINK_MS / 4)
         await client.query(commits ? 'COMMIT' : 'ROLLBACK')

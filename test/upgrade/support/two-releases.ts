@@ -9,6 +9,7 @@ import { createDataApiDatabase } from '../../../src/db/data-api/database.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import * as mysqlLibrary from '../../../src/client/drivers/mysql2.js'
 import * as pgLibrary from '../../../src/client/drivers/pg.js'
+import { startLocalStack } from '../../../src/local/stack.js'
 import { schemaVersion } from '../../../src/store/shared/check-schema.js'
 import type { EngineName } from '../../../src/store/shared/engine-name.js'
 import { inspectSchema } from '../../../src/store/migrate/inspect.js'
@@ -18,20 +19,21 @@ import { handlerProcess, repeat } from '../../support/handler-process.js'
 import { sdkOptions } from '../../support/local-services.js'
 import { again, delivered, failed } from '../../support/queue-rig.js'
 import { interruptAtEachStatement } from './interruptions.js'
-import { released, type ClientLibrary } from './released.js'
+import { loadRelease, schemaVersions, type ClientLibrary, type Release, type ReleasedCommit } from './released.js'
 import { startTraffic } from './traffic.js'
 
 const within = () => ({ schema: 'outbox', clock: systemClock, deadline: deadlineAfter(systemClock, 120_000) })
 
-/** Upgrades a running 0.1.0, rolls it back and upgrades it again. */
+/** Runs each release together with this one: during an upgrade and its rollback, and on a new installation. */
 export function testTwoReleases(engine: EngineName) {
-  test(
-    'an upgrade that is interrupted at each statement and rolled back fails no write, and loses, reorders and repeats nothing',
+  test.each(Object.keys(schemaVersions) as ReleasedCommit[])(
+    'an upgrade from %s that is interrupted at each statement and rolled back fails no write, and loses, reorders and repeats nothing',
     { timeout: 600_000 },
-    async () => {
-      const site = await startReleasedStack(engine)
+    async (commit) => {
+      const released = await loadRelease(commit)
+      const site = await startSite(engine, released, released.startLocalStack)
       const { stack, database, query } = site
-      const stored = await storeEventsInEveryState(site)
+      const stored = await storeEventsInEveryState(site, released)
       const before = await stored.read()
       expect(new Set(before.status.map((row) => row['status']))).toEqual(
         new Set(['delivered', 'discarded', 'failed', 'pending', 'scheduled']),
@@ -64,7 +66,7 @@ export function testTwoReleases(engine: EngineName) {
           .toBeGreaterThan(count)
         expect(traffic.state.errors, statement).toEqual([])
       })
-      expect(interruptions).toBeGreaterThan(20)
+      expect(interruptions).toBeGreaterThan(2 * (schemaVersion - released.schemaVersion))
 
       const newRelay = site.startRelay()
       await deliveriesGoOn()
@@ -85,10 +87,7 @@ export function testTwoReleases(engine: EngineName) {
       await expect.poll(() => arrivedIds().size, { timeout: 60_000 }).toBe(traffic.state.written.length)
       await Promise.all([traffic.stop(), lastRelay.stop()])
 
-      expect(traffic.state.errors).toEqual([])
-      for (const [key, ids] of traffic.committed) {
-        expect(traffic.arrived.filter(({ orderingKey }) => orderingKey === key).map(({ eventId }) => eventId)).toEqual(ids)
-      }
+      expectOrderedDelivery(traffic)
       // The FIFO queue would hide an event that was sent twice.
       expect(await query(`SELECT event_id FROM outbox.receipts WHERE destination = 'fifo'`)).toHaveLength(
         traffic.state.written.length,
@@ -101,10 +100,37 @@ export function testTwoReleases(engine: EngineName) {
       expect(waiting.map(({ eventType }) => eventType).sort()).toEqual(['Blocked', 'Failed', 'Pending', 'Replayed'])
     },
   )
+
+  test.each(['506ee93', '095ff58'] as const)(
+    'the relay, writer and command line of %s work on a new installation',
+    async (commit) => {
+      const released = await loadRelease(commit)
+      const site = await startSite(engine, released, startLocalStack)
+      const stored = await storeEventsInEveryState(site, released)
+      expect(new Set((await stored.read()).status.map((row) => row['status'])).size).toBe(5)
+
+      const traffic = await startTraffic(engine, site.stack.description, released.library[engine])
+      onTestFinished(traffic.stop)
+      site.startRelay(released.relayBundle)
+      await expect.poll(() => traffic.arrived.length + traffic.state.errors.length, { timeout: 60_000 }).toBeGreaterThan(30)
+      await traffic.stopWriting()
+      await expect.poll(() => traffic.arrived.length, { timeout: 60_000 }).toBe(traffic.state.written.length)
+      await traffic.stop()
+      expectOrderedDelivery(traffic)
+    },
+  )
 }
 
-async function startReleasedStack(engine: EngineName) {
-  const stack = await released.startLocalStack({ engine, port: 0, relays: 0 })
+function expectOrderedDelivery({ state, committed, arrived }: Awaited<ReturnType<typeof startTraffic>>) {
+  expect(state.errors).toEqual([])
+  for (const [key, ids] of committed) {
+    expect(arrived.filter(({ orderingKey }) => orderingKey === key).map(({ eventId }) => eventId)).toEqual(ids)
+  }
+}
+
+/** Starts a local stack without relays, on which the command line of `released` operates. */
+async function startSite(engine: EngineName, released: Release, start: typeof startLocalStack) {
+  const stack = await start({ engine, port: 0, relays: 0 })
   onTestFinished(() => stack.stop())
   const { endpoint, resourceArn, secretArn, queues } = stack.description
   const database = createDataApiDatabase({ ...stack.description, client: createRdsDataClient(sdkOptions(endpoint)) })
@@ -162,7 +188,7 @@ async function claim(store: ReturnType<typeof createOutboxStore>, maxRows: numbe
 }
 
 /** Uses the destination `queue`, which no relay of this test serves, so these rows must come through unchanged. */
-async function storeEventsInEveryState({ database, query, oldCli }: Awaited<ReturnType<typeof startReleasedStack>>) {
+async function storeEventsInEveryState({ database, query, oldCli }: Awaited<ReturnType<typeof startSite>>, released: Release) {
   const store = released.createOutboxStore(database, { schema: 'outbox' })
   const write = (type: string, key = type, destination = 'queue', at = 'NULL') =>
     query(`INSERT INTO outbox.events (event_type, ordering_key, destination, available_at, payload)
