@@ -4,7 +4,7 @@ import { stringifyLosslessly } from './lossless-json.js'
 import type { NewEvent } from './new-event.js'
 
 const maxTextBytes = 255
-const maxHeadersBytes = 8_192
+export const maxHeadersBytes = 8_192
 /** Maximum size of a message in EventBridge, SQS and SNS. */
 const maxPayloadBytes = 1_000_000
 

@@ -4,7 +4,7 @@ import type { Report } from '../../core/ports/index.js'
 /** The Data API accepts requests of 4 MiB. This limit leaves room for the SQL, names and headers. */
 const MAX_BYTES = 4_000_000
 /** Maximum number of characters that the tables store of an error or message id. */
-const TEXT_CHARACTERS = 2_000
+export const TEXT_CHARACTERS = 2_000
 
 /**
  * Encodes reports as the argument of the SQL function `settle`. If they do not fit into a request, all texts are shortened,

@@ -1,0 +1,75 @@
+import { describe, expect, test } from 'vitest'
+import { chooseNames, routinesIn } from '../../../scripts/schema/routines.js'
+import { splitStatements, withInstalledNames, withUnicodeParameters } from '../../../src/store/mysql/routine-text.js'
+import { isInstalledIn } from '../../../src/store/schema/manifest.js'
+import { claimFields, readClaimFields } from '../../../src/store/shared/claim-fields.js'
+
+const take = 'CREATE PROCEDURE outbox.take(p_rows INT)\n  DO p_rows + 1'
+const claim =
+  'CREATE FUNCTION outbox.claim() RETURNS INT BEGIN CALL take(1); RETURN 1; END\n//\nGRANT EXECUTE ON FUNCTION outbox.claim TO a'
+const wait = "CREATE PROCEDURE outbox.wait() DO SLEEP('1')"
+const releasedNames = { claim: 'claim_v2', take: 'take_v2', wait: 'wait' }
+const released = routinesIn([take, claim, wait].map((text) => withInstalledNames(text, releasedNames)))
+const namesOf = (...texts: string[]) => chooseNames(routinesIn(texts), released)
+
+describe('the installed name of a MySQL routine', () => {
+  test('stays as it was released if only comments and white space change', () => {
+    expect(namesOf(`-- It's new.\n${take.replace(' + ', '\n+ -- take(2)\n')}`, claim, wait)).toEqual(releasedNames)
+  })
+
+  test('changes with its statements, and so do the names of its callers alone', () => {
+    expect(namesOf(take.replace('+ 1', '+ 2'), claim, wait)).toEqual({
+      claim: expect.stringMatching(/^claim_[0-9a-f]{8}$/) as string,
+      take: expect.stringMatching(/^take_[0-9a-f]{8}$/) as string,
+      wait: 'wait',
+    })
+  })
+
+  test('changes with the white space in a string', () => {
+    expect(namesOf(wait.replace("'1'", "' 1'"))['wait']).not.toBe('wait')
+  })
+
+  test('cannot change for a routine that services call', () => {
+    expect(() => namesOf('CREATE PROCEDURE outbox.write_events() DO 0')).toThrow('only its comments and white space may change')
+  })
+
+  test('replaces calls and grants, but no column, string or comment', () => {
+    const sql =
+      "SELECT take (1), outbox.take(2), take, q.take, outbox.take.id, 'take(3)' -- take(4)\n//\nGRANT ALL ON PROCEDURE outbox.take"
+    expect(withInstalledNames(sql, { take: 'T' })).toBe(
+      "SELECT T (1), outbox.T(2), take, q.take, outbox.take.id, 'take(3)' -- take(4)\n//\nGRANT ALL ON PROCEDURE outbox.T",
+    )
+  })
+})
+
+test('a released routine is kept with its own grants', () => {
+  expect(released.map(({ file }) => splitStatements(file).slice(1))).toEqual([
+    [],
+    ['GRANT EXECUTE ON FUNCTION outbox.claim_v2 TO a'],
+    [],
+  ])
+})
+
+test("a routine's parameters and result take utf8mb4, unless they name a character set", () => {
+  const unicode = 'CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_bin'
+  expect(withUnicodeParameters('f(a CHAR(36), b TEXT CHARACTER SET latin1) RETURNS LONGTEXT BEGIN DECLARE c TEXT; END')).toBe(
+    `f(a CHAR(36) ${unicode}, b TEXT CHARACTER SET latin1) RETURNS LONGTEXT ${unicode} BEGIN DECLARE c TEXT; END`,
+  )
+})
+
+test('a printed upgrade includes a file that a release in between had changed, even if it was changed back', () => {
+  const releases = ['aaaaaaaa', 'bbbbbbbb', 'aaaaaaaa'].map((checksum, index) => ({
+    version: `0.${index}.0`,
+    schemaVersion: index + 1,
+    files: { postgres: { 'take.sql': checksum }, mysql: {} },
+    mysqlRoutines: {},
+    mysqlTriggers: [],
+  }))
+  const file = { name: 'take.sql', checksum: 'a'.repeat(64) }
+  expect([2, 3].map((from) => isInstalledIn(releases, from, 'postgres', file))).toEqual([false, true])
+})
+
+test('a claimed event with a missing field is an error that names the field', () => {
+  const values = claimFields.map(({ column }) => (column === 'crashes' ? null : '1'))
+  expect(() => readClaimFields(JSON.stringify(values))).toThrow('field "crashes" of a claimed event is not of type integer')
+})

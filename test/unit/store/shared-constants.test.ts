@@ -1,0 +1,37 @@
+import { readFileSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { maxHeadersBytes } from '../../../src/client/writer/validate-event.js'
+import { pausedByOperator } from '../../../src/core/model/backlog.js'
+import { RETRY_AFTER } from '../../../src/core/model/outcome.js'
+import { TEXT_CHARACTERS } from '../../../src/store/queue/settlement.js'
+import { allFiles, readSchemaDefinition } from '../../../src/store/schema-files.js'
+import { MAX_INLINE_PAYLOAD_BYTES } from '../../../src/store/shared/claim-fields.js'
+
+const sqlOf = (engine: 'postgres' | 'mysql') =>
+  allFiles(readSchemaDefinition(engine))
+    .filter(({ name }) => !name.startsWith('released/'))
+    .flatMap(({ statements }) => statements.map(({ sql }) => sql))
+    .join('\n')
+const sql = { postgres: sqlOf('postgres'), mysql: sqlOf('mysql') }
+
+const valuesIn = (text: string, places: RegExp) => [...new Set([...text.matchAll(places)].map(([, value]) => value))]
+
+test.each([
+  [
+    'the largest payload in a claim',
+    MAX_INLINE_PAYLOAD_BYTES,
+    /(?:c_max_(?:inline|payload)\w*bytes +(?:CONSTANT integer :=|INT DEFAULT) |length\(\S*payload\) <= )(\d+)/gi,
+  ],
+  ['the largest headers', maxHeadersBytes, /length\(\S*headers\) <= (\d+)/gi],
+  ['the longest stored error', TEXT_CHARACTERS, /(?:c_max_error_chars [^,;)\d]+|left\(p_reason, |\berror +VARCHAR\()(\d{4})/gi],
+  ["the code of an operator's pause", pausedByOperator, /'(Paused\w+)'/g],
+  ['the code of a pause that a destination asks for', RETRY_AFTER, /'(Retry\w+)'/g],
+])('%s is the same in TypeScript and in the SQL of both engines', (_, value, places) => {
+  expect(valuesIn(sql.postgres, places)).toEqual([String(value)])
+  expect(valuesIn(sql.mysql, places)).toEqual([String(value)])
+})
+
+test("MySQL's triggers, routines and backfill spread keys over the same buckets", () => {
+  const backfill = readFileSync('src/store/mysql/backfill.ts', 'utf8')
+  expect(valuesIn(sql.mysql + backfill, /CRC32\(\S+\) % (\d+)/g)).toEqual(['1024'])
+})
