@@ -21,9 +21,13 @@ export const faultOf: Readonly<Record<string, Fault>> = {
   InvalidParameter: 'event',
   MalformedDetail: 'event',
   RequestThrottled: 'busy',
+  RetryAfter: 'busy',
   Throttled: 'busy',
   ThrottledException: 'busy',
   ThrottlingException: 'busy',
+  Webhook429: 'busy',
+  Webhook500: 'unclear',
+  Webhook503: 'busy',
 }
 
 interface Sink {

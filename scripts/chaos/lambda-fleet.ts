@@ -20,15 +20,17 @@ export interface LambdaFleetOptions {
   readonly log: (line: string) => void
 }
 
-/** Seconds. Passes (8 s) overlap, as in an account, and an invocation may take more than twice as long as one should. */
-const periodSeconds = 6
-const timeoutSeconds = 20
+/** The next invocation comes after this share of a pass, so that passes overlap as in an account. */
+const periodPerPass = 0.75
+/** An invocation may take this much longer than its pass. */
+const overrunSeconds = 12
 /** Invocations of one relay at a time, as a function's reserved concurrency: a slow machine must not drown in processes. */
 const concurrency = 2
 
 /** Relays as processes of their own, invoked on a schedule like Lambda functions, that can be hurt. */
 export class LambdaFleet implements Fleet {
   readonly #options: LambdaFleetOptions
+  readonly #periodMs: number
   readonly #make: (relay: number) => LocalFunction
   #relays: LocalFunction[] = []
   /** Of an earlier deployment, still at work. */
@@ -45,6 +47,8 @@ export class LambdaFleet implements Fleet {
     const { resourceArn } = description
     const place = { resourceArn, secretArn: loginSecretArn('relay'), database, installation: INSTALLATION }
     const settings = toEnvironment(relaySettings, { ...config.relay, ...place, destinations })
+    const timeoutSeconds = config.relay.passSeconds + overrunSeconds
+    this.#periodMs = config.relay.passSeconds * periodPerPass * 1000
     this.#make = (relay) => {
       const name = `relay-${relay + 1}`
       const environment = {
@@ -60,7 +64,7 @@ export class LambdaFleet implements Fleet {
   /** New processes for all relays, and a schedule for each. */
   start(): void {
     this.#replaceAll()
-    this.#timers = this.#relays.map((_, relay) => setInterval(() => this.#invoke(relay), periodSeconds * 1000))
+    this.#timers = this.#relays.map((_, relay) => setInterval(() => this.#invoke(relay), this.#periodMs))
   }
 
   /** Nothing is invoked any more, and every process is killed. */

@@ -5,7 +5,10 @@ import { scenarioNames, scenarios, type ScenarioName } from './scenarios.js'
 
 const runtimes = ['lambda', 'process', 'both'] as const
 
-export interface ChaosOptions {
+/** This scenario has its own destinations, faults and oracles, which are in waiting/. */
+const WAITING_DOC = 'rejected bursts, slow and throttling destinations, and kills: no healthy event may wait for them'
+
+export interface ChaosOptions<Scenario = ScenarioName> {
   /** 0 to 4,294,967,295. Writers and faults follow from it. */
   readonly seed: number
   /** Of writing and faults; healing comes after them. 1 to 86,400. */
@@ -14,7 +17,7 @@ export interface ChaosOptions {
   readonly relays: number
   /** 1 to 64. */
   readonly writers: number
-  readonly scenario: ScenarioName
+  readonly scenario: Scenario
   readonly engine: EngineName
   /** Lambda relays use the Data API, and process relays use direct connections. */
   readonly runtime: (typeof runtimes)[number]
@@ -39,7 +42,7 @@ const numbers = {
  * @example
  * readChaosOptions(['--seed', '7', '--seconds', '20'], 1)
  */
-export function readChaosOptions(args: readonly string[], newSeed: number): ChaosOptions | undefined {
+export function readChaosOptions(args: readonly string[], newSeed: number): ChaosOptions<ScenarioName | 'waiting'> | undefined {
   const string = { type: 'string' } as const
   const flag = { type: 'boolean' } as const
   const { values } = parseArgs({
@@ -61,8 +64,9 @@ export function readChaosOptions(args: readonly string[], newSeed: number): Chao
   const number = (name: keyof typeof numbers): number => {
     return wholeNumber(name, values[name], numbers[name]) ?? numbers[name].default ?? newSeed
   }
-  const scenario = scenarioNames.find((name) => name === (values.scenario ?? 'mixed'))
-  if (scenario === undefined) throw new Error(`--scenario is "${values.scenario}"; allowed: ${scenarioNames.join(', ')}`)
+  const allScenarios = [...scenarioNames, 'waiting'] as const
+  const scenario = allScenarios.find((name) => name === (values.scenario ?? 'mixed'))
+  if (scenario === undefined) throw new Error(`--scenario is "${values.scenario}"; allowed: ${allScenarios.join(', ')}`)
   const engineNames = Object.keys(engines) as EngineName[]
   const engine = engineNames.find((name) => name === (values.engine ?? 'postgres'))
   if (engine === undefined) throw new Error(`--engine is "${values.engine}"; allowed: ${engineNames.join(', ')}`)
@@ -102,7 +106,9 @@ export function usage(): string {
       line(name, one.default === undefined ? one.doc : `${one.doc} (default ${one.default})`),
     ),
     line('scenario', 'one of:'),
-    ...Object.entries(scenarios).map(([name, { doc }]) => `      ${name.padEnd(13)} ${doc}`),
+    ...Object.entries({ ...scenarios, waiting: { doc: WAITING_DOC } }).map(
+      ([name, { doc }]) => `      ${name.padEnd(13)} ${doc}`,
+    ),
     line('engine', 'postgres (default) or mysql, which runs the mysqld on the PATH'),
     line('runtime', 'lambda (default), process (outbox run on direct connections) or both'),
     line('log', 'a file for every line that the functions log, for what happened to them, and for failures of writers'),

@@ -51,7 +51,7 @@ export async function prepareRelays(options: RelaysOptions, tools: BenchTools): 
     {
       endpoint: description.endpoint,
       databaseUrl: proxy.url(Object.assign(new URL(databaseServer.url(database)), login).href),
-      config: { ...config, destinations },
+      config: { destinations, ...config },
       clockShiftsMs: clockShiftsMs.slice(lambdaCount),
       log,
     },
