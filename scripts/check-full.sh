@@ -42,8 +42,15 @@ for engine in postgres mysql; do
     check npm run --silent chaos -- --seed "$seed" --seconds 60 --runtime process --engine "$engine" --json
   done
   check npm run --silent chaos -- --seed 4 --seconds 60 --runtime both --engine "$engine" --json
+  # With seed 1 a single relay has no other to cover for it.
+  for runtime in lambda process; do
+    for seed in 1 2 3; do
+      check npm run --silent chaos -- --scenario waiting --seed "$seed" --seconds 90 --relays $((seed == 1 ? 1 : 2)) \
+        --runtime "$runtime" --engine "$engine" --json
+    done
+  done
 done
 check npx -y node@24 --import tsx scripts/chaos/fan-out.ts
-check npx -y node@24 --import tsx scripts/bench/run.ts kafka-hot-key import
+check npx -y node@24 --import tsx scripts/bench/run.ts kafka-hot-key import rejected pace
 echo "$passed passed, $failed failed"
 [ "$failed" -eq 0 ]

@@ -17,12 +17,17 @@ export interface KafkaTopics {
   /** Creates a topic, by default with six partitions, and waits until each has a leader. */
   createTopic(
     name: string,
-    options?: { readonly partitions?: number; readonly config?: Readonly<Record<string, string>> },
+    options?: {
+      readonly partitions?: number
+      /** In place of `partitions`, the ids of each partition's brokers. This broker must lead the first partition. */
+      readonly replicas?: readonly (readonly number[])[]
+      readonly config?: Readonly<Record<string, string>>
+    },
   ): Promise<void>
   /** Limits the bytes a second that the relay may write, or removes the limit. It takes effect a moment later. */
   setQuota(bytesPerSecond: number | undefined): Promise<void>
   /** Returns every record of a topic, ordered by partition and offset. It waits for a broker that is starting. */
-  read(topic: string): Promise<StoredRecord[]>
+  read(topic: string, partitions?: readonly number[]): Promise<StoredRecord[]>
 }
 
 export function kafkaTopics(port: number): KafkaTopics {
@@ -38,11 +43,11 @@ export function kafkaTopics(port: number): KafkaTopics {
     }
   }
 
-  async function read(topic: string): Promise<StoredRecord[]> {
+  async function read(topic: string, partitions?: readonly number[]): Promise<StoredRecord[]> {
     const giveUpAtMs = Date.now() + TIMEOUT_MS
     for (;;) {
       try {
-        return await connected((connection) => readTopic(connection, topic))
+        return await connected((connection) => readTopic(connection, topic, partitions))
       } catch (error) {
         if (Date.now() > giveUpAtMs) throw error
         await sleep(50)
@@ -60,20 +65,29 @@ export function kafkaTopics(port: number): KafkaTopics {
       }
       await connected((connection) => alterClientQuotasV1.api.async(connection, [entry], false))
     },
-    async createTopic(name, { partitions = 6, config = {} } = {}) {
+    async createTopic(name, { partitions = 6, replicas, config = {} } = {}) {
       const configs = Object.entries(config).map(([key, value]) => ({ name: key, value }))
-      const topic = { name, numPartitions: partitions, replicationFactor: 1, assignments: [], configs }
+      const assignments = (replicas ?? []).map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds: [...brokerIds] }))
+      const size =
+        replicas === undefined
+          ? { numPartitions: partitions, replicationFactor: 1 }
+          : { numPartitions: -1, replicationFactor: -1 }
+      const topic = { name, ...size, assignments, configs }
       await connected((connection) => createTopicsV7.api.async(connection, [topic], TIMEOUT_MS, false))
-      await read(name)
+      await read(name, replicas === undefined ? undefined : [0])
     },
   }
 }
 
-/** Plain fetches need no consumer group, and show where each partition ends. */
-async function readTopic(connection: Connection, topic: string): Promise<StoredRecord[]> {
+async function listPartitions(connection: Connection, topic: string): Promise<number[]> {
   const { topics } = await metadataV12.api.async(connection, [topic], false, false)
+  return [...topics.flatMap(({ partitions }) => partitions).keys()]
+}
+
+/** Plain fetches need no consumer group, and show where each partition ends. */
+async function readTopic(connection: Connection, topic: string, only?: readonly number[]): Promise<StoredRecord[]> {
   const records: StoredRecord[] = []
-  for (const partition of topics.flatMap(({ partitions }) => partitions).keys()) {
+  for (const partition of only ?? (await listPartitions(connection, topic))) {
     let fetchOffset = 0n
     let end: bigint | undefined
     do {
