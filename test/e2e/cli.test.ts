@@ -305,7 +305,10 @@ describe('migrate', () => {
 
   test("creates the inbox's table in a consumer's schema", async () => {
     const inbox = ['migrate', '--inbox', '--schema', 'consumer', ...owner]
-    expect(await json(...inbox)).toMatchObject({ schema: 'consumer', applied: ['inbox.sql', '0002-named-consumers.sql'] })
+    expect(await json(...inbox)).toMatchObject({
+      schema: 'consumer',
+      applied: ['inbox.sql', '0002-named-consumers.sql', '0003-mark-call.sql'],
+    })
     expect(await json(...inbox)).toMatchObject({ schema: 'consumer', applied: [] })
     expect(await query('SELECT count(*) AS ids FROM consumer.inbox')).toEqual([{ ids: '0' }])
   })

@@ -64,6 +64,46 @@ describe('An event', () => {
   })
 })
 
+describe('The statement that makes RDS Proxy pin a session', () => {
+  /** Handles a new event twice, and tells whether that sent `set_config`. */
+  async function isSentBy(consumer: Inbox<DataApiTransaction>): Promise<boolean> {
+    const id = crypto.randomUUID()
+    service.server.requests.length = 0
+    expect([await consumer.handle(id, effect), await consumer.handle(id, effect)]).toMatchObject([
+      { handled: true },
+      { handled: false },
+    ])
+    return JSON.stringify(service.server.requests).includes('set_config')
+  }
+  const migrate = (): Promise<unknown> => service.server.db.query(inboxSql({ schema: 'outbox', from: 2 }))
+  const dropFunction = (): Promise<unknown> => service.server.db.query('DROP FUNCTION outbox.inbox_mark_call')
+  afterEach(async () => {
+    await dropFunction()
+    await migrate()
+  })
+
+  test('is never sent to a migrated inbox', async () => {
+    expect(await isSentBy(createInbox({ database, consumer: 'stock', ownsUnnamedInbox: true }))).toBe(false)
+  })
+
+  test('is sent until the inbox is migrated, which a running consumer notices', async () => {
+    await dropFunction()
+    const consumer = createInbox({ database })
+    expect(await isSentBy(consumer)).toBe(true)
+    await migrate()
+    await isSentBy(consumer)
+    expect(await isSentBy(consumer)).toBe(false)
+  })
+
+  test('is sent again after one failure, if the consumer may no longer call the function', async () => {
+    const consumer = createInbox({ database })
+    await isSentBy(consumer)
+    await service.server.db.query('REVOKE EXECUTE ON FUNCTION outbox.inbox_mark_call FROM PUBLIC')
+    await expect(consumer.handle('e1', effect)).rejects.toThrow('permission denied for function')
+    expect(await isSentBy(consumer)).toBe(true)
+  })
+})
+
 describe('Consumers that get the same event at once', () => {
   test('wait for the first: if it commits, the second does nothing', async () => {
     const first = await database.begin()

@@ -441,6 +441,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --     application text, seconds bigint, transactions bigint)
 --   Source: functions/horizon_holders.sql. Granted to outbox_monitor, outbox_operator.
 --
+-- inbox_mark_call(p_call_id text) RETURNS text
+--   Source: inbox-migrations/0003-mark-call.sql.
+--
 -- keep_pause() RETURNS trigger
 --   Source: migrations/0005-pause.sql.
 --

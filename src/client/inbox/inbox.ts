@@ -1,5 +1,5 @@
 import { ConfigurationError, OutboxError } from '../../core/model/errors.js'
-import type { InboxRecord, InboxScope } from '../../store/shared/inbox-port.js'
+import type { InboxCapabilities, InboxRecord, InboxScope } from '../../store/shared/inbox-port.js'
 import { requireSchema } from '../../store/shared/schema-name.js'
 import type { Driver } from '../../store/shared/writing-port.js'
 import { keyOf, type HandledEvent } from './event-key.js'
@@ -76,12 +76,13 @@ export function inboxOf<Tx, Database>(
   const usesUnnamedInbox = consumer === undefined || ownsUnnamedInbox
   const inNewSession: InNewSession = (work) => inTransaction(database, async (tx) => work(await sessionOf(driver, tx)))
   const detector = new SharedInboxDetector(inNewSession, schema)
+  const capabilities: InboxCapabilities = {}
 
   /** Records an event, and returns the record that decides whether it is new. */
   async function recordEvent(session: InboxSession, event: HandledEvent, queueArn: string | undefined): Promise<Recorded> {
     const insert = async (scope: InboxScope, queue?: string): Promise<Recorded> => {
       const record = { ...scope, ...keyOf(event), callId: crypto.randomUUID(), queueArn: queue }
-      const isNew = await session.store.insert(session.run, record).catch((error: unknown) => {
+      const isNew = await session.store.insert(session.run, record, capabilities).catch((error: unknown) => {
         detector.reset()
         return explainMissingTable(scope, 'SELECT and INSERT')(error)
       })

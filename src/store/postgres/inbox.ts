@@ -1,11 +1,20 @@
 import type { SqlStatement } from '../../core/ports/index.js'
-import type { InboxRecord, InboxScope, InboxStore, PruneBatch } from '../shared/inbox-port.js'
+import type { InboxCapabilities, InboxRecord, InboxScope, InboxStore, PruneBatch } from '../shared/inbox-port.js'
 import { inboxTableName, insertColumns, matchesAll, scopeColumns, selectRecord, valuesClause } from '../shared/inbox-sql.js'
 import type { Run } from '../shared/writing-port.js'
 import { quotedSchema } from './sql-name.js'
 
 /** This setting holds the call id of the transaction's latest record. A rollback resets it together with the record. */
 const LATEST_CALL = "'outbox.recorded_by'"
+
+const CAN_MARK_CALL = `EXISTS (
+  SELECT
+  FROM pg_proc p
+  JOIN pg_namespace n ON n.oid = p.pronamespace
+  WHERE n.nspname = :schema
+    AND p.proname = 'inbox_mark_call'
+    AND has_function_privilege(p.oid, 'EXECUTE')
+)`
 
 export const inboxStore: InboxStore = { insert, isStillRecorded, selectStatement, canStoreQueue, prune }
 
@@ -17,20 +26,43 @@ function selectStatement(record: InboxRecord, columns: string): SqlStatement {
   return selectRecord(tableOf(record), record, columns)
 }
 
-async function insert(run: Run, record: InboxRecord): Promise<boolean> {
+/**
+ * Calls `set_config` through a function if the inbox has it, because RDS Proxy pins a session whose statement names it. The
+ * question comes first, since a call of a missing function would abort the consumer's transaction.
+ */
+async function insert(run: Run, record: InboxRecord, capabilities: InboxCapabilities): Promise<boolean> {
+  const { schema, callId } = record
   const columns = insertColumns(record)
+  const hasFunction = (capabilities.canMarkCall ??= await canMarkCall(run, schema))
+  const markCall = hasFunction
+    ? `${quotedSchema(schema)}.inbox_mark_call(:call_id)`
+    : `set_config(${LATEST_CALL}, :call_id, true)`
+  // Until the function exists each insert looks for it, so that a running consumer notices the migration.
   const sql = `
     WITH inserted AS (
       INSERT INTO ${tableOf(record)} ${valuesClause(columns)}
       ON CONFLICT DO NOTHING
       RETURNING 1
     )
-    SELECT :call_id = CASE
-      WHEN EXISTS (SELECT FROM inserted) THEN set_config(${LATEST_CALL}, :call_id, true)
-      ELSE current_setting(${LATEST_CALL}, true)
-    END AS recorded`
-  const [row] = await run({ sql, parameters: { ...columns, call_id: record.callId }, repeatable: true })
+    SELECT
+      :call_id = CASE
+        WHEN EXISTS (SELECT FROM inserted) THEN ${markCall}
+        ELSE current_setting(${LATEST_CALL}, true)
+      END AS recorded,
+      ${hasFunction ? 'true' : CAN_MARK_CALL} AS can_mark_call`
+  const parameters = { ...columns, call_id: callId, ...(!hasFunction && { schema }) }
+  // After a failure the next insert asks again, in case the database was restored to a state before its migration.
+  const [row] = await run({ sql, parameters, repeatable: true }).catch((error: unknown) => {
+    capabilities.canMarkCall = undefined
+    throw error
+  })
+  capabilities.canMarkCall = row?.['can_mark_call'] === true
   return row?.['recorded'] === true
+}
+
+async function canMarkCall(run: Run, schema: string): Promise<boolean> {
+  const [row] = await run({ sql: `SELECT ${CAN_MARK_CALL} AS can_mark_call`, parameters: { schema }, repeatable: true })
+  return row?.['can_mark_call'] === true
 }
 
 /**

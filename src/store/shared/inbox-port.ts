@@ -19,6 +19,12 @@ export interface InboxRecord extends InboxScope {
   readonly queueArn: string | undefined
 }
 
+/** What one inbox has found out about its database. A store fills it in, so that it need not ask for each event. */
+export interface InboxCapabilities {
+  /** Whether this user can call PostgreSQL's `inbox_mark_call`, which an inbox lacks until it is migrated. */
+  canMarkCall?: boolean | undefined
+}
+
 export interface PruneBatch {
   readonly olderThanDays: number
   /** Maximum number of records to delete. */
@@ -28,7 +34,7 @@ export interface PruneBatch {
 /** The inbox's SQL for one database engine. Each `run` executes in the consumer's open transaction. */
 export interface InboxStore {
   /** Returns false if the event was recorded before. Waits for another open transaction that has recorded it. */
-  insert(run: Run, record: InboxRecord): Promise<boolean>
+  insert(run: Run, record: InboxRecord, capabilities: InboxCapabilities): Promise<boolean>
   /** Returns whether a record that this transaction inserted has survived, which it has not after a rollback. */
   isStillRecorded(run: Run, record: InboxRecord): Promise<boolean>
   /** Builds the statement that selects `columns` of a record. */
