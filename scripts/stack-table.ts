@@ -12,7 +12,7 @@ export function destinationTables(): readonly string[] {
   const { valueType } = stackConfigSchema.shape.destinations
   const kinds = (valueType as z.ZodType as z.ZodDiscriminatedUnion<readonly z.ZodObject[]>).options.map((kind) => {
     const [type] = (kind.shape.type as z.ZodLiteral<string>).values
-    return { type: type ?? '', rows: rows(kind.omit({ type: true }), '') }
+    return { type: type ?? '', rows: rows(z.object(kind.shape).omit({ type: true }), '') }
   })
   const isCommon = (row: string) => kinds.every((kind) => kind.rows.includes(row))
   const types = `| \`type\` | ${shown(kinds.map(({ type }) => type))} | required | The kind of destination |`

@@ -88,13 +88,31 @@ export interface RabbitmqDestinationProps extends ServerOptions {
    * @default - the event type
    */
   readonly routingKey?: string
-  /** The secret with `username` and `password`. */
+  /**
+   * With `false`, a message for which no queue is bound counts as delivered, and the broker drops it.
+   *
+   * @default true
+   */
+  readonly mandatory?: boolean
+  /** The secret with `username` and `password`, or with a client certificate. */
   readonly secret: ISecret
 }
 
 export interface WebhookDestinationProps extends ServerOptions {
   /** The HTTPS URL that receives each event. It appears in the template. */
   readonly url: string
+  /**
+   * Permits an `http://` URL. Events and credentials then travel unencrypted.
+   *
+   * @default false
+   */
+  readonly allowHttp?: boolean
+  /**
+   * Whether to use the proxy that the relay function's `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY` describe.
+   *
+   * @default - true if the function's `NODE_USE_ENV_PROXY` is 1
+   */
+  readonly useEnvProxy?: boolean
 }
 
 export interface DebeziumDestinationProps extends Omit<OutboxDestinationOptions, 'maxPerSecond'> {

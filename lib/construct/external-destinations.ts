@@ -82,7 +82,7 @@ function portsOf(settings: Destination): readonly number[] {
   if (!('url' in settings)) return []
   const port = /^\w+:\/\/[^/?#]*:(\d+)(?:[/?#]|$)/.exec(settings.url)?.[1]
   if (port !== undefined) return [Number(port)]
-  if (settings.type === 'webhook') return [443]
+  if (settings.type === 'webhook') return [settings.url.startsWith('http://') ? 80 : 443]
   return [settings.url.startsWith('amqp://') ? 5672 : 5671]
 }
 

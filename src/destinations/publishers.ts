@@ -68,7 +68,12 @@ async function connectAll(settings: PublisherSettings, logger: Pick<Telemetry, '
         const reason = `${problem}. The previous credentials stay in use`
         logger.log('configuration-error', { setting: `destinations.${name}`, reason })
       }
-      const connection = await connectOne(destination, { source, requestTimeoutMs, store, onStaleSecret })
+      const logged = new Set<string>()
+      const onIgnoredSetting = (reason: string): void => {
+        if (!logged.has(reason)) logger.log('setting-ignored', { setting: `destinations.${name}`, reason })
+        logged.add(reason)
+      }
+      const connection = await connectOne(destination, { source, requestTimeoutMs, store, onStaleSecret, onIgnoredSetting })
       return { name, resource: targetOf(destination), connection }
     }),
   )

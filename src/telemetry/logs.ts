@@ -15,6 +15,12 @@ export const logCatalogue: Readonly<Record<LogMessage, LogDefinition>> = {
     meaning:
       'A setting is invalid or could not be read. `setting` names it, and `reason` explains the problem. The invocation fails, unless `reason` says that the previous settings or credentials stay in use',
   },
+  'setting-ignored': {
+    level: 'WARN',
+    text: 'A setting has no effect',
+    meaning:
+      "Part of a destination's secret, URL or proxy settings is not used. `setting` names the destination, and `reason` the part. It is logged once",
+  },
   'schema-refused': {
     level: 'ERROR',
     text: 'The outbox schema is missing or incompatible',

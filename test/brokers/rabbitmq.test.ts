@@ -13,12 +13,17 @@ import { startRabbitmq } from '../support/rabbitmq.js'
 import { startTcpProxy } from '../support/tcp-proxy.js'
 
 const MAX_MESSAGE_BYTES = 1_045_000
+const MAX_CHANNELS = 100
 const patiently = { timeout: 120_000 }
 const accepted = { kind: 'accepted' }
 const guest = { username: 'guest', password: 'guest' }
 
 const authority = await createCertificateAuthority()
-const broker = await startRabbitmq({ tls: await authority.issue(), config: [`max_message_size = ${MAX_MESSAGE_BYTES}`] })
+const broker = await startRabbitmq({
+  tls: await authority.issue(),
+  clientAuthorityFile: authority.certFile,
+  config: [`max_message_size = ${MAX_MESSAGE_BYTES}`, `channel_max = ${MAX_CHANNELS}`],
+})
 const tlsUrl = `amqps://127.0.0.1:${broker.tlsPort}`
 afterAll(() => Promise.all([broker.stop(), authority.remove()]))
 
@@ -79,6 +84,25 @@ describe('a message', () => {
     expect(await takeIds('returns')).toEqual(['a', 'c', 'b'])
   })
 
+  it('without a subscriber counts as delivered if it is not mandatory, but not without its exchange', async () => {
+    await broker.declare('optional', { bindingKey: 'OrderCreated' })
+    const events = [{ id: 'a', eventType: 'Unbound' }, { id: 'b' }]
+    expect(await send(open('optional', { mandatory: false }), events)).toMatchObject([accepted, accepted])
+    expect(await takeIds('optional')).toEqual(['b'])
+    expect(await send(open('missing', { mandatory: false }))).toMatchObject([{ code: 'RabbitMQExchangeNotFound' }])
+  })
+
+  it('is sent with a client certificate, which also logs in if the secret has no user', async () => {
+    await broker.declare('mutual')
+    const post = async (name: string, login = {}): Promise<unknown> => {
+      const { cert, key } = await authority.issue([name])
+      return send(open('mutual', { url: tlsUrl }, { ca: authority.cert, cert, key, ...login }))
+    }
+    expect(await post('guest')).toMatchObject([accepted])
+    expect(await post('stranger')).toMatchObject([{ fault: 'busy', code: 'RabbitMQLoginRefused' }])
+    expect(await post('stranger', guest)).toMatchObject([accepted])
+  })
+
   it('that closes the channel by its size fails alone', async () => {
     await broker.declare('size')
     const events = [{ id: 'a' }, { id: 'b', payload: JSON.stringify('x'.repeat(MAX_MESSAGE_BYTES)) }, { id: 'c' }]
@@ -119,7 +143,19 @@ describe('no event is at fault', () => {
 
   it('for a full queue', async () => {
     await broker.declare('full', { arguments: { 'x-max-length': 1, 'x-overflow': 'reject-publish' } })
-    expect(await send(open('full'), named(2))).toMatchObject([accepted, { fault: 'busy', code: 'RabbitMQNack' }])
+    expect(await send(open('full'), named(2))).toMatchObject([
+      accepted,
+      { fault: 'busy', destinationUp: true, code: 'RabbitMQNack' },
+    ])
+  })
+
+  it('for more requests in flight than the broker has channels', async () => {
+    await broker.declare('channels')
+    const publisher = open('channels')
+    const answers = await Promise.all(named(MAX_CHANNELS + 1).map((event) => send(publisher, [event])))
+    expect(answers.flat().filter(({ kind }) => kind !== 'accepted')).toMatchObject([
+      { fault: 'busy', code: 'RabbitMQChannelLimit' },
+    ])
   })
 
   it('for a connection that hangs, which is replaced', async () => {

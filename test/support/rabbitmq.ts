@@ -22,6 +22,8 @@ export interface RabbitmqOptions {
   readonly config?: readonly string[]
   /** A PEM certificate and key, with which the broker also listens on `tlsPort`. */
   readonly tls?: { readonly cert: string; readonly key: string }
+  /** The file of an authority. A client with its certificate may log in as the user of the common name. */
+  readonly clientAuthorityFile?: string
 }
 
 /** A real broker on loopback, with the user `guest`. Its ports and durable data survive a restart. */
@@ -163,7 +165,7 @@ async function writeConfiguration(
   home: string,
   port: number,
   tlsPort: number,
-  { config = [], tls }: RabbitmqOptions,
+  { config = [], tls, clientAuthorityFile }: RabbitmqOptions,
 ): Promise<void> {
   const lines = [`listeners.tcp.1 = 127.0.0.1:${port}`, ...config]
   if (tls !== undefined) {
@@ -173,11 +175,20 @@ async function writeConfiguration(
       `listeners.ssl.1 = 127.0.0.1:${tlsPort}`,
       `ssl_options.certfile = ${home}/cert.pem`,
       `ssl_options.keyfile = ${home}/key.pem`,
-      'ssl_options.verify = verify_none',
+      `ssl_options.verify = ${clientAuthorityFile === undefined ? 'verify_none' : 'verify_peer'}`,
+    )
+  }
+  if (clientAuthorityFile !== undefined) {
+    lines.push(
+      `ssl_options.cacertfile = ${clientAuthorityFile}`,
+      'ssl_options.fail_if_no_peer_cert = false',
+      'ssl_cert_login_from = common_name',
+      'auth_mechanisms.1 = PLAIN',
+      'auth_mechanisms.2 = EXTERNAL',
     )
   }
   await writeFile(join(home, 'rabbitmq.conf'), `${lines.join('\n')}\n`)
-  await writeFile(join(home, 'plugins'), '[].\n')
+  await writeFile(join(home, 'plugins'), clientAuthorityFile === undefined ? '[].\n' : '[rabbitmq_auth_mechanism_ssl].\n')
 }
 
 /** The broker binds its ports seconds later. They lie below the ephemeral range, so that no other socket takes one meanwhile. */

@@ -21,7 +21,7 @@ export interface WebhookEndpoint {
 }
 
 /** Starts a server that records its requests and responds with 204. It stops when the test ends. */
-export async function startWebhookEndpoint(tls?: { readonly cert: string; readonly key: string }): Promise<WebhookEndpoint> {
+export async function startWebhookEndpoint(tls?: https.ServerOptions): Promise<WebhookEndpoint> {
   const server = tls === undefined ? http.createServer() : https.createServer(tls)
   server.keepAliveTimeout = 0
   await once(server.listen(0, '127.0.0.1'), 'listening')

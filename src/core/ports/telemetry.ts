@@ -18,6 +18,7 @@ export type MetricName =
 /** Lists every log id. `src/telemetry` defines their levels, texts and meanings. */
 export type LogMessage =
   | 'configuration-error'
+  | 'setting-ignored'
   | 'schema-refused'
   | 'database-error'
   | 'relay-pass-completed'

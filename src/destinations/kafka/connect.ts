@@ -6,15 +6,16 @@ import { loadClient, loadSigner } from './client.js'
 import { Cluster } from './cluster.js'
 import { kafka, type KafkaDestination } from './kind.js'
 import { encodeRecord, type KafkaRecord } from '../shared/kafka-record.js'
-import { parseSecret, securityOptions } from './security.js'
+import { parseSecret } from './security.js'
 
 /** The largest claim fits into one request. */
 const MAX_RECORDS = 1000
 /** A request of this size fits the default `max.message.bytes`, even if all of it goes to one partition. */
 const MAX_BYTES = 1_048_576
 
-export const connect: Connect<KafkaDestination> = (destination, { source, requestTimeoutMs, onStaleSecret }) => {
-  const secret = createSecretReader(destination, parseSecret, { onStaleSecret })
+export const connect: Connect<KafkaDestination> = (destination, options) => {
+  const { source, requestTimeoutMs } = options
+  const secret = createSecretReader(destination, (json, warn) => parseSecret(destination, json, warn), options)
   const cluster = new Cluster(destination, secret, requestTimeoutMs)
   const limit = smallestLimit(serviceLimit('a Kafka destination', MAX_BYTES), settingLimit(destination.maxBytes))
   const publisher: Publisher<KafkaRecord> = {
@@ -25,18 +26,15 @@ export const connect: Connect<KafkaDestination> = (destination, { source, reques
     publish: (messages) => cluster.publish(messages),
   }
   return {
-    preflight: () => preflight(destination),
+    async preflight() {
+      await loadClient()
+      if (destination.auth === 'iam') await loadSigner()
+      await checkSecretEnv(destination, secret)
+    },
     publisher: () => publisher,
     close() {
       cluster.close()
       return Promise.resolve()
     },
   }
-}
-
-async function preflight(destination: KafkaDestination): Promise<void> {
-  await loadClient()
-  if (destination.auth === 'iam') await loadSigner()
-  const secret = createSecretReader(destination, parseSecret)
-  await checkSecretEnv(destination, { ...secret, read: async () => securityOptions(destination, await secret.read()) })
 }

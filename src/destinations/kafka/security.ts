@@ -1,59 +1,57 @@
-import { createSecureContext, type SecureContext } from 'node:tls'
+import { createSecureContext } from 'node:tls'
 import type { ConnectionOptions, SASLOptions } from '@platformatic/kafka'
 import { z } from 'zod'
-import { parseJsonSecret, SecretError } from '../shared/secret-reader.js'
+import { parseJsonSecret } from '../shared/json-secret.js'
+import { SecretError, type Warn } from '../shared/secret-reader.js'
+import { tlsOptions, type TlsSecret, tlsSecretProperties, warnOfUnusedTls } from '../shared/tls-secret.js'
 import { loadSigner } from './client.js'
 import { type KafkaDestination, usesTls } from './kind.js'
 
 const MECHANISMS = { plain: 'PLAIN', 'scram-sha-256': 'SCRAM-SHA-256', 'scram-sha-512': 'SCRAM-SHA-512' } as const
 
 const text = z.string().min(1).optional()
-const secretSchema = z
-  .object({ username: text, password: text, ca: text, cert: text, key: text })
-  .refine(({ cert, key }) => (cert === undefined) === (key === undefined))
+const secretSchema = z.object({ username: text, password: text, ...tlsSecretProperties })
 
-export type KafkaSecret = z.output<typeof secretSchema>
-
-export function parseSecret(json: string): KafkaSecret {
-  return parseJsonSecret(
-    json,
-    secretSchema,
-    'a JSON object with the strings "username" and "password", "ca", or "cert" and "key"',
-  )
+export interface KafkaSecret {
+  /** The login with a password, if the destination uses one. */
+  readonly sasl?: SASLOptions | undefined
+  readonly tls?: TlsSecret
 }
 
-/**
- * Returns the client's TLS and SASL options.
- *
- * @throws SecretError if the secret does not fit the destination.
- */
+/** @throws SecretError if the secret does not fit the destination. */
+export function parseSecret(destination: KafkaDestination, json: string, warn: Warn): KafkaSecret {
+  const { username, password, ...tls } = parseJsonSecret(json, secretSchema, warn)
+  const sasl = passwordLogin(destination, { username, password }, warn)
+  if (usesTls(destination)) return { sasl, tls: tlsOptions(tls, warn) }
+  warnOfUnusedTls(tls, 'Set tls to true', warn)
+  return { sasl }
+}
+
+/** Returns the client's TLS and SASL options. */
 export async function securityOptions(
   destination: KafkaDestination,
   secret: KafkaSecret = {},
 ): Promise<Pick<ConnectionOptions, 'tls' | 'sasl'>> {
-  const sasl = await saslOptions(destination, secret)
+  const sasl = destination.auth === 'iam' ? await iamOptions(destination.clusterArn ?? '') : secret.sasl
   return {
-    ...(usesTls(destination) ? { tls: { secureContext: secureContext(secret), rejectUnauthorized: true } } : {}),
+    ...(usesTls(destination) ? { tls: { secureContext: createSecureContext(secret.tls), rejectUnauthorized: true } } : {}),
     ...(sasl === undefined ? {} : { sasl }),
   }
 }
 
-function secureContext({ ca, cert, key }: KafkaSecret): SecureContext {
-  try {
-    return createSecureContext({ ca, cert, key })
-  } catch {
-    throw new SecretError('SecretInvalid', '"cert" and "key" in the secret must be a certificate and its unencrypted key, as PEM')
-  }
-}
-
-async function saslOptions(
-  { auth, clusterArn = '' }: KafkaDestination,
-  { username, password }: KafkaSecret,
-): Promise<SASLOptions | undefined> {
-  if (auth === 'iam') return iamOptions(clusterArn)
-  if (auth === undefined) {
-    if (password === undefined) return undefined
+function passwordLogin(
+  { auth }: KafkaDestination,
+  { username, password }: Pick<z.output<typeof secretSchema>, 'username' | 'password'>,
+  warn: Warn,
+): SASLOptions | undefined {
+  if (auth === undefined && password !== undefined) {
     throw new SecretError('SecretInvalid', 'the secret has a password, so the destination needs auth, such as "scram-sha-512"')
+  }
+  if (auth === undefined || auth === 'iam') {
+    const reason = auth === 'iam' ? 'auth is "iam"' : 'the destination has no auth'
+    if (username !== undefined) warn(`"username" in the secret is ignored, because ${reason}`)
+    if (password !== undefined) warn(`"password" in the secret is ignored, because ${reason}`)
+    return undefined
   }
   if (username === undefined || password === undefined) {
     throw new SecretError('SecretInvalid', `auth "${auth}" needs a secret with the strings "username" and "password"`)

@@ -1,26 +1,28 @@
 import type { Publisher } from '../../core/ports/index.js'
 import { requestLimits, settingLimit, smallestLimit } from '../shared/byte-limit.js'
 import type { Connect } from '../shared/connection.js'
-import { checkSecretEnv, createSecretReader, parseLogin } from '../shared/secret-reader.js'
+import { checkSecretEnv, createSecretReader } from '../shared/secret-reader.js'
 import { RELAY_LIMIT } from '../shared/verbatim-message.js'
 import { encodeEntry, type RabbitmqEntry } from './entry.js'
 import { rabbitmq, type RabbitmqDestination } from './kind.js'
+import { parseLogin } from './login.js'
 import { sendRequest } from './request.js'
 import { loadClient, Session } from './session.js'
 
 /** AMQP has no batches. A request is this many messages whose confirmations are awaited together. */
 const MAX_ENTRIES = 100
 
-export const connect: Connect<RabbitmqDestination> = (destination, { source, requestTimeoutMs, onStaleSecret }) => {
-  const { url, exchange, routingKey, format } = destination
+export const connect: Connect<RabbitmqDestination> = (destination, options) => {
+  const { source, requestTimeoutMs } = options
+  const { url, exchange, format } = destination
   const limit = smallestLimit(RELAY_LIMIT, settingLimit(destination.maxBytes))
-  const login = createSecretReader(destination, parseLogin, { onStaleSecret })
+  const login = createSecretReader(destination, (json, warn) => parseLogin(url, json, warn), options)
   let session: Session | undefined
 
   const publisher: Publisher<RabbitmqEntry> = {
     resource: rabbitmq.target(destination),
     limits: requestLimits(MAX_ENTRIES, limit),
-    prepare: (event) => encodeEntry(event, routingKey, { format, source, limit }),
+    prepare: (event) => encodeEntry(event, destination, { format, source, limit }),
     async publish(messages) {
       if (session === undefined || session.hasEnded) session = new Session(url, login)
       const entries = messages.map(({ entry }) => entry)

@@ -2,7 +2,7 @@ import type { Options } from 'amqplib'
 import type { OutboundEvent } from '../../core/model/event.js'
 import type { Preparation } from '../../core/ports/index.js'
 import { prepareVerbatim, type VerbatimOptions } from '../shared/verbatim-message.js'
-import { SHORT_STRING_BYTES } from './kind.js'
+import { type RabbitmqDestination, SHORT_STRING_BYTES } from './kind.js'
 
 export interface RabbitmqEntry {
   readonly routingKey: string
@@ -13,7 +13,7 @@ export interface RabbitmqEntry {
 /** Encodes an event. Its own headers stay in the body, because RabbitMQ routes by headers such as `CC`. */
 export function encodeEntry(
   event: OutboundEvent,
-  routingKey: string | undefined,
+  { routingKey, mandatory = true }: Pick<RabbitmqDestination, 'routingKey' | 'mandatory'>,
   options: VerbatimOptions,
 ): Preparation<RabbitmqEntry> {
   const { id, eventType, orderingKey } = event
@@ -28,7 +28,7 @@ export function encodeEntry(
     body,
     options: {
       persistent: true,
-      mandatory: true,
+      mandatory,
       messageId: id,
       contentType,
       ...(typeFits ? { type: eventType } : {}),

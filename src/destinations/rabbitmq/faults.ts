@@ -6,10 +6,11 @@ import { SecretError, secretFault } from '../shared/secret-reader.js'
 import type { RabbitmqEntry } from './entry.js'
 import type { RabbitmqErrorCode } from './kind.js'
 
-/** A queue is full or unavailable. The destination may pause, because each retry gives the other bound queues a copy. */
+/** One of the bound queues is full or unavailable, which says nothing about other routing keys. */
 export const NACKED: EntryAnswer = {
   ...brokerFault('RabbitMQNack', 'a queue that is bound to the exchange rejected the message'),
   kind: 'refused',
+  destinationUp: true,
 }
 
 /** The fault is `busy`, so that it is never charged to the events that happened to be in flight. */
@@ -40,6 +41,8 @@ export function classifyFailure(error: unknown): DestinationFault {
   if (isTlsFailure(code)) return brokerFault('RabbitMQTlsFailed', reason)
   // amqplib reports a failed handshake only as text.
   if (reason.startsWith('Handshake terminated by server: 403')) return brokerFault('RabbitMQLoginRefused', reason)
+  if (reason.startsWith('SASL mechanism')) return brokerFault('RabbitMQLoginRefused', reason)
+  if (reason.startsWith('No channels left')) return brokerFault('RabbitMQChannelLimit', "the broker's channel_max is reached")
   if (reason.startsWith('Expected ConnectionOpenOk'))
     return brokerFault('RabbitMQVirtualHostRefused', 'the broker refused to open the virtual host')
   if (reason.startsWith('Channel closed by server: 403')) return brokerFault('RabbitMQAccessRefused', reason)

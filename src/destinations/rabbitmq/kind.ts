@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { ConfigurationError } from '../../core/model/errors.js'
 import { property } from '../shared/config-property.js'
-import { checkCredentials, credentialPlaceholders, credentialProperties } from '../shared/credentials.js'
+import { checkCredentials, credentialPlaceholders, credentialProperties, showName } from '../shared/credentials.js'
 import { endpointUrl, isLoopback } from '../shared/endpoint-url.js'
 import { commonProperties, defineKind, type ErrorAdvice } from '../shared/kind.js'
 import { networkProperties } from '../shared/network-properties.js'
@@ -13,6 +13,16 @@ const shortString = z
   .string()
   .refine((text) => Buffer.byteLength(text) <= SHORT_STRING_BYTES, `must have at most ${SHORT_STRING_BYTES} bytes`)
 
+/** The message does not show the path and the query, so this names what is wrong in them. */
+function explainUrl({ href, pathname, searchParams }: URL): string | undefined {
+  // An unescaped character in a password can turn the rest of it into the path or the query.
+  if (href.includes('@')) return undefined
+  const [parameter] = searchParams.keys()
+  if (parameter !== undefined)
+    return `Remove the parameter ${showName(parameter)} and any others. Certificates belong in the secret`
+  return pathname.lastIndexOf('/') > 0 ? 'Write a slash in the name of the virtual host as %2F' : undefined
+}
+
 const schema = z.strictObject({
   type: property(z.literal('rabbitmq'), 'A RabbitMQ exchange', 'required'),
   url: property(
@@ -20,12 +30,18 @@ const schema = z.strictObject({
       ({ protocol, pathname, search, hash }) =>
         /^amqps?:$/.test(protocol) && /^(\/[^/@]*)?$/.test(pathname) && search + hash === '',
       'must be amqps://<host>[:<port>][/<virtual host>], or the same with amqp://',
+      explainUrl,
     ),
     'The broker and its virtual host, without credentials: `amqps://host:5671/vhost`',
     'required',
   ),
   exchange: property(shortString, 'An existing exchange. `""` is the default exchange', 'required'),
   routingKey: property(shortString, 'The routing key of every message', 'the event type'),
+  mandatory: property(
+    z.boolean(),
+    'With `false`, a message for which no queue is bound counts as delivered, and the broker drops it',
+    'true',
+  ),
   ...credentialProperties,
   ...networkProperties,
   ...commonProperties,
@@ -34,19 +50,30 @@ const schema = z.strictObject({
 export type RabbitmqDestination = Readonly<z.output<typeof schema>>
 
 const ADVICE = {
-  RabbitMQUnroutable: { kind: 'configuration', advice: 'bind a queue to the exchange for this routing key' },
+  RabbitMQUnroutable: {
+    kind: 'configuration',
+    advice: 'bind a queue to the exchange for this routing key, or set mandatory to false if the event needs no subscriber',
+  },
   RabbitMQNack: { kind: 'throttling', advice: 'look for a bound queue that is full or has lost its quorum' },
   RabbitMQBlocked: { kind: 'throttling', advice: "clear the broker's memory or disk alarm" },
   RabbitMQExchangeNotFound: { kind: 'not-found', advice: "declare the exchange, or correct the destination's exchange" },
   RabbitMQAccessRefused: { kind: 'permission', advice: "grant the relay's RabbitMQ user write permission on the exchange" },
-  RabbitMQLoginRefused: { kind: 'permission', advice: "correct the username and password in the destination's secret" },
+  RabbitMQLoginRefused: {
+    kind: 'permission',
+    advice: "correct the username and password in the destination's secret. A certificate alone needs the mechanism EXTERNAL",
+  },
   RabbitMQVirtualHostRefused: {
     kind: 'permission',
     advice: "check that the virtual host exists, and that the relay's RabbitMQ user has permissions in it",
   },
   RabbitMQTlsFailed: {
     kind: 'configuration',
-    advice: 'check the port and the certificate of the broker, and add a private authority to the secret as "ca"',
+    advice:
+      'check the port and the certificate of the broker. The secret takes a private authority as "ca", and a client certificate as "cert" and "key"',
+  },
+  RabbitMQChannelLimit: {
+    kind: 'configuration',
+    advice: "set the destination's requestsInFlight below the broker's channel_max",
   },
   RabbitMQClientMissing: { kind: 'configuration', advice: 'run npm install amqplib, and restart the relay' },
   RabbitMQUnavailable: { kind: 'other', advice: 'check that the broker is running, and that the relay can reach its port' },

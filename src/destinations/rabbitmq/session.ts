@@ -1,8 +1,9 @@
 import type * as Amqp from 'amqplib'
 import { loadOptional } from '../../core/model/optional-package.js'
-import type { BrokerLogin, SecretReader } from '../shared/secret-reader.js'
+import type { SecretReader } from '../shared/secret-reader.js'
 import { withinTimeout } from '../shared/timeout.js'
 import { PublishChannel } from './channel.js'
+import type { Login } from './login.js'
 
 /** A broker that does not acknowledge the end of a connection within this time is disconnected. */
 const CLOSE_TIMEOUT_MS = 500
@@ -27,7 +28,7 @@ export class Session {
   readonly #idleChannels: Promise<PublishChannel>[] = []
   #blockedReason: string | undefined
 
-  constructor(url: string, login: SecretReader<BrokerLogin>) {
+  constructor(url: string, login: SecretReader<Login>) {
     this.#connection = this.#connect(url, login)
     this.#connection.catch(() => this.destroy())
   }
@@ -70,7 +71,7 @@ export class Session {
     return new PublishChannel(channel)
   }
 
-  async #connect(url: string, secret: SecretReader<BrokerLogin>): Promise<Amqp.ChannelModel> {
+  async #connect(url: string, secret: SecretReader<Login>): Promise<Amqp.ChannelModel> {
     const [amqp, login] = await Promise.all([loadClient(), secret.read()])
     const { signal } = this.#socket
     signal.throwIfAborted()
@@ -79,7 +80,7 @@ export class Session {
       // Nagle's algorithm would add about 40 ms to each confirmation.
       noDelay: true,
       clientProperties: { connection_name: 'outbox-relay' },
-      ...(login === undefined ? {} : { credentials: amqp.credentials.plain(login.username, login.password), ca: login.ca }),
+      ...(login === undefined ? {} : { ...login.tls, credentials: credentialsOf(amqp, login) }),
     }
     // Older versions of amqplib default to a frame size that RabbitMQ 4.1 refuses.
     const connection = await amqp.connect(`${url}?frameMax=131072`, options)
@@ -89,4 +90,8 @@ export class Session {
     connection.on('unblocked', () => (this.#blockedReason = undefined))
     return connection
   }
+}
+
+function credentialsOf({ credentials }: Client, { user }: Login): ReturnType<Client['credentials']['external']> {
+  return user === undefined ? credentials.external() : credentials.plain(user.username, user.password)
 }

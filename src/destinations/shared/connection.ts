@@ -9,6 +9,8 @@ export interface ConnectOptions extends ClientSettings {
   readonly store?: DebeziumStore | undefined
   /** Is told why the secret could not be read again, while the cached credentials stay in use. */
   readonly onStaleSecret?: ((reason: string) => void) | undefined
+  /** Is told of a setting that has no effect, such as an unknown property of the secret. It may be told repeatedly. */
+  readonly onIgnoredSetting?: ((problem: string) => void) | undefined
 }
 
 /** One destination with its client. It is reused across relay passes. */

@@ -58,3 +58,8 @@ export type SecretErrorCode = keyof typeof SECRET_ADVICE
 export function adviseOnSecret(code: string): ErrorAdvice | undefined {
   return Object.hasOwn(SECRET_ADVICE, code) ? SECRET_ADVICE[code as SecretErrorCode] : undefined
 }
+
+/** Quotes a name from a secret or a URL, unless it looks like a value that was pasted in its place. */
+export function showName(name: string): string {
+  return /^(?!whsec_)[A-Za-z_$][A-Za-z_. -]{0,39}\d{0,3}$/.test(name) ? `"${name}"` : '(not shown)'
+}

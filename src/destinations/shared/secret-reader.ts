@@ -1,4 +1,3 @@
-import { z } from 'zod'
 import type { Clock } from '../../core/model/clock.js'
 import { ConfigurationError } from '../../core/model/errors.js'
 import type { DestinationFault } from '../../core/model/outcome.js'
@@ -22,6 +21,9 @@ export class SecretError extends Error {
   }
 }
 
+/** Reports a setting that has no effect. The text never contains a value of a secret. */
+export type Warn = (problem: string) => void
+
 export interface SecretReader<Value> {
   /**
    * Returns the credentials, or undefined if the destination has none. Concurrent calls share one read.
@@ -33,7 +35,7 @@ export interface SecretReader<Value> {
   refresh(): void
 }
 
-interface SecretReaderOptions extends Pick<ConnectOptions, 'onStaleSecret'> {
+interface SecretReaderOptions extends Pick<ConnectOptions, 'onStaleSecret' | 'onIgnoredSetting'> {
   readonly clock?: Pick<Clock, 'nowMs'>
 }
 
@@ -46,8 +48,8 @@ interface SecretReaderOptions extends Pick<ConnectOptions, 'onStaleSecret'> {
  */
 export function createSecretReader<Value>(
   source: CredentialSource,
-  parse: (text: string) => Value,
-  { onStaleSecret, clock = systemClock }: SecretReaderOptions = {},
+  parse: (text: string, warn: Warn) => Value,
+  { onStaleSecret, onIgnoredSetting = () => undefined, clock = systemClock }: SecretReaderOptions = {},
 ): SecretReader<Value> {
   let cached: { readonly value: Value | undefined; readAtMs: number; isRefused: boolean } | undefined
   let loading: Promise<Value | undefined> | undefined
@@ -55,7 +57,11 @@ export function createSecretReader<Value>(
   async function load(): Promise<Value | undefined> {
     try {
       const text = await readText(source)
-      cached = { value: text === undefined ? undefined : parse(text), readAtMs: clock.nowMs(), isRefused: false }
+      cached = {
+        value: text === undefined ? undefined : parse(text, onIgnoredSetting),
+        readAtMs: clock.nowMs(),
+        isRefused: false,
+      }
     } catch (error) {
       if (cached === undefined) throw error
       const { value, isRefused } = cached
@@ -92,24 +98,6 @@ export async function checkSecretEnv({ secretEnv }: CredentialSource, reader: Se
 /** Nothing was sent, so the fault is `busy`, which is never charged to an event. */
 export function secretFault({ code, message }: SecretError): DestinationFault {
   return { kind: 'destination-fault', fault: 'busy', code, reason: message }
-}
-
-/** Parses a secret that is JSON. The parser's own errors are discarded, because they quote the text. */
-export function parseJsonSecret<Value>(text: string, schema: z.ZodType<Value>, expected: string): Value {
-  try {
-    return schema.parse(JSON.parse(text.trim()))
-  } catch {
-    throw new SecretError('SecretInvalid', `the secret must be ${expected}`)
-  }
-}
-
-const loginSchema = z.object({ username: z.string().min(1), password: z.string().min(1), ca: z.string().min(1).optional() })
-
-/** A broker's user. `ca` holds the PEM certificates of a private certificate authority. */
-export type BrokerLogin = z.output<typeof loginSchema>
-
-export function parseLogin(text: string): BrokerLogin {
-  return parseJsonSecret(text, loginSchema, 'a JSON object with the strings "username" and "password", and optionally "ca"')
 }
 
 async function readText({ secretArn, secretEnv }: CredentialSource): Promise<string | undefined> {

@@ -1,26 +1,34 @@
 import type { PublishAnswer } from '../../core/model/outcome.js'
 import type { Publisher } from '../../core/ports/index.js'
+import { systemClock } from '../../db/shared/system-clock.js'
 import { requestLimits, settingLimit, smallestLimit } from '../shared/byte-limit.js'
 import type { Connect } from '../shared/connection.js'
 import { checkSecretEnv, createSecretReader, SecretError } from '../shared/secret-reader.js'
 import { withinTimeout } from '../shared/timeout.js'
 import { RELAY_LIMIT } from '../shared/verbatim-message.js'
-import { parseCredentials, signedHeaders, type WebhookCredentials } from './credentials.js'
+import { NO_CREDENTIALS, parseCredentials, signedHeaders, type WebhookCredentials } from './credentials.js'
 import { encodeEntry, type WebhookEntry } from './entry.js'
-import { classifyFailure, classifyReply } from './faults.js'
+import { classifyFailure, classifyReply, GONE, goneFault } from './faults.js'
 import { createHttpClient } from './http-client.js'
 import { webhook, type WebhookDestination } from './kind.js'
+import { proxyFor } from './proxy-environment.js'
 
 /** Endpoints answer a wrong signature or token with one of these statuses. */
 const MAY_BE_ROTATED = new Set([400, 401, 403])
+/** An endpoint that has accepted an event within this time is not gone, so its 410 is about one event. */
+const RECENT_MS = 60_000
 
-export const connect: Connect<WebhookDestination> = (destination, { source, requestTimeoutMs, onStaleSecret }) => {
+export const connect: Connect<WebhookDestination> = (destination, options) => {
+  const { source, requestTimeoutMs, onIgnoredSetting = () => undefined } = options
+  const url = new URL(destination.url)
+  if (url.hash !== '') onIgnoredSetting('the part of the url from "#" on is not sent. Write a "#" in a path or a token as %23')
   const limit = smallestLimit(RELAY_LIMIT, settingLimit(destination.maxBytes))
-  const secret = createSecretReader(destination, parseCredentials, { onStaleSecret })
-  const client = createHttpClient(new URL(destination.url))
+  const secret = createSecretReader(destination, (text, warn) => parseCredentials(url, text, warn), options)
+  const client = createHttpClient(url, proxyFor(url, destination.useEnvProxy, onIgnoredSetting))
+  let acceptedAtMs = -Infinity
 
   async function readCredentials(): Promise<WebhookCredentials> {
-    const credentials = await withinTimeout(requestTimeoutMs, async () => (await secret.read()) ?? { keys: [] })
+    const credentials = await withinTimeout(requestTimeoutMs, async () => (await secret.read()) ?? NO_CREDENTIALS)
     if (credentials !== undefined) return credentials
     throw new SecretError('SecretUnreadable', `Secrets Manager did not respond within ${requestTimeoutMs} ms`)
   }
@@ -32,11 +40,16 @@ export const connect: Connect<WebhookDestination> = (destination, { source, requ
     try {
       const credentials = await readCredentials()
       const signed = { ...headers, ...signedHeaders(webhookId, body, credentials, Date.now()) }
-      const reply = await client.post(body, { headers: signed, ca: credentials.ca, signal: deadline.signal })
+      const reply = await client.post(body, { headers: signed, tls: credentials.tls, signal: deadline.signal })
       if (MAY_BE_ROTATED.has(reply.status)) secret.refresh()
-      return classifyReply(reply, webhookId, Date.now())
+      const answer = classifyReply(reply, webhookId, Date.now())
+      if (answer.kind === 'answered' && answer.entries[0]?.kind === 'accepted') acceptedAtMs = systemClock.nowMs()
+      const isGone = 'code' in answer && answer.code === GONE && systemClock.nowMs() - acceptedAtMs > RECENT_MS
+      return isGone ? goneFault() : answer
     } catch (error) {
-      return classifyFailure(error, requestTimeoutMs)
+      const fault = classifyFailure(error, requestTimeoutMs)
+      if (fault.code === 'WebhookTlsFailed') secret.refresh()
+      return fault
     } finally {
       clearTimeout(timer)
     }

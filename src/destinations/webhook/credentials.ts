@@ -1,45 +1,59 @@
 import { createHmac } from 'node:crypto'
 import { z } from 'zod'
-import { parseJsonSecret, SecretError } from '../shared/secret-reader.js'
+import { showName } from '../shared/credentials.js'
+import { parseJsonSecret } from '../shared/json-secret.js'
+import { SecretError, type Warn } from '../shared/secret-reader.js'
+import { tlsOptions, type TlsSecret, tlsSecretProperties, warnOfUnusedTls } from '../shared/tls-secret.js'
 
 /** The Standard Webhooks specification asks for keys of at least this size. */
 const MIN_KEY_BYTES = 24
 const SIGNING_SECRET = /^(?:whsec_)?([A-Za-z\d+/]+={0,2})$/
+/** The relay sets these headers, or they would change how the request is transmitted. */
+const RESERVED_HEADERS = /^(webhook-(id|timestamp|signature)|content-length|transfer-encoding|connection|upgrade|expect|trailer)$/
 
-// The object is strict, because a misspelt property would silently turn signing off.
-const secretSchema = z
-  .strictObject({
-    signingSecret: z.string().optional(),
-    authorization: z
-      .string()
-      .regex(/^[\x20-\x7e]+$/)
-      .optional(),
-    ca: z.string().min(1).optional(),
-  })
-  .refine((secret) => Object.keys(secret).length > 0)
+const text = z.string().min(1).optional()
+const secretSchema = z.object({
+  signingSecret: text,
+  authorization: text,
+  headers: z.record(z.string(), z.string()).optional(),
+  ...tlsSecretProperties,
+})
 
 export interface WebhookCredentials {
   /** Each key adds a signature. There are two during a rotation. */
   readonly keys: readonly Buffer[]
-  readonly authorization?: string | undefined
-  /** The PEM certificates of a private certificate authority. */
-  readonly ca?: string | undefined
+  /** Further headers of every request, with their names in lower case. */
+  readonly headers: Readonly<Record<string, string>>
+  readonly tls: TlsSecret
 }
+
+export const NO_CREDENTIALS: WebhookCredentials = { keys: [], headers: {}, tls: {} }
 
 /** Parses signing secrets that are separated by white space, or a JSON object that has them as `signingSecret`. */
-export function parseCredentials(text: string): WebhookCredentials {
-  const trimmed = text.trim()
-  if (!trimmed.startsWith('{')) return { keys: parseKeys(trimmed) }
-  const expected = 'a signing secret, or a JSON object with any of the strings "signingSecret", "authorization" and "ca"'
-  const { signingSecret, ...others } = parseJsonSecret(trimmed, secretSchema, expected)
-  return { keys: signingSecret === undefined ? [] : parseKeys(signingSecret.trim()), ...others }
+export function parseCredentials(url: URL, secretText: string, warn: Warn): WebhookCredentials {
+  const trimmed = secretText.trim()
+  if (!trimmed.startsWith('{')) return { ...NO_CREDENTIALS, keys: parseKeys(trimmed) }
+  // An unknown property is refused, because a misspelt one would turn signing off.
+  const secret = parseJsonSecret(trimmed, secretSchema, refuse)
+  if (Object.keys(secret).length === 0) refuse('the secret is an empty object. Add "signingSecret", or use no secret')
+  const { signingSecret, authorization, headers = {}, ...tls } = secret
+  const usesTls = url.protocol === 'https:'
+  if (!usesTls) warnOfUnusedTls(tls, 'Use https://', warn)
+  return {
+    keys: signingSecret === undefined ? [] : parseKeys(signingSecret.trim()),
+    headers: parseHeaders([
+      ...Object.entries(headers),
+      ...(authorization === undefined ? [] : [['authorization', authorization] as const]),
+    ]),
+    tls: usesTls ? tlsOptions(tls, warn) : {},
+  }
 }
 
-/** Returns the Standard Webhooks headers of one attempt. Receivers refuse an old timestamp, so each attempt is signed anew. */
+/** Returns the signature and the secret's headers. Receivers refuse an old timestamp, so each attempt is signed anew. */
 export function signedHeaders(
   id: string,
   body: Buffer,
-  { keys, authorization }: WebhookCredentials,
+  { keys, headers }: WebhookCredentials,
   nowMs: number,
 ): Record<string, string> {
   const timestamp = String(Math.floor(nowMs / 1000))
@@ -48,7 +62,7 @@ export function signedHeaders(
     'webhook-id': id,
     'webhook-timestamp': timestamp,
     ...(keys.length === 0 ? {} : { 'webhook-signature': keys.map((key) => `v1,${sign(key)}`).join(' ') }),
-    ...(authorization === undefined ? {} : { authorization }),
+    ...headers,
   }
 }
 
@@ -58,4 +72,22 @@ function parseKeys(text: string): Buffer[] {
     if (key.length >= MIN_KEY_BYTES) return key
     throw new SecretError('SecretInvalid', `each signing secret must be "whsec_" and at least ${MIN_KEY_BYTES} bytes in base64`)
   })
+}
+
+function parseHeaders(entries: readonly (readonly [name: string, value: string])[]): Record<string, string> {
+  const headers = new Map<string, string>()
+  for (const [name, value] of entries) {
+    const header = `the header ${showName(name)} in the secret`
+    const lowerCase = name.toLowerCase()
+    if (!/^[\w!#$%&'*+.^`|~-]+$/.test(name)) refuse(`${header} must have a name without spaces, colons or other separators`)
+    if (RESERVED_HEADERS.test(lowerCase)) refuse(`${header} is managed by the relay. Remove it`)
+    if (headers.has(lowerCase)) refuse(`${header} is given twice. Remove one of them`)
+    if (!/^[\x20-\x7e]+$/.test(value)) refuse(`${header} must be one line of printable ASCII`)
+    headers.set(lowerCase, value)
+  }
+  return Object.fromEntries(headers)
+}
+
+function refuse(problem: string): never {
+  throw new SecretError('SecretInvalid', problem)
 }

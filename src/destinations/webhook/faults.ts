@@ -3,14 +3,23 @@ import { RETRY_AFTER, type DestinationFault, type EntryAnswer, type PublishAnswe
 import { describeFailure, MAX_RETRY_AFTER_MS } from '../shared/classify.js'
 import { isTlsFailure } from '../shared/fault-codes.js'
 import { SecretError, secretFault } from '../shared/secret-reader.js'
-import type { Reply } from './http-client.js'
+import { ProxyError } from './proxy.js'
+import type { Reply } from './reply.js'
 
 /** The endpoint has judged the content, so a retry cannot succeed. */
 const INVALID_EVENT = new Set([413, 422])
 /** The endpoint works and refuses this request. It is retried, because many endpoints answer a wrong signature with 400. */
 const REFUSED_REQUEST = new Set([400, 409])
 /** These say nothing about the event, so they are never charged to it. */
-const NOT_THE_EVENT = new Set([401, 408, 425, 429, 502, 503, 504])
+const NOT_THE_EVENT = new Set([401, 407, 408, 425, 429, 502, 503, 504])
+
+export const GONE = 'Webhook410'
+
+/** Standard Webhooks asks for no more requests after a 410. The longest pause comes close, and loses no event. */
+export function goneFault(): DestinationFault {
+  const reason = 'the endpoint responded with 410 Gone, so the relay waits an hour'
+  return { kind: 'destination-fault', fault: 'busy', code: GONE, reason, retryAfterMs: MAX_RETRY_AFTER_MS }
+}
 
 export function classifyReply(reply: Reply, webhookId: string, nowMs: number): PublishAnswer {
   const { status } = reply
@@ -36,6 +45,7 @@ export function classifyFailure(error: unknown, timeoutMs: number): DestinationF
   if (error instanceof SecretError) return secretFault(error)
   const { code } = describeFailure(error)
   const fault = { kind: 'destination-fault', fault: 'busy' } as const
+  if (error instanceof ProxyError) return { ...fault, code: 'WebhookProxyFailed', reason: error.message }
   if (code === 'ABORT_ERR')
     return { ...fault, code: 'WebhookTimeout', reason: `the endpoint did not respond within ${timeoutMs} ms` }
   return { ...fault, code: isTlsFailure(code) ? 'WebhookTlsFailed' : 'WebhookUnavailable', reason: `the request failed: ${code}` }

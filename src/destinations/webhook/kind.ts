@@ -7,16 +7,32 @@ import { commonProperties, defineKind, type ErrorAdvice } from '../shared/kind.j
 const schema = z.strictObject({
   type: property(z.literal('webhook'), 'An HTTP endpoint', 'required'),
   url: property(
-    endpointUrl(
-      (url) => url.protocol === 'https:' || (url.protocol === 'http:' && isLoopback(url)),
-      'must be an https:// URL, or an http:// URL on localhost',
-    ),
-    'The URL that receives a POST for each event. It must be HTTPS, except on localhost',
+    endpointUrl(({ protocol }) => /^https?:$/.test(protocol), 'must be an https:// URL, or an http:// URL'),
+    'The URL that receives a POST for each event. It must be HTTPS, except on localhost or with `allowHttp`',
     'required',
+  ),
+  allowHttp: property(
+    z.boolean(),
+    'Permits an `http://` URL on any host. Events and credentials then travel unencrypted',
+    'false',
+  ),
+  useEnvProxy: property(
+    z.boolean(),
+    'Whether to use [the proxy](../guide/webhooks.md#use-a-proxy) that `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY` describe',
+    'true if `NODE_USE_ENV_PROXY` is 1',
   ),
   ...credentialProperties,
   ...commonProperties,
 })
+
+const checkedSchema = schema.refine(
+  ({ url, allowHttp }) =>
+    allowHttp === true || !URL.canParse(url) || new URL(url).protocol !== 'http:' || isLoopback(new URL(url)),
+  {
+    path: ['url'],
+    message: 'must be an https:// URL, or an http:// URL on localhost. Set allowHttp to true to send events unencrypted',
+  },
+)
 
 export type WebhookDestination = Readonly<z.output<typeof schema>>
 
@@ -30,7 +46,9 @@ const ADVICE: readonly (readonly [RegExp, ErrorAdvice['kind'], string])[] = [
   [/^Webhook3\d\d$/, 'configuration', "set the destination's url to the final address, because redirects are not followed"],
   [/^Webhook400$/, 'other', "check that the endpoint has the same signing secret, and search its logs for the event's id"],
   [/^Webhook40[13]$/, 'permission', 'check that the relay and the endpoint have the same secret, and that their clocks agree'],
-  [/^Webhook(404|405|410)$/, 'not-found', "correct the destination's url, or remove the destination if the endpoint is gone"],
+  [/^Webhook410$/, 'not-found', 'remove the destination, or correct its url and end the pause with outbox send'],
+  [/^Webhook(407|ProxyFailed)$/, 'other', 'check the address and the login of the proxy, and that it allows the endpoint'],
+  [/^Webhook(404|405)$/, 'not-found', "correct the destination's url, or remove the destination if the endpoint is gone"],
   [/^Webhook413$/, 'configuration', "raise the endpoint's limit on the size of a request"],
   [/^Webhook429$/, 'throttling', "set the destination's maxPerSecond, or ask the endpoint's owner for a higher rate limit"],
   [/^Webhook\d{3}$/, 'other', "search the endpoint's logs for the event's id, which is in the header webhook-id"],
@@ -39,13 +57,21 @@ const ADVICE: readonly (readonly [RegExp, ErrorAdvice['kind'], string])[] = [
     'other',
     "check that the relay can reach the endpoint. If it is slow, raise the destination's requestTimeoutMs",
   ],
-  [/^WebhookTlsFailed$/, 'configuration', 'check the endpoint\'s certificate, and add a private authority to the secret as "ca"'],
-  [/^WebhookUnavailable$/, 'other', 'check that the endpoint is running, and that the relay can reach it'],
+  [
+    /^WebhookTlsFailed$/,
+    'configuration',
+    'check the endpoint\'s certificate. The secret takes a private authority as "ca", and a client certificate as "cert" and "key"',
+  ],
+  [
+    /^WebhookUnavailable$/,
+    'other',
+    'check that the endpoint is running, and that the relay can reach it. Behind a proxy, set useEnvProxy',
+  ],
 ]
 
 export const webhook = defineKind({
-  configSchema: schema,
-  settingsSchema: schema,
+  configSchema: checkedSchema,
+  settingsSchema: checkedSchema,
   placeholders: { ...credentialPlaceholders, url: `https://example.com/${'x'.repeat(500)}` },
   checkConfig: (config, path) => checkCredentials(config, path),
   toSettings: (config) => config,

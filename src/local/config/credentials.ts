@@ -2,6 +2,8 @@ import { refuse } from '../../config/problem.js'
 import type { Destination, Destinations } from '../../destinations/kinds.js'
 import { ACCOUNT } from '../front/protocol.js'
 
+const PROXY_VARIABLE = /^(NODE_USE_ENV|HTTPS?|NO)_PROXY$/i
+
 /**
  * The local stack never reads from an AWS account, so the variable `OUTBOX_SECRET_<DESTINATION>` replaces a secret that is in one.
  * A secret of the local Secrets Manager is read as it would be on AWS.
@@ -21,8 +23,12 @@ export function credentialEnvironment(
   destinations: Destinations,
   available: Readonly<Record<string, string | undefined>>,
 ): Record<string, string> {
-  const { NODE_EXTRA_CA_CERTS } = available
-  const environment: Record<string, string> = NODE_EXTRA_CA_CERTS === undefined ? {} : { NODE_EXTRA_CA_CERTS }
+  const environment: Record<string, string> = {}
+  const hasWebhook = Object.values(destinations).some(({ type }) => type === 'webhook')
+  for (const [name, value] of Object.entries(available)) {
+    const isNeeded = name === 'NODE_EXTRA_CA_CERTS' || (hasWebhook && PROXY_VARIABLE.test(name))
+    if (isNeeded && value !== undefined) environment[name] = value
+  }
   for (const [name, destination] of Object.entries(destinations)) {
     if (!('secretEnv' in destination) || destination.secretEnv === undefined) continue
     const value = available[destination.secretEnv] ?? ''

@@ -4,7 +4,8 @@ import { parseSettings } from '../../../src/config/parse.js'
 import { relaySettings } from '../../../src/config/settings.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { createPublishers } from '../../../src/destinations/publishers.js'
-import { checkSecretEnv, createSecretReader, parseLogin } from '../../../src/destinations/shared/secret-reader.js'
+import { parseLogin } from '../../../src/destinations/rabbitmq/login.js'
+import { checkSecretEnv, createSecretReader } from '../../../src/destinations/shared/secret-reader.js'
 import { credentialEnvironment } from '../../../src/local/config/credentials.js'
 import { planResources } from '../../../src/local/config/resources.js'
 import { send } from '../../support/open-publisher.js'
@@ -21,6 +22,8 @@ describe('a wrong destination is refused without quoting a credential', () => {
   it.each([
     [{ ...webhook, url: 'http://example.com/private' }, 'url must be an https:// URL'],
     [{ ...webhook, url: 'http://127.0.0.1.example.com?private' }, 'url must be an https:// URL'],
+    [{ ...webhook, url: 'http://orders:8080/private', allowHttp: false }, 'Set allowHttp to true'],
+    [{ ...webhook, url: 'ftp://orders/private', allowHttp: true }, 'url must be an https:// URL'],
     [{ ...webhook, url: 'example.com/private' }, 'Seen: "example.com/***"'],
     [{ ...webhook, secretEnv: 'whsec_private' }, 'secretEnv must be the name of an environment variable'],
     [{ ...webhook, secretArn, secretEnv: 'A' }, 'has both secretArn and secretEnv'],
@@ -28,6 +31,8 @@ describe('a wrong destination is refused without quoting a credential', () => {
     [{ ...rabbitmq, url: 'amqps://relay:private@example.com' }, 'url must not contain a user or password'],
     [{ ...rabbitmq, url: 'amqps://relay:private/1@example.com' }, 'url must be amqps://'],
     [{ ...rabbitmq, url: 'amqps://relay:1/private@example.com', secretArn }, 'url must be amqps://'],
+    [{ ...rabbitmq, url: 'amqps://example.com/shop?heartbeat=private' }, 'Remove the parameter "heartbeat"'],
+    [{ ...rabbitmq, url: 'amqps://example.com//private' }, 'as %2F'],
     [{ ...rabbitmq, routingKey: 'é'.repeat(128) }, 'routingKey must have at most 255 bytes'],
     [rabbitmq, 'needs secretArn or secretEnv'],
   ])('in the file: %j', (partner, message) => {
@@ -41,6 +46,16 @@ describe('a wrong destination is refused without quoting a credential', () => {
     const environment = { [destinations.env]: JSON.stringify({ partner: { ...webhook, format: 'xml' } }) }
     expect(() => parseSettings({ destinations }, environment)).toThrow('"url":"https://example.com/***"')
   })
+})
+
+it('allowHttp permits plain HTTP to another host, in the file and in the environment', () => {
+  const partner = { type: 'webhook', url: 'http://orders:8080/events', allowHttp: true }
+  expect(parsePartialConfig({ destinations: { partner } }).destinations).toEqual({ partner })
+  const { destinations } = relaySettings
+  const parse = (one: object): unknown =>
+    parseSettings({ destinations }, { [destinations.env]: JSON.stringify({ partner: one }) })
+  expect(parse(partner)).toEqual({ destinations: { partner } })
+  expect(() => parse({ ...partner, allowHttp: undefined })).toThrow('allowHttp')
 })
 
 it('a secret is cached, read again sooner once it is refused, and kept while it cannot be read', async () => {
@@ -91,15 +106,22 @@ it('a malformed rotated secret is logged once for each read, and delivery goes o
 it('a process does not start with malformed credentials in its environment', async () => {
   vi.stubEnv('TEST_SECRET', 'relay:private')
   const source = { secretEnv: 'TEST_SECRET' }
-  await expect(checkSecretEnv(source, createSecretReader(source, parseLogin))).rejects.toThrow(
-    /^cannot use the credentials in TEST_SECRET: the secret must be a JSON object .* "ca"$/,
+  const reader = createSecretReader(source, (json, warn) => parseLogin(rabbitmq.url, json, warn))
+  await expect(checkSecretEnv(source, reader)).rejects.toThrow(
+    /^cannot use the credentials in TEST_SECRET: the secret must be a JSON object. It may have "username", .*"$/,
   )
 })
 
 it('the local stack takes a secret of an AWS account from a variable, and passes on no other variables', () => {
   const configured = { 'partner-eu': { ...webhook, secretArn }, broker: { ...rabbitmq, secretEnv: 'LOGIN' } }
   const { destinations } = planResources(configured, 'http://127.0.0.1')
-  const needed = { OUTBOX_SECRET_PARTNER_EU: 'a', LOGIN: 'b', NODE_EXTRA_CA_CERTS: 'c' }
+  const needed = {
+    OUTBOX_SECRET_PARTNER_EU: 'a',
+    LOGIN: 'b',
+    NODE_EXTRA_CA_CERTS: 'c',
+    https_proxy: 'd',
+    NODE_USE_ENV_PROXY: '1',
+  }
   expect(credentialEnvironment(destinations, { ...needed, AWS_PROFILE: 'production' })).toEqual(needed)
   expect(() => credentialEnvironment(destinations, { LOGIN: 'b' })).toThrow('OUTBOX_SECRET_PARTNER_EU, which is not set')
 })

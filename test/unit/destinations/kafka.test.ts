@@ -45,7 +45,8 @@ describe("a Kafka destination's configuration", () => {
     ['plain', '{"password":"hunter2"}'],
     ['plain', 'hunter2'],
   ])('refuses, with auth %s, the secret %s without quoting it', async (auth, json) => {
-    const read = async (): Promise<unknown> => securityOptions(parse({ auth, secretEnv: 'LOGIN' }), parseSecret(json))
+    const destination = parse({ auth, secretEnv: 'LOGIN' })
+    const read = async (): Promise<unknown> => securityOptions(destination, parseSecret(destination, json, vi.fn()))
     const fault = await read().catch(clientFault)
     expect(fault).toMatchObject({ code: 'SecretInvalid' })
     expect(JSON.stringify(fault)).not.toContain('hunter2')

@@ -1,6 +1,6 @@
 import { HTTP, type CloudEvent } from 'cloudevents'
 import { Webhook } from 'standardwebhooks'
-import { describe, expect, it, vi } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { fromVerifiedWebhook } from '../../../src/client/inbox/messages.js'
 import { Signal } from '../../../src/core/model/signal.js'
 import type { Claim, Publisher, Report } from '../../../src/core/ports/index.js'
@@ -79,6 +79,12 @@ describe('a request', () => {
     })
   })
 
+  it('has the headers that the secret supplies', async () => {
+    const { endpoint, publisher } = await open({ headers: { 'X-Api-Key': 'ours', 'Content-Type': 'application/json' } })
+    await send(publisher)
+    expect(endpoint.requests[0]!.headers).toMatchObject({ 'x-api-key': 'ours', 'content-type': 'application/json' })
+  })
+
   it.each(['whsec_private', ' ', '{"private', '{}', { signingsecret: 'private' }, { authorization: 'private\n' }])(
     'is not sent with the secret %j',
     async (secret) => {
@@ -93,8 +99,8 @@ describe('a request', () => {
 
 describe('a response', () => {
   it.each([
-    [[301, 302, 307, 308, 403, 404, 410, 500], { kind: 'destination-fault', fault: 'unclear' }],
-    [[401, 408, 429, 502, 503, 504], { kind: 'destination-fault', fault: 'busy' }],
+    [[301, 302, 307, 308, 403, 404, 500], { kind: 'destination-fault', fault: 'unclear' }],
+    [[401, 407, 408, 410, 429, 502, 503, 504], { kind: 'destination-fault', fault: 'busy' }],
     [[400, 409], { kind: 'refused', fault: 'unclear', destinationUp: true }],
     [[413, 422], { kind: 'refused', fault: 'event' }],
   ])('classifies the status %j, and quotes neither the response nor the path', async (statuses, expected) => {
@@ -132,6 +138,39 @@ describe('a response', () => {
     expect(await send(publisher)).toMatchObject([{ fault: 'busy', code: 'RetryAfter', retryAfterMs: 60_000 }])
   })
 
+  it('with the status 410 asks for the longest pause, unless the endpoint has just accepted an event', async () => {
+    const { endpoint, publisher } = await open()
+    endpoint.respond = (response, { headers }) => response.writeHead(headers['webhook-id'] === 'gone' ? 410 : 200).end()
+    const gone = { fault: 'busy', code: 'Webhook410', retryAfterMs: 3_600_000 }
+    expect(await send(publisher, [{ id: 'gone' }])).toMatchObject([gone])
+    await send(publisher)
+    expect(await send(publisher, [{ id: 'gone' }])).toMatchObject([{ fault: 'unclear', code: 'Webhook410' }])
+    const clock = vi.spyOn(systemClock, 'nowMs').mockReturnValue(systemClock.nowMs() + 61_000)
+    onTestFinished(() => clock.mockRestore())
+    expect(await send(publisher, [{ id: 'gone' }])).toMatchObject([gone])
+  })
+
+  it.each([
+    ['a control character', 'HTTP/1.1 200 OK\r\nSet-Cookie: a=\x01\r\n\r\n'],
+    ['200 kB of headers', `HTTP/1.1 200 OK\r\nLink: ${'a'.repeat(200_000)}\r\n\r\n`],
+    ['two lengths', 'HTTP/1.1 201 Created\r\nContent-Length: 0\r\nTransfer-Encoding: chunked\r\n\r\n'],
+    ['a space in a name, after an interim response', 'HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 202 OK\r\nA b: c\r\n\r\n'],
+    ['bare line feeds', 'HTTP/1.1 204\nServer: a\n\n'],
+    ['headers that break off', 'HTTP/1.1 200 OK\r\nServer'],
+  ])('with a 2xx status and %s is a delivery, also on a reused connection', async (_, text) => {
+    const { endpoint, publisher } = await open()
+    await send(publisher)
+    endpoint.respond = (response) => response.socket!.end(text)
+    expect([...(await send(publisher)), ...(await send(publisher))]).toMatchObject([{ kind: 'accepted' }, { kind: 'accepted' }])
+  })
+
+  it('with an error and odd headers keeps its status and Retry-After, whatever its body says', async () => {
+    const { endpoint, publisher } = await open()
+    const text = 'HTTP/1.1 429 Slow\r\nA: \x01\r\nRetry-After: 7\r\n\r\nHTTP/1.1 200 OK\r\n\r\n'
+    endpoint.respond = (response) => response.socket!.end(text)
+    expect(await send(publisher)).toMatchObject([{ code: 'RetryAfter', retryAfterMs: 7000 }])
+  })
+
   it('that never comes times out', async () => {
     const { endpoint, publisher } = await open()
     const received = new Promise((resolve) => (endpoint.respond = resolve))
@@ -149,14 +188,17 @@ describe('a response', () => {
     await closed
   })
 
-  it.each(['not HTTP\r\n\r\n', 'HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n'])(
-    'such as %j is no delivery',
-    async (text) => {
-      const { endpoint, publisher } = await open()
-      endpoint.respond = (response) => response.socket!.end(text)
-      expect(await send(publisher)).toMatchObject([{ kind: 'destination-fault' }])
-    },
-  )
+  it.each([
+    'not HTTP\r\n\r\n',
+    'HTTP/1.1 200',
+    'HTTP/1.1 2000 OK\r\n\r\n',
+    'HTTP/1.1 100 Continue\r\n\r\n',
+    'HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n',
+  ])('such as %j is no delivery', async (text) => {
+    const { endpoint, publisher } = await open()
+    endpoint.respond = (response) => response.socket!.end(text)
+    expect(await send(publisher)).toMatchObject([{ kind: 'destination-fault' }])
+  })
 })
 
 describe('the dispatcher', () => {

@@ -1,0 +1,33 @@
+import type { z } from 'zod'
+import { showName } from './credentials.js'
+import { SecretError, type Warn } from './secret-reader.js'
+
+/**
+ * Parses a secret that is a JSON object. Messages name properties, but never quote a value or the parser's own error.
+ *
+ * @param onUnknown - is told of each property that the schema does not have, and may throw
+ * @throws SecretError
+ */
+export function parseJsonSecret<Schema extends z.ZodObject>(text: string, schema: Schema, onUnknown: Warn): z.output<Schema> {
+  const known = Object.keys(schema.shape)
+  const list = known.map((name) => `"${name}"`).join(', ')
+  const value = parseObject(text)
+  if (value === undefined) throw new SecretError('SecretInvalid', `the secret must be a JSON object. It may have ${list}`)
+  for (const name of Object.keys(value)) {
+    if (!known.includes(name)) onUnknown(`the secret has the unknown property ${showName(name)}. It may have ${list}`)
+  }
+  const result = schema.safeParse(value)
+  if (result.success) return result.data
+  const [issue] = result.error.issues
+  const expected = issue?.path[0] === 'headers' ? 'an object with a string for each header' : 'a string that is not empty'
+  throw new SecretError('SecretInvalid', `"${String(issue?.path[0])}" in the secret must be ${expected}`)
+}
+
+function parseObject(text: string): object | undefined {
+  try {
+    const value: unknown = JSON.parse(text.trim())
+    return typeof value === 'object' && value !== null && !Array.isArray(value) ? value : undefined
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,57 @@
+import { createSecureContext } from 'node:tls'
+import { z } from 'zod'
+import { SecretError, type Warn } from './secret-reader.js'
+
+/** A template for secrets may leave the properties that it does not use empty. */
+const text = z.preprocess((value) => (value === '' || value === null ? undefined : value), z.string().optional()).optional()
+
+/** The properties that the secret of every destination with TLS may have. */
+export const tlsSecretProperties = {
+  /** The PEM certificates of a private certificate authority. */
+  ca: text,
+  /** The client's PEM certificate, followed by those of intermediate authorities. */
+  cert: text,
+  key: text,
+  /** Decrypts `key`. */
+  passphrase: text,
+}
+
+export type TlsSecret = z.output<z.ZodObject<typeof tlsSecretProperties>>
+
+/**
+ * Returns the options for a connection with TLS.
+ *
+ * @throws SecretError if they cannot work.
+ */
+export function tlsOptions({ ca, cert, key, passphrase }: TlsSecret, warn: Warn): TlsSecret {
+  // Node.js would accept any text, and then trust no server.
+  if (ca !== undefined && !/-----BEGIN [A-Z\d ]*CERTIFICATE-----(?!\\n)/.test(ca)) {
+    throw new SecretError('SecretInvalid', '"ca" in the secret must be the text of PEM certificates, with their line breaks')
+  }
+  if (cert === undefined && key === undefined) {
+    if (passphrase !== undefined) warn('"passphrase" in the secret is ignored, because it has no "key"')
+    return { ca }
+  }
+  if (!isKeyPair({ cert, key, passphrase })) {
+    const expected = 'a certificate and its private key, as PEM text. An encrypted key also needs "passphrase"'
+    throw new SecretError('SecretInvalid', `"cert" and "key" in the secret must be ${expected}`)
+  }
+  return { ca, cert, key, passphrase }
+}
+
+export function isKeyPair({ cert, key, passphrase }: TlsSecret): boolean {
+  if (cert === undefined || key === undefined) return false
+  try {
+    createSecureContext({ cert, key, passphrase })
+    return true
+  } catch {
+    return false
+  }
+}
+
+/** Names the properties that a connection without TLS cannot use. `cure` says how to turn TLS on. */
+export function warnOfUnusedTls(secret: TlsSecret, cure: string, warn: Warn): void {
+  for (const name of Object.keys(tlsSecretProperties) as (keyof TlsSecret)[]) {
+    if (secret[name] !== undefined) warn(`"${name}" in the secret is ignored, because the connection has no TLS. ${cure}`)
+  }
+}

@@ -1,0 +1,75 @@
+import { BlockList, isIP } from 'node:net'
+import { isLoopback } from '../shared/endpoint-url.js'
+import type { Warn } from '../shared/secret-reader.js'
+
+type Environment = Readonly<Record<string, string | undefined>>
+
+/**
+ * Returns the proxy through which a webhook is sent, or undefined for a direct connection. Node.js does this itself only for
+ * its global agent, and only from version 22.21.
+ *
+ * @param useEnvProxy - the destination's choice. Without one, the switch of Node.js decides.
+ */
+export function proxyFor(
+  url: URL,
+  useEnvProxy: boolean | undefined,
+  warn: Warn,
+  { env, execArgv }: { readonly env: Environment; readonly execArgv: readonly string[] } = process,
+): URL | undefined {
+  if (!(useEnvProxy ?? isSwitchedOn(env, execArgv))) return undefined
+  // Plain HTTP is allowed on localhost because it does not leave the machine.
+  if (url.protocol === 'http:' && isLoopback(url)) return undefined
+  if (isExempt(url, variable(env, 'NO_PROXY') ?? '')) return undefined
+
+  const name = url.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY'
+  const value = variable(env, name)
+  if (value === undefined) {
+    if (useEnvProxy === true) warn(`useEnvProxy is ignored, because ${name} is not set. The relay connects directly`)
+    return undefined
+  }
+  const text = value.includes('://') ? value : `http://${value}`
+  if (/^https?:/i.test(text) && URL.canParse(text)) return new URL(text)
+  warn(`${name} is ignored, because it is not an http:// or https:// URL. The relay connects directly`)
+  return undefined
+}
+
+/** As in Node.js, the last flag wins over the variable. */
+function isSwitchedOn(env: Environment, execArgv: readonly string[]): boolean {
+  const flags = [...(env['NODE_OPTIONS'] ?? '').split(/\s+/), ...execArgv]
+  const flag = flags.findLast((one) => /^--(no-)?use-env-proxy$/.test(one))
+  return flag === undefined ? env['NODE_USE_ENV_PROXY'] === '1' : flag === '--use-env-proxy'
+}
+
+/** The name in lower case wins, and an empty value counts as none. */
+function variable(env: Environment, name: string): string | undefined {
+  return [env[name.toLowerCase()], env[name]].map((value) => value?.trim() ?? '').find((value) => value !== '')
+}
+
+function isExempt(url: URL, noProxy: string): boolean {
+  const host = url.hostname.replace(/^\[|[\].]$/g, '')
+  const ownPort = url.port === '' ? (url.protocol === 'https:' ? '443' : '80') : url.port
+  const entries = noProxy.toLowerCase().split(/[\s,]+/)
+  return entries.some((entry) => {
+    const [, name = entry, port = ownPort] = /^\[(.+)\](?::(\d+))?$/.exec(entry) ?? /^([^:]+):(\d+)$/.exec(entry) ?? []
+    if (port !== ownPort) return false
+    if (name === '*') return true
+    if (isIP(host) !== 0) return coversAddress(name, host)
+    const domain = name.replace(/^\*?\.|\.$/g, '')
+    return host === domain || host.endsWith(`.${domain}`)
+  })
+}
+
+/** Understands an address, a network such as `10.0.0.0/8`, and a range such as `10.0.0.1-10.0.0.9`. */
+function coversAddress(entry: string, address: string): boolean {
+  const family = isIP(address) === 4 ? 'ipv4' : 'ipv6'
+  const [, first = '', separator, last = first] = /^([^/-]*)(?:([/-])(.+))?$/.exec(entry) ?? []
+  const list = new BlockList()
+  try {
+    if (separator === '/') list.addSubnet(first, Number(last), family)
+    else list.addRange(first, last, family)
+  } catch {
+    // The entry is a name, or belongs to the other address family.
+    return false
+  }
+  return list.check(address, family)
+}

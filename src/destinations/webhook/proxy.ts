@@ -1,0 +1,70 @@
+import http from 'node:http'
+import https from 'node:https'
+import type { Duplex } from 'node:stream'
+import tls from 'node:tls'
+import { unescape } from 'node:querystring'
+import { urlToHttpOptions } from 'node:url'
+import { describeFailure } from '../shared/classify.js'
+
+/** The proxy did not open a tunnel, so nothing was sent to the endpoint. */
+export class ProxyError extends Error {}
+
+export interface TunnelOptions {
+  /** Ends the wait for a tunnel. A request's own `signal` takes effect only once it has a socket. */
+  readonly tunnelSignal?: AbortSignal | undefined
+}
+
+export function transportOf({ protocol }: URL): typeof http | typeof https {
+  return protocol === 'https:' ? https : http
+}
+
+/** Returns the options of a request to the proxy, whose certificate is checked against its own name. */
+export function viaProxy(proxy: URL, path: string, headers: http.OutgoingHttpHeaders): https.RequestOptions {
+  const { hostname, port } = urlToHttpOptions(new URL(proxy.origin))
+  const login = Buffer.from(`${unescape(proxy.username)}:${unescape(proxy.password)}`).toString('base64')
+  const authorization = proxy.username + proxy.password === '' ? {} : { 'proxy-authorization': `Basic ${login}` }
+  const servername = /^[\d.]+$|:/.test(hostname ?? '') ? '' : (hostname ?? '')
+  return { hostname, port, servername, path, headers: { ...headers, ...authorization } }
+}
+
+/** Reaches one HTTPS endpoint through a proxy's CONNECT tunnels, which it keeps open like any other connection. */
+export class TunnelAgent extends https.Agent {
+  constructor(
+    private readonly proxy: URL,
+    private readonly endpoint: URL,
+    options: https.AgentOptions,
+  ) {
+    super(options)
+  }
+
+  override createConnection(
+    options: https.RequestOptions & TunnelOptions,
+    done?: (error: Error | null, socket: Duplex) => void,
+  ): undefined {
+    this.#openTunnel(options.tunnelSignal)
+      .then((socket) => done?.(null, tls.connect({ ...(options as tls.ConnectionOptions), socket })))
+      .catch((error: unknown) => done?.(error as Error, undefined as never))
+  }
+
+  #openTunnel(signal: AbortSignal | undefined): Promise<Duplex> {
+    const { proxy, endpoint } = this
+    const authority = `${endpoint.hostname}:${endpoint.port === '' ? 443 : endpoint.port}`
+    const options = { ...viaProxy(proxy, authority, { host: authority }), method: 'CONNECT', agent: false, signal }
+    return new Promise((resolve, reject) => {
+      const fail = (problem: string): void => reject(new ProxyError(`the proxy ${proxy.host} ${problem}`))
+      const request = transportOf(proxy).request(options)
+      request.on('connect', ({ statusCode = 0 }, socket) => {
+        if (statusCode >= 200 && statusCode < 300) {
+          resolve(socket)
+          return
+        }
+        socket.destroy()
+        fail(`refused the tunnel with ${statusCode} ${http.STATUS_CODES[statusCode] ?? ''}`.trimEnd())
+      })
+      request.on('error', (error) => {
+        fail(signal?.aborted === true ? 'did not open a tunnel in time' : `cannot be used: ${describeFailure(error).code}`)
+      })
+      request.end()
+    })
+  }
+}

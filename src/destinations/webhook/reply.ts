@@ -1,0 +1,25 @@
+/** Holds all that is kept of a response. Its body and reason phrase may echo the payload or the URL. */
+export interface Reply {
+  readonly status: number
+  readonly retryAfter: string | undefined
+  readonly date: string | undefined
+}
+
+const STATUS_LINE = /^HTTP\/\d(?:\.\d)? +(\d{3})(?:[ \t][^\n]*)?\r?\n/
+
+/**
+ * Reads the start of a response that Node.js has refused, for example for a control character in a cookie or for the size of its
+ * headers. The status is still the endpoint's verdict. Returns undefined if there is no final status.
+ */
+export function readRawReply(text: string): Reply | undefined {
+  for (const head of text.trimStart().split(/(?<=\n)\r?\n/)) {
+    const status = Number(STATUS_LINE.exec(head)?.[1] ?? NaN)
+    if (Number.isNaN(status) || status === 101) return undefined
+    if (status >= 200) return { status, retryAfter: headerOf(head, 'retry-after'), date: headerOf(head, 'date') }
+  }
+  return undefined
+}
+
+function headerOf(head: string, name: string): string | undefined {
+  return new RegExp(`\n${name}:([^\n]*)\n`, 'i').exec(head)?.[1]?.trim()
+}

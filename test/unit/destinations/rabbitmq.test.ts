@@ -1,0 +1,12 @@
+import { expect, it } from 'vitest'
+import { connect } from '../../../src/destinations/rabbitmq/connect.js'
+import { openPublisher } from '../../support/open-publisher.js'
+import { outboundEvent } from '../../support/outbound-event.js'
+
+it.each([
+  [{}, true],
+  [{ mandatory: false }, false],
+])('a RabbitMQ message is mandatory unless the destination says otherwise: %j', (settings, mandatory) => {
+  const publisher = openPublisher(connect, { type: 'rabbitmq', url: 'amqp://127.0.0.1:1', exchange: 'orders', ...settings })
+  expect(publisher.prepare(outboundEvent())).toMatchObject({ message: { entry: { options: { mandatory } } } })
+})
