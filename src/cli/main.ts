@@ -14,6 +14,7 @@ import { listCommand } from './commands/list.js'
 import { localCommand } from './commands/local.js'
 import { metricsCommand } from './commands/metrics.js'
 import { migrateCommand } from './commands/migrate.js'
+import { type ConnectionOptions, warnOfIgnoredParameters } from './options/connection.js'
 import { refuseRepeatedOptions } from './options/option.js'
 import { pauseCommand } from './commands/pause.js'
 import { runCommand } from './commands/run.js'
@@ -64,6 +65,11 @@ export function createProgram(context: CommandContext): Command {
   program.addCommand(verifyCommand(context))
   program.addCommand(metricsCommand(context))
   program.addCommand(debeziumCommand(context))
+  program.hook('preAction', (_, command) => {
+    const connects = command.options.some(({ long }) => long === '--database-url') && command.getOptionValue('print') !== true
+    // A relay process has a log of its own for this.
+    if (connects && command.name() !== 'run') warnOfIgnoredParameters(command.opts<ConnectionOptions>(), context.terminal)
+  })
   addDeprecatedFlags(program, context)
   for (const command of [program, ...program.commands]) {
     refuseRepeatedOptions(command)

@@ -84,6 +84,17 @@ export function readDatabaseUrl(
   return url && clusterArn === undefined ? { url, source: urlVariable } : undefined
 }
 
+/** Names the URL's parameters that have no effect. An invalid URL is left to the command, which reports it in its own way. */
+export function warnOfIgnoredParameters(options: ConnectionOptions, terminal: Terminal): void {
+  const direct = readDatabaseUrl(options, terminal)
+  try {
+    const warning = direct && parseDatabaseUrl(direct.url, direct.source).warning
+    if (warning !== undefined) terminal.err(`outbox: ${warning}\n`)
+  } catch (error) {
+    if (!(error instanceof ConfigurationError)) throw error
+  }
+}
+
 function readDirectConnection({ url, source }: GivenUrl, options: ConnectionOptions, terminal: Terminal): Connection {
   const all = given(options, terminal)
   const { database, redacted, password, auth } = parseDatabaseUrl(url, source)

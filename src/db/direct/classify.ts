@@ -26,9 +26,18 @@ const INTERRUPTED: readonly unknown[] = [1317, 3169, 4031, '57P05']
 const SETUP_ADVICE: readonly (readonly [RegExp, string])[] = [
   [/ERR_TLS_CERT_ALTNAME_INVALID|does not match certificate/, 'use the host name in the certificate, or set sslmode=verify-ca'],
   [/does not support (SSL|secure)/, 'enable TLS on the server, or add sslmode=disable to the URL if the network is trusted'],
-  [/insecure transport|SSL required/, 'add sslmode=verify-full to the URL'],
+  [
+    /insecure transport|insecure connections|connection is insecure|SSL (connection is )?required/,
+    'add sslmode=verify-full to the URL',
+  ],
   [/client certificate|alert .*(certificate|unknown ca)|ERR_OSSL/, 'check the files in sslcert and sslkey'],
-  [/ certificate\b/, "check the server's certificate, and set sslrootcert in the URL to the PEM file of its authority"],
+  [/CERT_HAS_EXPIRED|CERT_NOT_YET_VALID/, "renew the server's certificate, or correct this machine's clock"],
+  [
+    / certificate\b/,
+    "check the server's certificate, and set sslrootcert in the URL to the PEM file of its authority. " +
+      'If your provider offers none, sslmode=no-verify encrypts without checking who the server is',
+  ],
+  [/unsupported startup parameter/, 'the pooler refuses the parameter options, so remove it from the URL'],
   // mysql2 refuses these authentication plugins itself, so the error is not the server's.
   [/mysql_clear_password/, 'add auth=iam to the URL if the user has IAM authentication'],
   [/using unknown plugin/, 'check the user name, and that the user is identified with caching_sha2_password'],
@@ -57,7 +66,7 @@ export function classifyConnectFailure(thrown: unknown, target: Target): Failure
   if (
     isAuthenticationFailure(codes) ||
     codes.errorNumber === PLUGIN_NOT_LOADED ||
-    /authentication failed|no such user|SASL/.test(message)
+    /authentication failed|no such user|SASL|Tenant or user not found/.test(message)
   ) {
     const advice =
       url.auth === 'iam'

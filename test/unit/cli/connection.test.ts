@@ -69,7 +69,7 @@ describe('a password in a wrong command line', () => {
     [[withPassword], 'unknown command'],
     [['migrate', '--config', withPassword], 'cannot be read'],
     [['doctor', '--database', withPassword], '--database is a URL. Give a URL as --database-url'],
-    [['doctor', '--database-url', 'postgres://app:hunter2#@127.0.0.1/orders'], '--database-url is not a valid URL'],
+    [['doctor', '--database-url', 'postgres://app:hunter2#@127.0.0.1/orders'], 'percent-encode special characters'],
     [['status', '--database-url', withPassword, '--cluster-arn', clusterArn], 'cannot be used with'],
     [['status', '--database-url', withPassword, '--database', 'shop'], '--database-url names the database "orders"'],
   ])('is not repeated: %j', async (args, message) => {

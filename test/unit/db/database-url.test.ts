@@ -13,6 +13,12 @@ test.each([
   ['postgres://app:pw@/shop?host=/run/postgresql', { socketPath: '/run/postgresql/.s.PGSQL.5432', sslMode: 'disable' }],
   ['mysql://app:pw@localhost?socket=/run/mysqld.sock', { socketPath: '/run/mysqld.sock', database: '' }],
   ['mysql://app:pw@db/shop?sslcert=ca.pem', { sslFiles: { sslrootcert: 'ca.pem', sslcert: undefined } }],
+  ['"postgres://app:pw@db/shop"\r', { database: 'shop' }],
+  ["\uFEFF'mysql://app:pw@db/shop?ssl-mode=REQUIRED'", { database: 'shop', warning: undefined }],
+  ['trilogy://app:pw@my_db/shop', { engine: 'mysql', host: 'my_db' }],
+  ['postgis://app:pw@db?dbname=shop', { engine: 'postgres', database: 'shop', warning: undefined }],
+  ['postgres://app:pw@db/shop?options=-c+search_path%3Dshop', { options: '-c search_path=shop' }],
+  ['postgres://app:pw@db/shop?options=-c%20timezone%3D+02', { options: '-c timezone=+02' }],
 ])('reads %j', (text, expected) => {
   const url = parseDatabaseUrl(text)
   expect(url).toMatchObject(expected)
@@ -31,6 +37,14 @@ test.each([
   ['db/shop?sslaccept=accept_invalid_certs', 'no-verify'],
   ['db/shop?useSSL=false', 'disable'],
   ['127.0.0.1/shop', 'disable'],
+  ['db/shop?sslmode=require&sslaccept=accept_invalid_certs', 'no-verify'],
+  ['db/shop?sslmode=prefer&sslaccept=accept_invalid_certs', 'no-verify'],
+  ['db/shop?sslmode=verify-full&sslaccept=accept_invalid_certs', 'verify-full'],
+  ['db/shop?sslmode=require&ssl=false', 'verify-full'],
+  ['localhost/shop?sslmode=prefer&sslaccept=accept_invalid_certs', 'disable'],
+  ['localhost/shop?ssl={"rejectUnauthorized":true}', 'verify-full'],
+  ['localhost/shop?ssl=%7B%22rejectUnauthorized%22%3A%20false%7D', 'no-verify'],
+  ['localhost/shop?ssl={}', 'verify-full'],
 ])('%s has the TLS mode %s', (rest, mode) => {
   expect(parseDatabaseUrl(`mysql://app@${rest}`).sslMode).toBe(mode)
 })
@@ -46,6 +60,53 @@ test.each([
   ['postgres://app@db/shop?auth=iam&sslmode=disable', 'has sslmode=disable, but auth=iam needs TLS'],
 ])('refuses %s', (text, problem) => {
   expect(() => parseDatabaseUrl(text, '--database-url')).toThrow(`--database-url ${problem}`)
+})
+
+test.each([
+  ['', 'is empty'],
+  ['DATABASE_URL="postgres://app:s3cret@db/shop"', 'begins with the name of a variable'],
+  ["psql 'postgres://app:s3cret@db/shop'", 'is a command line'],
+  ['${DATABASE_URL}', 'has a variable that was not expanded'],
+  ['postgres://app:s3cret@$DB_HOST/shop', 'has a variable that was not expanded'],
+  ['“postgres://app:s3cret@db/shop”', 'has a quotation mark'],
+  ['mariadb://app:s3cret@db/shop', 'is for MariaDB'],
+  ['prisma+postgres://db/?api_key=s3cret', "is for Prisma's own protocol"],
+  ['app:s3cret@tcp(db:3306)/shop', "is a data source name of Go's MySQL driver"],
+  ['host=db dbname=shop password=s3cret', 'is a list of keywords'],
+  ['Server=db;User Id=app;Password=s3cret', 'is a list of keywords'],
+  ['mysql:host=db;dbname=shop', 'is a list of keywords'],
+  ['ecto://app:s3cret@db/shop', 'must begin with postgres:// or mysql://'],
+  ['postgres://app:s3cret@db/shop # production', 'is followed by a comment'],
+  ['postgres://app:s3cret@db\n/shop', 'has a line break'],
+  ['postgres://app:s3cret@a:5432,b:5432/shop?target_session_attrs=read-write', 'names several hosts'],
+  ['postgres://app:s3cret@/shop?host=a,b&port=5432,5433', 'names several hosts'],
+  ['postgres://app:s3cret%@db/shop', 'has a "%" that begins no escape'],
+  ['postgres://app:s3,cret/@db/shop', 'percent-encode special characters'],
+  ['postgres://app:s3cret#@db/shop', 'percent-encode special characters'],
+  ['jdbc:postgresql://db/shop?user=app@server&password=s3cret', 'and in parameters'],
+  ['postgres://app:s3cret@db/shop?a=1&amp;b=2', 'has ";" after its host'],
+  ['postgres://app:s3cret@db/shop?options=-c a=b', 'has white space'],
+  ['postgres://app:s3cret@db/shop&sslmode=require', 'has a misplaced parameter'],
+  ['postgres://app:s3cret@db/shop?schema=a?sslmode=require', 'has a misplaced parameter'],
+  ['postgres://app:s3cret@db:PORT/shop', 'has a port that is not a number'],
+  ['postgres://app:s3cret/shop', 'or no "@host"'],
+])('names the mistake in %j, without its password', (text, mistake) => {
+  expect(() => parseDatabaseUrl(text)).toThrow(mistake)
+  expect(() => parseDatabaseUrl(text)).not.toThrow('s3')
+})
+
+test.each([
+  ['postgres://app@db/shop?schema=public&pgbouncer=true', "schema, pgbouncer. The outbox's schema is a setting of its own"],
+  ['postgres://app@db/shop?sslmode=require&channel_binding=require', 'channel_binding. It connects with sslmode=verify-full'],
+  ['mysql://app@localhost/shop?tls=true', 'tls. It connects with sslmode=disable'],
+  ['mysql://app@db/shop?sslmode=verify-ca&sslaccept=accept_invalid_certs', 'sslaccept. It connects with sslmode=verify-ca'],
+  ['mysql://app@db/shop?sslmode=no-verify&sslrootcert=ca.pem', 'sslrootcert. It connects with sslmode=no-verify'],
+  ['mysql://app@db/shop?sslrootcert=ca.pem&sslcert=client.pem', 'sslcert. It connects with sslmode=verify-full'],
+  ['mysql://app@db/shop?options=x&port=1&port=2&user=&compress', 'options, port, user, compress'],
+  ['mysql://db/shop?user=app&password=a&b=c', 'number 3 (after password)'],
+  ['postgres://app@db/shop?sslmode=require&ssl=true&sslaccept=strict&sslmode=require&options=x', undefined],
+])('names the parameters of %s that have no effect', (text, ignored) => {
+  expect(parseDatabaseUrl(text).warning?.split('ignores: ')[1]).toBe(ignored)
 })
 
 test('reads any encoded password, and prints no part of one that is not encoded', () => {
