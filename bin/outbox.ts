@@ -1,4 +1,6 @@
 #!/usr/bin/env node
+import { fstatSync, writeFileSync } from 'node:fs'
+import { exitCode } from '../src/cli/output/exit-code.js'
 import type { Terminal } from '../src/cli/output/terminal.js'
 import { keepHeapSmall } from '../src/cli/small-heap.js'
 
@@ -7,6 +9,7 @@ process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true'
 
 let stop: AbortController | undefined
 let goesOnAlone = false
+let hasLostOutput = false
 let afterCommand: (() => void) | undefined
 
 const stopSignal: Terminal['stopSignal'] = ({ detached = false, service = false } = {}) => {
@@ -24,17 +27,34 @@ const stopSignal: Terminal['stopSignal'] = ({ detached = false, service = false 
 async function stopWithStarter(controller: AbortController): Promise<void> {
   const { starterGone } = await import('../src/local/starter.js')
   await starterGone()
-  if (!controller.signal.aborted)
-    process.stderr.write('outbox: stopping, because its parent process has exited. Use --detach to keep it running\n')
+  const advice = process.argv[2] === 'local' ? '. Use --detach to keep it running' : ''
+  if (!controller.signal.aborted) process.stderr.write(`outbox: stopping, because its parent process has exited${advice}\n`)
   controller.abort()
 }
 
-// A reader that has seen enough (`outbox list | head`) is no error; what has processes to stop stops them first.
-for (const stream of [process.stdout, process.stderr]) {
-  stream.on('error', () => {
-    if (stop === undefined) process.exit(0)
-    if (!goesOnAlone) stop.abort('EPIPE')
-  })
+/** A command that runs until it is stopped ends with its output. Any other finishes its work, and keeps its exit code. */
+function onOutputError(stream: NodeJS.WriteStream, { code }: NodeJS.ErrnoException): void {
+  if (goesOnAlone) return
+  stop?.abort('EPIPE')
+  // A reader that has seen enough, as in `outbox list | head`, is no error.
+  const hasReaderLeft = code === 'EPIPE' || code === 'ECONNRESET' || stream.isTTY
+  if (hasReaderLeft || stream !== process.stdout || hasLostOutput) return
+  hasLostOutput = true
+  process.stderr.write(`outbox: the output is incomplete, because standard output cannot be written (${code})\n`)
+}
+for (const stream of [process.stdout, process.stderr]) stream.on('error', (error: Error) => onOutputError(stream, error))
+// A write can fail after the command has returned.
+process.on('exit', (code) => {
+  if (hasLostOutput && code === exitCode.ok) process.exitCode = exitCode.failed
+})
+
+/** Node.js's stream for a file does not notice a write that a full disk cuts short. */
+function writeToFile(text: string): void {
+  try {
+    writeFileSync(process.stdout.fd, text)
+  } catch (error) {
+    onOutputError(process.stdout, error as NodeJS.ErrnoException)
+  }
 }
 
 if (process.argv[2] === 'run') keepHeapSmall()
@@ -42,7 +62,7 @@ if (process.argv[2] === 'run') keepHeapSmall()
 const { runCli } = await import('../src/cli/main.js')
 process.exitCode = await runCli(process.argv.slice(2), {
   environment: process.env,
-  out: (text) => process.stdout.write(text),
+  out: fstatSync(process.stdout.fd).isFile() ? writeToFile : (text) => process.stdout.write(text),
   err: (text) => process.stderr.write(text),
   watched: process.stderr.isTTY,
   stdoutIsTerminal: process.stdout.isTTY,

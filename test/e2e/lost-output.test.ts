@@ -1,0 +1,37 @@
+import { execFile } from 'node:child_process'
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterAll, expect, it } from 'vitest'
+
+const bin = path.resolve(import.meta.dirname, '../../dist/esm/bin/outbox.js')
+const folder = mkdtempSync(path.join(tmpdir(), 'outbox-output-'))
+afterAll(() => rmSync(folder, { recursive: true }))
+
+/** Runs a shell script, in which `outbox` is the built command. */
+function shell(script: string): Promise<{ readonly code: unknown; readonly err: string }> {
+  const prelude = `set -o pipefail; outbox() { "${process.execPath}" "${bin}" "$@"; }`
+  return new Promise((resolve) => {
+    execFile('bash', ['--norc', '-c', `${prelude}; ${script}`], { cwd: folder, env: { PATH: process.env.PATH } }, (error, _, err) =>
+      resolve({ code: error?.code ?? 0, err }),
+    )
+  })
+}
+
+it.runIf(existsSync('/dev/full'))('a command fails if its output goes to a full disk', async () => {
+  expect(await shell('outbox migrate --print > /dev/full')).toEqual({
+    code: 1,
+    err: 'outbox: the output is incomplete, because standard output cannot be written (ENOSPC)\n',
+  })
+})
+
+it('a command fails if only a part of its output fits into the file', async () => {
+  const { code, err } = await shell('ulimit -f 8; outbox migrate --print > outbox.sql')
+  expect(err).toContain('the output is incomplete')
+  expect(code).toBe(1)
+})
+
+it('a command keeps its exit code when the reader of its output has left', async () => {
+  expect(await shell('outbox migrate --print | true')).toEqual({ code: 0, err: '' })
+  expect((await shell('outbox migrate 2>&1 | true')).code).toBe(2)
+})
