@@ -12,13 +12,16 @@ import { commandLine } from '../../operations/format/command-line.js'
 import { printable } from '../../operations/format/escape.js'
 import { createSecretsManagerClient } from '../../secrets/client.js'
 import { readUsers, type UserSecrets } from '../../secrets/user-secrets.js'
+import { explainRefusedMigration, readLimitations } from '../../store/queries/privilege-advice.js'
 import type { EngineName } from '../../store/shared/engine-name.js'
+import type { InboxMigrationReport } from '../../store/migrate/migrator.js'
 import { inboxSql, schemaSql } from '../../store/migrate/schema-sql.js'
 import { examples, jsonFlag, type CommandContext } from './command.js'
 import { addConnectionOptions, readConnection, readSchema, regionOf, type ConnectionOptions } from '../options/connection.js'
 import { withDatabase } from './database.js'
 import { readDeploymentFile } from '../options/deployment-file.js'
 import { engineOption, integerBetween } from '../options/option.js'
+import { exitCode, type ExitCode } from '../output/exit-code.js'
 import { withProgress } from '../output/progress.js'
 import { writeJson, type Terminal } from '../output/terminal.js'
 import { countOf, schemaText } from '../output/text.js'
@@ -35,8 +38,11 @@ interface MigrateOptions extends ConnectionOptions {
   readonly json?: true
 }
 
+/** No role of the outbox lets a user migrate. */
+const noRoles: readonly string[] = []
+
 /** Creates `outbox migrate`. */
-export function migrateCommand({ terminal }: CommandContext): Command {
+export function migrateCommand({ terminal, finish }: CommandContext): Command {
   const command = new Command('migrate')
     .description('Create or upgrade the outbox or inbox schema. Safe to repeat.')
     .option('--inbox', "create or upgrade the inbox, in a consumer's database, in place of the outbox")
@@ -93,8 +99,7 @@ export function migrateCommand({ terminal }: CommandContext): Command {
         )
       }
       if (options.print === true) print(options, terminal)
-      else if (options.inbox === true) await runInbox(options, terminal)
-      else await run(options, terminal)
+      else finish(await (options.inbox === true ? runInbox(options, terminal) : run(options, terminal)))
     })
 }
 
@@ -105,7 +110,7 @@ function print(options: MigrateOptions, terminal: Terminal): void {
   else terminal.out(sql)
 }
 
-async function run(given: MigrateOptions, terminal: Terminal): Promise<void> {
+async function run(given: MigrateOptions, terminal: Terminal): Promise<ExitCode> {
   const file = given.config === undefined ? undefined : readDeploymentFile(given.config, given, terminal)
   const options = { ...given, ...file?.outbox }
   const connection = readConnection(options, terminal)
@@ -120,22 +125,27 @@ async function run(given: MigrateOptions, terminal: Terminal): Promise<void> {
   const advice = routing === undefined ? undefined : withoutRoutes(routing)
   if (advice !== undefined) terminal.err(`outbox: ${advice}\n`)
   const report = await withProgress(terminal, 'migrating', () =>
-    withDatabase(connection, async (database) => {
-      const context = {
-        database,
-        schema: connection.schema,
-        clock: systemClock,
-        deadline: deadlineAfter(systemClock, connection.timeoutSeconds * 1000),
-      }
-      const installed = await installWithTakeover(context, {
-        undecidedBuses: file?.undecidedBuses,
-        installation,
-        takeOverFrom,
-        routing,
-        readUsers: () => readGivenUsers(options.userSecret ?? {}),
-      })
-      return { ...installed, destinations: routing?.destinations }
-    }),
+    withDatabase(
+      connection,
+      async (database) => {
+        const context = {
+          database,
+          schema: connection.schema,
+          clock: systemClock,
+          deadline: deadlineAfter(systemClock, connection.timeoutSeconds * 1000),
+        }
+        const installed = await installWithTakeover(context, {
+          undecidedBuses: file?.undecidedBuses,
+          installation,
+          takeOverFrom,
+          routing,
+          readUsers: () => readGivenUsers(options.userSecret ?? {}),
+        })
+        const warnings = [...installed.warnings, ...(await readLimitations(context))]
+        return { ...installed, warnings, destinations: routing?.destinations }
+      },
+      noRoles,
+    ),
   )
   warn(report, terminal)
   for (const { destination, events } of report.stranded) {
@@ -146,7 +156,7 @@ async function run(given: MigrateOptions, terminal: Terminal): Promise<void> {
   }
   if (options.json === true) {
     writeJson(terminal, report)
-    return
+    return exitCodeOf(report)
   }
   const { schema, schemaVersion, applied, restored = [], destinations, roles, users } = report
   const unchanged = restored.length > 0 ? 'repaired' : destinations === undefined ? 'nothing to do' : 'only routes written'
@@ -154,29 +164,39 @@ async function run(given: MigrateOptions, terminal: Terminal): Promise<void> {
   terminal.out(`${done}: the outbox in ${schemaText(schema, connection.database)} is at version ${schemaVersion}\n`)
   terminal.out(`installation: ${printable(report.installation ?? 'none yet')}\n`)
   for (const name of restored) terminal.out(`restored: ${name}\n`)
-  terminal.out(`roles: ${roles.writer} for services, ${roles.operator} for operators\n`)
+  terminal.out(`roles: ${roles.absent ? 'none' : `${roles.writer} for services, ${roles.operator} for operators`}\n`)
   if (destinations !== undefined) terminal.out(`destinations: ${destinations.join(', ')}\n`)
   for (const { role, name } of users) terminal.out(`database user: ${name} (${role})\n`)
+  return exitCodeOf(report)
 }
 
-async function runInbox(options: MigrateOptions, terminal: Terminal): Promise<void> {
+async function runInbox(options: MigrateOptions, terminal: Terminal): Promise<ExitCode> {
   const connection = readConnection(options, terminal)
   const report = await withProgress(terminal, 'migrating', () =>
-    withDatabase(connection, (database) =>
-      migrateInboxWithTakeover(database, {
-        schema: connection.schema,
-        clock: systemClock,
-        deadline: deadlineAfter(systemClock, connection.timeoutSeconds * 1000),
-      }),
+    withDatabase(
+      connection,
+      (database) =>
+        migrateInboxWithTakeover(database, {
+          schema: connection.schema,
+          clock: systemClock,
+          deadline: deadlineAfter(systemClock, connection.timeoutSeconds * 1000),
+        }).catch((error: unknown) => explainRefusedMigration(error, { database, schema: connection.schema }, 'inbox')),
+      noRoles,
     ),
   )
   warn(report, terminal)
   if (options.json === true) {
     writeJson(terminal, report)
-    return
+    return exitCodeOf(report)
   }
   const done = report.applied.length === 0 ? 'nothing to do' : report.applied.includes('inbox.sql') ? 'created' : 'upgraded'
   terminal.out(`${done}: the inbox is in ${schemaText(report.schema, connection.database)}\n`)
+  return exitCodeOf(report)
+}
+
+/** An index that is missing is the migration's own work. A table that somebody has altered is only a warning. */
+function exitCodeOf({ problems = [] }: Pick<InboxMigrationReport, 'problems'>): ExitCode {
+  return problems.some(({ problem }) => /^index \w+ could not be built/.test(problem)) ? exitCode.failed : exitCode.ok
 }
 
 function warn(

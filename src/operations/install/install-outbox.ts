@@ -2,6 +2,7 @@ import type { DatabaseUser } from '../../core/model/database-user.js'
 import type { Routing } from '../../core/model/route.js'
 import { configureDebezium } from '../../store/queue/configure-debezium.js'
 import { configure, type StrandedEvents } from '../../store/queue/configure.js'
+import { explainRefusedMigration } from '../../store/queries/privilege-advice.js'
 import type { MigrationContext } from '../../store/schema/port.js'
 import { migrate, type MigrateOptions, type MigrationReport } from '../../store/migrate/migrator.js'
 import { makeUsers, readRoleNames, type RoleNames } from '../../store/migrate/users.js'
@@ -26,7 +27,9 @@ export interface InstallReport extends MigrationReport {
 export async function installOutbox(context: MigrationContext, request: InstallRequest): Promise<InstallReport> {
   const { database, schema } = context
   const { installation, takeOverFrom, routing } = request
-  const report = await migrate(database, { ...context, installation, takeOverFrom })
+  const report = await migrate(database, { ...context, installation, takeOverFrom }).catch((error: unknown) =>
+    explainRefusedMigration(error, context, 'outbox'),
+  )
   const users = await request.readUsers()
   await makeUsers(context, users)
   if (routing !== undefined) await configureDebezium(context, routing.debezium ?? [], report.installation)

@@ -26,11 +26,21 @@ export async function checkUser(context: MigrationContext, user: DatabaseUser): 
 export interface RoleNames {
   readonly writer: string
   readonly operator: string
+  /** This is present only if the roles do not exist, because the user may not create them. */
+  readonly absent?: true
 }
 
 /** Returns the outbox's own roles, or the shared ones if it has none. */
 export async function readRoleNames(context: MigrationContext): Promise<RoleNames> {
-  const { scope, hasOwnRoles } = await (await engineOf(context.database, context)).migration.readPermissions(context)
+  const {
+    scope,
+    hasOwnRoles,
+    absentRoles = [],
+  } = await (await engineOf(context.database, context)).migration.readPermissions(context)
   const name = (shared: string): string => (hasOwnRoles ? ownRole(shared, scope) : shared)
-  return { writer: name('outbox_writer'), operator: name('outbox_operator') }
+  return {
+    writer: name('outbox_writer'),
+    operator: name('outbox_operator'),
+    ...(!hasOwnRoles && absentRoles.includes('outbox_writer') && { absent: true }),
+  }
 }

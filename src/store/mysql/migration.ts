@@ -143,7 +143,7 @@ async function define(
       const reason = error.message.replace(/; if it belongs to the outbox.*/, '')
       throw new SchemaError(
         `${name}: could not be applied to schema "${context.schema}": ${reason}; migrate as an administrator, or grant this user ` +
-          `ALL ON ${quotedSchema(context.schema)}.* WITH GRANT OPTION and CREATE ROLE ON *.*`,
+          `ALL ON ${quotedSchema(context.schema)}.* WITH GRANT OPTION and CREATE ROLE, PROCESS ON *.*`,
         { cause: error },
       )
     }

@@ -2,6 +2,7 @@ import type { Engine } from '../shared/engine-port.js'
 import { debezium } from './debezium.js'
 import { migration } from './migration.js'
 import { operations } from './operations.js'
+import { privileges } from './privileges.js'
 import { queue } from './queue.js'
 import { reports } from './reports.js'
 import { diagnoseSettings } from './settings.js'
@@ -12,6 +13,7 @@ import { dialect } from './dialect.js'
 export const postgres: Engine = {
   quoted: quotedSchema,
   dialect,
+  privileges,
   queue,
   reports,
   operations,

@@ -49,7 +49,10 @@ const privilegesSql = `
 export const readPermissions: MigrationEngine['readPermissions'] = async ({ database, schema, deadline }) => {
   const rolesSql = `SELECT outbox.scope,
       me.rolsuper OR me.rolcreaterole
-        OR EXISTS (SELECT 1 FROM pg_roles WHERE rolname = 'outbox_writer.' || outbox.scope) AS has_own
+        OR EXISTS (SELECT 1 FROM pg_roles WHERE rolname = 'outbox_writer.' || outbox.scope) AS has_own,
+      array_to_string(ARRAY(SELECT shared
+                            FROM unnest(${sharedRoles}) shared
+                            WHERE to_regrole(shared) IS NULL AND NOT me.rolsuper AND NOT me.rolcreaterole), ' ') AS absent
     FROM (SELECT ${roleScope(schema)} AS scope) outbox
     JOIN pg_roles me ON me.rolname = current_user`
   const roles = single((await database.execute({ sql: rolesSql, repeatable: true }, { deadline })).rows)
@@ -62,7 +65,8 @@ export const readPermissions: MigrationEngine['readPermissions'] = async ({ data
       column: textOrNull(row, 'column_name') ?? undefined,
     }),
   )
-  return { scope: text(roles, 'scope'), hasOwnRoles: boolean(roles, 'has_own'), held: new Set(held) }
+  const absentRoles = text(roles, 'absent').match(/\w+/g) ?? []
+  return { scope: text(roles, 'scope'), hasOwnRoles: boolean(roles, 'has_own'), absentRoles, held: new Set(held) }
 }
 
 /** The statements decide in the database, because a printed script knows neither the database's name nor `meta.shared_roles`. */
@@ -104,13 +108,15 @@ BEGIN
     IF v_item.own_role IS NOT NULL THEN
       EXECUTE format('GRANT %s TO %I', v_item.what, v_item.own_role);
     END IF;
-    EXECUTE format(CASE WHEN v_shared IS FALSE THEN 'REVOKE %s FROM %I' ELSE 'GRANT %s TO %I' END, v_item.what, v_item.role);
+    IF to_regrole(v_item.role) IS NOT NULL THEN
+      EXECUTE format(CASE WHEN v_shared IS FALSE THEN 'REVOKE %s FROM %I' ELSE 'GRANT %s TO %I' END, v_item.what, v_item.role);
+    END IF;
   END LOOP;
 END $$`,
   ]
 }
 
-/** A user who may not create roles can still migrate an outbox that uses the shared ones. */
+/** A user who may not create roles gets an outbox with the shared ones if they exist, and otherwise one for its owner alone. */
 function createRoles(schema: string): string {
   return `DO $$
 DECLARE
@@ -129,10 +135,12 @@ BEGIN
       WHEN duplicate_object OR unique_violation THEN
         NULL;  -- Roles belong to the cluster, and a migration of another database was first.
       WHEN insufficient_privilege THEN
-        IF strpos(v_role, '.') = 0 OR NOT (SELECT shared_roles FROM meta) THEN
+        IF NOT (SELECT shared_roles FROM meta) THEN
           RAISE EXCEPTION
             'role "%" is missing and user "%" may not create it: grant CREATEROLE to that user, or create the role (NOLOGIN)',
             v_role, current_user USING ERRCODE = 'insufficient_privilege';
+        ELSIF v_role = 'outbox_writer' THEN
+          RAISE WARNING 'user "%" may not create roles, so only the owner of the outbox can use it', current_user;
         END IF;
     END;
   END LOOP;

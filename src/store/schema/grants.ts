@@ -20,6 +20,8 @@ export interface Permissions {
   readonly scope: string
   /** False if the outbox's own roles are missing and the current user may not create them. */
   readonly hasOwnRoles: boolean
+  /** The shared roles that are missing, if the current user may not create them. */
+  readonly absentRoles?: readonly string[]
   /** One `grantKey` for each privilege. It is null if the current user may not read the grant tables. */
   readonly held: ReadonlySet<string> | null
 }
@@ -35,10 +37,11 @@ export interface GrantChanges {
 
 /** Compares the wanted grants with those that are held. If these are unknown, every change is assumed to be needed. */
 export function compareGrants(grants: readonly Grant[], permissions: Permissions, sharedRoles: boolean): GrantChanges {
-  const { scope, hasOwnRoles, held } = permissions
+  const { scope, hasOwnRoles, absentRoles = [], held } = permissions
   const own = hasOwnRoles ? grants.map((grant) => ({ ...grant, role: ownRole(grant.role, scope) })) : []
+  const shared = sharedRoles ? grants.filter(({ role }) => !absentRoles.includes(role)) : []
   return {
-    missing: [...own, ...(sharedRoles ? grants : [])].filter((grant) => held?.has(grantKey(grant)) !== true),
+    missing: [...own, ...shared].filter((grant) => held?.has(grantKey(grant)) !== true),
     surplus: sharedRoles ? [] : grants.filter((grant) => held?.has(grantKey(grant)) !== false),
   }
 }

@@ -3,6 +3,7 @@ import type { ClaimRequest, Pass, SlotRequest, SqlCallOptions, SqlExecutor, SqlS
 import type { MigrationContext, MigrationEngine } from '../schema/port.js'
 import type { DebeziumStatements } from './debezium-port.js'
 import type { SqlDialect } from './dialect.js'
+import type { PrivilegeAdvisor } from './privilege-port.js'
 
 export const statusNames = ['scheduled', 'pending', 'failed', 'delivered', 'discarded'] as const
 export type StatusName = (typeof statusNames)[number]
@@ -98,6 +99,7 @@ export interface Engine {
   readonly quoted: (schema: string) => string
   /** Statements that both engines share are built from these fragments. */
   readonly dialect: SqlDialect
+  readonly privileges: PrivilegeAdvisor
   /** The relay, cleanup and the monitor run these statements. */
   readonly queue: {
     /** Waits until an event is due or the wait times out. It is null on an engine whose claim waits by itself. */

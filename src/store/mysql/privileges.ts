@@ -1,0 +1,95 @@
+import { ownRole } from '../schema/grants.js'
+import type { PrivilegeAdvisor, PrivilegeContext } from '../shared/privilege-port.js'
+import { single, text } from '../shared/row.js'
+import { roleScope } from './grants.js'
+import { quotedSchema } from './sql-name.js'
+
+/** The user who migrates needs these on the schema. The outbox's routines and triggers later run with them. */
+const schemaPrivileges = {
+  inbox: ['SELECT', 'CREATE', 'ALTER'],
+  outbox: [
+    ...['SELECT', 'INSERT', 'UPDATE', 'DELETE', 'CREATE', 'DROP', 'INDEX', 'ALTER'],
+    ...['EXECUTE', 'CREATE VIEW', 'CREATE ROUTINE', 'ALTER ROUTINE', 'TRIGGER'],
+  ],
+}
+
+interface Account {
+  /** The account as a statement names it. */
+  readonly name: string
+  readonly hasGlobally: (privilege: string) => boolean
+  readonly hasOnSchema: (privilege: string) => boolean
+}
+
+const quoted = (name: string): string => `\`${name.replaceAll('`', '``')}\``
+
+/**
+ * Unlike `information_schema`, `SHOW GRANTS` includes the privileges of the active roles. Grants on a pattern of schemas do not
+ * count, because MySQL stops applying them to a schema once it has the grant that we advise.
+ */
+async function readAccount(context: PrivilegeContext): Promise<Account> {
+  const read = async (sql: string) => (await context.database.execute({ sql, repeatable: true }, context)).rows
+  const me = text(single(await read('SELECT CURRENT_USER() AS me')), 'me')
+  const globally = new Set<string>()
+  const onSchema = new Set<string>()
+  for (const line of (await read('SHOW GRANTS')).flatMap((row) => Object.values(row))) {
+    const [, list, schema, grantOption] =
+      /^GRANT (.+?) ON (?:\*|[`"](.+?)[`"])\.\* TO .*?( WITH GRANT OPTION)?$/.exec(String(line)) ?? []
+    if (list === undefined || (schema !== undefined && schema !== context.schema)) continue
+    const held = schema === undefined ? globally : onSchema
+    for (const privilege of [...list.split(/, ?/), ...(grantOption === undefined ? [] : ['GRANT OPTION'])]) held.add(privilege)
+  }
+
+  const has = (held: ReadonlySet<string>, privilege: string): boolean =>
+    held.has(privilege) || (privilege !== 'GRANT OPTION' && held.has('ALL PRIVILEGES'))
+  const at = me.lastIndexOf('@')
+  return {
+    name: `${quoted(me.slice(0, at))}@${quoted(me.slice(at + 1))}`,
+    hasGlobally: (privilege) => has(globally, privilege),
+    hasOnSchema: (privilege) => has(globally, privilege) || has(onSchema, privilege),
+  }
+}
+
+export const privileges: PrivilegeAdvisor = {
+  async forMigration(context, subject) {
+    const { name, hasGlobally, hasOnSchema } = await readAccount(context)
+    const needed = schemaPrivileges[subject]
+    const missing = needed.filter((privilege) => !hasOnSchema(privilege))
+    const statements: string[] = []
+    const lacksGrantOption = subject === 'outbox' && !hasOnSchema('GRANT OPTION')
+    if (missing.length > 0 || lacksGrantOption) {
+      const list = missing.length === needed.length ? 'ALL' : missing.join(', ') || 'USAGE'
+      statements.push(
+        `GRANT ${list} ON ${quotedSchema(context.schema)}.* TO ${name}${lacksGrantOption ? ' WITH GRANT OPTION' : ''}`,
+      )
+    }
+    const missingGlobally = [
+      ...(hasGlobally('CREATE ROLE') || hasGlobally('CREATE USER') ? [] : ['CREATE ROLE']),
+      ...(hasGlobally('PROCESS') ? [] : ['PROCESS']),
+    ]
+    if (subject === 'outbox' && missingGlobally.length > 0)
+      statements.push(`GRANT ${missingGlobally.join(', ')} ON *.* TO ${name}`)
+    return statements.length === 0 ? undefined : `migrate as an administrator, or let one run: ${statements.join('; ')}`
+  },
+
+  async forRoles(context, sharedRoles) {
+    const { name } = await readAccount(context)
+    const sql = 'SELECT role_name AS name FROM information_schema.enabled_roles'
+    const held = (await context.database.execute({ sql, repeatable: true }, context)).rows.map((row) => text(row, 'name'))
+    const own = (role: string): string => ownRole(role, roleScope(context.schema))
+    const lacking = sharedRoles.filter((role) => !held.includes(own(role)))
+    // A user who has every shared role and is refused all the same has met an outbox that switched them off.
+    const withoutShared = lacking.filter((role) => !held.includes(role))
+    const missing = (withoutShared.length > 0 ? withoutShared : lacking).map((role) => quoted(own(role)))
+    if (missing.length === 0) return undefined
+    return `if the outbox exists, let an administrator run: GRANT ${missing.join(', ')} TO ${name}; SET DEFAULT ROLE ALL TO ${name}`
+  },
+
+  async readLimitations(context) {
+    const { name, hasGlobally } = await readAccount(context)
+    if (hasGlobally('PROCESS')) return []
+    return [
+      'the monitor and outbox doctor list open transactions with the privileges of the user who migrates, and this one may not. ' +
+        `Let an administrator run: GRANT PROCESS ON *.* TO ${name}`,
+    ]
+  },
+}
