@@ -6,7 +6,7 @@ import { OutboxError } from '../src/core/model/errors.js'
 import type { SqlDatabase } from '../src/core/ports/index.js'
 import { systemClock } from '../src/db/shared/system-clock.js'
 import type { JobContext, JobRun } from '../src/runtime/job.js'
-import { logFailure, type JobName } from '../src/runtime/log-failure.js'
+import { createStallLogger, logFailure, type JobName } from '../src/runtime/log-failure.js'
 import { openOutbox, type OutboxHandle } from '../src/runtime/outbox.js'
 import { createPowertoolsTelemetry } from '../src/telemetry/powertools-telemetry.js'
 import { type JobSettings, readDatabaseOptions, readJobSettings } from './handler-settings.js'
@@ -65,7 +65,8 @@ export function createHandler<S extends Settings & typeof databaseSettings, Resu
   const wire = (environment: Environment): Wiring<Result> => {
     const connection = readDatabaseOptions(environment)
     const settings = readJobSettings(definition.settings, environment)
-    const outbox = openOutbox(connection, readJobSettings(databaseSettings, environment))
+    const onStall = handler === 'relay' ? createStallLogger(telemetry, systemClock) : undefined
+    const outbox = openOutbox({ ...connection, onStall }, readJobSettings(databaseSettings, environment))
     const { database, store } = outbox
     return { environment, outbox, run: definition.create({ settings, database, store, telemetry }) }
   }

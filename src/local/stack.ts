@@ -41,6 +41,7 @@ export async function startLocalStack(options: LocalStackOptions = {}): Promise<
   const config = readLocalConfig(options.config)
   const advice = withoutRoutes(config.routing)
   if (advice !== undefined) log(`configuration: ${advice}`)
+  if (config.ignored.length > 0) log(`configuration: the local stack ignores ${config.ignored.join(', ')}`)
   const started: (() => Promise<void>)[] = []
   const stopAll = async () => {
     for (const stop of started.splice(0).reverse()) await stop()

@@ -1,3 +1,4 @@
+import type { Clock } from '../core/model/clock.js'
 import { ConfigurationError, SchemaError, type OutboxError } from '../core/model/errors.js'
 import type { Telemetry } from '../core/ports/index.js'
 
@@ -9,4 +10,20 @@ export function logFailure(telemetry: Pick<Telemetry, 'log'>, job: JobName, erro
   if (error instanceof ConfigurationError) telemetry.log('configuration-error', { setting: error.setting, reason })
   else if (job === 'migrate') telemetry.log('migration-failed', { reason })
   else telemetry.log(error instanceof SchemaError ? 'schema-refused' : 'database-error', { reason })
+}
+
+const STALL_LOG_INTERVAL_MS = 10_000
+
+/** Returns a function that logs why database calls do not get through, without repeating a reason for every attempt. */
+export function createStallLogger(telemetry: Pick<Telemetry, 'log'>, clock: Pick<Clock, 'nowMs'>): (reason: string) => void {
+  const logged = new Set<string>()
+  let sinceMs = -Infinity
+  return (reason) => {
+    if (clock.nowMs() - sinceMs >= STALL_LOG_INTERVAL_MS) {
+      logged.clear()
+      sinceMs = clock.nowMs()
+    }
+    if (!logged.has(reason)) telemetry.log('database-stalled', { reason })
+    logged.add(reason)
+  }
 }

@@ -32,6 +32,11 @@ export const logCatalogue: Readonly<Record<LogMessage, LogDefinition>> = {
     text: 'A database request failed',
     meaning: '`reason` has the error. No event is lost, and the next invocation retries',
   },
+  'database-stalled': {
+    level: 'WARN',
+    text: 'A database request is not getting through',
+    meaning: 'It keeps failing, or has had no response for 3 s, as `reason` explains. The relay goes on trying',
+  },
   'relay-pass-completed': {
     level: 'INFO',
     text: 'Relay pass completed',
@@ -158,11 +163,16 @@ export const logCatalogue: Readonly<Record<LogMessage, LogDefinition>> = {
     meaning: '`url` is the address of its health checks and metrics',
   },
   'process-stopped': { level: 'INFO', text: 'Relay process stopped', meaning: 'It holds no events. The fields are its totals' },
+  'settings-ignored': {
+    level: 'WARN',
+    text: 'Some settings have no effect',
+    meaning: "`reason` names the database URL's parameters, or the file's properties, that a relay process does not use",
+  },
   'configuration-drift': {
     level: 'WARN',
     text: 'The configuration file and the database differ',
     meaning:
-      "A relay process's file, or the deployed stack, does not match the last migration for `destination`, as `problem` explains. This is normal during a rolling deployment",
+      "A relay process's file, or the deployed stack, does not match the last migration, as `problem` explains. `destination` is null if that is about the routes. This is normal during a rolling deployment",
   },
   'unexpected-error': {
     level: 'ERROR',

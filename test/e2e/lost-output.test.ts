@@ -12,8 +12,11 @@ afterAll(() => rmSync(folder, { recursive: true }))
 function shell(script: string): Promise<{ readonly code: unknown; readonly err: string }> {
   const prelude = `set -o pipefail; outbox() { "${process.execPath}" "${bin}" "$@"; }`
   return new Promise((resolve) => {
-    execFile('bash', ['--norc', '-c', `${prelude}; ${script}`], { cwd: folder, env: { PATH: process.env.PATH } }, (error, _, err) =>
-      resolve({ code: error?.code ?? 0, err }),
+    execFile(
+      'bash',
+      ['--norc', '-c', `${prelude}; ${script}`],
+      { cwd: folder, env: { PATH: process.env.PATH } },
+      (error, _, err) => resolve({ code: error?.code ?? 0, err }),
     )
   })
 }

@@ -69,6 +69,7 @@ describe('an embedded relay', () => {
     expect(logs.filter(({ logId }) => logId === 'configuration-drift')).toMatchObject([
       { destination: 'other' },
       { destination: 'hook' },
+      { destination: null },
     ])
     expect(await database.query('SELECT destination FROM outbox.routes')).toEqual([{ destination: 'hook' }])
   })

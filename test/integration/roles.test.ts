@@ -33,7 +33,7 @@ const allowed: Readonly<Record<(typeof roles)[number], readonly string[]>> = {
     'call take_slot',
   ],
   outbox_cleanup: ['SELECT meta', 'call cleanup', 'call record_pass'],
-  outbox_monitor: ['SELECT meta', 'call backlog', 'call horizon_holders'],
+  outbox_monitor: ['SELECT meta', 'SELECT routes', 'SELECT debezium_destinations', 'call backlog', 'call horizon_holders'],
   outbox_operator: [
     'use audit_id_seq',
     'use queue_seq',

@@ -13,8 +13,10 @@ import { kindOf, targetOf } from '../../destinations/kinds.js'
 import type { Terminal } from '../output/terminal.js'
 import { readDatabaseUrl, type ConnectionOptions } from './connection.js'
 
-/** Which outbox it is. Each has a flag of that name, an environment variable, and a property in the file. */
-type Outbox = Partial<Readonly<Record<'clusterArn' | 'secretArn' | 'database' | 'schema' | 'installation', string>>>
+/** Which outbox it is. Each has a flag of that name and a property in the file. */
+type Outbox = Partial<
+  Readonly<Record<'clusterArn' | 'secretArn' | 'database' | 'schema' | 'installation' | 'takeOverFrom', string>>
+>
 
 /** What a migration takes from the configuration file. */
 export interface DeploymentFile {
@@ -49,7 +51,7 @@ export function deploymentParser(
   return (json) => {
     const upgraded = upgradeConfig(json)
     for (const warning of upgraded.warnings) terminal.err(`outbox: ${warning}\n`)
-    const { destinations, routes = [], cluster, schema, installation, source } = parsePartialConfig(upgraded.value)
+    const { destinations, routes = [], cluster, schema, installation, source, takeOverFrom } = parsePartialConfig(upgraded.value)
     if (destinations === undefined) throw new ConfigurationError('destinations', 'destinations is missing. It must be an object')
     // On MySQL the outbox is a database of its own, so a URL may leave out the service's.
     const inFile = { 'cluster.database': inUrl?.[1] === '' ? undefined : cluster?.database, schema, installation }
@@ -64,6 +66,7 @@ export function deploymentParser(
         throw new ConfigurationError(property, `${property} is "${value}", but ${where} is "${given}". They must be the same`)
       outbox[name] = value
     }
+    if (takeOverFrom !== undefined && installation !== undefined) outbox['takeOverFrom'] = flags.takeOverFrom ?? takeOverFrom
     // These two are only defaults, so that the same file serves a local stack, a URL or another database user.
     for (const [name, { env }] of [
       ['clusterArn', databaseSettings.resourceArn],

@@ -30,6 +30,16 @@ export function parsePartialConfig(value: unknown): PartialConfig {
   return config
 }
 
+/** Every way of running a relay uses these properties. */
+const relayProperties = ['installation', 'schema', 'source', 'destinations', 'routes', 'relay', 'retentionDays']
+
+/** Names the properties of a configuration that describe a deployment on AWS. */
+export function findStackProperties(config: PartialConfig): readonly string[] {
+  const given = Object.entries(config).flatMap(([name, value]) => (value === undefined ? [] : [name]))
+  const helpers = config.relay?.maxHelpers === undefined ? [] : ['relay.maxHelpers']
+  return [...given.filter((name) => !relayProperties.includes(name)), ...helpers]
+}
+
 /** Whether the stack creates the destination's resource. */
 export function isCreatedByStack(destination: DestinationConfig): boolean {
   return 'create' in destination && destination.create !== undefined

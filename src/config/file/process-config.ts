@@ -1,10 +1,11 @@
+import type { Route } from '../../core/model/route.js'
 import { type Destination, type DestinationConfig, type Destinations, kindOf } from '../../destinations/kinds.js'
 import { parseSettings } from '../parse.js'
 import { refuse } from '../problem.js'
 import { type ResolvedTuning, resolveTuning } from '../relay-tuning.js'
 import { routing } from '../routing.js'
 import { cleanupSettings } from '../settings.js'
-import { destinationOutput, parsePartialConfig, type PartialConfig } from './parse.js'
+import { destinationOutput, findStackProperties, parsePartialConfig, type PartialConfig } from './parse.js'
 
 /** The settings of the relay, cleanup and monitor in one process, with their defaults filled in. */
 export interface ProcessSettings extends ResolvedTuning {
@@ -12,6 +13,10 @@ export interface ProcessSettings extends ResolvedTuning {
   readonly schema: string
   readonly source: string | null
   readonly destinations: Destinations
+  /** The process only compares these with the database's. */
+  readonly routes: readonly Route[]
+  /** The properties that the file has and the process does not use. `cluster` is among them, although it may connect to that. */
+  readonly stackProperties: readonly string[]
   readonly profile: 'continuous'
   readonly retentionSeconds: number
   readonly cleanupRows: number
@@ -32,7 +37,7 @@ export function parseProcessConfig(value: unknown): ProcessConfig {
   const { installation, destinations, retentionDays, cluster } = config
   if (installation === undefined) return refuse('installation', 'is missing. It must name this outbox, for example "orders"')
   if (destinations === undefined) return refuse('destinations', 'is missing. It must be an object')
-  routing(Object.keys(destinations), config.routes ?? [])
+  const { routes } = routing(Object.keys(destinations), config.routes ?? [])
   const { schema, retentionSeconds, cleanupRows } = cleanupSettings
   const defaults = parseSettings({ schema, retentionSeconds, cleanupRows }, {})
   const settings: ProcessSettings = {
@@ -41,6 +46,8 @@ export function parseProcessConfig(value: unknown): ProcessConfig {
     schema: config.schema ?? defaults.schema,
     source: config.source ?? null,
     destinations: Object.fromEntries(Object.entries(destinations).map(([name, one]) => [name, existingDestination(name, one)])),
+    routes,
+    stackProperties: findStackProperties(config),
     profile: 'continuous',
     retentionSeconds: retentionDays === undefined ? defaults.retentionSeconds : Math.round(retentionDays * 86_400),
     cleanupRows: defaults.cleanupRows,

@@ -1,12 +1,13 @@
 import { ExecuteStatementCommand, type ExecuteStatementCommandOutput, type RDSDataClient } from '@aws-sdk/client-rds-data'
 import type { Clock, Random } from '../../core/model/clock.js'
-import { deadlineAfter, type Deadline } from '../../core/model/deadline.js'
+import type { Deadline } from '../../core/model/deadline.js'
 import type { SqlFailureKind } from '../../core/model/errors.js'
 import type { SqlCallOptions, SqlResult, SqlStatement } from '../../core/ports/index.js'
 import { requireSingleAttempt } from './client.js'
 import type { Target } from './advice.js'
 import { classifyFailure } from './classify.js'
 import { encodeParameters } from './parameters.js'
+import { type CommonDatabaseOptions, deadlineOfCall } from '../shared/handle.js'
 import { callWithRetries, transientFailures, type Sent } from '../shared/retry.js'
 import { decodeRows } from './rows.js'
 
@@ -32,17 +33,12 @@ export interface Connection {
   serverVersion(options?: SqlCallOptions): Promise<string>
 }
 
-interface ConnectionOptions {
+interface ConnectionOptions extends CommonDatabaseOptions {
   readonly clock: Clock
   readonly random: Random
-  readonly defaultDeadlineMs: number
 }
 
-export function connect(
-  client: RDSDataClient,
-  target: Target,
-  { clock, random, defaultDeadlineMs }: ConnectionOptions,
-): Connection {
+export function connect(client: RDSDataClient, target: Target, { clock, random, ...common }: ConnectionOptions): Connection {
   const { database, ...arns } = target
 
   const send: Connection['send'] = async (call, { retryOn, deadline }) => {
@@ -50,10 +46,11 @@ export function connect(
     return callWithRetries(call, {
       clock,
       random,
-      deadline: deadline ?? deadlineAfter(clock, defaultDeadlineMs),
+      deadline: deadlineOfCall(clock, deadline, common),
       retryOn,
       attemptTimeoutMs,
       classify: (thrown) => classifyFailure(thrown, target),
+      onStall: common.onStall,
     })
   }
 

@@ -4,12 +4,13 @@ import { SqlError } from '../../core/model/errors.js'
 import type { SqlCallOptions, SqlDatabase } from '../../core/ports/index.js'
 import { createRdsDataClient } from './client.js'
 import { connect } from './connection.js'
+import type { CommonDatabaseOptions } from '../shared/handle.js'
 import { failuresWithoutEffect, transientFailures } from '../shared/retry.js'
 import { systemClock, systemRandom } from '../shared/system-clock.js'
 import { joinTransaction, type DataApiTransaction } from './transaction.js'
 import { runUnitOfWork, type UnitOfWorkOptions } from './unit-of-work.js'
 
-export interface DataApiDatabaseOptions {
+export interface DataApiDatabaseOptions extends CommonDatabaseOptions {
   /** The default is `createRdsDataClient()`. A client that has the SDK's retries enabled is rejected. */
   readonly client?: RDSDataClient | undefined
   /** ARN of the Aurora cluster; its Data API must be enabled. */
@@ -18,8 +19,6 @@ export interface DataApiDatabaseOptions {
   readonly secretArn: string
   /** Name of the database in the cluster. */
   readonly database: string
-  /** The timeout of a call that has no deadline of its own, including retries. The default is 60,000. */
-  readonly defaultDeadlineMs?: number | undefined
   /** For tests. Default: the system's. */
   readonly clock?: Clock | undefined
   /** For tests. Default: the system's. */
@@ -60,7 +59,9 @@ export function createDataApiDatabase(options: DataApiDatabaseOptions): DataApiD
     {
       clock: options.clock ?? systemClock,
       random: options.random ?? systemRandom,
-      defaultDeadlineMs: options.defaultDeadlineMs ?? 60_000,
+      defaultDeadlineMs: options.defaultDeadlineMs,
+      maxCallMs: options.maxCallMs,
+      onStall: options.onStall,
     },
   )
 

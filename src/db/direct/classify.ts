@@ -78,7 +78,7 @@ export function classifyConnectFailure(thrown: unknown, target: Target): Failure
     return refuseDatabase(`check the database name "${url.database}"`)
   }
   if (codes.sqlState === '42501' || codes.errorNumber === DATABASE_ACCESS_DENIED) {
-    const alternative = url.engine === 'mysql' ? ', or leave the database out of the URL' : ''
+    const alternative = url.engine === 'mysql' ? ', or leave the database out of the URL' : ' (GRANT CONNECT ON DATABASE)'
     return refuseDatabase(`check the database name "${url.database}", and that the user may connect to it${alternative}`)
   }
   if (!(thrown instanceof ServerError)) {
@@ -97,7 +97,7 @@ export function classifyStatementFailure(thrown: unknown, { url, credentials }: 
     return failure(
       ['rolled-back', 'backoff'],
       details,
-      `check that ${url.host} is the writer, and that the user is not read-only`,
+      `check that ${url.host} is the writer, and that the user is not read-only. Some providers also make a database read-only when its disk is full`,
     )
   }
   if (thrown.codes.errorNumber === PACKET_TOO_LARGE) return failure(['permanent', 'never'], details, 'raise max_allowed_packet')

@@ -1,7 +1,7 @@
-import { deadlineAfter, type Deadline } from '../../core/model/deadline.js'
+import type { Deadline } from '../../core/model/deadline.js'
 import type { SqlFailureKind } from '../../core/model/errors.js'
 import type { SqlCallOptions } from '../../core/ports/index.js'
-import type { DatabaseHandle } from '../shared/handle.js'
+import { type DatabaseHandle, deadlineOfCall } from '../shared/handle.js'
 import { callWithRetries, failuresWithoutEffect, transientFailures, type RetryOptions } from '../shared/retry.js'
 import { systemClock, systemRandom } from '../shared/system-clock.js'
 import { ATTEMPT_TIMEOUT_MS, createConnector, failureOf } from './connector.js'
@@ -16,8 +16,7 @@ export function openDirect(options: DirectOptions, drivers: DriverLoaders): Data
   const url = parseDatabaseUrl(options.url)
   const connector = createConnector({ url, credentials: createCredentials(url, options.secretArn) }, drivers[url.engine])
 
-  const deadlineOf = (call: SqlCallOptions | undefined): Deadline =>
-    call?.deadline ?? deadlineAfter(systemClock, options.defaultDeadlineMs ?? 60_000)
+  const deadlineOf = (call: SqlCallOptions | undefined): Deadline => deadlineOfCall(systemClock, call?.deadline, options)
   const retrying = (retryOn: readonly SqlFailureKind[], call: SqlCallOptions | undefined): RetryOptions => ({
     clock: systemClock,
     random: systemRandom,
@@ -25,6 +24,7 @@ export function openDirect(options: DirectOptions, drivers: DriverLoaders): Data
     retryOn,
     attemptTimeoutMs: ATTEMPT_TIMEOUT_MS,
     classify: failureOf,
+    onStall: options.onStall,
   })
 
   const execute: DatabaseHandle['execute'] = async (statement, call) => {

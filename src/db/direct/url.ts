@@ -75,6 +75,8 @@ export function parseDatabaseUrl(url: string, setting = 'the database URL'): Dat
   const password = parameters.take('password') ?? decode(parts['password'])
   const authority = `${user === '' ? '' : `${encodeURIComponent(user)}@`}${isSocket ? encodeURIComponent(address) : address}`
   const security = parseSecurity(parameters, host, refuse)
+  // The MySQL driver always does what this parameter of JDBC allows.
+  if (parameters.find('allowpublickeyretrieval')?.value === 'true') parameters.take('allowpublickeyretrieval')
   const options = engine === 'postgres' ? parameters.take('options') : undefined
   return {
     engine,

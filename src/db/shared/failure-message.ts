@@ -13,9 +13,14 @@ const postgresStateByNumber: Readonly<Record<number, string>> = {
   ...{ 1142: '42501', 1143: '42501', 1370: '42501' },
 }
 
+const freeDiskSpace = "free space on the database's disk, or enlarge it"
+
 /** These MySQL errors have a SQLSTATE that is too general to identify the cause. */
 const adviceByNumber: Readonly<Record<number, string>> = {
+  1021: freeDiskSpace,
+  1114: freeDiskSpace,
   1175: 'set sql_safe_updates to 0 in the parameter group',
+  1227: "grant that privilege ON *.*. The outbox's routines run as the user who migrated, so it is that user who needs it",
   1792: 'set transaction_read_only to 0 in the parameter group',
   3024: 'raise max_execution_time in the parameter group, or set it to 0',
 }
@@ -60,6 +65,8 @@ export function adviceForServerError(
     case '28P01':
     case '28000':
       return `check user and password in ${target.credentialSource}`
+    case '53100':
+      return freeDiskSpace
     case '3D000':
       return `check the database name "${target.database}"`
     default:

@@ -8,6 +8,12 @@ const resumingStepMs = 1_000
 /** The four attempts are 0.5-1 s, 1-2 s and 2-4 s apart. */
 const brieflyAttempts = 4
 const brieflyBaseMs = 1_000
+/** A deadlock or one lost connection is over sooner. With the backoff above, a lasting failure is reported within about 3 s. */
+const stalledAfterFailingMs = 1_000
+const stalledAfterSilenceMs = 3_000
+const silence =
+  `no response within ${stalledAfterSilenceMs / 1000} s; ` +
+  'the database may be unreachable, overloaded, waiting for a lock or out of disk space'
 
 /** These failures leave nothing in the database, so any statement outside a transaction may be retried after them. */
 export const failuresWithoutEffect: readonly SqlFailureKind[] = ['not-executed', 'rolled-back']
@@ -38,6 +44,8 @@ export interface RetryOptions {
   readonly attemptTimeoutMs: number
   /** Translates an error of the connection's client library. */
   readonly classify: (thrown: unknown) => Failure
+  /** Receives the reason while a call keeps failing or gets no response. */
+  readonly onStall?: ((reason: string) => void) | undefined
 }
 
 export interface Sent<Answer> {
@@ -55,6 +63,7 @@ export async function callWithRetries<Answer>(
   options: RetryOptions,
 ): Promise<Sent<Answer>> {
   const { clock, random, deadline, retryOn, classify } = options
+  const startedMs = clock.nowMs()
   let repeated = false
   // These are counted separately, so that a password that was rotated during an outage is still read again.
   let briefFailures = 0
@@ -71,6 +80,8 @@ export async function callWithRetries<Answer>(
         (pace !== 'briefly' || briefFailures < brieflyAttempts) &&
         waitMs < deadline.remainingMs()
       if (!shouldRetry) throw repeated ? asAmbiguous(error) : error
+      // A cluster that pauses is meant to resume.
+      if (pace !== 'resuming' && clock.nowMs() - startedMs >= stalledAfterFailingMs) options.onStall?.(error.message)
       repeated ||= error.kind === 'ambiguous'
       await clock.sleep(waitMs)
     }
@@ -100,13 +111,21 @@ function delayMs(pace: Pace, attempt: number, random: Random): number {
 
 async function withinDeadline<Answer>(
   call: (signal: AbortSignal) => Promise<Answer>,
-  { clock, deadline, attemptTimeoutMs }: RetryOptions,
+  { clock, deadline, attemptTimeoutMs, onStall }: RetryOptions,
 ): Promise<Answer> {
   const request = new AbortController()
   const answered = new AbortController()
-  void clock.sleep(Math.min(attemptTimeoutMs, deadline.remainingMs()), answered.signal).then(() => {
-    if (!answered.signal.aborted) request.abort()
-  })
+  const isAnsweredWithin = (ms: number): Promise<boolean> => clock.sleep(ms, answered.signal).then(() => answered.signal.aborted)
+  const watch = async (): Promise<void> => {
+    let timeoutMs = Math.min(attemptTimeoutMs, deadline.remainingMs())
+    if (onStall !== undefined && timeoutMs > stalledAfterSilenceMs) {
+      if (await isAnsweredWithin(stalledAfterSilenceMs)) return
+      onStall(silence)
+      timeoutMs -= stalledAfterSilenceMs
+    }
+    if (!(await isAnsweredWithin(timeoutMs))) request.abort()
+  }
+  void watch()
   try {
     return await call(request.signal)
   } finally {

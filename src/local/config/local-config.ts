@@ -1,4 +1,4 @@
-import { parsePartialConfig, type PartialConfig, type StackConfig } from '../../config/file/parse.js'
+import { findStackProperties, parsePartialConfig, type PartialConfig, type StackConfig } from '../../config/file/parse.js'
 import { useConfigFile } from '../../config/file/read.js'
 import { resolveTuning, type ResolvedTuning } from '../../config/relay-tuning.js'
 import { routing } from '../../config/routing.js'
@@ -15,6 +15,8 @@ export interface LocalConfig {
   readonly source: string | undefined
   readonly relay: ResolvedTuning
   readonly retentionSeconds: number | undefined
+  /** The properties that only a deployment uses. */
+  readonly ignored: readonly string[]
 }
 
 /** Four destinations. Everything goes to `bus`, unless a row names another one. */
@@ -48,5 +50,6 @@ function localConfig(json: unknown): LocalConfig {
     source: config.source ?? config.installation,
     relay: resolveTuning(config.relay ?? {}),
     retentionSeconds: retentionDays === undefined ? undefined : Math.round(retentionDays * 86_400),
+    ignored: findStackProperties(config),
   }
 }

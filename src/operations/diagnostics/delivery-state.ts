@@ -8,6 +8,7 @@ import { createOutboxStore } from '../../store/queue/outbox-store.js'
 import { type OperatorPause, readOperatorPauses } from '../../store/queue/pause.js'
 import { readGroups } from '../../store/queries/queued-groups.js'
 import { readHeartbeats, type Heartbeats } from '../../store/queries/heartbeats.js'
+import { isServerReadOnly } from '../../store/queries/read-only.js'
 import { readSlotUse, type SlotUse } from '../../store/queries/slots.js'
 import { readTraffic, type Traffic } from '../../store/queries/traffic.js'
 import { nullIfUnreadable } from './unreadable.js'
@@ -15,6 +16,8 @@ import { nullIfUnreadable } from './unreadable.js'
 /** Holds everything that the delivery diagnostics read from the database. */
 export interface DeliveryState {
   readonly nowMs: number
+  /** This is present only if the server refuses all writes, as a replica does. */
+  readonly readOnly?: true
   readonly destinations: readonly Backlog[]
   readonly pauses: readonly OperatorPause[]
   readonly life: Readonly<Record<Pass['kind'], Heartbeats>>
@@ -47,6 +50,7 @@ export async function readDeliveryState(database: SqlDatabase, schema: string): 
     scaling: await readSlotUse(database, schema).catch(nullIfUnreadable),
     horizonHolders: await store.horizonHolders(reportedHorizonAge).catch(nullIfUnreadable),
     life: await readHeartbeats(database, schema),
+    ...((await isServerReadOnly(database)) && { readOnly: true }),
     nowMs: await databaseNowMs(database),
   }
 }

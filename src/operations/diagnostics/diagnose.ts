@@ -4,11 +4,12 @@ import { affectedBy, diagnoseDestination, isWaiting } from './destination.js'
 import type { Diagnostic } from './diagnostic.js'
 import { diagnoseCleanup, diagnoseRelay } from './heartbeats.js'
 import { diagnoseReplicationSlot } from './replication-slot.js'
+import { explainStall } from './stalled.js'
 
 /** Lists what is wrong with deliveries: one diagnostic for each cause, however many events it holds up. */
 export function diagnose(state: DeliveryState): readonly Diagnostic[] {
   const relay = diagnoseRelay(state.life.relay, state.nowMs)
-  return [
+  const found = [
     relay && withWaitingEvents(relay, state),
     diagnoseRestarts(state),
     diagnoseCleanup(state.life, state.nowMs),
@@ -19,6 +20,7 @@ export function diagnose(state: DeliveryState): readonly Diagnostic[] {
       // Without a working relay, a backlog is a symptom and not a cause.
       .filter(({ cause }) => relay === null || (cause !== 'backlog-late' && cause !== 'backlog-growing')),
   ].filter((diagnostic) => diagnostic !== null)
+  return explainStall(found, state)
 }
 
 function diagnoseRestarts({ scaling }: DeliveryState): Diagnostic | null {

@@ -47,9 +47,11 @@ export type Bottleneck =
   | { readonly kind: 'hot-key'; readonly orderingKey: string }
   | { readonly kind: 'destination' | 'relay'; readonly requestMs: number }
   | { readonly kind: 'unknown' }
+  | { readonly kind: 'stalled' }
 
 type Finding =
   | { readonly cause: 'relay-not-running' | 'relay-failing' | 'cleanup-not-running'; readonly lastEndedMs: number | null }
+  | { readonly cause: 'database-read-only' }
   | { readonly cause: 'relay-crash-loop'; readonly restarts: number }
   | { readonly cause: 'cleanup-behind'; readonly pass: NonNullable<Heartbeats['ended']> }
   | { readonly cause: 'horizon-held'; readonly holder: HorizonHolder; readonly others: number }

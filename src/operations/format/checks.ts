@@ -33,6 +33,7 @@ export interface Check {
 const checkNames = {
   'relay-not-running': 'relay',
   'relay-failing': 'relay',
+  'database-read-only': 'relay',
   'relay-crash-loop': 'relay',
   'cleanup-not-running': 'cleanup',
   'cleanup-behind': 'cleanup',

@@ -34,6 +34,11 @@ export function describeDiagnostic(diagnostic: Diagnostic, nowMs: number): Diagn
         title: `${lastEnded('relay pass', diagnostic.lastEndedMs, nowMs)}, and later passes did not finish`,
         advice: "check the relay's log for errors, timeouts and out-of-memory crashes",
       }
+    case 'database-read-only':
+      return {
+        title: 'this server is a replica or is read-only, so no relay can work on it',
+        advice: 'connect the relay and this command to the writer. If this is the writer, check that its disk is not full',
+      }
     case 'relay-crash-loop':
       return {
         title: `the relay was restarted ${diagnostic.restarts} times in the last 5 minutes, which is the limit`,
@@ -147,6 +152,8 @@ function adviseOn(bottleneck: Bottleneck): string {
       return `the destination is slow, with a latency of ${bottleneck.requestMs} ms a request: raise relay.requestsInFlight, then run more relays`
     case 'relay':
       return `the destination answers in ${bottleneck.requestMs} ms, so give the relay more CPU (on Lambda, raise relayMemory), then run more relays`
+    case 'stalled':
+      return "nothing was delivered in the last minute: check the relay's log, and that the database's disk is not full"
     case 'unknown':
       return 'run more relays, or look again when the next relay pass has measured whether the destination is slow'
   }

@@ -1,5 +1,11 @@
+import { debeziumSettingsOf } from '../../config/destinations.js'
+import type { ProcessSettings } from '../../config/file/process-config.js'
 import type { Backlog } from '../../core/model/backlog.js'
+import { destinationsOf, type Route } from '../../core/model/route.js'
 import { type Destinations, targetOf } from '../../destinations/kinds.js'
+import type { RecordedRouting } from '../../store/queries/recorded-routing.js'
+
+const MIGRATE = 'If this file is current, run "outbox migrate --config" with it'
 
 /** Compares a process's destinations with those that the last migration recorded. Returns the differences by destination. */
 export function findDrift(
@@ -12,8 +18,7 @@ export function findDrift(
   const drift = new Map<string, string>()
   for (const [name, destination] of Object.entries(destinations)) {
     const [target, ownTarget] = [recorded.get(name), targetOf(destination)]
-    if (target === undefined)
-      drift.set(name, 'the database does not have it. If this file is current, run "outbox migrate --config" with it')
+    if (target === undefined) drift.set(name, `the database does not have it. ${MIGRATE}`)
     else if (target !== null && target !== ownTarget)
       drift.set(name, `this process delivers to ${ownTarget}, but the database records ${target}`)
   }
@@ -21,4 +26,52 @@ export function findDrift(
     if (!Object.hasOwn(destinations, name)) drift.set(name, 'this process does not have it, so its events wait for another relay')
   }
   return drift
+}
+
+export interface RoutingDifference {
+  /** This is null for a difference in the routes. */
+  readonly destination: string | null
+  readonly problem: string
+}
+
+/**
+ * Compares the settings that only the database applies. Of the routes it names the first that differs, because one more route
+ * shifts all later ones.
+ *
+ * @param recorded - null if the database user may not read them
+ */
+export function findRoutingDrift(
+  { routes, destinations, source, installation }: Pick<ProcessSettings, 'routes' | 'destinations' | 'source' | 'installation'>,
+  recorded: RecordedRouting | null,
+): readonly RoutingDifference[] {
+  if (recorded === null) {
+    return [
+      { destination: null, problem: 'the routes cannot be compared: this user lacks SELECT on routes or debezium_destinations' },
+    ]
+  }
+  const differences: RoutingDifference[] = []
+  const compare = (destination: string | null, subject: string, inFile: string, inDatabase: string): boolean => {
+    if (inFile === inDatabase) return false
+    const problem = `${subject} is ${inFile} in this file, but the database applies ${inDatabase}. ${MIGRATE}`
+    differences.push({ destination, problem })
+    return true
+  }
+
+  for (let index = 0; index < Math.max(routes.length, recorded.routes.length); index++) {
+    if (compare(null, `routes[${index}]`, describeRoute(routes[index]), describeRoute(recorded.routes[index]))) break
+  }
+  for (const { name, format, maxBytes } of debeziumSettingsOf(destinations)) {
+    const handOver = recorded.handOvers.find((one) => one.name === name)
+    if (handOver === undefined) continue
+    compare(name, 'format', format, handOver.source === null ? 'raw' : 'cloudevents')
+    compare(name, 'maxBytes', String(maxBytes), String(handOver.maxBytes))
+    if (format !== 'raw' && handOver.source !== null) compare(name, 'source', source ?? installation, handOver.source)
+  }
+  return differences
+}
+
+function describeRoute(route: Route | undefined): string {
+  if (route === undefined) return 'no route'
+  const destinations = [...new Set(destinationsOf(route))].toSorted().join(', ')
+  return `${JSON.stringify(route.eventType)} to ${destinations}${route.onFailure === 'skip' ? ' with onFailure "skip"' : ''}`
 }

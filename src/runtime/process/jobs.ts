@@ -1,23 +1,31 @@
 import { longestRequestTimeoutMs } from '../../config/destinations.js'
 import type { ProcessSettings } from '../../config/file/process-config.js'
 import type { Backlog } from '../../core/model/backlog.js'
+import { databaseRoles } from '../../core/model/database-user.js'
 import { type Deadline, deadlineAfter, unlessStopped } from '../../core/model/deadline.js'
+import { SqlError } from '../../core/model/errors.js'
 import type { DatabaseOptions } from '../../db/open-database.js'
 import { systemClock, systemRandom } from '../../db/shared/system-clock.js'
 import { preflightDestinations } from '../../destinations/publishers.js'
+import { explainMissingRoles } from '../../store/queries/privilege-advice.js'
+import { readRecordedRouting, type RecordedRouting } from '../../store/queries/recorded-routing.js'
+import { isPermissionDenied } from '../../store/shared/check-schema.js'
 import { createCleanup } from '../cleanup.js'
 import type { JobRun } from '../job.js'
 import { createMonitor } from '../monitor.js'
 import { openOutbox, type OutboxHandle } from '../outbox.js'
 import { createRelay } from '../relay.js'
-import { findDrift } from './drift.js'
+import { findDrift, findRoutingDrift } from './drift.js'
 import { Health } from './health.js'
+import { countWaiting, isWorthWaiting, type Leftovers } from './leftovers.js'
 import type { ProcessTelemetry } from './telemetry.js'
 
 const CLEANUP_TIMEOUT_MS = 300_000
 /** A relay that keeps running reports an unreachable database after this time, and then tries again. */
 const CONNECT_TIMEOUT_MS = 10_000
 const SETTLE_MS = 5000
+/** A single run looks this often for events that another relay held. */
+const RECHECK_MS = 1000
 
 export interface ProcessSignals {
   /** No work starts after this signal. */
@@ -34,8 +42,10 @@ export class ProcessJobs {
   readonly #outbox: OutboxHandle
   readonly #relay: ReturnType<typeof createRelay>
   readonly #timeoutMs: number
-  #backlogs: readonly Backlog[] = []
-  #drift: ReadonlyMap<string, string> = new Map()
+  /** The time at which a single run began. */
+  #drainStartedMs: number | undefined
+  #leftovers: Leftovers = { backlogs: [], runSeconds: Infinity }
+  #drift: ReadonlySet<string> = new Set()
 
   constructor(
     connection: DatabaseOptions,
@@ -49,11 +59,9 @@ export class ProcessJobs {
     this.#timeoutMs = connection.defaultDeadlineMs ?? 60_000
   }
 
-  /** Events that are merely due do not count, because they may be new or in flight at another relay. */
+  /** Counts the undelivered events at the monitor's last measurement. */
   get waiting(): number {
-    return this.#backlogs
-      .filter(({ configured, destination }) => !configured || Object.hasOwn(this.settings.destinations, destination))
-      .reduce((sum, { configured, paused, due, retrying }) => sum + (configured && paused === null ? retrying : due), 0)
+    return countWaiting(this.#leftovers)
   }
 
   /** Throws if a destination cannot work in this process. It does not use the network. */
@@ -68,14 +76,20 @@ export class ProcessJobs {
     await this.#pass({ drain: false })
   }
 
-  /** Runs relay passes until one ends early, which means that nothing is due. */
+  /**
+   * Delivers what is due. It waits, up to the timeout, for events that another relay holds, because that relay may have crashed.
+   */
   async drain(): Promise<void> {
-    let endOfPass: Deadline
-    do {
-      await this.#requireSchema()
-      endOfPass = deadlineAfter(systemClock, this.settings.passSeconds * 1000)
-      await this.#pass({ drain: true })
-    } while (endOfPass.remainingMs() <= 0)
+    this.#drainStartedMs = systemClock.nowMs()
+    await this.#passUntilIdle()
+    const patience = deadlineAfter(systemClock, this.#timeoutMs)
+    while (patience.remainingMs() > 0) {
+      const runSeconds = this.#runSeconds()
+      const backlogs = this.#served(await this.#outbox.store.backlog(this.#newRun(this.#timeoutMs)))
+      if (!isWorthWaiting({ backlogs, runSeconds })) return
+      await systemClock.sleep(RECHECK_MS, this.signals.stop)
+      await this.#passUntilIdle()
+    }
   }
 
   /** Runs cleanup passes until no event is past retention. */
@@ -92,20 +106,60 @@ export class ProcessJobs {
   /** Measures the backlog, and logs each new difference between the configuration and the database. */
   async monitor(): Promise<void> {
     const { settings } = this
+    const runSeconds = this.#runSeconds()
     const backlogs = await this.telemetry.replaceGauges('monitor', async (telemetry) => {
       await this.#requireSchema()
       return createMonitor({ ...this.#outbox, settings, telemetry })(this.#newRun(this.#timeoutMs))
     })
-    const drift = findDrift(settings.destinations, backlogs)
-    for (const [destination, problem] of drift) {
-      if (this.#drift.get(destination) !== problem) this.telemetry.log('configuration-drift', { destination, problem })
+    this.#leftovers = { runSeconds, backlogs: this.#served(backlogs) }
+    const differences = [
+      ...[...findDrift(settings.destinations, backlogs)].map(([destination, problem]) => ({ destination, problem })),
+      ...findRoutingDrift(settings, await this.#readRouting()),
+    ]
+    for (const difference of differences) {
+      if (!this.#drift.has(JSON.stringify(difference))) this.telemetry.log('configuration-drift', { ...difference })
     }
-    this.#drift = drift
-    this.#backlogs = backlogs
+    this.#drift = new Set(differences.map((difference) => JSON.stringify(difference)))
+  }
+
+  /** Throws the error of a job again, with the statement that grants the roles that the database user lacks. */
+  explain(error: unknown): Promise<never> {
+    const { deadline } = this.#newRun(CONNECT_TIMEOUT_MS)
+    const roles = [databaseRoles.relay, databaseRoles.cleanup, databaseRoles.monitor]
+    return explainMissingRoles(error, { database: this.#outbox.database, schema: this.settings.schema, deadline }, roles)
   }
 
   close(): Promise<void> {
     return this.#outbox.database.close()
+  }
+
+  /** A pass that ends early has found nothing due. */
+  async #passUntilIdle(): Promise<void> {
+    let endOfPass: Deadline
+    do {
+      await this.#requireSchema()
+      endOfPass = deadlineAfter(systemClock, this.settings.passSeconds * 1000)
+      await this.#pass({ drain: true })
+    } while (endOfPass.remainingMs() <= 0)
+  }
+
+  #runSeconds(): number {
+    return (systemClock.nowMs() - (this.#drainStartedMs ?? -Infinity)) / 1000
+  }
+
+  /** Leaves out the destinations of other relays. */
+  #served(backlogs: readonly Backlog[]): readonly Backlog[] {
+    return backlogs.filter(({ configured, destination }) => !configured || Object.hasOwn(this.settings.destinations, destination))
+  }
+
+  /** Returns null for a user whose role is not one of ours, and may not read the routes. */
+  async #readRouting(): Promise<RecordedRouting | null> {
+    try {
+      return await readRecordedRouting(this.#outbox.database, this.settings.schema, this.#newRun(this.#timeoutMs))
+    } catch (error) {
+      if (error instanceof SqlError && isPermissionDenied(error)) return null
+      throw error
+    }
   }
 
   async #pass({ drain }: { readonly drain: boolean }): Promise<void> {

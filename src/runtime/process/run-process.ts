@@ -3,8 +3,10 @@ import type { ProcessSettings } from '../../config/file/process-config.js'
 import { ConfigurationError, OutboxError, SchemaError, SqlError } from '../../core/model/errors.js'
 import { relayVersion } from '../../core/model/version.js'
 import { CredentialsRefusedError } from '../../db/direct/credentials.js'
+import { parseDatabaseUrl } from '../../db/direct/url.js'
 import type { DatabaseOptions } from '../../db/open-database.js'
 import { systemClock } from '../../db/shared/system-clock.js'
+import { createStallLogger } from '../log-failure.js'
 import type { ProcessOptions, RunRelayResult } from './contract.js'
 import { type HttpReply, type HttpServer, metricsReply, serveHttp } from './http-server.js'
 import { ProcessJobs } from './jobs.js'
@@ -28,12 +30,16 @@ export async function runProcess(
   const closed = new AbortController()
   const stop = signal === undefined ? closed.signal : AbortSignal.any([signal, closed.signal])
   const telemetry = new ProcessTelemetry(settings, options.log)
-  const jobs = new ProcessJobs(connection, settings, telemetry, { stop, closed: closed.signal })
+  const onStall = createStallLogger(telemetry, systemClock)
+  // A relay that keeps running must not give up a settlement early, because its events would be delivered twice.
+  const maxCallMs = options.once === true ? connection.defaultDeadlineMs : undefined
+  const jobs = new ProcessJobs({ ...connection, onStall, maxCallMs }, settings, telemetry, { stop, closed: closed.signal })
   let server: HttpServer | undefined
   try {
     await jobs.preflight()
     server = await serveEndpoints(jobs, telemetry, options)
     telemetry.log('process-started', { version: relayVersion, schema: settings.schema, url: server?.url ?? null })
+    for (const reason of describeIgnoredSettings(connection, settings)) telemetry.log('settings-ignored', { reason })
     if (!stop.aborted) {
       await Promise.race([once(stop, 'abort'), options.once === true ? runOnce(jobs) : runForever(jobs, telemetry, stop)])
     }
@@ -51,10 +57,21 @@ export async function runProcess(
   }
 }
 
+function describeIgnoredSettings(connection: DatabaseOptions, { stackProperties }: ProcessSettings): readonly string[] {
+  const inUrl = connection.kind === 'direct' ? parseDatabaseUrl(connection.url).warning : undefined
+  const names = stackProperties.filter((name) => name !== 'cluster' || connection.kind === 'direct')
+  const inFile = names.length === 0 ? undefined : `this process ignores these properties of its file: ${names.join(', ')}`
+  return [inUrl, inFile].filter((reason) => reason !== undefined)
+}
+
 async function runOnce(jobs: ProcessJobs): Promise<void> {
-  await jobs.drain()
-  await jobs.monitor()
-  await jobs.cleanup()
+  try {
+    await jobs.drain()
+    await jobs.monitor()
+    await jobs.cleanup()
+  } catch (error) {
+    await jobs.explain(error)
+  }
 }
 
 /** A mistake at the start ends the process, so that its deployment fails. After that, every failure is logged and retried. */
@@ -63,7 +80,7 @@ async function runForever(jobs: ProcessJobs, telemetry: ProcessTelemetry, stop: 
   const repeat = async (job: 'relay' | 'monitor' | 'cleanup', intervalMs: number): Promise<void> => {
     while (isRunning()) {
       try {
-        await jobs[job]()
+        await jobs[job]().catch((error: unknown) => jobs.explain(error))
         await systemClock.sleep(intervalMs, stop)
       } catch (error) {
         if (!isRunning()) return

@@ -10,4 +10,8 @@ GRANT SELECT ON outbox.events TO outbox_relay
 //
 GRANT SELECT ON outbox.backlog TO outbox_monitor, outbox_operator
 //
+GRANT SELECT ON outbox.routes TO outbox_monitor
+//
+GRANT SELECT ON outbox.debezium_destinations TO outbox_monitor
+//
 GRANT SELECT ON outbox.* TO outbox_operator

@@ -140,6 +140,17 @@ test.each([
   ])
 })
 
+test('a backlog that no relay can work on is not blamed on capacity', () => {
+  const causes = [{ ...cause, events: 4000 }]
+  expect(problems({ causes, traffic: traffic(1200, 800), readOnly: true })).toEqual([
+    expect.stringMatching(/^relay problem: this server is a replica or is read-only.*its disk is not full$/),
+  ])
+  expect(problems({ causes, traffic: traffic(1200, 0) })).toEqual([
+    expect.stringMatching(/required: nothing was delivered in the last minute: .* disk is not full$/),
+  ])
+  expect(problems({ readOnly: true })).toEqual([])
+})
+
 test('a suggested command names a non-default schema, so that it cannot change another outbox', () => {
   const [problem] = problems({ destinations: [{ ...up, paused: accessDenied }] }, 'billing')
   expect(problem).toContain('outbox send --destination orders --status pending --reason "..." --schema billing')

@@ -1,0 +1,55 @@
+import type { Route } from '../../core/model/route.js'
+import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
+import { engineOf } from '../engine.js'
+import { boolean, integer, text, textOrNull } from '../shared/row.js'
+
+/** The settings with which writers hand events to Debezium. */
+export interface RecordedHandOver {
+  readonly name: string
+  /** This is null for the format `raw`. */
+  readonly source: string | null
+  readonly maxBytes: number
+}
+
+/** What the last migration recorded beside the destinations. */
+export interface RecordedRouting {
+  readonly routes: readonly Route[]
+  readonly handOvers: readonly RecordedHandOver[]
+}
+
+/** Reads the routes and Debezium's settings. The monitor's role may do that. */
+export async function readRecordedRouting(
+  executor: SqlExecutor,
+  schema: string,
+  options?: SqlCallOptions,
+): Promise<RecordedRouting> {
+  const outbox = (await engineOf(executor, options)).quoted(schema)
+  const routesSql = `SELECT place, event_type, destination, skips
+    FROM ${outbox}.routes
+    ORDER BY place, destination`
+  const routes = new Map<number, Route & { readonly to: readonly string[] }>()
+  for (const row of (await executor.execute({ sql: routesSql, repeatable: true }, options)).rows) {
+    const place = integer(row, 'place')
+    routes.set(place, {
+      eventType: globOf(text(row, 'event_type')),
+      to: [...(routes.get(place)?.to ?? []), text(row, 'destination')],
+      onFailure: boolean(row, 'skips') ? 'skip' : 'block',
+    })
+  }
+
+  const handOversSql = `SELECT name, source, max_bytes FROM ${outbox}.debezium_destinations`
+  const { rows } = await executor.execute({ sql: handOversSql, repeatable: true }, options)
+  return {
+    routes: [...routes.values()],
+    handOvers: rows.map((row) => ({
+      name: text(row, 'name'),
+      source: textOrNull(row, 'source'),
+      maxBytes: integer(row, 'max_bytes'),
+    })),
+  }
+}
+
+/** Converts a LIKE pattern back to the glob that it was made from. */
+function globOf(pattern: string): string {
+  return pattern.replaceAll(/\\(.)|[%_]/gs, (wildcard, escaped?: string) => escaped ?? (wildcard === '%' ? '*' : '?'))
+}
