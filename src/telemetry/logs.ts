@@ -19,7 +19,7 @@ export const logCatalogue: Readonly<Record<LogMessage, LogDefinition>> = {
     level: 'WARN',
     text: 'A setting has no effect',
     meaning:
-      "Part of a destination's secret, URL or proxy settings is not used. `setting` names the destination, and `reason` the part. It is logged once",
+      "A destination's secret, URL or proxy settings, or a relay process's database URL or file, have a part that is not used. `setting` says where, and `reason` which. It is logged once",
   },
   'schema-refused': {
     level: 'ERROR',
@@ -163,11 +163,6 @@ export const logCatalogue: Readonly<Record<LogMessage, LogDefinition>> = {
     meaning: '`url` is the address of its health checks and metrics',
   },
   'process-stopped': { level: 'INFO', text: 'Relay process stopped', meaning: 'It holds no events. The fields are its totals' },
-  'settings-ignored': {
-    level: 'WARN',
-    text: 'Some settings have no effect',
-    meaning: "`reason` names the database URL's parameters, or the file's properties, that a relay process does not use",
-  },
   'configuration-drift': {
     level: 'WARN',
     text: 'The configuration file and the database differ',

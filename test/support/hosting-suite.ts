@@ -124,6 +124,19 @@ export async function describeHosting(engine: EngineName): Promise<void> {
     })
   })
 
+  it("doctor's advice makes an operator of a user without a role, and of one with another role", async () => {
+    const [bob, carol] = [await createUser('bob'), await createUser('carol')]
+    const account = engine === 'mysql' ? "carol@'127.0.0.%'" : 'carol'
+    if (engine === 'mysql') await admin.query(`RENAME USER carol TO ${account}`)
+    await admin.query(`GRANT outbox_relay TO ${account}`)
+    if (engine === 'mysql') await admin.query(`SET DEFAULT ROLE ALL TO ${account}`)
+    for (const url of [bob, carol]) {
+      const { out } = await outbox(url, 'doctor')
+      for (const sql of /GRANT .*/.exec(out)?.[0].split('; ') ?? []) await admin.query(sql)
+      expect(await outbox(url, 'doctor'), out).toMatchObject({ code: 0 })
+    }
+  })
+
   describe('a relay process', () => {
     it('logs a route or a Debezium setting that differs from the database, and nothing if all agree', async () => {
       const routes = [
@@ -154,7 +167,7 @@ export async function describeHosting(engine: EngineName): Promise<void> {
 
     it('names the settings that it ignores, as other commands name those of the URL', async () => {
       const url = changeUrl(ownerUrl, { search: 'connection_limit=5' })
-      expect(await logsOf('settings-ignored', { relays: 2, relay: { maxHelpers: 1 } }, url)).toMatchObject([
+      expect(await logsOf('setting-ignored', { relays: 2, relay: { maxHelpers: 1 } }, url)).toMatchObject([
         { reason: 'the database URL has a parameter that the outbox ignores: connection_limit' },
         { reason: 'this process ignores these properties of its file: relays, relay.maxHelpers' },
       ])
@@ -202,6 +215,16 @@ export async function describeHosting(engine: EngineName): Promise<void> {
       if (engine === 'postgres') expect(out).toMatch(/"database-stalled".*read.only/)
       else expect((await outbox(ownerUrl, 'status')).out).toContain('this server is a replica or is read-only')
     })
+  })
+
+  it.runIf(engine === 'postgres')('migrate exits with 1 if it cannot build an index', async () => {
+    await admin.query('DROP INDEX second.events_idempotency_key')
+    await admin.query(
+      `INSERT INTO second.events (event_type, payload, idempotency_key) VALUES ('A', '{}', 'k'), ('A', '{}', 'k')`,
+    )
+    const { code, err } = await outbox(adminUrl, 'migrate --schema second')
+    expect(err).toContain('could not be built')
+    expect(code).toBe(1)
   })
 
   it("migrate takes an outbox over if the file's takeOverFrom says so", async () => {

@@ -48,7 +48,6 @@ export type LogMessage =
   | 'process-started'
   | 'process-stopped'
   | 'configuration-drift'
-  | 'settings-ignored'
   | 'unexpected-error'
   | 'canary-written'
   | 'canary-received'

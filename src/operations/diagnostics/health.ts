@@ -5,6 +5,7 @@ import { engineOf } from '../../store/engine.js'
 import { readRoleNames } from '../../store/migrate/users.js'
 import { databaseNowMs, readLogin, readQueueHealth } from '../../store/queries/doctor.js'
 import { readMeta } from '../../store/queries/meta.js'
+import { explainMissingRoles } from '../../store/queries/privilege-advice.js'
 import { countLostEvents } from '../actions/lost-events.js'
 import { type DeliveryState, readDeliveryState } from './delivery-state.js'
 import { diagnoseSchema, type SchemaDiagnosis } from './schema.js'
@@ -48,7 +49,8 @@ export async function checkHealth(database: SqlDatabase, request: HealthRequest)
   try {
     for await (const result of runChecks(database, request)) results.push(result)
     return { results, deliveries: await readDeliveryState(database, request.schema) }
-  } catch (error) {
+  } catch (thrown) {
+    const error = await explainMissingRoles(thrown, { database, schema: request.schema }, ['outbox_operator']).catch(() => thrown)
     return { results, stoppedAt: checkOrder[results.length] ?? 'deliveries', error }
   }
 }
@@ -66,8 +68,8 @@ async function* runChecks(database: SqlDatabase, request: HealthRequest): AsyncG
   yield { name: 'installation', ok: actual !== null && actual === expected, actual, expected }
 
   const { reports, migration } = await engineOf(database)
-  const { user, roles, mayOperate } = await readLogin(database, schema)
-  const grantSql = migration.grantRole((await readRoleNames(context)).operator, user)
+  const { user, host, roles, mayOperate } = await readLogin(database, schema)
+  const grantSql = migration.grantRole((await readRoleNames(context)).operator, user, host)
   yield { name: 'rights', ok: mayOperate, user, roles, grantSql }
 
   // The first ping may have waited for the cluster to resume, which would look like clock skew.

@@ -106,7 +106,7 @@ function failedCheck(diagnostic: Diagnostic, nowMs: number, schema: string): Che
 
 function passedText(
   name: CheckName,
-  { life, destinations, nowMs, scaling, horizonHolders }: DeliveryState,
+  { life, destinations, nowMs, readOnly, scaling, horizonHolders }: DeliveryState,
   diagnostics: readonly Diagnostic[],
 ): string {
   switch (name) {
@@ -115,6 +115,7 @@ function passedText(
         life.relay.ended ? describePass(life.relay.ended, nowMs) : 'no relay pass has ended yet; the first one is running',
         ...(scaling?.helpers ? [`${countOf(scaling.helpers, 'helper')} running`] : []),
         ...(scaling?.restarts ? [`${countOf(scaling.restarts, 'restart')} in the last 5 minutes`] : []),
+        ...(readOnly ? ['this server is a replica or is read-only, so a relay needs another one'] : []),
       ].join('; ')
     case 'cleanup':
       return life.cleanup.ended ? describePass(life.cleanup.ended, nowMs) : 'none has ended yet'

@@ -39,7 +39,7 @@ export async function runProcess(
     await jobs.preflight()
     server = await serveEndpoints(jobs, telemetry, options)
     telemetry.log('process-started', { version: relayVersion, schema: settings.schema, url: server?.url ?? null })
-    for (const reason of describeIgnoredSettings(connection, settings)) telemetry.log('settings-ignored', { reason })
+    logIgnoredSettings(connection, settings, telemetry)
     if (!stop.aborted) {
       await Promise.race([once(stop, 'abort'), options.once === true ? runOnce(jobs) : runForever(jobs, telemetry, stop)])
     }
@@ -57,11 +57,17 @@ export async function runProcess(
   }
 }
 
-function describeIgnoredSettings(connection: DatabaseOptions, { stackProperties }: ProcessSettings): readonly string[] {
-  const inUrl = connection.kind === 'direct' ? parseDatabaseUrl(connection.url).warning : undefined
+function logIgnoredSettings(
+  connection: DatabaseOptions,
+  { stackProperties }: ProcessSettings,
+  telemetry: ProcessTelemetry,
+): void {
+  const warning = connection.kind === 'direct' ? parseDatabaseUrl(connection.url).warning : undefined
+  if (warning !== undefined) telemetry.log('setting-ignored', { setting: 'databaseUrl', reason: warning })
   const names = stackProperties.filter((name) => name !== 'cluster' || connection.kind === 'direct')
-  const inFile = names.length === 0 ? undefined : `this process ignores these properties of its file: ${names.join(', ')}`
-  return [inUrl, inFile].filter((reason) => reason !== undefined)
+  if (names.length === 0) return
+  const reason = `this process ignores these properties of its file: ${names.join(', ')}`
+  telemetry.log('setting-ignored', { setting: 'config', reason })
 }
 
 async function runOnce(jobs: ProcessJobs): Promise<void> {

@@ -77,6 +77,7 @@ function byPrivilege(schema: string, grants: readonly Grant[]): readonly (readon
 /** information_schema lists a table only for users with a privilege on it. On `audit` these are operators and the master. */
 export const login: MigrationEngine['login'] = (schema) => ({
   sql: `SELECT SUBSTRING_INDEX(CURRENT_USER(), '@', 1) AS name,
+      SUBSTRING_INDEX(CURRENT_USER(), '@', -1) AS host,
       CAST(COALESCE((SELECT JSON_ARRAYAGG(r.role_name)
                      FROM information_schema.enabled_roles r
                      WHERE r.role_name IN (${allRoles(schema)})), JSON_ARRAY()) AS CHAR) AS roles,
@@ -87,7 +88,7 @@ export const login: MigrationEngine['login'] = (schema) => ({
   repeatable: true,
 })
 
-export const grantRole: MigrationEngine['grantRole'] = (role, user) => {
-  const account = `\`${user.replaceAll('`', '``')}\``
+export const grantRole: MigrationEngine['grantRole'] = (role, user, host = '%') => {
+  const account = (host === '%' ? [user] : [user, host]).map((part) => `\`${part.replaceAll('`', '``')}\``).join('@')
   return `GRANT \`${role}\` TO ${account}; SET DEFAULT ROLE ALL TO ${account}`
 }

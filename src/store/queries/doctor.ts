@@ -19,6 +19,8 @@ export interface QueueHealth {
 /** Describes the database user of a connection. */
 export interface DatabaseLogin {
   readonly user: string
+  /** A MySQL account is a user together with a host. */
+  readonly host?: string
   /** The outbox roles whose privileges the user has. */
   readonly roles: readonly string[]
   /** Whether the user has an operator's privileges on this outbox, through a role or as its owner. */
@@ -47,7 +49,12 @@ export async function readQueueHealth(executor: SqlExecutor, schema: string, opt
 export async function readLogin(executor: SqlExecutor, schema: string, options?: SqlCallOptions): Promise<DatabaseLogin> {
   const { migration } = await engineOf(executor, options)
   const row = single((await executor.execute(migration.login(schema), options)).rows)
-  return { user: text(row, 'name'), roles: JSON.parse(text(row, 'roles')) as string[], mayOperate: boolean(row, 'may_operate') }
+  return {
+    user: text(row, 'name'),
+    ...('host' in row && { host: text(row, 'host') }),
+    roles: JSON.parse(text(row, 'roles')) as string[],
+    mayOperate: boolean(row, 'may_operate'),
+  }
 }
 
 /**

@@ -97,7 +97,7 @@ export interface MigrationEngine {
   /** Selects the `name` of the current user, its `roles` as a JSON list, and whether it `may_operate` this outbox. */
   login(schema: string): SqlStatement
   /** Returns the SQL with which an administrator gives a role to a user. */
-  grantRole(role: string, user: string): string
+  grantRole(role: string, user: string, host?: string): string
   makeUsers(context: MigrationContext, users: readonly DatabaseUser[]): Promise<void>
   checkUser(context: MigrationContext, user: DatabaseUser): Promise<void>
   /** Renders steps as a script for the database's own client. The script of an upgrade can be repeated. */
