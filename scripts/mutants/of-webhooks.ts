@@ -21,6 +21,14 @@ export const mutantsOfWebhooks: readonly Mutant[] = [
     killers: [{ file: WEBHOOK, test: 'with a 2xx status and' }],
   },
   {
+    name: 'reuse-connections-that-the-endpoint-drops',
+    breaks: 'every second request fails at an endpoint that serves one request on each connection',
+    file: 'src/destinations/webhook/http-client.ts',
+    find: 'agent.maxFreeSockets = 0',
+    replace: '',
+    killers: [{ file: WEBHOOK, test: 'ends the reuse of connections' }],
+  },
+  {
     name: 'keep-probing-after-410',
     breaks: 'an endpoint that is gone gets a request every minute',
     file: 'src/destinations/webhook/connect.ts',

@@ -30,6 +30,8 @@ export function createHttpClient(url: URL, proxy: URL | undefined): HttpClient {
   const forwarder = isTunnelled ? undefined : proxy
   const transport = transportOf(forwarder ?? url)
   const agent = isTunnelled ? new TunnelAgent(proxy, url, AGENT_OPTIONS) : new transport.Agent(AGENT_OPTIONS)
+  const { maxFreeSockets } = agent
+  let hasReuseWorked = false
   return {
     async post(body, { headers, tls, signal }) {
       const options: https.RequestOptions & TunnelOptions = { method: 'POST', agent, signal, tunnelSignal: signal }
@@ -40,10 +42,27 @@ export function createHttpClient(url: URL, proxy: URL | undefined): HttpClient {
               ...options,
               ...viaProxy(forwarder, url.origin + url.pathname + url.search, { host: url.host, ...headers }),
             })
-      return exchange(request, body)
+      try {
+        const reply = await exchange(request, body)
+        hasReuseWorked ||= request.reusedSocket
+        return reply
+      } catch (error) {
+        // Some servers close each connection after one response without saying so. Every second request would fail.
+        if (request.reusedSocket && !hasReuseWorked && !signal.aborted) stopReusing(agent)
+        throw error
+      }
     },
-    close: () => agent.destroy(),
+    close() {
+      agent.destroy()
+      agent.maxFreeSockets = maxFreeSockets
+      hasReuseWorked = false
+    },
   }
+}
+
+function stopReusing(agent: http.Agent): void {
+  agent.maxFreeSockets = 0
+  for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy()
 }
 
 function exchange(request: http.ClientRequest, body: Buffer): Promise<Reply> {

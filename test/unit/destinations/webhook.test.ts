@@ -201,6 +201,29 @@ describe('a response', () => {
   })
 })
 
+describe('a connection that is reset when it is reused', () => {
+  async function resetRequest(ordinal: number): Promise<{ readonly failures: number; readonly connections: number }> {
+    const { endpoint, publisher } = await open()
+    const requests = new Map<unknown, number>()
+    endpoint.respond = (response) => {
+      const socket = response.socket!
+      requests.set(socket, (requests.get(socket) ?? 0) + 1)
+      return requests.get(socket) === ordinal ? socket.resetAndDestroy() : response.end()
+    }
+    let failures = 0
+    for (let sent = 0; sent < 6; sent++) if ((await send(publisher))[0]?.kind !== 'accepted') failures += 1
+    return { failures, connections: requests.size }
+  }
+
+  it('ends the reuse of connections, if that has never worked', async () => {
+    expect(await resetRequest(2)).toEqual({ failures: 1, connections: 5 })
+  })
+
+  it('changes nothing if reuse has worked', async () => {
+    expect(await resetRequest(4)).toEqual({ failures: 1, connections: 2 })
+  })
+})
+
 describe('the dispatcher', () => {
   async function dispatch(respond: WebhookEndpoint['respond']): Promise<Pick<Report, 'pause'> & { outcomes: string[] }> {
     const { endpoint, publisher } = await open()
