@@ -91,8 +91,8 @@ export function searchesFor(
   const way = order === 'oldest' ? 'ASC' : 'DESC'
   // Each search follows an index, and ids are UUIDv7.
   const byEvent = `e.created_at ${way}, e.id ${way}`
-  const search = (destination: string, tables: string, conditions: readonly string[], orderBy: string) =>
-    `(SELECT e.id, e.created_at, ${destination} AS destination
+  const search = (destination: string, tables: string, conditions: readonly string[], orderBy: string, hint = '') =>
+    `(SELECT ${hint} e.id, e.created_at, ${destination} AS destination
       FROM ${tables}
       WHERE ${[...conditions, 'true'].join(' AND ')}
       ORDER BY ${orderBy}
@@ -121,6 +121,8 @@ export function searchesFor(
             AND l.outcome IN ('delivered', 'discarded')`),
       ],
       ofEvent.length > 0 ? byEvent : `${isTimed ? 's.at' : 's.event_id'} ${way}`,
+      // MySQL would begin with all receipts and sort them. To PostgreSQL, the hint is a comment.
+      ofEvent.length > 0 && !isTimed ? '/*+ JOIN_ORDER(e, s) */' : '',
     )
   }
   const searches = () => {
