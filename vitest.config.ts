@@ -35,7 +35,14 @@ const tier = (
 })
 
 /** The files of test/integration that the project "mysql" runs too. */
-const onBothEngines = ['queue/*', 'races/{race,relays,services,operators,commit-order}', 'plans']
+const onBothEngines = [
+  'queue/*',
+  'races/{race,relays,services,operators,commit-order,key-locks}',
+  'plans',
+  'statistics.slow',
+  'list-events',
+  'cleanup-live',
+]
 
 const hasMysql =
   process.env.OUTBOX_MYSQL_URL !== undefined ||

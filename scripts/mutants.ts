@@ -5,9 +5,9 @@ import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { CleanUp } from './deploy-check/clean-up.js'
 import { messageOf } from './deploy-check/steps.js'
-import { copyCheckout, type Checkout } from './mutants/checkout.js'
 import { mutants } from './mutants/list.js'
 import type { Mutant } from './mutants/mutant.js'
+import { groupByNeeds, prepare, type Needs, type Workplace } from './mutants/workplace.js'
 import { isAssertion, isNamed, runTests } from './mutants/test-run.js'
 
 /** Beside each other: most tests wait for a database or a timer, but some measure time. */
@@ -33,11 +33,12 @@ function chosen(): readonly Mutant[] {
 }
 
 /** Unless every killer is green without a mutant, its being red says nothing. */
-async function requireSound({ directory }: Checkout, tried: readonly Mutant[]): Promise<void> {
+async function requireSound({ checkout, environment }: Workplace, tried: readonly Mutant[]): Promise<void> {
   const killers = tried.flatMap((mutant) => mutant.killers)
   const { passed, failed, hindrance } = await runTests({
-    directory,
-    killers,
+    directory: checkout.directory,
+    mutants: tried,
+    environment,
     limitMs: SOUND_LIMIT_MS,
     signal: stop.signal,
   })
@@ -49,11 +50,12 @@ async function requireSound({ directory }: Checkout, tried: readonly Mutant[]): 
 }
 
 /** null: killed. Else why not. */
-async function tryMutant(checkout: Checkout, mutant: Mutant): Promise<string | null> {
+async function tryMutant({ checkout, environment, endSessions }: Workplace, mutant: Mutant): Promise<string | null> {
+  await endSessions()
   const { directory } = checkout
   const { killers } = mutant
   const { passed, failed, hindrance } = await checkout.whileBroken(mutant, () =>
-    runTests({ directory, killers, limitMs: MUTANT_LIMIT_MS, signal: stop.signal }),
+    runTests({ directory, mutants: [mutant], environment, limitMs: MUTANT_LIMIT_MS, signal: stop.signal }),
   )
   const killer = failed.find((test) => killers.some((named) => isNamed(named, test)) && isAssertion(test))
   if (killer !== undefined) {
@@ -64,23 +66,31 @@ async function tryMutant(checkout: Checkout, mutant: Mutant): Promise<string | n
   return hindrance ?? `${passed.length} tests passed`
 }
 
+/** Tries mutants that have the same needs, and reports each one that is killed. */
+async function tryGroup(needs: Needs, group: readonly Mutant[], onKilled: () => void): Promise<void> {
+  const copies = Math.min(COPIES, group.length)
+  const workplaces = await Promise.all(Array.from({ length: copies }, () => prepare(root, needs, cleanUp)))
+  const share = Math.ceil(group.length / copies)
+  const shares = workplaces.map((workplace, index) => ({ workplace, own: group.slice(index * share, (index + 1) * share) }))
+  await Promise.all(shares.filter(({ own }) => own.length > 0).map(({ workplace, own }) => requireSound(workplace, own)))
+
+  const queue = [...group]
+  const work = async (workplace: Workplace): Promise<void> => {
+    for (let mutant = queue.shift(); mutant !== undefined; mutant = queue.shift()) {
+      const why = await tryMutant(workplace, mutant)
+      if (why === null) onKilled()
+      else console.log(`ALIVE   ${mutant.name} (${mutant.breaks}): ${why}`)
+    }
+  }
+  await Promise.all(workplaces.map(work))
+  await cleanUp.run()
+}
+
 async function main(): Promise<{ readonly killed: number; readonly alive: number }> {
   const tried = chosen()
   let killed = 0
   try {
-    const checkouts = await Promise.all(Array.from({ length: Math.min(COPIES, tried.length) }, () => copyCheckout(root, cleanUp)))
-    const [first] = checkouts
-    if (first === undefined) return { killed, alive: 0 }
-    await requireSound(first, tried)
-    const queue = [...tried]
-    const work = async (checkout: Checkout): Promise<void> => {
-      for (let mutant = queue.shift(); mutant !== undefined; mutant = queue.shift()) {
-        const why = await tryMutant(checkout, mutant)
-        if (why === null) killed += 1
-        else console.log(`ALIVE   ${mutant.name} (${mutant.breaks}): ${why}`)
-      }
-    }
-    await Promise.all(checkouts.map(work))
+    for (const { needs, group } of groupByNeeds(tried)) await tryGroup(needs, group, () => (killed += 1))
   } catch (error) {
     stop.abort(error)
     console.error(messageOf(error))

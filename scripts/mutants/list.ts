@@ -1,4 +1,4 @@
-import type { Mutant } from './mutant.js'
+import { withTwin, type Mutant } from './mutant.js'
 import { mutantsOfConsumers } from './of-consumers.js'
 import { mutantsOfDebezium } from './of-debezium.js'
 import { mutantsOfKafka } from './of-kafka.js'
@@ -34,4 +34,4 @@ export const mutants: readonly Mutant[] = [
   ...mutantsOfTheTakeover,
   ...mutantsOfPostgres,
   ...mutantsOfTheMigrator,
-]
+].flatMap(withTwin)

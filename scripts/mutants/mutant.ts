@@ -6,24 +6,44 @@ export interface Killer {
   readonly test: string
 }
 
-/** One way to break the product that must not go unnoticed. */
-export interface Mutant {
-  readonly name: string
-  /** What the broken code does, in words. */
-  readonly breaks: string
-  /** Source that is changed. */
+/** An edit of one source file. */
+export interface Change {
   readonly file: string
   /** Text that the file has exactly once. */
   readonly find: string
   readonly replace: string
   /** What else of the same file has to change for it. */
-  readonly also?: Pick<Mutant, 'find' | 'replace'>
-  /** One of them is enough. */
-  readonly killers: readonly Killer[]
+  readonly also?: Pick<Change, 'find' | 'replace'>
 }
 
-/** The test tier that a test file belongs to, which is its project in vitest. */
+/** One way to break the product that must not go unnoticed. */
+export interface Mutant extends Change {
+  readonly name: string
+  /** What the broken code does, in words. */
+  readonly breaks: string
+  /** One of them is enough. */
+  readonly killers: readonly Killer[]
+  /** The twin of a PostgreSQL mutant: the same break on MySQL. It has the same killers, unless it names its own. */
+  readonly mysql?: Change & Partial<Pick<Mutant, 'breaks' | 'killers'>>
+}
+
+export const mysqlFunction = (name: string): string => `src/store/mysql/functions/${name}.sql`
+
+/** Returns a mutant and its twin, if it has one, as mutants of their own. */
+export function withTwin(mutant: Mutant): readonly Mutant[] {
+  const { name, breaks, killers, mysql } = mutant
+  return mysql === undefined ? [mutant] : [mutant, { name: `${name}-on-mysql`, breaks, killers, ...mysql }]
+}
+
+/** The test tier that a test file belongs to. */
 export const tierOf = (file: string): string => file.split('/')[1] ?? ''
+
+/** The vitest project that runs a killer. For a change of MySQL's code, that of the integration tests is "mysql". */
+export function projectOf(change: Change, { file }: Killer): string {
+  const tier = tierOf(file)
+  if (tier === 'upgrade' && file.includes('/mysql')) return 'mysql'
+  return tier === 'integration' && change.file.startsWith('src/store/mysql/') ? 'mysql' : tier
+}
 
 /**
  * The source with its break.

@@ -1,8 +1,8 @@
-import type { Mutant } from './mutant.js'
+import { mysqlFunction, type Mutant } from './mutant.js'
 
 const file = 'src/store/postgres/functions/hand_over_events.sql'
 const onPostgres = (test: string): Mutant['killers'] => [{ file: 'test/contract/debezium.test.ts', test }]
-const onMysql: Mutant['killers'] = [{ file: 'test/full/debezium-feed.test.ts', test: 'a MySQL writer' }]
+const onMysql = (test: string): Mutant['killers'] => [{ file: 'test/full/debezium-feed.test.ts', test }]
 
 /** The rules by which a writer hands its events to Debezium. */
 export const mutantsOfDebezium: readonly Mutant[] = [
@@ -13,6 +13,12 @@ export const mutantsOfDebezium: readonly Mutant[] = [
     find: 'AND earlier.seq IS NULL',
     replace: '',
     killers: onPostgres('never overtakes a queued event'),
+    mysql: {
+      file: mysqlFunction('hand_over_event'),
+      find: 'IF v_is_ready AND v_is_key_idle THEN',
+      replace: 'IF v_is_ready THEN',
+      killers: onMysql('never overtakes a queued event'),
+    },
   },
   {
     name: 'hand-over-early',
@@ -21,6 +27,12 @@ export const mutantsOfDebezium: readonly Mutant[] = [
     find: 'AND queued.due_at <= clock_timestamp()',
     replace: '',
     killers: onPostgres('leaves a scheduled event queued'),
+    mysql: {
+      file: mysqlFunction('hand_over_event'),
+      find: 'AND queued.due_at = UTC_TIMESTAMP(3)',
+      replace: '',
+      killers: onMysql('leaves a scheduled event queued'),
+    },
   },
   {
     name: 'hand-over-while-paused',
@@ -29,6 +41,12 @@ export const mutantsOfDebezium: readonly Mutant[] = [
     find: 'AND destinations.failures = 0',
     replace: '',
     killers: onPostgres('hands over nothing while the destination is paused'),
+    mysql: {
+      file: mysqlFunction('hand_over_event'),
+      find: 'destination.failures = 0 AND',
+      replace: '',
+      killers: onMysql('hands over nothing while the destination is paused'),
+    },
   },
   {
     name: 'hand-over-on-an-old-snapshot',
@@ -37,14 +55,12 @@ export const mutantsOfDebezium: readonly Mutant[] = [
     find: "<> 'read committed'",
     replace: "= 'serializable'",
     killers: onPostgres('never overtakes an event that was committed after its snapshot'),
-  },
-  {
-    name: 'mysql-hand-over-on-an-old-snapshot',
-    breaks: 'a writer that waited for its key overtakes an event that it cannot see',
-    file: 'src/store/mysql/functions/check_key_idle.sql',
-    find: 'ROW_COUNT() = 0',
-    replace: 'TRUE',
-    killers: onMysql,
+    mysql: {
+      file: mysqlFunction('check_key_idle'),
+      find: 'ROW_COUNT() = 0',
+      replace: 'TRUE',
+      killers: onMysql('never overtakes an event that was committed after its snapshot'),
+    },
   },
   {
     name: 'mysql-hand-over-when-serializable',
@@ -52,6 +68,6 @@ export const mutantsOfDebezium: readonly Mutant[] = [
     file: 'src/store/mysql/functions/may_hand_over.sql',
     find: "own.isolation_level IN ('READ COMMITTED', 'REPEATABLE READ')",
     replace: "@@transaction_isolation IN ('READ-COMMITTED', 'REPEATABLE-READ')",
-    killers: onMysql,
+    killers: onMysql('makes no unrelated writer or relay wait or fail'),
   },
 ]

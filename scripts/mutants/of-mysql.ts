@@ -3,14 +3,6 @@ import type { Mutant } from './mutant.js'
 /** The locks and settings that are particular to MySQL. */
 export const mutantsOfMysql: readonly Mutant[] = [
   {
-    name: 'mysql-share-key-locks',
-    breaks: 'keys of one bucket share a lock, so an import blocks unrelated writers',
-    file: 'src/store/mysql/functions/enqueue.sql',
-    find: 'NEW.ordering_key, NOT LAST_INSERT_ID',
-    replace: "'', NOT LAST_INSERT_ID",
-    killers: [{ file: 'test/mysql/writer.test.ts', test: 'an open import does not block writers of other keys' }],
-  },
-  {
     name: 'mysql-no-guard-row',
     breaks: 'an import of used keys locks the gaps at page boundaries',
     file: 'src/store/mysql/functions/enqueue.sql',

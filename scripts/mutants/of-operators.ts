@@ -1,4 +1,4 @@
-import type { Mutant } from './mutant.js'
+import { mysqlFunction, type Mutant } from './mutant.js'
 
 const ACT = 'src/store/postgres/functions/act.sql'
 const APPLY_ACTION = 'src/store/postgres/functions/apply_action.sql'
@@ -17,6 +17,12 @@ export const mutantsOfOperators: readonly Mutant[] = [
     find: 'AND (p_action IS NULL OR l.until IS NULL)',
     replace: '',
     killers: [{ file: OPERATORS, test: 'events that a relay holds are left alone' }],
+    mysql: {
+      file: mysqlFunction('choose_again'),
+      find: 'lease.until > v_now',
+      replace: 'FALSE',
+      killers: [{ file: RACES, test: 'leaves alone what a relay has claimed while it waited' }],
+    },
   },
   {
     name: 'act-without-a-second-look',
@@ -25,6 +31,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     find: 'FOR UPDATE;',
     replace: ';',
     killers: [{ file: RACES, test: 'changes nothing that another act has changed while it waited' }],
+    mysql: { file: mysqlFunction('act'), find: 'choose_again(p_action, p_filter,', replace: "choose_again(p_action, '{}'," },
   },
   {
     name: 'forget-what-an-act-did',
@@ -33,6 +40,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     find: 'SELECT a.events FROM audit',
     replace: 'SELECT 0 FROM audit',
     killers: [{ file: OPERATORS, test: 'an act that is sent twice is done once' }],
+    mysql: { file: mysqlFunction('done_before'), find: 'MAX(entry.events)', replace: 'MAX(0)' },
   },
   {
     name: 'reroute-with-a-new-age',
@@ -41,6 +49,11 @@ export const mutantsOfOperators: readonly Mutant[] = [
     find: 'greatest(v_now, due_at), due_at,',
     replace: 'greatest(v_now, due_at), v_now,',
     killers: [{ file: OPERATORS, test: 'a rerouted event keeps its place and its age' }],
+    mysql: {
+      file: mysqlFunction('apply_action'),
+      find: 'GREATEST(v_now, queued.due_at),\n      queued.due_at,',
+      replace: 'GREATEST(v_now, queued.due_at), v_now,',
+    },
   },
   {
     name: 'replay-without-an-order',
@@ -54,6 +67,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
         test: 'a replay keeps the order of events that were discarded together',
       },
     ],
+    mysql: { file: 'src/store/mysql/operations.ts', find: "'m.at, m.seq'", replace: "'m.id'" },
   },
   {
     name: 'replay-without-a-new-deduplication-id',
@@ -74,6 +88,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
       replace: '',
     },
     killers: [{ file: OPERATORS, test: 'cleanup deletes what left all of its queues, and nothing else' }],
+    mysql: { file: mysqlFunction('find_expired_events'), find: 'queued.event_id = receipt.event_id', replace: 'FALSE' },
   },
   {
     name: 'redrive-forgets-what-went-wrong',
@@ -82,6 +97,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     find: "WHEN 'redrive' THEN 'failed'",
     replace: '',
     killers: [{ file: PEOPLE, test: 'a redrive keeps what went wrong before it, and ends nothing' }],
+    mysql: { file: mysqlFunction('apply_action'), find: "WHEN 'redrive' THEN 'failed'", replace: '' },
   },
   {
     name: 'failure-is-an-end',
@@ -90,6 +106,11 @@ export const mutantsOfOperators: readonly Mutant[] = [
     find: "WHERE r.outcome IN ('delivered', 'discarded')",
     replace: "WHERE r.outcome <> 'rerouted'",
     killers: [{ file: PEOPLE, test: 'a redrive keeps what went wrong before it, and ends nothing' }],
+    mysql: {
+      file: mysqlFunction('status'),
+      find: "WHERE receipt.outcome IN ('delivered', 'discarded')",
+      replace: "WHERE receipt.outcome <> 'rerouted'",
+    },
   },
   {
     name: 'key-by-the-clock',
@@ -130,6 +151,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     find: '  NEW.paused_until := OLD.paused_until;\n',
     replace: '',
     killers: [{ file: ACTIONS, test: 'a pause outlasts late settlements' }],
+    mysql: { file: mysqlFunction('keep_pause'), find: 'NEW.paused_until = OLD.paused_until,', replace: '' },
   },
   {
     name: 'claim-past-the-reroute-horizon',
@@ -138,6 +160,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     find: 'd.destination = p_destination',
     replace: 'false',
     killers: [{ file: ACTIONS, test: 'a new event does not overtake' }],
+    mysql: { file: mysqlFunction('reroute_horizon'), find: 'r.destination = p_destination', replace: 'FALSE' },
   },
   {
     name: 'replay-counts-receipts',
@@ -146,5 +169,6 @@ export const mutantsOfOperators: readonly Mutant[] = [
     find: 'earlier.target = m.target',
     replace: 'false',
     killers: [{ file: ACTIONS, test: 'the limit of a replay counts events' }],
+    mysql: { file: 'src/store/mysql/operations.ts', find: 'WHERE ${isFirstMatch}', replace: 'WHERE TRUE' },
   },
 ]

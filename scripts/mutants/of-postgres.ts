@@ -3,18 +3,11 @@ import type { Mutant } from './mutant.js'
 const ENQUEUE = 'src/store/postgres/functions/enqueue.sql'
 const LOCK_KEYS = 'src/store/postgres/functions/lock_keys.sql'
 const LOCKS = 'test/integration/races/key-locks.test.ts'
+const LOCK_TABLE = 'test/integration/races/key-lock-table.test.ts'
 const SETTINGS = 'test/integration/database-settings.slow.test.ts'
 
-/** These break the key locks of PostgreSQL, and the handling of its settings. */
+/** These break the key locks of PostgreSQL, and the handling of its settings. Only these need no twin on MySQL. */
 export const mutantsOfPostgres: readonly Mutant[] = [
-  {
-    name: 'keys-share-locks',
-    breaks: 'an import blocks writers of other keys',
-    file: 'src/store/postgres/functions/enqueue.sql',
-    find: 'array_agg(ordering_key)',
-    replace: 'array_agg(CAST(hashtext(ordering_key) & 4095 AS text))',
-    killers: [{ file: LOCKS, test: 'an open import blocks no other key' }],
-  },
   {
     name: 'scan-the-key-locks',
     breaks: 'SERIALIZABLE writers of different keys fail each other',
@@ -29,7 +22,7 @@ export const mutantsOfPostgres: readonly Mutant[] = [
     file: LOCK_KEYS,
     find: 'WHERE wanted.ordering_key <> ALL (v_remembered)',
     replace: '',
-    killers: [{ file: LOCKS, test: 'do not grow while a transaction writes the same keys' }],
+    killers: [{ file: LOCK_TABLE, test: 'do not grow while a transaction writes the same keys' }],
   },
   {
     name: 'publish-the-key-locks',
@@ -37,7 +30,7 @@ export const mutantsOfPostgres: readonly Mutant[] = [
     file: 'src/store/postgres/migrations/0004-key-locks.sql',
     find: 'CREATE UNLOGGED TABLE',
     replace: 'CREATE TABLE',
-    killers: [{ file: LOCKS, test: 'a publication of all tables' }],
+    killers: [{ file: LOCK_TABLE, test: 'a publication of all tables' }],
   },
   {
     name: 'no-trigger-in-the-replica-role',

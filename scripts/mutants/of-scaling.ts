@@ -1,4 +1,4 @@
-import type { Mutant } from './mutant.js'
+import { mysqlFunction, type Mutant } from './mutant.js'
 
 const scaleOutTests = 'test/unit/core/scale-out.test.ts'
 
@@ -11,6 +11,7 @@ export const mutantsOfScaling: readonly Mutant[] = [
     find: '(slots.held_until > clock_timestamp()) IS NOT TRUE',
     replace: 'true',
     killers: [{ file: 'test/integration/queue/scaling.test.ts', test: 'get no more slots than there are' }],
+    mysql: { file: mysqlFunction('take_slot'), find: 'slot.held_until > UTC_TIMESTAMP(3)', replace: 'FALSE' },
   },
   {
     name: 'scale-out-under-throttling',

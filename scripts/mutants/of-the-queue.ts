@@ -1,4 +1,4 @@
-import type { Mutant } from './mutant.js'
+import { mysqlFunction, type Mutant } from './mutant.js'
 
 const CLAIM = 'src/store/postgres/functions/claim.sql'
 const LOCK_DUE = 'src/store/postgres/functions/lock_due_destinations.sql'
@@ -19,6 +19,7 @@ export const rulesOfTheQueue = [
     find: 'ranked.ordering_key IS NULL',
     replace: 'true',
     killers: [{ file: ORDER, test: 'behind an event that is sent again later its key waits, and nothing else' }],
+    mysql: { file: mysqlFunction('take'), find: 'WHERE head_seq = seq', replace: '' },
   },
   {
     name: 'seq-without-the-lock-of-its-key',
@@ -27,6 +28,7 @@ export const rulesOfTheQueue = [
     find: 'PERFORM lock_keys(TG_RELID, array_agg(ordering_key))',
     replace: 'PERFORM 1',
     killers: [{ file: 'test/integration/races/services.test.ts', test: 'one is told of the deadlock, and the other is whole' }],
+    mysql: { file: mysqlFunction('enqueue'), find: 'IF NEW.ordering_key IS NOT NULL THEN', replace: 'IF FALSE THEN' },
   },
   {
     name: 'claim-without-the-destination-lock',
@@ -35,6 +37,11 @@ export const rulesOfTheQueue = [
     find: 'c_any_crashes))\n      ORDER BY name\n      FOR UPDATE',
     replace: 'c_any_crashes))\n      ORDER BY name',
     killers: [{ file: RELAYS, test: 'waits for another one of the same queue, and takes what that one left' }],
+    mysql: {
+      file: mysqlFunction('claim'),
+      find: "CALL lock_destinations(JSON_ARRAY_APPEND(v_destinations, '$', c_unrouted));",
+      replace: '',
+    },
   },
   {
     name: 'settle-without-the-lease',
@@ -43,6 +50,7 @@ export const rulesOfTheQueue = [
     find: 'WHERE (event_id IN (SELECT unnest(v_lease.events))) IS TRUE;',
     replace: ';',
     killers: [{ file: RELAYS, test: 'that comes late waits for the claim that took its events over, and changes nothing' }],
+    mysql: { file: mysqlFunction('settle_report'), find: 'STRAIGHT_JOIN leased', replace: 'LEFT JOIN leased' },
   },
   {
     name: 'claim-what-is-leased',
@@ -52,6 +60,7 @@ export const rulesOfTheQueue = [
     replace: '',
     also: { find: 'is_ready AND event_id NOT IN (SELECT unnest(v_leased))', replace: 'is_ready' },
     killers: [{ file: ORDER, test: 'the first event of a key takes a hundred along' }],
+    mysql: { file: mysqlFunction('take'), find: 'WHERE lease.destination = p_destination;', replace: 'WHERE FALSE;' },
   },
   {
     name: 'wake-nobody',
@@ -60,6 +69,7 @@ export const rulesOfTheQueue = [
     find: 'PERFORM wake(v_report.destination, v_keys);',
     replace: '',
     killers: [{ file: ORDER, test: 'the first event of a key takes a hundred along' }],
+    mysql: { file: mysqlFunction('settle_report'), find: 'CALL wake(v_keys);', replace: '' },
   },
 ] as const satisfies readonly Mutant[]
 
@@ -67,12 +77,22 @@ export const rulesOfTheQueue = [
 export const mutantsOfTheQueue: readonly Mutant[] = [
   ...rulesOfTheQueue,
   {
+    name: 'keys-share-locks',
+    breaks: 'an import blocks writers of other keys',
+    file: 'src/store/postgres/functions/enqueue.sql',
+    find: 'array_agg(ordering_key)',
+    replace: 'array_agg(CAST(hashtext(ordering_key) & 1023 AS text))',
+    killers: [{ file: 'test/integration/races/key-locks.test.ts', test: 'an open import blocks no other key' }],
+    mysql: { file: mysqlFunction('enqueue'), find: 'NEW.ordering_key, NOT LAST_INSERT_ID', replace: "'', NOT LAST_INSERT_ID" },
+  },
+  {
     name: 'one-destination-of-a-route',
     breaks: 'an event goes to the first destination of its route alone',
     file: 'src/store/postgres/functions/destinations_of.sql',
     find: 'GROUP BY 1',
     replace: 'GROUP BY 1 ORDER BY 1 LIMIT 1',
     killers: [{ file: ORDER, test: 'an event goes to each destination of its route, and each goes on by itself' }],
+    mysql: { file: mysqlFunction('enqueue'), find: 'v_index < JSON_LENGTH(v_destinations)', replace: 'v_index < 1' },
   },
   {
     name: 'watermark',
@@ -86,6 +106,21 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
         test: 'never sends what was rolled back, and delivers what commits while it runs',
       },
     ],
+    mysql: {
+      file: mysqlFunction('take'),
+      find: 'WHERE run_is_unbroken',
+      replace: 'WHERE run_is_unbroken AND seq > ALL (SELECT receipts.seq FROM receipts)',
+      killers: [{ file: 'test/integration/races/services.test.ts', test: 'commits after later ones were delivered' }],
+    },
+  },
+  {
+    name: 'search-the-backlog-for-a-blocked-key',
+    breaks: 'a claim that meets a blocked key reads all pending events',
+    file: TAKE,
+    find: 'LIMIT v_scan_rows + c_max_sleepers',
+    replace: '',
+    killers: [{ file: 'test/integration/plans.test.ts', test: 'a claim behind one in flight reads no more' }],
+    mysql: { file: mysqlFunction('take'), find: 'LIMIT v_front_rows', replace: 'LIMIT 1000000' },
   },
   {
     name: 'retry-without-delay',
@@ -94,6 +129,12 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     find: `v_now + outcome."delayMs" * interval '1 millisecond'`,
     replace: `v_now + outcome."delayMs" * interval '0 milliseconds'`,
     killers: [{ file: 'test/contract/store.test.ts', test: 'a retry comes back with its attempts, and not before its time' }],
+    mysql: {
+      file: mysqlFunction('settle_report'),
+      find: 'refusal.delay_ms * 1000',
+      replace: 'refusal.delay_ms * 0',
+      killers: [{ file: 'test/mysql/store.test.ts', test: 'a retry comes back with its attempts, and not before its time' }],
+    },
   },
   {
     name: 'charge-is-not-recorded',
@@ -102,6 +143,12 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     find: 'CASE WHEN outcome.charge THEN 1 ELSE 0 END',
     replace: '0',
     killers: [{ file: 'test/contract/store.test.ts', test: 'a retry comes back with its attempts, and not before its time' }],
+    mysql: {
+      file: mysqlFunction('settle_report'),
+      find: 'COALESCE(refusal.charge, 0)',
+      replace: '0',
+      killers: [{ file: 'test/mysql/store.test.ts', test: 'a retry comes back with its attempts, and not before its time' }],
+    },
   },
   {
     name: 'claim-beside-its-own-repeat',
@@ -110,6 +157,11 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     find: 'PERFORM pg_advisory_xact_lock(c_request_locks, hashtext(CAST(p_token AS text)));',
     replace: '',
     killers: [{ file: RELAYS, test: 'that is sent again while it still runs brings the same events, for the same lease' }],
+    mysql: {
+      file: mysqlFunction('claim'),
+      find: 'CALL lock_destinations(',
+      replace: 'SELECT COUNT(*) INTO v_is_repeat FROM leases; CALL lock_destinations(',
+    },
   },
   {
     name: 'wait-though-something-is-due',
@@ -118,6 +170,7 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     find: "OR v_locked <> '{}'",
     replace: '',
     killers: [{ file: WAITING, test: 'an event that is committed while two claims wait is returned at once, by one of them' }],
+    mysql: { file: mysqlFunction('wait'), find: 'v_due_queues > 0 OR', replace: '' },
   },
   {
     name: 'wait-behind-a-destination-lock',
@@ -126,6 +179,12 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     find: 'EXIT WHEN v_rerouted OR',
     replace: 'EXIT WHEN',
     killers: [{ file: WAITING, test: 'a claim does not wait behind a destination lock that it took to look for routes' }],
+    mysql: {
+      breaks: 'a claim waits, although an event needs a route',
+      file: mysqlFunction('wait'),
+      find: 'destination.name = c_unrouted',
+      replace: 'FALSE',
+    },
   },
   {
     name: 'destination-locks-in-another-order',
@@ -134,6 +193,7 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     find: 'ORDER BY report.destination COLLATE "C"',
     replace: 'ORDER BY report.destination COLLATE "C" DESC',
     killers: [{ file: RELAYS, test: 'does not deadlock with a' }],
+    mysql: { file: mysqlFunction('lock_destinations'), find: 'ORDER BY given.name', replace: 'ORDER BY given.name DESC' },
   },
   {
     name: 'claim-from-a-paused-destination',
@@ -144,6 +204,7 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     killers: [
       { file: DESTINATIONS, test: 'a destination that is down is left alone, then tried with one event, then open again' },
     ],
+    mysql: { file: mysqlFunction('claim'), find: 'AND destination.paused_until <= v_now', replace: '' },
   },
   {
     name: 'try-a-destination-with-everything',
@@ -154,6 +215,7 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     killers: [
       { file: DESTINATIONS, test: 'a destination that is down is left alone, then tried with one event, then open again' },
     ],
+    mysql: { file: mysqlFunction('take'), find: 'WHEN v_is_probe OR', replace: 'WHEN' },
   },
   {
     name: 'pause-counted-twice',
@@ -164,6 +226,7 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     killers: [
       { file: DESTINATIONS, test: 'a destination that is down is left alone, then tried with one event, then open again' },
     ],
+    mysql: { file: mysqlFunction('settle_report'), find: 'destination.failures = pause.failures', replace: 'TRUE' },
   },
   {
     name: 'suspects-together',
@@ -172,6 +235,12 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     find: 'CASE batch_crashes WHEN 0 THEN p_rows WHEN 1 THEN c_max_suspects ELSE 1 END',
     replace: 'p_rows',
     killers: [{ file: LEASES, test: 'after a relay that died its events come twenty at a time, then alone, then ever later' }],
+    mysql: {
+      file: mysqlFunction('take'),
+      find: 'OR most_crashes > 1',
+      replace: '',
+      also: { find: 'THEN c_max_rows_after_one_crash', replace: 'THEN p_rows_left' },
+    },
   },
   {
     name: 'worst-suspects-at-any-time',
@@ -198,6 +267,18 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
         'CONTINUE WHEN EXISTS (SELECT FROM leases WHERE token = p_token AND destination = v_turn.name); SELECT v_rows_left -',
     },
     killers: [{ file: LEASES, test: 'a claim that brings suspects brings nothing else, from any destination' }],
+    mysql: {
+      file: mysqlFunction('claim'),
+      find: 'OR (v_max_crashes > 0 AND v_rows_left < p_max_rows)',
+      replace: '',
+      also: {
+        find: 'CALL take(',
+        replace: `IF EXISTS (SELECT 1 FROM leases WHERE token = p_token AND destination = v_destination) THEN
+          ITERATE fill_claim;
+        END IF;
+        CALL take(`,
+      },
+    },
   },
   {
     name: 'crashes-outlive-an-outcome',
@@ -206,6 +287,7 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     find: 'crashes = 0,',
     replace: '',
     killers: [{ file: LEASES, test: 'any outcome clears an event of suspicion' }],
+    mysql: { file: mysqlFunction('settle_report'), find: 'queued.crashes = 0,', replace: '' },
   },
   {
     name: 'count-a-failover-as-a-crash',
@@ -219,6 +301,12 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
         test: 'a lease that ended while PostgreSQL was down is held against none of its events',
       },
     ],
+    mysql: {
+      file: mysqlFunction('expire_leases'),
+      find: 'AND lease.taken_at > v_server_started_at',
+      replace: '',
+      killers: [{ file: LEASES, test: 'a lease from before the start of the database' }],
+    },
   },
   {
     name: 'backlog-age-from-created-at',
@@ -232,5 +320,10 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
         test: 'though it is held by a relay, or by one that died',
       },
     ],
+    mysql: {
+      file: mysqlFunction('backlog'),
+      find: 'q.due_at, NULL)) AS oldest_due',
+      replace: '(SELECT e.created_at FROM outbox.events e WHERE e.id = q.event_id), NULL)) AS oldest_due',
+    },
   },
 ]

@@ -1,4 +1,4 @@
-import type { Mutant } from './mutant.js'
+import { mysqlFunction, type Mutant } from './mutant.js'
 
 const WEBHOOK = 'test/unit/destinations/webhook.test.ts'
 
@@ -83,6 +83,7 @@ export const mutantsOfWebhooks: readonly Mutant[] = [
     find: "COALESCE(v_retry_after, '-infinity')",
     replace: "'-infinity'",
     killers: [{ file: 'test/integration/queue/destinations.test.ts', test: 'no other settlement shortens the pause' }],
+    mysql: { file: mysqlFunction('settle_report'), find: 'COALESCE(v_retry_after, c_not_paused)', replace: 'c_not_paused' },
   },
   {
     name: 'ignore-retry-after',

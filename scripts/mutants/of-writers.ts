@@ -1,4 +1,4 @@
-import type { Mutant } from './mutant.js'
+import { mysqlFunction, type Mutant } from './mutant.js'
 
 const UNIT_OF_WORK = 'src/db/data-api/unit-of-work.ts'
 const AMBIGUOUS = [{ file: 'test/integration/writer.test.ts', test: 'stays ambiguous if there is no event to look up' }]
@@ -36,6 +36,12 @@ export const mutantsOfWriters: readonly Mutant[] = [
     find: 'SELECT e.id, e.event_type',
     replace: 'SELECT gen_random_uuid(), e.event_type',
     killers: [{ file: 'test/contract/store.test.ts', test: 'events written twice are there once' }],
+    mysql: {
+      file: mysqlFunction('write_events'),
+      find: 'SELECT\n    e.id,',
+      replace: 'SELECT UUID(),',
+      killers: [{ file: 'test/mysql/store.test.ts', test: 'events written twice are there once' }],
+    },
   },
   {
     name: 'skip-the-read-committed-check',
@@ -49,6 +55,13 @@ export const mutantsOfWriters: readonly Mutant[] = [
         test: 'any call is refused in an isolation that hides what was committed meanwhile',
       },
     ],
+    mysql: {
+      breaks: 'functions run in an isolation that shows what is not committed, or that deadlocks with writers',
+      file: 'src/store/mysql/settings.ts',
+      find: "@@transaction_isolation IN ('READ-UNCOMMITTED', 'SERIALIZABLE')",
+      replace: 'FALSE',
+      killers: [{ file: 'test/mysql/settings.slow.test.ts', test: 'migration, doctor, relay and cleanup refuse a server whose' }],
+    },
   },
   {
     name: 'write-without-a-transaction',

@@ -1,7 +1,7 @@
 import { readFile, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { ownEnvironment, runProgram, tail } from '../deploy-check/program.js'
-import { tierOf, type Killer } from './mutant.js'
+import { projectOf, type Killer, type Mutant } from './mutant.js'
 
 /** Of one test in vitest's JSON report. */
 interface Assertion {
@@ -28,30 +28,34 @@ export interface TestRun {
 
 export interface TestRunOptions {
   readonly directory: string
-  readonly killers: readonly Killer[]
+  readonly mutants: readonly Mutant[]
+  /** More variables for the tests' set-up. */
+  readonly environment: Readonly<Record<string, string>>
   /** Beyond it nothing is waited for. */
   readonly limitMs: number
   readonly signal: AbortSignal
 }
 
-/** Runs these tests, and no others of their files. */
-export async function runTests({ directory, killers, limitMs, signal }: TestRunOptions): Promise<TestRun> {
+/** Runs the killers of these mutants, and no other tests of their files. */
+export async function runTests({ directory, mutants, environment, limitMs, signal }: TestRunOptions): Promise<TestRun> {
   const report = path.join(directory, 'mutants-report.json')
   await rm(report, { force: true })
+  const killers = mutants.flatMap((mutant) => mutant.killers)
+  const projects = new Set(mutants.flatMap((mutant) => mutant.killers.map((killer) => projectOf(mutant, killer))))
   const files = [...new Set(killers.map(({ file }) => file))]
   const { output } = await runProgram(
     process.execPath,
     [
       'node_modules/vitest/vitest.mjs',
       'run',
-      ...[...new Set(files.map(tierOf))].flatMap((tier) => ['--project', tier]),
+      ...[...projects].flatMap((project) => ['--project', project]),
       '--testNamePattern',
       [...new Set(killers.map(({ test }) => escaped(test)))].join('|'),
       ...files,
     ],
     {
       cwd: directory,
-      env: { ...ownEnvironment(), OUTBOX_TEST_RESULTS: report },
+      env: { ...ownEnvironment(), ...environment, OUTBOX_TEST_RESULTS: report },
       logFile: path.join(directory, 'mutants.log'),
       signal: AbortSignal.any([signal, AbortSignal.timeout(limitMs)]),
     },

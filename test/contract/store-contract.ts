@@ -151,6 +151,13 @@ export function describeOutboxStore(name: string, { store, write, letTimePass, e
       expect(await backlog()).toMatchObject({ due: 1, retrying: 0 })
     })
 
+    test('events written twice are there once, with the ids that the writer chose', async () => {
+      const events = [newEvent(), newEvent()]
+      await write(events)
+      await write(events)
+      expect((await claim()).map(({ id }) => id)).toEqual(events.map(({ id }) => id))
+    })
+
     test('a retry comes back with its attempts, and not before its time', async () => {
       await write([newEvent()])
       await settle([[(await claim())[0]!, retried(0)]])

@@ -1,8 +1,6 @@
-import { randomUUID } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { expect, it } from 'vitest'
-import { freshDatabase } from '../support/postgres.js'
-import { again, delivered, queueRig } from '../support/queue-rig.js'
+import { again, delivered, startQueueRig } from '../support/queue-rig.js'
 
 // Promise 13, while everybody else is at work.
 
@@ -10,11 +8,10 @@ const events = Number(process.env['OUTBOX_CLEANUP_EVENTS'] ?? 3000)
 const cleanupRows = 40
 const retentionSeconds = 1
 
-const { url } = await freshDatabase('cleanup_live')
-const rig = queueRig(url())
+const rig = await startQueueRig('cleanup_live')
 const { query, write, claim, settle, act } = rig
 
-/** Writes down what is deleted, at the moment when it is deleted. */
+/** Records each event when it is deleted. On MySQL, such a trigger would see only the snapshot of the cleanup that it checks. */
 const WATCH = `
   CREATE TABLE public.deleted (id uuid PRIMARY KEY, transaction xid8, queued boolean, kept_seconds double precision);
   CREATE FUNCTION see_deleted() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
@@ -32,7 +29,7 @@ it(`of ${events} events cleanup deletes each that is through everywhere, in boun
       { eventType: '*', to: 'a' },
     ],
   )
-  await query(WATCH)
+  if (rig.engine === 'postgres') await query(WATCH)
   let isOver = false
   const repeat = async (step: () => Promise<unknown>) => {
     while (!isOver) {
@@ -43,6 +40,8 @@ it(`of ${events} events cleanup deletes each that is through everywhere, in boun
   const relay = (destination: string) =>
     repeat(async () => {
       const taken = await claim(destination, { maxRows: 100 })
+      // A claim returns no type for an event that was deleted while it was queued.
+      expect(taken.filter(({ eventType }) => eventType === null)).toEqual([])
       const putOff = taken.filter(({ tries, seq, orderingKey }) => orderingKey === null && tries === 0 && seq % 10n === 0n)
       await settle(destination, putOff, again(1))
       await settle(
@@ -51,14 +50,15 @@ it(`of ${events} events cleanup deletes each that is through everywhere, in boun
         delivered,
       )
     })
-  const replay = `SELECT * FROM outbox.replay('{}', 5, $1, false, 'ann', 'test', $2)`
   let replays = 0
   const others = Promise.all([
     ...['a', 'a', 'b'].map(relay),
-    ...[1, 2].map(() => repeat(() => rig.store.cleanup(retentionSeconds, cleanupRows))),
+    ...[1, 2].map(() =>
+      repeat(async () => expect(await rig.store.cleanup(retentionSeconds, cleanupRows)).toBeLessThanOrEqual(cleanupRows)),
+    ),
     repeat(() => act('discard', { eventType: 'Unwanted' })),
     repeat(async () => {
-      if (replays++ < 50) await query(replay, [randomUUID(), randomUUID()])
+      if (replays++ < 50) await act('replay', {}, { maxRows: 5 })
     }),
   ])
   try {
@@ -74,6 +74,7 @@ it(`of ${events} events cleanup deletes each that is through everywhere, in boun
     isOver = true
     await others
   }
+  if (rig.engine === 'mysql') return
   const [seen] = await query(
     `SELECT count(*)::int AS deleted, count(*) FILTER (WHERE queued OR kept_seconds IS NULL)::int AS early, min(kept_seconds) >= $1 AS kept,
             (SELECT max(n)::int <= $2 FROM (SELECT count(*) AS n FROM deleted GROUP BY transaction) t) AS bounded,

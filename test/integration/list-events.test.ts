@@ -1,37 +1,26 @@
 import { beforeAll, expect, test } from 'vitest'
-import type { SqlExecutor } from '../../src/core/ports/index.js'
 import { listEvents } from '../../src/store/queries/list-events.js'
 import type { EventFilter } from '../../src/store/shared/engine-port.js'
-import { freshDatabase } from '../support/postgres.js'
-import { queueRig } from '../support/queue-rig.js'
+import { startPlanRig } from '../support/plan-rig.js'
 
-const { url } = await freshDatabase('list_events')
-const { query, reset, executor } = queueRig(url())
+const rig = await startPlanRig('list_events')
+const { query, executor, measure, words } = rig.session
 
-/** 10,000 events wait, 10,000 are delivered, one failed. */
+/** 10,000 events are delivered, 10,000 wait, and one of those has failed. */
 beforeAll(async () => {
-  await reset(['a'], [{ eventType: '*', to: 'a' }])
   const events = `INSERT INTO outbox.events (event_type, aggregate_id, ordering_key, payload, created_at)
-    SELECT $1, 'order-' || n, 'customer-' || n / 10, '{}', now() + n * interval '1 ms' FROM generate_series(1, 10000) n`
+    SELECT $1, CONCAT('order-', i), CONCAT('customer-', FLOOR(i / 10)), '{}', ${rig.nowPlusMs('i')}
+    FROM ${rig.series(10_000)}`
   await query(events, ['Old'])
-  await query(`WITH gone AS (DELETE FROM outbox.queue RETURNING *)
-    INSERT INTO outbox.receipts (event_id, destination, at, outcome, attempts) SELECT event_id, destination, now() + seq * interval '1 ms', 'delivered', 1 FROM gone`)
+  await query(`INSERT INTO outbox.receipts (event_id, destination, at, outcome, attempts)
+    SELECT event_id, destination, ${rig.nowPlusMs('seq')}, 'delivered', 1
+    FROM outbox.queue`)
+  await query('TRUNCATE outbox.queue')
   await query(events, ['New'])
-  await query("UPDATE outbox.queue SET failed_at = now(), last_error_code = 'X' WHERE seq = 15000")
-  await query('VACUUM ANALYZE')
+  await query(`UPDATE outbox.queue SET failed_at = ${words.now}, last_error_code = 'X'
+    WHERE event_id IN (SELECT id FROM outbox.events WHERE aggregate_id = 'order-5000')`)
+  await rig.analyze()
 })
-
-interface PlanNode {
-  readonly 'Actual Rows': number
-  readonly 'Actual Loops': number
-  readonly 'Rows Removed by Filter'?: number
-  readonly Plans?: readonly PlanNode[]
-}
-const rowsRead = (node: PlanNode): number =>
-  Math.max(
-    (node['Actual Rows'] + (node['Rows Removed by Filter'] ?? 0)) * node['Actual Loops'],
-    ...(node.Plans ?? []).map(rowsRead),
-  )
 
 test.each<[string, number, EventFilter]>([
   ['the newest', 20, {}],
@@ -43,16 +32,7 @@ test.each<[string, number, EventFilter]>([
   ['those of an aggregate', 2, { aggregateId: 'order-42' }],
   ['those of an ordering key', 20, { orderingKey: 'customer-42' }],
 ])('a search for %s reads neither backlog nor history to its end', async (_, found, filter) => {
-  let read = 0
-  const explaining: SqlExecutor = {
-    ...executor,
-    async execute(statement) {
-      const explained = await executor.execute({ ...statement, sql: `EXPLAIN (ANALYZE, FORMAT JSON) ${statement.sql}` })
-      const [{ Plan }] = explained.rows[0]!['QUERY PLAN'] as unknown as [{ readonly Plan: PlanNode }]
-      read = rowsRead(Plan)
-      return executor.execute(statement)
-    },
-  }
-  expect(await listEvents(explaining, 'outbox', { ...filter, limit: 20 })).toHaveLength(found)
-  expect(read).toBeLessThan(1000)
+  const { result, entries } = await measure(() => listEvents(executor, 'outbox', { ...filter, limit: 20 }))
+  expect(result).toHaveLength(found)
+  expect(entries).toBeLessThan(2000)
 })

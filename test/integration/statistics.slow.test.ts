@@ -1,69 +1,69 @@
-import { afterAll, expect, test } from 'vitest'
-import { startPostgres } from '../../src/local/postgres/launcher.js'
-import { add, emptyOutbox, outboxDatabase, type Session } from '../support/outbox-sql.js'
-import { again, delivered, failed, ids, queueCalls } from '../support/queue-rig.js'
+import { expect, test } from 'vitest'
+import { writeEvents } from '../support/mysql-writers.js'
+import { planTables, startPlanRig } from '../support/plan-rig.js'
+import { again, delivered, failed, ids } from '../support/queue-rig.js'
 
 // The work of a call depends on its batch, and not on the size of the tables, whatever the planner believes about them.
 
 const BACKLOG = 12_000
 const BATCH = 100
-const TABLES = ['events', 'queue', 'receipts', 'leases', 'key_locks'].map((table) => `outbox.${table}`)
 
-// On a shared server, another file's transaction could keep deleted rows in the indexes, and they would count as reads.
-const server = await startPostgres()
-afterAll(() => server.stop())
-const database = await outboxDatabase('statistics', server.url())
-const admin = await database.open()
-for (const table of TABLES) await admin.query(`ALTER TABLE ${table} SET (autovacuum_enabled = off)`)
-await admin.query(`INSERT INTO outbox.destinations (name) VALUES ('idle')`)
+const rig = await startPlanRig('statistics')
+const { analyze, series, uuid } = rig
+const { query, words } = rig.session
 
-const analyze = (): Promise<unknown> => admin.query(`VACUUM (ANALYZE, TRUNCATE off) ${TABLES.join(', ')}`)
+const addReceipts = (id: string, from: string): Promise<unknown> =>
+  query(`INSERT INTO outbox.receipts (event_id, destination, at, outcome, attempts)
+    SELECT ${id}, 'other', ${words.now} + ${words.ms(3_600_000)}, 'delivered', 1
+    FROM ${from}`)
 
-/** Adds pending events, two for each key, and as many recent receipts. */
-async function addBacklog(options: Parameters<typeof add>[2] = { key: `'k' || i / 2` }): Promise<void> {
-  await add(admin, BACKLOG, options)
-  await admin.query(`INSERT INTO outbox.receipts (event_id, destination, at, outcome, attempts)
-    SELECT gen_random_uuid(), 'q', now() + interval '1 hour', 'delivered', 1 FROM generate_series(1, ${BACKLOG})`)
+/** Adds events, by default two pending ones for each key, and as many recent receipts. The options are SQL. */
+async function addBacklog({ key = `CONCAT('k', FLOOR(i / 2))`, destination = 'NULL', at = words.now } = {}): Promise<void> {
+  await query(`INSERT INTO outbox.events (event_type, payload, ordering_key, destination, available_at)
+    SELECT 'A', '{}', ${key}, ${destination}, ${at}
+    FROM ${series(BACKLOG)}`)
+  await addReceipts(uuid, series(BACKLOG))
 }
 
 async function deleteAllBut(rows: number): Promise<void> {
-  for (const table of TABLES) {
-    await admin.query(`DELETE FROM ${table} WHERE ctid NOT IN (SELECT ctid FROM ${table} LIMIT ${rows})`)
+  for (const table of planTables('postgres')) {
+    await query(`DELETE FROM ${table} WHERE ctid NOT IN (SELECT ctid FROM ${table} LIMIT ${rows})`)
   }
 }
 
-const scheduled = { columns: { available_at: `now() + interval '1 day'` } }
-const oneKeyElsewhere = { key: `'hot'`, columns: { destination: `'elsewhere'` } }
-const histories: Readonly<Record<string, readonly (() => Promise<unknown>)[]>> = {
+type Histories = Readonly<Record<string, readonly (() => Promise<unknown>)[]>>
+const addScheduled = () => addBacklog({ key: 'NULL', at: `${words.now} + ${words.ms(86_400_000)}` })
+const addOneKeyElsewhere = () => addBacklog({ key: `'hot'`, destination: `'elsewhere'` })
+
+/** Only PostgreSQL's statistics can be missing, count pages and list the values of a column. */
+const historiesOnPostgres: Histories = {
   'are missing': [addBacklog],
-  'describe empty tables': [analyze, addBacklog],
   'describe many pages without a row': [addBacklog, () => deleteAllBut(0), analyze, addBacklog],
-  'describe many pages with one row': [() => addBacklog(scheduled), () => deleteAllBut(1), analyze, addBacklog],
-  'know only one key at another destination': [() => addBacklog(oneKeyElsewhere), analyze, addBacklog],
-  'know only scheduled events without a key': [() => addBacklog(scheduled), analyze, addBacklog],
+  'describe many pages with one row': [addScheduled, () => deleteAllBut(1), analyze, addBacklog],
+  'know only one key at another destination': [addOneKeyElsewhere, analyze, addBacklog],
+  'know only scheduled events without a key': [addScheduled, analyze, addBacklog],
+}
+const histories: Histories = {
+  ...(rig.engine === 'postgres' ? historiesOnPostgres : {}),
+  'describe empty tables': [analyze, addBacklog],
   'are fresh': [addBacklog, analyze],
 }
 
-/** Counts the rows and index entries that this connection has read from the outbox and has not yet reported. */
-const rowsRead = (session: Session): Promise<number> =>
-  session.one(`SELECT sum(pg_stat_get_xact_tuples_returned(oid))::int FROM pg_class WHERE relnamespace = 'outbox'::regnamespace`)
+// MySQL counts the rows of a call's temporary tables too.
+const allowedEntries = rig.engine === 'postgres' ? BACKLOG / 3 : (BACKLOG * 2) / 3
 
 test.each(Object.entries(histories))('no hot statement scans a table when the statistics %s', async (_, steps) => {
-  await emptyOutbox(admin)
+  await rig.empty()
   for (const step of steps) await step()
-  const session = await database.open()
-  const { claim, settle, write, act, store } = queueCalls(session.client)
+  const { claim, settle, write, act, store, measure } = await rig.newSession()
   const bounded = async <Result>(name: string, call: () => Promise<Result>): Promise<Result> => {
-    await session.query('BEGIN')
-    const before = await rowsRead(session)
-    const result = await call()
-    expect.soft((await rowsRead(session)) - before, name).toBeLessThan(BACKLOG / 3)
-    await session.query('COMMIT')
+    const { result, entries } = await measure(call)
+    expect.soft(entries, name).toBeLessThan(allowedEntries)
     return result
   }
 
   await bounded('insert', () => write('A', 'new', BATCH))
-  expect(await bounded('claim at an idle destination', () => claim('idle'))).toEqual([])
+  expect(await bounded('claim at an idle destination', () => claim('other'))).toEqual([])
 
   const events = await bounded('claim', () => claim('q', { maxRows: BATCH, suspects: 'welcome' }))
   expect(events).toHaveLength(BATCH)
@@ -80,6 +80,62 @@ test.each(Object.entries(histories))('no hot statement scans a table when the st
   expect(await bounded('cleanup', () => store.cleanup(0, BATCH))).toBe(51)
   expect(await bounded('redrive by id', () => act('redrive', { ids: ids(events.slice(51, 61)) }))).toBe(10)
 
-  await admin.query(`UPDATE outbox.queue SET destination = '' WHERE ordering_key = 'new'`)
+  await query(`UPDATE outbox.queue SET destination = '' WHERE ordering_key = 'new'`)
   await bounded('claim that routes events', () => claim('q', { maxRows: BATCH }))
+})
+
+/** Takes 40 events with idempotency keys from their INSERT to their deletion, and returns the entries read by each step. */
+async function measureLifecycle(): Promise<Map<string, number>> {
+  const session = await rig.newSession()
+  const reads = new Map<string, number>()
+  const measure = async <Result>(step: string, call: () => Promise<Result>): Promise<Result> => {
+    const { result, entries } = await session.measure(call)
+    reads.set(step, entries)
+    return result
+  }
+  const setHeadOfQueue = async (nextAt: string): Promise<void> => {
+    const [head] = await query<{ seq: unknown }>('SELECT MIN(seq) AS seq FROM outbox.queue')
+    await query(`UPDATE outbox.queue SET next_at = ${nextAt} WHERE seq = $1`, [head?.seq])
+  }
+  const events = Array.from({ length: 40 }, (_, n) => ({ orderingKey: `k${n % 10}`, idempotencyKey: `i${n}` }))
+  await measure('idle claim', () => session.claim('q', { waitMs: 1, suspects: 'welcome' }))
+  await measure('write', () => writeEvents(session, events))
+  await measure('repeated write', () => writeEvents(session, events))
+  const claimed = await measure('claim', () => session.claim('q'))
+  await measure('settle', () => session.settle('q', claimed, delivered))
+
+  await setHeadOfQueue('due_at')
+  const ofHotKey = await measure('claim of a hot key', () => session.claim('q', { maxRows: 20 }))
+  await measure('settle of a hot key', () => session.settle('q', ofHotKey, delivered))
+  await setHeadOfQueue('NULL')
+
+  const day = words.ms(86_400_000)
+  await query(`UPDATE outbox.events SET created_at = created_at - ${day} WHERE idempotency_key IS NOT NULL`)
+  await query(`UPDATE outbox.receipts SET at = at - ${day} WHERE destination = 'q'`)
+  expect(await measure('cleanup', () => session.store.cleanup(3600, 1000))).toBe(40)
+  return reads
+}
+
+/** Adds events that are delivered at one destination, and parked behind one key at another. Half of them have the key k0. */
+async function addHistory(): Promise<void> {
+  await query(`INSERT INTO outbox.events (event_type, payload, ordering_key)
+    SELECT 'A', '{}', CONCAT('k', CASE WHEN i % 2 = 0 THEN 0 ELSE i + 10 END)
+    FROM ${series(BACKLOG)}`)
+  await query(`UPDATE outbox.queue SET next_at = NULL, ordering_key = 'blocked'`)
+  // This removes the old versions of the updated rows, which would count as reads.
+  if (rig.engine === 'postgres') await query('VACUUM outbox.queue')
+  await addReceipts('id', 'outbox.events')
+}
+
+test('no frequent call reads the history of a key, with empty, skewed or stale statistics', async () => {
+  await rig.empty()
+  const baseline = await measureLifecycle()
+  await addHistory()
+  const statistics = { empty: () => rig.pretend(0), skewed: analyze, stale: () => rig.pretend(10_000_000) }
+  for (const [name, mislead] of Object.entries(statistics)) {
+    await mislead()
+    for (const [step, reads] of await measureLifecycle()) {
+      expect.soft(reads, `${step} with ${name} statistics`).toBeLessThan((baseline.get(step) ?? 0) + BACKLOG / 10)
+    }
+  }
 })

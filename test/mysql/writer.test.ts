@@ -16,16 +16,6 @@ afterEach(async () => {
   }
 })
 
-test.each(['READ UNCOMMITTED', 'READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE'])(
-  'an open import does not block writers of other keys under %s',
-  async (isolation) => {
-    await a.query(`SET TRANSACTION ISOLATION LEVEL ${isolation}`)
-    await a.query('BEGIN')
-    await writeEvents(a, [...unrelatedEvents('import'), { orderingKey: collidingKeys[0] }])
-    expect(await sqlStateOf(writeEvents(bystander, [...unrelatedEvents('order'), { orderingKey: collidingKeys[1] }]))).toBe('ok')
-  },
-)
-
 test('a rollback to a savepoint blocks nobody under READ COMMITTED', async () => {
   await a.query('SET TRANSACTION ISOLATION LEVEL READ COMMITTED')
   await a.query('BEGIN')

@@ -41,8 +41,9 @@ async function start(): Promise<Services> {
   return { postgres, users: 0 }
 }
 
-/** The e2e and infra tiers run the bundles that are shipped. */
+/** The e2e and infra tiers run the bundles that are shipped. `npm run mutants` skips the build for tests that do not. */
 export async function buildHandlers(): Promise<void> {
+  if (process.env.OUTBOX_TEST_WITHOUT_BUILD !== undefined) return
   const script = fileURLToPath(new URL('../../scripts/build.mjs', import.meta.url))
   if (existsSync(script)) await promisify(execFile)(process.execPath, [script])
 }

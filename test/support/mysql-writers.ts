@@ -1,3 +1,4 @@
+import { nameOfEngine } from '../../src/store/shared/engine-name.js'
 import { writingOn } from '../../src/store/writing.js'
 import type { NewEventRow } from '../../src/store/shared/writing-port.js'
 import { nextEventId } from '../../src/client/writer/event-id.js'
@@ -6,7 +7,8 @@ import type { QueueCalls, QueueRig } from './queue-rig.js'
 /** Writes events with our writer's statements, and returns their ids. */
 export async function writeEvents({ executor }: QueueCalls, events: readonly Partial<NewEventRow>[]): Promise<readonly string[]> {
   const rows = events.map((event) => ({ id: nextEventId(), eventType: 'A', payload: '{}', ...event }))
-  return (await writingOn.mysql.insertEvents(async (statement) => (await executor.execute(statement)).rows, rows, 'outbox')).ids
+  const writing = writingOn[await nameOfEngine(executor)]
+  return (await writing.insertEvents(async (statement) => (await executor.execute(statement)).rows, rows, 'outbox')).ids
 }
 
 /** Returns 200 events with distinct keys. In a small outbox they fall into every gap, so any gap lock blocks one of them. */

@@ -28,8 +28,12 @@ export interface PlanRig {
   readonly empty: () => Promise<void>
   /** Makes the statistics true. */
   readonly analyze: () => Promise<unknown>
+  /** Makes the statistics say that each table has this many rows, in one page. */
+  readonly pretend: (rows: number) => Promise<unknown>
   /** SQL for a table of the numbers `i` from 1 to `count`. */
   readonly series: (count: number) => string
+  /** SQL for the time that lies as many milliseconds from now as a column says. */
+  readonly nowPlusMs: (column: string) => string
   /** SQL for a new id. */
   readonly uuid: string
 }
@@ -89,7 +93,10 @@ async function onPostgres(name: string): Promise<Omit<PlanRig, 'empty'>> {
     session,
     newSession,
     analyze: () => session.query(`VACUUM (ANALYZE, TRUNCATE off) ${tables.join(', ')}`),
+    pretend: (rows) =>
+      session.query(`UPDATE pg_class SET reltuples = ${rows}, relpages = 1 WHERE relnamespace = 'outbox'::regnamespace`),
     series: (count) => `generate_series(1, ${count}) i`,
+    nowPlusMs: (column) => `now() + ${column} * interval '1 ms'`,
     uuid: 'gen_random_uuid()',
   }
 }
@@ -126,7 +133,15 @@ async function onMysql(url: string): Promise<Omit<PlanRig, 'empty'>> {
     // MySQL plans each statement anew.
     newSession: () => Promise.resolve(session),
     analyze: () => rig.query(`ANALYZE TABLE ${tables.join(', ')}`),
+    pretend: async (rows) => {
+      await rig.query(
+        `UPDATE mysql.innodb_table_stats SET n_rows = ${rows}, clustered_index_size = 1 WHERE database_name = 'outbox'`,
+      )
+      await rig.query(`UPDATE mysql.innodb_index_stats SET stat_value = 1 WHERE database_name = 'outbox'`)
+      await rig.query(`FLUSH TABLES ${tables.join(', ')}`)
+    },
     series: (count) => `JSON_TABLE(CONCAT('[0', REPEAT(',0', ${count - 1}), ']'), '$[*]' COLUMNS (i FOR ORDINALITY)) numbers`,
+    nowPlusMs: (column) => `UTC_TIMESTAMP(3) + INTERVAL ${column} * 1000 MICROSECOND`,
     uuid: 'UUID()',
   }
 }

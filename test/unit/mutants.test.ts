@@ -1,8 +1,9 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { mutants } from '../../scripts/mutants/list.js'
-import { mutated, tierOf, type Killer } from '../../scripts/mutants/mutant.js'
+import { mutated, projectOf, tierOf, withTwin, type Killer } from '../../scripts/mutants/mutant.js'
+import { mutantsOfPostgres } from '../../scripts/mutants/of-postgres.js'
 import { isAssertion, readReport } from '../../scripts/mutants/test-run.js'
 
 /** What must be in the list, whatever else is: a break for each promise about delivery that code can break. */
@@ -31,11 +32,13 @@ const REQUIRED = [
   'backlog-age-from-created-at', // 15
 ]
 
-/** The text of a test file, and of the suites beside it that it may share with others. */
+/** The text of a test file, and of the shared suites that it imports. */
 function testsOf(file: string): string {
-  const folder = path.dirname(file)
-  const shared = readdirSync(folder).filter((name) => name.endsWith('-contract.ts'))
-  return [file, ...shared.map((name) => path.join(folder, name))].map((name) => readFileSync(name, 'utf8')).join('\n')
+  const text = readFileSync(file, 'utf8')
+  const suites = [...text.matchAll(/from '(\.[^']*-contract)\.js'/g)].map(([, name]) =>
+    path.join(path.dirname(file), `${name}.ts`),
+  )
+  return [text, ...suites.map(testsOf)].join('\n')
 }
 
 describe('the list of mutants', () => {
@@ -57,6 +60,23 @@ describe('the list of mutants', () => {
       expect(readFileSync('vitest.config.ts', 'utf8')).toContain(`'${tierOf(file)}'`)
       expect(testsOf(file)).toContain(test)
     }
+  })
+
+  it("has a MySQL twin for each mutant of PostgreSQL's store, unless of-postgres.ts lists it", () => {
+    const ofStore = mutants.filter(
+      (mutant) => mutant.file.startsWith('src/store/postgres/') && !mutantsOfPostgres.includes(mutant),
+    )
+    const withoutTwin = ofStore.filter(({ mysql }) => mysql?.file.startsWith('src/store/mysql/') !== true)
+    expect(withoutTwin.map(({ name }) => name)).toEqual([])
+  })
+
+  it('runs the same killers for a twin in the project "mysql", and applies only its own change', () => {
+    const killer = { file: 'test/integration/queue/order.test.ts', test: 't' }
+    const mysql = { file: 'src/store/mysql/functions/take.sql', find: 'a', replace: 'b' }
+    const change = { file: 'src/store/postgres/functions/take.sql', find: 'c', replace: '', also: { find: 'd', replace: '' } }
+    const both = withTwin({ name: 'm', breaks: 'order', killers: [killer], ...change, mysql })
+    expect(both[1]).toEqual({ name: 'm-on-mysql', breaks: 'order', killers: [killer], ...mysql })
+    expect(both.map((mutant) => projectOf(mutant, killer))).toEqual(['integration', 'mysql'])
   })
 
   it('refuses a text that is not there, or there twice', () => {

@@ -122,6 +122,13 @@ test('a claim that brings suspects brings nothing else, from any destination; ev
   expect(ids(await claim(['a', 'b']))).toEqual(innocent)
 })
 
+test('a lease from before the start of the database expires without blaming its events', async () => {
+  const all = await write('A1', null, 2)
+  await claim('a')
+  await query(`UPDATE outbox.leases SET taken_at = '2000-01-01', until = '2000-01-01'`)
+  expect(await claim('a')).toMatchObject(all.map((id) => ({ id, crashes: 0 })))
+})
+
 test('any outcome clears an event of suspicion', async () => {
   await write('A1')
   await dies()

@@ -6,6 +6,7 @@ import { queueRig } from '../../support/queue-rig.js'
 import { runRace } from './race.js'
 
 // The race of race.test.ts is worth something only if it notices each rule that is missing.
+// This tests the race and not the store, so one engine is enough, and PostgreSQL gets more calls done in the same time.
 
 const seed = Number(process.env['OUTBOX_SEED'] ?? Date.now() % 1_000_000)
 

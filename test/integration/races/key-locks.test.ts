@@ -1,107 +1,67 @@
-import { beforeEach, describe, expect, test } from 'vitest'
-import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
-import { add, count, emptyOutbox, outboxDatabase, pagesOf, sqlStateOf, type Session } from '../../support/outbox-sql.js'
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { collidingKeys, unrelatedEvents, writeEvents } from '../../support/mysql-writers.js'
+import { ids, startQueueRig, type Session } from '../../support/queue-rig.js'
+import { drain, sqlStateOf, waitsForLock } from './sessions.js'
 
-const database = await outboxDatabase('key_locks')
-const [observer, first, second] = [await database.open(), await database.open(), await database.open()]
+// Promises 3 and 18: writers wait for each other if they share a key, and only then.
+
+const rig = await startQueueRig('key_locks')
+const [first, second] = [await rig.openSession(), await rig.openSession()]
+if (rig.engine === 'mysql') await second.query('SET innodb_lock_wait_timeout = 5')
 
 beforeEach(async () => {
+  await rig.reset(['a'], [{ eventType: '*', to: 'a' }])
+  // With these statistics the planner would prefer a table scan.
+  await rig.query(rig.engine === 'postgres' ? 'VACUUM ANALYZE outbox.key_locks' : 'ANALYZE TABLE outbox.writer_locks')
+})
+afterEach(async () => {
   for (const session of [first, second]) await session.query('ROLLBACK')
-  await emptyOutbox(observer)
 })
 
-const insert = (type: string, key: string, schema = 'outbox'): string =>
-  `INSERT INTO ${schema}.events (event_type, ordering_key, payload) VALUES ('${type}', '${key}', '{}')`
+describe.each(['READ UNCOMMITTED', 'READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE'])('under %s', (level) => {
+  /** Begins a transaction, and takes its snapshot. */
+  async function begin({ query }: Session): Promise<void> {
+    const statements = ['BEGIN', `SET TRANSACTION ISOLATION LEVEL ${level}`]
+    for (const sql of rig.engine === 'postgres' ? statements : [...statements].reverse()) await query(sql)
+    await query('SELECT 1 FROM outbox.migrations LIMIT 1')
+  }
 
-async function expectWaitingWriter(): Promise<void> {
-  const sql = `SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`
-  await expect.poll(() => observer.one(sql)).toBe(1)
-}
-
-const lockCount = (session: Session): Promise<number> => session.one('SELECT count(*) FROM pg_locks WHERE pid = pg_backend_pid()')
-
-test('an open import blocks no other key, and does not fill the lock table', async () => {
-  await first.query('BEGIN')
-  await add(first, 3000, { key: `'import-' || i` })
-  expect(await sqlStateOf(add(second, 100, { key: `'order-' || i` }))).toBe('ok')
-  expect(await lockCount(first)).toBeLessThan(30)
-  await first.query('COMMIT')
-  expect(await count(observer, 'key_locks')).toBe(0)
-})
-
-describe.each(['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE'])('under %s', (level) => {
-  beforeEach(async () => {
-    // With these statistics the planner would prefer a table scan.
-    await observer.query('TRUNCATE outbox.key_locks')
-    await observer.query('VACUUM ANALYZE outbox.key_locks')
-    for (const session of [first, second]) await session.query(`BEGIN ISOLATION LEVEL ${level}; SELECT 1`)
+  test('an open import blocks no other key', async () => {
+    await begin(first)
+    await writeEvents(first, [...unrelatedEvents('import'), { orderingKey: collidingKeys[0] }])
+    expect(await sqlStateOf(writeEvents(second, [...unrelatedEvents('order'), { orderingKey: collidingKeys[1] }]))).toBe('ok')
   })
 
   test('interleaved writers of different keys both commit', async () => {
+    for (const session of [first, second]) await begin(session)
     const states: string[] = []
     for (const round of [1, 2, 3]) {
-      states.push(await sqlStateOf(first.query(insert('A', `first-${round}`))))
-      states.push(await sqlStateOf(second.query(insert('A', `second-${round}`))))
+      states.push(await sqlStateOf(first.write('A', `first-${round}`)))
+      states.push(await sqlStateOf(second.write('A', `second-${round}`)))
     }
     for (const session of [first, second]) states.push(await sqlStateOf(session.query('COMMIT')))
     expect(new Set(states)).toEqual(new Set(['ok']))
   })
 
   test('writers of one key both commit, and are queued in commit order', async () => {
-    await first.query(insert('one', 'k'))
-    const waiting = second.query(insert('three', 'k'))
-    await expectWaitingWriter()
-    await first.query(`${insert('two', 'k')}; COMMIT`)
-    await waiting
+    for (const session of [first, second]) await begin(session)
+    const one = await first.write('A', 'k')
+    const waiting = second.write('A', 'k')
+    await waitsForLock(rig, second)
+    const two = await first.write('A', 'k')
+    await first.query('COMMIT')
+    const three = await waiting
     await second.query('COMMIT')
-    expect(await observer.one('SELECT array_agg(event_type ORDER BY seq) FROM outbox.queue')).toEqual(['one', 'two', 'three'])
+    expect(ids(await drain(rig))).toEqual([...one, ...two, ...three])
   })
 })
 
 test.each(['NULL', 'a,b', '{"\\', ' a '])('the key %j is locked, and is not mistaken for another key', async (key) => {
-  await first.query(`BEGIN; ${insert('A', key)}; ${insert('A', 'a')}`)
-  const waiting = sqlStateOf(second.query(insert('A', 'a')))
-  await expectWaitingWriter()
+  await first.query('BEGIN')
+  await first.write('A', key)
+  await first.write('A', 'a')
+  const waiting = sqlStateOf(second.write('A', 'a'))
+  await waitsForLock(rig, second)
   await first.query('COMMIT')
   expect(await waiting).toBe('ok')
-})
-
-test('each outbox of a database has its own locks', async () => {
-  await observer.query(schemaSql({ schema: 'other' }))
-  await first.query(`BEGIN; ${insert('A', 'k')}`)
-  expect(await sqlStateOf(second.query(insert('A', 'k', 'other')))).toBe('ok')
-  await first.query(insert('A', 'k', 'other'))
-  const waiting = second.query(insert('A', 'k', 'other'))
-  await expectWaitingWriter()
-  await first.query('COMMIT')
-  await waiting
-})
-
-describe('the pages that an INSERT reads', async () => {
-  // EXPLAIN counts the pages of a trigger only if the INSERT runs inside a function.
-  await observer.query(`CREATE FUNCTION write(k text) RETURNS void LANGUAGE plpgsql AS
-    $$ BEGIN INSERT INTO outbox.events (event_type, ordering_key, payload) VALUES ('A', k, '{}'); END $$`)
-  const pages = (key: string): Promise<number> => pagesOf(first, `SELECT write('${key}')`)
-
-  test('do not grow while a transaction writes the same keys again and again', async () => {
-    await first.query(`BEGIN; SELECT write('k' || i % 3) FROM generate_series(1, 900) i`)
-    expect(await pages('k1')).toBeLessThan(50)
-  })
-
-  test('grow under a held snapshot only for the key that was written, and recover when it ends', async () => {
-    await second.query('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1')
-    await first.query(`DO $$ BEGIN FOR i IN 1 .. 300 LOOP PERFORM write('hot'); COMMIT; END LOOP; END $$`)
-    expect(await pages('cold')).toBeLessThan(50)
-    expect(await pages('hot')).toBeLessThan(50 + 300)
-    await second.query('COMMIT')
-    await expect.poll(() => pages('hot'), { timeout: 100_000 }).toBeLessThan(50)
-  })
-})
-
-test('a publication of all tables neither rejects nor publishes the locks', async () => {
-  await first.query('BEGIN; CREATE PUBLICATION everything FOR ALL TABLES')
-  await first.query(insert('A', 'k'))
-  const published = await first.one<string[]>('SELECT json_agg(tablename) FROM pg_publication_tables')
-  expect(published).toContain('events')
-  expect(published).not.toContain('key_locks')
 })

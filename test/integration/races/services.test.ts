@@ -25,6 +25,15 @@ test('of two services that write one key the second waits for the commit of the 
   expect(ids(await drain(rig))).toEqual(written)
 })
 
+test('an event that commits after later ones were delivered is delivered too', async () => {
+  await a.query('BEGIN')
+  const early = await a.write('A')
+  const later = await b.write('A')
+  expect(ids(await drain(rig))).toEqual(later)
+  await a.query('COMMIT')
+  expect(ids(await drain(rig))).toEqual(early)
+})
+
 test('the second service goes on after a rollback of the first', async () => {
   await a.query('BEGIN')
   await a.write('A', 'k')
