@@ -10,6 +10,7 @@ import { mutantsOfScaling } from './of-scaling.js'
 import { mutantsOfTheConsole } from './of-the-console.js'
 import { mutantsOfTheDoorbell } from './of-the-doorbell.js'
 import { mutantsOfTheQueue } from './of-the-queue.js'
+import { mutantsOfWaiting } from './of-waiting.js'
 import { mutantsOfWebhooks } from './of-webhooks.js'
 import { mutantsOfWriters } from './of-writers.js'
 import { mutantsOfTheTakeover } from './of-the-takeover.js'
@@ -21,6 +22,7 @@ export const mutants: readonly Mutant[] = [
   ...mutantsOfTheQueue,
   ...mutantsOfMysql,
   ...mutantsOfRelays,
+  ...mutantsOfWaiting,
   ...mutantsOfKeyBatches,
   ...mutantsOfKafka,
   ...mutantsOfWebhooks,

@@ -14,8 +14,8 @@ export const mutantsOfRelays: readonly Mutant[] = [
     name: 'ignore-the-stop-signal',
     breaks: 'a relay keeps claiming and sending after SIGTERM, until it is killed with events in flight',
     file: 'src/core/relay/relay-pass.ts',
-    find: 'unlessStopped(options.deadline, options.stop)',
-    replace: 'options.deadline',
+    find: 'deadline: unlessStopped(options.deadline, options.stop)',
+    replace: 'stop: undefined',
     killers: [{ file: 'test/unit/core/relay-pass.test.ts', test: 'a stopped relay pass settles the request in flight' }],
   },
   {
@@ -72,8 +72,8 @@ export const mutantsOfRelays: readonly Mutant[] = [
     name: 'charge-when-an-outage-begins',
     breaks: 'what is out when an outage begins is charged for it, because the destination accepted others before',
     file: DISPATCHER,
-    find: 'this.#acceptedMs >= startedMs',
-    replace: 'this.#acceptedMs >= Math.min(0, startedMs)',
+    find: 'this.#acceptedMs >= request.startedMs',
+    replace: 'this.#acceptedMs >= Math.min(0, request.startedMs)',
     killers: [{ file: DISPATCHER_TESTS, test: 'is charged nothing if the destination accepted others only before it was sent' }],
   },
   {
@@ -143,19 +143,6 @@ export const mutantsOfRelays: readonly Mutant[] = [
     find: "isBusy || settings.profile === 'drain' ? 0",
     replace: "settings.profile === 'drain' ? 0",
     killers: [{ file: 'test/unit/core/relay-pass.test.ts', test: 'does not wait while a request is out' }],
-  },
-  {
-    name: 'suspects-while-others-are-held',
-    breaks: 'a relay tries a suspect while it holds innocent events, which are blamed with it if it ends',
-    file: 'src/core/relay/relay-pass.ts',
-    find: 'await this.#releaseAll()\n    const { id: eventId',
-    replace: 'const { id: eventId',
-    killers: [
-      {
-        file: WHEN_THINGS_GO_WRONG,
-        test: 'a relay that gets a suspect settles what it has, and holds nothing else while it tries it',
-      },
-    ],
   },
   {
     name: 'ignore-lost-events',

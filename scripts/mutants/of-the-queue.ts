@@ -2,7 +2,7 @@ import { mysqlFunction, type Mutant } from './mutant.js'
 
 const CLAIM = 'src/store/postgres/functions/claim.sql'
 const LOCK_DUE = 'src/store/postgres/functions/lock_due_destinations.sql'
-const TAKE = 'src/store/postgres/functions/take.sql'
+const TAKE = 'src/store/postgres/functions/take_events.sql'
 const SETTLE = 'src/store/postgres/functions/settle.sql'
 const DESTINATIONS = 'test/integration/queue/destinations.test.ts'
 const LEASES = 'test/integration/queue/leases.test.ts'
@@ -34,8 +34,8 @@ export const rulesOfTheQueue = [
     name: 'claim-without-the-destination-lock',
     breaks: 'two relays claim from a queue at the same time',
     file: LOCK_DUE,
-    find: 'c_any_crashes))\n      ORDER BY name\n      FOR UPDATE',
-    replace: 'c_any_crashes))\n      ORDER BY name',
+    find: 'ORDER BY name\n      FOR UPDATE',
+    replace: 'ORDER BY name',
     killers: [{ file: RELAYS, test: 'waits for another one of the same queue, and takes what that one left' }],
     mysql: {
       file: mysqlFunction('claim'),
@@ -210,8 +210,8 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     name: 'try-a-destination-with-everything',
     breaks: 'when a pause is over everything is sent, and not one event',
     file: TAKE,
-    find: 'AND (batch_rows = 1 OR NOT v_is_probe)',
-    replace: '',
+    find: 'OR NOT v_is_probe',
+    replace: 'OR true',
     killers: [
       { file: DESTINATIONS, test: 'a destination that is down is left alone, then tried with one event, then open again' },
     ],
@@ -232,7 +232,7 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     name: 'suspects-together',
     breaks: 'what a relay held when it ended comes back all at once, to the next one that ends',
     file: TAKE,
-    find: 'CASE batch_crashes WHEN 0 THEN p_rows WHEN 1 THEN c_max_suspects ELSE 1 END',
+    find: 'CASE batch_crashes WHEN 0 THEN v_rows WHEN 1 THEN c_max_suspects ELSE 1 END',
     replace: 'p_rows',
     killers: [{ file: LEASES, test: 'after a relay that died its events come twenty at a time, then alone, then ever later' }],
     mysql: {

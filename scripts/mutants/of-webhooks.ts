@@ -88,17 +88,17 @@ export const mutantsOfWebhooks: readonly Mutant[] = [
   {
     name: 'ignore-retry-after',
     breaks: 'the relay sends again before the time that the destination asked for',
-    file: 'src/core/relay/dispatcher.ts',
-    find: '? fault.retryAfterMs :',
+    file: 'src/core/relay/circuit-breaker.ts',
+    find: '? failure.retryAfterMs :',
     replace: '? undefined :',
     killers: [{ file: WEBHOOK, test: 'pauses at the first Retry-After' }],
   },
   {
     name: 'pause-for-one-event-type',
     breaks: 'events that a working destination refuses, such as unroutable ones, stop all others',
-    file: 'src/core/relay/dispatcher.ts',
-    find: 'answer.destinationUp !== true',
-    replace: 'true',
+    file: 'src/core/relay/circuit-breaker.ts',
+    find: 'failure.destinationUp === true',
+    replace: 'false',
     killers: [{ file: WEBHOOK, test: 'goes on behind a run of refused events' }],
   },
 ]

@@ -54,6 +54,7 @@ export const tableComments: Readonly<Record<string, TableComments>> = {
       acknowledged: 'Whether an operator has silenced its alarms.',
       last_error_code: 'The error code of the last attempt.',
       last_error: 'The error message of the last attempt.',
+      priority: 'It is 1 if an operator has sent the event, -1 if it was rejected or has failed twice, and otherwise 0.',
     },
   },
   destinations: {
@@ -67,6 +68,12 @@ export const tableComments: Readonly<Record<string, TableComments>> = {
       error_code: 'The error code behind the last pause.',
       error: 'The error message behind the last pause.',
       accepted_at: 'The time of the latest claim from which it accepted an event.',
+      unavailable: 'Whether it was unavailable at the last pause. Otherwise it responded, and rejected all that it got.',
+      recovered_at: 'When it last accepted a probe. Older events get their first try whatever it rejects.',
+      rejections: 'The number of failed attempts since the last delivery. Many of them limit the retries.',
+      retries_paused_until: 'No relay retries its rejected events before this time, unless it accepts another event.',
+      max_per_second: 'The maxPerSecond of the last claim, for display. It is null without a limit.',
+      rate_used_until: 'Claims have used up its maxPerSecond until this time.',
     },
   },
   routes: {

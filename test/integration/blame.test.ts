@@ -111,9 +111,9 @@ describe('an outage', () => {
     expect(await rig.status(`status <> 'delivered'`)).toEqual([])
   })
 
-  it('sends a destination that is down one event at a time, and few of them', async () => {
+  it('sends a destination that is unavailable one event at a time, and few of them', async () => {
     const queue = new ScriptedPublisher()
-    queue.script = () => fault()
+    queue.script = () => ({ ...fault(), fault: 'busy' })
     await write('Made', 500)
     await rig.pass({ publishers: { queue }, settings })
     const before = queue.requests.length

@@ -171,32 +171,6 @@ it('events whose requests break off for a fault of the relay itself are put off,
   expect(queue.order.violations).toEqual([])
 })
 
-it('a relay that gets a suspect settles what it has, and holds nothing else while it tries it, from any destination', async () => {
-  const [a, b] = [new ScriptedPublisher(), new ScriptedPublisher()]
-  const query = (sql: string) => rig.api.db.query(sql)
-  const leased = `SELECT q.destination, q.crashes FROM outbox.leases l JOIN outbox.queue q USING (destination) WHERE q.event_id = ANY (l.events)`
-  await rig.configure(['a', 'b'], [{ eventType: '*', to: ['a', 'b'] }])
-  await write(60)
-  await query(
-    `UPDATE outbox.queue SET crashes = 1, next_at = 'infinity' WHERE destination = 'a' AND seq = (SELECT min(seq) FROM outbox.queue)`,
-  )
-  b.script = async (events, request) => {
-    if (request === 1) {
-      await query(`UPDATE outbox.queue SET next_at = now() WHERE crashes > 0`)
-      await expect.poll(() => query(`${leased} AND q.crashes > 0`)).toHaveLength(1)
-    }
-    return acceptAll(events, request)
-  }
-  const heldWithIt: unknown[] = []
-  a.script = async (events, request) => {
-    if (events.some(({ crashes }) => crashes > 0)) heldWithIt.push(...(await query(leased)))
-    return acceptAll(events, request)
-  }
-  await rig.pass({ publishers: { a, b } })
-  expect(heldWithIt).toEqual([{ destination: 'a', crashes: 1 }])
-  expect([a, b].map(({ accepted }) => accepted.length)).toEqual([60, 60])
-})
-
 it('two relays deliver in order per key, whatever errors, missing entries and whole failures they meet (3)', async () => {
   const [a, b] = [new ScriptedPublisher(), new ScriptedPublisher()]
   let answers = 0

@@ -4,7 +4,7 @@ import { afterAll, inject } from 'vitest'
 import { deadlineAfter } from '../../src/core/model/deadline.js'
 import type { ClaimedEvent } from '../../src/core/model/event.js'
 import type { Outcome } from '../../src/core/model/outcome.js'
-import type { OutboxStore, Pause, Suspects } from '../../src/core/ports/index.js'
+import type { ClaimLimits, OutboxStore, Pause, Suspects } from '../../src/core/ports/index.js'
 import type { Route } from '../../src/core/model/route.js'
 import { systemClock } from '../../src/db/shared/system-clock.js'
 import { configure } from '../../src/store/queue/configure.js'
@@ -31,6 +31,8 @@ export interface ClaimOptions {
   readonly maxRows?: number
   readonly suspects?: Suspects
   readonly waitMs?: number
+  /** These apply to every destination, or only to the one that is named. */
+  readonly limits?: ClaimLimits & { readonly only?: string }
 }
 
 export interface WriteOptions {
@@ -70,6 +72,8 @@ export interface QueueRig extends QueueCalls {
   readonly openSession: () => Promise<Session>
   /** An empty outbox with these destinations and routes. */
   readonly reset: (destinations: readonly string[], routes: readonly Route[]) => Promise<void>
+  /** Does the same faster, for tests that leave the schema as it is. */
+  readonly clear: (destinations: readonly string[], routes: readonly Route[]) => Promise<void>
   readonly configure: (destinations: readonly string[], routes: readonly Route[]) => ReturnType<typeof configure>
 }
 
@@ -115,6 +119,7 @@ function rigOn(
   install: () => Promise<void>,
 ): QueueRig {
   const calls = callsOn(connection)
+  let isInstalled = false
   const rig: QueueRig = {
     ...calls,
     engine,
@@ -128,6 +133,13 @@ function rigOn(
     configure: (destinations, routes) => configure(calls.executor, 'outbox', { destinations, routes }),
     reset: async (destinations, routes) => {
       await install()
+      isInstalled = true
+      await rig.configure(destinations, routes)
+    },
+    clear: async (destinations, routes) => {
+      if (!isInstalled) return rig.reset(destinations, routes)
+      for (const table of ['leases', 'queue', 'receipts', 'events']) await calls.query(`DELETE FROM outbox.${table}`)
+      await calls.query(`DELETE FROM outbox.destinations WHERE name <> ''`)
       await rig.configure(destinations, routes)
     },
   }
@@ -154,12 +166,15 @@ function callsOn(connection: TestConnection): QueueCalls {
     },
     claim: async (
       destinations,
-      { token = randomUUID(), leaseMs = 30_000, maxRows = 500, suspects = 'left-out', waitMs = 0 } = {},
+      { token = randomUUID(), leaseMs = 30_000, maxRows = 500, suspects = 'left-out', waitMs = 0, limits = {} } = {},
     ) => {
       const lease = { token, sendBy: deadlineAfter(systemClock, leaseMs) }
       const names = typeof destinations === 'string' ? [destinations] : destinations
+      const limited = limits.only === undefined ? names : [limits.only]
       const request = { lease, leaseMs, relay: 'test', destinations: names, suspects, maxRows, maxBytes: 700_000, waitMs }
-      return (await store.claim(request)).flatMap(({ events }) => events)
+      return (await store.claim({ ...request, limits: new Map(limited.map((name) => [name, limits])) })).flatMap(
+        ({ events }) => events,
+      )
     },
     settle: async (destination, events, outcome, pause = null) =>
       ids([...(await store.settle([{ destination, outcomes: events.map((event) => [event, outcome] as const), pause }]))]),

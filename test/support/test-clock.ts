@@ -1,3 +1,4 @@
+import { setImmediate as turn } from 'node:timers/promises'
 import type { Clock } from '../../src/core/model/clock.js'
 
 /**
@@ -40,5 +41,28 @@ export class TestClock implements Clock {
   advance(ms: number): void {
     this.#now += ms
     for (const guard of this.#guards) if (guard.at <= this.#now) guard.wake()
+  }
+}
+
+/** Time passes only while a test lets it pass. A relay that spins would never let it. */
+export class SteadyClock extends TestClock {
+  #looks = 0
+
+  override nowMs(): number {
+    if (++this.#looks > 100_000) throw new Error('the relay spins')
+    return super.nowMs()
+  }
+
+  override sleep(ms: number, signal = new AbortController().signal): Promise<void> {
+    return super.sleep(ms, signal)
+  }
+
+  async passUntil(atMs: number): Promise<void> {
+    while (this.nowMs() < atMs) {
+      await turn()
+      this.#looks = 0
+      this.advance(20)
+    }
+    await turn()
   }
 }

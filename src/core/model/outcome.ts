@@ -20,6 +20,8 @@ export type EntryAnswer =
       readonly reason: string
       /** Set if the destination works and refused only this message, or only its partition is unavailable. */
       readonly destinationUp?: true
+      /** Set if other subscribers may have received the message. Each retry gives them a duplicate, so retries are rare. */
+      readonly partlyDelivered?: true
     }
   | { readonly kind: 'missing' }
 
@@ -57,6 +59,8 @@ export type Outcome =
       readonly kind: 'retry'
       readonly delayMs: number
       readonly charge: boolean
+      /** Set if the destination was available and rejected this very event. Untried events then take precedence over it. */
+      readonly rejected?: true
       readonly errorCode: string
       readonly error: string
     }

@@ -10,6 +10,8 @@ export interface RetryDelays {
 
 /** A destination's recovery must be noticed within a minute. */
 const LONGEST_PAUSE_MS = 60_000
+/** A destination that responds may accept the next new event, which waits for the end of the pause. */
+const LONGEST_REJECTING_PAUSE_MS = 10_000
 
 /**
  * Returns an exponential backoff with full jitter, from 1 to min(capMs, baseMs * 2^(attempt - 1)) milliseconds.
@@ -35,4 +37,12 @@ export function retryDelayMs(attempt: number, delays: RetryDelays, random: Pick<
 export function pauseMs(failures: number, delays: RetryDelays, random: Pick<Random, 'next'>): number {
   const longest = Math.min(delays.capMs, LONGEST_PAUSE_MS, delays.baseMs * 2 ** failures)
   return Math.ceil(longest / 2 + (random.next() * longest) / 2)
+}
+
+/**
+ * Returns how long to pause a destination that responds but rejects all that it gets. Each pause ends with ten probes, so the
+ * pauses start twice as long as those of `pauseMs`, which keeps the default backoff below 200 requests a minute.
+ */
+export function rejectingPauseMs(failures: number, delays: RetryDelays, random: Pick<Random, 'next'>): number {
+  return pauseMs(failures + 1, { ...delays, capMs: Math.min(delays.capMs, LONGEST_REJECTING_PAUSE_MS) }, random)
 }

@@ -1,7 +1,10 @@
 import type { Random } from './clock.js'
 import type { ClaimedEvent } from './event.js'
 import type { DestinationFault, EntryAnswer, Outcome } from './outcome.js'
-import { retryDelayMs, type RetryDelays } from './retry-delays.js'
+import { pauseMs, retryDelayMs, type RetryDelays } from './retry-delays.js'
+
+/** The backoff of an event that was partly delivered skips this many doublings, and has no short delays. */
+const SKIPPED_DOUBLINGS = 4
 
 export interface RetryPolicy extends RetryDelays {
   /** An event fails after this many charged attempts. */
@@ -16,13 +19,21 @@ export interface Refusal {
 /** The result for an event that was sent. */
 export type Answer = EntryAnswer | DestinationFault
 
+export type Failure = Exclude<Answer, { readonly kind: 'accepted' }>
+
+/** Returns true if the destination as a whole is unavailable, so that the result says nothing about the event. */
+export function isUnavailable(answer: Answer): boolean {
+  if (answer.kind === 'refused') return answer.fault === 'busy' && answer.destinationUp !== true
+  return answer.kind === 'destination-fault' && answer.fault === 'busy'
+}
+
 /** Returns true if either the event or its destination could be at fault. */
 export function isUnclear(answer: Answer): boolean {
   return answer.kind === 'missing' || (answer.kind !== 'accepted' && answer.fault === 'unclear')
 }
 
 /** Returns the error code and reason of a result that is not a success. */
-export function refusalOf(answer: Exclude<Answer, { readonly kind: 'accepted' }>): Refusal {
+export function refusalOf(answer: Failure): Refusal {
   if (answer.kind !== 'missing') return answer
   const reason = 'the answer names this entry neither among the accepted nor among the refused; it may have arrived'
   return { code: 'UnknownEntry', reason }
@@ -58,7 +69,10 @@ export function decide(
     const reason = `gave up after ${attempts} charged attempts (allowed: ${policy.maxAttempts}); the last one: ${refusal.reason}`
     return fail({ code: refusal.code, reason }, true)
   }
-  const delayMs = retryDelayMs(event.tries + 1, policy, random)
+  const delayMs =
+    answer.kind === 'refused' && answer.partlyDelivered === true
+      ? pauseMs(event.tries + SKIPPED_DOUBLINGS, policy, random)
+      : retryDelayMs(event.tries + 1, policy, random)
   return { kind: 'retry', delayMs, charge, errorCode: refusal.code, error: refusal.reason }
 }
 

@@ -12,6 +12,19 @@ import type { SqlCallOptions } from './database.js'
  */
 export type Suspects = 'left-out' | 'one-crash' | 'welcome'
 
+/** Limits what a claim takes from one destination. */
+export interface ClaimLimits {
+  /** The claim takes at most this many of the events that were rejected before. */
+  readonly maxRetries?: number | undefined
+  readonly noSuspects?: boolean | undefined
+  /** The lease is this much longer, for a destination whose requests may take longer. */
+  readonly extraLeaseMs?: number | undefined
+  /** The claims of all relays together take at most this many events a second. */
+  readonly maxPerSecond?: number | undefined
+  /** If true, the claim takes only the first event of each ordering key. */
+  readonly headsOnly?: boolean | undefined
+}
+
 export interface ClaimRequest {
   readonly lease: Lease
   readonly leaseMs: number
@@ -19,6 +32,8 @@ export interface ClaimRequest {
   readonly relay: string
   /** The relay has capacity for these destinations. */
   readonly destinations: readonly string[]
+  /** Maps the names of destinations to their limits. One that is left out has none. */
+  readonly limits?: ReadonlyMap<string, ClaimLimits> | undefined
   /** A claim that returns suspects returns no other events. */
   readonly suspects: Suspects
   readonly maxRows: number
@@ -30,7 +45,7 @@ export interface ClaimRequest {
 /** Holds the claimed events of one destination. */
 export interface Claim {
   readonly destination: string
-  /** Counts the destination's consecutive pauses. It is 0 while the destination is healthy. */
+  /** Counts the destination's consecutive pauses. It is 0 while it is healthy; otherwise the events are probes. */
   readonly failures: number
   /** There is at least one event, and they are sorted by `seq`. */
   readonly events: readonly ClaimedEvent[]
@@ -41,6 +56,8 @@ export interface Pause extends Refusal {
   /** Repeats `failures` of the last claim. */
   readonly failures: number
   readonly pauseMs: number
+  /** Set if the destination responds, and may reject only the events that it got. The pause then ends with several probes. */
+  readonly rejecting?: true
 }
 
 /** Holds the outcomes to settle for one destination. */

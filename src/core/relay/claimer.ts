@@ -1,11 +1,11 @@
-import { deadlineAfter, earlier, type Deadline } from '../model/deadline.js'
+import { deadlineAfter, earlier, unlessStopped, type Deadline } from '../model/deadline.js'
 import { SqlError } from '../model/errors.js'
-import type { Claim, ClaimRequest, Suspects } from '../ports/index.js'
+import type { Claim, ClaimLimits, ClaimRequest, Suspects } from '../ports/index.js'
 import type { RelayPassOptions } from './pass-options.js'
 import type { RelayPassTotals } from './report.js'
 
 /** This much of a lease is reserved for settling after the last request has timed out. */
-const SETTLE_MS = 2000
+export const SETTLE_MS = 2000
 
 export interface ClaimResult {
   readonly claims: readonly Claim[]
@@ -29,19 +29,21 @@ export class Claimer {
   /**
    * Claims due events under a new lease.
    *
+   * @param limits - maps each destination for which the relay has capacity to its limits
    * @param isLate - whether the pass is near its end, when it may retry events that were in flight in several crashes
    * @param waitMs - how long the claim may wait in the database for an event to become due
    */
-  claim(destinations: readonly string[], isLate: boolean, waitMs: number): Promise<ClaimResult> {
-    const { settings, clock, random, relay, deadline, hardDeadline } = this.options
+  claim(limits: ReadonlyMap<string, ClaimLimits>, isLate: boolean, waitMs: number): Promise<ClaimResult> {
+    const { settings, clock, random, relay, stop, hardDeadline } = this.options
     const leaseMs = settings.leaseSeconds * 1000 + waitMs
     // The lease is counted from before the claim is sent, so it expires here before it does in the database.
     const expiry = earlier(hardDeadline, deadlineAfter(clock, leaseMs))
-    const sendBy = earlier(deadline, deadlineAfter(clock, leaseMs - settings.requestTimeoutMs - SETTLE_MS))
+    // A destination with a longer timeout gets a lease that is longer by as much, so this deadline fits all.
+    const sendBy = unlessStopped(deadlineAfter(clock, leaseMs - settings.requestTimeoutMs - SETTLE_MS), stop)
     const lease = { token: random.uuid(), sendBy }
     this.#suspects = this.#nextSuspects(isLate)
-    const request = { lease, leaseMs, relay, destinations, suspects: this.#suspects, maxBytes: settings.claimBytes, waitMs }
-    return this.#claimWithinSizeLimit(request, expiry)
+    const request = { lease, leaseMs, relay, destinations: [...limits.keys()], limits, suspects: this.#suspects, waitMs }
+    return this.#claimWithinSizeLimit({ ...request, maxBytes: settings.claimBytes }, expiry)
   }
 
   /** Every second claim admits suspects, so that neither they nor the other events starve. */

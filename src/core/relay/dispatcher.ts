@@ -1,21 +1,20 @@
 import { Batch } from './batching.js'
 import { publishBisecting, type MessageAnswer } from './bisect.js'
 import type { Clock, Random } from '../model/clock.js'
-import type { ClaimedEvent } from '../model/event.js'
-import { RETRY_AFTER, type Outcome } from '../model/outcome.js'
-import type { Claim, OutboxStore, Pause, Publisher, Report, Telemetry } from '../ports/index.js'
+import type { Deadline } from '../model/deadline.js'
+import { predatesRecovery, type ClaimedEvent, type Lease } from '../model/event.js'
+import type { Outcome } from '../model/outcome.js'
+import type { Claim, ClaimLimits, OutboxStore, Publisher, Report, Telemetry } from '../ports/index.js'
 import { isOutcome, prepare } from './prepare.js'
-import { pauseMs } from '../model/retry-delays.js'
-import { decide, isUnclear, refusalOf, type Answer, type RetryPolicy } from '../model/retry-policy.js'
+import { decide, isUnavailable, isUnclear, type Answer, type RetryPolicy } from '../model/retry-policy.js'
 import type { Signal } from '../model/signal.js'
+import { CircuitBreaker } from './circuit-breaker.js'
+import { HeldEvents } from './held-events.js'
 import { KeyedBuffer } from './keyed-buffer.js'
+import { RequestsInFlight } from './requests-in-flight.js'
 
-/** An outcome waits this long for others, so that they are settled in one batch. */
-const FLUSH_AFTER_MS = 200
-/** A destination counts as down after this many requests in a row with nothing accepted. */
-const FAULTS_THAT_PAUSE = 3
-/** The weight of the newest request in the average latency. A plain mean would hide a slowdown behind many fast requests. */
-const LATENCY_WEIGHT = 0.2
+/** A relay holds only as many retries as fill its concurrent requests this often, so a first try never waits behind more. */
+const ROUNDS_OF_RETRIES = 2
 const UNSENT: Outcome = { kind: 'unsent' }
 
 export interface DispatcherSettings {
@@ -37,134 +36,187 @@ export interface DispatcherContext {
   readonly answered: Signal
 }
 
-/** Sends events to one destination in concurrent requests, buffers their outcomes, and detects when the destination is down. */
+/** Holds the events of one request, with one answer for each. */
+interface AnsweredRequest {
+  readonly events: readonly ClaimedEvent[]
+  readonly answers: readonly MessageAnswer[]
+  readonly startedMs: number
+}
+
+/** Sends events to one destination in concurrent requests, and decides their outcomes. */
 export class Dispatcher {
+  readonly requests: RequestsInFlight
+  readonly #maxInFlight: number
   readonly #buffer = new KeyedBuffer()
-  readonly #requests = new Set<Promise<void>>()
-  /** Counts the events that have no outcome yet, and the size of their payloads. */
-  #pending = { events: 0, bytes: 0 }
+  readonly #held: HeldEvents
+  readonly #breaker: CircuitBreaker
+  /** These leases may still have events in the buffer. The oldest comes first. */
+  readonly #leases = new Set<Lease>()
   /** Holds rejected events until `#resolveUnclear` knows whether they or the destination are at fault. */
-  #unclear: (readonly [event: ClaimedEvent, answer: Answer, startedMs: number])[] = []
+  #unclear: (readonly [event: ClaimedEvent, answer: Answer, request: AnsweredRequest])[] = []
   /** The start time of the latest request in which the destination accepted an event. */
   #acceptedMs = -Infinity
-  /** These outcomes have not been settled yet. */
-  #outcomes: (readonly [ClaimedEvent, Outcome])[] = []
-  #firstOutcomeMs = 0
-  #pause: Pause | null = null
-  /** Counts consecutive requests in which nothing was accepted. */
-  #faults = 0
-  /** Counts the destination's consecutive pauses, as reported by the last claim. */
-  #failures = 0
-  #requestMs: number | null = null
+  /** The probes of a claim may exceed what `maxPerSecond` allows at once, so the dispatcher spaces them out. */
+  #probeIntervalMs = 0
+  #nextRequestAtMs = -Infinity
 
+  /** @param sendUntil - no request starts while this deadline has passed */
   constructor(
     readonly destination: string,
     readonly publisher: Publisher,
     readonly context: DispatcherContext,
-  ) {}
-
-  /** True if another claim fits. The limit is two claims, so that one is sent while the next is fetched. */
-  get hasCapacity(): boolean {
-    const { claimRows, claimBytes } = this.context.settings
-    const { events, bytes } = this.#pending
-    return this.#pause === null && events + this.#outcomes.length < 2 * claimRows && bytes < 2 * claimBytes
+    private readonly sendUntil: Deadline = { remainingMs: () => Infinity },
+  ) {
+    const { settings, clock } = context
+    this.requests = new RequestsInFlight(clock, publisher.pace?.requestTimeoutMs ?? settings.requestTimeoutMs)
+    this.#maxInFlight = publisher.pace?.requestsInFlight ?? settings.requestsInFlight
+    this.#held = new HeldEvents(clock, settings)
+    this.#breaker = new CircuitBreaker(destination, context)
   }
 
-  /** True if the outcomes fill a batch, or the oldest has waited long enough. */
+  /** True if the next claim may bring events for this destination. */
+  get hasCapacity(): boolean {
+    // Claims enforce `maxPerSecond`, so events that waited here would go out in a burst later.
+    const wouldBunch = this.#isRateLimited && (this.#buffer.hasReady || this.requests.size >= this.#maxInFlight)
+    return this.#held.hasRoom && !this.#breaker.isOpen && !wouldBunch && this.sendUntil.remainingMs() > 0
+  }
+
+  get claimLimits(): ClaimLimits {
+    const { pace, keepsKeyOrder = false } = this.publisher
+    return {
+      maxRetries: Math.max(0, ROUNDS_OF_RETRIES * this.#maxInFlight - this.#held.retries),
+      // If a suspect crashes the relay again, only one group of each destination has been in two crashes.
+      noSuspects: this.#held.hasPendingSuspects,
+      extraLeaseMs: Math.max(0, this.requests.timeoutMs - this.context.settings.requestTimeoutMs),
+      maxPerSecond: pace?.maxPerSecond,
+      headsOnly: this.#isRateLimited && !keepsKeyOrder,
+    }
+  }
+
   get shouldFlush(): boolean {
-    const { settings, clock } = this.context
-    const isOld = this.#outcomes.length > 0 && clock.nowMs() - this.#firstOutcomeMs >= FLUSH_AFTER_MS
-    return isOld || this.#outcomes.length >= settings.claimRows
+    // With a rate limit, the next event of a key can be claimed only after this one is settled.
+    return this.#held.shouldFlush || (this.#isRateLimited && this.#held.hasOutcomes && !this.isBusy)
   }
 
   /** True while any event has no outcome. */
   get isBusy(): boolean {
-    return this.#pending.events > 0
+    return this.#held.hasPending
   }
 
-  /** The moving average of the request latency, or null if there was no request. */
-  get requestMs(): number | null {
-    return this.#requestMs
+  get #isRateLimited(): boolean {
+    return this.publisher.pace?.maxPerSecond !== undefined
   }
 
   enqueue({ events, failures }: Claim): void {
-    this.#failures = failures
+    this.#breaker.recordClaim(failures)
+    this.#probeIntervalMs = failures > 0 ? 1000 / (this.publisher.pace?.maxPerSecond ?? Infinity) : 0
     for (const event of events) {
-      this.#pending.events += 1
-      this.#pending.bytes += event.payload?.length ?? 0
+      this.#held.add(event)
+      this.#leases.add(event.lease)
       this.#buffer.add(event)
+    }
+    this.#send()
+  }
+
+  /** Marks the events of a claim as unsent without trying them. */
+  decline({ events }: Claim): void {
+    for (const event of events) {
+      this.#held.add(event)
+      this.#held.record(event, UNSENT)
+    }
+  }
+
+  /**
+   * Does what depends on time alone. Above all it releases the events that may no longer be sent, wherever they wait: if their
+   * lease expired instead, that would count as a crash against them.
+   */
+  checkDeadlines(): void {
+    if (this.sendUntil.remainingMs() <= 0) this.releaseUnsent()
+    for (const lease of this.#leases) {
+      if (lease.sendBy.remainingMs() > 0) break
+      this.#leases.delete(lease)
+      if (this.isBusy) this.#release(this.#buffer.clear((event) => event.lease === lease))
     }
     this.#send()
   }
 
   /** Marks every event that is not in flight as unsent, so that the next settlement releases it. */
   releaseUnsent(): void {
-    for (const event of this.#buffer.clear()) this.#record(event, UNSENT)
+    this.#release(this.#buffer.clear())
   }
 
   /** Waits until no request is in flight. */
-  async waitForRequests(): Promise<void> {
-    while (this.#requests.size > 0) await Promise.all(this.#requests)
+  waitForRequests(): Promise<void> {
+    return this.requests.wait()
   }
 
   /** Removes and returns the buffered outcomes, or null if there are none. A pause is reported only together with outcomes. */
   flush(): Report | null {
-    if (this.#outcomes.length === 0) return null
-    const report = { destination: this.destination, outcomes: this.#outcomes, pause: this.#pause }
-    this.#outcomes = []
-    this.#pause = null
-    return report
+    if (!this.#held.hasOutcomes) return null
+    return { destination: this.destination, outcomes: this.#held.flush(), pause: this.#breaker.takePause() }
+  }
+
+  #release(events: readonly ClaimedEvent[]): void {
+    for (const event of events) this.#held.record(event, UNSENT)
+    this.#resolveUnclear()
   }
 
   /** Starts requests up to the concurrency limit, and runs again whenever one completes. */
   #send(): void {
-    // After a fault, requests go one at a time, so that a destination that hangs receives few duplicates.
-    const maxInFlight = this.#faults > 0 ? 1 : this.context.settings.requestsInFlight
-    while (this.#buffer.hasReady && this.#requests.size < maxInFlight) {
-      const request = this.#request().finally(() => {
-        this.#requests.delete(request)
-        this.#resolveUnclear()
-        this.#send()
-        this.context.answered.raise()
-      })
-      this.#requests.add(request)
+    const { clock } = this.context
+    const maxInFlight = this.#breaker.isFaulty ? 1 : this.#maxInFlight
+    while (this.#buffer.hasReady && this.requests.size < maxInFlight && clock.nowMs() >= this.#nextRequestAtMs) {
+      this.#nextRequestAtMs = clock.nowMs() + this.#probeIntervalMs
+      this.requests.start(
+        () => this.#request(),
+        (request) => this.#onAnswered(request),
+      )
     }
   }
 
-  async #request(): Promise<void> {
+  async #request(): Promise<AnsweredRequest> {
     const { publisher, context } = this
     const { events, messages } = await this.#prepareRequest()
     const startedMs = context.clock.nowMs()
-    const mayStart = (): boolean => events.every((event) => event.lease.sendBy.remainingMs() > 0)
+    const mayStart = (): boolean =>
+      this.sendUntil.remainingMs() > 0 && events.every((event) => event.lease.sendBy.remainingMs() > 0)
     const keys = events.map(({ orderingKey }) => orderingKey)
-    const answers = await publishBisecting(publisher, messages, mayStart, keys)
-    if (answers.some(({ kind }) => kind !== 'unsent')) {
-      const latencyMs = context.clock.nowMs() - startedMs
-      this.#requestMs = LATENCY_WEIGHT * latencyMs + (1 - LATENCY_WEIGHT) * (this.#requestMs ?? latencyMs)
-    }
-    this.#trackHealth(events, answers, startedMs)
-    this.#applyAnswers(events, answers, startedMs)
+    return { events, answers: await publishBisecting(publisher, messages, mayStart, keys), startedMs }
+  }
+
+  #onAnswered(request: AnsweredRequest): void {
+    const { events, answers, startedMs } = request
+    const { clock, telemetry, answered } = this.context
+    if (answers.some(({ kind }) => kind !== 'unsent')) this.requests.recordLatency(clock.nowMs() - startedMs)
+    if (answers.some(({ kind }) => kind === 'accepted')) this.#acceptedMs = Math.max(this.#acceptedMs, startedMs)
+    const unknown = answers.filter(({ kind }) => kind === 'missing').length
+    if (unknown > 0) telemetry.log('unknown-entry', { destination: this.destination, entries: unknown })
+    const shouldPause = this.#breaker.recordRequest(events, answers)
+    this.#applyAnswers(request)
+    this.#release(shouldPause ? this.#buffer.clear() : [])
+    this.#send()
+    answered.raise()
   }
 
   /** Within an ordering key, only the first event that was not accepted gets the error. Those behind it are released. */
-  #applyAnswers(events: readonly ClaimedEvent[], answers: readonly MessageAnswer[], startedMs: number): void {
-    const { settings, random } = this.context
+  #applyAnswers(request: AnsweredRequest): void {
+    const { events, answers } = request
     let stoppedKey: string | null = null
     events.forEach((event, index) => {
       const key = event.orderingKey
       if (key !== null && key === stoppedKey) {
-        this.#record(event, UNSENT)
+        this.#held.record(event, UNSENT)
         return
       }
       const answer = answers[index] ?? { kind: 'missing' }
       if (answer.kind !== 'accepted') stoppedKey = key
       if (answer.kind === 'unsent') this.#complete(event, UNSENT)
-      else if (isUnclear(answer)) this.#unclear.push([event, answer, startedMs])
+      else if (isUnclear(answer) && !predatesRecovery(event)) this.#unclear.push([event, answer, request])
       else {
-        const outcome = decide(answer, event, false, settings.policy, random)
+        const outcome = this.#decide(event, answer, request, false)
         // A key advances only with its last event in the request.
         const hasFollower = key !== null && events[index + 1]?.orderingKey === key
-        if (outcome.kind === 'delivered' && hasFollower) this.#record(event, outcome)
+        if (outcome.kind === 'delivered' && hasFollower) this.#held.record(event, outcome)
         else this.#complete(event, outcome)
       }
     })
@@ -173,9 +225,7 @@ export class Dispatcher {
   /** Takes the events of the next request from the buffer and encodes them. */
   async #prepareRequest(): Promise<Batch> {
     const { publisher, destination, context } = this
-    // A failed request may still have arrived, so an unhealthy destination is probed with a single event.
-    const isProbe = this.#faults + this.#failures > 0
-    const maxEntries = isProbe ? 1 : publisher.limits.maxEntries
+    const maxEntries = this.#breaker.wantsSingleEvents ? 1 : publisher.limits.maxEntries
     const batch = new Batch({ maxEntries, maxBytes: publisher.limits.maxBytes })
     const heads = this.#buffer.next(maxEntries)
     let taken = 0
@@ -207,69 +257,36 @@ export class Dispatcher {
     }
   }
 
-  /** Acts as a circuit breaker: it counts faults, and pauses the destination when it appears to be down. */
-  #trackHealth(events: readonly ClaimedEvent[], answers: readonly MessageAnswer[], startedMs: number): void {
-    const { settings, random, telemetry } = this.context
-    const { destination } = this
-    const unknown = answers.filter(({ kind }) => kind === 'missing').length
-    if (unknown > 0) telemetry.log('unknown-entry', { destination, entries: unknown })
-    if (answers.some(({ kind }) => kind === 'accepted')) {
-      this.#acceptedMs = Math.max(this.#acceptedMs, startedMs)
-      this.#faults = 0
-      this.#failures = 0
-      return
-    }
-    const fault = answers.find(suggestsOutage)
-    const retryAfterMs = fault?.kind === 'destination-fault' ? fault.retryAfterMs : undefined
-    // Another rejection of the same event is no evidence of an outage, unless the destination is known to be down.
-    const isEvidence = retryAfterMs !== undefined || this.#failures > 0 || events.some(({ tries }) => tries === 0)
-    if (fault === undefined || fault.kind === 'unsent' || fault.kind === 'accepted' || !isEvidence) return
-    this.#faults += 1
-    const refusal = refusalOf(fault)
-    telemetry.log('destination-fault', { destination, faults: this.#faults, errorCode: refusal.code, error: refusal.reason })
-    if (retryAfterMs === undefined && this.#faults < FAULTS_THAT_PAUSE && this.#failures === 0) return
-    const { code, reason } = refusal
-    // A pause that the destination asked for is replaced only by a longer one that it asks for.
-    if (this.#pause?.code !== RETRY_AFTER || (retryAfterMs ?? 0) > this.#pause.pauseMs) {
-      const lengthMs = retryAfterMs ?? pauseMs(this.#failures, settings.policy, random)
-      this.#pause = { code, reason, failures: this.#failures, pauseMs: lengthMs }
-    }
-    this.releaseUnsent()
-  }
-
   /**
    * Decides the outcome of events that were rejected for an unclear reason. An event is charged an attempt if the destination
    * has accepted another event since its last attempt. The decision waits for that evidence until there is nothing left to send
    * or the lease runs out.
    */
   #resolveUnclear(): void {
-    const { settings, random } = this.context
-    const isLast = this.#requests.size === 0 && !this.#buffer.hasReady
+    const isLast = this.requests.size === 0 && !this.#buffer.hasReady
     const unclear = this.#unclear
     this.#unclear = []
-    for (const [event, answer, startedMs] of unclear) {
-      const othersAccepted = event.othersAccepted || this.#acceptedMs >= startedMs
+    for (const [event, answer, request] of unclear) {
+      const othersAccepted = event.othersAccepted || this.#acceptedMs >= request.startedMs
       const isOver = isLast || event.lease.sendBy.remainingMs() <= 0
-      if (othersAccepted || isOver) this.#complete(event, decide(answer, event, othersAccepted, settings.policy, random))
-      else this.#unclear.push([event, answer, startedMs])
+      if (othersAccepted || isOver) this.#complete(event, this.#decide(event, answer, request, othersAccepted))
+      else this.#unclear.push([event, answer, request])
     }
+    if (isLast) this.#breaker.recordIdle()
+  }
+
+  #decide(event: ClaimedEvent, answer: Answer, { events }: AnsweredRequest, othersAccepted: boolean): Outcome {
+    const { settings, random } = this.context
+    const outcome = decide(answer, event, othersAccepted, settings.policy, random)
+    if (outcome.kind !== 'retry' || isUnavailable(answer)) return outcome
+    // If a whole request fails, any one of its events may be the cause.
+    return answer.kind === 'destination-fault' && events.length > 1 ? outcome : { ...outcome, rejected: true }
   }
 
   /** Records an event's outcome. Its ordering key advances if it was delivered; otherwise the key's later events are released. */
   #complete(event: ClaimedEvent, outcome: Outcome): void {
-    this.#record(event, outcome)
+    this.#held.record(event, outcome)
     if (outcome.kind === 'delivered') this.#buffer.advanceKey(event)
-    else for (const blocked of this.#buffer.evictKey(event)) this.#record(blocked, UNSENT)
+    else for (const blocked of this.#buffer.evictKey(event)) this.#held.record(blocked, UNSENT)
   }
-
-  #record(event: ClaimedEvent, outcome: Outcome): void {
-    if (this.#outcomes.length === 0) this.#firstOutcomeMs = this.context.clock.nowMs()
-    this.#outcomes.push([event, outcome])
-    this.#pending.events -= 1
-    this.#pending.bytes -= event.payload?.length ?? 0
-  }
-}
-
-function suggestsOutage(answer: MessageAnswer): boolean {
-  return answer.kind === 'refused' ? answer.fault !== 'event' && answer.destinationUp !== true : answer.kind !== 'unsent'
 }

@@ -20,7 +20,10 @@ export class KeyedBuffer {
       return
     }
     if (event.orderingKey !== null) this.#blocked.set(event.orderingKey, [])
-    this.#ready.push(event)
+    // Suspects come in small groups, which must not each wait behind a whole claim.
+    const firstOrdinary = event.crashes > 0 ? this.#ready.findIndex(({ crashes }) => crashes === 0) : -1
+    if (firstOrdinary < 0) this.#ready.push(event)
+    else this.#ready.splice(firstOrdinary, 0, event)
   }
 
   /** Removes up to `limit` events for the next request, each of which is the first of its key. */
@@ -46,12 +49,12 @@ export class KeyedBuffer {
     this.#ready.unshift(...events)
   }
 
-  /** Makes the next event of a key ready, after all its events in flight were delivered. */
+  /** Makes the next event of a key ready, after all its events in flight were delivered. Younger claims wait for it. */
   advanceKey({ orderingKey: key }: ClaimedEvent): void {
     if (key === null) return
     const next = this.#blocked.get(key)?.shift()
     if (next === undefined) this.#blocked.delete(key)
-    else this.#ready.push(next)
+    else this.#ready.unshift(next)
   }
 
   /** Removes and returns the later events of a key, which must not overtake this undelivered one. */
@@ -62,14 +65,14 @@ export class KeyedBuffer {
     return blocked
   }
 
-  /** Removes and returns every event that is not in flight. */
-  clear(): readonly ClaimedEvent[] {
-    const ready = this.#ready
-    this.#ready = []
+  /** Removes and returns the matching events that are not in flight, and all that are blocked in the same keys. */
+  clear(matches: (event: ClaimedEvent) => boolean = () => true): readonly ClaimedEvent[] {
+    const ready = this.#ready.filter(matches)
+    this.#ready = this.#ready.filter((event) => !matches(event))
     return [
       ...ready,
       ...ready.flatMap((event) => this.evictKey(event)),
-      ...[...this.#blocked.values()].flatMap((blocked) => blocked.splice(0)),
+      ...[...this.#blocked.values()].flatMap((blocked) => (blocked.some(matches) ? blocked.splice(0) : [])),
     ]
   }
 }

@@ -49,7 +49,9 @@ export class LoadWatch {
     }
   }
 
-  #showsBacklog({ events }: Claim, { maxRows, maxBytes }: ClaimRequest): boolean {
+  #showsBacklog({ destination, events }: Claim, { maxRows, maxBytes, limits }: ClaimRequest): boolean {
+    // All relays share a destination's rate, so more of them would not shrink its backlog.
+    if (limits?.get(destination)?.maxPerSecond !== undefined) return false
     const bytes = events.reduce((sum, { payloadBytes }) => sum + payloadBytes, 0)
     if (events.length < maxRows / 2 && bytes < maxBytes / 2) return false
     const lateBeforeMs = this.clock.epochMs() - LATE_MS

@@ -19,7 +19,7 @@ export interface RelayPassOptions {
   readonly telemetry: Telemetry
   /** Identifies this pass in leases and heartbeats. */
   readonly relay: string
-  /** No claim or request starts after this deadline. */
+  /** The pass ends with the requests that are in flight at this deadline. */
   readonly deadline: Deadline
   /** Nothing can be settled after this deadline. */
   readonly hardDeadline: Deadline

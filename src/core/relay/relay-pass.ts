@@ -1,9 +1,10 @@
-import { unlessStopped } from '../model/deadline.js'
+import { deadlineAfter, unlessStopped } from '../model/deadline.js'
 import { Signal } from '../model/signal.js'
 import type { Claim } from '../ports/index.js'
 import { Claimer, type ClaimResult } from './claimer.js'
 import { Dispatcher } from './dispatcher.js'
 import type { RelayPassOptions } from './pass-options.js'
+import { sendDeadline } from './send-deadline.js'
 import { PollSchedule } from './poll-schedule.js'
 import { reportSettled, type RelayPassTotals } from './report.js'
 import { requestLatencyPrefix } from './request-latency.js'
@@ -22,6 +23,8 @@ const FLUSH_CHECK_MS = 100
  * every minute, so the next relay is already running if this one crashes too.
  */
 const LATE_MS = 15_000
+/** Before the trial of such an event, the relay waits at most this long for the requests to other destinations. */
+const TRIAL_WAIT_MS = 1000
 
 /**
  * Runs one relay pass. It claims events, dispatches them to their destinations and settles the outcomes, until the deadline
@@ -42,11 +45,20 @@ class RelayPass {
   readonly #claimer: Claimer
   /** True if the last claim returned nothing while the relay held nothing. */
   #isIdle = false
+  /** The time of the last claim that was not idle. */
+  #activeAtMs: number
+  /** This claim holds an event that was in several crashes, and waits until its destination has nothing else in flight. */
+  #trial: Claim | null = null
+  #nextTrialAtMs = -Infinity
 
   constructor(private readonly options: RelayPassOptions) {
     this.#answered = new Signal(options.clock)
     const context = { ...options, answered: this.#answered }
-    this.#dispatchers = [...options.publishers].map(([name, publisher]) => new Dispatcher(name, publisher, context))
+    this.#dispatchers = [...options.publishers].map(([name, publisher]) => {
+      const sendUntil = sendDeadline(options, name, () => this.#dispatchers)
+      return new Dispatcher(name, publisher, context, sendUntil)
+    })
+    this.#activeAtMs = options.clock.nowMs()
     this.#claimer = new Claimer(options, this.#totals)
   }
 
@@ -67,32 +79,44 @@ class RelayPass {
   /** Each round settles the outcomes that are ready, and then either waits or claims. */
   async #poll(): Promise<void> {
     const { settings, clock, deadline } = this.options
-    while (deadline.remainingMs() > 0) {
-      const isBusy = this.#dispatchers.some((dispatcher) => dispatcher.isBusy)
+    while (deadline.remainingMs() > 0 || this.#isBusy()) {
+      this.#checkDeadlines()
+      const isBusy = this.#isBusy()
       if (!isBusy || this.#shouldFlush()) await this.#settle()
 
-      const destinations = this.#dispatchers.filter(({ hasCapacity }) => hasCapacity).map(({ destination }) => destination)
-      const untilClaimMs = destinations.length === 0 ? Infinity : this.#schedule.nextClaimAtMs - clock.nowMs()
-      if (untilClaimMs > 0) {
-        await this.#answered.wait(Math.min(untilClaimMs, deadline.remainingMs(), isBusy ? FLUSH_CHECK_MS : Infinity))
+      const awaited = this.#trial === null ? undefined : this.#dispatcherOf(this.#trial)
+      if (this.#trial !== null && awaited?.isBusy === false) {
+        await this.#runTrial(this.#trial, awaited)
         continue
       }
 
-      const { eventCount, isExhaustive } = await this.#claimAndDispatch(destinations, isBusy)
+      const open = this.#dispatchers.filter((dispatcher) => dispatcher.hasCapacity && dispatcher !== awaited)
+      const untilClaimMs = open.length === 0 ? CLAIM_WAIT_MS : this.#schedule.nextClaimAtMs - clock.nowMs()
+      if (untilClaimMs > 0) {
+        await this.#answered.wait(Math.min(untilClaimMs, isBusy ? FLUSH_CHECK_MS : deadline.remainingMs()))
+        continue
+      }
+
+      const quietMs = clock.nowMs() - this.#activeAtMs
+      const { eventCount, isExhaustive } = await this.#claimAndDispatch(open, isBusy)
       this.#isIdle = eventCount === 0 && !isBusy
-      if (this.#isIdle && isExhaustive && settings.profile === 'drain') return
+      if (!this.#isIdle) this.#activeAtMs = clock.nowMs()
+      if (this.#isIdle && isExhaustive && settings.profile === 'drain' && quietMs >= longestRateIntervalMs(open)) return
     }
   }
 
-  async #claimAndDispatch(destinations: readonly string[], isBusy: boolean): Promise<ClaimResult> {
+  async #claimAndDispatch(open: readonly Dispatcher[], isBusy: boolean): Promise<ClaimResult> {
     const { settings, clock, deadline } = this.options
-    const isLate = settings.profile === 'drain' ? this.#isIdle : deadline.remainingMs() < LATE_MS
-    const waitMs = isBusy || settings.profile === 'drain' ? 0 : Math.floor(Math.min(CLAIM_WAIT_MS, deadline.remainingMs()))
+    const remainingMs = Math.max(0, deadline.remainingMs())
+    const mayTry = this.#trial === null && remainingMs > 0 && clock.nowMs() >= this.#nextTrialAtMs
+    const isLate = settings.profile === 'drain' ? this.#isIdle : mayTry && remainingMs < LATE_MS
+    const waitMs = isBusy || settings.profile === 'drain' ? 0 : Math.floor(Math.min(CLAIM_WAIT_MS, remainingMs))
+    const limits = new Map(open.map(({ destination, claimLimits }) => [destination, claimLimits]))
     const startedMs = clock.nowMs()
-    const claiming = this.#claimer.claim(destinations, isLate, waitMs)
+    const claiming = this.#claimer.claim(limits, isLate, waitMs)
     await this.#settleWhileClaiming(claiming)
     const result = await claiming
-    await this.#dispatch(result.claims)
+    this.#dispatch(result.claims)
     this.#schedule.recordClaim(startedMs, result.eventCount)
     return result
   }
@@ -104,32 +128,53 @@ class RelayPass {
       Promise.race([claiming.then(() => false), clock.sleep(FLUSH_CHECK_MS).then(() => true)])
     try {
       while (await isPending()) {
+        this.#checkDeadlines()
         if (this.#shouldFlush()) await this.#settle()
       }
     } catch (error) {
       // Only dispatched events are released. If their lease expired instead, it would count as a crash against them.
-      await this.#dispatch((await claiming).claims)
+      this.#dispatch((await claiming).claims)
       throw error
     }
   }
 
-  /** Hands events to their dispatchers. Suspected poison events run in isolation, so that a crash implicates no other event. */
-  async #dispatch(claims: readonly Claim[]): Promise<void> {
-    const suspect = claims.flatMap(({ events }) => events).find(({ crashes }) => crashes > 0)
-    if (suspect === undefined) {
-      this.#enqueue(claims)
-      return
+  /** Hands events to their dispatchers. An event that was in several crashes comes alone, and is kept for its trial. */
+  #dispatch(claims: readonly Claim[]): void {
+    for (const claim of claims) {
+      const dispatcher = this.#dispatcherOf(claim)
+      if (claim.events.some(({ crashes }) => crashes > 1)) {
+        this.#trial = claim
+        dispatcher?.releaseUnsent()
+      } else dispatcher?.enqueue(claim)
     }
-    await this.#releaseAll()
-    const { id: eventId, eventType, crashes } = suspect
-    if (crashes > 1) this.options.telemetry.log('suspect-tried', { eventId, eventType, crashes })
-    this.#enqueue(claims)
-    await this.#waitForRequests()
-    await this.#settle()
   }
 
-  #enqueue(claims: readonly Claim[]): void {
-    for (const claim of claims) this.#dispatchers.find(({ destination }) => destination === claim.destination)?.enqueue(claim)
+  /** Sends a suspected poison event in isolation, so that a crash implicates no other event, unless its request is slow. */
+  async #runTrial(trial: Claim, dispatcher: Dispatcher): Promise<void> {
+    const { clock, telemetry } = this.options
+    const startedMs = clock.nowMs()
+    const patience = deadlineAfter(clock, TRIAL_WAIT_MS)
+    for (const other of this.#dispatchers) other.releaseUnsent()
+    await this.#settleWhile(() => this.#isBusy() && patience.remainingMs() > 0)
+
+    this.#trial = null
+    for (const { id: eventId, eventType, crashes } of trial.events)
+      telemetry.log('suspect-tried', { eventId, eventType, crashes })
+    dispatcher.enqueue(trial)
+    await this.#settleWhile(() => dispatcher.isBusy)
+    // Other events get as much time as this trial has taken from them.
+    this.#nextTrialAtMs = clock.nowMs() + (clock.nowMs() - startedMs)
+    this.#schedule.reset()
+  }
+
+  /** Claims nothing while the condition holds, and then settles what is left. */
+  async #settleWhile(condition: () => boolean): Promise<void> {
+    while (condition()) {
+      await this.#answered.wait(FLUSH_CHECK_MS)
+      this.#checkDeadlines()
+      if (this.#shouldFlush()) await this.#settle()
+    }
+    await this.#settle()
   }
 
   /** Records all buffered outcomes in the database. */
@@ -145,17 +190,26 @@ class RelayPass {
 
   /** Releases the unsent events, waits for the requests in flight and settles them. Afterwards the relay holds no event. */
   async #releaseAll(): Promise<void> {
+    if (this.#trial !== null) this.#dispatcherOf(this.#trial)?.decline(this.#trial)
     for (const dispatcher of this.#dispatchers) dispatcher.releaseUnsent()
     try {
       await this.#settle()
     } finally {
-      await this.#waitForRequests()
+      await Promise.all(this.#dispatchers.map((dispatcher) => dispatcher.waitForRequests()))
     }
     await this.#settle()
   }
 
-  #waitForRequests(): Promise<unknown> {
-    return Promise.all(this.#dispatchers.map((dispatcher) => dispatcher.waitForRequests()))
+  #dispatcherOf(claim: Claim): Dispatcher | undefined {
+    return this.#dispatchers.find(({ destination }) => destination === claim.destination)
+  }
+
+  #checkDeadlines(): void {
+    for (const dispatcher of this.#dispatchers) dispatcher.checkDeadlines()
+  }
+
+  #isBusy(): boolean {
+    return this.#dispatchers.some((dispatcher) => dispatcher.isBusy)
   }
 
   #shouldFlush(): boolean {
@@ -163,11 +217,16 @@ class RelayPass {
   }
 }
 
+/** A claim is also empty while a destination's rate is used up, which lasts at most for the interval between two events. */
+function longestRateIntervalMs(dispatchers: readonly Dispatcher[]): number {
+  return Math.max(0, ...dispatchers.map(({ publisher }) => 1000 / (publisher.pace?.maxPerSecond ?? Infinity)))
+}
+
 /** These figures let `outbox status` tell a slow destination from a slow relay. */
 function requestLatencies(dispatchers: readonly Dispatcher[]): Record<string, number> {
   return Object.fromEntries(
-    dispatchers.flatMap(({ destination, requestMs }) =>
-      requestMs === null ? [] : [[requestLatencyPrefix + destination, Math.round(requestMs)]],
+    dispatchers.flatMap(({ destination, requests: { averageMs } }) =>
+      averageMs === null ? [] : [[requestLatencyPrefix + destination, Math.round(averageMs)]],
     ),
   )
 }

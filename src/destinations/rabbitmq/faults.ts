@@ -11,6 +11,7 @@ export const NACKED: EntryAnswer = {
   ...brokerFault('RabbitMQNack', 'a queue that is bound to the exchange rejected the message'),
   kind: 'refused',
   destinationUp: true,
+  partlyDelivered: true,
 }
 
 /** The fault is `busy`, so that it is never charged to the events that happened to be in flight. */

@@ -129,7 +129,7 @@ const appliesIf: Readonly<Record<Exclude<ActionName, 'replay'>, string>> = {
   send: `s.next_at IS NOT NULL AND (
     SELECT d.configured
       AND NOT (d.error_code <=> '${pausedByOperator}')
-      AND GREATEST(s.next_at, d.paused_until) > UTC_TIMESTAMP(3)
+      AND (GREATEST(s.next_at, d.paused_until) > UTC_TIMESTAMP(3) OR s.priority < 0 OR (s.priority = 0 AND d.failures > 0))
     FROM outbox.destinations d
     WHERE d.name = s.destination)`,
   discard: 'TRUE',

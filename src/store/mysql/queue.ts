@@ -36,7 +36,7 @@ export const queue: Engine['queue'] = {
   }),
 
   // FORCE INDEX prevents a scan of `events` when its statistics are stale.
-  claim: (schema, { lease, leaseMs, relay, destinations, maxCrashes, maxRows, maxBytes }) => ({
+  claim: (schema, { lease, leaseMs, relay, limitsJson, maxCrashes, maxRows, maxBytes }) => ({
     sql: `SELECT
         CONVERT(JSON_ARRAY(${claimFields.map(valueOf).join(', ')}) USING utf8mb4) AS fields,
         event.headers,
@@ -51,7 +51,7 @@ export const queue: Engine['queue'] = {
     parameters: {
       token: lease.token,
       relay,
-      destinations: JSON.stringify(destinations),
+      destinations: limitsJson,
       crashes: maxCrashes,
       max_rows: maxRows,
       max_bytes: maxBytes,

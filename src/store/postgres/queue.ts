@@ -8,7 +8,7 @@ export const queue: Engine['queue'] = {
   wait: () => null,
 
   // json_build_array() would look up the type of every value in every row.
-  claim: (schema, { lease, leaseMs, relay, destinations, maxCrashes, maxRows, maxBytes, waitMs }) => ({
+  claim: (schema, { lease, leaseMs, relay, limitsJson, maxCrashes, maxRows, maxBytes, waitMs }) => ({
     sql: `SELECT
         CAST(to_json(CAST(ARRAY[${claimFields.map(asText).join(', ')}] AS text[])) AS text) AS fields,
         headers,
@@ -26,7 +26,7 @@ export const queue: Engine['queue'] = {
     parameters: {
       token: lease.token,
       relay,
-      destinations: JSON.stringify(destinations),
+      destinations: limitsJson,
       crashes: maxCrashes,
       max_rows: maxRows,
       max_bytes: maxBytes,

@@ -31,7 +31,12 @@ export function createOutboxStore(executor: SqlExecutor, { schema }: { readonly 
       const { queue } = await engineOf(executor, options)
       const waiting = request.waitMs === 0 ? null : queue.wait(schema, request)
       if (waiting !== null) await executor.execute(waiting, options)
-      const claim = queue.claim(schema, { ...request, maxCrashes: MAX_CRASHES[request.suspects] })
+      const limits = Object.fromEntries(request.destinations.map((name) => [name, request.limits?.get(name) ?? {}]))
+      const claim = queue.claim(schema, {
+        ...request,
+        maxCrashes: MAX_CRASHES[request.suspects],
+        limitsJson: JSON.stringify(limits),
+      })
       return decodeClaims((await executor.execute(claim, options)).rows, request.lease)
     },
 

@@ -104,7 +104,8 @@ export interface Engine {
   readonly queue: {
     /** Waits until an event is due or the wait times out. It is null on an engine whose claim waits by itself. */
     wait(schema: string, request: ClaimRequest): SqlStatement | null
-    claim(schema: string, request: ClaimRequest & { readonly maxCrashes: number }): SqlStatement
+    /** `limitsJson` is a JSON object that maps the name of each destination to its limits. */
+    claim(schema: string, request: ClaimRequest & { readonly maxCrashes: number; readonly limitsJson: string }): SqlStatement
     settle(schema: string, reports: string): SqlStatement
     payloadChunks(schema: string, part: { id: string; first: number; count: number; chars: number }): SqlStatement
     backlog(schema: string): SqlStatement

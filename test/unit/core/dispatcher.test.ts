@@ -1,52 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { Dispatcher } from '../../../src/core/relay/dispatcher.js'
-import { deadlineAfter } from '../../../src/core/model/deadline.js'
-import type { Lease, OutboundEvent } from '../../../src/core/model/event.js'
-import { Signal } from '../../../src/core/model/signal.js'
-import { outboundEvent } from '../../support/outbound-event.js'
-import { RecordingTelemetry } from '../../support/recording-telemetry.js'
-import { acceptAll, accepted, fault, gate, perEntry, ScriptedPublisher, type Script } from '../../support/scripted-publisher.js'
-import { TestClock } from '../../support/test-clock.js'
-
-const settings = {
-  claimRows: 500,
-  claimBytes: 700_000,
-  requestTimeoutMs: 1000,
-  requestsInFlight: 4,
-  policy: { maxAttempts: 3, baseMs: 500, capMs: 60_000 },
-}
-
-/** A dispatcher with a clock that stands still, and a destination that answers by script. */
-function rig(script: Script = acceptAll) {
-  const clock = new TestClock()
-  const telemetry = new RecordingTelemetry()
-  const publisher = new ScriptedPublisher()
-  publisher.script = script
-  const store = { readPayload: () => Promise.resolve('{}') }
-  const random = { next: () => 0.5, uuid: () => '' }
-  const dispatcher = new Dispatcher('q', publisher, { store, settings, clock, random, telemetry, answered: new Signal(clock) })
-  let seq = 0n
-  const claim = (events: readonly Partial<OutboundEvent>[], { failures = 0, sendMs = 10_000 } = {}) => {
-    const lease: Lease = { token: `t${seq}`, sendBy: deadlineAfter(clock, sendMs) }
-    const claimed = events.map((changes) => outboundEvent({ id: `${(seq += 1n)}`, seq, lease, ...changes }))
-    dispatcher.enqueue({ destination: 'q', failures, events: claimed })
-  }
-  return {
-    clock,
-    telemetry,
-    publisher,
-    dispatcher,
-    claim,
-    /** What it has to report: `1 delivered`, `2 retry charged`. */
-    reported: () => {
-      const { outcomes, pause } = dispatcher.flush() ?? { outcomes: [], pause: null }
-      const words = outcomes.map(([{ id }, outcome]) =>
-        [id, outcome.kind, ...('charge' in outcome && outcome.charge ? ['charged'] : [])].join(' '),
-      )
-      return { outcomes: words.sort(), pause }
-    },
-  }
-}
+import { dispatcherRig as rig } from '../../support/dispatcher-rig.js'
+import { acceptAll, accepted, fault, gate, perEntry } from '../../support/scripted-publisher.js'
 
 const refuses = (...ids: readonly string[]) =>
   perEntry(({ id }) =>
@@ -68,7 +22,7 @@ describe('an event that is refused for an unclear reason (promise 6)', () => {
 
   it('is charged if the destination accepted another one between its last attempt and this one', async () => {
     const { dispatcher, claim, reported } = rig(refuses('1'))
-    claim([{ othersAccepted: true }])
+    claim([{ tries: 1, othersAccepted: true }])
     await dispatcher.waitForRequests()
     expect(reported().outcomes).toEqual(['1 retry charged'])
   })

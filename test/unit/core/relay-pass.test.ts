@@ -1,4 +1,3 @@
-import { setImmediate as turn } from 'node:timers/promises'
 import { describe, expect, it } from 'vitest'
 import type { Clock } from '../../../src/core/model/clock.js'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
@@ -8,29 +7,7 @@ import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { outboundEvent } from '../../support/outbound-event.js'
 import { RecordingTelemetry } from '../../support/recording-telemetry.js'
 import { gate, ScriptedPublisher } from '../../support/scripted-publisher.js'
-import { TestClock } from '../../support/test-clock.js'
-
-/** Time passes only while a test lets it pass. A relay that spins would never let it. */
-class SteadyClock extends TestClock {
-  #looks = 0
-
-  override nowMs(): number {
-    if (++this.#looks > 100_000) throw new Error('the relay spins')
-    return super.nowMs()
-  }
-
-  override sleep(ms: number, signal = new AbortController().signal): Promise<void> {
-    return super.sleep(ms, signal)
-  }
-
-  async passUntil(atMs: number): Promise<void> {
-    while (this.nowMs() < atMs) {
-      await turn()
-      this.advance(20)
-    }
-    await turn()
-  }
-}
+import { SteadyClock } from '../../support/test-clock.js'
 
 /** A pass of 20 s on a scripted store. */
 const start = (

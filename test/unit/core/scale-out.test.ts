@@ -120,3 +120,10 @@ test('an invocation that Lambda delivers twice does not share its slot', async (
   expect(firstRelease).toBe(first)
   expect(duplicate).not.toBe(first)
 })
+
+test('a backlog at a destination with maxPerSecond starts no helper', async () => {
+  const { options, start, pass } = simulate()
+  const limits = new Map([['queue', { maxPerSecond: 5000 }]])
+  await runWithHelpers(options, start, (store) => pass({ ...store, claim: (request) => store.claim({ ...request, limits }) }))
+  expect(start).not.toHaveBeenCalled()
+})

@@ -103,6 +103,7 @@ BEGIN
       ON queued.seq = chosen.seq
       AND queued.destination = p_destination
     SET queued.next_at = v_now,
+        queued.priority = 1,
         queued.due_at = LEAST(queued.due_at, v_now);
 
     UPDATE destinations destination FORCE INDEX (PRIMARY) -- A scan would wait for the locks of other destinations.
@@ -117,6 +118,7 @@ BEGIN
     SET queued.next_at = v_now,
         queued.due_at = v_now,
         queued.failed_at = NULL,
+        queued.priority = 0,
         queued.attempts = 0,
         queued.tries = 0,
         queued.tried_at = NULL,

@@ -67,7 +67,12 @@ BEGIN
       WHEN 'send' THEN queued.next_at IS NOT NULL
         AND destination.configured
         AND NOT (destination.error_code <=> 'PausedByOperator')
-        AND GREATEST(queued.next_at, destination.paused_until) > v_now
+        AND (
+          GREATEST(queued.next_at, destination.paused_until) > v_now
+          -- An event that is due may still wait for its turn among the retries or the probes.
+          OR queued.priority < 0
+          OR (queued.priority = 0 AND destination.failures > 0)
+        )
       ELSE TRUE
     END;
 END

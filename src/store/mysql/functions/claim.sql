@@ -1,5 +1,12 @@
--- Leases due events to a relay, from the queues in p_destinations (a JSON array of names) that are not paused. A claim holds at
--- most p_max_rows events and about p_max_bytes.
+-- Leases due events to a relay, from the queues in p_destinations that are not paused. A claim holds at most p_max_rows events
+-- and about p_max_bytes.
+--
+-- p_destinations is a JSON object that maps each name to its limits, all of which are optional:
+--   "maxRetries"     at most this many events that were rejected before
+--   "noSuspects"     no suspected poison events
+--   "extraLeaseMs"   a lease that is this much longer
+--   "maxPerSecond"   the rate of all claims together
+--   "headsOnly"      only the first event of each key
 --
 -- An event is a suspect if a relay crashed while holding it. If suspects with at most p_max_crashes crashes are due, the claim
 -- returns some of them and nothing else, so that another crash casts no suspicion on other events.
@@ -22,7 +29,8 @@ BEGIN
   DECLARE c_unrouted VARCHAR(255) DEFAULT '';
 
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
-  DECLARE v_destinations JSON DEFAULT p_destinations;
+  DECLARE v_destinations JSON DEFAULT JSON_KEYS(p_destinations);
+  DECLARE v_limits JSON;
   DECLARE v_rows_left INT DEFAULT p_max_rows;
   DECLARE v_bytes_left INT DEFAULT p_max_bytes;
   DECLARE v_destination VARCHAR(255);
@@ -69,6 +77,7 @@ BEGIN
   ELSE
     CALL reroute();
     CALL expire_leases(v_destinations);
+    CALL reset_idle_destinations(v_destinations);
 
     OPEN due_queues;
     fill_claim: LOOP
@@ -77,7 +86,12 @@ BEGIN
         LEAVE fill_claim;
       END IF;
 
-      CALL take(p_token, p_relay, v_destination, v_max_crashes, v_rows_left, v_bytes_left, p_lease_ms);
+      SET v_limits = JSON_EXTRACT(p_destinations, CONCAT('$.', JSON_QUOTE(v_destination)));
+      IF v_max_crashes > 0 AND JSON_CONTAINS(v_limits, '{"noSuspects": true}') THEN
+        ITERATE fill_claim;
+      END IF;
+
+      CALL take(p_token, p_relay, v_destination, v_max_crashes, v_rows_left, v_bytes_left, p_lease_ms, v_limits);
 
       -- Stop when the claim is full or holds a suspect.
       IF v_rows_left <= 0 OR v_bytes_left <= 0 OR (v_max_crashes > 0 AND v_rows_left < p_max_rows) THEN
@@ -94,7 +108,9 @@ BEGIN
     'attempts', queued.attempts,
     'tries', queued.tries,
     'crashes', queued.crashes,
-    'others_accepted', IF(destination.accepted_at > queued.tried_at, 1, 0),
+    -- An untried event is marked if it is older than the last recovery.
+    'others_accepted',
+      IF(IF(queued.tries > 0, destination.accepted_at > queued.tried_at, queued.due_at <= destination.recovered_at), 1, 0),
     'skips', queued.skips,
     'replay_id', queued.replay_id,
     'again', queued.again,

@@ -3,9 +3,11 @@
 -- p_reports is a JSON array of {"destination", "lease", "outcomes", "pause"}. Each outcome has an "id", and:
 --   "messageId"                                 if the event was delivered,
 --   "charge", "errorCode", "error", "delayMs"   if it is to be retried after the delay,
+--   "rejected"                                  in addition, if the destination was available and rejected this very event,
 --   "charge", "errorCode", "error"              if it has failed,
 --   nothing else                                if it was not sent.
 -- "pause" is null, or {"failures", "pauseMs", "code", "reason"} if the destination is down. "failures" is the claim's value.
+-- It also has "rejecting" if the destination responds, and rejects all that it gets.
 --
 -- Returns the events whose lease was lost, as a JSON array of {"destination", "id"}. Nothing is recorded for them.
 CREATE FUNCTION outbox.settle(p_reports LONGTEXT)

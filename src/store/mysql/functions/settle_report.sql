@@ -6,6 +6,8 @@ CREATE PROCEDURE outbox.settle_report(p_report JSON, INOUT p_lost JSON)
 MODIFIES SQL DATA
 BEGIN
   DECLARE c_not_paused DATETIME(3) DEFAULT '1970-01-01';
+  -- This keeps the counter from overflowing.
+  DECLARE c_max_rejections INT DEFAULT 1000000000;
 
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
   DECLARE v_destination VARCHAR(255) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_report, '$.destination'));
@@ -87,18 +89,24 @@ BEGIN
     -- The destination is up.
     UPDATE destinations destination
     SET destination.accepted_at = GREATEST(COALESCE(destination.accepted_at, v_taken_at), v_taken_at),
+        -- Only a probe shows a recovery. Any other event may have been accepted before the pause began.
+        destination.recovered_at = IF(destination.paused_until = v_lease_until, v_now, destination.recovered_at),
         destination.failures = IF(v_retry_after IS NULL, 0, destination.failures),
-        destination.paused_until = COALESCE(v_retry_after, c_not_paused)
+        destination.paused_until = COALESCE(v_retry_after, c_not_paused),
+        destination.rejections = 0,
+        destination.retries_paused_until = c_not_paused
     WHERE destination.name = v_destination;
   END IF;
 
   -- A refused event is retried after its delay. Without a delay it has failed.
   IF JSON_LENGTH(v_settled) > v_delivered_count THEN
-    SELECT JSON_ARRAYAGG(JSON_ARRAY(queued.seq, reported.outcome))
+    -- An event keeps its place among the untried ones only after one failure that may not have been about it.
+    SELECT JSON_ARRAYAGG(JSON_ARRAY(queued.seq, reported.outcome, IF(reported.rejected OR queued.tries > 0, -1, 0)))
     INTO v_refusals
     FROM JSON_TABLE(p_report, '$.outcomes[*]' COLUMNS (
       id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$.id',
       is_refused INT EXISTS PATH '$.errorCode',
+      rejected INT EXISTS PATH '$.rejected',
       outcome JSON PATH '$'
     )) reported
     STRAIGHT_JOIN queue queued FORCE INDEX (queue_event)
@@ -111,6 +119,7 @@ BEGIN
       seq BIGINT PATH '$[0]',
       delay_ms BIGINT PATH '$[1].delayMs',
       charge BOOLEAN PATH '$[1].charge',
+      priority INT PATH '$[2]',
       error_code VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$[1].errorCode',
       error VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$[1].error'
     )) refusal
@@ -124,11 +133,18 @@ BEGIN
         -- A failure raises an alarm even if the delay was acknowledged.
         queued.acknowledged = queued.acknowledged AND refusal.delay_ms IS NOT NULL,
         queued.attempts = queued.attempts + COALESCE(refusal.charge, 0),
+        queued.priority = refusal.priority,
         queued.tries = queued.tries + 1,
         queued.tried_at = v_now,
         queued.crashes = 0,
         queued.last_error_code = refusal.error_code,
         queued.last_error = refusal.error;
+
+    UPDATE destinations destination
+    SET destination.rejections = LEAST(destination.rejections + JSON_LENGTH(v_refusals), c_max_rejections)
+    WHERE destination.name = v_destination
+      AND v_delivered_count = 0
+      AND v_refusals IS NOT NULL;
   END IF;
 
   IF v_settled IS NOT NULL THEN
@@ -149,24 +165,29 @@ BEGIN
     CALL wake(v_keys);
   END IF;
 
-  -- If this lease was a probe that proved nothing, the next event may probe at once.
+  -- If this lease held probes that are all settled and proved nothing, the next events may probe at once.
   UPDATE destinations destination
   SET destination.paused_until = c_not_paused
   WHERE destination.name = v_destination
-    AND destination.paused_until = v_lease_until;
+    AND destination.paused_until = v_lease_until
+    AND JSON_LENGTH(v_settled) = JSON_LENGTH(v_leased);
 
   -- Only a relay that knew of the latest pause may add another, so several reports of one outage count once.
   -- RetryAfter always counts, except in a repeated call.
   UPDATE JSON_TABLE(p_report, '$.pause' COLUMNS (
     failures INT PATH '$.failures',
     pause_ms BIGINT PATH '$.pauseMs',
+    rejecting INT EXISTS PATH '$.rejecting',
     code VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.code',
     reason VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.reason'
   )) pause
   STRAIGHT_JOIN destinations destination FORCE INDEX (PRIMARY)
     ON destination.name = v_destination
     AND (destination.failures = pause.failures OR (pause.code = 'RetryAfter' AND v_settled IS NOT NULL))
+    -- Rejections from before the last recovery must not interrupt the first tries that it has allowed.
+    AND (pause.rejecting AND v_taken_at < destination.recovered_at) IS NOT TRUE
   SET destination.failures = destination.failures + 1,
+      destination.unavailable = NOT pause.rejecting,
       destination.paused_until = GREATEST(v_now + INTERVAL pause.pause_ms * 1000 MICROSECOND, COALESCE(v_retry_after, v_now)),
       destination.error_code = pause.code,
       destination.error = pause.reason;

@@ -3,6 +3,9 @@
 -- Order: only the first event of a key, its head, can be claimed, together with a run of the events directly behind it. Events
 -- whose head is not available are parked (next_at is NULL) until wake() finds them first, so a blocked key costs nothing.
 --
+-- Rejections: the scan of the queue sees neither events that were rejected nor those that an operator has sent. They are chosen
+-- by choose_out_of_turn(), and so are the probes after a pause. claim.sql describes p_limits.
+--
 -- Suspects: with p_max_crashes above 0 it takes only events that were in flight when a relay crashed. They go in small groups
 -- after one crash and alone after two, which isolates a poison event.
 --
@@ -15,10 +18,11 @@ CREATE PROCEDURE outbox.take(
   p_max_crashes INT,
   INOUT p_rows_left INT,
   INOUT p_bytes_left INT,
-  p_lease_ms INT
+  p_lease_ms INT,
+  p_limits JSON
 )
 MODIFIES SQL DATA
-BEGIN
+taking: BEGIN
   -- The keys of a claim share its rows. Short runs of many keys fill parallel requests, and long runs of few keys save claims.
   DECLARE c_min_run_length INT DEFAULT 5;
   DECLARE c_max_run_length INT DEFAULT 100;
@@ -26,21 +30,45 @@ BEGIN
   -- These two bound the time for which the destination lock is held.
   DECLARE c_max_rounds INT DEFAULT 100;
   DECLARE c_max_parked_rows INT DEFAULT 2000;
+  -- A claim may use up the rate of this much time to come, so that nothing is lost between two claims.
+  DECLARE c_rate_advance_us INT DEFAULT 150000;
+  DECLARE c_retry_share DECIMAL(3, 2) DEFAULT 0.25;
 
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
-  DECLARE v_lease_until DATETIME(3) DEFAULT v_now + INTERVAL p_lease_ms * 1000 MICROSECOND;
+  DECLARE v_lease_ms INT DEFAULT p_lease_ms + COALESCE(JSON_UNQUOTE(JSON_EXTRACT(p_limits, '$.extraLeaseMs')), 0);
+  DECLARE v_lease_until DATETIME(3) DEFAULT v_now + INTERVAL v_lease_ms * 1000 MICROSECOND;
+  DECLARE v_max_per_second INT DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_limits, '$.maxPerSecond'));
+  DECLARE v_retries INT DEFAULT COALESCE(JSON_UNQUOTE(JSON_EXTRACT(p_limits, '$.maxRetries')), p_rows_left);
+  DECLARE v_heads_only BOOLEAN DEFAULT JSON_CONTAINS(p_limits, '{"headsOnly": true}');
+  DECLARE v_rows INT DEFAULT p_rows_left;
   DECLARE v_suspects BOOLEAN DEFAULT p_max_crashes > 0;
-  DECLARE v_is_probe BOOLEAN;
+  DECLARE v_is_probe, v_unavailable, v_was_rate_limited BOOLEAN;
+  DECLARE v_recovered_at DATETIME(3);
+  DECLARE v_rate_from DATETIME(6);
   DECLARE v_horizon BIGINT;
   DECLARE v_scan_rows, v_front_rows, v_run_length, v_round, v_taken_bytes INT DEFAULT 0;
   DECLARE v_in_flight, v_taken, v_newly_blocked_keys, v_followers JSON;
-  DECLARE v_blocked_keys JSON DEFAULT JSON_ARRAY();
+  DECLARE v_blocked_keys, v_out_of_turn JSON DEFAULT JSON_ARRAY();
 
-  -- A destination that was down is probed with a single event.
-  SELECT MAX(destination.failures) > 0
-  INTO v_is_probe
-  FROM destinations destination
-  WHERE destination.name = p_destination;
+  SELECT failures > 0, unavailable, recovered_at, max_per_second IS NOT NULL, GREATEST(rate_used_until, v_now)
+  INTO v_is_probe, v_unavailable, v_recovered_at, v_was_rate_limited, v_rate_from
+  FROM destinations
+  WHERE name = p_destination;
+
+  -- Each event uses up an equal part of a second. The row remembers when the last of these parts ends.
+  IF v_max_per_second IS NOT NULL THEN
+    SET v_rows = LEAST(
+      p_rows_left,
+      1 + FLOOR(v_max_per_second * (c_rate_advance_us - TIMESTAMPDIFF(MICROSECOND, v_now, v_rate_from)) / 1000000)
+    );
+    IF v_rows <= 0 THEN
+      LEAVE taking;
+    END IF;
+
+    -- Retries get only a share of the rate while others wait. Rounding at random keeps that share in claims of a single event.
+    SELECT IF(has_due_priority(p_destination, 0), LEAST(v_retries, FLOOR(v_rows * c_retry_share + RAND())), v_retries)
+    INTO v_retries;
+  END IF;
 
   SELECT JSON_ARRAYAGG(leased.seq)
   INTO v_in_flight
@@ -48,21 +76,47 @@ BEGIN
   CROSS JOIN JSON_TABLE(lease.events, '$[*]' COLUMNS (seq BIGINT PATH '$')) leased
   WHERE lease.destination = p_destination;
 
+  IF NOT v_suspects THEN
+    CALL choose_out_of_turn(p_destination, v_rows, v_retries, v_in_flight, v_out_of_turn);
+    -- Probes may exceed the rate. No other relay sends meanwhile, so this one spaces them out.
+    SET v_rows = LEAST(p_rows_left, GREATEST(v_rows, JSON_LENGTH(v_out_of_turn)));
+  END IF;
+
   -- Events in flight are still due in the index, so the scan has to read past them.
-  SET v_scan_rows = p_rows_left + COALESCE(JSON_LENGTH(v_in_flight), 0);
+  SET v_scan_rows = v_rows + COALESCE(JSON_LENGTH(v_in_flight), 0);
 
   -- LIMIT takes no subquery, so the keys at the front of the queue are counted beforehand.
-  SELECT LEAST(c_max_run_length, GREATEST(c_min_run_length, p_rows_left DIV GREATEST(1, COUNT(DISTINCT front.ordering_key))))
+  SELECT LEAST(c_max_run_length, GREATEST(c_min_run_length, v_rows DIV GREATEST(1, COUNT(DISTINCT front.ordering_key))))
   INTO v_run_length
   FROM (
-    SELECT queued.ordering_key
-    FROM queue queued FORCE INDEX (queue_next)
-    WHERE queued.destination = p_destination
-      AND queued.suspect = v_suspects
-      AND queued.next_at <= v_now
-    ORDER BY queued.next_at, queued.seq
-    LIMIT p_rows_left
+    (
+      SELECT queued.ordering_key
+      FROM queue queued FORCE INDEX (queue_priority)
+      WHERE NOT v_suspects
+        AND queued.destination = p_destination
+        AND queued.suspect = FALSE
+        AND queued.priority = 0
+        AND queued.next_at <= v_now
+      ORDER BY queued.next_at, queued.seq
+      LIMIT v_rows
+    )
+    UNION ALL
+    (
+      SELECT queued.ordering_key
+      FROM queue queued FORCE INDEX (queue_next)
+      WHERE v_suspects
+        AND queued.destination = p_destination
+        AND queued.suspect = TRUE
+        AND queued.crashes <= p_max_crashes
+        AND queued.next_at <= v_now
+      ORDER BY queued.next_at, queued.seq
+      LIMIT v_rows
+    )
   ) front;
+
+  IF v_is_probe OR v_heads_only THEN
+    SET v_run_length = 1;
+  END IF;
 
   CALL reroute_horizon(p_destination, v_horizon);
 
@@ -73,16 +127,55 @@ BEGIN
       SELECT DISTINCT leased.seq
       FROM JSON_TABLE(v_in_flight, '$[*]' COLUMNS (seq BIGINT PATH '$')) leased
     ),
+    out_of_turn AS (
+      SELECT DISTINCT chosen.seq
+      FROM JSON_TABLE(v_out_of_turn, '$[*]' COLUMNS (seq BIGINT PATH '$')) chosen
+    ),
+    front AS (
+      (
+        SELECT queued.seq, queued.next_at, queued.ordering_key, queued.bytes, queued.crashes, queued.tries, queued.due_at
+        FROM queue queued FORCE INDEX (queue_priority)
+        WHERE NOT v_suspects
+          AND queued.destination = p_destination
+          AND queued.suspect = FALSE
+          AND queued.priority = 0
+          AND queued.next_at <= v_now
+          AND (v_round = 0 OR queued.ordering_key IS NULL OR NOT (queued.ordering_key MEMBER OF (v_blocked_keys)))
+        ORDER BY queued.next_at, queued.seq
+        LIMIT v_scan_rows
+      )
+      UNION ALL
+      (
+        SELECT queued.seq, queued.next_at, queued.ordering_key, queued.bytes, queued.crashes, queued.tries, queued.due_at
+        FROM queue queued FORCE INDEX (queue_next)
+        WHERE v_suspects
+          AND queued.destination = p_destination
+          AND queued.suspect = TRUE
+          AND queued.crashes <= p_max_crashes
+          AND queued.next_at <= v_now
+          AND (v_round = 0 OR queued.ordering_key IS NULL OR NOT (queued.ordering_key MEMBER OF (v_blocked_keys)))
+        ORDER BY queued.next_at, queued.seq
+        LIMIT v_scan_rows
+      )
+    ),
     due AS (
-      SELECT queued.seq, queued.next_at, queued.ordering_key, queued.bytes, queued.crashes, queued.tries
-      FROM queue queued FORCE INDEX (queue_next)
-      WHERE queued.destination = p_destination
-        AND queued.suspect = v_suspects
-        AND queued.crashes <= p_max_crashes
-        AND queued.next_at <= v_now
-        AND (v_round = 0 OR queued.ordering_key IS NULL OR NOT (queued.ordering_key MEMBER OF (v_blocked_keys)))
-      ORDER BY queued.next_at, queued.seq
-      LIMIT v_scan_rows
+      SELECT queued.seq, queued.next_at, queued.ordering_key, queued.bytes, queued.crashes, TRUE AS is_out_of_turn
+      FROM out_of_turn
+      STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
+        ON queued.seq = out_of_turn.seq
+        AND queued.destination = p_destination
+      UNION ALL
+      SELECT front.seq, front.next_at, front.ordering_key, front.bytes, front.crashes, FALSE
+      FROM front
+      LEFT JOIN out_of_turn
+        ON out_of_turn.seq = front.seq
+      WHERE out_of_turn.seq IS NULL
+        AND (
+          v_suspects
+          OR NOT v_is_probe
+          -- An event that is older than the last recovery gets its first try, even if younger ones have caused a new pause.
+          OR (NOT v_unavailable AND front.tries = 0 AND front.due_at <= v_recovered_at)
+        )
     ),
     available AS (
       -- An event without a key is its own head.
@@ -109,12 +202,11 @@ BEGIN
       WHERE head.seq IS NULL
     ),
     heads AS (
-      -- A probe uses the event that was refused least often.
-      SELECT available.*, ROW_NUMBER() OVER (ORDER BY IF(v_is_probe, tries, 0), next_at, seq) AS run
+      SELECT available.*, ROW_NUMBER() OVER (ORDER BY is_out_of_turn DESC, next_at, seq) AS run
       FROM available
       WHERE head_seq = seq
       ORDER BY run
-      LIMIT p_rows_left
+      LIMIT v_rows
     ),
     runs AS (
       -- The lateral join returns each run in order. With an ORDER BY, MySQL would read every run before it applies the limit.
@@ -140,7 +232,7 @@ BEGIN
         ORDER BY queued.destination, queued.ordering_key, queued.seq
         LIMIT v_run_length
       ) of_key ON TRUE
-      LIMIT p_rows_left
+      LIMIT v_rows
     ),
     candidates AS (
       SELECT
@@ -164,9 +256,9 @@ BEGIN
       AND seq < v_horizon
       AND (total_rows = 1 OR total_bytes <= p_bytes_left) -- The first event goes whatever its size.
       AND total_rows <= CASE
-        WHEN v_is_probe OR most_crashes > 1 THEN 1
+        WHEN (v_is_probe AND v_suspects) OR most_crashes > 1 THEN 1
         WHEN most_crashes = 1 THEN c_max_rows_after_one_crash
-        ELSE p_rows_left
+        ELSE v_rows
       END;
 
     SET v_blocked_keys = JSON_MERGE_PRESERVE(v_blocked_keys, COALESCE(v_newly_blocked_keys, JSON_ARRAY()));
@@ -180,14 +272,29 @@ BEGIN
 
     -- An UPDATE with this search would lock gaps and wait for writers. So read first, and update by primary key.
     WITH front AS (
-      SELECT queued.seq, queued.ordering_key
-      FROM queue queued FORCE INDEX (queue_next)
-      WHERE queued.destination = p_destination
-        AND queued.suspect = v_suspects
-        AND queued.crashes <= p_max_crashes
-        AND queued.next_at <= v_now
-      ORDER BY queued.next_at, queued.seq
-      LIMIT v_front_rows
+      (
+        SELECT queued.seq, queued.ordering_key
+        FROM queue queued FORCE INDEX (queue_priority)
+        WHERE NOT v_suspects
+          AND queued.destination = p_destination
+          AND queued.suspect = FALSE
+          AND queued.priority = 0
+          AND queued.next_at <= v_now
+        ORDER BY queued.next_at, queued.seq
+        LIMIT v_front_rows
+      )
+      UNION ALL
+      (
+        SELECT queued.seq, queued.ordering_key
+        FROM queue queued FORCE INDEX (queue_next)
+        WHERE v_suspects
+          AND queued.destination = p_destination
+          AND queued.suspect = TRUE
+          AND queued.crashes <= p_max_crashes
+          AND queued.next_at <= v_now
+        ORDER BY queued.next_at, queued.seq
+        LIMIT v_front_rows
+      )
     ),
     followers AS (
       SELECT front.seq
@@ -218,10 +325,18 @@ BEGIN
     INSERT INTO leases (destination, token, relay, taken_at, until, events)
     VALUES (p_destination, p_token, p_relay, v_now, v_lease_until, v_taken);
 
-    -- Other relays wait for the outcome of the probe.
+    -- Other relays wait for the outcome of the probes.
     IF v_is_probe THEN
       UPDATE destinations destination
       SET destination.paused_until = v_lease_until
+      WHERE destination.name = p_destination;
+    END IF;
+
+    IF v_max_per_second IS NOT NULL OR v_was_rate_limited THEN
+      UPDATE destinations destination
+      SET destination.max_per_second = v_max_per_second,
+          destination.rate_used_until =
+            v_rate_from + INTERVAL COALESCE(JSON_LENGTH(v_taken) * 1000000 DIV v_max_per_second, 0) MICROSECOND
       WHERE destination.name = p_destination;
     END IF;
 

@@ -30,7 +30,13 @@ BEGIN
         destination.name = c_unrouted
         OR (destination.name MEMBER OF (v_destinations) AND destination.paused_until <= UTC_TIMESTAMP(3))
       )
-      AND (has_due_events(destination.name, FALSE) OR has_due_events(destination.name, TRUE));
+      AND CASE
+        WHEN has_due_events(destination.name, TRUE) THEN TRUE
+        -- Retries that are paused must not end the wait.
+        WHEN destination.failures = 0 AND destination.retries_paused_until > UTC_TIMESTAMP(3)
+          THEN has_due_priority(destination.name, 0) OR has_due_priority(destination.name, 1)
+        ELSE has_due_events(destination.name, FALSE)
+      END;
   UNTIL v_due_queues > 0 OR v_now >= v_deadline OR SLEEP(v_poll_seconds)
   END REPEAT;
 END

@@ -75,6 +75,7 @@ BEGIN
     UPDATE queue
     SET
       next_at = v_now,
+      priority = 1,
       due_at = least(due_at, v_now)
     WHERE event_id = ANY (p_ids)
       AND destination = p_destination;
@@ -89,6 +90,7 @@ BEGIN
       next_at = v_now,
       due_at = v_now,
       failed_at = NULL,
+      priority = 0,
       attempts = 0,
       tries = 0,
       tried_at = NULL,

@@ -125,7 +125,12 @@ BEGIN
         WHERE d.name = q.destination
           AND d.configured
           AND d.error_code IS DISTINCT FROM 'PausedByOperator'
-          AND greatest(q.next_at, d.paused_until) > clock_timestamp()
+          AND (
+            greatest(q.next_at, d.paused_until) > clock_timestamp()
+            -- An event that is due may still wait for its turn among the retries or the probes.
+            OR q.priority < 0
+            OR (q.priority = 0 AND d.failures > 0)
+          )
       )
       ELSE true
     END

@@ -1,5 +1,13 @@
--- Leases due events to a relay and returns them: at most p_rows events and about p_bytes in total, from those destinations in
--- the JSON array p_destinations that are not paused.
+-- Leases due events to a relay and returns them: at most p_rows events and about p_bytes in total, from those of
+-- p_destinations that are not paused.
+--
+-- p_destinations is a JSON object that maps each name to its limits, all of which are optional:
+--   "maxRetries"     at most this many events that were rejected before
+--   "noSuspects"     no suspected poison events
+--   "extraLeaseMs"   a lease that is this much longer
+--   "maxPerSecond"   the rate of all claims together
+--   "headsOnly"      only the first event of each key
+-- Relays of earlier releases pass an array of names.
 --
 -- If suspected poison events with 1 to p_crashes crashes are due, the claim returns some of those and nothing else. If they
 -- crash this relay too, no other event is blamed.
@@ -68,6 +76,9 @@ DECLARE
   c_request_locks    CONSTANT integer := 1869968483;
   -- The Data API returns at most 64 KB a row. The relay reads larger payloads with payload_chunks().
   c_max_inline_bytes CONSTANT integer := 48000;
+  c_any_crashes      CONSTANT integer := 2147483647;
+  v_limits           jsonb := p_destinations;
+  v_has_limits       boolean := jsonb_typeof(v_limits) = 'object';
   v_destinations     text[];
   v_turn             record;
   v_rows_left        integer := p_rows;
@@ -90,7 +101,19 @@ BEGIN
     AND cardinality(events) > p_rows;
 
   IF NOT EXISTS (SELECT FROM leases WHERE token = p_token) THEN
-    v_destinations := lock_due_destinations(ARRAY(SELECT json_array_elements_text(CAST(p_destinations AS json))), p_wait_ms);
+    IF v_has_limits THEN
+      v_destinations := ARRAY(SELECT jsonb_object_keys(v_limits));
+    ELSE
+      v_destinations := ARRAY(SELECT jsonb_array_elements_text(v_limits));
+    END IF;
+
+    v_destinations := lock_due_destinations(v_destinations, p_wait_ms);
+
+    -- No probe could show that a destination without events is up again.
+    UPDATE destinations
+    SET failures = 0
+    WHERE name = ANY (v_destinations)
+      AND CASE WHEN failures > 0 THEN NOT has_events_to_send(name) AND NOT has_due_events(name, c_any_crashes) END;
 
     PERFORM expire_leases(locked.name)
     FROM unnest(v_destinations) AS locked (name);
@@ -100,9 +123,9 @@ BEGIN
       SELECT locked.name, kind.max_crashes
       FROM unnest(v_destinations) AS locked (name)
       CROSS JOIN (SELECT p_crashes UNION SELECT 0) AS kind (max_crashes)
-      -- take() finds out by itself whether ordinary events are due. Under an old snapshot, each search reads all dead rows.
+      -- take_events() finds out by itself whether ordinary events are due. Under an old snapshot, a search reads all dead rows.
       WHERE kind.max_crashes = 0
-        OR has_due_events(locked.name, kind.max_crashes)
+        OR (v_limits -> locked.name ->> 'noSuspects' IS DISTINCT FROM 'true' AND has_due_events(locked.name, kind.max_crashes))
       ORDER BY
         kind.max_crashes DESC,
         (SELECT max(taken_at) FROM leases WHERE destination = locked.name) NULLS FIRST,
@@ -110,7 +133,9 @@ BEGIN
     LOOP
       SELECT v_rows_left - taken.events, v_bytes_left - taken.bytes
       INTO v_rows_left, v_bytes_left
-      FROM take(p_token, p_relay, v_turn.name, v_turn.max_crashes, v_rows_left, v_bytes_left, p_lease_ms) AS taken;
+      FROM take_events(
+        p_token, p_relay, v_turn.name, v_turn.max_crashes, v_rows_left, v_bytes_left, p_lease_ms, v_limits -> v_turn.name
+      ) AS taken;
 
       EXIT WHEN v_rows_left <= 0 OR v_bytes_left <= 0;
       -- Nothing is added to a claim that has suspects.
@@ -120,7 +145,7 @@ BEGIN
 
   RETURN QUERY
   WITH lease AS MATERIALIZED (
-    SELECT leases.destination, leases.events, destinations.accepted_at, destinations.failures
+    SELECT leases.destination, leases.events, destinations.accepted_at, destinations.recovered_at, destinations.failures
     FROM leases
     JOIN destinations ON destinations.name = leases.destination
     WHERE leases.token = p_token
@@ -138,7 +163,11 @@ BEGIN
     queued.attempts,
     queued.tries,
     queued.crashes,
-    COALESCE(lease.accepted_at > queued.tried_at, false),
+    CASE
+      WHEN queued.tries > 0 THEN COALESCE(lease.accepted_at > queued.tried_at, false)
+      -- An untried event is marked if it is older than the last recovery. An earlier relay would charge it for that.
+      ELSE v_has_limits AND queued.due_at <= lease.recovered_at
+    END,
     queued.skips,
     CAST(queued.replay_id AS text),
     queued.again,

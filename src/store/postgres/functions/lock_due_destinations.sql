@@ -1,5 +1,6 @@
--- Takes the destination locks of those of p_destinations that have due events and are not paused, and returns their names.
--- While there are none, it polls for up to p_wait_ms. It runs with the search path and planner settings of claim().
+-- Takes the destination locks of those of p_destinations that are not paused and have due events, and returns their names.
+-- It also locks one that was down and has no events left. While there are none, it polls for up to p_wait_ms.
+-- It runs with the search path and planner settings of claim().
 CREATE OR REPLACE FUNCTION lock_due_destinations(p_destinations text[], p_wait_ms integer)
 RETURNS text[]
 LANGUAGE plpgsql
@@ -38,7 +39,13 @@ BEGIN
       FROM destinations
       WHERE name = ANY (p_destinations)
         AND paused_until <= v_now
-        AND (has_due_events(name, 0) OR has_due_events(name, c_any_crashes))
+        AND CASE
+          WHEN has_due_events(name, c_any_crashes) THEN true
+          WHEN failures > 0 THEN has_due_events(name, 0) OR NOT has_events_to_send(name)
+          -- Retries that are paused must not end the wait.
+          WHEN retries_paused_until > v_now THEN has_due_priority(name, 0) OR has_due_priority(name, 1)
+          ELSE has_due_events(name, 0)
+        END
       ORDER BY name
       FOR UPDATE
     );

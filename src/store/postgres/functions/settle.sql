@@ -3,9 +3,11 @@
 -- p_reports is a JSON array of {"destination", "lease", "outcomes", "pause"}. Each outcome has an "id", and also:
 --   "messageId"                                 if the event was delivered
 --   "delayMs", "charge", "errorCode", "error"   if it is to be retried after that delay
+--   "rejected"                                  in addition, if the destination was available and rejected this very event
 --   "charge", "errorCode", "error"              if it failed
 --   nothing else                                if it was not sent
 -- "pause" is null, or {"failures", "pauseMs", "code", "reason"} if the destination is down. "failures" comes from the claim.
+-- It also has "rejecting" if the destination responds, and rejects all that it gets.
 -- The code RetryAfter means that the destination itself asked for the pause, so no other settlement may shorten it.
 --
 -- Returns the events whose lease was lost. Nothing is recorded for them.
@@ -25,6 +27,8 @@ AS $$
 #variable_conflict use_column
 DECLARE
   c_max_error_chars CONSTANT integer := 2000;
+  -- This keeps the counter from overflowing.
+  c_max_rejections  CONSTANT integer := 1000000000;
   v_report          record;
   v_now             timestamptz;
   v_lease           leases%ROWTYPE;
@@ -35,6 +39,7 @@ DECLARE
   v_rejected_ids    uuid[];
   v_keys            text[];
   v_retry_after     timestamptz;
+  v_paused_until    timestamptz;
 BEGIN
   PERFORM require_read_committed();
 
@@ -44,8 +49,8 @@ BEGIN
     -- Everybody takes destination locks in this order, which prevents deadlocks.
     ORDER BY report.destination COLLATE "C"
   LOOP
-    SELECT CASE WHEN error_code = 'RetryAfter' THEN paused_until END
-    INTO v_retry_after
+    SELECT CASE WHEN error_code = 'RetryAfter' THEN paused_until END, paused_until
+    INTO v_retry_after, v_paused_until
     FROM destinations
     WHERE name = v_report.destination
     FOR UPDATE;
@@ -95,10 +100,12 @@ BEGIN
       tries = tries + 1,
       tried_at = v_now,
       crashes = 0,
-      (next_at, failed_at, ordering_key, acknowledged, attempts, last_error_code, last_error) = (
+      (next_at, failed_at, priority, ordering_key, acknowledged, attempts, last_error_code, last_error) = (
         SELECT
           v_now + outcome."delayMs" * interval '1 millisecond',
           CASE WHEN outcome."delayMs" IS NULL THEN v_now END,
+          -- An event keeps its place among the untried ones only after one failure that may not have been about it.
+          CASE WHEN outcome.rejected OR queue.tries > 0 THEN -1 ELSE 0 END,
           -- If its route says so, a failed event leaves its key, which continues without it.
           CASE WHEN outcome."delayMs" IS NULL AND queue.skips THEN NULL ELSE queue.ordering_key END,
           -- A failure raises an alarm even if the delay was acknowledged.
@@ -107,7 +114,7 @@ BEGIN
           outcome."errorCode",
           left(outcome.error, c_max_error_chars)
         FROM jsonb_to_record(v_outcomes -> CAST(queue.event_id AS text))
-          AS outcome ("delayMs" bigint, charge boolean, "errorCode" text, error text)
+          AS outcome ("delayMs" bigint, charge boolean, rejected boolean, "errorCode" text, error text)
       )
     WHERE event_id = ANY (v_rejected_ids)
       AND destination = v_report.destination;
@@ -142,28 +149,40 @@ BEGIN
       UPDATE destinations
       SET
         accepted_at = greatest(accepted_at, v_lease.taken_at),
+        -- Only a probe shows a recovery. Any other event may have been accepted before the pause began.
+        recovered_at = CASE WHEN v_paused_until = v_lease.until THEN v_now ELSE recovered_at END,
         failures = CASE WHEN v_retry_after IS NULL THEN 0 ELSE failures END,
-        paused_until = COALESCE(v_retry_after, '-infinity')
+        paused_until = COALESCE(v_retry_after, '-infinity'),
+        rejections = 0,
+        retries_paused_until = '-infinity'
+      WHERE name = v_report.destination;
+    ELSIF v_rejected_ids IS NOT NULL THEN
+      UPDATE destinations
+      SET rejections = least(rejections + cardinality(v_rejected_ids), c_max_rejections)
       WHERE name = v_report.destination;
     END IF;
 
     -- Step 4: let the next event of each key be claimed.
     PERFORM wake(v_report.destination, v_keys);
 
-    -- Step 5: end the wait for a probe, and pause the destination if the relay found it down.
+    -- Step 5: end the wait for probes once all are settled, and pause the destination if the relay found it down.
     UPDATE destinations
     SET paused_until = '-infinity'
     WHERE name = v_report.destination
-      AND paused_until = v_lease.until;
+      AND paused_until = v_lease.until
+      AND cardinality(v_ids) = cardinality(v_lease.events);
 
     UPDATE destinations
     SET
       failures = destinations.failures + 1,
       paused_until = greatest(v_now + pause."pauseMs" * interval '1 millisecond', v_retry_after),
+      unavailable = pause.rejecting IS NOT TRUE,
       error_code = pause.code,
       error = pause.reason
-    FROM jsonb_to_record(v_report.pause) AS pause (failures integer, "pauseMs" bigint, code text, reason text)
+    FROM jsonb_to_record(v_report.pause) AS pause (failures integer, "pauseMs" bigint, code text, reason text, rejecting boolean)
     WHERE destinations.name = v_report.destination
+      -- Rejections from before the last recovery must not interrupt the first tries that it has allowed.
+      AND (pause.rejecting AND v_lease.taken_at < destinations.recovered_at) IS NOT TRUE
       -- An outage that several relays report counts once. RetryAfter always counts, except in a repeated call.
       AND (destinations.failures = pause.failures OR (pause.code = 'RetryAfter' AND v_ids IS NOT NULL));
 

@@ -1,0 +1,80 @@
+import type { Clock } from '../model/clock.js'
+import type { ClaimedEvent } from '../model/event.js'
+import type { Outcome } from '../model/outcome.js'
+import type { Report } from '../ports/index.js'
+
+/** An outcome waits this long for others, so that they are settled in one batch. */
+const FLUSH_AFTER_MS = 200
+
+/** Accounts for the events that a relay holds for one destination, from their claim until their outcomes are flushed. */
+export class HeldEvents {
+  /** These count the events that have no outcome yet. */
+  #pending = 0
+  #pendingBytes = 0
+  #pendingSuspects = 0
+  #pendingRetries = 0
+  #rejectedRetries = 0
+  #outcomes: (readonly [ClaimedEvent, Outcome])[] = []
+  #flushAtMs = Infinity
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly limits: { readonly claimRows: number; readonly claimBytes: number },
+  ) {}
+
+  get hasPending(): boolean {
+    return this.#pending > 0
+  }
+
+  get hasPendingSuspects(): boolean {
+    return this.#pendingSuspects > 0
+  }
+
+  get hasOutcomes(): boolean {
+    return this.#outcomes.length > 0
+  }
+
+  /** Counts the events that were tried before. One that failed again counts until the database has heard of that. */
+  get retries(): number {
+    return this.#pendingRetries + this.#rejectedRetries
+  }
+
+  /** True if another claim fits. The limit is two claims, so that one is sent while the next is fetched. */
+  get hasRoom(): boolean {
+    const { claimRows, claimBytes } = this.limits
+    return this.#pending + this.#outcomes.length < 2 * claimRows && this.#pendingBytes < 2 * claimBytes
+  }
+
+  /** True if the outcomes fill a batch, or the oldest has waited long enough. */
+  get shouldFlush(): boolean {
+    return this.clock.nowMs() >= this.#flushAtMs || this.#outcomes.length >= this.limits.claimRows
+  }
+
+  add(event: ClaimedEvent): void {
+    this.#count(event, 1)
+  }
+
+  record(event: ClaimedEvent, outcome: Outcome): void {
+    this.#count(event, -1)
+    if (event.tries > 0 && outcome.kind === 'retry') this.#rejectedRetries += 1
+    if (this.#outcomes.length === 0) this.#flushAtMs = this.clock.nowMs() + FLUSH_AFTER_MS
+    // A group of suspects is cleared in the database before the next one is claimed.
+    if (event.crashes > 0 && !this.hasPendingSuspects) this.#flushAtMs = -Infinity
+    this.#outcomes.push([event, outcome])
+  }
+
+  flush(): Report['outcomes'] {
+    const outcomes = this.#outcomes
+    this.#outcomes = []
+    this.#rejectedRetries = 0
+    this.#flushAtMs = Infinity
+    return outcomes
+  }
+
+  #count({ payload, crashes, tries }: ClaimedEvent, change: 1 | -1): void {
+    this.#pending += change
+    this.#pendingBytes += change * (payload?.length ?? 0)
+    if (crashes > 0) this.#pendingSuspects += change
+    if (tries > 0) this.#pendingRetries += change
+  }
+}

@@ -1,0 +1,87 @@
+-- Chooses up to p_count due events of one priority, each of which is the head of its key and not in p_leased. It looks at the
+-- p_window events at either end of the queue, and parks those among them that are not heads.
+--
+-- The choice is varied, because many of these events may be rejected for the same reason, and an acceptable one must not wait for
+-- them. It takes turns between the newest event, the rarest type and the oldest event, and chooses the rest at random.
+--
+-- The caller holds the destination lock. It runs with the search path and planner settings of claim().
+CREATE OR REPLACE FUNCTION choose_heads(
+  p_destination text,
+  p_priority integer,
+  p_count integer,
+  p_window integer,
+  p_leased uuid[]
+)
+RETURNS uuid[]
+LANGUAGE plpgsql
+AS $$
+DECLARE
+  c_from_each_end CONSTANT integer := 2;
+  c_max_types     CONSTANT integer := 4;
+  -- This bounds the time for which the destination is locked.
+  c_max_parked    CONSTANT integer := 2000;
+  v_now           timestamptz := clock_timestamp();
+  v_chosen        uuid[];
+  v_followers     uuid[];
+BEGIN
+  IF p_count <= 0 OR NOT has_due_priority(p_destination, p_priority) THEN
+    RETURN '{}';
+  END IF;
+
+  WITH due AS NOT MATERIALIZED (
+    SELECT event_id, seq, next_at, ordering_key, event_type, tries
+    FROM queue
+    WHERE destination = p_destination
+      AND priority = p_priority
+      AND crashes = 0
+      AND next_at <= v_now
+  ),
+  both_ends AS (
+    (SELECT * FROM due ORDER BY next_at, seq LIMIT p_window)
+    UNION
+    (SELECT * FROM due ORDER BY next_at DESC, seq DESC LIMIT p_window)
+  ),
+  available AS MATERIALIZED (
+    SELECT
+      both_ends.*,
+      both_ends.ordering_key IS NULL
+        OR NOT EXISTS (SELECT FROM previous_in_key(p_destination, both_ends.ordering_key, both_ends.seq)) AS is_head
+    FROM both_ends
+    WHERE event_id NOT IN (SELECT unnest(p_leased))
+  ),
+  heads AS (
+    SELECT
+      event_id,
+      row_number() OVER (ORDER BY tries, seq DESC) AS newest_rank,
+      row_number() OVER (ORDER BY next_at, seq) AS oldest_rank,
+      row_number() OVER (PARTITION BY event_type ORDER BY tries, seq DESC) AS rank_in_type,
+      count(*) OVER (PARTITION BY event_type) AS events_of_type
+    FROM available
+    WHERE is_head
+  ),
+  ranked AS (
+    SELECT *, row_number() OVER (ORDER BY rank_in_type, events_of_type, newest_rank) AS type_rank
+    FROM heads
+  ),
+  chosen AS (
+    SELECT event_id
+    FROM ranked
+    ORDER BY
+      least(
+        CASE WHEN newest_rank <= c_from_each_end THEN 3 * newest_rank END,
+        CASE WHEN rank_in_type = 1 AND type_rank <= c_max_types THEN 3 * type_rank + 1 END,
+        CASE WHEN oldest_rank <= c_from_each_end THEN 3 * oldest_rank + 2 END
+      ) NULLS LAST,
+      random()
+    LIMIT p_count
+  )
+  SELECT ARRAY(SELECT event_id FROM chosen), ARRAY(SELECT event_id FROM available WHERE NOT is_head LIMIT c_max_parked)
+  INTO v_chosen, v_followers;
+
+  UPDATE queue
+  SET next_at = NULL
+  WHERE event_id = ANY (v_followers)
+    AND destination = p_destination;
+
+  RETURN v_chosen;
+END $$;
