@@ -69,7 +69,10 @@ describe('the functions', () => {
       ...as(userSecretArn('Cleanup')),
       retentionSeconds: 43_200,
     })
-    expect(parseSettings(monitorSettings, environmentOf(template, functions.monitor))).toEqual(as(userSecretArn('Monitor')))
+    expect(parseSettings(monitorSettings, environmentOf(template, functions.monitor))).toEqual({
+      ...as(userSecretArn('Monitor')),
+      deployedDestinations: Object.keys(destinations),
+    })
     expect(parseSettings(migrateSettings, environmentOf(template, functions.migrate))).toMatchObject({
       ...as('arn:aws:secretsmanager:eu-central-1:111122223333:secret:orders-outbox-a1B2c3'),
       destinations,
