@@ -176,7 +176,7 @@ function replayed(schema: string, filter: ActionFilter, parameters: Record<strin
     WHERE later.event_id = s.event_id
       AND later.destination = s.destination
       AND later.at > s.at`)
-  const hasOutcome = filter.status === 'discarded' ? `s.outcome = :outcome AND ${isLastReceipt}` : 's.outcome = :outcome'
+  const hasOutcome = parameters['outcome'] === 'delivered' ? 's.outcome = :outcome' : `s.outcome = :outcome AND ${isLastReceipt}`
   // An event can have several receipts. Only its first counts, so that the limit counts events. The primary key is forced
   // because receipts_at would read all older receipts for each row.
   const isFirstMatch = dialect.notExists(`${outbox}.receipts s FORCE INDEX (PRIMARY)

@@ -7,6 +7,8 @@ const queueConditions = (now: string) => ({
   scheduled: `s.failed_at IS NULL AND s.due_at > ${now}`,
   pending: `s.failed_at IS NULL AND s.due_at <= ${now}`,
   failed: 's.failed_at IS NOT NULL',
+  delivered: 'false',
+  discarded: 'false',
 })
 
 /** Counts the later events of the same ordering key that wait for the event `id` at `s.destination`. */
@@ -49,7 +51,7 @@ export function conditionsFor(
     })
   const inQueue = () => [
     ...atDestination(status === 'failed' ? 's.failed_at' : 'COALESCE(s.failed_at, s.due_at)', 's.last_error_code'),
-    ...(status === undefined || status === 'delivered' || status === 'discarded' ? [] : [queueConditions(dialect.now)[status]]),
+    ...(status === undefined ? [] : [queueConditions(dialect.now)[status]]),
   ]
   const inReceipts = () => atDestination('s.at', 's.error_code')
   const ofRow = (outbox: string) => {

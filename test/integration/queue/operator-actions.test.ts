@@ -121,6 +121,21 @@ test('the write rate and the newest events do not depend on the kind of id', asy
   expect(await listEvents(executor, 'outbox', { limit: 1, order: 'oldest' })).toMatchObject([{ eventType: 'E1' }])
 })
 
+test('an action on events of a status that it cannot change finds none, instead of ignoring the status', async () => {
+  await write('E')
+  await settle('a', await claim('a'), failed)
+  await act('redrive', {})
+  await settle('a', await claim('a'), delivered)
+  await write('E')
+  for (const [action, status] of [
+    ['discard', 'delivered'],
+    ['replay', 'failed'],
+  ] as const) {
+    expect.soft(await previewAction(executor, 'outbox', { action, filter: { status } }), action).toMatchObject({ events: 0 })
+    expect.soft(await act(action, { status }), action).toBe(0)
+  }
+})
+
 test('TooLarge matches every code for an oversized event, and other codes match exactly', async () => {
   for (const errorCode of ['TooLarge', 'PayloadTooLarge', 'RequestEntityTooLargeException', 'AccessDenied']) {
     await write('E')
