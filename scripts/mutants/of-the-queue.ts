@@ -117,10 +117,10 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     name: 'search-the-backlog-for-a-blocked-key',
     breaks: 'a claim that meets a blocked key reads all pending events',
     file: TAKE,
-    find: 'LIMIT v_scan_rows + c_max_sleepers',
-    replace: '',
+    find: 'v_scan_rows + c_max_sleepers',
+    replace: '1000000',
     killers: [{ file: 'test/integration/plans.test.ts', test: 'a claim behind one in flight reads no more' }],
-    mysql: { file: mysqlFunction('take'), find: 'LIMIT v_front_rows', replace: 'LIMIT 1000000' },
+    mysql: { file: mysqlFunction('take'), find: 'v_scan_rows + c_max_parked_rows', replace: '1000000' },
   },
   {
     name: 'retry-without-delay',
@@ -215,7 +215,7 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     killers: [
       { file: DESTINATIONS, test: 'a destination that is down is left alone, then tried with one event, then open again' },
     ],
-    mysql: { file: mysqlFunction('take'), find: 'WHEN v_is_probe OR', replace: 'WHEN' },
+    mysql: { file: mysqlFunction('take'), find: 'OR NOT v_is_probe', replace: 'OR TRUE' },
   },
   {
     name: 'pause-counted-twice',
