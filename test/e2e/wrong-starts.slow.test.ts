@@ -45,7 +45,8 @@ describe('a relay that is started with a wrong configuration', () => {
     try {
       const { error, logs } = await relay.invoke()
       const logged = logs.filter((line) => line.startsWith('{"level"')).map((line) => JSON.parse(line) as Record<string, string>)
-      return { error, logged, logs }
+      // A login is tried several times, in case its password is being rotated, and the relay warns meanwhile.
+      return { error, logged: logged.filter(({ logId }) => logId !== 'database-stalled'), logs }
     } finally {
       await relay.stop()
     }
