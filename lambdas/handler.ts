@@ -66,7 +66,7 @@ export function createHandler<S extends Settings & typeof databaseSettings, Resu
     const connection = readDatabaseOptions(environment)
     const settings = readJobSettings(definition.settings, environment)
     const onStall = handler === 'relay' ? createStallLogger(telemetry, systemClock) : undefined
-    const outbox = openOutbox({ ...connection, onStall }, readJobSettings(databaseSettings, environment))
+    const outbox = openOutbox({ ...connection, onStall }, readJobSettings(databaseSettings, environment), telemetry)
     const { database, store } = outbox
     return { environment, outbox, run: definition.create({ settings, database, store, telemetry }) }
   }

@@ -38,6 +38,14 @@ groups:
           summary: 'Outbox {{ $labels.installation }}: relays crash repeatedly with the same event in flight'
           runbook: docs/reference/runbook.md#suspected-events
 
+      - alert: OutboxLostEvents
+        expr: max by (installation) (outbox_lost_events) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Outbox {{ $labels.installation }}: events are in no queue and have no receipt, so no relay delivers them'
+          runbook: docs/reference/runbook.md#lost-events
+
       # With several installations, add absent(outbox_relay_ready{installation="..."}) for each, or it is forgotten after a day.
       - alert: OutboxRelaySilent
         expr: |
@@ -87,6 +95,14 @@ groups:
         annotations:
           summary: 'Outbox {{ $labels.installation }}: a bus, queue or topic does not exist'
           runbook: docs/reference/runbook.md#destinations-missing
+
+      - alert: OutboxDebeziumLogDown
+        expr: max by (installation) (outbox_debezium_log_down) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Outbox {{ $labels.installation }}: a setting of the database keeps records out of the log that Debezium reads'
+          runbook: docs/reference/runbook.md#debezium-log-down
 
       - alert: OutboxReplicationSlotDown
         expr: max by (installation, destination) (outbox_replication_slot_down) > 0

@@ -27,7 +27,7 @@ import {
   createAlarms,
   createBacklogAlarm,
   createDeadLetterAlarm,
-  createReplicationSlotAlarms,
+  createDebeziumAlarms,
   type OutboxAlarms,
 } from '../monitoring/alarms.js'
 import { OutboxDashboard } from '../monitoring/dashboard.js'
@@ -78,7 +78,7 @@ export class OutboxRelay extends MeasuredOutbox {
   readonly #alarmProps: BacklogAlarmProps
   readonly #dashboard: OutboxDashboard | undefined
   readonly #canary: Canary | undefined
-  #slotAlarms: readonly Alarm[] | undefined
+  #debeziumAlarms: readonly Alarm[] | undefined
 
   /** @throws ConfigurationError naming the property, the value seen and the value allowed. */
   constructor(scope: Construct, id: string, props: OutboxRelayProps) {
@@ -178,9 +178,9 @@ export class OutboxRelay extends MeasuredOutbox {
     this.#dashboard?.addDestination(name, backlogAlarm)
     const canaryAlarm = this.#canary?.watch(name, destination, alarmScope)
     if (canaryAlarm !== undefined) this.#dashboard?.addCanary(name, canaryAlarm)
-    if (destination.settings.type === 'debezium' && this.#place.engine !== 'mysql' && this.#slotAlarms === undefined) {
-      this.#slotAlarms = createReplicationSlotAlarms(this, this.#alarmProps)
-      for (const alarm of this.#slotAlarms) this.#dashboard?.addAlarm(alarm)
+    if (destination.settings.type === 'debezium' && this.#debeziumAlarms === undefined) {
+      this.#debeziumAlarms = createDebeziumAlarms(this, this.#place.engine, this.#alarmProps)
+      for (const alarm of this.#debeziumAlarms) this.#dashboard?.addAlarm(alarm)
     }
   }
 

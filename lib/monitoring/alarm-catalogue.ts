@@ -37,6 +37,11 @@ export const alarmCatalogue = {
       'It is retried with backoff while other events are delivered. Discard or reroute it',
     firstCommand: status,
   },
+  lostEvents: {
+    section: 'Lost events',
+    meaning: 'events are stored, but are in no queue and have no receipt. No relay delivers them until an operator queues them',
+    firstCommand: status,
+  },
   relaySilent: {
     section: 'Relay silent',
     meaning: 'the relay has not been invoked for several minutes. Events wait, and none is lost',
@@ -74,6 +79,11 @@ export const alarmCatalogue = {
       'the consumer of destination <destination> failed to handle messages, and SQS moved them to the dead-letter queue. ' +
       'Fix the consumer and move them back before they expire',
     firstCommand: 'aws sqs receive-message --queue-url "<dead-letter queue URL>" --visibility-timeout 0',
+  },
+  debeziumLogDown: {
+    section: 'Debezium log down',
+    meaning: 'a setting of the database keeps records out of the log that Debezium reads. Events do not reach Kafka',
+    firstCommand: status,
   },
   replicationSlotDown: {
     section: 'Replication slot down',

@@ -7,13 +7,17 @@ import type { Construct, IDependable } from 'constructs'
 import { alarmSettings } from '../../src/config/stack-settings.js'
 import { maxSlotLagBytes } from '../../src/core/model/debezium.js'
 import type { MetricName } from '../../src/core/ports/index.js'
+import type { EngineName } from '../../src/store/shared/engine-name.js'
 import { type AlarmOptions, type Condition, createAlarm } from './alarm.js'
 import type { AlarmName } from './alarm-catalogue.js'
 import { destinationMetric, outboxMetric } from './metrics.js'
 
 /** The alarms that an installation has once, by name. */
 export type OutboxAlarms = Readonly<
-  Record<Exclude<AlarmName, 'backlogAge' | 'canaryMissing' | 'deadLetters' | `replicationSlot${string}`>, Alarm>
+  Record<
+    Exclude<AlarmName, 'backlogAge' | 'canaryMissing' | 'deadLetters' | 'debeziumLogDown' | `replicationSlot${string}`>,
+    Alarm
+  >
 >
 
 /** A function, as far as alarms and their texts need it. */
@@ -97,13 +101,22 @@ export function createDeadLetterAlarm(scope: Construct, destination: string, que
   return createAlarm(scope, { name: 'deadLetters', destination, said, ...atOnce, metric, silence: 'fine' }, options)
 }
 
-/** Creates the alarms on the replication slot that all Debezium destinations share. */
-export function createReplicationSlotAlarms(scope: Construct, props: BacklogAlarmProps): readonly Alarm[] {
+/** Creates the alarms that all Debezium destinations share. MySQL has no replication slot. */
+export function createDebeziumAlarms(
+  scope: Construct,
+  engine: EngineName | undefined,
+  props: BacklogAlarmProps,
+): readonly Alarm[] {
   const create = (name: AlarmName, metricName: MetricName, threshold: number): Alarm => {
     const metric = outboxMetric(metricName, props.installation, { statistic: Stats.MAXIMUM, period: props.tick })
     return createAlarm(scope, { name, said: {}, ...lasting, metric, threshold, silence: 'unknown' }, props)
   }
+  // Events may be lost from the first measurement on, and no restart or failover looks like this.
+  const logMetric = outboxMetric('DebeziumLogDown', props.installation, { statistic: Stats.MAXIMUM, period: props.tick })
+  const logDown = createAlarm(scope, { name: 'debeziumLogDown', said: {}, ...atOnce, metric: logMetric }, props)
+  if (engine === 'mysql') return [logDown]
   return [
+    logDown,
     create('replicationSlotDown', 'ReplicationSlotDown', 0),
     create('replicationSlotLag', 'ReplicationSlotLag', maxSlotLagBytes),
   ]
@@ -125,9 +138,10 @@ function conditionsOf(props: AlarmsProps): Readonly<Record<keyof OutboxAlarms, C
     },
     failedEvents: { ...atOnce, metric: outbox('FailedEvents', Stats.MAXIMUM) },
     suspectedEvents: { ...atOnce, metric: outbox('SuspectedEvents', Stats.MAXIMUM) },
+    lostEvents: { ...atOnce, metric: outbox('LostEvents', Stats.MAXIMUM) },
     // Throttled and dropped invocations do not count. A failed one does, and the alarm relayErrors covers it.
     relaySilent: { ...nothing, metric: lambda('Invocations') },
-    // Each measurement emits this metric, even if its value is 0.
+    // Each complete run of the monitor emits this metric last, even if its value is 0.
     monitorSilent: { ...nothing, metric: outbox('UnroutedAge', Stats.SAMPLE_COUNT) },
     // Lambda counts an invocation that its timeout killed as an error
     relayErrors: {

@@ -70,4 +70,20 @@ export const mutantsOfDebezium: readonly Mutant[] = [
     replace: "@@transaction_isolation IN ('READ-COMMITTED', 'REPEATABLE-READ')",
     killers: onMysql('makes no unrelated writer or relay wait or fail'),
   },
+  {
+    name: 'mysql-hand-over-in-xa',
+    breaks: 'Debezium publishes an event at XA PREPARE, although it may be rolled back',
+    file: 'src/store/mysql/functions/may_hand_over.sql',
+    find: 'AND own.xa_state IS NULL',
+    replace: '',
+    killers: [{ file: 'test/mysql/binary-log.slow.test.ts', test: 'from the relay, after its commit' }],
+  },
+  {
+    name: 'mysql-feed-any-topic',
+    breaks: "the relay's role can publish to any topic",
+    file: 'src/store/mysql/functions/check_feed_topic.sql',
+    find: 'IF v_is_allowed IS NOT TRUE THEN',
+    replace: 'IF FALSE THEN',
+    killers: [{ file: 'test/mysql/binary-log.slow.test.ts', test: 'Debezium' }],
+  },
 ]

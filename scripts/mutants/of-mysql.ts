@@ -26,4 +26,28 @@ export const mutantsOfMysql: readonly Mutant[] = [
     replace: 'LEVEL REPEATABLE READ;',
     killers: [{ file: 'test/mysql/cleanup.test.ts', test: 'pruning locks no gap' }],
   },
+  {
+    name: 'mysql-accept-events-early',
+    breaks: 'an event that is written during the first migration is never queued',
+    file: 'src/store/mysql/installation-gate.ts',
+    find: 'DEFAULT (${FAILING_DEFAULT})',
+    replace: '',
+    killers: [{ file: 'test/upgrade/mysql-convergence.slow.test.ts', test: 'accepts no event that it does not queue' }],
+  },
+  {
+    name: 'mysql-write-to-a-replica',
+    breaks: "an administrator's relay delivers from a replica, and stops replication",
+    file: 'src/store/mysql/functions/require_writer.sql',
+    find: 'IF @@read_only THEN',
+    replace: 'IF FALSE THEN',
+    killers: [{ file: 'test/mysql/binary-log.slow.test.ts', test: 'is not changed by an administrator' }],
+  },
+  {
+    name: 'mysql-serve-any-database',
+    breaks: "staging delivers production's events",
+    file: 'src/store/mysql/placement.ts',
+    find: 'if (refusesOthers) throw new SchemaError(problem)',
+    replace: '',
+    killers: [{ file: 'test/mysql/service-database.test.ts', test: 'refuses the migration and the relay of another database' }],
+  },
 ]

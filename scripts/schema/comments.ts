@@ -197,6 +197,13 @@ export const tableComments: Readonly<Record<string, TableComments>> = {
       held_until: 'When the slot is free again.',
     },
   },
+  event_scan: {
+    table: "The position of the monitor's scan for events that are in no queue and have no receipt.",
+    columns: {
+      one: 'Limits the table to one row.',
+      start_id: 'The highest event id of the next page. The scan begins again if this is null.',
+    },
+  },
   meta: {
     table: 'The only row describes this outbox.',
     columns: {
@@ -205,6 +212,8 @@ export const tableComments: Readonly<Record<string, TableComments>> = {
       min_relay_version: 'An older relay refuses to run.',
       installation: 'The deployment that delivers from this outbox.',
       shared_roles: "Whether the roles that all outboxes share have privileges on this one. The outbox's own roles always do.",
+      service_database: 'The database that the first migration was connected to.',
+      refuses_other_databases: 'Whether a migration or relay that names another database is refused, and not only warned.',
     },
   },
   migrations: {

@@ -1,5 +1,8 @@
 import type { Backlog } from '../core/model/backlog.js'
+import type { MetricName, Telemetry } from '../core/ports/index.js'
+import { checkDebeziumLog, checkReplicationSlot } from '../core/relay/check-debezium.js'
 import { checkHorizon } from '../core/relay/check-horizon.js'
+import { checkLostEvents } from '../core/relay/check-lost-events.js'
 import { measureBacklog } from '../core/relay/measure-backlog.js'
 import type { JobContext, JobRun } from './job.js'
 
@@ -9,15 +12,36 @@ interface MonitorSettings {
   readonly deployedDestinations?: readonly string[] | null
 }
 
-/** Returns a function that measures the backlog, looks for long transactions, and emits their metrics. */
+/** The alarm "monitor silent" fires when this metric is missing. */
+const LIVENESS_METRIC: MetricName = 'UnroutedAge'
+
+/** Returns a function that measures the backlog, runs the other checks, and emits their metrics. */
 export function createMonitor({
   store,
   telemetry,
   settings,
 }: JobContext<MonitorSettings>): (run: JobRun) => Promise<readonly Backlog[]> {
-  return async ({ deadline }) => {
-    const backlogs = await measureBacklog({ store, telemetry, deadline, deployedDestinations: settings.deployedDestinations })
-    await checkHorizon(store, telemetry, deadline)
-    return backlogs
-  }
+  return ({ deadline }) =>
+    withLivenessLast(telemetry, async (telemetry) => {
+      const backlogs = await measureBacklog({ store, telemetry, deadline, deployedDestinations: settings.deployedDestinations })
+      await checkLostEvents(store, telemetry, deadline)
+      await checkDebeziumLog({ store, backlogs, telemetry, deadline })
+      await checkReplicationSlot({ store, backlogs, telemetry, deadline })
+      await checkHorizon(store, telemetry, deadline)
+      return backlogs
+    })
+}
+
+/** Holds the liveness metric back until `run` has succeeded, so that a check that keeps failing raises an alarm too. */
+async function withLivenessLast<Result>(telemetry: Telemetry, run: (telemetry: Telemetry) => Promise<Result>): Promise<Result> {
+  const heldBack: number[] = []
+  const result = await run({
+    metric(name, value, dimensions) {
+      if (name === LIVENESS_METRIC) heldBack.push(value)
+      else telemetry.metric(name, value, dimensions)
+    },
+    log: (message, fields) => telemetry.log(message, fields),
+  })
+  for (const value of heldBack) telemetry.metric(LIVENESS_METRIC, value)
+  return result
 }

@@ -1,16 +1,17 @@
 import type { Deadline } from '../core/model/deadline.js'
 import { SchemaError } from '../core/model/errors.js'
 import { relayVersion } from '../core/model/version.js'
-import type { OutboxStore } from '../core/ports/index.js'
+import type { OutboxStore, Telemetry } from '../core/ports/index.js'
 import { openDatabase, type DatabaseOptions } from '../db/open-database.js'
 import type { DatabaseHandle } from '../db/shared/handle.js'
+import { checkPlacement } from '../store/queries/placement.js'
 import { createOutboxStore } from '../store/queue/outbox-store.js'
 import { readSchemaCheck } from '../store/shared/check-schema.js'
 
 export interface OutboxHandle {
   readonly database: DatabaseHandle
   readonly store: OutboxStore
-  /** Throws `SchemaError` if the schema is missing, incompatible or owned by another installation. Call it before each run. */
+  /** Throws `SchemaError` if the schema is missing, incompatible, or another installation's or database's. Call it before each run. */
   requireSchema(deadline: Deadline): Promise<void>
 }
 
@@ -18,15 +19,20 @@ export interface OutboxHandle {
 export function openOutbox(
   connection: DatabaseOptions,
   { schema, installation }: { readonly schema: string; readonly installation: string },
+  telemetry: Pick<Telemetry, 'log'>,
 ): OutboxHandle {
   const database = openDatabase(connection)
   const store = createOutboxStore(database, { schema })
+  let warnings: readonly string[] = []
   return {
     database,
     store,
     async requireSchema(deadline) {
       const check = await readSchemaCheck(store, { relayVersion, installation, schema }, { deadline })
       if (!check.ok) throw new SchemaError(check.reason)
+      const found = await checkPlacement(database, schema, { deadline })
+      for (const problem of found) if (!warnings.includes(problem)) telemetry.log('connection-doubtful', { problem })
+      warnings = found
     },
   }
 }

@@ -129,6 +129,17 @@ export const logCatalogue: Readonly<Record<LogMessage, LogDefinition>> = {
     meaning:
       '`kind` and `name` identify the session, prepared transaction, replication slot or standby. Claims get slower until it ends',
   },
+  'debezium-log-down': {
+    level: 'ERROR',
+    text: "Records for Debezium do not reach the database's log",
+    meaning: '`problem` names the setting and how to correct it',
+  },
+  'connection-doubtful': {
+    level: 'WARN',
+    text: 'The connection may lead to the wrong outbox',
+    meaning:
+      "On MySQL, the server is a writable replica, or the outbox is another database's, as `problem` explains. Work goes on",
+  },
   'cleanup-completed': {
     level: 'INFO',
     text: 'Cleanup completed',

@@ -49,6 +49,13 @@ export const metricCatalogue: Readonly<Record<MetricName, MetricDefinition>> = {
     whenIdle: true,
     meaning: 'Suspected poison events: at least three relays in a row crashed with them in flight',
   },
+  LostEvents: {
+    unit: 'Count',
+    emittedBy: 'monitor',
+    byDestination: false,
+    whenIdle: true,
+    meaning: 'Events that were found in no queue and without a receipt. Each measurement examines a part, so there may be more',
+  },
   CleanupBehind: {
     unit: 'Count',
     emittedBy: 'cleanup',
@@ -100,6 +107,13 @@ export const metricCatalogue: Readonly<Record<MetricName, MetricDefinition>> = {
     whenIdle: false,
     meaning: 'Destinations that do not exist, or belong to another account',
   },
+  DebeziumLogDown: {
+    unit: 'Count',
+    emittedBy: 'monitor',
+    byDestination: false,
+    whenIdle: false,
+    meaning: "Only with Debezium, and then also when idle: 1 if a setting keeps records out of the database's log, otherwise 0",
+  },
   ReplicationSlotDown: {
     unit: 'Count',
     emittedBy: 'monitor',
@@ -124,5 +138,9 @@ export const metricCatalogue: Readonly<Record<MetricName, MetricDefinition>> = {
   },
 }
 
-/** An outbox without a replication slot has no value for these, not even a zero. */
-export const replicationSlotMetrics: readonly string[] = ['ReplicationSlotDown', 'ReplicationSlotLag'] satisfies MetricName[]
+/** An outbox without Debezium has no value for these, not even a zero. */
+export const debeziumMetrics: readonly string[] = [
+  'DebeziumLogDown',
+  'ReplicationSlotDown',
+  'ReplicationSlotLag',
+] satisfies MetricName[]

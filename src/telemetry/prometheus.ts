@@ -1,5 +1,5 @@
 import type { MetricName } from '../core/ports/index.js'
-import { metricCatalogue, type MetricUnit, replicationSlotMetrics } from './metrics.js'
+import { metricCatalogue, type MetricUnit, debeziumMetrics } from './metrics.js'
 
 export interface Sample {
   readonly name: MetricName
@@ -28,7 +28,7 @@ export function prometheusName(name: MetricName): string {
 /** Adds the zeros that the monitor omits because CloudWatch bills for them. A Prometheus series should have no gaps. */
 export function withZeros(samples: readonly Sample[]): readonly Sample[] {
   const omitted = prometheusMetrics.filter((name) => {
-    if (replicationSlotMetrics.includes(name)) return false
+    if (debeziumMetrics.includes(name)) return false
     const { whenIdle, byDestination } = metricCatalogue[name]
     return !whenIdle && !byDestination && !samples.some((sample) => sample.name === name)
   })

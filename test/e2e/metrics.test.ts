@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { replicationSlotMetrics } from '../../src/telemetry/metrics.js'
+import { debeziumMetrics } from '../../src/telemetry/metrics.js'
 import { runCli } from '../../src/cli/main.js'
 import { prometheusMetrics, prometheusName } from '../../src/telemetry/prometheus.js'
 import { fakeTerminal } from '../support/fake-terminal.js'
@@ -46,7 +46,7 @@ test('outbox metrics serves what the monitor measures, until it is stopped, and 
   ])
   // what the documents list
   expect(new Set(parsePrometheus(text).map(({ name }) => name))).toEqual(
-    new Set(prometheusMetrics.filter((name) => !replicationSlotMetrics.includes(name)).map(prometheusName)),
+    new Set(prometheusMetrics.filter((name) => !debeziumMetrics.includes(name)).map(prometheusName)),
   )
   const { code, out } = await run('metrics', '--once')
   expect(code).toBe(0)

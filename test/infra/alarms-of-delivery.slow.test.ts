@@ -79,6 +79,19 @@ describe('the alarm on failed events', () => {
   }, 120_000)
 })
 
+describe('the alarm on lost events', () => {
+  it('fires for an event that was written while the trigger was off, and clears when it is repaired', async () => {
+    await rig.database.query('ALTER TABLE outbox.events DISABLE TRIGGER enqueue')
+    await rig.clients.insert('Made', '{}', 'queue')
+    await rig.database.query('ALTER TABLE outbox.events ENABLE ALWAYS TRIGGER enqueue')
+    await rig.periods(3, both)
+    rig.expectStates('lostEvents', ['OK', 'ALARM'])
+    await rig.database.query(`SELECT outbox.repair(NULL, 100, 'on call', 'the test', gen_random_uuid())`)
+    await rig.periods(2, both)
+    rig.expectStates('lostEvents', ['OK', 'ALARM', 'OK'])
+  }, 120_000)
+})
+
 describe('the alarm on suspected events', () => {
   it('fires when three relays ended with the same event, and clears when an operator acknowledges it', async () => {
     await rig.clients.insert('Made', '{}', 'queue')

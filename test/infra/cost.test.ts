@@ -16,7 +16,7 @@ const counted = {
     minutes: 1,
     relaySeconds: resolveTuning({}).passSeconds + 1,
     monitorSeconds: 0.3,
-    dataApiCalls: 90,
+    dataApiCalls: 92,
     logBytes: 1100,
   },
   drain: { minutes: 10, relaySeconds: 3, monitorSeconds: 0.3, dataApiCalls: 12, logBytes: 1500 },

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { alarmCatalogue, type AlarmName } from '../../lib/monitoring/alarm-catalogue.js'
-import { metricCatalogue, metricNamespace, replicationSlotMetrics } from '../../src/telemetry/metrics.js'
+import { metricCatalogue, metricNamespace, debeziumMetrics } from '../../src/telemetry/metrics.js'
 import { evaluate, type AlarmDefinition } from '../support/alarm-evaluator.js'
 import { exampleTemplate, resourcesOf, type Resource } from './synthesis.js'
 
@@ -25,7 +25,9 @@ const alarmsOf = (from = template) =>
   )
 const alarms = alarmsOf()
 /** The alarms on dead letters and on the replication slot have their own test files. */
-const relayAlarms = Object.keys(alarmCatalogue).filter((name) => name !== 'deadLetters' && !name.startsWith('replicationSlot'))
+const relayAlarms = Object.keys(alarmCatalogue).filter(
+  (name) => name !== 'deadLetters' && name !== 'debeziumLogDown' && !name.startsWith('replicationSlot'),
+)
 
 /** What Lambda itself emits for a function, as far as something here looks at it. */
 const lambdaMetrics = ['Invocations', 'Errors', 'Throttles', 'Duration']
@@ -184,7 +186,7 @@ describe('the dashboard', () => {
     )
     const all = new Set([...shown, ...watched].map((each) => each.split(' ').sort().join(' ')))
     const missing = Object.entries(metricCatalogue).flatMap(([name, { byDestination, emittedBy }]) => {
-      if (replicationSlotMetrics.includes(name)) return []
+      if (debeziumMetrics.includes(name)) return []
       const own = emittedBy === 'canary' ? ['bus'] : destinations
       const sets = byDestination ? own.map((each) => ['destination', each, 'service', 'orders']) : [['service', 'orders']]
       return sets.map((set) => [metricNamespace, name, ...set].sort().join(' ')).filter((each) => !all.has(each))

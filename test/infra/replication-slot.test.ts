@@ -18,6 +18,12 @@ it.each([
   expect(evaluate(alarm, [good, good, bad, bad, bad], 'OK')).toBe('ALARM')
 })
 
+it('one measurement of a log without their records raises an alarm', () => {
+  const alarm = resource(template, 'AWS::CloudWatch::Alarm', 'OutboxDebeziumLogDownAlarm')
+    .Properties as unknown as AlarmDefinition
+  expect(evaluate(alarm, [0, 1], 'OK')).toBe('ALARM')
+})
+
 it('the migration gets the source, which the trigger needs', () => {
   expect(environmentOf(template, 'OutboxMigrate')).toMatchObject({ OUTBOX_SOURCE: 'urn:shop' })
 })

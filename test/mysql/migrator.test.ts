@@ -8,7 +8,10 @@ import { startMysql } from '../../src/local/mysql/launcher.js'
 import { schemaVersion } from '../../src/store/shared/check-schema.js'
 import { configure } from '../../src/store/queue/configure.js'
 import { migrate, migrateInbox } from '../../src/store/migrate/migrator.js'
+import { schemaSql } from '../../src/store/migrate/schema-sql.js'
 import { readFunctions, readInboxMigrations, readMigrations } from '../../src/store/schema-files.js'
+import { cannotInstall } from '../../src/store/mysql/privileges.js'
+import { migrationContext } from '../support/install.js'
 import { mysqlConnection } from '../support/mysql-connection.js'
 import { startMysqlDataApi } from '../support/mysql.js'
 
@@ -93,8 +96,33 @@ describe('a server whose settings do not fit is refused with the setting, its va
     await expect(migrate(plain, within('outbox'))).rejects.toThrow(
       /log_bin_trust_function_creators is 0 while the binary log is on, and must be 1/,
     )
+    await expect(master.run(schemaSql({ schema: 'outbox', engine: 'mysql' }))).rejects.toThrow(
+      'log_bin_trust_function_creators is 0',
+    )
+    expect(await owner.query(`SHOW DATABASES LIKE 'outbox'`)).toEqual([])
     await owner.query('SET GLOBAL log_bin_trust_function_creators = 1')
     expect(await migrate(plain, within('outbox'))).toMatchObject({ schemaVersion })
+    // A migration that creates no function does not need it.
+    await owner.query('SET GLOBAL log_bin_trust_function_creators = 0')
+    expect(await migrate(plain, within('outbox'))).toMatchObject({ applied: [] })
+    await owner.query('SET GLOBAL log_bin_trust_function_creators = 1')
+  })
+
+  it.each(['TRIGGER', 'GRANT OPTION', 'CREATE ROLE'])('the privilege %s, before anything is created', async (privilege) => {
+    await owner.query(`REVOKE ${privilege} ON *.* FROM master`)
+    const { database } = migrationContext(server.url('').replace('root:', 'master:'), 'unprivileged')
+    await expect(migrate(database, within('unprivileged'))).rejects.toThrow(new RegExp(`lacks privileges.*${privilege}`))
+    expect(await owner.query(`SHOW DATABASES LIKE 'unprivileged'`)).toEqual([])
+    await owner.query(`GRANT ${privilege} ON *.* TO master`)
+  })
+
+  it('but not privileges that come from a pattern of schemas', async () => {
+    await owner.query(`CREATE USER tenant IDENTIFIED BY 'any'`)
+    await owner.query('GRANT ALL ON `tenant\\_%`.* TO tenant WITH GRANT OPTION')
+    await owner.query('GRANT CREATE ROLE ON *.* TO tenant')
+    const url = server.url('').replace('root:', 'tenant:')
+    expect(await cannotInstall(migrationContext(url, 'tenant_outbox'))).toBe(false)
+    expect(await cannotInstall(migrationContext(url, 'tenants'))).toBe(true)
   })
 
   it('version', async () => {

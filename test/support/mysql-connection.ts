@@ -56,7 +56,9 @@ export function mysqlCalls(connection: Pick<mysql.Connection, 'query'>): MysqlCo
         return '?'
       })
       const answer = await run(text, values)
-      return { rows: Array.isArray(answer) ? answer : [], updatedRows: 0, repeated: false }
+      // A procedure returns its rows, and then its status.
+      const rows = Array.isArray(answer[0]) ? (answer[0] as RowDataPacket[]) : answer
+      return { rows: Array.isArray(rows) ? rows : [], updatedRows: 0, repeated: false }
     },
   }
   return {

@@ -18,6 +18,32 @@ const { database, query, context, install, converge, doctor, write, memberOf, la
 
 testConvergence(rig)
 
+test('a printed installation accepts no event that it does not queue, after any of its statements', async () => {
+  const schema = rig.newSchema()
+  let committed = 0
+  for (const statement of schemaSql({ schema, engine: 'mysql' }).split(/^\/\/$/m)) {
+    await session.run(statement)
+    await write(schema).then(
+      () => committed++,
+      () => undefined,
+    )
+  }
+  expect(committed).toBeGreaterThan(0)
+  expect(await query(`SELECT event_id FROM ${schema}.queue`)).toHaveLength(committed)
+})
+
+test('a table of events that was dropped refuses rows until the migration has restored its triggers', async () => {
+  const schema = await install()
+  await query(`DROP TABLE ${schema}.events`)
+  const answers = new Set<string>()
+  const tryToWrite = async () => void answers.add(await write(schema).then(() => 'accepted', String))
+  await interruptAtEachStatement(database, (through) => migrate(through, context(schema)), tryToWrite, /^(CREATE|ALTER)/)
+  expect([...answers].slice(-2)).toEqual([expect.stringContaining('the outbox is being installed'), 'accepted'])
+  expect(await query(`SELECT event_id FROM ${schema}.queue`)).toHaveLength(
+    (await query(`SELECT id FROM ${schema}.events`)).length,
+  )
+})
+
 test('a repair of the trigger that was cut before its last statement is completed', async () => {
   const schema = await install()
   await query(`CREATE OR REPLACE VIEW ${schema}.trigger_upgrade AS SELECT TRUE AS in_progress`)

@@ -12,7 +12,7 @@ import { commandLine } from '../../operations/format/command-line.js'
 import { printable } from '../../operations/format/escape.js'
 import { createSecretsManagerClient } from '../../secrets/client.js'
 import { readUsers, type UserSecrets } from '../../secrets/user-secrets.js'
-import { explainRefusedMigration, readLimitations } from '../../store/queries/privilege-advice.js'
+import { explainRefusedMigration } from '../../store/queries/privilege-advice.js'
 import type { EngineName } from '../../store/shared/engine-name.js'
 import type { InboxMigrationReport } from '../../store/migrate/migrator.js'
 import { inboxSql, schemaSql } from '../../store/migrate/schema-sql.js'
@@ -141,8 +141,7 @@ async function run(given: MigrateOptions, terminal: Terminal): Promise<ExitCode>
           routing,
           readUsers: () => readGivenUsers(options.userSecret ?? {}),
         })
-        const warnings = [...installed.warnings, ...(await readLimitations(context))]
-        return { ...installed, warnings, destinations: routing?.destinations }
+        return { ...installed, destinations: routing?.destinations }
       },
       noRoles,
     ),

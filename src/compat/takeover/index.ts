@@ -45,7 +45,12 @@ export async function installWithTakeover(
   const warnings = outboxes
     .filter((other) => other.schema !== outbox?.schema && other.state !== 'finished')
     .map(describeLeftAlone)
-  if (outbox === undefined) return { ...(await installOutbox(context, request)), takenOver: [], warnings }
+  const install = async (): Promise<InstallReport> => {
+    const installed = await installOutbox(context, request)
+    warnings.push(...installed.warnings)
+    return installed
+  }
+  if (outbox === undefined) return { ...(await install()), takenOver: [], warnings }
 
   const takeover: Takeover = { context, oldSchema: outbox.schema, table: 'outbox' }
   if (outbox.movedTo === null) {
@@ -55,7 +60,7 @@ export async function installWithTakeover(
   } else {
     await refuseUndecidedBuses(takeover, request.undecidedBuses ?? [])
   }
-  const report = await installOutbox(context, request)
+  const report = await install()
   if (outbox.state === 'finished') {
     await syncViewGrants(takeover)
     return { ...report, takenOver: [], warnings }

@@ -35,7 +35,7 @@ export interface ReplicationSlot {
   readonly name: string
   /**
    * No connector reads an `inactive` slot. PostgreSQL has removed the WAL that a `lost` one needs. An `unpublished` one yields
-   * no records, because the connector's publication does not list the feed table.
+   * no records or only some, because the connector's publication does not have every insert into the feed table.
    */
   readonly state: 'active' | 'inactive' | 'lost' | 'missing' | 'unpublished'
   /** The amount of WAL that the connector has not confirmed. */

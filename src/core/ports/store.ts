@@ -89,6 +89,18 @@ export interface SlotRequest {
   readonly holdMs: number
 }
 
+/** A step of the scan for lost events, from one event id to the next. Null stands for the start of the scan. */
+export interface EventScanStep {
+  readonly startId: string | null
+  readonly nextId: string | null
+}
+
+export interface LostEvents {
+  /** Counts those of the examined events that are in no queue and have no receipt. The table may hold more. */
+  readonly events: number
+  readonly scan: EventScanStep
+}
+
 /** Mirrors the row of the table `meta`. */
 export interface OutboxMeta {
   readonly schemaVersion: number
@@ -113,6 +125,10 @@ export interface OutboxStore extends DebeziumStore {
   takeSlot(request: SlotRequest, options?: SqlCallOptions): Promise<boolean>
   /** Lists the holders of at least this age, oldest first. It omits what the schema's owner may not see. */
   horizonHolders(minAge: HorizonAge, options?: SqlCallOptions): Promise<readonly HorizonHolder[]>
+  /** Examines the newest events and the current page of the scan. It changes nothing. */
+  findLostEvents(options?: SqlCallOptions): Promise<LostEvents>
+  /** Does nothing if another monitor has moved the scan since. */
+  moveEventScan(step: EventScanStep, options?: SqlCallOptions): Promise<void>
   meta(options?: SqlCallOptions): Promise<OutboxMeta>
 }
 
@@ -120,6 +136,8 @@ export interface OutboxStore extends DebeziumStore {
 export interface DebeziumStore {
   /** Writes records to the database's log in the given order, all or none. */
   handOver(topic: string, records: readonly FeedRecord[], options?: SqlCallOptions): Promise<void>
+  /** Describes each setting of the server that keeps records out of the log, with its cure. */
+  logProblems(options?: SqlCallOptions): Promise<readonly string[]>
   /** Returns null on MySQL, which has no replication slots. */
   replicationSlot(options?: SqlCallOptions): Promise<ReplicationSlot | null>
 }

@@ -1,6 +1,5 @@
 import type { Backlog } from '../model/backlog.js'
 import type { Deadline } from '../model/deadline.js'
-import { usesDebezium } from '../model/debezium.js'
 import type { OutboxStore, Telemetry } from '../ports/index.js'
 
 /**
@@ -13,7 +12,7 @@ import type { OutboxStore, Telemetry } from '../ports/index.js'
  * await measureBacklog({ store, telemetry, deadline })
  */
 export async function measureBacklog(options: {
-  readonly store: Pick<OutboxStore, 'backlog' | 'replicationSlot'>
+  readonly store: Pick<OutboxStore, 'backlog'>
   readonly telemetry: Telemetry
   readonly deadline: Deadline
   /** The destinations that have a relay and a backlog alarm. By default these are all that the database has. */
@@ -39,11 +38,5 @@ export async function measureBacklog(options: {
   telemetry.metric('FailedEvents', total('failed'))
   telemetry.metric('SuspectedEvents', total('suspected'))
   if (total('due') > 0) telemetry.metric('BacklogDepth', total('due'))
-  // Events that were handed to Debezium have left the queue, so its backlog shows only in the slot.
-  const slot = backlogs.some(usesDebezium) ? await store.replicationSlot({ deadline }) : null
-  if (slot !== null) {
-    telemetry.metric('ReplicationSlotDown', slot.state === 'active' ? 0 : 1)
-    telemetry.metric('ReplicationSlotLag', slot.lagBytes)
-  }
   return backlogs
 }

@@ -12,6 +12,8 @@ export interface PostgresOptions extends ServerOptions {
   readonly passwordsOf?: readonly string[] | undefined
   /** The directory that has `initdb` and `postgres` of another version. Default: those of the npm package. */
   readonly binDirectory?: string | undefined
+  /** More settings of the server, e.g. `wal_level=replica`. They override the defaults. */
+  readonly settings?: readonly string[] | undefined
 }
 
 /** A running PostgreSQL server on 127.0.0.1, superuser `postgres`, no password. */
@@ -37,9 +39,10 @@ export const FUNCTION_USERS = ['+outbox_relay', '+outbox_cleanup', '+outbox_moni
 export async function startPostgres({
   passwordsOf = [],
   binDirectory,
+  settings = [],
   ...options
 }: PostgresOptions = {}): Promise<LocalPostgres> {
-  const server = await startServer(program(passwordsOf, binDirectory), options)
+  const server = await startServer(program(passwordsOf, binDirectory, settings), options)
   const url = (database = 'postgres', user = 'postgres') =>
     `postgres://${encodeURIComponent(user)}@127.0.0.1:${server.port}/${encodeURIComponent(database)}`
   const more = {
@@ -52,7 +55,7 @@ export async function startPostgres({
   return Object.assign(server, more)
 }
 
-const program = (passwordsOf: readonly string[], binDirectory: string | undefined): ServerProgram => ({
+const program = (passwordsOf: readonly string[], binDirectory: string | undefined, more: readonly string[]): ServerProgram => ({
   name: 'PostgreSQL',
   pidFile: 'postmaster.pid',
   mark: 'PG_VERSION',
@@ -75,6 +78,7 @@ const program = (passwordsOf: readonly string[], binDirectory: string | undefine
       'wal_level=logical',
       // a crash of the server alone loses no commit
       ...(isTemporary ? ['fsync=off', 'full_page_writes=off'] : []),
+      ...more,
     ]
     const encoding = ['--encoding=UTF8', '--no-locale']
     return {

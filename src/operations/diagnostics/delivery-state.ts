@@ -11,6 +11,7 @@ import { readHeartbeats, type Heartbeats } from '../../store/queries/heartbeats.
 import { isServerReadOnly } from '../../store/queries/read-only.js'
 import { readSlotUse, type SlotUse } from '../../store/queries/slots.js'
 import { readTraffic, type Traffic } from '../../store/queries/traffic.js'
+import { isSchemaCurrent } from './schema-version.js'
 import { nullIfUnreadable } from './unreadable.js'
 
 /** Holds everything that the delivery diagnostics read from the database. */
@@ -27,6 +28,10 @@ export interface DeliveryState {
   readonly unroutedTypes: readonly string[]
   /** This is present only with a Debezium destination on PostgreSQL, if the user may read replication slots. */
   readonly replicationSlot?: ReplicationSlot
+  /** The settings that keep records out of the log. This is present only with a Debezium destination. */
+  readonly logProblems?: readonly string[]
+  /** Counts the lost events among those that the monitor examines now. It is absent if the schema is too old for that. */
+  readonly lostEvents?: number
   /** These two are null if the schema is too old for them, or the user may not read them. */
   readonly scaling: SlotUse | null
   readonly horizonHolders: readonly HorizonHolder[] | null
@@ -40,8 +45,13 @@ export async function readDeliveryState(database: SqlDatabase, schema: string): 
   )
   const isAnyPaused = destinations.some(({ paused }) => paused?.errorCode === pausedByOperator)
   const replicationSlot = destinations.some(usesDebezium) ? await store.replicationSlot().catch(nullIfUnreadable) : null
+  const isCurrent = await isSchemaCurrent(store)
+  const logProblems = isCurrent && destinations.some(usesDebezium) ? await store.logProblems().catch(nullIfUnreadable) : null
+  const lost = isCurrent ? await store.findLostEvents().catch(nullIfUnreadable) : null
   return {
     destinations,
+    ...(logProblems && { logProblems }),
+    ...(lost && { lostEvents: lost.events }),
     ...(replicationSlot && { replicationSlot }),
     pauses: isAnyPaused ? await readOperatorPauses(database, schema) : [],
     causes: isAnythingWrong ? await readCauses(database, schema) : [],

@@ -5,6 +5,7 @@ import type { Diagnostic } from './diagnostic.js'
 import { diagnoseCleanup, diagnoseRelay } from './heartbeats.js'
 import { diagnoseReplicationSlot } from './replication-slot.js'
 import { explainStall } from './stalled.js'
+import { diagnoseDebeziumLog, diagnoseLostEvents } from './undelivered.js'
 
 /** Lists what is wrong with deliveries: one diagnostic for each cause, however many events it holds up. */
 export function diagnose(state: DeliveryState): readonly Diagnostic[] {
@@ -14,6 +15,8 @@ export function diagnose(state: DeliveryState): readonly Diagnostic[] {
     diagnoseRestarts(state),
     diagnoseCleanup(state.life, state.nowMs),
     diagnoseHorizon(state),
+    diagnoseLostEvents(state),
+    diagnoseDebeziumLog(state),
     diagnoseReplicationSlot(state.replicationSlot),
     ...state.destinations
       .flatMap((backlog) => diagnoseDestination(backlog, state))

@@ -56,6 +56,8 @@ type Finding =
   | { readonly cause: 'cleanup-behind'; readonly pass: NonNullable<Heartbeats['ended']> }
   | { readonly cause: 'horizon-held'; readonly holder: HorizonHolder; readonly others: number }
   | { readonly cause: 'replication-slot'; readonly slot: ReplicationSlot }
+  | { readonly cause: 'debezium-log'; readonly problems: readonly string[] }
+  | { readonly cause: 'events-lost'; readonly count: number }
   | { readonly cause: 'no-route'; readonly eventTypes: readonly string[] }
   | { readonly cause: 'destination-not-configured'; readonly destination: string }
   | {

@@ -1,4 +1,5 @@
 import { deadlineAfter } from '../../core/model/deadline.js'
+import { checkDebeziumLog, checkReplicationSlot } from '../../core/relay/check-debezium.js'
 import { checkHorizon } from '../../core/relay/check-horizon.js'
 import { measureBacklog } from '../../core/relay/measure-backlog.js'
 import type { SqlDatabase } from '../../core/ports/index.js'
@@ -6,6 +7,7 @@ import { systemClock } from '../../db/shared/system-clock.js'
 import { createOutboxStore } from '../../store/queue/outbox-store.js'
 import { readHeartbeats } from '../../store/queries/heartbeats.js'
 import { type Sample, prometheusText, withZeros } from '../../telemetry/prometheus.js'
+import { isSchemaCurrent } from './schema-version.js'
 import { nullIfUnreadable } from './unreadable.js'
 
 /** A paused cluster takes 30 s to resume. */
@@ -21,7 +23,13 @@ export async function readMetrics(database: SqlDatabase, schema: string, install
   }
   const store = createOutboxStore(database, { schema })
   const deadline = deadlineAfter(systemClock, limitMs)
-  await measureBacklog({ store, telemetry, deadline })
+  const backlogs = await measureBacklog({ store, telemetry, deadline })
+  if (await isSchemaCurrent(store)) {
+    await checkDebeziumLog({ store, backlogs, telemetry, deadline })
+    // Moving the scan is left to the monitor, so that a scrape changes nothing.
+    telemetry.metric('LostEvents', (await store.findLostEvents({ deadline })).events)
+  }
+  await checkReplicationSlot({ store, backlogs, telemetry, deadline })
   await checkHorizon(store, telemetry, deadline).catch(nullIfUnreadable)
   const { ended } = (await readHeartbeats(database, schema)).cleanup
   if (ended !== null) telemetry.metric('CleanupBehind', ended.totals['behind'] === true ? 1 : 0)

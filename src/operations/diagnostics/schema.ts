@@ -1,7 +1,9 @@
+import { SchemaError } from '../../core/model/errors.js'
 import type { OutboxMeta } from '../../core/ports/index.js'
 import { schemaVersion } from '../../store/shared/check-schema.js'
 import { engineOf } from '../../store/engine.js'
 import { inspectSchema } from '../../store/migrate/inspect.js'
+import { checkPlacement } from '../../store/queries/placement.js'
 import type { MigrationContext } from '../../store/schema/port.js'
 import { findVersionProblem } from './schema-version.js'
 
@@ -30,7 +32,8 @@ export async function diagnoseSchema(context: MigrationContext, meta: OutboxMeta
   const { repairable, problems } = await inspectSchema(context)
   if (repairable.length + problems.length === 0) {
     const change = await migration.suggestChange?.(context)
-    const warnings = [...settings.warnings, ...(change ? [`${change.reason}: ${change.sql}`] : [])]
+    const misplaced = await checkPlacement(context.database, context.schema, context).catch(asWarning)
+    const warnings = [...settings.warnings, ...misplaced, ...(change ? [`${change.reason}: ${change.sql}`] : [])]
     return { ok: true, text: [`version ${meta.schemaVersion}`, ...warnings].join('. Warning: ') }
   }
   const more = repairable.length > MAX_LISTED ? [`and ${repairable.length - MAX_LISTED} more`] : []
@@ -44,4 +47,10 @@ export async function diagnoseSchema(context: MigrationContext, meta: OutboxMeta
     text: [...problems.map(({ problem }) => problem), ...repairable.slice(0, MAX_LISTED), ...more].join('; '),
     help: `as the owner of the outbox, run ${cures.join('; ')}`,
   }
+}
+
+/** An operator may inspect the outbox of any database. */
+function asWarning(error: unknown): readonly string[] {
+  if (error instanceof SchemaError) return [error.message]
+  throw error
 }

@@ -39,6 +39,7 @@ const checkNames = {
   'cleanup-behind': 'cleanup',
   'destination-paused': 'destinations',
   'destination-down': 'destinations',
+  'debezium-log': 'destinations',
   'replication-slot': 'destinations',
   'backlog-late': 'overdue',
   'backlog-growing': 'overdue',
@@ -48,6 +49,7 @@ const checkNames = {
   'events-failed': 'failed',
   'poison-event': 'suspected',
   'horizon-held': 'horizon',
+  'events-lost': 'lost',
 } as const satisfies Record<Diagnostic['cause'], string>
 type CheckName = (typeof checkNames)[Diagnostic['cause']]
 
@@ -62,6 +64,8 @@ export function checkDeliveries(state: DeliveryState, schema: string): readonly 
   const diagnostics = diagnose(state)
   return [...new Set(Object.values(checkNames))].flatMap((name) => {
     const found = diagnostics.filter(({ cause }) => checkNames[cause] === name)
+    // Only a part of the events was examined, so nothing can be promised.
+    if (found.length === 0 && name === 'lost') return []
     if (found.length === 0) return [{ name, ok: true, text: passedText(name, state, diagnostics) }]
     return found.map((diagnostic) => failedCheck(diagnostic, state.nowMs, schema))
   })
@@ -88,6 +92,7 @@ function failedCheck(diagnostic: Diagnostic, nowMs: number, schema: string): Che
   )
   if (cause === 'backlog-late' && filter && !diagnostic.throughput?.secondsLeft)
     commands.push(`to list them: ${inSchema(listCommandLine(filter), schema)}`)
+  if (cause === 'events-lost') commands.push(`to queue them: ${inSchema('outbox doctor --repair --reason "..."', schema)}`)
   const remedy = actions.find((intent): intent is EventIntent => !isPauseIntent(intent))
   return {
     name: checkNames[cause],
@@ -129,6 +134,7 @@ function passedText(
       return acknowledgedText(destinations.filter((one) => one.configured)) ?? 'none'
     case 'horizon':
       return horizonHolders === null ? 'not checked, for lack of a migration or a privilege' : 'no long transaction was found'
+    case 'lost':
     case 'suspected':
       return 'none'
   }

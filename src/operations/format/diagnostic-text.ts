@@ -66,6 +66,17 @@ export function describeDiagnostic(diagnostic: Diagnostic, nowMs: number): Diagn
     }
     case 'replication-slot':
       return describeReplicationSlot(diagnostic.slot)
+    case 'debezium-log':
+      return {
+        title: "records for Debezium do not reach the database's log",
+        advice: `${diagnostic.problems.join('; ')}. Then see the runbook under "Debezium log down"`,
+      }
+    case 'events-lost':
+      return {
+        title: `at least ${countOf(diagnostic.count, 'event')} in no queue and without a receipt`,
+        detail: 'no relay delivers such an event',
+        advice: 'run outbox doctor, which counts all of them and checks the trigger',
+      }
     case 'no-route':
       return {
         title: `no route for ${describeTypes(diagnostic.eventTypes)}`,
@@ -193,11 +204,11 @@ function ago(atMs: number, nowMs: number): string {
 function describeReplicationSlot({ name, state, lagBytes }: ReplicationSlot): DiagnosticText {
   if (state === 'unpublished') {
     return {
-      title: "Debezium's publication does not list the table debezium_feed",
+      title: "Debezium's publication lacks the inserts into the table debezium_feed",
       detail: 'events that are handed to Debezium do not reach Kafka',
       advice:
-        `run ALTER PUBLICATION ${name} ADD TABLE <schema>.debezium_feed and replay those events, ` +
-        'as the runbook describes under "Replication slot down"',
+        `run ALTER PUBLICATION ${name} ADD TABLE <schema>.debezium_feed, or remove its filters and publish inserts, ` +
+        'and replay those events, as the runbook describes under "Replication slot down"',
     }
   }
   const title = `Debezium's replication slot "${name}" is ${state === 'active' ? 'lagging' : state}`

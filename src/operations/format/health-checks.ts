@@ -13,7 +13,8 @@ export function describeHealth(report: HealthReport, schema: string): readonly C
     return ok ? { name, ok, text } : { name, ok, text, heals: false, help }
   })
   if ('error' in report) return [...checks, erroredCheck(report.stoppedAt, report.error)]
-  return [...checks, ...checkDeliveries(report.deliveries, schema)]
+  // The doctor's own check of that name has examined every event.
+  return [...checks, ...checkDeliveries(report.deliveries, schema).filter(({ name }) => name !== 'lost')]
 }
 
 /** Reports a check that could not be run. */

@@ -1,8 +1,9 @@
 import type { DatabaseUser } from '../../core/model/database-user.js'
 import type { Routing } from '../../core/model/route.js'
-import { configureDebezium } from '../../store/queue/configure-debezium.js'
+import { requireDebeziumLog } from '../../store/queue/require-debezium-log.js'
+import { configureDebezium, renewDebeziumTrigger } from '../../store/queue/configure-debezium.js'
 import { configure, type StrandedEvents } from '../../store/queue/configure.js'
-import { explainRefusedMigration } from '../../store/queries/privilege-advice.js'
+import { explainRefusedMigration, readLimitations } from '../../store/queries/privilege-advice.js'
 import type { MigrationContext } from '../../store/schema/port.js'
 import { migrate, type MigrateOptions, type MigrationReport } from '../../store/migrate/migrator.js'
 import { makeUsers, readRoleNames, type RoleNames } from '../../store/migrate/users.js'
@@ -18,6 +19,7 @@ export interface InstallReport extends MigrationReport {
   readonly users: readonly Pick<DatabaseUser, 'role' | 'name'>[]
   readonly roles: RoleNames
   readonly stranded: readonly StrandedEvents[]
+  readonly warnings: readonly string[]
 }
 
 /**
@@ -27,12 +29,20 @@ export interface InstallReport extends MigrationReport {
 export async function installOutbox(context: MigrationContext, request: InstallRequest): Promise<InstallReport> {
   const { database, schema } = context
   const { installation, takeOverFrom, routing } = request
+  const logWarnings = (routing?.debezium ?? []).length === 0 ? [] : await requireDebeziumLog(context)
   const report = await migrate(database, { ...context, installation, takeOverFrom }).catch((error: unknown) =>
     explainRefusedMigration(error, context, 'outbox'),
   )
   const users = await request.readUsers()
   await makeUsers(context, users)
-  if (routing !== undefined) await configureDebezium(context, routing.debezium ?? [], report.installation)
+  if (routing === undefined) await renewDebeziumTrigger(context)
+  else await configureDebezium(context, routing.debezium ?? [], report.installation)
   const stranded = routing === undefined ? [] : await configure(database, schema, routing, context)
-  return { ...report, stranded, roles: await readRoleNames(context), users: users.map(({ role, name }) => ({ role, name })) }
+  return {
+    ...report,
+    stranded,
+    warnings: [...(report.warnings ?? []), ...logWarnings, ...(await readLimitations(context))],
+    roles: await readRoleNames(context),
+    users: users.map(({ role, name }) => ({ role, name })),
+  }
 }

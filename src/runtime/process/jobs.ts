@@ -54,7 +54,7 @@ export class ProcessJobs {
     private readonly signals: ProcessSignals,
   ) {
     this.health = new Health(systemClock, longestRequestTimeoutMs(settings), signals.stop)
-    this.#outbox = openOutbox(connection, settings)
+    this.#outbox = openOutbox(connection, settings, telemetry)
     this.#relay = createRelay({ ...this.#outbox, store: this.health.watch(this.#outbox.store), settings, telemetry })
     this.#timeoutMs = connection.defaultDeadlineMs ?? 60_000
   }

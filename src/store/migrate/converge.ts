@@ -10,7 +10,7 @@ import {
   type RecordedFile,
 } from './installed-schema.js'
 import { missingIndexes, orderFunctions, planFile } from '../schema/plan.js'
-import type { Catalogue, PlanFile, SchemaDefinition, SchemaFile } from '../schema/port.js'
+import type { Catalogue, PlanFile, PlanStatements, SchemaDefinition, SchemaFile } from '../schema/port.js'
 
 export interface Convergence {
   /** The files of which this call ran statements or wrote the record, in order. */
@@ -26,8 +26,9 @@ export interface Convergence {
  *
  * 1. Numbered migrations come first. Once one is recorded, an older release's migrator leaves the schema alone.
  * 2. New routines and their grants come before the replacements that call them.
- * 3. `schema_version` rises after them, so this release's relays refuse to run on an unfinished upgrade.
- * 4. Missing indexes are built last, because that can use up the time.
+ * 3. A new `events` accepts rows only once its triggers exist.
+ * 4. `schema_version` rises after them, so this release's relays refuse to run on an unfinished upgrade.
+ * 5. Missing indexes are built last, because that can use up the time.
  */
 export async function converge(
   target: MigrationTarget,
@@ -67,6 +68,7 @@ export async function converge(
   await migration.backfill?.(context, catalogue)
   await applyFiles(replacements)
   await migration.backfill?.(context, catalogue)
+  await acceptEvents(target)
 
   const grants = await planGrants(target, catalogue)
   if (!isRecorded(definition.grants) || grants.status === 'wrong') {
@@ -86,6 +88,11 @@ export async function converge(
     restored: [...state, ...indexes.restored],
     problems: [...findAlteredTables(engine, context.schema, target.statements, catalogue), ...indexes.problems],
   }
+}
+
+async function acceptEvents({ context, engine: { migration } }: MigrationTarget): Promise<void> {
+  const plan: PlanStatements = async (executor) => (await migration.planAcceptingEvents?.(executor, context)) ?? []
+  if ((await plan(context.database)).length > 0) await migration.run(context, 'the table events', plan)
 }
 
 export const raiseSchemaVersion = (outbox: string, version: number): string =>

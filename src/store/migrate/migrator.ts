@@ -7,6 +7,7 @@ import { isOlder } from '../shared/check-schema.js'
 import { nameOfEngine } from '../shared/engine-name.js'
 import { engines } from '../engine.js'
 import { readMeta } from '../queries/meta.js'
+import { checkPlacement } from '../queries/placement.js'
 import { findAlteredTables, type SchemaProblem } from './altered-tables.js'
 import { buildIndexes, converge, type Convergence } from './converge.js'
 import {
@@ -54,6 +55,8 @@ export interface MigrationReport extends InboxMigrationReport {
   readonly installation: string | null
   /** The rows, sequences and indexes that this call restored. It is absent if there were none. */
   readonly restored?: readonly string[] | undefined
+  /** Signs that the connection has reached the wrong outbox. It is absent if there are none. */
+  readonly warnings?: readonly string[] | undefined
 }
 
 /**
@@ -63,7 +66,7 @@ export interface MigrationReport extends InboxMigrationReport {
  * repeated, and two runs at once share the work. A schema of a newer release is left as it is, so that code can be rolled back.
  *
  * Throws `SchemaError` if the schema holds foreign tables, a migration was edited after it was applied, the schema is too new,
- * another installation has the outbox, or a statement failed. Throws `SqlError` if the database cannot be reached.
+ * another installation or database has the outbox, or a statement failed. Throws `SqlError` if the database cannot be reached.
  *
  * @example
  * const deadline = deadlineAfter(systemClock, 120_000)
@@ -81,23 +84,38 @@ export async function migrate(database: SqlDatabase, options: MigrateOptions): P
   const meta = await readInstalledMeta(target, catalogue)
   refuseAltered(recorded, definition.migrations, schema)
   refuseOtherInstallation(meta?.installation ?? null, options)
+  const { placement, migration } = target.engine
+  if (meta !== null) await placement?.checkServiceDatabase(database, schema, options)
 
   let result: Convergence = { applied: [], restored: [], problems: [] }
   const installedVersion = Math.max(meta?.schemaVersion ?? 0, ...recorded.map(({ version }) => version ?? 0))
   if (installedVersion > definition.migrations.length) {
     refuseTooNew(meta, schema)
   } else {
+    const missing = target.statements.filter((statement) => isMissing(statement, catalogue))
+    await migration.requirePreconditions?.(target.context, missing)
     result = await converge(target, definition, { catalogue, recorded }).catch((error: unknown) => {
       throw withAlteredTables(error, target, catalogue)
     })
   }
 
+  await placement?.recordServiceDatabase(database, schema, options)
+  // Another database may have been recorded since the first check.
+  const warnings = await checkPlacement(database, schema, options)
   await recordInstallation(target, options)
   const { schemaVersion, installation } = await readMeta(database, schema, options)
   // Another installation may have been recorded since the first check.
   refuseOtherInstallation(installation, { ...options, takeOverFrom: undefined })
   const { applied, restored, problems } = result
-  return { schema, schemaVersion, applied, installation, restored: unlessEmpty(restored), problems: unlessEmpty(problems) }
+  return {
+    schema,
+    schemaVersion,
+    applied,
+    installation,
+    restored: unlessEmpty(restored),
+    problems: unlessEmpty(problems),
+    warnings: unlessEmpty(warnings),
+  }
 }
 
 /**
@@ -122,6 +140,7 @@ export async function migrateInbox(
   const pending = files.filter((file) => engine.migration.describe(file).some((statement) => isMissing(statement, before)))
   const statements = pending.flatMap((file) => engine.migration.describe(file))
   if (pending[0] !== undefined) {
+    await engine.migration.requirePreconditions?.(target.context, statements)
     await engine.migration.run(target.context, pending[0].name, async (executor) =>
       planFile(statements, await readCatalogue(target, executor), true),
     )

@@ -3,6 +3,7 @@ import { SqlError } from '../../core/model/errors.js'
 import { shortChecksum } from '../schema/manifest.js'
 import type { MigrationEngine, SchemaFile } from '../schema/port.js'
 import { single, text } from '../shared/row.js'
+import { createsEvents, withGate } from './installation-gate.js'
 import { withUnicodeParameters } from './routine-text.js'
 import { routine } from './sql-name.js'
 
@@ -13,6 +14,7 @@ import { routine } from './sql-name.js'
 export const describe: MigrationEngine['describe'] = (file) =>
   file.statements.map((statement) => {
     const { kind, name: plainName } = statement
+    if (createsEvents(statement)) return { ...statement, sql: withGate(statement.sql) }
     if (kind !== 'routine' && kind !== 'trigger') return statement
     const name = kind === 'routine' ? plainName : triggerName(plainName, file)
     const sql = statement.sql.replace(`outbox.${plainName}`, `IF NOT EXISTS outbox.${name}`)

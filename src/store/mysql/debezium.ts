@@ -1,5 +1,7 @@
 import { mysqlRoutines } from '../generated.js'
 import type { DebeziumStatements } from '../shared/debezium-port.js'
+import { inspectLog, monitorLog } from './binary-log.js'
+import { onWriter } from './settings.js'
 import { quotedSchema, routine } from './sql-name.js'
 
 export const debezium: DebeziumStatements = {
@@ -27,7 +29,10 @@ export const debezium: DebeziumStatements = {
 
   dropTrigger: (schema) => `DROP TRIGGER IF EXISTS ${quotedSchema(schema)}.hand_over`,
 
-  handOverFunction: (schema) => routine(schema, 'hand_over_records'),
+  handOverCall: (schema) => onWriter(schema, `${routine(schema, 'hand_over_records')}(:topic, :records)`),
+
+  inspectLog,
+  monitorLog,
 
   insertSettings: (schema, generation, settings) => ({
     sql: `INSERT IGNORE INTO ${quotedSchema(schema)}.debezium_destinations (generation, name, topic, source, max_bytes)

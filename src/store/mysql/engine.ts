@@ -3,6 +3,7 @@ import { debezium } from './debezium.js'
 import { migration } from './migration.js'
 import { operations } from './operations.js'
 import { privileges } from './privileges.js'
+import { placement } from './placement.js'
 import { queue } from './queue.js'
 import { reports } from './reports.js'
 import { diagnoseSettings } from './settings.js'
@@ -18,6 +19,7 @@ export const mysql: Engine = {
   reports,
   operations,
   diagnoseSettings,
+  placement,
   debezium,
   migration,
 }

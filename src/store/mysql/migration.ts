@@ -7,6 +7,8 @@ import { backfillIdempotencyLocks } from './backfill.js'
 import { describe, readCatalogue, readHiddenObjects, tables } from './catalogue.js'
 import { addColumnChecksIfEmpty, offerColumnChecks } from './column-checks.js'
 import { grantRole, grantStatements, login, readPermissions } from './grants.js'
+import { planOpenGate } from './installation-gate.js'
+import { HOW_TO_TRUST_CREATORS, requirePreconditions, UNTRUSTED_CREATORS } from './preconditions.js'
 import { indexStatements, requiredState, restoreColumn } from './repairs.js'
 import { splitStatements } from './routine-text.js'
 import { inSchema, openSession, recordFile, resetSession, script } from './script.js'
@@ -26,6 +28,8 @@ export const migration: MigrationEngine = {
   split: splitStatements,
   describe,
   requireSettings,
+  requirePreconditions,
+  planAcceptingEvents: planOpenGate,
   completeFirstInstallation: addColumnChecksIfEmpty,
   backfill: backfillIdempotencyLocks,
   suggestChange: (context) => offerColumnChecks(context.database, context.schema, context),
@@ -118,8 +122,8 @@ async function defineInNewSession(context: MigrationContext, name: string, state
   }
 }
 
-/** A table, column or index exists already: another migrator of an inbox, or a statement whose reply was lost, was first. */
-const alreadyExists: readonly unknown[] = [1050, 1060, 1061]
+/** A table, column or index exists already, or a column is gone: another migrator, or a statement whose reply was lost, was first. */
+const alreadyDone: readonly unknown[] = [1050, 1060, 1061, 1091]
 const needsTrustedCreators: readonly unknown[] = [1418, 1419]
 /** The user lacks a privilege on the schema, or a global one. */
 const accessDenied: readonly unknown[] = [1044, 1227]
@@ -137,7 +141,7 @@ async function define(
   } catch (error) {
     if (!(error instanceof SqlError)) throw error
     // The retry reads the catalogue again and skips what exists.
-    if (alreadyExists.includes(error.errorNumber)) throw new SqlError('rolled-back', error.message, error)
+    if (alreadyDone.includes(error.errorNumber)) throw new SqlError('rolled-back', error.message, error)
     if (accessDenied.includes(error.errorNumber)) {
       // The connection's advice, which is to migrate first, does not apply here.
       const reason = error.message.replace(/; if it belongs to the outbox.*/, '')
@@ -148,9 +152,6 @@ async function define(
       )
     }
     if (!needsTrustedCreators.includes(error.errorNumber)) throw error
-    throw new SchemaError(
-      `${name}: log_bin_trust_function_creators is 0 while the binary log is on, and must be 1: set it in the cluster's parameter group, where it takes effect at once, or with SET PERSIST on a server of your own`,
-      { cause: error },
-    )
+    throw new SchemaError(`${name}: ${UNTRUSTED_CREATORS}: ${HOW_TO_TRUST_CREATORS}`, { cause: error })
   }
 }

@@ -18,6 +18,8 @@ interface Account {
   readonly name: string
   readonly hasGlobally: (privilege: string) => boolean
   readonly hasOnSchema: (privilege: string) => boolean
+  /** This also counts the grants on patterns that match the schema, which may or may not apply. */
+  readonly mayHaveOnSchema: (privilege: string) => boolean
 }
 
 const quoted = (name: string): string => `\`${name.replaceAll('`', '``')}\``
@@ -31,11 +33,12 @@ async function readAccount(context: PrivilegeContext): Promise<Account> {
   const me = text(single(await read('SELECT CURRENT_USER() AS me')), 'me')
   const globally = new Set<string>()
   const onSchema = new Set<string>()
+  const onPatterns = new Set<string>()
   for (const line of (await read('SHOW GRANTS')).flatMap((row) => Object.values(row))) {
     const [, list, schema, grantOption] =
       /^GRANT (.+?) ON (?:\*|[`"](.+?)[`"])\.\* TO .*?( WITH GRANT OPTION)?$/.exec(String(line)) ?? []
-    if (list === undefined || (schema !== undefined && schema !== context.schema)) continue
-    const held = schema === undefined ? globally : onSchema
+    if (list === undefined || (schema !== undefined && !matches(schema, context.schema))) continue
+    const held = schema === undefined ? globally : schema === context.schema ? onSchema : onPatterns
     for (const privilege of [...list.split(/, ?/), ...(grantOption === undefined ? [] : ['GRANT OPTION'])]) held.add(privilege)
   }
 
@@ -46,7 +49,24 @@ async function readAccount(context: PrivilegeContext): Promise<Account> {
     name: `${quoted(me.slice(0, at))}@${quoted(me.slice(at + 1))}`,
     hasGlobally: (privilege) => has(globally, privilege),
     hasOnSchema: (privilege) => has(globally, privilege) || has(onSchema, privilege),
+    mayHaveOnSchema: (privilege) => [globally, onSchema, onPatterns].some((held) => has(held, privilege)),
   }
+}
+
+/** In a grant, the name of a schema is a pattern of LIKE. */
+function matches(pattern: string, schema: string): boolean {
+  const wildcards: Readonly<Record<string, string>> = { '%': '.*', _: '.' }
+  const source = pattern.replaceAll(/\\?[^]/g, (part) => wildcards[part] ?? part.slice(-1).replace(/\W/, '\\$&'))
+  return new RegExp(`^${source}$`, 'i').test(schema)
+}
+
+/** Tells whether a first installation is certain to fail for lack of a privilege. */
+export async function cannotInstall(context: PrivilegeContext): Promise<boolean> {
+  const { hasGlobally, mayHaveOnSchema } = await readAccount(context)
+  // An installation can do without INDEX, and by default MySQL gives the other two to whoever creates a routine.
+  const dispensable = ['INDEX', 'EXECUTE', 'ALTER ROUTINE']
+  const needed = [...schemaPrivileges.outbox.filter((privilege) => !dispensable.includes(privilege)), 'GRANT OPTION']
+  return !needed.every(mayHaveOnSchema) || !['CREATE ROLE', 'CREATE USER'].some(hasGlobally)
 }
 
 export const privileges: PrivilegeAdvisor = {

@@ -1,6 +1,6 @@
 import { claimFields, MAX_INLINE_PAYLOAD_BYTES, type ClaimField } from '../shared/claim-fields.js'
 import type { Engine } from '../shared/engine-port.js'
-import { withSettingsCheck } from './settings.js'
+import { onWriter, withSettingsCheck } from './settings.js'
 import { quotedSchema, routine, type RoutineName } from './sql-name.js'
 
 /** Without it, a text column of JSON_TABLE takes its character set from the session. */
@@ -60,10 +60,11 @@ export const queue: Engine['queue'] = {
     repeatable: true,
   }),
 
-  // Settings are not checked here, because refusing to settle would publish the events again.
+  // Settings are not checked here, because refusing to settle would publish the events again. On a read-only
+  // server, settling is of no use, because the next writer would never see it.
   settle: (schema, reports) => ({
     sql: `SELECT lost.destination, lost.id
-      FROM JSON_TABLE(${routine(schema, 'settle')}(:reports), '$[*]' COLUMNS (
+      FROM JSON_TABLE(${onWriter(schema, `${routine(schema, 'settle')}(:reports)`)}, '$[*]' COLUMNS (
         destination VARCHAR(255) ${UTF8} PATH '$.destination',
         id VARCHAR(36) ${UTF8} PATH '$.id'
       )) lost`,
@@ -118,6 +119,24 @@ export const queue: Engine['queue'] = {
       ORDER BY holder.seconds DESC
       LIMIT 100`,
     parameters: { seconds },
+    repeatable: true,
+  }),
+
+  findLostEvents: (schema, rows) => ({
+    sql: `SELECT found.*
+      FROM JSON_TABLE(${routine(schema, 'find_lost_events')}(:rows), '$' COLUMNS (
+        lost BIGINT PATH '$.lost',
+        start_id VARCHAR(36) ${UTF8} PATH '$.start_id',
+        next_id VARCHAR(36) ${UTF8} PATH '$.next_id'
+      )) found
+      LIMIT 1`,
+    parameters: { rows },
+    repeatable: true,
+  }),
+
+  moveEventScan: (schema, { startId, nextId }) => ({
+    sql: `SELECT ${routine(schema, 'move_event_scan')}(:start_id, :next_id) AS moved`,
+    parameters: { start_id: startId, next_id: nextId },
     repeatable: true,
   }),
 

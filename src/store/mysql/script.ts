@@ -3,6 +3,8 @@ import type { MigrationEngine, SchemaFile } from '../schema/port.js'
 import { unlessExists, type SchemaStatement } from '../schema/statements.js'
 import { backfillScript } from './backfill.js'
 import { columnChecksStatement } from './column-checks.js'
+import { createsEvents, mayOpenGate, openGate } from './installation-gate.js'
+import { obstacleSql } from './preconditions.js'
 import { quotedSchema } from './sql-name.js'
 
 /** The settings of a session that changes the schema. Routines and triggers keep the SQL mode that they were created with. */
@@ -30,30 +32,33 @@ export const recordFile = (schema: string, { name, version, checksum }: SchemaFi
 VALUES ('${name}', ${version ?? 'NULL'}, '${checksum}')
 ON DUPLICATE KEY UPDATE checksum = '${checksum}', applied_at = UTC_TIMESTAMP(3)`
 
+const executePrepared: readonly string[] = ['PREPARE outbox_statement FROM @outbox_sql', 'EXECUTE outbox_statement']
+
 /** Outside a routine, MySQL has no `IF` statement. */
 export function runIf(condition: string, sql: string, otherwise = 'DO 0'): readonly string[] {
   const literal = (text: string): string => `'${text.replaceAll(/[\\']/g, '$&$&')}'`
-  return [
-    `SET @outbox_sql = IF(${condition},\n  ${literal(sql)},\n  ${literal(otherwise)})`,
-    'PREPARE outbox_statement FROM @outbox_sql',
-    'EXECUTE outbox_statement',
-  ]
+  return [`SET @outbox_sql = IF(${condition},\n  ${literal(sql)},\n  ${literal(otherwise)})`, ...executePrepared]
 }
 
 export const script: MigrationEngine['script'] = (schema, steps, purpose, releases) => {
   // A script cannot look up the installed triggers, because `DROP TRIGGER` cannot be prepared.
   const releasedTriggers = releases.flatMap(({ mysqlTriggers }) => mysqlTriggers)
   const terminated = (sql: string): string => `${inSchema(sql, schema)}\n//`
+  const allStatements = steps.flatMap(({ statements }) => statements)
+  const gate = allStatements.some(createsEvents) ? openGate(schema).flatMap((sql) => runIf(mayOpenGate(schema), sql)) : []
   return [
     'DELIMITER //',
     terminated('SET NAMES utf8mb4'),
+    ...failWith(obstacleSql(allStatements)).map(terminated),
     terminated(openSession),
     // Even with IF NOT EXISTS, this asks for an exclusive lock on the schema, behind which all writers would queue.
     ...(purpose === 'install' ? [terminated(`CREATE DATABASE IF NOT EXISTS ${quotedSchema(schema)}`)] : []),
-    ...steps.flatMap(({ name, statements, record }) => {
+    ...steps.flatMap(({ name, statements, record }, index) => {
       // The first pass records nearly all keys before writers lock them, and the second those written in between.
       const backfill = purpose === 'upgrade' && statements.some(createsPrepareEvent) ? backfillScript : []
       const all = [
+        // The last step has the grants and the schema version, and every trigger exists by then.
+        ...(index === steps.length - 1 ? gate : []),
         ...backfill,
         ...statements.flatMap((statement) => [
           ...repeatable(statement),
@@ -72,7 +77,11 @@ export const script: MigrationEngine['script'] = (schema, steps, purpose, releas
 }
 
 const createsPrepareEvent = ({ kind, name }: SchemaStatement): boolean => kind === 'trigger' && name.startsWith('prepare_event')
-const createsEvents = ({ kind, name }: SchemaStatement): boolean => kind === 'table' && name === 'events'
+
+/** Outside a routine, MySQL has no `SIGNAL` either. Selecting an unknown column fails with its name, which is the message. */
+function failWith(message: string): readonly string[] {
+  return [`SET @outbox_sql = COALESCE(CONCAT('SELECT \`', ${message}, '\`'), 'DO 0')`, ...executePrepared]
+}
 
 function dropReplacedTriggers({ name, replaces }: SchemaStatement, releasedTriggers: readonly string[]): readonly string[] {
   return releasedTriggers.filter((trigger) => trigger !== name && replaces?.test(trigger) === true).map(dropTrigger)

@@ -87,7 +87,13 @@ function violationSql({ setting, violatedIf, circumstance = '', risk, allowed }:
  * check is part of the statement, because each statement may run in another session.
  */
 export function withSettingsCheck(schema: string, call: string): string {
-  return `IF(${routine(schema, 'refuse')}(COALESCE(${sessionRequirements.map(violationSql).join(', ')})), NULL, ${call})`
+  const violation = `COALESCE(${sessionRequirements.map(violationSql).join(', ')})`
+  return onWriter(schema, `IF(${routine(schema, 'refuse')}(${violation}), NULL, ${call})`)
+}
+
+/** Wraps the call of a SQL function so that it fails on a read-only server, even for an administrator. */
+export function onWriter(schema: string, call: string): string {
+  return `IF(${routine(schema, 'require_writer')}(), ${call}, NULL)`
 }
 
 /** Returns one message for each requirement that the session does not meet. */

@@ -1,5 +1,9 @@
+import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import type { DebeziumStatements } from '../shared/debezium-port.js'
+import { boolean, single, text } from '../shared/row.js'
 import { quotedSchema } from './sql-name.js'
+
+const FEED_COLUMNS = ['id', 'route', 'record_key', 'record_value', 'content_type', 'event_id', 'event_type', 'traceparent']
 
 export const debezium: DebeziumStatements = {
   trigger: (schema) => ({
@@ -16,7 +20,7 @@ export const debezium: DebeziumStatements = {
 
   dropTrigger: (schema) => `DROP TRIGGER IF EXISTS hand_over ON ${quotedSchema(schema)}.events`,
 
-  handOverFunction: (schema) => `${quotedSchema(schema)}.hand_over_records`,
+  handOverCall: (schema) => `${quotedSchema(schema)}.hand_over_records(:topic, :records)`,
 
   insertSettings: (schema, generation, settings) => ({
     sql: `INSERT INTO ${quotedSchema(schema)}.debezium_destinations (generation, name, topic, source, max_bytes)
@@ -27,9 +31,15 @@ export const debezium: DebeziumStatements = {
     repeatable: true,
   }),
 
+  inspectLog: async (context) => ({ problems: await findLogProblems(context.database, context.schema, context), warnings: [] }),
+
+  monitorLog: findLogProblems,
+
   // Slots belong to the whole cluster, so the name has a hash of the database and the schema.
   // A table that is dropped and created again has left its publication. The connector's publication has the name of the slot,
   // unless the user chose another. In that case, any publication that lists the feed may be the connector's.
+  // From version 15 on, a publication can leave out rows or columns. Earlier versions lack those two fields of the view.
+  // Aurora refuses pg_current_wal_lsn() unless wal_level is logical.
   replicationSlot: (schema) => ({
     sql: `SELECT
         expected.name,
@@ -39,18 +49,51 @@ export const debezium: DebeziumStatements = {
           WHEN NOT EXISTS (
             SELECT
             FROM pg_publication_tables AS published
+            JOIN pg_publication AS publication ON publication.pubname = published.pubname
             WHERE published.schemaname = CAST(:schema AS text)
               AND published.tablename = 'debezium_feed'
+              AND publication.pubinsert
+              AND to_jsonb(published) ->> 'rowfilter' IS NULL
+              AND COALESCE(to_jsonb(published) -> 'attnames' @> CAST(:columns AS jsonb), true)
               AND (published.pubname = expected.name OR NOT EXISTS (SELECT FROM pg_publication WHERE pubname = expected.name))
           ) THEN 'unpublished'
           WHEN slot.active THEN 'active'
           ELSE 'inactive'
         END AS state,
-        CAST(greatest(0, CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_lsn() - slot.confirmed_flush_lsn END) AS bigint)
-          AS lag_bytes
+        CASE
+          WHEN pg_is_in_recovery() OR current_setting('wal_level') <> 'logical' THEN 0
+          ELSE CAST(greatest(0, pg_current_wal_lsn() - slot.confirmed_flush_lsn) AS bigint)
+        END AS lag_bytes
       FROM (SELECT left(:schema, 40) || '_debezium_' || left(md5(current_database() || '.' || :schema), 8) AS name) AS expected
       LEFT JOIN pg_replication_slots AS slot ON slot.slot_name = expected.name`,
-    parameters: { schema },
+    parameters: { schema, columns: JSON.stringify(FEED_COLUMNS) },
     repeatable: true,
   }),
+}
+
+/** These are the conditions of functions/logs_feed.sql, under which nothing is handed over. */
+async function findLogProblems(executor: SqlExecutor, schema: string, options?: SqlCallOptions): Promise<readonly string[]> {
+  const sql = `SELECT
+      current_setting('wal_level') AS wal_level,
+      EXISTS (
+        SELECT
+        FROM pg_class AS feed
+        JOIN pg_namespace AS namespace ON namespace.oid = feed.relnamespace
+        WHERE namespace.nspname = CAST(:schema AS text)
+          AND feed.relname = 'debezium_feed'
+          AND feed.relpersistence <> 'p'
+      ) AS is_unlogged`
+  const row = single((await executor.execute({ sql, parameters: { schema }, repeatable: true }, options)).rows)
+  const walLevel = text(row, 'wal_level')
+  const problems: string[] = []
+  if (walLevel !== 'logical') {
+    problems.push(
+      `wal_level is ${walLevel}, and must be logical: set it and restart the server. On RDS and Aurora, set ` +
+        'rds.logical_replication to 1 (for a cluster that the stack creates, cluster.create.logicalReplication) and reboot the writer',
+    )
+  }
+  if (boolean(row, 'is_unlogged')) {
+    problems.push(`the table debezium_feed is UNLOGGED: run ALTER TABLE ${quotedSchema(schema)}.debezium_feed SET LOGGED`)
+  }
+  return problems
 }

@@ -79,6 +79,18 @@ export const queue: Engine['queue'] = {
     repeatable: true,
   }),
 
+  findLostEvents: (schema, rows) => ({
+    sql: `SELECT lost, start_id, next_id FROM ${quotedSchema(schema)}.find_lost_events(CAST(:rows AS integer))`,
+    parameters: { rows },
+    repeatable: true,
+  }),
+
+  moveEventScan: (schema, { startId, nextId }) => ({
+    sql: `SELECT ${quotedSchema(schema)}.move_event_scan(CAST(:start_id AS text), CAST(:next_id AS text)) AS moved`,
+    parameters: { start_id: startId, next_id: nextId },
+    repeatable: true,
+  }),
+
   recordPass: (schema, { id, kind, version, totals }) => ({
     sql: `SELECT 1 AS recorded FROM ${quotedSchema(schema)}.record_pass(:id, :kind, :version, :totals)`,
     parameters: { id, kind, version, totals: totals === null ? null : JSON.stringify(totals) },

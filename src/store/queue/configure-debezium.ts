@@ -2,7 +2,7 @@ import { createHash, randomBytes } from 'node:crypto'
 import type { DebeziumSettings } from '../../core/model/debezium.js'
 import { engineOf } from '../engine.js'
 import type { MigrationContext } from '../schema/port.js'
-import { text } from '../shared/row.js'
+import { integer, text, textOrNull } from '../shared/row.js'
 
 /**
  * Creates, replaces or drops the trigger that hands events to Debezium, so that only its users pay for it.
@@ -15,9 +15,6 @@ export async function configureDebezium(
   destinations: readonly DebeziumSettings[],
   installation: string | null,
 ): Promise<void> {
-  const { database, schema } = context
-  const { debezium, migration, quoted } = await engineOf(database, context)
-  const table = `${quoted(schema)}.debezium_destinations`
   const rows = destinations
     // Without a source, only the relay can encode a CloudEvent.
     .filter(({ format, source }) => format === 'raw' || (source ?? installation) !== null)
@@ -27,6 +24,41 @@ export async function configureDebezium(
       source: format === 'raw' ? undefined : (source ?? installation),
       max_bytes: maxBytes,
     }))
+  await installTrigger(context, rows)
+}
+
+/**
+ * Replaces the trigger with the stored settings if an upgrade has outdated it. A migration without a configuration calls this,
+ * because on MySQL the trigger would otherwise keep calling the routines of the earlier release.
+ */
+export async function renewDebeziumTrigger(context: MigrationContext): Promise<void> {
+  const { database, schema } = context
+  const { debezium, quoted } = await engineOf(database, context)
+  const [trigger] = (await database.execute(debezium.trigger(schema), context)).rows
+  if (trigger === undefined || text(trigger, 'definition') !== '') return
+  const sql = `SELECT DISTINCT name, topic, source, max_bytes FROM ${quoted(schema)}.debezium_destinations`
+  const { rows } = await database.execute({ sql, repeatable: true }, context)
+  const stored = rows.map((row) => ({
+    name: text(row, 'name'),
+    topic: text(row, 'topic'),
+    source: textOrNull(row, 'source') ?? undefined,
+    max_bytes: integer(row, 'max_bytes'),
+  }))
+  await installTrigger(context, stored)
+}
+
+/** A row of `debezium_destinations`, without its generation. */
+interface SettingsRow {
+  readonly name: string
+  readonly topic: string
+  readonly source: string | null | undefined
+  readonly max_bytes: number
+}
+
+async function installTrigger(context: MigrationContext, rows: readonly SettingsRow[]): Promise<void> {
+  const { database, schema } = context
+  const { debezium, migration, quoted } = await engineOf(database, context)
+  const table = `${quoted(schema)}.debezium_destinations`
   const [trigger] = (await database.execute(debezium.trigger(schema), context)).rows
   if (trigger === undefined && rows.length === 0) return
 

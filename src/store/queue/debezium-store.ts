@@ -8,10 +8,12 @@ export function createDebeziumStore(executor: SqlExecutor, schema: string): Debe
   return {
     async handOver(topic, records, options) {
       const { debezium } = await engineOf(executor, options)
-      const sql = `SELECT ${debezium.handOverFunction(schema)}(:topic, :records) AS handed_over`
+      const sql = `SELECT ${debezium.handOverCall(schema)} AS handed_over`
       // A repeat would write the records twice. The relay decides on that, as it does for any other destination.
       await executor.execute({ sql, parameters: { topic, records: JSON.stringify(records) }, repeatable: false }, options)
     },
+
+    logProblems: async (options) => (await engineOf(executor, options)).debezium.monitorLog(executor, schema, options),
 
     async replicationSlot(options) {
       const statement = (await engineOf(executor, options)).debezium.replicationSlot?.(schema)

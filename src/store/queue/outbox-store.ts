@@ -13,6 +13,9 @@ import { boolean, integer, integerOrNull, single, text, textOrNull } from '../sh
 
 const MAX_CRASHES = { 'left-out': 0, 'one-crash': 1, welcome: 1_000_000 }
 
+/** Each search for lost events examines this many of the newest events, and as many of the others. */
+const SCAN_PAGE_EVENTS = 2000
+
 /**
  * Creates the store that the relay, cleanup and the monitor use. Each statement is a transaction of its own and is safe to
  * retry, because the lease token or the state of the queue makes it idempotent.
@@ -69,6 +72,15 @@ export function createOutboxStore(executor: SqlExecutor, { schema }: { readonly 
 
     horizonHolders: async (minAge, options) =>
       (await call((queue) => queue.horizonHolders(schema, minAge), options)).map(horizonHolder),
+
+    async findLostEvents(options) {
+      const row = single(await call((queue) => queue.findLostEvents(schema, SCAN_PAGE_EVENTS), options))
+      return { events: integer(row, 'lost'), scan: { startId: textOrNull(row, 'start_id'), nextId: textOrNull(row, 'next_id') } }
+    },
+
+    async moveEventScan(step, options) {
+      await call((queue) => queue.moveEventScan(schema, step), options)
+    },
 
     meta: (options) => readMeta(executor, schema, options),
   }

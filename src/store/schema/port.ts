@@ -63,6 +63,10 @@ export interface MigrationEngine {
   describe(file: SchemaFile): readonly SchemaStatement[]
   /** Throws `SchemaError` if the server's version or settings do not fit. */
   requireSettings(context: MigrationContext): Promise<void>
+  /** Throws `SchemaError` if the statements of the missing objects would fail halfway, on an engine that cannot undo them. */
+  requirePreconditions?(context: MigrationContext, missing: readonly SchemaStatement[]): Promise<void>
+  /** Returns the statements that make a new `events` accept rows, on an engine where installing the trigger does not do that. */
+  planAcceptingEvents?(executor: SqlExecutor, context: MigrationContext): Promise<readonly string[]>
   /** Makes the changes that copy a table, which only a first installation can afford. */
   completeFirstInstallation?(context: MigrationContext): Promise<unknown>
   /** Returns an optional change that the migration leaves to the operator, or null if there is none. */

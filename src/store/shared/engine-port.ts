@@ -1,5 +1,13 @@
 import type { HorizonAge } from '../../core/model/horizon.js'
-import type { ClaimRequest, Pass, SlotRequest, SqlCallOptions, SqlExecutor, SqlStatement } from '../../core/ports/index.js'
+import type {
+  ClaimRequest,
+  EventScanStep,
+  Pass,
+  SlotRequest,
+  SqlCallOptions,
+  SqlExecutor,
+  SqlStatement,
+} from '../../core/ports/index.js'
 import type { MigrationContext, MigrationEngine } from '../schema/port.js'
 import type { DebeziumStatements } from './debezium-port.js'
 import type { SqlDialect } from './dialect.js'
@@ -90,6 +98,16 @@ export interface SettingsDiagnosis {
   readonly warnings: readonly string[]
 }
 
+/** Tells whether a connection has reached the outbox that it is meant for. The checks return warnings. */
+export interface Placement {
+  /** Records the database that the connection names as the outbox's service database, unless it has one. */
+  recordServiceDatabase(executor: SqlExecutor, schema: string, options?: SqlCallOptions): Promise<void>
+  /** Throws `SchemaError` if the connection names another service's database. An outbox from before 0.3.0 only warns. */
+  checkServiceDatabase(executor: SqlExecutor, schema: string, options?: SqlCallOptions): Promise<readonly string[]>
+  /** Warns of a replica that accepts writes. */
+  checkReplica(executor: SqlExecutor, schema: string, options?: SqlCallOptions): Promise<readonly string[]>
+}
+
 /**
  * Holds everything that differs between the databases. Most members build a statement that returns the same columns on both
  * engines, so each result is parsed in one place.
@@ -114,6 +132,9 @@ export interface Engine {
     cleanup(schema: string, retentionSeconds: number, maxRows: number): SqlStatement
     takeSlot(schema: string, request: SlotRequest): SqlStatement
     horizonHolders(schema: string, minAge: HorizonAge): SqlStatement
+    /** Selects `lost`, `start_id` and `next_id`. */
+    findLostEvents(schema: string, rows: number): SqlStatement
+    moveEventScan(schema: string, step: EventScanStep): SqlStatement
     recordPass(schema: string, pass: Pass & { readonly version: string }): SqlStatement
   }
   /** The command line and the console read with these statements. */
@@ -148,6 +169,8 @@ export interface Engine {
   }
   /** Checks the server's settings for `outbox doctor`. */
   readonly diagnoseSettings: (context: MigrationContext) => Promise<SettingsDiagnosis>
+  /** PostgreSQL needs none: its schemas belong to a database, and its standbys accept no writes. */
+  readonly placement?: Placement
   readonly debezium: DebeziumStatements
   readonly migration: MigrationEngine
 }

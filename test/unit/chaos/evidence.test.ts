@@ -18,7 +18,7 @@ describe('the evidence', () => {
   it('has each gauge that the monitor emits', async () => {
     const emitted: string[] = []
     await measureBacklog({
-      store: { backlog: () => Promise.resolve([]), replicationSlot: () => Promise.resolve(null) },
+      store: { backlog: () => Promise.resolve([]) },
       telemetry: { metric: (name) => emitted.push(name), log: () => undefined },
       deadline: { remainingMs: () => 1 },
     })

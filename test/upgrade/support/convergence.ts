@@ -1,7 +1,9 @@
 import { randomUUID } from 'node:crypto'
+import { setTimeout } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
 import { createOutbox } from '../../../src/client/drivers/data-api.js'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import type { SqlDatabase } from '../../../src/core/ports/index.js'
 import { createRdsDataClient } from '../../../src/db/data-api/client.js'
 import { createDataApiDatabase } from '../../../src/db/data-api/database.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
@@ -16,8 +18,11 @@ import { readManifest, readSchemaDefinition, schemaFile } from '../../../src/sto
 import type { StatementEffect } from '../../../src/store/schema/statements.js'
 import { inboxSql, schemaSql } from '../../../src/store/migrate/schema-sql.js'
 import { readRoleNames } from '../../../src/store/migrate/users.js'
+import { configure } from '../../../src/store/queue/configure.js'
+import { createOutboxStore } from '../../../src/store/queue/outbox-store.js'
 import type { ServedDataApi } from '../../support/data-api.js'
 import { documentSql } from '../../support/document-sql.js'
+import { interruptAtEachStatement } from './interruptions.js'
 import { loadRelease, released } from './released.js'
 
 export function convergenceRig(
@@ -153,6 +158,57 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
     expect(await query(`SELECT status FROM ${schema}.status`, operator)).toEqual([{ status: 'pending' }])
     expect(await doctor(schema)).toMatchObject({ ok: true })
     expect(await converge(schema)).toMatchObject({ applied: [], restored: undefined })
+  })
+
+  test('a first installation that is interrupted again and again delivers every event that a service commits meanwhile', async () => {
+    const schema = newSchema()
+    const committed: string[] = []
+    let refused = 0
+    const tryToWrite = async (): Promise<void> => {
+      const id = randomUUID()
+      // MySQL's IGNORE must not turn the refusal into a warning.
+      const insert = `INSERT ${isMysql && refused % 2 === 0 ? 'IGNORE' : ''} INTO ${schema}.events`
+      await query(
+        `${insert} (id, event_type, ordering_key, idempotency_key, payload) VALUES ('${id}', 'A', '${id}', '${id}', '{}')`,
+      ).then(
+        () => committed.push(id),
+        () => refused++,
+      )
+    }
+    const service = { isRunning: true }
+    const writing = (async () => {
+      while (service.isRunning) {
+        await tryToWrite()
+        await setTimeout(50)
+      }
+    })()
+    // These are the steps that can change what an INSERT does.
+    const steps = isMysql
+      ? /^(CREATE TRIGGER|CREATE TABLE IF NOT EXISTS \S+\.(events|queue) |ALTER TABLE \S+\.events |UPDATE)/
+      : /^COMMIT/
+    const migration = (through: SqlDatabase) => migrate(through, context(schema))
+    const interruptions = await interruptAtEachStatement(database, migration, tryToWrite, steps).finally(
+      () => (service.isRunning = false),
+    )
+    await writing
+    expect(interruptions).toBeGreaterThan(10)
+    expect(refused).toBeGreaterThan(10)
+    expect(committed).not.toEqual([])
+
+    await configure(database, schema, { destinations: ['queue'], routes: [{ eventType: '*', to: 'queue' }] })
+    const lease = { token: randomUUID(), sendBy: deadlineAfter(systemClock, 60_000) }
+    const request = {
+      lease,
+      leaseMs: 60_000,
+      relay: 'test',
+      destinations: ['queue'],
+      maxRows: 1000,
+      maxBytes: 700_000,
+      waitMs: 0,
+    }
+    const claims = await createOutboxStore(database, { schema }).claim({ ...request, suspects: 'left-out' })
+    expect(claims.flatMap(({ events }) => events.map(({ id }) => id)).toSorted()).toEqual(committed.toSorted())
+    expect(await doctor(schema)).toMatchObject({ ok: true })
   })
 
   test('an outbox whose tables were all emptied says so, and works again after the migration', async () => {

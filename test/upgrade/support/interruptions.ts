@@ -10,10 +10,12 @@ export async function interruptAtEachStatement(
   database: SqlDatabase,
   migration: (database: SqlDatabase) => Promise<unknown>,
   afterInterruption: (statement: string) => Promise<void>,
+  /** Limits the interruptions to these statements. A commit is named `COMMIT of <its first record>`. */
+  only = /^/,
 ) {
   const seen = new Set<string>()
   const interruptIfNew = (step: string) => {
-    if (seen.has(step)) return
+    if (seen.has(step) || !only.test(step)) return
     seen.add(step)
     throw new Interrupted(step)
   }

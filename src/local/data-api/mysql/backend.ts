@@ -122,6 +122,8 @@ function describe(answer: ResultSetHeader | (Buffer | null)[][], fields: readonl
       generatedId: insertId === 0 ? undefined : String(insertId),
     }
   }
+  // A procedure returns its rows, and then its status.
+  if (Array.isArray(fields?.[0])) return describe(answer[0] as unknown as (Buffer | null)[][], fields[0])
   const columns = (fields ?? []).map((field) => ({ name: field.name, type: resultType(field) }))
   const rows = answer.map((row): TextRow => row.map((value, index) => asText(value, columns[index]?.type.kind)))
   return { isSelect: true, updatedRows: 0, columns, rows }

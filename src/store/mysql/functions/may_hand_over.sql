@@ -2,6 +2,8 @@
 --
 -- Under SERIALIZABLE, every read would lock rows and gaps. Only the Performance Schema knows the level, because
 -- @@transaction_isolation misses one that was set for a single transaction, as most drivers do.
+--
+-- MySQL writes an XA transaction to the binary log at XA PREPARE, so Debezium would publish its events even after XA ROLLBACK.
 CREATE FUNCTION outbox.may_hand_over(p_generation VARCHAR(64))
 RETURNS BOOLEAN
 READS SQL DATA
@@ -21,6 +23,7 @@ BEGIN
   FROM performance_schema.events_transactions_current own
   WHERE own.thread_id = v_thread
     AND own.state = 'ACTIVE'
+    AND own.xa_state IS NULL
     AND own.isolation_level IN ('READ COMMITTED', 'REPEATABLE READ')
     AND own.timer_wait < c_max_age_picoseconds;
 

@@ -22,6 +22,7 @@ BEGIN
     RESIGNAL;
   END;
 
+  DO require_writer();
   SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
   START TRANSACTION;
   CALL lock_history();

@@ -31,6 +31,10 @@ BEGIN
     RETURN NULL;
   END IF;
 
+  IF NOT logs_feed() THEN
+    RETURN NULL;
+  END IF;
+
   FOR v_settings IN
     SELECT settings.*
     FROM debezium_destinations AS settings

@@ -1,12 +1,34 @@
 -- Hands records to Debezium in the given order, all or none. The relay calls it, and so does the connector's heartbeat.
 -- p_records is a JSON array of {"key", "value", "contentType", "eventId", "eventType", "traceparent"}.
+--
+-- The connector publishes to whatever topic a record names, so only the topics of configured destinations are accepted. The name of
+-- the heartbeat's topic ends with that of the connector, which the database does not know. Such a record must therefore be empty.
 CREATE OR REPLACE FUNCTION hand_over_records(p_topic text, p_records text)
 RETURNS boolean
 LANGUAGE plpgsql
 SECURITY DEFINER
 SET search_path FROM CURRENT
 AS $$
+DECLARE
+  c_heartbeat_prefix  CONSTANT text := '__debezium-heartbeat.';
+  c_heartbeat_records CONSTANT jsonb := jsonb_build_array(jsonb_build_object('value', '{}'));
+  v_is_allowed        boolean;
 BEGIN
+  v_is_allowed := EXISTS (SELECT FROM destinations WHERE configured AND target = 'debezium:' || p_topic);
+  IF NOT v_is_allowed AND starts_with(p_topic, c_heartbeat_prefix) THEN
+    v_is_allowed := CAST(p_records AS jsonb) = c_heartbeat_records;
+  END IF;
+  IF v_is_allowed IS NOT TRUE THEN
+    RAISE object_not_in_prerequisite_state USING MESSAGE = format(
+      'no Debezium destination has the topic "%s": run the migration with this configuration', p_topic
+    );
+  END IF;
+
+  IF NOT logs_feed() THEN
+    RAISE object_not_in_prerequisite_state
+    USING MESSAGE = 'Debezium needs wal_level logical, and the table debezium_feed must not be UNLOGGED';
+  END IF;
+
   PERFORM write_feed(p_topic, given.key, given.value, given."contentType", given."eventId", given."eventType", given.traceparent)
   FROM json_to_recordset(CAST(p_records AS json))
     AS given (key text, value text, "contentType" text, "eventId" text, "eventType" text, traceparent text);

@@ -1,0 +1,88 @@
+// Checks the settings that decide whether the feed's records reach the binary log, where Debezium reads them.
+
+import { SqlError } from '../../core/model/errors.js'
+import type { SqlCallOptions, SqlExecutor, SqlRow } from '../../core/ports/index.js'
+import type { MigrationContext } from '../schema/port.js'
+import { isOlder } from '../shared/check-schema.js'
+import type { LogSettings } from '../shared/debezium-port.js'
+import { single, text } from '../shared/row.js'
+import { routine } from './sql-name.js'
+
+const MISSING_GLOBAL_PRIVILEGE = 1227
+
+/** The global values are those of the services' next sessions. The session's own show what `init_connect` does. */
+const VARIABLES_SQL = `SELECT
+    VERSION() AS version,
+    IF(@@log_bin, 'ON', 'OFF') AS log_bin,
+    IF(@@sql_log_bin, 'ON', 'OFF') AS sql_log_bin,
+    IF(@@GLOBAL.binlog_format = 'ROW', @@SESSION.binlog_format, @@GLOBAL.binlog_format) AS binlog_format,
+    IF(@@GLOBAL.binlog_row_image = 'FULL', @@SESSION.binlog_row_image, @@GLOBAL.binlog_row_image) AS binlog_row_image,
+    @@binlog_error_action AS binlog_error_action,
+    CONVERT(@@sync_binlog, CHAR) AS sync_binlog
+  LIMIT 1`
+
+/** These are the conditions of functions/logs_full_rows.sql, under which nothing is handed over. */
+const requiredValues: Readonly<Record<string, string>> = {
+  log_bin: 'ON',
+  sql_log_bin: 'ON',
+  binlog_format: 'ROW',
+  binlog_row_image: 'FULL',
+}
+
+const recommendedValues: readonly { readonly setting: string; readonly value: string; readonly risk: string }[] = [
+  { setting: 'sync_binlog', value: '1', risk: 'a crash of the host can remove committed records from the binary log' },
+  { setting: 'binlog_error_action', value: 'ABORT_SERVER', risk: 'the server stops logging after a failed write, and goes on' },
+]
+
+export async function inspectLog(context: MigrationContext): Promise<LogSettings> {
+  const { database, schema } = context
+  const variables = await readVariables(database, context)
+  // Under these, every release keeps the events queued. Development servers often run that way, so it is no reason to refuse.
+  const wrong = findWrongVariables(variables).map((problem) => `${problem}. Until then its events wait`)
+  if (text(variables, 'log_bin') === 'OFF') return { problems: [], warnings: wrong }
+
+  const risks = recommendedValues
+    .filter(({ setting, value }) => text(variables, setting) !== value)
+    .map(({ setting, value, risk }) => `${setting} is ${text(variables, setting)}, so ${risk}: set it to ${value}`)
+  const sql = isOlder(text(variables, 'version'), '8.2.0') ? 'SHOW MASTER STATUS' : 'SHOW BINARY LOG STATUS'
+  try {
+    const { rows } = await database.execute({ sql, repeatable: true }, context)
+    return { problems: rows.flatMap((status) => findFilters(status, schema)), warnings: [...wrong, ...risks] }
+  } catch (error) {
+    if (!(error instanceof SqlError) || error.errorNumber !== MISSING_GLOBAL_PRIVILEGE) throw error
+    const unread =
+      'binlog-do-db and binlog-ignore-db cannot be checked: grant REPLICATION CLIENT ON *.* to the user that migrates'
+    return { problems: [], warnings: [...wrong, ...risks, unread] }
+  }
+}
+
+export async function monitorLog(executor: SqlExecutor, schema: string, options?: SqlCallOptions): Promise<readonly string[]> {
+  const variables = await readVariables(executor, options)
+  if (text(variables, 'log_bin') === 'OFF') return findWrongVariables(variables)
+  const { rows } = await executor.execute({ sql: `CALL ${routine(schema, 'show_binlog_filters')}()`, repeatable: true }, options)
+  return [...findWrongVariables(variables), ...rows.flatMap((status) => findFilters(status, schema))]
+}
+
+async function readVariables(executor: SqlExecutor, options: SqlCallOptions | undefined): Promise<SqlRow> {
+  return single((await executor.execute({ sql: VARIABLES_SQL, repeatable: true }, options)).rows)
+}
+
+function findWrongVariables(variables: SqlRow): readonly string[] {
+  return Object.entries(requiredValues)
+    .filter(([setting, value]) => text(variables, setting) !== value)
+    .map(
+      ([setting, value]) =>
+        `${setting} is ${text(variables, setting)}, and must be ${value}: change it in the server's options or parameter group`,
+    )
+}
+
+/** If there is a list of databases to log, MySQL does not consult the list of those to ignore. */
+function findFilters(status: SqlRow, schema: string): readonly string[] {
+  const [logged, ignored] = [text(status, 'Binlog_Do_DB'), text(status, 'Binlog_Ignore_DB')]
+  if (logged !== '') {
+    if (logged.split(',').includes(schema)) return []
+    return [`binlog-do-db is ${logged}, and must include ${schema}: add it and restart the server`]
+  }
+  if (!ignored.split(',').includes(schema)) return []
+  return [`binlog-ignore-db is ${ignored}, and must not include ${schema}: remove it and restart the server`]
+}

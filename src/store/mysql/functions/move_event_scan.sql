@@ -1,0 +1,13 @@
+-- Moves the scan of find_lost_events(), unless another monitor has moved it from p_from already.
+CREATE FUNCTION outbox.move_event_scan(p_from CHAR(36), p_to CHAR(36))
+RETURNS BOOLEAN
+MODIFIES SQL DATA
+BEGIN
+  INSERT INTO event_scan (start_id)
+  VALUES (p_to)
+  ON DUPLICATE KEY UPDATE start_id = IF(start_id <=> p_from, p_to, start_id);
+
+  RETURN TRUE;
+END
+//
+GRANT EXECUTE ON FUNCTION outbox.move_event_scan TO outbox_monitor

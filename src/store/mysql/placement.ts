@@ -1,0 +1,70 @@
+// On MySQL a schema belongs to the whole server, and an administrator can write to a replica. So a connection can reach an outbox
+// that is not its own, such as production's from a URL for staging.
+
+import { SchemaError } from '../../core/model/errors.js'
+import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
+import type { Placement } from '../shared/engine-port.js'
+import { boolean, single, textOrNull } from '../shared/row.js'
+import { quotedSchema, routine } from './sql-name.js'
+
+/** This is null if the connection names no database, the outbox's own or one of the server's, none of which is a service's. */
+const SERVICE_DATABASE = `IF(
+    LOWER(DATABASE()) IN (:schema, 'mysql', 'sys', 'information_schema', 'performance_schema'),
+    NULL,
+    IF(@@lower_case_table_names = 0, DATABASE(), LOWER(DATABASE()))
+  )`
+
+export const placement: Placement = {
+  async recordServiceDatabase(executor, schema, options) {
+    // An UPDATE would wait for a running cleanup even if it changed nothing.
+    const { recorded, current } = await readDatabases(executor, schema, options)
+    if (recorded !== null || current === null) return
+    const sql = `UPDATE ${quotedSchema(schema)}.meta
+      SET service_database = :current
+      WHERE one = TRUE
+        AND service_database IS NULL`
+    await executor.execute({ sql, parameters: { current }, repeatable: true }, options)
+  },
+
+  async checkServiceDatabase(executor, schema, options) {
+    const { recorded, current, refusesOthers } = await readDatabases(executor, schema, options)
+    if (recorded === null || current === null || recorded === current) return []
+    const literal = `'${current.replaceAll("'", "''")}'`
+    const problem =
+      `the outbox in schema "${schema}" belongs to the database "${recorded}", but this connection names "${current}". ` +
+      'On MySQL a schema belongs to the whole server, so each would deliver the events of the other. ' +
+      `Give "${current}" an outbox of its own (setting schema), and let its services write there. ` +
+      `If both are to share this one, connect to the database "${schema}". ` +
+      `If the database was renamed, run UPDATE ${quotedSchema(schema)}.meta SET service_database = ${literal}`
+    if (refusesOthers) throw new SchemaError(problem)
+    return [problem]
+  },
+
+  // The primary of a pair that replicates in both directions looks the same, so this cannot be a refusal.
+  async checkReplica(executor, schema, options) {
+    const sql = `SELECT NOT @@read_only AND ${routine(schema, 'is_replica')}() AS is_writable_replica LIMIT 1`
+    if (!boolean(single((await executor.execute({ sql, repeatable: true }, options)).rows), 'is_writable_replica')) return []
+    return [
+      'this server replicates from another one, and read_only is OFF. If the outbox is replicated to it, events are delivered ' +
+        'twice and replication stops: connect to the source, and set read_only to ON here',
+    ]
+  },
+}
+
+interface Databases {
+  readonly recorded: string | null
+  readonly current: string | null
+  readonly refusesOthers: boolean
+}
+
+/** It selects every column, because the `meta` of an older schema lacks these. */
+async function readDatabases(executor: SqlExecutor, schema: string, options: SqlCallOptions | undefined): Promise<Databases> {
+  const sql = `SELECT meta.*, ${SERVICE_DATABASE} AS current_database FROM ${quotedSchema(schema)}.meta meta`
+  const [found] = (await executor.execute({ sql, parameters: { schema }, repeatable: true }, options)).rows
+  const row = { service_database: null, refuses_other_databases: false, current_database: null, ...found }
+  return {
+    recorded: textOrNull(row, 'service_database'),
+    current: textOrNull(row, 'current_database'),
+    refusesOthers: boolean(row, 'refuses_other_databases'),
+  }
+}

@@ -1,0 +1,35 @@
+// MySQL commits each statement that changes a schema. So whatever would stop a migration halfway is checked before it begins.
+
+import { SchemaError } from '../../core/model/errors.js'
+import type { MigrationContext } from '../schema/port.js'
+import type { SchemaStatement } from '../schema/statements.js'
+import { single, textOrNull } from '../shared/row.js'
+import { createsEvents } from './installation-gate.js'
+import { cannotInstall, privileges } from './privileges.js'
+
+export const UNTRUSTED_CREATORS = 'log_bin_trust_function_creators is 0 while the binary log is on, and must be 1'
+export const HOW_TO_TRUST_CREATORS =
+  "set it in the cluster's parameter group, where it takes effect at once, or with SET PERSIST on a server of your own"
+
+/** An administrator could write there, which would stop replication. */
+const READ_ONLY = 'read_only is ON, as on a replica, and must be OFF: connect to the writer'
+
+/** Returns a SQL expression for the reason why these statements cannot run, which is NULL if they can. */
+export function obstacleSql(statements: readonly SchemaStatement[]): string {
+  const needsTrust = statements.some(({ sql }) => sql.startsWith('CREATE FUNCTION') && sql.includes('MODIFIES SQL DATA'))
+  const untrusted = `IF(@@log_bin AND @@log_bin_trust_function_creators = 0, '${UNTRUSTED_CREATORS}', NULL)`
+  return `IF(@@read_only, '${READ_ONLY}', ${needsTrust ? untrusted : 'NULL'})`
+}
+
+export async function requirePreconditions(context: MigrationContext, missing: readonly SchemaStatement[]): Promise<void> {
+  const sql = `SELECT ${obstacleSql(missing)} AS obstacle LIMIT 1`
+  const obstacle = textOrNull(single((await context.database.execute({ sql, repeatable: true }, context)).rows), 'obstacle')
+  if (obstacle !== null)
+    throw new SchemaError(obstacle === UNTRUSTED_CREATORS ? `${obstacle}: ${HOW_TO_TRUST_CREATORS}` : obstacle)
+
+  // An upgrade or a repair needs only some privileges, and leaves a working outbox if it stops.
+  if (missing.some(createsEvents) && (await cannotInstall(context))) {
+    const advice = await privileges.forMigration(context, 'outbox')
+    throw new SchemaError(`this user lacks privileges to install the outbox in schema "${context.schema}"; ${advice}`)
+  }
+}

@@ -1,0 +1,18 @@
+-- Moves the scan of find_lost_events(), unless another monitor has moved it from p_from already.
+CREATE OR REPLACE FUNCTION move_event_scan(p_from text, p_to text)
+RETURNS boolean
+LANGUAGE plpgsql
+SECURITY DEFINER
+SET search_path FROM CURRENT
+AS $$
+BEGIN
+  INSERT INTO event_scan (start_id)
+  VALUES (CAST(p_to AS uuid))
+  ON CONFLICT (one) DO UPDATE
+  SET start_id = excluded.start_id
+  WHERE event_scan.start_id IS NOT DISTINCT FROM CAST(p_from AS uuid);
+
+  RETURN true;
+END $$;
+
+GRANT EXECUTE ON FUNCTION move_event_scan(text, text) TO outbox_monitor;

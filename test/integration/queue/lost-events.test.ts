@@ -1,0 +1,86 @@
+import { beforeEach, expect, test } from 'vitest'
+import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import type { SqlDatabase } from '../../../src/core/ports/index.js'
+import { checkLostEvents } from '../../../src/core/relay/check-lost-events.js'
+import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { queueLostEvents } from '../../../src/operations/actions/lost-events.js'
+import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
+import { readMetrics } from '../../../src/operations/diagnostics/metrics.js'
+import { checkDeliveries, checkLine } from '../../../src/operations/format/checks.js'
+import { delivered, failed, startQueueRig } from '../../support/queue-rig.js'
+
+const rig = await startQueueRig('lost_events')
+await rig.reset(['queue'], [{ eventType: 'Made', to: 'queue' }])
+const database = rig.executor as SqlDatabase
+
+beforeEach(async () => {
+  for (const table of ['events', 'queue', 'leases', 'receipts', 'event_scan']) await rig.query(`DELETE FROM outbox.${table}`)
+})
+
+/** Runs the monitor's check, and returns its metric. */
+async function monitor(): Promise<number> {
+  let lost = NaN
+  const telemetry = { metric: (_: string, value: number) => void (lost = value), log: () => undefined }
+  await checkLostEvents(rig.store, telemetry, deadlineAfter(systemClock, 60_000))
+  return lost
+}
+
+const lose = (id: string | undefined) => rig.query('DELETE FROM outbox.queue WHERE event_id = $1', [id])
+const repair = () => queueLostEvents(database, 'outbox', { actor: 'test', reason: 'test' })
+const statusLines = async () =>
+  checkDeliveries(await readDeliveryState(database, 'outbox'), 'outbox')
+    .filter(({ name }) => name === 'lost')
+    .map(checkLine)
+
+test('an event that is delivered, failed, discarded, scheduled, unrouted or in flight is not lost', async () => {
+  for (const outcome of [delivered, failed]) {
+    await rig.write('Made')
+    await rig.settle('queue', await rig.claim('queue'), outcome)
+  }
+  await rig.act('discard', { ids: await rig.write('Made') })
+  await rig.write('Made', null, 1, { inMs: 3_600_000 })
+  await rig.write('Unknown')
+  await rig.write('Made')
+  expect(await rig.claim('queue')).toHaveLength(1)
+  expect(await monitor()).toBe(0)
+  expect(await statusLines()).toEqual([])
+  // A table that fits into one page costs the monitor no write.
+  expect(await rig.query('SELECT * FROM outbox.event_scan')).toEqual([])
+})
+
+test('a lost event shows in the metric and in status until it is repaired', async () => {
+  const [, id] = await rig.write('Made', null, 3)
+  await lose(id)
+  expect(await statusLines()).toEqual([expect.stringMatching(/at least 1 event in no queue.*outbox doctor --repair/)])
+  expect(await readMetrics(database, 'outbox', 'shop')).toContain('outbox_lost_events{installation="shop"} 1')
+  expect([await monitor(), await monitor()]).toEqual([1, 1])
+  expect(await repair()).toBe(1)
+  expect(await monitor()).toBe(0)
+  expect(await statusLines()).toEqual([])
+})
+
+test('in a large table, each run examines one page, and stays at a lost event while newer ones arrive', async () => {
+  const [oldest] = await rig.write('Made', null, 4500)
+  await lose(oldest)
+  expect([await monitor(), await monitor(), await monitor()]).toEqual([0, 0, 1])
+  await rig.write('Made', null, 2500)
+  expect([await monitor(), await monitor()]).toEqual([1, 1])
+  expect(await statusLines()).toHaveLength(1)
+
+  await repair()
+  // The first of these runs reaches the end of the table, and the second begins again.
+  expect([await monitor(), await monitor()]).toEqual([0, 0])
+  const [newest] = await rig.write('Made')
+  await lose(newest)
+  expect(await monitor()).toBe(1)
+  await rig.write('Made', null, 2500)
+  expect(await monitor()).toBe(1)
+})
+
+test('a monitor does not move the scan away from a lost event that another has found meanwhile', async () => {
+  const [id] = await rig.write('Made')
+  await lose(id)
+  await monitor()
+  await rig.store.moveEventScan({ startId: null, nextId: '00000000-0000-7000-8000-000000000000' })
+  expect((await rig.store.findLostEvents()).scan.startId).toBe(id)
+})
