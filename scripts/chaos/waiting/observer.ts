@@ -25,11 +25,12 @@ export class Observer {
 
   async run(stop: AbortSignal): Promise<void> {
     while (!stop.aborted) {
-      const dueMs = Date.now() + INTERVAL_MS + ON_TIME_MS
+      const fromMs = Date.now()
       await pause(INTERVAL_MS)
       compute()
       await this.#noteSuspects()
-      if (Date.now() > dueMs) this.stalls.push({ fromMs: dueMs, toMs: Date.now() })
+      // A relay sleeps less than this task, and so loses more. The whole round therefore counts as stalled.
+      if (Date.now() - fromMs > INTERVAL_MS + ON_TIME_MS) this.stalls.push({ fromMs, toMs: Date.now() })
     }
   }
 

@@ -23,8 +23,8 @@ export interface WaitingFigures {
   readonly duplicates: number
   readonly kills: number
   readonly suspects: number
-  /** The time that was not counted because the machine was busy. The more it is, the less the run shows. */
-  readonly stalledMs: number
+  /** The share of the run that was not counted because the machine was busy. The more it is, the less the run shows. */
+  readonly stalledPercent: number
 }
 
 /** Judges a run of the scenario `waiting`. The same evidence always has the same verdict. */
@@ -39,6 +39,7 @@ export function judgeWaiting(run: WaitingRun): { readonly figures: WaitingFigure
   const leasesLost = run.leasesLostMs.filter(
     (atMs) => coveredMs({ fromMs: atMs - run.leaseMs, toMs: atMs }, run.stalls) < SETTLE_MS,
   )
+  const whole = { fromMs: run.events[0]?.committedMs ?? 0, toMs: run.healedMs }
   const figures: WaitingFigures = {
     committed: run.events.length,
     lost: lost.length,
@@ -52,7 +53,7 @@ export function judgeWaiting(run: WaitingRun): { readonly figures: WaitingFigure
     duplicates: accepted.length - arrivalRanks.size,
     kills: run.kills.length,
     suspects: new Set(run.suspects.map(({ id }) => id)).size,
-    stalledMs: Math.round(coveredMs({ fromMs: 0, toMs: run.healedMs }, run.stalls)),
+    stalledPercent: Math.round((100 * coveredMs(whole, run.stalls)) / (whole.toMs - whole.fromMs)),
   }
   const violations = [
     ...(waits.length === 0 ? ['no wait was judged'] : []),

@@ -181,7 +181,7 @@ describe('the verdict on a run of the scenario waiting', () => {
 
   it('excuses a lease that was lost while the machine stalled', () => {
     const run = runOf(good, { leasesLostMs: [20_000], stalls: [{ fromMs: 17_000, toMs: 19_000 }] })
-    expect(judgeWaiting(run)).toMatchObject({ violations: [], figures: { stalledMs: 2000 } })
+    expect(judgeWaiting(run)).toMatchObject({ violations: [], figures: { stalledPercent: 2 } })
   })
 
   it('fails a run that shows nothing', () => {
