@@ -73,7 +73,7 @@ export const logCatalogue: Readonly<Record<LogMessage, LogDefinition>> = {
     level: 'ERROR',
     text: 'A destination is down, and paused',
     meaning:
-      'The circuit breaker is open. All relays back off for `pauseMs`, then probe the destination with one event. No attempt is counted',
+      'The circuit breaker is open. All relays back off for `pauseMs`, then probe the destination with one event, or with ten if it responds and rejects them. No attempt is counted',
   },
   'destination-removed': {
     level: 'WARN',

@@ -13,8 +13,6 @@ import { HeldEvents } from './held-events.js'
 import { KeyedBuffer } from './keyed-buffer.js'
 import { RequestsInFlight } from './requests-in-flight.js'
 
-/** A relay holds only as many retries as fill its concurrent requests this often, so a first try never waits behind more. */
-const ROUNDS_OF_RETRIES = 2
 const UNSENT: Outcome = { kind: 'unsent' }
 
 export interface DispatcherSettings {
@@ -84,7 +82,7 @@ export class Dispatcher {
   get claimLimits(): ClaimLimits {
     const { pace, keepsKeyOrder = false } = this.publisher
     return {
-      maxRetries: Math.max(0, ROUNDS_OF_RETRIES * this.#maxInFlight - this.#held.retries),
+      maxRetries: this.#held.roomForRetries(this.#maxInFlight),
       // If a suspect crashes the relay again, only one group of each destination has been in two crashes.
       noSuspects: this.#held.hasPendingSuspects,
       extraLeaseMs: Math.max(0, this.requests.timeoutMs - this.context.settings.requestTimeoutMs),

@@ -5,6 +5,8 @@ import type { Report } from '../ports/index.js'
 
 /** An outcome waits this long for others, so that they are settled in one batch. */
 const FLUSH_AFTER_MS = 200
+/** A relay holds at most this many retries for each concurrent request, so a first try never waits behind more. */
+const RETRIES_PER_REQUEST = 2
 
 /** Accounts for the events that a relay holds for one destination, from their claim until their outcomes are flushed. */
 export class HeldEvents {
@@ -13,7 +15,9 @@ export class HeldEvents {
   #pendingBytes = 0
   #pendingSuspects = 0
   #pendingRetries = 0
-  #rejectedRetries = 0
+  /** Counts the retries that failed again, until the database has heard of that. */
+  #failedRetries = 0
+  #retriesSucceed = false
   #outcomes: (readonly [ClaimedEvent, Outcome])[] = []
   #flushAtMs = Infinity
 
@@ -34,11 +38,6 @@ export class HeldEvents {
     return this.#outcomes.length > 0
   }
 
-  /** Counts the events that were tried before. One that failed again counts until the database has heard of that. */
-  get retries(): number {
-    return this.#pendingRetries + this.#rejectedRetries
-  }
-
   /** True if another claim fits. The limit is two claims, so that one is sent while the next is fetched. */
   get hasRoom(): boolean {
     const { claimRows, claimBytes } = this.limits
@@ -50,13 +49,21 @@ export class HeldEvents {
     return this.clock.nowMs() >= this.#flushAtMs || this.#outcomes.length >= this.limits.claimRows
   }
 
+  /** Returns how many more retries the relay may hold. Until one succeeds, they leave half of the requests to first tries. */
+  roomForRetries(requestsInFlight: number): number {
+    const maxHeld = RETRIES_PER_REQUEST * requestsInFlight - this.#failedRetries
+    const maxPending = this.#retriesSucceed ? maxHeld : Math.min(maxHeld, Math.ceil(requestsInFlight / 2))
+    return Math.max(0, maxPending - this.#pendingRetries)
+  }
+
   add(event: ClaimedEvent): void {
     this.#count(event, 1)
   }
 
   record(event: ClaimedEvent, outcome: Outcome): void {
     this.#count(event, -1)
-    if (event.tries > 0 && outcome.kind === 'retry') this.#rejectedRetries += 1
+    if (event.tries > 0 && outcome.kind === 'retry') this.#failedRetries += 1
+    if (event.tries > 0 && outcome.kind !== 'unsent') this.#retriesSucceed = outcome.kind === 'delivered'
     if (this.#outcomes.length === 0) this.#flushAtMs = this.clock.nowMs() + FLUSH_AFTER_MS
     // A group of suspects is cleared in the database before the next one is claimed.
     if (event.crashes > 0 && !this.hasPendingSuspects) this.#flushAtMs = -Infinity
@@ -66,7 +73,7 @@ export class HeldEvents {
   flush(): Report['outcomes'] {
     const outcomes = this.#outcomes
     this.#outcomes = []
-    this.#rejectedRetries = 0
+    this.#failedRetries = 0
     this.#flushAtMs = Infinity
     return outcomes
   }

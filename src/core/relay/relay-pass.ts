@@ -25,6 +25,8 @@ const FLUSH_CHECK_MS = 100
 const LATE_MS = 15_000
 /** Before the trial of such an event, the relay waits at most this long for the requests to other destinations. */
 const TRIAL_WAIT_MS = 1000
+/** A pass that drains waits for the first probes after rejections, if they are due this soon. The next tick may be far away. */
+const PROBE_WAIT_MS = 2000
 
 /**
  * Runs one relay pass. It claims events, dispatches them to their destinations and settles the outcomes, until the deadline
@@ -50,6 +52,7 @@ class RelayPass {
   /** This claim holds an event that was in several crashes, and waits until its destination has nothing else in flight. */
   #trial: Claim | null = null
   #nextTrialAtMs = -Infinity
+  #firstProbesAtMs = -Infinity
 
   constructor(private readonly options: RelayPassOptions) {
     this.#answered = new Signal(options.clock)
@@ -97,11 +100,11 @@ class RelayPass {
         continue
       }
 
-      const quietMs = clock.nowMs() - this.#activeAtMs
+      const mayReturn = clock.nowMs() >= Math.max(this.#firstProbesAtMs, this.#activeAtMs + longestRateIntervalMs(open))
       const { eventCount, isExhaustive } = await this.#claimAndDispatch(open, isBusy)
       this.#isIdle = eventCount === 0 && !isBusy
       if (!this.#isIdle) this.#activeAtMs = clock.nowMs()
-      if (this.#isIdle && isExhaustive && settings.profile === 'drain' && quietMs >= longestRateIntervalMs(open)) return
+      if (this.#isIdle && isExhaustive && settings.profile === 'drain' && mayReturn) return
     }
   }
 
@@ -179,11 +182,15 @@ class RelayPass {
 
   /** Records all buffered outcomes in the database. */
   async #settle(): Promise<void> {
-    const { store, hardDeadline } = this.options
+    const { store, clock, hardDeadline } = this.options
     const reports = this.#dispatchers.flatMap((dispatcher) => dispatcher.flush() ?? [])
     if (reports.length === 0) return
     const lost = await store.settle(reports, { deadline: hardDeadline })
     reportSettled(reports, lost, this.options, this.#totals)
+    for (const { pause } of reports) {
+      if (pause?.rejecting !== true || pause.failures > 0 || pause.pauseMs > PROBE_WAIT_MS) continue
+      this.#firstProbesAtMs = Math.max(this.#firstProbesAtMs, clock.nowMs() + pause.pauseMs)
+    }
     // Later events of the same ordering keys may have become due.
     this.#schedule.reset()
   }

@@ -8,7 +8,7 @@ import { RecordingTelemetry } from '../../support/recording-telemetry.js'
 import { acceptAll, ScriptedPublisher } from '../../support/scripted-publisher.js'
 import { SteadyClock } from '../../support/test-clock.js'
 
-// Promises 9 and 20: a slow destination and its suspects hold up no other, and a healthy relay keeps its leases.
+// Promise 21: a slow destination and its suspects hold up no other, and a healthy relay keeps its leases.
 
 const PASS_MS = 30_000
 const MAX_CRASHES = { 'left-out': 0, 'one-crash': 1, welcome: Infinity }

@@ -146,14 +146,22 @@ describe('a retry', () => {
     expect(await outcomesOf(nack, 1)).toMatchObject([{ kind: 'retry', delayMs: 6000, charge: false }])
   })
 
-  it('counts against the next claim until the database has heard of its rejection', async () => {
-    const { dispatcher, claim } = rig(acceptsOnly('1'))
-    claim(times(5, { tries: 1 }))
+  it('leaves half of the requests to first tries until one succeeds', async () => {
+    const { dispatcher, claim } = rig()
     const allowed = [dispatcher.claimLimits.maxRetries]
-    await dispatcher.waitForRequests()
+    claim(times(2, { tries: 1 }))
     allowed.push(dispatcher.claimLimits.maxRetries)
+    await dispatcher.waitForRequests()
+    expect([...allowed, dispatcher.claimLimits.maxRetries]).toEqual([2, 0, 8])
+  })
+
+  it('counts against the next claim until the database has heard of its rejection', async () => {
+    const { dispatcher, claim } = rig(rejectsAll)
+    claim(times(7, { tries: 1 }))
+    await dispatcher.waitForRequests()
+    const before = dispatcher.claimLimits.maxRetries
     dispatcher.flush()
-    expect([...allowed, dispatcher.claimLimits.maxRetries]).toEqual([3, 4, 8])
+    expect([before, dispatcher.claimLimits.maxRetries]).toEqual([1, 2])
   })
 })
 

@@ -6,7 +6,7 @@ import { relayPass, type RelayPassSettings } from '../../../src/core/relay/relay
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { outboundEvent } from '../../support/outbound-event.js'
 import { RecordingTelemetry } from '../../support/recording-telemetry.js'
-import { gate, ScriptedPublisher } from '../../support/scripted-publisher.js'
+import { fault, gate, ScriptedPublisher } from '../../support/scripted-publisher.js'
 import { SteadyClock } from '../../support/test-clock.js'
 
 /** A pass of 20 s on a scripted store. */
@@ -140,6 +140,29 @@ it('a relay pass that ends because a settlement fails gives back what a claim st
   )
   await expect(pass).rejects.toThrow('the database refused it')
   expect(settled).toEqual(['event 2'])
+})
+
+it('a pass that drains waits for the first probes after rejections, and not for later ones', async () => {
+  const [clock, publisher] = [new SteadyClock(), new ScriptedPublisher({ maxEntries: 1 })]
+  publisher.script = () => fault('Internal')
+  const state = { failures: 0, pausedUntilMs: 0 }
+  const store: Partial<OutboxStore> = {
+    claim: ({ lease }) => {
+      if (clock.nowMs() < state.pausedUntilMs) return Promise.resolve([])
+      state.pausedUntilMs = Infinity
+      const events = ['1', '2', '3'].map((id) => outboundEvent({ id, lease }))
+      return Promise.resolve([{ destination: 'q', failures: state.failures, events }])
+    },
+    settle: ([report]) => {
+      if (report?.pause)
+        Object.assign(state, { failures: state.failures + 1, pausedUntilMs: clock.nowMs() + report.pause.pauseMs })
+      return Promise.resolve(new Set())
+    },
+  }
+  const pass = start(store, publisher, clock, 'drain')
+  await clock.passUntil(21_000)
+  await pass
+  expect(state.failures).toBe(2)
 })
 
 describe('a claim', () => {
