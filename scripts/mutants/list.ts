@@ -5,6 +5,7 @@ import { mutantsOfKafka } from './of-kafka.js'
 import { mutantsOfKeyBatches } from './of-key-batches.js'
 import { mutantsOfMysql } from './of-mysql.js'
 import { mutantsOfOperators } from './of-operators.js'
+import { mutantsOfRejections } from './of-rejections.js'
 import { mutantsOfRelays } from './of-relays.js'
 import { mutantsOfScaling } from './of-scaling.js'
 import { mutantsOfTheConsole } from './of-the-console.js'
@@ -20,6 +21,7 @@ import { mutantsOfTheMigrator } from './of-the-migrator.js'
 /** Every break that must not go unnoticed. */
 export const mutants: readonly Mutant[] = [
   ...mutantsOfTheQueue,
+  ...mutantsOfRejections,
   ...mutantsOfMysql,
   ...mutantsOfRelays,
   ...mutantsOfWaiting,

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { delivered, ids, startQueueRig, unsent } from '../../support/queue-rig.js'
 
-// Each destination has its own limits in a claim.
+// Promise 22: each destination has its own limits in a claim.
 
 const rig = await startQueueRig('limits')
 const { write, claim, settle, query, words } = rig
