@@ -118,7 +118,7 @@ CREATE TABLE destinations (
   accepted_at datetime(3),
   -- Whether it was unavailable at the last pause. Otherwise it responded, and rejected all that it got.
   unavailable boolean NOT NULL DEFAULT 1,
-  -- When it last accepted a probe. Older events get their first try whatever it rejects.
+  -- When it last accepted an event after a pause. Older events get their first try whatever it rejects.
   recovered_at datetime(3) NOT NULL DEFAULT '1970-01-01 00:00:00.000',
   -- The number of failed attempts since the last delivery. Many of them limit the retries.
   rejections int NOT NULL DEFAULT 0,
@@ -627,13 +627,13 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- settle(p_reports longtext) RETURNS json
 --   Source: released/settle.sql. Only earlier releases call it. Granted to outbox_relay.
 --
--- settle_4a0d82da(p_reports longtext) RETURNS json
+-- settle_8af17b07(p_reports longtext) RETURNS json
 --   Source: functions/settle.sql. Granted to outbox_relay.
 --
 -- settle_report(p_report json, INOUT p_lost json)
 --   Source: released/settle_report.sql. Only earlier releases call it.
 --
--- settle_report_9f867e62(p_report json, INOUT p_lost json)
+-- settle_report_1a05e9a0(p_report json, INOUT p_lost json)
 --   Source: functions/settle_report.sql.
 --
 -- settle_report_v2(p_report json, INOUT p_lost json)

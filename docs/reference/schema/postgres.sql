@@ -118,7 +118,7 @@ CREATE TABLE destinations (
   accepted_at timestamptz,
   -- Whether it was unavailable at the last pause. Otherwise it responded, and rejected all that it got.
   unavailable boolean NOT NULL DEFAULT true,
-  -- When it last accepted a probe. Older events get their first try whatever it rejects.
+  -- When it last accepted an event after a pause. Older events get their first try whatever it rejects.
   recovered_at timestamptz NOT NULL DEFAULT '-infinity'::timestamp with time zone,
   -- The number of failed attempts since the last delivery. Many of them limit the retries.
   rejections integer NOT NULL DEFAULT 0,

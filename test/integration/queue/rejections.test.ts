@@ -101,12 +101,16 @@ describe('after a destination has accepted a probe', () => {
   })
 })
 
-test('an event that was accepted before a pause began marks no event for a first try', async () => {
+test.each([
+  ['rejections', true, rejecting(), null],
+  ['rejections, by a relay that has met them too', false, rejecting(), rejecting(1)],
+  ['an outage', false, unavailable(), null],
+])('a delivery that is no probe, during a pause for %s, marks the older events: %s', async (_, isMarked, first, second) => {
   await write('Bad', null, 30)
   const early = await claim('a', { maxRows: 1 })
-  await pause(rejecting())
-  await settle('a', early, delivered)
-  expect((await claim('a')).map(({ othersAccepted }) => othersAccepted)).toEqual(Array<boolean>(29).fill(false))
+  await pause(first)
+  await settle('a', early, delivered, second)
+  expect((await claim('a')).map(({ othersAccepted }) => othersAccepted)).toEqual(Array<boolean>(29).fill(isMarked))
 })
 
 describe('the retries of rejected events', () => {

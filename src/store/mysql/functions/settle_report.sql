@@ -12,6 +12,7 @@ BEGIN
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
   DECLARE v_destination VARCHAR(255) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_report, '$.destination'));
   DECLARE v_token CHAR(36) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_report, '$.lease'));
+  DECLARE v_reports_pause BOOLEAN DEFAULT JSON_CONTAINS_PATH(p_report, 'one', '$.pause.code');
   DECLARE v_taken_at, v_lease_until, v_retry_after DATETIME(3);
   DECLARE v_leased, v_settled, v_deliveries, v_refusals, v_keys JSON;
   DECLARE v_delivered_count INT;
@@ -86,11 +87,15 @@ BEGIN
       ON queued.seq = delivery.seq
       AND queued.destination = v_destination;
 
-    -- The destination is up.
+    -- The destination is up. If this lease held probes, it has recovered.
     UPDATE destinations destination
     SET destination.accepted_at = GREATEST(COALESCE(destination.accepted_at, v_taken_at), v_taken_at),
-        -- Only a probe shows a recovery. Any other event may have been accepted before the pause began.
-        destination.recovered_at = IF(destination.paused_until = v_lease_until, v_now, destination.recovered_at),
+        destination.recovered_at = CASE
+          WHEN destination.paused_until = v_lease_until THEN v_now
+          -- Another relay's events end a pause for rejections as a probe would, unless that relay has met an outage since.
+          WHEN destination.failures > 0 AND NOT destination.unavailable AND NOT v_reports_pause THEN v_now
+          ELSE destination.recovered_at
+        END,
         destination.failures = IF(v_retry_after IS NULL, 0, destination.failures),
         destination.paused_until = COALESCE(v_retry_after, c_not_paused),
         destination.rejections = 0,

@@ -119,7 +119,8 @@ BEGIN
     WHERE event_id = ANY (v_rejected_ids)
       AND destination = v_report.destination;
 
-    -- Step 3: replace each delivered event with a receipt. A delivery also shows that the destination is up.
+    -- Step 3: replace each delivered event with a receipt. A delivery shows that the destination is up, and that of a probe
+    -- that it has recovered.
     WITH delivered AS (
       DELETE FROM queue
       WHERE event_id = ANY (v_delivered_ids)
@@ -149,8 +150,12 @@ BEGIN
       UPDATE destinations
       SET
         accepted_at = greatest(accepted_at, v_lease.taken_at),
-        -- Only a probe shows a recovery. Any other event may have been accepted before the pause began.
-        recovered_at = CASE WHEN v_paused_until = v_lease.until THEN v_now ELSE recovered_at END,
+        recovered_at = CASE
+          WHEN v_paused_until = v_lease.until THEN v_now
+          -- Another relay's events end a pause for rejections as a probe would, unless that relay has met an outage since.
+          WHEN failures > 0 AND NOT unavailable AND v_report.pause IS NULL THEN v_now
+          ELSE recovered_at
+        END,
         failures = CASE WHEN v_retry_after IS NULL THEN 0 ELSE failures END,
         paused_until = COALESCE(v_retry_after, '-infinity'),
         rejections = 0,
