@@ -17,7 +17,16 @@ export function createCleanup(context: JobContext<CleanupSettings>): (run: JobRu
 
   return async ({ id, deadline: hardDeadline, stop }) => {
     const deadline = unlessStopped(deadlineAfter(systemClock, hardDeadline.remainingMs() - LAST_TRANSACTION_MS), stop)
-    const totals = await cleanupPass({ store, id, retentionSeconds, maxRows, telemetry, deadline, hardDeadline })
+    const totals = await cleanupPass({
+      store,
+      id,
+      retentionSeconds,
+      maxRows,
+      telemetry,
+      clock: systemClock,
+      deadline,
+      hardDeadline,
+    })
     telemetry.log('cleanup-completed', { ...totals })
     return totals
   }

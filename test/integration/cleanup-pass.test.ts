@@ -20,6 +20,7 @@ async function clean(changes: Partial<CleanupPassOptions> = {}) {
     retentionSeconds: 7 * 86_400,
     maxRows: 10,
     telemetry,
+    clock: systemClock,
     deadline: deadlineAfter(systemClock, 30_000),
     hardDeadline: deadlineAfter(systemClock, 30_000),
     ...changes,

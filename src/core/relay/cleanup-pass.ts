@@ -1,3 +1,4 @@
+import type { Clock } from '../model/clock.js'
 import type { Deadline } from '../model/deadline.js'
 import type { OutboxStore, Telemetry } from '../ports/index.js'
 
@@ -10,31 +11,35 @@ export interface CleanupPassOptions {
   /** Maximum number of events deleted in one transaction. */
   readonly maxRows: number
   readonly telemetry: Telemetry
+  readonly clock: Pick<Clock, 'nowMs'>
   /** No transaction starts after this deadline. */
   readonly deadline: Deadline
   /** A running transaction must finish by this deadline. */
   readonly hardDeadline: Deadline
 }
 
-/** `behind` is true if the pass ran out of time before it had deleted every expired event. */
+/** `behind` is true if the pass ran out of time before it had deleted every event that was expired at its start. */
 export type CleanupTotals = Readonly<{ deleted: number; behind: boolean }>
 
 /**
- * Deletes events that are past retention, in batches of `maxRows`, until none is left or the deadline is reached. Concurrent
- * passes are safe, because they delete different rows.
+ * Deletes the events that are past retention when it starts, in batches of `maxRows`, until none is left or the deadline is
+ * reached. Concurrent passes are safe, because they delete different rows.
  *
  * @throws SqlError if the database is unavailable. Earlier batches stay deleted.
  *
  * @example
- * await cleanupPass({ store, id, retentionSeconds: 604_800, maxRows: 1000, telemetry, deadline, hardDeadline })
+ * await cleanupPass({ store, id, retentionSeconds: 604_800, maxRows: 1000, telemetry, clock, deadline, hardDeadline })
  */
 export async function cleanupPass(options: CleanupPassOptions): Promise<CleanupTotals> {
-  const { store, id, retentionSeconds, maxRows, telemetry, deadline, hardDeadline } = options
+  const { store, id, retentionSeconds, maxRows, telemetry, clock, deadline, hardDeadline } = options
   await store.recordPass({ id, kind: 'cleanup', totals: null }, { deadline: hardDeadline })
+  const startedMs = clock.nowMs()
   let deleted = 0
   let behind = true
   while (behind && deadline.remainingMs() > 0) {
-    const events = await store.cleanup(retentionSeconds, maxRows, { deadline: hardDeadline })
+    // This keeps the cutoff in place. Under steady traffic, each call would otherwise find events that have just expired.
+    const elapsedSeconds = Math.floor((clock.nowMs() - startedMs) / 1000)
+    const events = await store.cleanup(retentionSeconds + elapsedSeconds, maxRows, { deadline: hardDeadline })
     deleted += events
     behind = events > 0
   }
