@@ -1,0 +1,24 @@
+import { readFileSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { startQueueRig } from '../../support/queue-rig.js'
+
+const rig = await startQueueRig('removal')
+
+test("the guide's statements remove the schema and its own roles, and leave the shared roles", async () => {
+  await rig.reset(['a'], [{ eventType: '*', to: 'a' }])
+  const isMysql = rig.engine === 'mysql'
+  const blocks = [...readFileSync('docs/guide/remove.md', 'utf8').matchAll(/^```sql\n([^]*?)^```$/gm)]
+  const [row] = isMysql ? [] : await rig.query<{ name: string }>('SELECT current_database() AS name')
+  const scope = row === undefined ? 'outbox' : `${row.name}.outbox`
+  const roles = async (pattern: string): Promise<number> => {
+    const from = isMysql ? 'mysql.user WHERE user' : 'pg_roles WHERE rolname'
+    return (await rig.query(`SELECT 1 FROM ${from} LIKE $1`, [pattern])).length
+  }
+  expect(await roles(`outbox%.${scope}`)).toBe(5)
+
+  const sql = blocks[isMysql ? 1 : 0]?.[1]?.replaceAll('shop.outbox', scope) ?? ''
+  for (const statement of sql.split(';').filter((text) => text.trim() !== '')) await rig.query(statement)
+
+  expect(await rig.query("SELECT 1 FROM information_schema.schemata WHERE schema_name = 'outbox'")).toEqual([])
+  expect([await roles(`outbox%.${scope}`), await roles('outbox_writer')]).toEqual([0, 1])
+})
