@@ -23,12 +23,12 @@ try {
 
   await show(`#/events?status=failed&aggregate=${refusedOrder}`, 'InvalidMessageContents')
   await page.getByRole('rowheader').getByRole('link').first().click()
-  await page.getByRole('button', { name: 'Redrive' }).click()
+  await page.getByRole('button', { name: 'Retry' }).click()
   await page.getByLabel('Reason', { exact: true }).fill('the template is corrected')
   await page.keyboard.press('Enter')
   await page.getByText('1 failed again').waitFor()
   await page.keyboard.press('Enter')
-  await page.getByText('Redriven at mail').waitFor()
+  await page.getByText('Queued for retry at mail').waitFor()
   await page.locator('.at').getByText('failed', { exact: true }).waitFor()
   await save('event')
 

@@ -165,6 +165,7 @@ export class OutboxFunctions {
       source,
       takeOverFrom,
       undecidedBuses,
+      backlogAgeSeconds: this.timing.backlogAge.toSeconds(),
       migrateSeconds: MIGRATE_SECONDS,
       userSecrets: this.users.secretArns,
       // RDS Proxy does not support users that take turns in one secret.

@@ -26,8 +26,7 @@ export const alarmCatalogue = {
   },
   failedEvents: {
     section: 'Failed events',
-    meaning:
-      'events failed, and are not retried until an operator redrives them. They may block later events of their ordering keys',
+    meaning: 'events failed, and stay failed until an operator retries them. They may block later events of their ordering keys',
     firstCommand: status,
   },
   suspectedEvents: {

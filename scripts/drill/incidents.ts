@@ -65,7 +65,7 @@ export const incidents: readonly Incident[] = [
     },
     repair: ({ stack }) => stack.faults.clear(),
     told: /AccessDenied at "billing".*1204 events wait.*Action required: grant sqs:SendMessage/,
-    commands: [['status'], ['send', '--destination', 'billing', ...reason]],
+    commands: [['status'], ['retry', '--destination', 'billing', ...reason]],
     over: isEmpty,
   },
   {
@@ -171,7 +171,7 @@ export const incidents: readonly Incident[] = [
       await until(query, "SELECT bool_or(CAST(totals ->> 'requestMs:bus' AS integer) > 1000) AS ok FROM outbox.passes")
     },
     repair: ({ stack }) => stack.faults.clear(),
-    told: /the backlog of "bus" grows: .* a minute are delivered and .* written.*the destination is slow/,
+    told: /(the backlog of "bus" grows|late at "bus"): .* a minute are delivered and .* written.*the destination is slow/,
     commands: [['status']],
     over: isEmpty,
   },

@@ -1,4 +1,5 @@
 import { withTwin, type Mutant } from './mutant.js'
+import { mutantsOfActions } from './of-actions.js'
 import { mutantsOfConsumers } from './of-consumers.js'
 import { mutantsOfDebezium } from './of-debezium.js'
 import { mutantsOfKafka } from './of-kafka.js'
@@ -31,6 +32,7 @@ export const mutants: readonly Mutant[] = [
   ...mutantsOfDebezium,
   ...mutantsOfScaling,
   ...mutantsOfOperators,
+  ...mutantsOfActions,
   ...mutantsOfWriters,
   ...mutantsOfConsumers,
   ...mutantsOfTheDoorbell,

@@ -19,7 +19,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     killers: [{ file: OPERATORS, test: 'events that a relay holds are left alone' }],
     mysql: {
       file: mysqlFunction('choose_again'),
-      find: 'lease.until > v_now',
+      find: 'queued.seq MEMBER OF (lease.events)',
       replace: 'FALSE',
       killers: [{ file: RACES, test: 'leaves alone what a relay has claimed while it waited' }],
     },
@@ -59,7 +59,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     name: 'replay-without-an-order',
     breaks: 'events of a key are replayed in the order of their ids',
     file: 'src/store/postgres/functions/choose.sql',
-    find: 'ORDER BY m.at, m.seq, m.event_id',
+    find: "ORDER BY CASE WHEN f.status = 'discarded' THEN m.seq END, m.at, m.seq, m.event_id",
     replace: 'ORDER BY m.event_id',
     killers: [
       {
@@ -67,7 +67,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
         test: 'a replay keeps the order of events that were discarded together',
       },
     ],
-    mysql: { file: 'src/store/mysql/operations.ts', find: "'m.at, m.seq'", replace: "'m.id'" },
+    mysql: { file: 'src/store/mysql/operations.ts', find: "'m.seq, m.at'", replace: "'m.id'" },
   },
   {
     name: 'replay-without-a-new-deduplication-id',

@@ -214,6 +214,7 @@ export const tableComments: Readonly<Record<string, TableComments>> = {
       shared_roles: "Whether the roles that all outboxes share have privileges on this one. The outbox's own roles always do.",
       service_database: 'The database that the first migration was connected to.',
       refuses_other_databases: 'Whether a migration or relay that names another database is refused, and not only warned.',
+      backlog_age_seconds: 'The threshold of the backlog age alarm, for `outbox status`. Null stands for the default.',
     },
   },
   migrations: {

@@ -59,7 +59,9 @@ export function createProgram(context: CommandContext): Command {
   ]) {
     program.addCommand(create(context))
   }
-  for (const definition of actionCommands) program.addCommand(actionCommand(definition, context))
+  for (const definition of actionCommands) {
+    program.addCommand(actionCommand(definition, context), { hidden: definition.isHidden === true })
+  }
   for (const action of ['pause', 'resume'] as const) program.addCommand(pauseCommand(action, context))
   program.addCommand(doctorCommand(context))
   program.addCommand(verifyCommand(context))

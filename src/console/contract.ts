@@ -6,6 +6,7 @@ import type { ActionFilter, EventFilter, PauseChange } from '../store/shared/eng
 import type { ActionProgress, ActionPreview } from '../store/queue/actions.js'
 import type { EventDetails } from '../store/queries/event-history.js'
 import type { AuditEntry } from '../store/queries/audit-log.js'
+import type { DestinationPace } from '../store/queries/destinations.js'
 import type { QueuedGroup } from '../store/queries/queued-groups.js'
 import type { EventStatus } from '../store/queries/status.js'
 import type { Traffic } from '../store/queries/traffic.js'
@@ -23,6 +24,8 @@ export interface Calls {
   groups: { request: { readonly filter: EventFilter }; answer: readonly QueuedGroup[] }
   /** Returns an event with its history, or null if it does not exist. */
   event: { request: { readonly id: string }; answer: EventDetails | null }
+  /** Returns the id of the event that a search text names, or null if it names none. */
+  findEvent: { request: { readonly text: string }; answer: string | null }
   /** Returns a payload, or its first `maxBytes`, and records that in the audit log. */
   payload: { request: { readonly id: string; readonly maxBytes?: number | undefined }; answer: { readonly payload: string } }
   /** Previews an action. Its batches must use the returned filter, which excludes later failures and deliveries. */
@@ -65,6 +68,7 @@ export interface Overview {
   readonly aheadMs: number
   readonly destinations: readonly Backlog[]
   readonly pauses: readonly OperatorPause[]
+  readonly paces: readonly DestinationPace[]
   /** The same health checks as in `outbox status`. Each failed check is shown as a card. */
   readonly checks: readonly Check[]
   readonly traffic: Traffic

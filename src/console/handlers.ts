@@ -7,6 +7,7 @@ import { executeAction, executePause } from '../operations/actions/execute-actio
 import { readDeliveryState } from '../operations/diagnostics/delivery-state.js'
 import { findVersionProblem } from '../operations/diagnostics/schema-version.js'
 import { checkDeliveries } from '../operations/format/checks.js'
+import { findEventId, resolveEventId, resolveFilter } from '../operations/input/event-ids.js'
 import { databaseNowMs } from '../store/queries/doctor.js'
 import { readEventDetails } from '../store/queries/event-history.js'
 import { listEvents } from '../store/queries/list-events.js'
@@ -35,23 +36,30 @@ type Handlers = {
 const handlers: Handlers = {
   now: (outbox) => readOverview(outbox),
   events: async ({ database, schema }, { filter, order, limit }) => {
-    const events = await listEvents(database, schema, { ...filter, order, limit: limit + 1 })
+    const resolved = await resolveFilter(database, schema, filter, 'filter.ids')
+    const events = await listEvents(database, schema, { ...resolved, order, limit: limit + 1 })
     return { events: events.slice(0, limit), more: events.length > limit }
   },
-  groups: ({ database, schema }, { filter }) => readGroups(database, schema, filter),
-  event: ({ database, schema }, { id }) => readEventDetails(database, schema, id),
-  payload: async ({ database, schema, actor }, { id, maxBytes }) => {
+  groups: async ({ database, schema }, { filter }) =>
+    readGroups(database, schema, await resolveFilter(database, schema, filter, 'filter.ids')),
+  event: async ({ database, schema }, { id }) =>
+    readEventDetails(database, schema, await resolveEventId(database, schema, id, 'id')),
+  findEvent: ({ database, schema }, { text }) => findEventId(database, schema, text),
+  payload: async ({ database, schema, actor }, { id: typedId, maxBytes }) => {
+    const id = await resolveEventId(database, schema, typedId, 'id')
     const payload = await openPayload(database, schema, { id, maxBytes, actor, request: randomUUID() })
     if (payload === null) throw new ConfigurationError('id', `id is wrong: there is no event ${id}, or not any more`)
     return { payload }
   },
   preview: async ({ database, schema }, { action, filter }) => {
-    const bound = boundFilter(action, filter, await databaseNowMs(database))
+    const resolved = await resolveFilter(database, schema, filter, 'filter.ids')
+    const bound = boundFilter(action, resolved, await databaseNowMs(database))
     return { ...(await previewAction(database, schema, { action, filter: bound })), filter: bound }
   },
   act: async ({ database, schema, actor }, batch) => {
     requireBound(batch.action, batch.filter)
-    return { events: await executeAction(database, schema, { ...batch, actor }) }
+    const filter = await resolveFilter(database, schema, batch.filter, 'filter.ids')
+    return { events: await executeAction(database, schema, { ...batch, filter, actor }) }
   },
   pause: async ({ database, schema, actor }, change) => ({ changed: await executePause(database, schema, { ...change, actor }) }),
   auditedEvents: async ({ database, schema }, { auditId, limit }) => {
@@ -103,6 +111,7 @@ async function readOverview({ database, databaseName, schema, actor, mayWrite }:
     aheadMs: state.nowMs - Date.now(),
     destinations: state.destinations,
     pauses: state.pauses,
+    paces: state.paces,
     checks: problem === null ? checks : [{ name: 'schema', ok: false, text: problem, heals: false }, ...checks],
     traffic: state.traffic,
   }

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { parseUuid } from '../operations/input/uuid.js'
+import { isEventId, parseUuid } from '../operations/input/uuid.js'
 import { statusNames } from '../store/shared/engine-port.js'
 import type { CallName, Calls } from './contract.js'
 
@@ -8,12 +8,13 @@ const uuid = z
   .trim()
   .toLowerCase()
   .refine((typed) => parseUuid(typed) !== null, 'must be a UUID')
+const eventId = z.string().trim().refine(isEventId, 'must be a UUID, or on MySQL up to 36 characters')
 const text = z.string().min(1).max(1000)
 const reason = z.string().trim().min(1).max(500)
 const epochMs = z.int().min(0)
 
 const eventParts = {
-  ids: z.array(uuid).min(1).max(1000).optional(),
+  ids: z.array(eventId).min(1).max(1000).optional(),
   aggregateId: text.optional(),
   orderingKey: text.optional(),
   eventType: text.optional(),
@@ -36,8 +37,9 @@ export const requestSchemas: { readonly [Name in CallName]: z.ZodType<Calls[Name
   now: z.strictObject({}),
   events: z.strictObject({ filter: eventFilter, order: z.enum(['newest', 'oldest']), limit: z.int().min(1).max(500) }),
   groups: z.strictObject({ filter: eventFilter }),
-  event: z.strictObject({ id: uuid }),
-  payload: z.strictObject({ id: uuid, maxBytes: z.int().min(1).optional() }),
+  event: z.strictObject({ id: eventId }),
+  findEvent: z.strictObject({ text }),
+  payload: z.strictObject({ id: eventId, maxBytes: z.int().min(1).optional() }),
   preview: z.strictObject(intent),
   act: z.strictObject({
     ...intent,

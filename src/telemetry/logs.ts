@@ -61,7 +61,7 @@ export const logCatalogue: Readonly<Record<LogMessage, LogDefinition>> = {
   'event-failed': {
     level: 'ERROR',
     text: 'Event failed',
-    meaning: 'The event is not retried until an operator redrives it. `errorCode` and `error` give the cause',
+    meaning: 'The event stays failed until an operator retries it. `errorCode` and `error` give the cause',
   },
   'destination-fault': {
     level: 'WARN',

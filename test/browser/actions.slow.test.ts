@@ -39,7 +39,7 @@ test('whoever discards many types how many they are', async () => {
 
 test('from the card to the truth by keyboard alone: what was redriven failed again, and is delivered when its cause is gone', async () => {
   await open('#/key?destination=mail&key=customer-7')
-  const redrive = page.getByRole('button', { name: 'Redrive…' })
+  const redrive = page.getByRole('button', { name: 'Retry…' })
   const act = async (reason: string) => {
     await redrive.focus()
     await page.keyboard.press('Enter')
@@ -48,13 +48,13 @@ test('from the card to the truth by keyboard alone: what was redriven failed aga
     await page.keyboard.press('Enter')
   }
   await act('another try')
-  await page.getByText('1 redriven: 1 failed again').waitFor()
+  await page.getByText('1 queued for retry: 1 failed again').waitFor()
   await page.keyboard.press('Enter')
   await page.getByRole('dialog').waitFor({ state: 'detached' })
 
   incident.heal()
   await act('the queue takes it now')
-  await page.getByText('1 redriven: 1 delivered').waitFor()
+  await page.getByText('1 queued for retry: 1 delivered').waitFor()
   await page.keyboard.press('Escape')
   await page.getByRole('dialog').waitFor({ state: 'detached' })
   // and those behind it went out, too

@@ -205,9 +205,9 @@ describe('who can use it', () => {
       try {
         const page = await open('')
         await page.goto(`${server.address}#/events?status=failed`)
-        await page.getByRole('button', { name: 'Redrive' }).click()
+        await page.getByRole('button', { name: 'Retry' }).click()
         const drawer = page.getByRole('dialog')
-        await drawer.getByText('outbox redrive --status failed --reason "..."').waitFor()
+        await drawer.getByText('outbox retry --status failed --reason "..."').waitFor()
         expect(await drawer.getByRole('button').allInnerTexts()).toEqual(['Close', 'Copy'])
         expect(await page.evaluate("fetch('api/pause', { method: 'POST', body: '{}' }).then(({ status }) => status)")).toBe(403)
       } finally {

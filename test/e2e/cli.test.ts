@@ -18,6 +18,7 @@ describe('status', () => {
     await query("UPDATE outbox.queue SET due_at = now() - interval '12 minutes'")
     await settle('queue', await claim('queue', { maxRows: 1 }), failed)
     await write('OrderPaid', null, 3)
+    await query("UPDATE outbox.events SET created_at = now() - interval '1 minute'")
     const { code, out } = await run('status')
     expect(code).toBe(0)
     const lines = out.split('\n').map((line) => line.replace(/ {2,}/g, '  '))
@@ -27,13 +28,13 @@ describe('status', () => {
     expect(lines.slice(4, 7)).toEqual([
       'DESTINATION  DUE  OLDEST  WRITTEN/MIN  DELIVERED/MIN  TIME TO DRAIN  RETRYING  SCHEDULED  FAILED  BLOCKED KEYS  ACKNOWLEDGED  STATE',
       'bus  0  -  0  0  -  0  0  0  0  0  up',
-      'queue  5  12 minutes  0.6  0  grows  0  0  1  0  0  up',
+      'queue  5  12 minutes  0  0  ?  0  0  1  0  0  up',
     ])
     expect(lines.slice(8)).toEqual([
-      'overdue  problem: late at "queue": 5 events wait, the oldest for 12 minutes; 0 a minute are delivered and 0.6 written. ' +
-        'It recovers automatically; each pending event says what it waits for; to list them: outbox list --destination queue --status pending',
+      'overdue  problem: late at "queue": 5 events wait, the oldest for 12 minutes; 0 a minute are delivered and 0 written. ' +
+        'Action required: look at what the pending events wait for; to list them: outbox list --destination queue --status pending',
       expect.stringMatching(
-        /^failed {2}problem: X at "queue": event \S+ failed .* ago\. The last error: x\. Action required: .*to retry: outbox redrive --id /,
+        /^failed {2}problem: X at "queue": event \S+ failed .* ago\. The last error: x\. Action required: .*to retry: outbox retry --id /,
       ),
       '',
     ])
@@ -150,7 +151,7 @@ describe('list', () => {
     const lines = out.trimEnd().split('\n')
     expect(lines[0]).toMatch(/^ID +TYPE +AGGREGATE +KEY +DESTINATION +STATUS +SINCE +ATTEMPTS +WAITS FOR, LAST ERROR$/)
     expect(lines.find((line) => line.startsWith(first!))).toMatch(
-      / queue +failed +(less than a|\d+) seconds? ago +1 {2}a person: redrive, reroute or discard it; TooLarge: first\\nsecond$/,
+      / queue +failed +(less than a|\d+) seconds? ago +1 {2}an operator: retry, reroute or discard it; TooLarge: first\\nsecond$/,
     )
     expect(lines.find((line) => line.startsWith(second!))).toMatch(
       new RegExp(`pending .* failed event ${first} of its ordering key$`),
@@ -188,9 +189,44 @@ describe('show', () => {
       'rerouted at "queue" after 1 attempt; last error X: x',
     ])
     expect(out).not.toContain('12345678901234567890')
-    expect((await run('show', id, '--payload')).out.endsWith(`\n\n${payload}\n`)).toBe(true)
+    expect(await run('show', id, '--payload')).toEqual({ code: 0, out: payload, err: expect.stringMatching(/^type +Both/m) as string })
     expect(await json('show', id, '--payload')).toMatchObject({ event: { id }, destinations: [{ destination: 'bus' }], payload })
     expect(await query("SELECT actor FROM outbox.audit WHERE action <> 'reroute'")).toEqual([{ actor: ann }, { actor: ann }])
+  })
+
+  test('has a failure in the history before anybody has acted on it, and calls a retry a retry', async () => {
+    const [id = ''] = await write('OrderPaid')
+    const history = async (): Promise<string[]> =>
+      [...(await run('show', id)).out.matchAll(/^\d{4}-\S+ \S+ +(.*)$/gm)].map(([, entry = '']) => entry)
+    await settle('queue', await claim('queue'), failed)
+    const failure = 'failed at "queue" after 1 attempt; last error X: x'
+    expect(await history()).toEqual(['written', failure])
+
+    await json('retry', '--id', id, '--reason', 'once')
+    await settle('queue', await claim('queue'), again(3_600_000))
+    await json('retry', '--id', id, '--reason', 'twice')
+    expect(await history()).toEqual([
+      'written',
+      failure,
+      `retry by ${ann}: once`,
+      'still undelivered at "queue" after 1 attempt; last error X: x',
+      `retry by ${ann}: twice`,
+    ])
+  })
+
+  test('of an id that PostgreSQL cannot store is a usage error, as in a filter', async () => {
+    for (const command of [
+      ['show'],
+      ['list', '--id'],
+      ['discard', '--dry-run', '--id'],
+      ['discard', '--yes', '--dry-run', '--id'],
+    ]) {
+      expect(await run(...command, '17')).toEqual({
+        code: 2,
+        out: '',
+        err: expect.stringContaining('must be a UUID. Seen: "17"') as string,
+      })
+    }
   })
 
   test('of an id that is not there is exit code 3', async () => {
@@ -212,6 +248,22 @@ describe('migrate', () => {
     await writeFile(file, JSON.stringify(value))
     return ['--config', file]
   }
+
+  test('records the threshold of the backlog alarm, by which status decides whether action is required', async () => {
+    await store.recordPass({ id: 'r', kind: 'relay', totals: {} })
+    await write('OrderPaid')
+    await query("UPDATE outbox.queue SET due_at = now() - interval '12 minutes'")
+    const statusWith = async (alarms: object): Promise<string> => {
+      await json(
+        'migrate',
+        ...owner,
+        ...(await config({ destinations: { queue: bus }, routes: [{ eventType: '*', to: 'queue' }], alarms })),
+      )
+      return (await run('status')).out
+    }
+    expect(await statusWith({ backlogAgeSeconds: 3600 })).toContain('It recovers automatically')
+    expect(await statusWith({})).toContain('Action required')
+  })
 
   test('creates an outbox in another schema, and then has nothing to do', async () => {
     const billing = ['migrate', '--schema', 'billing', ...owner]

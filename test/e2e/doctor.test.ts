@@ -46,7 +46,7 @@ test('status names a refusal at once, before the destination is paused', async (
 })
 
 describe('of deliveries it names', () => {
-  test('what is overdue, and that it heals as long as relays are at work', async () => {
+  test('what is overdue, and that it requires action although relays are at work', async () => {
     await healthy()
     await write('OrderPaid', null, 2)
     await late('12 minutes')
@@ -55,8 +55,8 @@ describe('of deliveries it names', () => {
       name: 'overdue',
       ok: false,
       text: 'late at "queue": 2 events wait, the oldest for 12 minutes; 0 a minute are delivered and 0 written',
-      heals: true,
-      help: 'each pending event says what it waits for; to list them: outbox list --destination queue --status pending',
+      heals: false,
+      help: 'look at what the pending events wait for; to list them: outbox list --destination queue --status pending',
       diagnostic: expect.objectContaining({ cause: 'backlog-late' }) as unknown,
       events: 2,
       sinceMs: expect.any(Number) as number,
@@ -82,9 +82,7 @@ describe('of deliveries it names', () => {
         text: expect.stringMatching(
           /^ServiceUnavailable at "queue"[^:]*: 2 events wait, the oldest for .*\. The last error: says AWS$/,
         ) as string,
-        help: expect.stringMatching(
-          /^the next retry is in \d\d seconds; to retry now: outbox send --destination queue /,
-        ) as string,
+        help: expect.stringMatching(/^the next probe is in \d\d seconds; to retry: outbox retry --destination queue /) as string,
         ...{ events: 2, filter: { destination: 'queue', status: 'pending' }, remedy: 'send' },
       },
     ])
@@ -113,7 +111,8 @@ describe('of deliveries it names', () => {
     await late('12 minutes')
     expect(await problems()).toEqual([
       expect.stringMatching(
-        `^failed: X at "queue": event ${first!.id} failed .* ago, and 1 later event of its ordering key waits behind it. The last error: x$`,
+        `^failed: X at "queue": event ${first!.id} failed .* ago, and 1 later event of its ordering key waits behind it; ` +
+          'the rejected event has the type OrderPaid and the ordering key "k". The last error: x$',
       ),
     ])
   })

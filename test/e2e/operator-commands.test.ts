@@ -42,7 +42,7 @@ test('a pipe gets every byte of a payload, and a terminal its escaped beginning'
   const id = randomUUID()
   const payload = `["\u202E${'é'.repeat(400_000)}"]`
   await query(`INSERT INTO outbox.events (id, event_type, payload) VALUES ($1, 'OrderPlaced', $2)`, [id, payload])
-  expect((await run('show', id, '--payload')).out.endsWith(`\n\n${payload}\n`)).toBe(true)
+  expect((await run('show', id, '--payload')).out === payload).toBe(true)
 
   const terminal = { ...fakeTerminal({ environment }), stdoutIsTerminal: true }
   await runCli(['show', id, '--payload'], terminal)

@@ -15,6 +15,35 @@ const writeFailed = async (type: string, key: string | null = null, count = 1) =
   return written
 }
 
+describe('retry', () => {
+  test('takes failed events and those that wait for their next attempt, but no scheduled ones', async () => {
+    const [failedId] = await writeFailed('OrderPaid')
+    const [rejectedId] = await write('OrderPaid')
+    await settle('queue', await claim('queue'), again(60_000))
+    await write('OrderPaid', null, 1, { inMs: 60_000 })
+
+    const preview = (...flags: string[]) => json('retry', '--destination', 'queue', '--dry-run', ...flags)
+    expect(await preview()).toMatchObject({ action: 'retry', events: 2, destinations: [{ destination: 'queue', events: 2 }] })
+    expect(await preview('--status', 'failed')).toMatchObject({ sample: [failedId] })
+    expect(await preview('--status', 'pending')).toMatchObject({ sample: [rejectedId] })
+    expect(await run('retry', '--all', '--reason', 'r')).toEqual({ code: 0, out: '2 events queued for retry\n', err: '' })
+    expect(ids(await claim('queue')).sort()).toEqual([failedId, rejectedId])
+  })
+
+  test('shares its limit among both, and prints the bound with which a repetition ends', async () => {
+    await writeFailed('OrderPaid', null, 2)
+    await write('OrderPaid')
+    await settle('queue', await claim('queue'), again(60_000))
+    const first = await run('retry', '--all', '--limit', '2', '--reason', 'r')
+    expect(first.out).toBe('2 events queued for retry\n')
+    const [, until = ''] = /repeat the command with --until (\S+)\n$/.exec(first.err) ?? []
+
+    await settle('queue', await claim('queue'), failed)
+    expect((await run('retry', '--all', '--until', until, '--reason', 'r')).out).toBe('1 event queued for retry\n')
+    expect((await run('retry', '--until', until, '--reason', 'r')).code).toBe(3)
+  })
+})
+
 describe('every act', () => {
   test('can be tried first: it says how many and which, and changes nothing', async () => {
     const [first, second] = await writeFailed('OrderPaid', null, 2)
@@ -97,10 +126,32 @@ describe('every act', () => {
     await write('OrderPaid', null, 3)
     await claim('queue', { maxRows: 2 })
     const { code, out, err } = await run('discard', '--all', '--reason', 'r')
-    expect([code, out]).toEqual([0, '1 event discarded\n'])
+    expect([code, out]).toEqual([1, '1 event discarded\n'])
     expect(err).toMatch(
       /^outbox: skipped because they are in flight until 2\S+ [\d:.]+Z at the latest: 2 events\. Try again then\n$/,
     )
+  })
+
+  test('exits with 1 while it has skipped an event in flight, and with 0 at its limit', async () => {
+    await write('OrderPaid', 'k', 3)
+    await write('OrderPaid', null, 2)
+    const inFlight = await claim('queue', { maxRows: 1 })
+    const reroute = (...flags: string[]) => run('reroute', '--destination', 'queue', '--to', 'bus', '--reason', 'r', ...flags)
+    expect(await reroute('--limit', '2')).toMatchObject({ code: 0, out: '2 events rerouted\n' })
+    expect(await reroute()).toEqual({
+      code: 1,
+      out: '',
+      err: expect.stringMatching(/^outbox: skipped because they or earlier events of their keys are in flight .*: 3 events\./) as string,
+    })
+    const acknowledge = () => run('acknowledge', '--destination', 'queue', '--reason', 'r')
+    expect(await acknowledge()).toMatchObject({ code: 1, out: '2 events acknowledged\n' })
+
+    await settle('queue', inFlight, unsent)
+    expect((await acknowledge()).code).toBe(0)
+    const inFlightAgain = await claim('queue', { maxRows: 1 })
+    expect((await acknowledge()).code).toBe(3)
+    await settle('queue', inFlightAgain, unsent)
+    expect([(await reroute()).code, (await reroute()).code]).toEqual([0, 3])
   })
 
   test('says so, too, if a relay takes one at this very moment', async () => {
@@ -123,7 +174,7 @@ describe('every act', () => {
     const result = await run('discard', '--all', '--reason', 'r')
     await query('DROP FUNCTION outbox.end_leases CASCADE')
     expect(await queued()).toMatchObject([{ event_id: ids(inFlight)[0] }])
-    expect(result).toEqual({ code: 0, out: '2 events discarded\n', err: 'outbox: there may be more: repeat the command\n' })
+    expect(result).toEqual({ code: 1, out: '2 events discarded\n', err: 'outbox: there may be more: repeat the command\n' })
   })
 
   test('is told although what comes after it fails', async () => {
@@ -273,7 +324,7 @@ describe('replay', () => {
     await write('OrderPaid', null, 3)
     await deliver('queue')
     const first = await run('replay', '--all', '--again', '--limit', '2', '--reason', 'r')
-    const [, replayId] = /repeat the command with --replay-id (\S+)\n$/.exec(first.err) ?? []
+    const [, replayId] = /repeat the command with --until \S+Z --replay-id (\S+)\n$/.exec(first.err) ?? []
     const replayed = await claim('queue')
     expect(replayed).toMatchObject([
       { again: true, replayId },

@@ -355,6 +355,8 @@ CREATE TABLE meta (
   installation varchar(255),
   -- Whether the roles that all outboxes share have privileges on this one. The outbox's own roles always do.
   shared_roles boolean NOT NULL DEFAULT 1,
+  -- The threshold of the backlog age alarm, for `outbox status`. Null stands for the default.
+  backlog_age_seconds int,
   -- The database that the first migration was connected to.
   service_database varchar(64),
   -- Whether a migration or relay that names another database is refused, and not only warned.
@@ -446,7 +448,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --     p_request char(36)) RETURNS int
 --   Source: released/act.sql. Only earlier releases call it. Granted to outbox_operator.
 --
--- act_ac2dc43c(p_action varchar(20), p_events longtext, p_target varchar(255), p_filter longtext, p_actor varchar(255),
+-- act_48ce0161(p_action varchar(20), p_events longtext, p_target varchar(255), p_filter longtext, p_actor varchar(255),
 --     p_reason longtext, p_request char(36)) RETURNS int
 --   Source: functions/act.sql. Granted to outbox_operator.
 --
@@ -456,7 +458,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- check_key_idle(p_generation varchar(64), p_id char(36), p_key varchar(255), OUT p_idle tinyint(1))
 --   Source: functions/check_key_idle.sql.
 --
--- choose_again_110e91c2(p_action varchar(20), p_filter json, p_chosen json, OUT p_events json)
+-- choose_again_bc5467ea(p_action varchar(20), p_filter json, p_chosen json, OUT p_events json)
 --   Source: functions/choose_again.sql.
 --
 -- choose_heads_6ac4bcca(p_destination varchar(255), p_priority int, p_count int, p_window int, p_in_flight json, INOUT p_chosen
@@ -470,7 +472,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --     int) RETURNS json
 --   Source: released/claim.sql. Only earlier releases call it. Granted to outbox_relay.
 --
--- claim_cd8115d0(p_token char(36), p_relay varchar(255), p_destinations longtext, p_max_crashes int, p_max_rows int,
+-- claim_c30745d6(p_token char(36), p_relay varchar(255), p_destinations longtext, p_max_crashes int, p_max_rows int,
 --     p_max_bytes int, p_lease_ms int) RETURNS json
 --   Source: functions/claim.sql. Granted to outbox_relay.
 --
@@ -615,7 +617,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- reroute()
 --   Source: released/reroute.sql. Only earlier releases call it.
 --
--- reroute_d82c98d3()
+-- reroute_f2075a9d()
 --   Source: functions/reroute.sql.
 --
 -- reroute_horizon(p_destination varchar(255), OUT p_horizon bigint)
@@ -673,6 +675,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: released/wait.sql. Only earlier releases call it. Granted to outbox_relay.
 --
 -- waits_for(p_seq bigint, p_destination varchar(255)) RETURNS varchar(1000)
+--   Source: released/waits_for.sql. Only earlier releases call it. Granted to outbox_operator.
+--
+-- waits_for_ddb1df32(p_seq bigint, p_destination varchar(255)) RETURNS varchar(1000)
 --   Source: functions/waits_for.sql. Granted to outbox_operator.
 --
 -- wait_12a00969(p_destinations longtext, p_wait_ms int)

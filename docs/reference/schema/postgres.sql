@@ -327,6 +327,8 @@ CREATE TABLE meta (
   installation text,
   -- Whether the roles that all outboxes share have privileges on this one. The outbox's own roles always do.
   shared_roles boolean NOT NULL DEFAULT true,
+  -- The threshold of the backlog age alarm, for `outbox status`. Null stands for the default.
+  backlog_age_seconds integer,
   PRIMARY KEY (one)
 );
 

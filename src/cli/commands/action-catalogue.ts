@@ -1,4 +1,4 @@
-import { eventActions } from '../../operations/actions/catalogue.js'
+import { eventActions, retryAction } from '../../operations/actions/catalogue.js'
 import type { ActionCommand } from './action.js'
 
 const id = '0197f3a2-7c1e-7d33-9a3b-6f0c8a1b2c3d'
@@ -6,20 +6,24 @@ const id = '0197f3a2-7c1e-7d33-9a3b-6f0c8a1b2c3d'
 /** Lists the commands that change events, with the examples for their help. */
 export const actionCommands: readonly ActionCommand[] = [
   {
+    action: 'retry',
+    ...retryAction,
+    examples: [
+      ['outbox retry --error Webhook400 --dry-run', 'count the matching events'],
+      ['outbox retry --destination queue --status failed --reason "its policy is corrected"', 'only the failed events'],
+      ['outbox retry --destination queue --status pending --reason "it is back"', 'do not wait after an outage'],
+    ],
+  },
+  {
     action: 'send',
     ...eventActions.send,
-    examples: [
-      ['outbox send --destination queue --status pending --reason "it is back"', 'retry at once after an outage'],
-      [`outbox send --id ${id} --reason "the customer waits"`, 'send a scheduled event early'],
-    ],
+    examples: [[`outbox send --id ${id} --reason "the customer waits"`, 'send a scheduled event early']],
   },
   {
     action: 'redrive',
     ...eventActions.redrive,
-    examples: [
-      ['outbox redrive --error TooLarge --dry-run', 'count the matching events'],
-      ['outbox redrive --destination queue --reason "its policy is corrected"', 'retry all failed events of a destination'],
-    ],
+    isHidden: true,
+    examples: [['outbox redrive --destination queue --reason "its policy is corrected"', 'retry the failed events']],
   },
   {
     action: 'reroute',

@@ -1,7 +1,9 @@
 import { Command, Option } from 'commander'
 import { ConfigurationError } from '../../core/model/errors.js'
 import type { ActionDescription } from '../../operations/actions/catalogue.js'
+import { runRetry } from '../../operations/actions/retry.js'
 import { type ActionReport, runAction } from '../../operations/actions/run-action.js'
+import { resolveFilter } from '../../operations/input/event-ids.js'
 import type { QueuedEvents } from '../../store/queue/actions.js'
 import type { OperatorAction, ActionFilter } from '../../store/shared/engine-port.js'
 import { readActor } from './actor.js'
@@ -17,7 +19,7 @@ import {
   readFilter,
   type FilterOptions,
 } from '../options/filter.js'
-import { eventId, integerBetween, readReason, reasonOption } from '../options/option.js'
+import { integerBetween, readReason, reasonOption, uuid } from '../options/option.js'
 import { withProgress } from '../output/progress.js'
 import { writeJson } from '../output/terminal.js'
 import { formatAge, countOf, formatTimestamp } from '../output/text.js'
@@ -35,21 +37,24 @@ interface ActionOptions extends ConnectionOptions, FilterOptions {
 
 /** Describes the command for one operator action. */
 export interface ActionCommand extends ActionDescription {
-  readonly action: OperatorAction['action']
+  readonly action: OperatorAction['action'] | 'retry'
+  /** A hidden command works, but `outbox --help` does not list it. */
+  readonly isHidden?: true
   readonly examples: readonly (readonly [command: string, meaning: string])[]
 }
 
-/** Creates `outbox send`, `redrive`, `reroute`, `release`, `discard`, `acknowledge` or `replay`. */
+/** Creates `outbox retry`, `send`, `redrive`, `reroute`, `release`, `discard`, `acknowledge` or `replay`. */
 export function actionCommand(definition: ActionCommand, { terminal, finish }: CommandContext): Command {
   const { action, among, done } = definition
   const command = addFilterOptions(new Command(action).description(definition.description), definition.statuses)
-  command.addOption(new Option('--all', `every ${among} event`).conflicts([...filterFlags]))
+  // A repeated command may add --until, so that does not conflict.
+  command.addOption(new Option('--all', `every ${among} event`).conflicts(filterFlags.filter((flag) => flag !== 'until')))
   if (action === 'reroute') command.requiredOption('--to <name>', 'the destination to move the events to')
   if (action === 'replay') {
     command
       .option('--to <name>', 'send all matching events to this destination (default: their original destinations)')
       .option('--again', 'mark the messages so that consumers with an inbox process them again')
-      .addOption(new Option('--replay-id <id>', 'continue an earlier replay (default: start a new one)').argParser(eventId))
+      .addOption(new Option('--replay-id <id>', 'continue an earlier replay (default: start a new one)').argParser(uuid))
   }
   command
     .option('--dry-run', 'print the number of matching events, their destinations and the first ten ids; change nothing')
@@ -70,12 +75,15 @@ export function actionCommand(definition: ActionCommand, { terminal, finish }: C
         withDatabase(connection, async (database) => {
           const execution =
             reason === null ? null : { reason, actor: await readActor(connection, database), maxRows: options.limit }
-          return runAction(database, connection.schema, { action, filter }, execution)
+          const resolved = await resolveFilter(database, connection.schema, filter, '--id')
+          return action === 'retry'
+            ? runRetry(database, connection.schema, resolved, execution)
+            : runAction(database, connection.schema, { action, filter: resolved }, execution)
         }),
       )
       const { events, sample = [] } = report.result
       const dryRun = options.dryRun === true
-      const more = dryRun ? events > options.limit : events === options.limit || report.hasLeftovers
+      const more = dryRun ? events > options.limit : events === options.limit || report.hasLeftovers || report.isUnfinished
       if (options.json === true) writeJson(terminal, { action, dryRun, filter, more, ...report.result, ...report.queues })
       else if (events > 0)
         terminal.out(
@@ -89,7 +97,8 @@ export function actionCommand(definition: ActionCommand, { terminal, finish }: C
       // The JSON has the same facts as the hints.
       const messages = options.json === true ? [] : hints(definition, filter, report, { more, dryRun, limit: options.limit })
       for (const hint of messages) terminal.err(`outbox: ${hint}\n`)
-      if (events === 0) finish(exitCode.nothing)
+      if (report.isUnfinished) finish(exitCode.failed)
+      else if (events === 0) finish(exitCode.nothing)
     })
 }
 
@@ -97,35 +106,51 @@ export function actionCommand(definition: ActionCommand, { terminal, finish }: C
 function hints(
   { action, among, except }: ActionCommand,
   filter: ActionFilter,
-  { result, queues }: ActionReport,
+  { result, queues, isUnfinished, hasLeftovers }: ActionReport,
   { more, dryRun, limit }: { readonly more: boolean; readonly dryRun: boolean; readonly limit: number },
 ): string[] {
   const { nowMs, queued, held, heldUntilMs } = queues
   const waits = queued.length === 0 ? 'all queues are empty' : `in the queues: ${describeQueues(queued, nowMs)}`
   const others = except === undefined ? '' : ` (${action} skips ${except})`
-  const continuation = action === 'replay' ? ` with --replay-id ${filter.replayId ?? result.request ?? ''}` : ''
+  const isOnlyHeld = isUnfinished && held > 0 && !hasLeftovers
+  const skipped = action === 'reroute' ? 'they or earlier events of their keys are' : 'they are'
   if (result.events === 0 && filter.replayId !== undefined)
     return [`replay ${filter.replayId} is complete: nothing is left of it`]
   return [
-    result.events === 0 ? `no ${describeFilter(filter, among)} to ${action}; ${waits}${others}` : '',
+    result.events === 0 && !isUnfinished ? `no ${describeFilter(filter, among)} to ${action}; ${waits}${others}` : '',
     action === 'replay' && filter.to !== undefined && filter.destination === undefined && result.events > 0
       ? `these were delivered at any destination; --destination chooses those of one`
       : '',
     heldUntilMs === null
       ? ''
-      : `skipped because they are in flight until ${formatTimestamp(heldUntilMs)} at the latest: ${countOf(held, 'event')}. Try again then`,
+      : `skipped because ${skipped} in flight until ${formatTimestamp(heldUntilMs)} at the latest: ${countOf(held, 'event')}. Try again then`,
     result.overtaking !== undefined && result.events > 0
       ? `${countOf(result.overtaking, 'later event')} would overtake ${result.events === 1 ? 'it' : 'them'}`
       : '',
     action === 'release' && result.events > 0 && !dryRun
-      ? 'the ordering keys are unblocked; the failed events stay until you redrive, reroute, discard or acknowledge them'
+      ? 'the ordering keys are unblocked; the failed events stay until you retry, reroute, discard or acknowledge them'
       : '',
     action === 'replay' && result.events > 0 && filter.to === undefined && filter.again !== true
       ? 'consumers that use the inbox have handled these and ignore them; with --again they take effect once more'
       : '',
     more && dryRun ? `one command takes ${limit} of them (--limit), the oldest first` : '',
-    more && !dryRun ? `there may be more: repeat the command${continuation}` : '',
+    more && !dryRun && !isOnlyHeld ? `there may be more: repeat the command${continuation(action, filter, result, nowMs)}` : '',
   ].filter((hint) => hint !== '')
+}
+
+/** Names the flags with which a repeated command comes to an end, although relays keep delivering and rejecting events. */
+function continuation(
+  action: ActionCommand['action'],
+  filter: ActionFilter,
+  result: ActionReport['result'],
+  nowMs: number,
+): string {
+  const needsBound = filter.untilMs === undefined && (action === 'replay' || action === 'retry' || action === 'redrive')
+  const flags = [
+    ...(needsBound ? [`--until ${new Date(nowMs + 1).toISOString()}`] : []),
+    ...(action === 'replay' ? [`--replay-id ${filter.replayId ?? result.request ?? ''}`] : []),
+  ]
+  return flags.length === 0 ? '' : ` with ${flags.join(' ')}`
 }
 
 function readActionFilter(action: string, options: ActionOptions): ActionFilter {

@@ -21,7 +21,7 @@ export function consoleCommand({ terminal }: CommandContext): Command {
     .addOption(
       new Option('--open <page>', 'page to open, as given by "Copy command"').argParser(page).default('', 'the overview'),
     )
-    .option('--write', 'allow actions such as redrive and discard (default: read-only)')
+    .option('--write', 'allow actions such as retry and discard (default: read-only)')
     .addOption(
       new Option('--port <number>', 'port to listen on; 0 picks a free one').argParser(integerBetween(0, 65_535)).default(0),
     )

@@ -1,6 +1,7 @@
 import { Command, Option } from 'commander'
 import { statusLabel } from '../../core/model/debezium.js'
 import { requireKnown } from '../../operations/actions/destination-name.js'
+import { resolveFilter } from '../../operations/input/event-ids.js'
 import { databaseNowMs } from '../../store/queries/doctor.js'
 import { listEvents } from '../../store/queries/list-events.js'
 import { type EventStatus } from '../../store/queries/status.js'
@@ -47,8 +48,9 @@ export function listCommand({ terminal }: CommandContext): Command {
       const order = options.oldest === true ? 'oldest' : 'newest'
       const { nowMs, found } = await withProgress(terminal, 'reading events', () =>
         withDatabase(connection, async (database) => {
+          const resolved = await resolveFilter(database, connection.schema, filter, '--id')
           // One extra row shows whether there are more.
-          const events = await listEvents(database, connection.schema, { ...filter, order, limit: options.limit + 1 })
+          const events = await listEvents(database, connection.schema, { ...resolved, order, limit: options.limit + 1 })
           if (events.length === 0) await requireKnown(database, connection.schema, filter.destination)
           return { found: events, nowMs: await databaseNowMs(database) }
         }),

@@ -1,10 +1,13 @@
 import { randomUUID } from 'node:crypto'
 import { Argument, Command } from 'commander'
 import { handedToDebezium, statusLabel } from '../../core/model/debezium.js'
-import { printableJson } from '../../operations/format/escape.js'
+import { displayName } from '../../operations/actions/catalogue.js'
+import { printable, printableJson } from '../../operations/format/escape.js'
+import { resolveEventId } from '../../operations/input/event-ids.js'
 import { databaseNowMs } from '../../store/queries/doctor.js'
 import { readEventDetails, type EventDetails, type Step } from '../../store/queries/event-history.js'
 import { openPayload, streamPayload } from '../../store/queries/read-payload.js'
+import type { EventStatus } from '../../store/queries/status.js'
 import { readActor } from './actor.js'
 import { examples, jsonFlag, type CommandContext } from './command.js'
 import { addConnectionOptions, readConnection, type ConnectionOptions } from '../options/connection.js'
@@ -28,53 +31,74 @@ export function showCommand({ terminal, finish }: CommandContext): Command {
   const command = new Command('show')
     .description('Show the history of one event: deliveries, failures and operator actions.')
     .addArgument(new Argument('<id>', "the event's id").argParser(eventId))
-    .option('--payload', 'print the payload too (a terminal gets the first 256 KiB); the access is recorded in the audit log')
+    .option(
+      '--payload',
+      'print the payload: to a file or pipe alone, to a terminal its first 256 KiB; the audit log records the access',
+    )
     .option(...jsonFlag)
   return addConnectionOptions(command, 60)
     .addHelpText(
       'after',
       examples([
         ['outbox show 0197f3a2-7c1e-7d33-9a3b-6f0c8a1b2c3d', 'everything but the payload'],
-        ['outbox show 0197f3a2-7c1e-7d33-9a3b-6f0c8a1b2c3d --payload', 'include the payload'],
+        ['outbox show 0197f3a2-7c1e-7d33-9a3b-6f0c8a1b2c3d --payload > event.json', 'save the payload'],
       ]),
     )
-    .action(async (id: string, options: ShowOptions) => {
+    .action(async (typedId: string, options: ShowOptions) => {
       const connection = readConnection(options, terminal)
       const { schema } = connection
+      const reportMissing = (): void => {
+        terminal.err(`outbox: there is no event ${printable(typedId)} in schema "${schema}"; one past its retention is deleted\n`)
+        finish(exitCode.nothing)
+      }
       await withDatabase(connection, async (database) => {
         const { details, nowMs } = await withProgress(terminal, 'reading the event', async () => ({
-          details: await readEventDetails(database, schema, id),
+          details: await readEventDetails(database, schema, await resolveEventId(database, schema, typedId, 'the id')),
           nowMs: await databaseNowMs(database),
         }))
         if (details === null) {
-          terminal.err(`outbox: there is no event ${id} in schema "${schema}"; one past its retention is deleted\n`)
-          finish(exitCode.nothing)
+          reportMissing()
           return
         }
+        const { id, payloadBytes } = details.event
         const reading = options.payload && { id, actor: await readActor(connection, database), request: randomUUID() }
         if (options.json === true) {
           const payload =
             reading && (await withProgress(terminal, 'reading the payload', () => openPayload(database, schema, reading)))
-          writeJson(terminal, { nowMs, ...details, payload })
+          if (payload === null) reportMissing()
+          else writeJson(terminal, { nowMs, ...details, payload })
           return
         }
-        terminal.out(`${detailLines(details, nowMs).join('\n')}\n`)
+        // A file or pipe that gets the payload gets nothing else.
+        const printDetails = reading === undefined || terminal.stdoutIsTerminal === true ? terminal.out : terminal.err
+        printDetails(`${detailLines(details, nowMs).join('\n')}\n`)
         if (reading === undefined) return
-        await printPayload(terminal, details.event.payloadBytes, (maxBytes) =>
-          streamPayload(database, schema, { ...reading, maxBytes }),
-        )
+        const read = (maxBytes: number): AsyncIterable<string> => streamPayload(database, schema, { ...reading, maxBytes })
+        if (!(await printPayload(terminal, payloadBytes, read))) reportMissing()
       })
     })
 }
 
-/** Prints each part as it arrives. A file or pipe gets every byte; a terminal gets the beginning, with hidden characters escaped. */
-async function printPayload(terminal: Terminal, bytes: number, read: (maxBytes: number) => AsyncIterable<string>): Promise<void> {
+/**
+ * Prints each part as it arrives. A file or pipe gets every byte; a terminal gets the beginning, with hidden characters escaped.
+ * Returns false if the event has just been deleted.
+ */
+async function printPayload(
+  terminal: Terminal,
+  bytes: number,
+  read: (maxBytes: number) => AsyncIterable<string>,
+): Promise<boolean> {
   const isTerminal = terminal.stdoutIsTerminal === true
   const maxBytes = isTerminal ? maxTerminalBytes : Infinity
-  terminal.out('\n')
-  for await (const part of read(maxBytes)) terminal.out(isTerminal ? printableJson(part) : part)
-  terminal.out('\n')
+  let isFound = false
+  if (isTerminal) terminal.out('\n')
+  for await (const part of read(maxBytes)) {
+    isFound = true
+    terminal.out(isTerminal ? printableJson(part) : part)
+  }
+  if (isTerminal) terminal.out('\n')
   if (bytes > maxBytes) terminal.err(`outbox: showing ${maxBytes} of ${bytes} bytes; redirect the output to a file to get all\n`)
+  return isFound
 }
 
 function detailLines({ event, destinations, history }: EventDetails, nowMs: number): string[] {
@@ -96,7 +120,12 @@ function detailLines({ event, destinations, history }: EventDetails, nowMs: numb
       behind === 0 ? '' : `; ${countOf(behind, 'later event')} of its ordering key ${behind === 1 ? 'waits' : 'wait'} for it`
     return [destination || '(no route)', `${status}${since}, ${countOf(attempts, 'attempt')}${waits}${others}${error}`] as const
   })
-  const steps = history.map((step) => [formatTimestamp(step.atMs), describeHistoryEntry(step)] as const)
+  const steps = [
+    ...history.map((step) => ({ atMs: step.atMs, text: describeHistoryEntry(step) })),
+    ...destinations.flatMap(lastAttempt),
+  ]
+    .sort((a, b) => a.atMs - b.atMs)
+    .map(({ atMs, text }) => [formatTimestamp(atMs), text] as const)
   const lost = 'in no queue: it was written while the trigger was off; outbox doctor --repair'
   return [
     ...fieldLines(fields.flatMap(([name, value]) => (value === null ? [] : [[name, value] as const]))),
@@ -105,6 +134,16 @@ function detailLines({ event, destinations, history }: EventDetails, nowMs: numb
     '',
     ...fieldLines([[formatTimestamp(event.createdAtMs), 'written'], ...steps]),
   ]
+}
+
+/** Returns the history entry for the last attempt of a queued event. It has no receipt until the event leaves its queue. */
+function lastAttempt(place: EventStatus): readonly { readonly atMs: number; readonly text: string }[] {
+  const { destination, status, sinceMs, triedAtMs, attempts, lastErrorCode, lastError } = place
+  const atMs = status === 'failed' ? sinceMs : triedAtMs
+  if (atMs === null) return []
+  const error = lastErrorCode === null ? '' : `; last error ${lastErrorCode}: ${lastError ?? ''}`
+  const outcome = status === 'failed' ? 'failed' : 'still undelivered'
+  return [{ atMs, text: `${outcome} ${describeDestination(destination)} after ${countOf(attempts, 'attempt')}${error}` }]
 }
 
 /** Formats a history entry, such as `delivered at "queue" after 2 attempts, message id 7f3a`. */
@@ -119,9 +158,11 @@ function describeHistoryEntry({
   actor,
   reason,
   to,
+  selectedStatus,
 }: Step): string {
   const replay = replayId === null ? '' : ` (replay ${replayId})`
-  if (actor !== null) return `${what}${to === null ? '' : ` to "${to}"`} by ${actor}: ${reason ?? ''}${replay}`
+  if (actor !== null)
+    return `${displayName(what, selectedStatus)}${to === null ? '' : ` to "${to}"`} by ${actor}: ${reason ?? ''}${replay}`
   const message = brokerMessageId === null || brokerMessageId === handedToDebezium ? '' : `, message id ${brokerMessageId}`
   const lastError = errorCode === null ? '' : `; last error ${errorCode}: ${error ?? ''}`
   const outcome = statusLabel(what, brokerMessageId)

@@ -7,7 +7,6 @@ import { throughputOf } from '../../operations/diagnostics/throughput.js'
 import { checkDeliveries, checkLine } from '../../operations/format/checks.js'
 import { printable } from '../../operations/format/escape.js'
 import { timeLeft } from '../../operations/format/text.js'
-import type { Cause } from '../../store/queries/causes.js'
 import { readMeta } from '../../store/queries/meta.js'
 import { examples, jsonFlag, type CommandContext } from './command.js'
 import { addConnectionOptions, readConnection, type ConnectionOptions } from '../options/connection.js'
@@ -66,12 +65,13 @@ export function statusCommand({ terminal, finish }: CommandContext): Command {
     })
 }
 
-function destinationLines({ destinations, traffic, causes }: DeliveryState): string[] {
+function destinationLines(state: DeliveryState): string[] {
+  const { destinations, traffic } = state
   const count = (title: string, value: (row: Backlog) => number | undefined) =>
     ({ title, align: 'right', value: (row: Backlog) => String(value(row) ?? '-') }) as const
-  const throughputAt = ({ destination, due }: Backlog) => {
-    const rates = traffic.destinations.find((one) => one.destination === destination)
-    return rates && throughputOf(rates, due)
+  const throughputAt = (backlog: Backlog) => {
+    const rates = traffic.destinations.find((one) => one.destination === backlog.destination)
+    return rates && throughputOf(rates, backlog)
   }
   return tableLines<Backlog>(
     [
@@ -86,17 +86,18 @@ function destinationLines({ destinations, traffic, causes }: DeliveryState): str
       count('FAILED', (row) => row.failed),
       count('BLOCKED KEYS', (row) => row.blockedKeys),
       count('ACKNOWLEDGED', (row) => row.acknowledged),
-      { title: 'STATE', value: (row) => stateOf(row, causes) },
+      { title: 'STATE', value: (row) => stateOf(row, state) },
     ],
     destinations,
   )
 }
 
-function stateOf({ destination, configured, target, paused }: Backlog, causes: readonly Cause[]): string {
+function stateOf({ destination, configured, target, paused }: Backlog, { causes, paces }: DeliveryState): string {
   if (destination === '') return ''
   if (!configured) return 'not configured'
   if (paused?.errorCode === pausedByOperator) return 'paused by an operator'
-  if (paused !== null) return `paused: ${paused.errorCode}`
+  const rejectsAll = paces.some((one) => one.destination === destination && one.rejectsAll)
+  if (paused !== null) return `${rejectsAll ? 'rejecting' : 'down'}: ${paused.errorCode}`
   const refusal = causes.find((cause) => cause.destination === destination && !cause.failed && cause.errorCode !== null)
   if (refusal !== undefined) return `retrying: ${refusal.errorCode}`
   return usesDebezium({ configured, target }) ? handedToDebezium : 'up'

@@ -24,6 +24,7 @@ export interface DeploymentFile {
   readonly routing: Routing
   readonly outbox: Outbox
   readonly undecidedBuses: readonly string[]
+  readonly backlogAgeSeconds: number | undefined
 }
 
 /**
@@ -51,7 +52,16 @@ export function deploymentParser(
   return (json) => {
     const upgraded = upgradeConfig(json)
     for (const warning of upgraded.warnings) terminal.err(`outbox: ${warning}\n`)
-    const { destinations, routes = [], cluster, schema, installation, source, takeOverFrom } = parsePartialConfig(upgraded.value)
+    const {
+      destinations,
+      routes = [],
+      cluster,
+      schema,
+      installation,
+      source,
+      takeOverFrom,
+      alarms,
+    } = parsePartialConfig(upgraded.value)
     if (destinations === undefined) throw new ConfigurationError('destinations', 'destinations is missing. It must be an object')
     // On MySQL the outbox is a database of its own, so a URL may leave out the service's.
     const inFile = { 'cluster.database': inUrl?.[1] === '' ? undefined : cluster?.database, schema, installation }
@@ -90,6 +100,7 @@ export function deploymentParser(
       },
       outbox,
       undecidedBuses: undecidedBuses({ destinations }),
+      backlogAgeSeconds: alarms?.backlogAgeSeconds,
     }
   }
 }

@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { ConfigurationError } from '../../core/model/errors.js'
-import { parseUuid } from '../../operations/input/uuid.js'
+import { isEventId, parseUuid } from '../../operations/input/uuid.js'
 import { engines } from '../../store/engine.js'
 
 /** Reads an option that must be an integer from `min` to `max`. */
@@ -26,8 +26,15 @@ export function engineOption(description: string): Option {
   return choiceOption('--engine <name>', description, Object.keys(engines))
 }
 
-/** Reads an option that must be the id of an event. */
+/** Reads an option that must be the id of an event. `resolveEventIds` completes the check, once the engine is known. */
 export function eventId(text: string): string {
+  const id = parseUuid(text) ?? text.trim()
+  if (isEventId(id)) return id
+  throw new InvalidArgumentError('It must be a UUID, e.g. 0197f3a2-7c1e-7d33-9a3b-6f0c8a1b2c3d, or on MySQL up to 36 characters.')
+}
+
+/** Reads an option that must be a UUID. */
+export function uuid(text: string): string {
   const id = parseUuid(text)
   if (id === null) throw new InvalidArgumentError('It must be a UUID, e.g. 0197f3a2-7c1e-7d33-9a3b-6f0c8a1b2c3d.')
   return id

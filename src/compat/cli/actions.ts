@@ -12,6 +12,7 @@ import { countOf } from '../../cli/output/text.js'
 import { ConfigurationError, SqlError } from '../../core/model/errors.js'
 import type { SqlDatabase } from '../../core/ports/index.js'
 import { systemClock } from '../../db/shared/system-clock.js'
+import { resolveFilter } from '../../operations/input/event-ids.js'
 import { databaseNowMs } from '../../store/queries/doctor.js'
 import { applyAction, previewAction } from '../../store/queue/actions.js'
 import type { ActionFilter } from '../../store/shared/engine-port.js'
@@ -82,7 +83,8 @@ async function runAction(action: LegacyAction, options: ActionOptions, { termina
   if (reason !== undefined && action === 'discard') requireYes(options, 'a discarded event is never delivered')
 
   await withDatabase(connection, async (database) => {
-    const run = { action, filter, options, database, schema: connection.schema, terminal }
+    const resolved = await resolveFilter(database, connection.schema, filter, '--id')
+    const run = { action, filter: resolved, options, database, schema: connection.schema, terminal }
     if (reason === undefined) await preview(run)
     else if (!(await runBatches(run, await readActor(connection, database), reason))) finish(exitCode.interrupted)
   })

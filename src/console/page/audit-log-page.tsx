@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import { displayName } from '../../operations/actions/catalogue.js'
 import type { AuditEntry } from '../../store/queries/audit-log.js'
 import { eventAddress, eventsAddress } from './shared/address.js'
 import { Clock, Loading, ErrorBanner } from './shared/components.js'
@@ -58,7 +59,7 @@ function Table({ entries }: { readonly entries: readonly AuditEntry[] }) {
             <td>
               <Clock atMs={entry.atMs} />
             </td>
-            <th scope="row">{capitalized(entry.action)}</th>
+            <th scope="row">{capitalized(displayName(entry.action, entry.filter.status))}</th>
             <td class="number" data-name="Events">
               {entry.events === 0 ? '–' : numberText(entry.events)}
             </td>
@@ -86,7 +87,7 @@ function FilterLink({ entry: { id, events, filter } }: { readonly entry: AuditEn
     errorCode,
     aggregateId,
     orderingKey,
-    ids && (ids.length === 1 ? `event ${ids[0]?.slice(-12)}` : `${ids.length} ids`),
+    ids && (ids.length === 1 ? `event ${ids[0]}` : `${ids.length} ids`),
     fromMs && `since ${utcText(fromMs)}`,
     untilMs && `before ${utcText(untilMs)}`,
     to && `to ${to}`,

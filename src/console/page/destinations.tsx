@@ -1,6 +1,7 @@
 import { handedToDebezium, usesDebezium } from '../../core/model/debezium.js'
 import type { Backlog } from '../../core/model/backlog.js'
 import { throughputOf } from '../../operations/diagnostics/throughput.js'
+import { shortTarget } from '../../operations/format/text.js'
 import type { Overview } from '../contract.js'
 import { eventsAddress } from './shared/address.js'
 import { Sparkline } from './sparkline.js'
@@ -8,7 +9,7 @@ import { useOutbox } from './shared/outbox.js'
 import { numberText, destinationLabel, shortAge } from './shared/format.js'
 
 /** Shows each destination with its state, its backlog and its deliveries in the last hour. */
-export function Destinations({ now: { destinations, pauses, traffic } }: { readonly now: Overview }) {
+export function Destinations({ now: { destinations, pauses, paces, traffic } }: { readonly now: Overview }) {
   const { plan } = useOutbox()
   const shown = destinations
     .filter((one) => one.configured || one.due + one.scheduled + one.failed + one.acknowledged > 0)
@@ -34,6 +35,7 @@ export function Destinations({ now: { destinations, pauses, traffic } }: { reado
             const { destination, target, due, failed, ageSeconds } = one
             const flow = traffic.destinations.find((rates) => rates.destination === destination)
             const isPaused = pauses.some((pause) => pause.destination === destination)
+            const rejectsAll = paces.some((pace) => pace.destination === destination && pace.rejectsAll)
             const label = isPaused ? 'Resume' : 'Pause'
             return (
               <tr key={destination}>
@@ -42,7 +44,7 @@ export function Destinations({ now: { destinations, pauses, traffic } }: { reado
                   {target !== null && shortTarget(target) !== destination && <small title={target}>{shortTarget(target)}</small>}
                 </th>
                 <td data-name="State">
-                  <Condition backlog={one} isPaused={isPaused} />
+                  <Condition backlog={one} isPaused={isPaused} rejectsAll={rejectsAll} />
                 </td>
                 <td class="number" data-name="Waiting">
                   <Amount count={due} address={eventsAddress({ destination, status: 'pending' })} />
@@ -54,7 +56,7 @@ export function Destinations({ now: { destinations, pauses, traffic } }: { reado
                   <Amount count={failed} address={eventsAddress({ destination, status: 'failed' })} />
                 </td>
                 <td class="number" data-name="Delivered a minute">
-                  {numberText(flow === undefined ? 0 : throughputOf(flow, due).delivered)}
+                  {numberText(flow === undefined ? 0 : throughputOf(flow, one).delivered)}
                 </td>
                 <td class="hour">
                   {flow !== undefined && <Sparkline byMinute={flow.deliveredByMinute} name={destinationLabel(destination)} />}
@@ -80,13 +82,16 @@ export function Destinations({ now: { destinations, pauses, traffic } }: { reado
   )
 }
 
-/** Returns the resource name at the end of an ARN or URL. */
-const shortTarget = (target: string) => target.split(/[:/]/).at(-1) ?? target
-
 const Amount = ({ count, address }: { readonly count: number; readonly address: string }) =>
   count === 0 ? <>–</> : <a href={address}>{numberText(count)}</a>
 
-function Condition({ backlog, isPaused }: { readonly backlog: Backlog; readonly isPaused: boolean }) {
+interface ConditionProps {
+  readonly backlog: Backlog
+  readonly isPaused: boolean
+  readonly rejectsAll: boolean
+}
+
+function Condition({ backlog, isPaused, rejectsAll }: ConditionProps) {
   const { destination, configured, paused, retrying, suspected, acknowledged, scheduled } = backlog
   const notes = [
     paused === null && retrying > 0 ? `${numberText(retrying)} retrying` : '',
@@ -100,7 +105,10 @@ function Condition({ backlog, isPaused }: { readonly backlog: Backlog; readonly 
       ? ['pending', 'paused by an operator']
       : paused === null
         ? ['delivered', usesDebezium(backlog) ? handedToDebezium : 'up']
-        : ['failed', `down, next retry ${paused.seconds < 1 ? 'now' : `in ${shortAge(paused.seconds)}`}`]
+        : [
+            'failed',
+            `${rejectsAll ? 'rejecting' : 'down'}, next probe ${paused.seconds < 1 ? 'now' : `in ${shortAge(paused.seconds)}`}`,
+          ]
   return (
     <>
       <span class={`state ${tone}`}>{text}</span>

@@ -29,9 +29,7 @@ export function EventRows({
           <tr key={`${row.id} ${row.destination}`} class={blockers?.has(row.id) === true ? 'blocker' : undefined}>
             <th scope="row">
               <a href={eventAddress(row.id)}>{row.eventType}</a>
-              <small class="id" title={row.id}>
-                {row.id.slice(-12)}
-              </small>
+              <small class="id">{row.id}</small>
               {blockers?.has(row.id) === true && <strong class="mark">blocks the key</strong>}
             </th>
             <td>

@@ -107,7 +107,7 @@ function Refreshed() {
   return (
     <div class={isIdle ? 'refreshed resting' : 'refreshed'}>
       <span title="The page refreshes automatically while it is visible">
-        {isIdle ? `Auto-refresh paused, updated ${age}` : age && `Updated ${age}`}
+        {isIdle ? `Auto-refresh stopped, updated ${age}` : age && `Updated ${age}`}
       </span>
       <button type="button" class="quiet" onClick={refreshAll}>
         Refresh

@@ -1,5 +1,4 @@
 import type { JSX } from 'preact'
-import type { ActionIntent } from '../../operations/actions/catalogue.js'
 import type { Check } from '../../operations/format/checks.js'
 import { describeDiagnostic, type DiagnosticText } from '../../operations/format/diagnostic-text.js'
 import { shortened } from '../../operations/format/text.js'
@@ -46,7 +45,7 @@ export function Problem({ check }: { readonly check: Check }): JSX.Element {
             class={index === 0 && heals !== true ? 'main' : ''}
             onClick={() => plan(intent)}
           >
-            {buttonLabel(intent)}…
+            {titleOf(intent)}…
           </button>
         ))}
         {filter !== undefined &&
@@ -58,8 +57,4 @@ export function Problem({ check }: { readonly check: Check }): JSX.Element {
       </p>
     </article>
   )
-}
-
-function buttonLabel(intent: ActionIntent): string {
-  return intent.action === 'send' || intent.action === 'redrive' ? 'Retry now' : titleOf(intent)
 }

@@ -7,8 +7,9 @@ export async function find(text: string): Promise<string | null> {
   const hasEvents = async (filter: { readonly aggregateId: string } | { readonly orderingKey: string }) =>
     (await call('events', { filter, order: 'newest', limit: 1 })).answer.events.length > 0
   const newest = (await call('events', { filter: {}, order: 'newest', limit: 1 })).answer.events[0]?.aggregateId ?? null
+  const { answer: id } = await call('findEvent', { text })
+  if (id !== null) return eventAddress(id)
   const uuid = parseUuid(text)
-  if (uuid !== null && (await call('event', { id: uuid })).answer !== null) return eventAddress(uuid)
   const filters = [{ aggregateId: text }, { orderingKey: text }]
   // Aggregate ids and ordering keys are often UUIDs too, and services usually write those in lower case.
   if (uuid !== null && uuid !== text) filters.push({ aggregateId: uuid }, { orderingKey: uuid })

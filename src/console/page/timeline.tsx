@@ -1,7 +1,7 @@
 import { handedToDebezium, statusLabel } from '../../core/model/debezium.js'
 import type { EventDetails, Step } from '../../store/queries/event-history.js'
 import type { EventStatus } from '../../store/queries/status.js'
-import { eventActions } from '../../operations/actions/catalogue.js'
+import { displayName, eventActions, retryAction } from '../../operations/actions/catalogue.js'
 import { useNowMs } from './shared/outbox.js'
 import { Clock } from './shared/components.js'
 import { capitalized, numberText, destinationLabel, shortAge } from './shared/format.js'
@@ -52,9 +52,10 @@ const zoneText = `times in ${Intl.DateTimeFormat().resolvedOptions().timeZone}`
 const distance = (atMs: number, beforeMs: number) => (atMs - beforeMs < 1000 ? '' : `${shortAge((atMs - beforeMs) / 1000)} later`)
 
 function past(step: Step): TimelineEntry {
-  const { atMs, what, destination, attempts, brokerMessageId, errorCode, error, actor, reason, to, replayId } = step
+  const { atMs, what, destination, attempts, brokerMessageId, errorCode, error, actor, reason, to, replayId, selectedStatus } =
+    step
   const place = destination === null ? '' : ` at ${destinationLabel(destination)}`
-  const done = actor === null ? what : (Object.entries(eventActions).find(([action]) => action === what)?.[1].done ?? what)
+  const done = actor === null ? what : doneText(displayName(what, selectedStatus))
   return {
     atMs,
     what:
@@ -71,6 +72,10 @@ function past(step: Step): TimelineEntry {
       Replay: replayId,
     }),
   }
+}
+
+function doneText(action: string): string {
+  return Object.entries({ ...eventActions, retry: retryAction }).find(([name]) => name === action)?.[1].done ?? action
 }
 
 /** Returns the entries for a delivery that has not completed. */

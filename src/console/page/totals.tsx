@@ -1,4 +1,4 @@
-import { throughputOf } from '../../operations/diagnostics/throughput.js'
+import { slowestOf, throughputOf } from '../../operations/diagnostics/throughput.js'
 import { timeLeft } from '../../operations/format/text.js'
 import type { Overview } from '../contract.js'
 import { eventsAddress } from './shared/address.js'
@@ -9,22 +9,20 @@ export function Totals({ now: { destinations, traffic } }: { readonly now: Overv
   const total = (values: readonly number[]) => values.reduce((sum, value) => sum + value, 0)
   const due = total(destinations.map((one) => one.due))
   const oldest = Math.max(0, ...destinations.map((one) => one.ageSeconds))
-  const rates = traffic.destinations
-  const pace = throughputOf(
-    {
-      destination: '',
-      writtenPerMinute: total(rates.map((one) => one.writtenPerMinute)),
-      deliveredPerMinute: total(rates.map((one) => one.deliveredPerMinute)),
-      deliveredByMinute: [total(rates.map((one) => one.deliveredByMinute.at(-1) ?? 0))],
-    },
-    due,
-  )
+  const rates = traffic.destinations.map((flow) => {
+    const backlog = destinations.find(({ destination }) => destination === flow.destination)
+    const throughput = throughputOf(flow, backlog ?? { due: 0, ageSeconds: 0 })
+    // The deliveries before an outage or a pause predict nothing.
+    return backlog?.paused && throughput.secondsLeft !== 0 ? { ...throughput, secondsLeft: null } : throughput
+  })
+  const period = 'Over the last five minutes, or the last ten seconds at a destination with a backlog'
+  const timeToDrain = timeLeft(slowestOf(rates)).replace('-', '–')
   const numbers = [
     ['Waiting', numberText(due), 'Events that are due, neither failed nor acknowledged'],
     ['Oldest', due === 0 ? '–' : shortAge(oldest), 'How long the oldest of them has been due'],
-    ['Written a minute', numberText(pace.written), 'Over the last five minutes, each destination of an event counted'],
-    ['Delivered a minute', numberText(pace.delivered), 'Over the last five minutes, or the last one if that was more'],
-    ['Time to drain', oldest < 60 ? '–' : timeLeft(pace), 'Estimated time until the backlog is empty, at the current rates'],
+    ['Written a minute', numberText(total(rates.map((one) => one.written))), period],
+    ['Delivered a minute', numberText(total(rates.map((one) => one.delivered))), period],
+    ['Time to drain', timeToDrain, 'Estimated time until the last backlog is empty, at the current rates'],
   ] as const
   return (
     <dl class="numbers">

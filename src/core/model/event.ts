@@ -11,7 +11,7 @@ export interface Lease {
 /** A claim returns one of these for each event and destination. It joins the row of `events` with its queue row. */
 export interface ClaimedEvent {
   readonly lease: Lease
-  /** This UUID stays the same on every retry, redrive and replay. */
+  /** This UUID stays the same on every retry and replay. */
   readonly id: string
   /** Determines the delivery order within an ordering key. */
   readonly seq: bigint

@@ -1,7 +1,7 @@
 /** A consumer receives each event as a CloudEvent. With the format `raw`, it has only `id`, `type` and `data`. */
 // oxlint-disable-next-line typescript/no-explicit-any -- as of JSON.parse: who wants more says what it is, or defines the event
 export interface ReceivedEvent<Data = any> {
-  /** The id stays the same on every retry, redrive and replay. */
+  /** The id stays the same on every retry and replay. */
   readonly id: string
   /** The event type, for example `OrderCreated`. */
   readonly type: string

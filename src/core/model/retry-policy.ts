@@ -76,6 +76,11 @@ export function decide(
   return { kind: 'retry', delayMs, charge, errorCode: refusal.code, error: refusal.reason }
 }
 
+/** Tells by its stored error whether a failed event has used up its attempts. Any other has failed at once, as invalid. */
+export function gaveUp(error: string): boolean {
+  return error.startsWith('gave up after ')
+}
+
 /** Fails an event that can never be sent, without charging an attempt. */
 export function decideUnsendable(refusal: Refusal): Outcome {
   return fail(refusal, false)

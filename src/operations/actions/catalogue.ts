@@ -26,24 +26,42 @@ export interface ActionDescription {
   readonly statuses: readonly StatusName[]
   /** An adjective for those events, such as `failed`. */
   readonly among: string
-  /** What becomes of them, such as `redriven`. */
+  /** What becomes of them, such as `discarded`. */
   readonly done: string
   /** Which of them it leaves alone. */
   readonly except?: string
 }
 
-/** The actions on events, in the order of `--help`. */
+/** People know `redrive`, and `send` for pending events, by this one name. The database and the JSON keep the two names. */
+export const retryAction: ActionDescription = {
+  description: 'Retry failed events, and pending events that wait for their next attempt, now.',
+  statuses: ['pending', 'failed'],
+  among: 'pending or failed',
+  done: 'queued for retry',
+  except:
+    'events that are already due or blocked by their ordering key, and pending events at a destination that is paused or not configured',
+}
+
+/** Returns the name by which people know an action on events of this status. It also accepts any entry of the audit log. */
+export function displayName(action: string, status: string | null | undefined): string {
+  return action === 'redrive' || (action === 'send' && status === 'pending') ? 'retry' : action
+}
+
+export function describeAction({ action, filter }: EventIntent): ActionDescription {
+  return displayName(action, filter.status) === 'retry' ? retryAction : eventActions[action]
+}
+
+/** The actions on events, as the database has them. */
 export const eventActions: Readonly<Record<ActionName, ActionDescription>> = {
   send: {
-    description: 'Send pending or scheduled events now, without waiting for their retry delay or scheduled time.',
+    description: 'Send scheduled events now, before their time. For pending events, it is the same as retry.',
     statuses: ['scheduled', 'pending'],
     among: 'waiting',
     done: 'queued for immediate delivery',
-    except:
-      'events that are already due or blocked by their ordering key, and destinations that are not configured or that an operator paused',
+    except: 'events that are already due or blocked by their ordering key, and destinations that are paused or not configured',
   },
   redrive: {
-    description: 'Retry failed events.',
+    description: 'The earlier name of retry --status failed.',
     statuses: ['failed'],
     among: 'failed',
     done: 'redriven',

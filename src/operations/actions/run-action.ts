@@ -2,10 +2,13 @@ import { randomUUID } from 'node:crypto'
 import type { SqlDatabase } from '../../core/ports/index.js'
 import { databaseNowMs } from '../../store/queries/doctor.js'
 import { type ActionPreview, countQueued, previewAction, type QueuedEvents } from '../../store/queue/actions.js'
-import type { OperatorAction } from '../../store/shared/engine-port.js'
+import type { ActionName, OperatorAction } from '../../store/shared/engine-port.js'
 import { eventActions, type EventIntent } from './catalogue.js'
 import { requireKnown, requireTarget } from './destination-name.js'
 import { executeAction } from './execute-action.js'
+
+/** Says who executes an action, why, and on how many events at most. */
+export type Execution = Pick<OperatorAction, 'actor' | 'reason' | 'maxRows'>
 
 /** Describes what an action changed or would change, and the state of the affected queues. */
 export interface ActionReport {
@@ -20,11 +23,13 @@ export interface ActionReport {
   }
   /** True if a reroute or discard left matching events that are not in flight, such as one that a relay has just given back. */
   readonly hasLeftovers: boolean
+  /** True if the action ended below its limit, and left events unchanged because they were in flight. */
+  readonly isUnfinished: boolean
   readonly queues: {
     readonly nowMs: number
     /** Counts the queued events that match the filter, or all queued events if none does. */
     readonly queued: readonly QueuedEvents[]
-    /** The number of events that were skipped because they are in flight. */
+    /** The number of events that were skipped because they are in flight, or for a reroute behind an event in flight. */
     readonly held: number
     readonly heldUntilMs: number | null
   }
@@ -35,7 +40,7 @@ export async function runAction(
   database: SqlDatabase,
   schema: string,
   { action, filter }: EventIntent,
-  execution: Pick<OperatorAction, 'actor' | 'reason' | 'maxRows'> | null,
+  execution: Execution | null,
 ): Promise<ActionReport> {
   await requireTarget(database, schema, filter.to)
   const nowMs = await databaseNowMs(database)
@@ -52,8 +57,10 @@ export async function runAction(
   const held = eventActions[action].statuses.includes('pending') ? left.filter((one) => one.held > 0) : []
   const isNothing = result.events === 0 && queued.length === 0
   if (isNothing) await requireKnown(database, schema, filter.destination)
+  const isBelowLimit = execution !== null && result.events < execution.maxRows
   return {
     result,
+    isUnfinished: isBelowLimit && left.some((one) => wasSkipped(action, one, after === null ? null : nowMs)),
     hasLeftovers: after !== null && left.some((one) => one.pending + one.failed > one.held),
     queues: {
       nowMs,
@@ -62,6 +69,19 @@ export async function runAction(
       heldUntilMs: held.length === 0 ? null : Math.max(...held.map((one) => one.heldUntilMs ?? 0)),
     },
   }
+}
+
+/**
+ * Tells whether a count has events that the action should have changed.
+ *
+ * @param beganMs the start of the action if the count was taken after it, and otherwise null
+ */
+function wasSkipped(action: ActionName, count: QueuedEvents, beganMs: number | null): boolean {
+  if (action === 'acknowledge') return count.heldUnacknowledged > 0
+  // An event in flight needs no retry, and a failed one is never in flight.
+  if (action !== 'reroute' && action !== 'discard') return false
+  // Events that were written since the start are not part of the job.
+  return beganMs === null ? count.held > 0 : count.oldestMs !== null && count.oldestMs < beganMs
 }
 
 async function execute(database: SqlDatabase, schema: string, action: OperatorAction): Promise<ActionReport['result']> {

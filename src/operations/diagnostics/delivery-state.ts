@@ -3,7 +3,9 @@ import { type ReplicationSlot, usesDebezium } from '../../core/model/debezium.js
 import { type HorizonHolder, reportedHorizonAge } from '../../core/model/horizon.js'
 import type { Pass, SqlDatabase } from '../../core/ports/index.js'
 import { type Cause, readCauses } from '../../store/queries/causes.js'
+import { type DestinationPace, readPaces } from '../../store/queries/destinations.js'
 import { databaseNowMs } from '../../store/queries/doctor.js'
+import { readAlarmAge } from '../../store/queue/alarm-age.js'
 import { createOutboxStore } from '../../store/queue/outbox-store.js'
 import { type OperatorPause, readOperatorPauses } from '../../store/queue/pause.js'
 import { readGroups } from '../../store/queries/queued-groups.js'
@@ -24,6 +26,9 @@ export interface DeliveryState {
   readonly life: Readonly<Record<Pass['kind'], Heartbeats>>
   readonly causes: readonly Cause[]
   readonly traffic: Traffic
+  /** The threshold of the backlog age alarm. It is null if no deployment has recorded one. */
+  readonly alarmAgeSeconds: number | null
+  readonly paces: readonly DestinationPace[]
   /** Types of the events without a route. */
   readonly unroutedTypes: readonly string[]
   /** This is present only with a Debezium destination on PostgreSQL, if the user may read replication slots. */
@@ -56,6 +61,8 @@ export async function readDeliveryState(database: SqlDatabase, schema: string): 
     pauses: isAnyPaused ? await readOperatorPauses(database, schema) : [],
     causes: isAnythingWrong ? await readCauses(database, schema) : [],
     traffic: await readTraffic(database, schema),
+    alarmAgeSeconds: await readAlarmAge(database, schema).catch(nullIfUnreadable),
+    paces: (await readPaces(database, schema).catch(nullIfUnreadable)) ?? [],
     unroutedTypes: destinations.some(({ destination }) => destination === '') ? await readTypes(database, schema, '') : [],
     scaling: await readSlotUse(database, schema).catch(nullIfUnreadable),
     horizonHolders: await store.horizonHolders(reportedHorizonAge).catch(nullIfUnreadable),

@@ -1,24 +1,21 @@
 import { nearest } from '../../config/nearest.js'
 import type { Backlog } from '../../core/model/backlog.js'
-import { requestLatencyPrefix } from '../../core/relay/request-latency.js'
-import { adviseOnError } from '../../destinations/kinds.js'
-import { isAccessDenied, isConfiguration, isMissing, isThrottling, plainCode } from '../../destinations/shared/fault-codes.js'
 import type { Cause } from '../../store/queries/causes.js'
 import type { ActionName, EventFilter } from '../../store/shared/engine-port.js'
 import type { ActionIntent } from '../actions/catalogue.js'
+import { findBottleneck } from './bottleneck.js'
+import { classifyError, isUnsendable } from './delivery-error.js'
 import type { DeliveryState } from './delivery-state.js'
-import type { AffectedEvents, BlockingEvents, Bottleneck, DeliveryError, Diagnostic } from './diagnostic.js'
-import { hotKey, isGrowing, throughputOf } from './throughput.js'
-
-/** From this request latency on, the destination limits the rate, and not the relay's CPU. */
-const slowRequestMs = 500
+import type { AffectedEvents, BlockingEvents, DeliveryError, Diagnostic } from './diagnostic.js'
+import { sharedTraitsOf } from './shared-traits.js'
+import { isGrowing, throughputOf } from './throughput.js'
 
 /** Lists what is wrong at one destination. */
 export function diagnoseDestination(backlog: Backlog, state: DeliveryState): readonly Diagnostic[] {
   const causes = state.causes.filter(({ destination }) => destination === backlog.destination)
   if (!backlog.configured) return diagnoseUnrouted(backlog, causes, state)
   return [
-    ...diagnoseWaiting(backlog, causes.filter(isWaiting), state),
+    ...diagnoseWaiting(backlog, causes, state),
     ...causes
       .filter((cause) => !isWaiting(cause))
       .map((cause) => (cause.failed ? diagnoseFailed(cause, backlog.target) : diagnosePoison(cause))),
@@ -47,79 +44,98 @@ function diagnoseUnrouted({ destination }: Backlog, causes: readonly Cause[], st
   const eventTypes = state.unroutedTypes
   const filter = { destination, eventType: eventTypes.length === 1 ? eventTypes[0] : undefined }
   const actions = actionsOn(filter, ['reroute'])
-  return [{ cause: 'no-route', eventTypes, heals: false, affected, filter: { ...filter, status: 'pending' }, actions }]
+  const hasOrderingKeys = causes.some(({ keyRange: [, lastKey] }) => lastKey !== '')
+  return [
+    { cause: 'no-route', eventTypes, hasOrderingKeys, heals: false, affected, filter: { ...filter, status: 'pending' }, actions },
+  ]
 }
 
 /** While a destination is paused or down, all of its waiting events have that one cause. */
-function diagnoseWaiting(
-  { destination, target, paused }: Backlog,
-  causes: readonly Cause[],
-  state: DeliveryState,
-): readonly Diagnostic[] {
+function diagnoseWaiting(backlog: Backlog, allCauses: readonly Cause[], state: DeliveryState): readonly Diagnostic[] {
+  const { destination, target, paused } = backlog
+  const causes = allCauses.filter(isWaiting)
   const common = { destination, affected: affectedBy(causes), filter: { destination, status: 'pending' } } as const
   const pause = state.pauses.find((one) => one.destination === destination)
   if (pause !== undefined) {
     const actions = [{ action: 'resume', filter: { destination } }] as const
     return [{ cause: 'destination-paused', ...common, ...pause, heals: false, actions }]
   }
+
+  const { lateSeconds, alarmSeconds } = ageLimits(state)
+  const ageOf = ({ oldestMs }: Cause): number => (state.nowMs - oldestMs) / 1000
+  const isOverdue = Math.max(backlog.ageSeconds, ...causes.map(ageOf)) >= alarmSeconds
   if (paused !== null) {
-    const error = classify(paused.errorCode, paused.error, target)
-    const heals = error.kind === 'throttling' || error.kind === 'other'
+    const error = classifyError(paused.errorCode, paused.error, target)
+    const heals = !isOverdue && (error.kind === 'throttling' || error.kind === 'other')
+    const rejectsAll = state.paces.some((one) => one.destination === destination && one.rejectsAll)
+    const finding = { target, error, retryInSeconds: paused.seconds, rejectsAll, shared: sharedTraitsOf(causes) }
     // The status keeps events that are scheduled for later out of the retry.
-    const actions = actionsOn(common.filter, ['send'])
-    return [{ cause: 'destination-down', ...common, target, error, retryInSeconds: paused.seconds, heals, actions }]
+    return [{ cause: 'destination-down', ...common, ...finding, heals, actions: actionsOn(common.filter, ['send']) }]
   }
-  // As for the alarm, an event is late after a minute, or after two intervals if the relay runs seldom.
-  const everySeconds = state.life.relay.everySeconds ?? 0
-  const lateMs = state.nowMs - 1000 * (everySeconds < 300 ? 60 : 2 * everySeconds)
-  return causes
-    .filter(({ oldestMs }) => oldestMs <= lateMs)
+
+  // A retry resets the age of a key's first event, so the oldest event may be one that waits behind a young cause.
+  const hasOldCause = allCauses.some((cause) => (isWaiting(cause) ? ageOf(cause) >= lateSeconds : cause.behind > 0))
+  const oldestMs = state.nowMs - 1000 * backlog.ageSeconds
+  const aged = hasOldCause ? causes : causes.map((cause) => (cause.behind > 0 ? { ...cause, oldestMs } : cause))
+  const isRejecting = causes.some(({ errorCode }) => errorCode !== null)
+  return aged
+    .filter((cause) => ageOf(cause) >= lateSeconds)
     .map((cause) =>
-      cause.errorCode === null ? diagnoseBacklog(cause, causes, state) : diagnoseRetrying(cause, cause.errorCode, target),
+      cause.errorCode === null
+        ? diagnoseBacklog(cause, { isOverdue, isRejecting }, state)
+        : diagnoseRetrying(cause, classifyError(cause.errorCode, cause.error, target), { isOverdue }),
     )
 }
 
-function diagnoseBacklog(cause: Cause, allWaiting: readonly Cause[], state: DeliveryState): Diagnostic {
+/** Returns the age from which waiting events are reported, and the age that their alarm allows. */
+function ageLimits({ life, alarmAgeSeconds }: DeliveryState): { readonly lateSeconds: number; readonly alarmSeconds: number } {
+  // This is the alarm's default: a minute, or two intervals if the relay runs seldom.
+  const everySeconds = life.relay.everySeconds ?? 0
+  const defaultSeconds = everySeconds < 300 ? 60 : 2 * everySeconds
+  const alarmSeconds = alarmAgeSeconds ?? defaultSeconds
+  return { lateSeconds: Math.min(defaultSeconds, alarmSeconds), alarmSeconds }
+}
+
+function diagnoseBacklog(
+  cause: Cause,
+  { isOverdue, isRejecting }: { readonly isOverdue: boolean; readonly isRejecting: boolean },
+  state: DeliveryState,
+): Diagnostic {
   const { destination } = cause
   const common = { destination, affected: affectedBy([cause]), filter: { destination, status: 'pending' }, actions: [] } as const
   const traffic = state.traffic.destinations.find((one) => one.destination === destination)
-  const throughput = traffic === undefined ? null : throughputOf(traffic, cause.events + cause.behind)
-  // More capacity does not help a destination that refuses events.
-  const isRefusing = allWaiting.some(({ errorCode }) => errorCode !== null)
-  if (throughput === null || isRefusing || !isGrowing(throughput))
-    return { cause: 'backlog-late', ...common, throughput, heals: true }
-  return { cause: 'backlog-growing', ...common, throughput, bottleneck: findBottleneck(cause, state), heals: false }
+  const waiting = { due: cause.events + cause.behind, ageSeconds: (state.nowMs - cause.oldestMs) / 1000 }
+  const throughput = traffic === undefined ? null : throughputOf(traffic, waiting)
+  const late = { cause: 'backlog-late', ...common, throughput, heals: !isOverdue } as const
+  // More capacity does not help a destination that rejects events.
+  if (throughput === null || isRejecting) return late
+  const bottleneck = findBottleneck(cause, throughput, state)
+  if (isGrowing(throughput)) return { cause: 'backlog-growing', ...common, throughput, bottleneck, heals: false }
+  return throughput.secondsLeft ? { ...late, bottleneck } : late
 }
 
-function findBottleneck(cause: Cause, { traffic, life }: DeliveryState): Bottleneck {
-  const { destination, oldestMs, events, behind } = cause
-  // Recent traffic counts all destinations, so it can hide a backlog that waits behind a single event.
-  const orderingKey = events === 1 && behind > 0 ? cause.orderingKey : hotKey(traffic)
-  if (orderingKey !== null) return { kind: 'hot-key', orderingKey }
-  const { ended } = life.relay
-  // A pass that ended before the backlog began says nothing about its cause.
-  const requestMs = ended !== null && ended.atMs > oldestMs ? ended.totals[requestLatencyPrefix + destination] : undefined
-  if (typeof requestMs !== 'number') return { kind: 'unknown' }
-  return { kind: requestMs >= slowRequestMs ? 'destination' : 'relay', requestMs }
-}
-
-function diagnoseRetrying(cause: Cause, errorCode: string, target: string | null): Diagnostic {
+function diagnoseRetrying(cause: Cause, error: DeliveryError, { isOverdue }: { readonly isOverdue: boolean }): Diagnostic {
   const { destination, events, behind, id } = cause
-  const error = classify(errorCode, cause.error, target)
-  const filter: EventFilter = events <= 1 ? { ids: [id], destination } : { destination, status: 'pending', errorCode }
-  const heals = error.kind === 'throttling' || (error.kind === 'other' && behind === 0)
-  const actions = heals ? [] : actionsOn(filter, error.kind === 'other' ? ['send', 'discard'] : ['send'])
-  return { cause: 'events-retrying', ...blockingEvents(cause), error, heals, filter, actions }
+  const filter: EventFilter =
+    events <= 1 ? { ids: [id], destination, status: 'pending' } : { destination, status: 'pending', errorCode: error.code }
+  const heals = !isOverdue && (error.kind === 'throttling' || (error.kind === 'other' && behind === 0))
+  // An earlier retry would only be throttled again.
+  const isRetryUseful = !heals && error.kind !== 'throttling'
+  const actions = isRetryUseful ? actionsOn(filter, error.kind === 'other' ? ['send', 'discard'] : ['send']) : []
+  return { cause: 'events-retrying', ...blockingEvents(cause), error, shared: sharedTraitsOf([cause]), heals, filter, actions }
 }
 
 function diagnoseFailed(cause: Cause, target: string | null): Diagnostic {
   const { destination, errorCode, events, behind, id } = cause
   const filter: EventFilter =
     events <= 1 ? { ids: [id], destination } : { destination, status: 'failed', errorCode: errorCode ?? undefined }
-  const error = classify(errorCode ?? 'Failure', cause.error, target)
-  // The retry comes first, because a release gives up the order of the key.
-  const actions = actionsOn(filter, behind === 0 ? ['redrive'] : ['redrive', 'release'])
-  return { cause: 'events-failed', ...blockingEvents(cause), error, heals: false, filter, actions }
+  const error = classifyError(errorCode ?? 'Failure', cause.error, target)
+  const unsendable = isUnsendable(error)
+  // A release is never the first choice, because it gives up the order of the key.
+  const release = behind === 0 ? [] : (['release'] as const)
+  const actions = actionsOn(filter, unsendable ? ['discard', 'reroute', ...release, 'redrive'] : ['redrive', ...release])
+  const finding = { ...blockingEvents(cause), error, unsendable, shared: sharedTraitsOf([cause]) }
+  return { cause: 'events-failed', ...finding, heals: false, filter, actions }
 }
 
 function diagnosePoison(cause: Cause): Diagnostic {
@@ -135,14 +151,4 @@ function blockingEvents(cause: Cause): BlockingEvents & Pick<Diagnostic, 'affect
 
 function actionsOn(filter: EventFilter, names: readonly ActionName[]): readonly ActionIntent[] {
   return names.map((action) => ({ action, filter }))
-}
-
-function classify(code: string, message: string | null, target: string | null): DeliveryError {
-  const advice = adviseOnError(code, target)
-  if (advice !== undefined) return { code, message, ...advice }
-  const plain = plainCode(code)
-  if (isAccessDenied(plain)) return { code, message, kind: 'permission' }
-  if (isMissing(plain) || plain === 'DestinationMissing') return { code, message, kind: 'not-found' }
-  if (isConfiguration(plain)) return { code, message, kind: 'configuration' }
-  return { code, message, kind: isThrottling(plain) ? 'throttling' : 'other' }
 }

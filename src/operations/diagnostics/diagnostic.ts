@@ -3,11 +3,12 @@ import type { HorizonHolder } from '../../core/model/horizon.js'
 import type { Heartbeats } from '../../store/queries/heartbeats.js'
 import type { EventFilter } from '../../store/shared/engine-port.js'
 import type { ActionIntent } from '../actions/catalogue.js'
+import type { SharedTraits } from './shared-traits.js'
 import type { Throughput } from './throughput.js'
 
 /** One problem with deliveries, as data. The command line and the console put it into words. */
 export type Diagnostic = Finding & {
-  /** Whether it goes away without an operator. */
+  /** Whether it goes away without an operator. It is false at a destination whose backlog is older than its alarm allows. */
   readonly heals: boolean
   /** The events that it holds up, if there are any. */
   readonly affected: AffectedEvents | null
@@ -42,9 +43,16 @@ export interface BlockingEvents {
   readonly blocked: number
 }
 
+/** Events that their destination has rejected with one error code. */
+export interface RejectedEvents extends BlockingEvents {
+  readonly error: DeliveryError
+  readonly shared: SharedTraits | null
+}
+
 /** What limits the delivery rate. It is unknown until a relay pass has measured the destination's latency. */
 export type Bottleneck =
   | { readonly kind: 'hot-key'; readonly orderingKey: string }
+  | { readonly kind: 'rate-limit'; readonly maxPerSecond: number }
   | { readonly kind: 'destination' | 'relay'; readonly requestMs: number }
   | { readonly kind: 'unknown' }
   | { readonly kind: 'stalled' }
@@ -58,7 +66,7 @@ type Finding =
   | { readonly cause: 'replication-slot'; readonly slot: ReplicationSlot }
   | { readonly cause: 'debezium-log'; readonly problems: readonly string[] }
   | { readonly cause: 'events-lost'; readonly count: number }
-  | { readonly cause: 'no-route'; readonly eventTypes: readonly string[] }
+  | { readonly cause: 'no-route'; readonly eventTypes: readonly string[]; readonly hasOrderingKeys: boolean }
   | { readonly cause: 'destination-not-configured'; readonly destination: string }
   | {
       readonly cause: 'destination-paused'
@@ -73,13 +81,27 @@ type Finding =
       readonly target: string | null
       readonly error: DeliveryError
       readonly retryInSeconds: number
+      /** True if it responds and rejects what it gets, and false if it is unavailable. */
+      readonly rejectsAll: boolean
+      readonly shared: SharedTraits | null
     }
-  | { readonly cause: 'backlog-late'; readonly destination: string; readonly throughput: Throughput | null }
+  | {
+      readonly cause: 'backlog-late'
+      readonly destination: string
+      readonly throughput: Throughput | null
+      /** This is present if the backlog drains, and the destination rejects nothing. */
+      readonly bottleneck?: Bottleneck
+    }
   | {
       readonly cause: 'backlog-growing'
       readonly destination: string
       readonly throughput: Throughput
       readonly bottleneck: Bottleneck
     }
-  | (BlockingEvents & { readonly cause: 'events-retrying' | 'events-failed'; readonly error: DeliveryError })
+  | (RejectedEvents & { readonly cause: 'events-retrying' })
+  | (RejectedEvents & {
+      readonly cause: 'events-failed'
+      /** True if the events are invalid for their destination, and false if they have used up their attempts. */
+      readonly unsendable: boolean
+    })
   | (BlockingEvents & { readonly cause: 'poison-event'; readonly crashes: number })

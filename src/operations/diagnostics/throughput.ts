@@ -1,25 +1,42 @@
+import type { Backlog } from '../../core/model/backlog.js'
 import type { DestinationTraffic, Traffic } from '../../store/queries/traffic.js'
 
 /** The events a minute that are written for a destination and delivered to it. */
 export interface Throughput {
   readonly written: number
   readonly delivered: number
-  /** The time until the backlog has drained, or null if it does not shrink. */
+  /** The time until the backlog has drained. It is 0 without a backlog, and null if the backlog does not shrink. */
   readonly secondsLeft: number | null
 }
 
 /** Fewer events a minute are no load, so a backlog of them has another cause. */
 const minLoadPerMinute = 60
+/** Events that have waited for less than this are ordinary traffic, and too young for the current rates to predict. */
+const minBacklogSeconds = 10
 
-export function throughputOf(traffic: DestinationTraffic, waitingEvents: number): Throughput {
-  // The last minute is the first to show that an outage is over.
-  const delivered = Math.max(traffic.deliveredPerMinute, traffic.deliveredByMinute.at(-1) ?? 0)
-  const gained = delivered - traffic.writtenPerMinute
-  return {
-    written: rounded(traffic.writtenPerMinute),
-    delivered: rounded(delivered),
-    secondsLeft: waitingEvents === 0 ? 0 : gained > 0 ? (waitingEvents / gained) * 60 : null,
+/** Returns the current rates if there is a backlog, and otherwise the averages of the last five minutes. */
+export function throughputOf(traffic: DestinationTraffic, { due, ageSeconds }: Pick<Backlog, 'due' | 'ageSeconds'>): Throughput {
+  const lastMinute = traffic.deliveredByMinute.at(-1) ?? 0
+  if (due === 0 || ageSeconds < minBacklogSeconds) {
+    const delivered = Math.max(traffic.deliveredPerMinute, lastMinute)
+    return { written: rounded(traffic.writtenPerMinute), delivered: rounded(delivered), secondsLeft: 0 }
   }
+  // An average over minutes would still count the burst that made the backlog, and the outage before it began to drain.
+  const written = traffic.current.writtenPerMinute
+  // A slow destination may not have completed a request in the last seconds.
+  const delivered = traffic.current.deliveredPerMinute > 0 ? traffic.current.deliveredPerMinute : lastMinute
+  const gained = delivered - written
+  return { written: rounded(written), delivered: rounded(delivered), secondsLeft: gained > 0 ? (due / gained) * 60 : null }
+}
+
+/** Returns the throughput of the queue that drains last. Queues drain side by side, so their rates cannot be added up. */
+export function slowestOf(throughputs: readonly Throughput[]): Throughput | undefined {
+  const rank = ({ secondsLeft, written, delivered }: Throughput): number =>
+    secondsLeft ?? (written > delivered ? Infinity : Number.MAX_VALUE)
+  return throughputs.reduce<Throughput | undefined>(
+    (slowest, one) => (slowest === undefined || rank(one) > rank(slowest) ? one : slowest),
+    undefined,
+  )
 }
 
 /** Tells whether events are written faster than they are delivered. */

@@ -54,7 +54,7 @@ const checkNames = {
 type CheckName = (typeof checkNames)[Diagnostic['cause']]
 
 const purposes: Readonly<Partial<Record<ActionIntent['action'], string>>> = {
-  send: 'retry now',
+  send: 'retry',
   redrive: 'retry',
   release: 'let the later events overtake',
 }
@@ -125,7 +125,7 @@ function passedText(
     case 'cleanup':
       return life.cleanup.ended ? describePass(life.cleanup.ended, nowMs) : 'none has ended yet'
     case 'destinations':
-      return 'none is paused'
+      return 'none is down or paused'
     case 'overdue':
       return diagnostics.some(({ affected }) => affected !== null) ? 'nothing else is late' : 'nothing is late'
     case 'unrouted':

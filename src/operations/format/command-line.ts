@@ -1,5 +1,5 @@
 import type { ActionFilter, EventFilter } from '../../store/shared/engine-port.js'
-import type { ActionIntent } from '../actions/catalogue.js'
+import { type ActionIntent, displayName } from '../actions/catalogue.js'
 import { shellQuote } from './escape.js'
 
 /**
@@ -9,11 +9,14 @@ import { shellQuote } from './escape.js'
  * commandLine({ action: 'reroute', filter: { destination: '', to: 'bus' } })
  * // outbox reroute --destination "" --to bus --reason "..."
  */
-export function commandLine({ action, filter }: ActionIntent, reason = ''): string {
+export function commandLine(intent: ActionIntent, reason = ''): string {
+  const { action } = intent
+  // Without a status, `outbox retry` would take pending events too.
+  const filter: ActionFilter = action === 'redrive' ? { ...intent.filter, status: 'failed' } : intent.filter
   const selection = filterArguments(filter)
   return [
     'outbox',
-    action,
+    displayName(action, filter.status),
     ...(selection.length === 0 ? ['--all'] : selection),
     ...targetArguments(filter),
     ...(action === 'reroute' && filter.to === undefined ? ['--to <destination>'] : []),

@@ -1,10 +1,11 @@
 import type { ReplicationSlot } from '../../core/model/debezium.js'
 import { requestLatencyPrefix } from '../../core/relay/request-latency.js'
 import type { Heartbeats } from '../../store/queries/heartbeats.js'
-import type { BlockingEvents, Bottleneck, DeliveryError, Diagnostic } from '../diagnostics/diagnostic.js'
+import type { BlockingEvents, Bottleneck, Diagnostic } from '../diagnostics/diagnostic.js'
 import type { Throughput } from '../diagnostics/throughput.js'
 import { describeHolder, horizonAdvice } from './horizon-text.js'
-import { formatAge, countOf, shortened } from './text.js'
+import { adviseOnFailures, adviseOnOutage, adviseOnRejections, describeShared, withShared } from './rejection-text.js'
+import { formatAge, countOf, quotedUnlessPlain } from './text.js'
 
 /** A diagnostic in words. The parts may quote event text, so they are only ever shown, never parsed. They hold no command. */
 export interface DiagnosticText {
@@ -12,12 +13,6 @@ export interface DiagnosticText {
   readonly detail?: string | undefined
   /** What to do outside of the outbox, or what will happen without anybody. */
   readonly advice: string
-}
-
-const fixes: Readonly<Partial<Record<DeliveryError['kind'], string>>> = {
-  permission: "grant the permission that the error names, in the relay's role or in the destination's policy",
-  'not-found': 'create it again, or correct its name in the configuration',
-  configuration: 'fix the credentials, key or endpoint that the error names',
 }
 
 export function describeDiagnostic(diagnostic: Diagnostic, nowMs: number): DiagnosticText {
@@ -80,6 +75,9 @@ export function describeDiagnostic(diagnostic: Diagnostic, nowMs: number): Diagn
     case 'no-route':
       return {
         title: `no route for ${describeTypes(diagnostic.eventTypes)}`,
+        detail: diagnostic.hasOrderingKeys
+          ? 'later events of their ordering keys overtake them if those have a route'
+          : undefined,
         advice: 'deploy a route (without a stack, migrate with the new configuration file), or reroute the events',
       }
     case 'destination-not-configured':
@@ -93,23 +91,23 @@ export function describeDiagnostic(diagnostic: Diagnostic, nowMs: number): Diagn
       }
     }
     case 'destination-down': {
-      const { error, affected, retryInSeconds } = diagnostic
-      const fix = error.advice ?? fixes[error.kind]
-      const nextTry = retryInSeconds < 1 ? 'now' : `in ${formatAge(retryInSeconds)}`
+      const { error, affected, rejectsAll, shared } = diagnostic
+      const state = rejectsAll ? 'it responds, but has rejected all recent requests' : affected ? '' : 'all requests fail'
       return {
         title: `${error.code} at ${place}`,
-        detail: affected === null ? 'all requests fail' : undefined,
-        advice: fix === undefined ? `the next retry is ${nextTry}` : `${fix}. Then its events go out within a minute`,
+        detail: [state, describeShared(shared, error)].filter((part) => part !== '').join('; ') || undefined,
+        advice: adviseOnOutage(diagnostic),
       }
     }
     case 'backlog-late': {
-      const { throughput } = diagnostic
+      const { throughput, bottleneck, heals } = diagnostic
+      const faster = heals || bottleneck === undefined ? '' : `, which is too late for its alarm; ${adviseOn(bottleneck)}`
       return {
         title: `late at ${place}`,
         detail: throughput === null ? undefined : describeThroughput(throughput),
         advice: throughput?.secondsLeft
-          ? `it drains in ${formatAge(throughput.secondsLeft)}`
-          : 'each pending event says what it waits for',
+          ? `it drains in ${formatAge(throughput.secondsLeft)}${faster}`
+          : 'look at what the pending events wait for',
       }
     }
     case 'backlog-growing':
@@ -119,24 +117,20 @@ export function describeDiagnostic(diagnostic: Diagnostic, nowMs: number): Diagn
         advice: adviseOn(diagnostic.bottleneck),
       }
     case 'events-retrying': {
-      const { error, count, eventId, heals } = diagnostic
+      const { error, count, eventId } = diagnostic
       const refused =
         count <= 1 ? `event ${eventId} is rejected repeatedly,` : `${count} events are rejected repeatedly, the oldest`
       return {
         title: `${error.code} at ${place}`,
-        detail: `${refused} for ${age}${describeBlocked(diagnostic)}`,
-        advice:
-          error.advice ??
-          (heals
-            ? 'it is retried, and is marked as failed if the destination keeps rejecting only this event'
-            : (fixes[error.kind] ?? 'fix the cause and retry, or discard what blocks the key')),
+        detail: withShared(`${refused} for ${age}${describeBlocked(diagnostic)}`, diagnostic),
+        advice: adviseOnRejections(diagnostic),
       }
     }
     case 'events-failed':
       return {
         title: `${diagnostic.error.code} at ${place}`,
-        detail: describeFailed(diagnostic, age) + describeBlocked(diagnostic),
-        advice: `${diagnostic.error.advice ?? 'fix the cause'} and retry, or else reroute or discard ${diagnostic.count <= 1 ? 'it' : 'them'}`,
+        detail: withShared(describeFailed(diagnostic, age) + describeBlocked(diagnostic), diagnostic),
+        advice: adviseOnFailures(diagnostic),
       }
     case 'poison-event':
       return {
@@ -159,6 +153,8 @@ function adviseOn(bottleneck: Bottleneck): string {
   switch (bottleneck.kind) {
     case 'hot-key':
       return `most events have the ordering key ${JSON.stringify(bottleneck.orderingKey)}, and are delivered one at a time: use finer keys`
+    case 'rate-limit':
+      return `its maxPerSecond of ${bottleneck.maxPerSecond} limits all relays together: raise that if the destination can take more`
     case 'destination':
       return `the destination is slow, with a latency of ${bottleneck.requestMs} ms a request: raise relay.requestsInFlight, then run more relays`
     case 'relay':
@@ -181,10 +177,10 @@ function describeBlocked({ count, blocked }: BlockingEvents): string {
   return `, and ${countOf(blocked, 'later event')} of ${keys} ${blocked === 1 ? 'waits' : 'wait'} behind ${them}`
 }
 
-/** Names up to three types. One that is not a plain word is quoted, so that it cannot pass for a part of the sentence. */
+/** Names up to three types. */
 function describeTypes(types: readonly string[]): string {
   if (types.length === 0) return 'their type'
-  const named = types.slice(0, 3).map((type) => (/^[\w.:/-]+$/.test(type) ? type : JSON.stringify(shortened(type, 100))))
+  const named = types.slice(0, 3).map(quotedUnlessPlain)
   const more = types.length > 3 ? ` and ${countOf(types.length - 3, 'other')}` : ''
   return `the ${types.length === 1 ? 'type' : 'types'} ${named.join(', ')}${more}`
 }

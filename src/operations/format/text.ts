@@ -6,6 +6,18 @@ export function shortened(text: string, length: number): string {
   return characters.length <= length ? text : `${characters.slice(0, length - 1).join('')}…`
 }
 
+/** Quotes a name that is not a plain word, so that it cannot pass for a part of the sentence around it. */
+export function quotedUnlessPlain(name: string): string {
+  return /^[\w.:/-]+$/.test(name) ? name : JSON.stringify(shortened(name, 100))
+}
+
+/** Returns the part of a destination's target that people know it by: a queue, topic, bus or exchange, or a webhook's host. */
+export function shortTarget(target: string): string {
+  if (!/^\w+:\/\//.test(target)) return target.split(/[:/]/).at(-1) ?? target
+  const parts = target.split(/[/#]/).filter((part) => part !== '')
+  return parts.at(-1) ?? target
+}
+
 const units = [
   { seconds: 86_400, name: 'day' },
   { seconds: 3600, name: 'hour' },

@@ -1,5 +1,6 @@
 import type { DatabaseUser } from '../../core/model/database-user.js'
 import type { Routing } from '../../core/model/route.js'
+import { recordAlarmAge } from '../../store/queue/alarm-age.js'
 import { requireDebeziumLog } from '../../store/queue/require-debezium-log.js'
 import { configureDebezium, renewDebeziumTrigger } from '../../store/queue/configure-debezium.js'
 import { configure, type StrandedEvents } from '../../store/queue/configure.js'
@@ -11,6 +12,8 @@ import { makeUsers, readRoleNames, type RoleNames } from '../../store/migrate/us
 export interface InstallRequest extends Pick<MigrateOptions, 'installation' | 'takeOverFrom'> {
   /** The destinations and routes to record. If absent, those in the database stay as they are. */
   readonly routing?: Routing | undefined
+  /** The threshold of the backlog age alarm. It is recorded with the routes, and is the default if absent. */
+  readonly backlogAgeSeconds?: number | undefined
   /** Reads the credentials of the functions' database users. It is called after the schema is up to date. */
   readonly readUsers: () => Promise<readonly DatabaseUser[]>
 }
@@ -37,6 +40,7 @@ export async function installOutbox(context: MigrationContext, request: InstallR
   await makeUsers(context, users)
   if (routing === undefined) await renewDebeziumTrigger(context)
   else await configureDebezium(context, routing.debezium ?? [], report.installation)
+  if (routing !== undefined) await recordAlarmAge(database, schema, request.backlogAgeSeconds ?? null, context)
   const stranded = routing === undefined ? [] : await configure(database, schema, routing, context)
   return {
     ...report,

@@ -1,10 +1,11 @@
 import type { SqlDialect } from '../shared/dialect.js'
 
 export const dialect: SqlDialect = {
+  hasTextIds: true,
   isListed: (column, parameter) =>
     `${column} IN (SELECT i.id FROM JSON_TABLE(${parameter}, '$[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) i)`,
   now: 'UTC_TIMESTAMP(3)',
-  minutesAgo: (minutes) => `UTC_TIMESTAMP(3) - INTERVAL ${minutes} MINUTE`,
+  secondsAgo: (seconds) => `UTC_TIMESTAMP(3) - INTERVAL ${seconds} SECOND`,
   minutesSince: (column) => `TIMESTAMPDIFF(MINUTE, ${column}, UTC_TIMESTAMP(3))`,
   jsonText: (column, field) => `(${column} ->> '$.${field}') COLLATE utf8mb4_0900_bin`,
   eventTypes: (outbox) => `SELECT DISTINCT event_type FROM ${outbox}.events`,

@@ -8,6 +8,9 @@ import { dialect } from './dialect.js'
 
 const { milliseconds } = dialect
 
+/** The end of the lease that keeps an action away from a row of `queued()`, or null. */
+const heldUntil = 'COALESCE(l.until, k.until)'
+
 export const operations: Engine['operations'] = {
   configure: (schema, destinations, routes) => ({
     sql: `CALL ${routine(schema, 'configure')}(:destinations, :routes)`,
@@ -30,8 +33,9 @@ export const operations: Engine['operations'] = {
         COUNT(IF(s.failed_at IS NULL, 1, NULL)) AS pending,
         COUNT(s.failed_at) AS failed,
         ${milliseconds('MIN(COALESCE(s.failed_at, s.due_at))', 'oldest_ms')},
-        COUNT(l.until) AS held,
-        ${milliseconds('MAX(l.until)', 'held_until_ms')}
+        COUNT(${heldUntil}) AS held,
+        COUNT(IF(s.acknowledged, NULL, l.until)) AS held_unacknowledged,
+        ${milliseconds(`MAX(${heldUntil})`, 'held_until_ms')}
       FROM ${queued(schema, filter, parameters)}
       GROUP BY s.destination
       ORDER BY s.destination`
@@ -142,20 +146,42 @@ function choose(schema: string, { action, filter, maxRows }: PlannedAction): Sql
   const sql =
     action === 'replay'
       ? replayed(schema, filter, parameters, limit)
-      : `SELECT s.event_id AS id, s.destination, s.seq, s.ordering_key, s.seq AS place
+      : `SELECT s.event_id AS id, s.destination, s.seq, s.ordering_key, ${placeFor(action)} AS place
         FROM ${queued(schema, filter, parameters)}
-          AND l.until IS NULL
+          AND ${heldUntil} IS NULL
           AND ${appliesIf[action].replace('outbox', quotedSchema(schema))}
-        ORDER BY s.seq
+        ORDER BY place
         ${limit}`
   return { sql, parameters, repeatable: true }
 }
 
-/** Returns the FROM and WHERE clauses for the matching queue rows `s`, each with its lease `l` if it is in flight. */
+/** Returns the sort key. An event that is rejected again goes to the back, so the next batch of a retry continues with the others. */
+function placeFor(action: ActionName): string {
+  const seq = `LPAD(s.seq, 20, '0')`
+  if (action === 'send') return `CONCAT(s.priority > 0, COALESCE(s.tried_at, '0'), ${seq})`
+  return action === 'redrive' ? `CONCAT(s.failed_at, ${seq})` : 's.seq'
+}
+
+/**
+ * Returns the FROM and WHERE clauses for the matching queue rows `s`, each with its lease `l` if it is in flight. For a reroute,
+ * `k` is set if an earlier event of its key is in flight: that one may be rejected and rerouted later, and must arrive first.
+ */
 function queued(schema: string, filter: ActionFilter, parameters: Record<string, SqlParameter>): string {
   const outbox = quotedSchema(schema)
   const { ofQueue } = conditionsFor(eventFilterOf(filter), parameters, dialect)
+  parameters['to'] = filter.to ?? null
+  const keysInFlight = `SELECT leased.ordering_key, MIN(leased.seq) AS seq, MAX(x.until) AS until
+    FROM ${outbox}.leases x
+    CROSS JOIN JSON_TABLE(x.events, '$[*]' COLUMNS (seq BIGINT PATH '$')) item
+    STRAIGHT_JOIN ${outbox}.queue leased FORCE INDEX (PRIMARY) ON leased.seq = item.seq AND leased.destination = x.destination
+    WHERE x.until > UTC_TIMESTAMP(3)
+      AND x.destination <> :to
+      AND ${filter.destination === undefined ? 'TRUE' : 'x.destination = :destination'}
+    GROUP BY leased.ordering_key`
   return `(${outbox}.queue s
+      LEFT JOIN (${keysInFlight}) k
+        ON k.ordering_key = s.ordering_key
+        AND k.seq < s.seq
       LEFT JOIN ${outbox}.leases l
         ON l.destination = s.destination
         AND l.until > UTC_TIMESTAMP(3)
@@ -192,10 +218,12 @@ function replayed(schema: string, filter: ActionFilter, parameters: Record<strin
       AND r.replay_id = :replay_id)`
   // Without the hint, a wide time range is read by a table scan and sorted.
   const indexHint = fromMs === undefined || (ids ?? aggregateId ?? orderingKey) !== undefined ? '' : 'FORCE INDEX (receipts_at)'
-  // Events that were discarded together have the same time. Deliveries to a destination do not, so they need no sort: the index
-  // returns them in order.
-  const order = filter.status === 'discarded' ? 'm.at, m.seq' : 'm.at'
-  const sortKey = `CONCAT(m.at, LPAD(COALESCE(m.seq, 0), 20, '0'))`
+  // The events of a key may be discarded in any order. Deliveries need no sort, because the index returns them in order.
+  const order = filter.status === 'discarded' ? 'm.seq, m.at' : 'm.at'
+  const seq = `LPAD(COALESCE(m.seq, 0), 20, '0')`
+  const sortKey = filter.status === 'discarded' ? `CONCAT(${seq}, m.at)` : `CONCAT(m.at, ${seq})`
+  // An event that was deleted by hand cannot be queued. A batch of such events would end the replay too early.
+  const isStored = `(SELECT COUNT(*) FROM ${outbox}.events e WHERE e.id = m.id) = 1`
 
   return `SELECT m.id, m.target AS destination, 0 AS seq, m.ordering_key, ${sortKey} AS place
     FROM (
@@ -205,6 +233,7 @@ function replayed(schema: string, filter: ActionFilter, parameters: Record<strin
         AND ${hasOutcome}
     ) m
     WHERE ${isFirstMatch}
+      AND ${isStored}
       AND NOT EXISTS (SELECT 1 FROM ${outbox}.queue q WHERE q.event_id = m.id AND q.destination = m.target)
       AND ${replayId === undefined ? 'TRUE' : isNotTaken}
     ORDER BY ${order}

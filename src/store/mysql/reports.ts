@@ -143,7 +143,8 @@ export const reports: Engine['reports'] = {
           r.replay_id,
           NULL AS actor,
           NULL AS reason,
-          NULL AS sent_to
+          NULL AS sent_to,
+          NULL AS selected_status
         FROM ${quotedSchema(schema)}.receipts r
         WHERE r.event_id = :id
         UNION ALL
@@ -158,7 +159,8 @@ export const reports: Engine['reports'] = {
           a.filter ->> '$.replayId',
           a.actor,
           a.reason,
-          a.filter ->> '$.to'
+          a.filter ->> '$.to',
+          a.filter ->> '$.status'
         FROM ${dialect.auditedEvents(quotedSchema(schema))}
         WHERE t.event_id = :id
       ) h

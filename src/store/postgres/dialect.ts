@@ -1,10 +1,11 @@
 import type { SqlDialect } from '../shared/dialect.js'
 
 export const dialect: SqlDialect = {
+  hasTextIds: false,
   isListed: (column, parameter) =>
     `${column} = ANY (ARRAY(SELECT CAST(json_array_elements_text(CAST(${parameter} AS json)) AS uuid)))`,
   now: 'now()',
-  minutesAgo: (minutes) => `now() - interval '${minutes} minutes'`,
+  secondsAgo: (seconds) => `now() - interval '${seconds} seconds'`,
   minutesSince: (column) => `CAST(floor(extract(epoch FROM now() - ${column}) / 60) AS integer)`,
   jsonText: (column, field) => `${column} ->> '${field}'`,
   // DISTINCT would read the whole index.

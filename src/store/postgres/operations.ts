@@ -30,6 +30,12 @@ export const operations: Engine['operations'] = {
         count(*) FILTER (WHERE c.failed) AS failed,
         ${milliseconds('min(c.since)', 'oldest_ms')},
         count(c.held_until) AS held,
+        count(*) FILTER (WHERE c.held_until IS NOT NULL AND NOT (
+          SELECT q.acknowledged
+          FROM ${quotedSchema(schema)}.queue q
+          WHERE q.event_id = c.event_id
+            AND q.destination = c.destination
+        )) AS held_unacknowledged,
         ${milliseconds('max(c.held_until)', 'held_until_ms')}
       FROM ${quotedSchema(schema)}.choose(NULL, :filter, NULL) c
       GROUP BY c.destination

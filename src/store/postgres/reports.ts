@@ -82,7 +82,8 @@ export const reports: Engine['reports'] = {
           CAST(r.replay_id AS text) AS replay_id,
           CAST(NULL AS text) AS actor,
           CAST(NULL AS text) AS reason,
-          CAST(NULL AS text) AS sent_to
+          CAST(NULL AS text) AS sent_to,
+          CAST(NULL AS text) AS selected_status
         FROM ${quotedSchema(schema)}.receipts r
         WHERE r.event_id = CAST(:id AS uuid)
         UNION ALL
@@ -97,7 +98,8 @@ export const reports: Engine['reports'] = {
           a.filter ->> 'replayId',
           a.actor,
           a.reason,
-          a.filter ->> 'to'
+          a.filter ->> 'to',
+          a.filter ->> 'status'
         FROM ${dialect.auditedEvents(quotedSchema(schema))}
         WHERE a.event_ids @> ARRAY[CAST(:id AS uuid)]
           AND t.event_id = CAST(:id AS uuid)

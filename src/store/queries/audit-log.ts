@@ -34,8 +34,10 @@ export async function searchAuditLog(
   options?: SqlCallOptions,
 ): Promise<readonly AuditEntry[]> {
   const { quoted, dialect } = await engineOf(executor, options)
-  const found =
-    search === undefined ? 'true' : `POSITION(:search IN LOWER(CONCAT_WS(' ', a.actor, a.action, a.reason, a.filter))) > 0`
+  // People know these two actions as a retry.
+  const isRetry = `a.action = 'redrive' OR a.action = 'send' AND ${dialect.jsonText('a.filter', 'status')} = 'pending'`
+  const searched = `CONCAT_WS(' ', a.actor, a.action, a.reason, a.filter, CASE WHEN ${isRetry} THEN 'retry' END)`
+  const found = search === undefined ? 'true' : `POSITION(:search IN LOWER(${searched})) > 0`
   const sql = `SELECT
       a.id,
       ${dialect.milliseconds('a.at', 'at_ms')},

@@ -26,6 +26,9 @@ export interface Cause {
   readonly orderingKey: string | null
   /** Number of relays in a row that crashed while the example was in flight. */
   readonly crashes: number
+  /** The first and the last of the events' types and ordering keys, in sort order. The empty text stands for none. */
+  readonly typeRange: readonly [string, string]
+  readonly keyRange: readonly [string, string]
 }
 
 /** Returns the causes that hold up the most events, largest first. */
@@ -44,6 +47,8 @@ export async function readCauses(executor: SqlExecutor, schema: string, options?
     id: text(row, 'id'),
     orderingKey: textOrNull(row, 'ordering_key'),
     crashes: integer(row, 'crashes'),
+    typeRange: [text(row, 'first_type'), text(row, 'last_type')],
+    keyRange: [text(row, 'first_key'), text(row, 'last_key')],
   }))
 }
 
@@ -57,6 +62,12 @@ const MAX_CAUSES = 100
  */
 function causesSql(outbox: string, dialect: SqlDialect): string {
   const isWaiting = 'q.failed_at IS NULL AND NOT q.acknowledged'
+  // A failed event has left its key if its route skips failures, or if it was released.
+  const orderingKey = `COALESCE(
+        q.ordering_key,
+        CASE WHEN q.failed_at IS NOT NULL THEN (SELECT e.ordering_key FROM ${outbox}.events e WHERE e.id = q.event_id) END,
+        ''
+      )`
   // Each suspect is a cause of its own.
   const groups = ({ suspected }: Pick<Cause, 'suspected'>): string => `
     SELECT
@@ -67,7 +78,11 @@ function causesSql(outbox: string, dialect: SqlDialect): string {
       COUNT(CASE WHEN NOT q.acknowledged THEN 1 END) AS events,
       COALESCE(SUM(k.waiting - CASE WHEN ${isWaiting} THEN 1 ELSE 0 END), 0) AS behind,
       COALESCE(MIN(CASE WHEN NOT q.acknowledged THEN COALESCE(q.failed_at, q.due_at) END), MIN(k.oldest)) AS oldest,
-      COALESCE(MIN(CASE WHEN k.events > 1 THEN q.seq END), MIN(q.seq)) AS seq
+      COALESCE(MIN(CASE WHEN k.events > 1 THEN q.seq END), MIN(q.seq)) AS seq,
+      MIN(COALESCE(q.event_type, '')) AS first_type,
+      MAX(COALESCE(q.event_type, '')) AS last_type,
+      MIN(${orderingKey}) AS first_key,
+      MAX(${orderingKey}) AS last_key
     FROM ${outbox}.queue q
     LEFT JOIN ordering_keys k
       ON k.destination = q.destination
@@ -105,7 +120,11 @@ function causesSql(outbox: string, dialect: SqlDialect): string {
       ${dialect.milliseconds('c.oldest', 'oldest_ms')},
       CONCAT(example.event_id, '') AS id,
       example.ordering_key,
-      example.crashes
+      example.crashes,
+      c.first_type,
+      c.last_type,
+      c.first_key,
+      c.last_key
     FROM causes c
     JOIN ${outbox}.queue example ON example.destination = c.destination AND example.seq = c.seq
     WHERE c.events + c.behind > 0

@@ -2,7 +2,7 @@ import { ConfigurationError } from '../../core/model/errors.js'
 import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import type { PlannedAction } from '../shared/engine-port.js'
-import { boolean, text } from '../shared/row.js'
+import { boolean, integerOrNull, text } from '../shared/row.js'
 
 export interface KnownDestination {
   readonly name: string
@@ -23,6 +23,28 @@ export async function readDestinations(
     ORDER BY d.name`
   const { rows } = await executor.execute({ sql, repeatable: true }, options)
   return rows.map((row) => ({ name: text(row, 'name'), configured: boolean(row, 'configured') }))
+}
+
+/** Describes what relays have recorded about the rate at which a destination takes events. */
+export interface DestinationPace {
+  readonly destination: string
+  readonly maxPerSecond: number | null
+  /** True while relays back off from a destination that responds, but has rejected all of their recent requests. */
+  readonly rejectsAll: boolean
+}
+
+export async function readPaces(executor: SqlExecutor, schema: string): Promise<readonly DestinationPace[]> {
+  const { quoted } = await engineOf(executor)
+  const sql = `SELECT d.name, d.max_per_second, d.failures > 0 AND NOT d.unavailable AS rejects_all
+    FROM ${quoted(schema)}.destinations d
+    WHERE d.configured
+    ORDER BY d.name`
+  const { rows } = await executor.execute({ sql, repeatable: true })
+  return rows.map((row) => ({
+    destination: text(row, 'name'),
+    maxPerSecond: integerOrNull(row, 'max_per_second'),
+    rejectsAll: boolean(row, 'rejects_all'),
+  }))
 }
 
 /** @throws ConfigurationError if the action sends events to a destination that no relay delivers to */

@@ -33,6 +33,8 @@ export interface Step {
   readonly reason: string | null
   /** The target of a reroute or replay. */
   readonly to: string | null
+  /** The status that an action's filter named, if any. */
+  readonly selectedStatus: string | null
 }
 
 export interface EventDetails {
@@ -85,6 +87,7 @@ export async function readEventDetails(
       actor: textOrNull(row, 'actor'),
       reason: textOrNull(row, 'reason'),
       to: textOrNull(row, 'sent_to'),
+      selectedStatus: textOrNull(row, 'selected_status'),
     })),
   }
 }

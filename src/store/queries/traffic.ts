@@ -9,6 +9,8 @@ export interface DestinationTraffic {
   /** Both rates are averages over the last five minutes. */
   readonly writtenPerMinute: number
   readonly deliveredPerMinute: number
+  /** The same rates over the last ten seconds. */
+  readonly current: { readonly writtenPerMinute: number; readonly deliveredPerMinute: number }
   /** Number of deliveries in each of the last 60 minutes, oldest first. */
   readonly deliveredByMinute: readonly number[]
 }
@@ -45,10 +47,13 @@ export async function readTraffic(executor: SqlExecutor, schema: string, options
     destinations: names.map((name) => {
       const deliveredByMinute = Array.from({ length: 60 }, () => 0)
       for (const { minute, events } of rowsOf('delivered', name)) deliveredByMinute[59 - minute] = events
+      const currentRate = (what: string): number =>
+        (sum(rowsOf(what, name).map(({ events }) => events)) * 60) / secondsForCurrentRates
       return {
         destination: name,
         writtenPerMinute: sum(rowsOf('written', name).map(({ events }) => events)) / minutesForRates,
         deliveredPerMinute: sum(deliveredByMinute.slice(-minutesForRates)) / minutesForRates,
+        current: { writtenPerMinute: currentRate('just written'), deliveredPerMinute: currentRate('just delivered') },
         deliveredByMinute,
       }
     }),
@@ -57,28 +62,15 @@ export async function readTraffic(executor: SqlExecutor, schema: string, options
 }
 
 const minutesForRates = 5
+const secondsForCurrentRates = 10
 const sampleSize = 10_000
 const sum = (numbers: readonly number[]) => numbers.reduce((total, number) => total + number, 0)
 
-/**
- * Finds recent events through the queues and the receipts, because `events` has no index by time alone, and a service's own ids
- * say nothing about time. Scalar subqueries make each read of `events` a lookup by primary key.
- */
-function trafficSql(outbox: string, { minutesAgo, minutesSince }: SqlDialect): string {
-  const since = minutesAgo(minutesForRates)
+function trafficSql(outbox: string, { secondsAgo, minutesSince }: SqlDialect): string {
+  const justNow = secondsAgo(secondsForCurrentRates)
   // A settlement records its deliveries some microseconds apart, so the last ones may be in the future.
   const minute = `GREATEST(0, ${minutesSince('r.at')})`
-  return `WITH recent AS (
-      SELECT q.event_id, q.destination
-      FROM ${outbox}.queue q
-      WHERE q.due_at >= ${since}
-      UNION
-      SELECT r.event_id, r.destination
-      FROM ${outbox}.receipts r
-      WHERE r.at >= ${since}
-        AND r.outcome <> 'rerouted'
-    ),
-    candidates AS (
+  return `WITH candidates AS (
       (
         SELECT q.event_id, q.seq, q.event_type, q.ordering_key
         FROM ${outbox}.queue q
@@ -105,14 +97,19 @@ function trafficSql(outbox: string, { minutesAgo, minutesSince }: SqlDialect): s
     FROM ${outbox}.destinations d
     WHERE d.configured
     UNION ALL
-    SELECT 'written', w.destination, 0, COUNT(*)
-    FROM recent w
-    WHERE (SELECT e.created_at FROM ${outbox}.events e WHERE e.id = w.event_id) >= ${since}
-    GROUP BY w.destination
+    ${writtenSince('written', outbox, secondsAgo(60 * minutesForRates))}
+    UNION ALL
+    ${writtenSince('just written', outbox, justNow)}
+    UNION ALL
+    SELECT 'just delivered', r.destination, 0, COUNT(*)
+    FROM ${outbox}.receipts r
+    WHERE r.at > ${justNow}
+      AND r.outcome = 'delivered'
+    GROUP BY r.destination
     UNION ALL
     SELECT 'delivered', r.destination, ${minute}, COUNT(*)
     FROM ${outbox}.receipts r
-    WHERE r.at > ${minutesAgo(60)}
+    WHERE r.at > ${secondsAgo(3600)}
       AND r.outcome = 'delivered'
     GROUP BY r.destination, ${minute}
     UNION ALL
@@ -122,6 +119,26 @@ function trafficSql(outbox: string, { minutesAgo, minutesSince }: SqlDialect): s
     ${mostFrequent('type', 'event_type')}
     UNION ALL
     ${mostFrequent('key', 'ordering_key')}`
+}
+
+/**
+ * Finds recent events through the queues and the receipts, because `events` has no index by time alone, and a service's own ids
+ * say nothing about time. The scalar subquery makes each read of `events` a lookup by primary key.
+ */
+function writtenSince(label: string, outbox: string, since: string): string {
+  return `SELECT '${label}', w.destination, 0, COUNT(*)
+    FROM (
+      SELECT q.event_id, q.destination
+      FROM ${outbox}.queue q
+      WHERE q.due_at >= ${since}
+      UNION
+      SELECT r.event_id, r.destination
+      FROM ${outbox}.receipts r
+      WHERE r.at >= ${since}
+        AND r.outcome <> 'rerouted'
+    ) w
+    WHERE (SELECT e.created_at FROM ${outbox}.events e WHERE e.id = w.event_id) >= ${since}
+    GROUP BY w.destination`
 }
 
 function mostFrequent(label: string, column: string): string {

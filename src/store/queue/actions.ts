@@ -35,8 +35,9 @@ export interface QueuedEvents {
   readonly failed: number
   /** The time at which the oldest event became due or failed. */
   readonly oldestMs: number | null
-  /** Number of events in flight. Their last lease ends at `heldUntilMs`. */
+  /** Number of events in flight, with those behind them if the filter has a target. Their last lease ends at `heldUntilMs`. */
   readonly held: number
+  readonly heldUnacknowledged: number
   readonly heldUntilMs: number | null
 }
 
@@ -176,6 +177,7 @@ export async function countQueued(
     failed: integer(row, 'failed'),
     oldestMs: integerOrNull(row, 'oldest_ms'),
     held: integer(row, 'held'),
+    heldUnacknowledged: integer(row, 'held_unacknowledged'),
     heldUntilMs: integerOrNull(row, 'held_until_ms'),
   }))
 }

@@ -1,10 +1,12 @@
 /** Provides the fragments that differ between the engines in otherwise shared SQL. */
 export interface SqlDialect {
+  /** True if an event's id is any text, compared exactly, and false if it is a UUID. */
+  readonly hasTextIds: boolean
   /** Tests whether a UUID column is in a parameter that holds a JSON array. */
   readonly isListed: (column: string, parameter: string) => string
   /** The current time, which is constant within a statement. */
   readonly now: string
-  readonly minutesAgo: (minutes: number) => string
+  readonly secondsAgo: (seconds: number) => string
   /** Counts the whole minutes since a timestamp. */
   readonly minutesSince: (column: string) => string
   /** Reads a field of a JSON column as text. */

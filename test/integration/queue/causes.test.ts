@@ -47,6 +47,19 @@ describe('why events wait', () => {
     expect(await causes()).toEqual([])
   })
 
+  test('rejected events are described by the range of their types and keys, also after they have left their keys', async () => {
+    await write('Paid', 'tenant-7/a')
+    await write('Shipped', 'tenant-7/b')
+    await settle('a', await claim('a'), failed)
+    await act('release', { orderingKey: 'tenant-7/b' })
+    await write('Paid', null, 3)
+    await settle('a', await claim('a'), again(3_600_000))
+    expect(await causes()).toMatchObject([
+      { failed: false, typeRange: ['Paid', 'Paid'], keyRange: ['', ''] },
+      { failed: true, typeRange: ['Paid', 'Shipped'], keyRange: ['tenant-7/a', 'tenant-7/b'] },
+    ])
+  })
+
   test('an event with which three relays ended has its own', async () => {
     const ids = await write('E', null, 3)
     await query(`UPDATE outbox.queue SET crashes = 3 WHERE event_id = '${ids[1]}'`)

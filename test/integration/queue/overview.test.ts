@@ -3,6 +3,8 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import { configure } from '../../../src/store/queue/configure.js'
 import { previewAction, readActionProgress } from '../../../src/store/queue/actions.js'
 import { readGroups } from '../../../src/store/queries/queued-groups.js'
+import { throughputOf } from '../../../src/operations/diagnostics/throughput.js'
+import { readPaces } from '../../../src/store/queries/destinations.js'
 import { readTraffic } from '../../../src/store/queries/traffic.js'
 import { again, delivered, failed, startQueueRig, unsent } from '../../support/queue-rig.js'
 
@@ -30,6 +32,20 @@ describe('traffic', () => {
     expect(a).toMatchObject({ writtenPerMinute: 3, deliveredPerMinute: 1.6 })
     expect(b).toMatchObject({ writtenPerMinute: 2, deliveredPerMinute: 0 })
     expect(a.deliveredByMinute).toEqual([...Array<number>(59).fill(0), 8])
+  })
+
+  test('predicts the time to drain from the last ten seconds, not from the burst that made the backlog', async () => {
+    await write('E', null, 300)
+    await settle('a', await claim('a', { maxRows: 100 }), delivered)
+    await query(`UPDATE outbox.events SET created_at = created_at - ${words.ms(11_000)}`)
+    // The deliveries stay within the last ten seconds, however slow the machine is.
+    await query(`UPDATE outbox.receipts SET at = at + ${words.ms(120_000)}`)
+    expect(throughputOf(await at('a'), { due: 200, ageSeconds: 11 })).toEqual({ written: 0, delivered: 600, secondsLeft: 20 })
+
+    await write('E', 'new', 150)
+    await query(`UPDATE outbox.events SET created_at = created_at + ${words.ms(120_000)} WHERE ordering_key = 'new'`)
+    await query(`UPDATE outbox.queue SET due_at = due_at + ${words.ms(120_000)}`)
+    expect(throughputOf(await at('a'), { due: 350, ageSeconds: 11 })).toEqual({ written: 900, delivered: 600, secondsLeft: null })
   })
 
   test('knows the deliveries of each of the last 60 minutes', async () => {
@@ -63,6 +79,17 @@ describe('traffic', () => {
       ],
     })
   })
+})
+
+test("a destination's rate limit is known, and whether it is unavailable or rejects what it gets", async () => {
+  await write('Both')
+  const pause = { failures: 0, pauseMs: 60_000, code: 'X', reason: 'x' }
+  await settle('a', await claim('a', { limits: { maxPerSecond: 20 } }), again(0, false), pause)
+  await settle('b', await claim('b'), again(0, false), { ...pause, rejecting: true })
+  expect(await readPaces(executor, 'outbox')).toEqual([
+    { destination: 'a', maxPerSecond: 20, rejectsAll: false },
+    { destination: 'b', maxPerSecond: null, rejectsAll: true },
+  ])
 })
 
 test('what waits is grouped by destination, state, error and type, the largest group first', async () => {

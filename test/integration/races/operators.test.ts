@@ -112,6 +112,31 @@ describe('an act', () => {
     expect(ids(held)).toEqual(all.slice(0, 2))
   })
 
+  test('reroutes nothing of a key whose first event a relay has claimed while it waited', async () => {
+    await write('A', 'k', 3)
+    const other = await write('A', 'other')
+    await a.query('BEGIN')
+    await a.claim('a', { maxRows: 1 })
+    const rerouting = b.act('reroute', { to: 'b' })
+    await waitsForLock(rig, b)
+    await a.query('COMMIT')
+    expect(await rerouting).toBe(1)
+    expect(ids(await drain(rig, 'b'))).toEqual(other)
+  })
+
+  test('reroutes a key in order if its first event has failed while it waited', async () => {
+    const all = await write('A', 'k', 3)
+    await a.query('BEGIN')
+    await a.settle('a', await a.claim('a', { maxRows: 1 }), failed)
+    const rerouting = b.act('reroute', { to: 'b' })
+    await waitsForLock(rig, b)
+    await a.query('COMMIT')
+    await rerouting
+    const first = await drain(rig, 'b')
+    await b.act('reroute', { to: 'b' })
+    expect(ids([...first, ...(await drain(rig, 'b'))])).toEqual(all)
+  })
+
   test('does not wait for one in another queue', async () => {
     await write('A', null, 1, { inMs: 60_000 })
     await write('B', null, 1, { inMs: 60_000 })

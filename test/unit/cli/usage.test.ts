@@ -21,7 +21,7 @@ describe("a person's mistake", () => {
     [['statsu'], /^outbox: unknown command 'statsu' \(Did you mean status\?\)\n$/],
     [['status', 'extra'], /^outbox: too many arguments/],
     [['show'], /^outbox: missing required argument 'id'\n$/],
-    [['show', 'seven'], /^outbox: .*'seven' is invalid.*It must be a UUID/],
+    [['show', '7'.repeat(37)], /^outbox: .*'7+' is invalid.*It must be a UUID/],
     [['list', '--status', 'lost'], /^outbox: .*'lost' is invalid.*Allowed choices are scheduled, pending, failed/],
     [['list', '--limit', '0'], /^outbox: .*It must be an integer from 1 to 500\n$/],
     [['list', '--limit', 'many'], /^outbox: .*'many' is invalid/],
@@ -31,7 +31,8 @@ describe("a person's mistake", () => {
       /^outbox: redrive has no filter\. It must be at least one of --id, --aggregate, .*; or --all\n$/,
     ],
     [['redrive', '--all', '--key', 'k'], /^outbox: option '--all' cannot be used with option '--key <key>'\n$/],
-    [['redrive', '--id', 'seven'], /^outbox: .*'seven' is invalid.*It must be a UUID/],
+    [['redrive', '--id', ' '], /^outbox: .*' ' is invalid.*It must be a UUID/],
+    [['replay', '--all', '--replay-id', 'seven'], /^outbox: .*'seven' is invalid.*It must be a UUID/],
     [['redrive', '--all'], /^outbox: --reason is not set\. It must be 1 to 500 characters, and is recorded in the audit log\n$/],
     [['redrive', '--all', '--reason', ' '], /^outbox: .*It must be 1 to 500 characters that are not all blank\n$/],
     [['redrive', '--all', '--limit', '0'], /^outbox: .*'0' is invalid\. It must be an integer from 1 to 10000\n$/],
@@ -113,7 +114,8 @@ describe('--help', () => {
 
   it('of the whole names the commands and the exit codes, and is what no argument at all answers', async () => {
     const { code, out } = await run(['--help'])
-    for (const name of commands) expect(out).toMatch(new RegExp(`\\n {2}${name} `))
+    // The earlier name of retry is hidden.
+    for (const name of commands.filter((one) => one !== 'redrive')) expect(out).toMatch(new RegExp(`\\n {2}${name} `))
     expect(out).toContain('Exit codes:')
     for (const value of Object.values(exitCode)) expect(out).toMatch(new RegExp(`\\n {2}${value} +\\S`))
     expect(code).toBe(exitCode.ok)

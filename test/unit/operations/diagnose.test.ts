@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import type { Backlog } from '../../../src/core/model/backlog.js'
 import type { DeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
 import { checkDeliveries, checkLine } from '../../../src/operations/format/checks.js'
@@ -14,7 +14,7 @@ const up: Backlog = {
 }
 const cause: Cause = {
   ...{ destination: 'orders', failed: false, suspected: false, errorCode: null, error: null, events: 1, behind: 0 },
-  ...{ oldestMs: nowMs - 3 * hour, id, orderingKey: null, crashes: 0 },
+  ...{ oldestMs: nowMs - 3 * hour, id, orderingKey: null, crashes: 0, typeRange: ['', ''], keyRange: ['', ''] },
 }
 const pass = (endedAgoMs: number, beganAgoMs = endedAgoMs): DeliveryState['life']['relay'] => ({
   ...{ firstBeganMs: nowMs - 9 * hour, lastBeganMs: nowMs - beganAgoMs, everySeconds: 60 },
@@ -24,7 +24,11 @@ const accessDenied = { seconds: 40, errorCode: 'AccessDenied', error: 'it says s
 
 const traffic = (written: number, delivered: number, key = 1): DeliveryState['traffic'] => ({
   destinations: [
-    { destination: 'orders', writtenPerMinute: written, deliveredPerMinute: delivered, deliveredByMinute: [delivered] },
+    {
+      // The averages of five minutes are misleading on purpose.
+      ...{ destination: 'orders', writtenPerMinute: 50_000, deliveredPerMinute: 1, deliveredByMinute: [delivered / 6] },
+      current: { writtenPerMinute: written, deliveredPerMinute: delivered },
+    },
   ],
   busiest: { of: 1000, types: [], keys: [{ name: 'customer-7', events: key }] },
 })
@@ -36,6 +40,8 @@ function problems(state: Partial<DeliveryState>, schema = 'outbox'): string[] {
     destinations: [up],
     causes: [],
     pauses: [],
+    paces: [],
+    alarmAgeSeconds: null,
     unroutedTypes: [],
     scaling: null,
     horizonHolders: [],
@@ -54,27 +60,28 @@ test('an outage is one problem, with its cause, how many wait, since when, the l
   expect(problems({ destinations: [{ ...up, paused: accessDenied }], causes })).toEqual([
     'destinations problem: AccessDenied at "orders" (queue/orders): 1204 events wait, the oldest for 3 hours. The last error: it says so. ' +
       "Action required: grant the permission that the error names, in the relay's role or in the destination's policy. " +
-      'Then its events go out within a minute; to retry now: outbox send --destination orders --status pending --reason "..."',
+      'Then its events go out within a minute; to retry: outbox retry --destination orders --status pending --reason "..."',
   ])
   const busy = { seconds: 0, errorCode: 'ServiceUnavailable', error: 'try later' }
   expect(problems({ destinations: [{ ...up, paused: busy }] })).toEqual([
     'destinations problem: ServiceUnavailable at "orders" (queue/orders): all requests fail. The last error: try later. ' +
-      'It recovers automatically; the next retry is now; to retry now: outbox send --destination orders --status pending --reason "..."',
+      'It recovers automatically; the next probe is now; to retry: outbox retry --destination orders --status pending --reason "..."',
   ])
 })
 
 test('a failed event with those that it holds up is one problem, which names it and offers the retry first', () => {
-  const failed = { ...cause, failed: true, errorCode: 'TooLarge', error: '300 KB', behind: 200 }
+  const failed = { ...cause, failed: true, errorCode: 'InternalError', error: 'gave up after 10 charged attempts', behind: 200 }
   expect(problems({ causes: [failed] })).toEqual([
-    `failed problem: TooLarge at "orders": event ${id} failed 3 hours ago, and 200 later events of its ordering key wait behind it. ` +
-      `The last error: 300 KB. Action required: fix the cause and retry, or else reroute or discard it; ` +
-      `to retry: outbox redrive --id ${id} --destination orders --reason "..."; ` +
+    `failed problem: InternalError at "orders": event ${id} failed 3 hours ago, and 200 later events of its ordering key wait behind it. ` +
+      `The last error: gave up after 10 charged attempts. Action required: fix the cause and retry, or else reroute or discard it; ` +
+      `to retry: outbox retry --id ${id} --destination orders --status failed --reason "..."; ` +
       `to let the later events overtake: outbox release --id ${id} --destination orders --reason "..."`,
   ])
   expect(problems({ causes: [{ ...failed, events: 12, behind: 0 }] })).toEqual([
-    'failed problem: TooLarge at "orders": 12 events failed, the first 3 hours ago. The last error: 300 KB. Action required: ' +
+    'failed problem: InternalError at "orders": 12 events failed, the first 3 hours ago. ' +
+      'The last error: gave up after 10 charged attempts. Action required: ' +
       'fix the cause and retry, or else reroute or discard them; ' +
-      'to retry: outbox redrive --destination orders --status failed --error TooLarge --reason "..."',
+      'to retry: outbox retry --destination orders --status failed --error InternalError --reason "..."',
   ])
 })
 
@@ -83,13 +90,13 @@ test('the error of an event that is refused while its destination is up is told 
   expect(problems({ causes: [refused] })).toEqual([
     `overdue problem: AccessDenied at "orders": event ${id} is rejected repeatedly, for 2 minutes. The last error: no. ` +
       "Action required: grant the permission that the error names, in the relay's role or in the destination's policy; " +
-      `to retry now: outbox send --id ${id} --destination orders --reason "..."`,
+      `to retry: outbox retry --id ${id} --destination orders --status pending --reason "..."`,
   ])
   expect(problems({ causes: [{ ...refused, errorCode: 'InternalError', behind: 1 }] })).toEqual([
     `overdue problem: InternalError at "orders": event ${id} is rejected repeatedly, for 2 minutes, and 1 later event of its ordering key ` +
       `waits behind it. The last error: no. Action required: fix the cause and retry, or discard what blocks the key; ` +
-      `to retry now: outbox send --id ${id} --destination orders --reason "..."; ` +
-      `to discard: outbox discard --id ${id} --destination orders --reason "..."`,
+      `to retry: outbox retry --id ${id} --destination orders --status pending --reason "..."; ` +
+      `to discard: outbox discard --id ${id} --destination orders --status pending --reason "..."`,
   ])
   expect(problems({ causes: [{ ...refused, oldestMs: nowMs - 50_000 }] })).toEqual([])
 })
@@ -124,7 +131,7 @@ test('a backlog that grows is told with its numbers and what to turn, one that s
   expect(problems({ causes, traffic: traffic(1200, 800, 501) })).toEqual([
     expect.stringContaining('most events have the ordering key "customer-7", and are delivered one at a time'),
   ])
-  expect(problems({ causes, traffic: traffic(800, 1200) })).toEqual([
+  expect(problems({ causes, traffic: traffic(800, 1200), alarmAgeSeconds: 86_400 })).toEqual([
     `overdue problem: late at "orders": ${waits}; 1200 a minute are delivered and 800 written. It recovers automatically; it drains in 10 minutes`,
   ])
 })
@@ -153,7 +160,7 @@ test('a backlog that no relay can work on is not blamed on capacity', () => {
 
 test('a suggested command names a non-default schema, so that it cannot change another outbox', () => {
   const [problem] = problems({ destinations: [{ ...up, paused: accessDenied }] }, 'billing')
-  expect(problem).toContain('outbox send --destination orders --status pending --reason "..." --schema billing')
+  expect(problem).toContain('outbox retry --destination orders --status pending --reason "..." --schema billing')
 })
 
 test.each([
@@ -197,4 +204,86 @@ test('a relay that has used up its restarts is a problem', () => {
   expect(problems({ scaling: { helpers: 0, restarts: 10 } })).toEqual([
     expect.stringMatching(/^relay problem: the relay was restarted 10 times .*check the relay's log/),
   ])
+})
+
+describe('a backlog that is older than its alarm allows', () => {
+  const unavailable = { seconds: 30, errorCode: 'ServiceUnavailable', error: 'try later' }
+  const waiting = { ...cause, events: 40, oldestMs: nowMs - 300_000 }
+
+  test.each<[string, Partial<DeliveryState>]>([
+    ['at a destination that is down', { destinations: [{ ...up, paused: unavailable }], causes: [waiting] }],
+    ['that is rejected', { causes: [{ ...waiting, errorCode: 'InternalError' }] }],
+    ['that is throttled', { causes: [{ ...waiting, errorCode: 'Throttling' }] }],
+    ['that drains', { causes: [waiting], traffic: traffic(0, 100) }],
+    ['that stands still', { causes: [waiting] }],
+    [
+      'behind an event that was just retried',
+      { destinations: [{ ...up, ageSeconds: 300 }], causes: [{ ...cause, behind: 39, oldestMs: nowMs }] },
+    ],
+  ])('requires action: one %s', (_, state) => {
+    for (const alarmAgeSeconds of [null, 299]) {
+      expect(problems({ ...state, alarmAgeSeconds })).toEqual([expect.stringContaining('. Action required: ')])
+    }
+    expect(problems({ ...state, alarmAgeSeconds: 301 })).toEqual([expect.stringContaining('. It recovers automatically; ')])
+  })
+
+  test('is a problem before it is a minute old, if the alarm is that strict', () => {
+    const causes = [{ ...cause, oldestMs: nowMs - 20_000 }]
+    expect(problems({ causes })).toEqual([])
+    expect(problems({ causes, alarmAgeSeconds: 15 })).toEqual([expect.stringContaining('Action required')])
+  })
+})
+
+test('a destination that rejects all it gets is reported with what the rejected events have in common', () => {
+  const rejected: Cause = { ...cause, errorCode: 'InternalError', events: 30, typeRange: ['OrderPaid', 'OrderPaid'] }
+  const report = (...others: Partial<Cause>[]): string =>
+    problems({
+      destinations: [{ ...up, paused: { seconds: 5, errorCode: 'InternalError', error: 'no' } }],
+      paces: [{ destination: 'orders', maxPerSecond: null, rejectsAll: true }],
+      causes: [
+        { ...rejected, keyRange: ['tenant-7/order-10', 'tenant-7/order-19'] },
+        { ...cause, events: 500, typeRange: ['A', 'Z'] },
+        ...others.map((other) => ({ ...rejected, events: 10, ...other })),
+      ],
+    }).join()
+
+  expect(report({ errorCode: 'OtherError', keyRange: ['tenant-7/invoice-1', 'tenant-7/invoice-9'] })).toContain(
+    'it responds, but has rejected all recent requests; ' +
+      'all 40 rejected events have the type OrderPaid and an ordering key that begins with "tenant-7/". The last error: no. ' +
+      'Action required: find out why the destination rejects these events',
+  )
+  expect(report({ errorCode: 'OtherError', typeRange: ['OrderPaid', 'OrderShipped'] })).not.toContain('rejected events have')
+})
+
+test('an event that can never be sent leads with discard and reroute, and offers the retry last', () => {
+  const tooLarge: Cause = { ...cause, failed: true, errorCode: 'TooLarge', error: '300 KB', behind: 2, keyRange: ['k', 'k'] }
+  const [problem = ''] = problems({ causes: [tooLarge] })
+  expect(problem).toContain(
+    'the rejected event has the ordering key "k". The last error: 300 KB. Action required: discard or reroute it',
+  )
+  expect(problem.match(/(?<=: outbox )\w+/g)).toEqual(['discard', 'reroute', 'release', 'retry'])
+})
+
+test.each([
+  ['grows', 1200],
+  ['drains', 0],
+])('a backlog behind maxPerSecond is not advised more relays while it %s', (_, written) => {
+  const ended = { atMs: nowMs, version: '1.0.0', totals: { 'requestMs:orders': 30 } }
+  const state = {
+    causes: [{ ...cause, events: 4000 }],
+    traffic: traffic(written, 540),
+    life: { relay: { ...pass(0), ended }, cleanup: pass(0) },
+  }
+  const limitedTo = (maxPerSecond: number): string =>
+    problems({ ...state, paces: [{ destination: 'orders', maxPerSecond, rejectsAll: false }] }).join()
+  expect(limitedTo(10)).toMatch(/its maxPerSecond of 10 limits all relays together: raise that if the destination can take more$/)
+  expect(limitedTo(1000)).toMatch(/run more relays$/)
+})
+
+test('events without a route are reported with the warning that their keys overtake them', () => {
+  const destinations = [{ ...up, destination: '', configured: false }]
+  const unrouted = (keyRange: Cause['keyRange']): string =>
+    problems({ destinations, causes: [{ ...cause, destination: '', keyRange }] }).join()
+  expect(unrouted(['', 'k'])).toContain('later events of their ordering keys overtake them')
+  expect(unrouted(['', ''])).not.toContain('overtake')
 })

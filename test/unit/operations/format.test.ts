@@ -1,5 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
+import { slowestOf } from '../../../src/operations/diagnostics/throughput.js'
+import { shortTarget } from '../../../src/operations/format/text.js'
 import { commandLine } from '../../../src/operations/format/command-line.js'
 import { printable, printableJson } from '../../../src/operations/format/escape.js'
 import { indentJson } from '../../../src/operations/format/indent-json.js'
@@ -14,7 +16,7 @@ test.each([
   const command = commandLine({ action: 'redrive', filter: { eventType } }, 'why')
   expect(command).not.toMatch(/[\p{Cc}\p{Cf}]/u)
   const printed = execFileSync('bash', ['-c', `outbox() { printf '%s\\0' "$@"; }; ${command}`], { encoding: 'utf8' })
-  expect(printed.split('\0')).toEqual(['redrive', '--type', eventType, '--reason', 'why', ''])
+  expect(printed.split('\0')).toEqual(['retry', '--type', eventType, '--status', 'failed', '--reason', 'why', ''])
 })
 
 test('escaping keeps ordinary text, and the value of JSON', () => {
@@ -38,4 +40,24 @@ test.each([
   const indented = indentJson(json)
   expect(indented.length).toBeLessThan(json.length + 1000)
   expect(indented.replace(/\s/g, '')).toBe(json)
+})
+
+test.each([
+  ['http://127.0.0.1:8080', '127.0.0.1:8080'],
+  ['https://hooks.example.com', 'hooks.example.com'],
+  ['https://sqs.eu-central-1.amazonaws.com/111122223333/orders', 'orders'],
+  ['arn:aws:events:eu-central-1:111122223333:event-bus/orders', 'orders'],
+  ['kafka://one:9092,two:9092/orders', 'orders'],
+  ['amqps://broker:5671#orders', 'orders'],
+  ['debezium:orders', 'orders'],
+])('the target %s is labelled %s', (target, label) => {
+  expect(shortTarget(target)).toBe(label)
+})
+
+test('the time to drain of several destinations is that of the slowest', () => {
+  const fast = { written: 0, delivered: 60_000, secondsLeft: 1 }
+  const slow = { written: 0, delivered: 60, secondsLeft: 1000 }
+  const growing = { written: 100, delivered: 60, secondsLeft: null }
+  expect(slowestOf([fast, slow, fast])).toBe(slow)
+  expect(slowestOf([fast, growing, slow])).toBe(growing)
 })

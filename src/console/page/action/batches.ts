@@ -17,7 +17,7 @@ export interface Progress {
 }
 
 const maxBatchSize = 1000
-/** A send runs as one batch, because a second batch would select the events that the destination refused again. */
+/** A send changes little in each row, and has no rate limit. */
 const maxSendSize = 10_000
 
 /**
@@ -42,7 +42,6 @@ export async function executeInBatches(
     const taken = await sendBatch({ ...intent, reason, request, maxRows: Math.min(rows, events - progress.taken) })
     if (taken === 0) return
     onProgress((progress = { ...progress, taken: progress.taken + taken }))
-    if (intent.action === 'send') return
     if (perMinute !== null && progress.taken < events) await pause((taken / perMinute) * 60_000 - (Date.now() - began), stop)
   }
 }

@@ -1,5 +1,5 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { eventActions } from '../../../operations/actions/catalogue.js'
+import { describeAction } from '../../../operations/actions/catalogue.js'
 import type { Intent } from '../../contract.js'
 import { messageOf } from '../shared/call.js'
 import { Loading, ErrorBanner } from '../shared/components.js'
@@ -8,7 +8,7 @@ import { refreshAll } from '../shared/polling.js'
 import { countText, numberText } from '../shared/format.js'
 import { Dialog } from './dialog.js'
 import { Form } from './form.js'
-import { labels } from './labels.js'
+import { labelsOf } from './labels.js'
 import { executeInBatches, type Plan, type Progress } from './batches.js'
 import { OutcomeSummary } from './outcome.js'
 import { TargetFields } from './target-fields.js'
@@ -52,11 +52,11 @@ export function Drawer({ intent: initialIntent, close }: { readonly intent: Inte
   return (
     <Dialog
       dialog={dialog}
-      heading={labels[action].plan}
+      heading={labelsOf(intent).plan}
       closeLabel={phase === 'working' ? 'Stop and close' : 'Close'}
       onClose={leave}
     >
-      <p>{eventActions[action].description}</p>
+      <p>{describeAction(intent).description}</p>
       {phase === 'planning' && (
         <>
           <TargetFields intent={intent} change={setIntent} />
@@ -98,7 +98,7 @@ export function Drawer({ intent: initialIntent, close }: { readonly intent: Inte
               {error}
             </p>
           )}
-          <OutcomeSummary action={action} taken={progress.taken} requests={progress.requests} />
+          <OutcomeSummary intent={intent} taken={progress.taken} requests={progress.requests} />
           <button type="button" class="main" ref={focus} onClick={() => dialog.current?.close()}>
             Done
           </button>

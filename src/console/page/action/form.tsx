@@ -1,12 +1,12 @@
 import { useState } from 'preact/hooks'
-import { eventActions } from '../../../operations/actions/catalogue.js'
+import { describeAction } from '../../../operations/actions/catalogue.js'
 import { commandLine } from '../../../operations/format/command-line.js'
 import type { Calls, Intent } from '../../contract.js'
 import { eventAddress } from '../shared/address.js'
 import { useOutbox, useSchemaFlag } from '../shared/outbox.js'
 import { countText, numberText, destinationLabel } from '../shared/format.js'
 import { CommandLine } from './command.js'
-import { labels } from './labels.js'
+import { labelsOf } from './labels.js'
 import { ReasonField } from './reason.js'
 import type { Plan } from './batches.js'
 
@@ -29,7 +29,7 @@ export function Form({ intent, preview, reason, setReason, begin }: Props) {
   const [typed, setTyped] = useState('')
   const [rate, setRate] = useState(rates[1] ?? null)
   const { action } = intent
-  const { except } = eventActions[action]
+  const { except } = describeAction(intent)
   const needsTypedCount = events > 1 && (action === 'discard' || action === 'replay')
   const isValid = reason.trim() !== '' && (!needsTypedCount || typed.replaceAll(/[,.\s]/g, '') === String(events))
   const command =
@@ -113,7 +113,7 @@ export function Form({ intent, preview, reason, setReason, begin }: Props) {
       )}
       {mayWrite ? (
         <button type="submit" class={action === 'discard' ? 'main bad' : 'main'} disabled={!isValid}>
-          {labels[action].confirm(countText(events, 'event'))}
+          {labelsOf(intent).confirm(countText(events, 'event'))}
         </button>
       ) : (
         <p>This console is read-only. Restart it with --write, or run this in a terminal:</p>

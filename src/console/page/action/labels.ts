@@ -1,11 +1,22 @@
-import { type ActionIntent, eventActions, isPauseIntent } from '../../../operations/actions/catalogue.js'
+import {
+  type ActionIntent,
+  displayName,
+  eventActions,
+  type EventIntent,
+  isPauseIntent,
+} from '../../../operations/actions/catalogue.js'
 import type { ActionName, StatusName } from '../../../store/shared/engine-port.js'
 import type { StatusTab } from '../shared/address.js'
 import { capitalized } from '../shared/format.js'
 
-/** Holds the labels of the button that opens each drawer and of the button that confirms it. */
-export const labels: Readonly<Record<ActionName, { readonly plan: string; readonly confirm: (events: string) => string }>> = {
-  redrive: { plan: 'Redrive', confirm: (events) => `Redrive ${events}` },
+/** The labels of the button that opens a drawer and of the button that confirms it. */
+interface Labels {
+  readonly plan: string
+  readonly confirm: (events: string) => string
+}
+
+const labels: Readonly<Record<ActionName, Labels>> = {
+  redrive: { plan: 'Retry', confirm: (events) => `Retry ${events}` },
   send: { plan: 'Send now', confirm: (events) => `Send ${events} now` },
   replay: { plan: 'Replay', confirm: (events) => `Replay ${events}` },
   release: { plan: 'Release key', confirm: (events) => `Release the keys of ${events}` },
@@ -14,9 +25,13 @@ export const labels: Readonly<Record<ActionName, { readonly plan: string; readon
   discard: { plan: 'Discard', confirm: (events) => `Discard ${events}` },
 }
 
+export function labelsOf({ action, filter }: EventIntent): Labels {
+  return labels[displayName(action, filter.status) === 'retry' ? 'redrive' : action]
+}
+
 /** Returns the title of an action's drawer. */
 export function titleOf(intent: ActionIntent): string {
-  return isPauseIntent(intent) ? capitalized(intent.action) : labels[intent.action].plan
+  return isPauseIntent(intent) ? capitalized(intent.action) : labelsOf(intent).plan
 }
 
 /** Returns the actions for events with this status, the most useful first. */

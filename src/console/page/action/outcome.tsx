@@ -1,7 +1,6 @@
 import { useEffect, useState } from 'preact/hooks'
-import { eventActions } from '../../../operations/actions/catalogue.js'
+import { describeAction, type EventIntent } from '../../../operations/actions/catalogue.js'
 import type { ActionProgress } from '../../../store/queue/actions.js'
-import type { ActionName } from '../../../store/shared/engine-port.js'
 import { call, messageOf } from '../shared/call.js'
 import { ErrorBanner } from '../shared/components.js'
 import { numberText } from '../shared/format.js'
@@ -11,14 +10,15 @@ const watchForMs = 3 * 60_000
 
 /** Polls and shows whether the events of an action were delivered. */
 export function OutcomeSummary({
-  action,
+  intent,
   taken,
   requests,
 }: {
-  readonly action: ActionName
+  readonly intent: EventIntent
   readonly taken: number
   readonly requests: readonly string[]
 }) {
+  const { action } = intent
   const [outcome, setOutcome] = useState<ActionProgress | null>(null)
   const [error, setError] = useState<string | null>(null)
   const [isWatching, watch] = useState(true)
@@ -65,7 +65,7 @@ export function OutcomeSummary({
     <div class="outcome">
       <p role="status">
         <strong>
-          {taken === 0 ? 'Nothing was left to do' : `${numberText(taken)} ${eventActions[action].done}`}
+          {taken === 0 ? 'Nothing was left to do' : `${numberText(taken)} ${describeAction(intent).done}`}
           {became.length > 0 ? `: ${became.join(', ')}` : ''}
         </strong>
       </p>

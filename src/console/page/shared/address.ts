@@ -100,6 +100,6 @@ export function eventsAddress(filter: EventFilter, tab: StatusTab = filter.statu
   return `#/events${query.size === 0 ? '' : `?${query}`}`
 }
 
-export const eventAddress = (id: string) => `#/event/${id}`
+export const eventAddress = (id: string) => `#/event/${encodeURIComponent(id)}`
 
 export const keyAddress = (destination: string, key: string) => `#/key?${new URLSearchParams({ destination, key })}`

@@ -9,22 +9,40 @@ BEGIN
   DECLARE c_epoch DATETIME(6) DEFAULT '1970-01-01';
 
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
-  DECLARE v_status, v_error_code VARCHAR(2000);
+  DECLARE v_status, v_error_code, v_source, v_target VARCHAR(2000);
   DECLARE v_from, v_until DATETIME(6);
 
   SELECT
     given.status,
     given.error_code,
+    given.source,
+    given.target,
     c_epoch + INTERVAL given.from_ms * 1000 MICROSECOND,
     c_epoch + INTERVAL given.until_ms * 1000 MICROSECOND
-  INTO v_status, v_error_code, v_from, v_until
+  INTO v_status, v_error_code, v_source, v_target, v_from, v_until
   FROM JSON_TABLE(p_filter, '$' COLUMNS (
     status VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.status',
     error_code VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.errorCode',
+    source VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.destination',
+    target VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.to',
     from_ms DOUBLE PATH '$.fromMs',
     until_ms DOUBLE PATH '$.untilMs'
   )) given;
 
+  -- An event in flight may be rejected and rerouted later. The rest of its key must not reach the target before it.
+  WITH keys_in_flight AS (
+    SELECT leased.ordering_key, MIN(leased.seq) AS seq
+    FROM leases lease
+    CROSS JOIN JSON_TABLE(lease.events, '$[*]' COLUMNS (seq BIGINT PATH '$')) item
+    STRAIGHT_JOIN queue leased FORCE INDEX (PRIMARY)
+      ON leased.seq = item.seq
+      AND leased.destination = lease.destination
+    WHERE p_action = 'reroute'
+      AND lease.until > v_now
+      AND lease.destination <> v_target
+      AND (v_source IS NULL OR lease.destination = v_source)
+    GROUP BY leased.ordering_key
+  )
   SELECT JSON_ARRAYAGG(JSON_OBJECT(
     'seq', queued.seq,
     'destination', queued.destination,
@@ -41,6 +59,9 @@ BEGIN
     AND queued.destination = chosen.destination
   STRAIGHT_JOIN destinations destination
     ON destination.name = queued.destination
+  LEFT JOIN keys_in_flight
+    ON keys_in_flight.ordering_key = queued.ordering_key
+    AND keys_in_flight.seq < queued.seq
   WHERE (v_error_code IS NULL
       OR queued.last_error_code = v_error_code
       OR v_error_code = 'TooLarge' AND queued.last_error_code LIKE '%TooLarge%')
@@ -59,6 +80,7 @@ BEGIN
         AND lease.until > v_now
         AND queued.seq MEMBER OF (lease.events)
     )
+    AND keys_in_flight.seq IS NULL
     AND CASE p_action
       WHEN 'redrive' THEN queued.failed_at IS NOT NULL
       WHEN 'release' THEN queued.failed_at IS NOT NULL AND queued.ordering_key IS NOT NULL

@@ -41,7 +41,7 @@ BEGIN
         WHERE batch.event_type LIKE matching.event_type
       );
 
-    INSERT INTO queue (seq, event_id, destination, next_at, due_at, event_type, ordering_key, skips, bytes)
+    INSERT INTO queue (seq, event_id, destination, next_at, due_at, event_type, ordering_key, skips, bytes, replay_id, again)
     SELECT
       queued.seq,
       queued.event_id,
@@ -51,7 +51,9 @@ BEGIN
       queued.event_type,
       queued.ordering_key,
       move.skips,
-      queued.bytes
+      queued.bytes,
+      queued.replay_id,
+      queued.again
     FROM JSON_TABLE(v_moves, '$[*]' COLUMNS (
       seq BIGINT PATH '$.seq',
       target VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.target',
@@ -62,6 +64,24 @@ BEGIN
       AND queued.destination = c_unrouted
     -- The event may be in the target's queue already.
     ON DUPLICATE KEY UPDATE seq = queue.seq;
+
+    -- A replay knows by this receipt that it has taken the event, and that its discard is no longer its last outcome here.
+    INSERT INTO receipts (event_id, destination, at, outcome, attempts, replay_id, seq, event_type, ordering_key)
+    SELECT DISTINCT
+      queued.event_id,
+      queued.destination,
+      UTC_TIMESTAMP(6),
+      'rerouted',
+      0,
+      queued.replay_id,
+      queued.seq,
+      queued.event_type,
+      queued.ordering_key
+    FROM JSON_TABLE(v_moves, '$[*]' COLUMNS (seq BIGINT PATH '$.seq')) move
+    STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
+      ON queued.seq = move.seq
+      AND queued.destination = c_unrouted
+    WHERE queued.replay_id IS NOT NULL;
 
     DELETE queued
     FROM JSON_TABLE(v_moves, '$[*]' COLUMNS (seq BIGINT PATH '$.seq')) move

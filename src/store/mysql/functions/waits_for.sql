@@ -11,7 +11,7 @@ BEGIN
   -- The aggregate returns NULL if the event has left its queue.
   SELECT MAX(CASE
     WHEN q.failed_at IS NOT NULL
-      THEN 'a person: redrive, reroute or discard it'
+      THEN 'an operator: retry, reroute or discard it'
     WHEN held.until IS NOT NULL
       THEN CONCAT(
         'the answer of its destination; relay ', held.relay, ' holds it until ', DATE_FORMAT(held.until, '%Y-%m-%d %H:%i:%s+00')
@@ -24,8 +24,10 @@ BEGIN
       THEN CONCAT(IF(earlier.failed_at IS NULL, 'event ', 'failed event '), earlier.event_id, ' of its ordering key')
     WHEN d.configured IS NOT TRUE
       THEN CONCAT('destination "', q.destination, '", which is not configured')
+    WHEN d.error_code = 'PausedByOperator' AND d.paused_until > v_now
+      THEN CONCAT('destination "', q.destination, '", which is paused by an operator')
     WHEN d.paused_until > v_now
-      THEN CONCAT('destination "', q.destination, '", which is paused: ', d.error_code)
+      THEN CONCAT('destination "', q.destination, '", which is down: ', d.error_code)
     WHEN q.crashes > 1 AND q.next_at > v_now
       THEN CONCAT('its next try: ', q.crashes, ' relays in a row ended while they held it')
     WHEN q.next_at > v_now

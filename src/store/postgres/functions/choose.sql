@@ -1,5 +1,6 @@
 -- Returns the events that match a filter and that p_action can change now, oldest first. A replay chooses among the events that
--- have left the queues. With p_action null, every queued event counts, and held_until is set for those that are in flight.
+-- have left the queues. With p_action null, every queued event counts, and held_until is set for those that an action must skip:
+-- the events in flight, and for a reroute also the later events of their keys.
 --
 -- p_filter is a JSON object whose fields are all optional:
 --   ids, aggregateId, orderingKey, eventType, destination
@@ -63,6 +64,8 @@ BEGIN
     SELECT m.event_id, m.target, m.ordering_key, false, m.at, CAST(NULL AS timestamptz)
     FROM matching m
     WHERE (f.ids IS NULL OR m.event_id = ANY (f.ids))
+      -- An event that was deleted by hand cannot be queued. A batch of such events would end the replay too early.
+      AND EXISTS (SELECT FROM events e WHERE e.id = m.event_id OFFSET 0)
       -- An event can have several receipts. Only its first counts, so that the limit counts events.
       AND NOT EXISTS (
         SELECT 1
@@ -85,8 +88,8 @@ BEGIN
           AND replayed.destination = m.target
           AND replayed.replay_id = f."replayId"
       )
-    -- Events that were discarded together have the same time.
-    ORDER BY m.at, m.seq, m.event_id
+    -- The events of a key are delivered in order, but may be discarded in any order.
+    ORDER BY CASE WHEN f.status = 'discarded' THEN m.seq END, m.at, m.seq, m.event_id
     LIMIT p_max_rows;
     RETURN;
   END IF;
@@ -96,10 +99,27 @@ BEGIN
     SELECT x.destination, unnest(x.events) AS event_id, x.until
     FROM leases x
     WHERE x.until > clock_timestamp()
+  ),
+  -- An event in flight may be rejected and rerouted later. The rest of its key must not reach the target before it.
+  keys_in_flight AS MATERIALIZED (
+    SELECT leased.ordering_key, min(leased.seq) AS seq, max(l.until) AS until
+    FROM in_flight l
+    JOIN queue leased ON leased.event_id = l.event_id AND leased.destination = l.destination
+    WHERE f."to" IS NOT NULL
+      AND l.destination <> f."to"
+      AND (f.destination IS NULL OR l.destination = f.destination)
+    GROUP BY leased.ordering_key
   )
-  SELECT q.event_id, q.destination, q.ordering_key, q.failed_at IS NOT NULL, COALESCE(q.failed_at, q.due_at), l.until
+  SELECT
+    q.event_id,
+    q.destination,
+    q.ordering_key,
+    q.failed_at IS NOT NULL,
+    COALESCE(q.failed_at, q.due_at),
+    COALESCE(l.until, k.until)
   FROM queue q
   LEFT JOIN in_flight l ON l.event_id = q.event_id AND l.destination = q.destination
+  LEFT JOIN keys_in_flight k ON k.ordering_key = q.ordering_key AND k.seq < q.seq
   WHERE (f.ids IS NULL OR q.event_id = ANY (f.ids))
     AND (f.destination IS NULL OR q.destination = f.destination)
     AND (f."eventType" IS NULL OR q.event_type = f."eventType")
@@ -113,6 +133,7 @@ BEGIN
     END)
     AND tstzrange(to_timestamp(f."fromMs" / 1000), to_timestamp(f."untilMs" / 1000)) @> COALESCE(q.failed_at, q.due_at)
     AND (p_action IS NULL OR l.until IS NULL)
+    AND (p_action IS NULL OR k.until IS NULL)
     AND CASE p_action
       WHEN 'redrive' THEN q.failed_at IS NOT NULL
       WHEN 'release' THEN q.failed_at IS NOT NULL AND q.ordering_key IS NOT NULL
@@ -134,6 +155,10 @@ BEGIN
       )
       ELSE true
     END
-  ORDER BY q.seq
+  -- An event that was just sent, or is rejected again, goes to the back, so the next batch of a retry continues with the others.
+  ORDER BY
+    CASE WHEN p_action = 'send' THEN q.priority > 0 END,
+    CASE p_action WHEN 'send' THEN q.tried_at WHEN 'redrive' THEN q.failed_at END NULLS FIRST,
+    q.seq
   LIMIT p_max_rows;
 END $$;

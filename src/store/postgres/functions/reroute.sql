@@ -34,11 +34,20 @@ BEGIN
     CROSS JOIN LATERAL destinations_of(b.event_type, NULL) d
   ),
   inserted AS (
-    INSERT INTO queue (event_id, destination, seq, next_at, due_at, event_type, ordering_key, skips, bytes)
-    SELECT r.event_id, r.target, r.seq, r.next_at, r.due_at, r.event_type, r.ordering_key, r.target_skips, r.bytes
+    INSERT INTO queue (event_id, destination, seq, next_at, due_at, event_type, ordering_key, skips, bytes, replay_id, again)
+    SELECT
+      r.event_id, r.target, r.seq, r.next_at, r.due_at, r.event_type, r.ordering_key, r.target_skips, r.bytes, r.replay_id, r.again
     FROM routed r
     WHERE r.target <> ''
     ON CONFLICT DO NOTHING
+  ),
+  -- A replay knows by this receipt that it has taken the event, and that its discard is no longer its last outcome here.
+  recorded AS (
+    INSERT INTO receipts (event_id, destination, at, outcome, attempts, replay_id, seq, event_type, ordering_key)
+    SELECT DISTINCT r.event_id, r.destination, v_now, 'rerouted', 0, r.replay_id, r.seq, r.event_type, r.ordering_key
+    FROM routed r
+    WHERE r.target <> ''
+      AND r.replay_id IS NOT NULL
   )
   SELECT array_agg(r.row_id) FILTER (WHERE r.target <> ''), array_agg(r.row_id) FILTER (WHERE r.target = '')
   INTO v_moved, v_unrouted

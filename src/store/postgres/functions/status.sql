@@ -9,7 +9,7 @@ SET search_path FROM CURRENT
 AS $$
   SELECT CASE
     WHEN q.failed_at IS NOT NULL
-      THEN 'a person: redrive, reroute or discard it'
+      THEN 'an operator: retry, reroute or discard it'
     WHEN lease.until IS NOT NULL
       THEN 'the answer of its destination; relay ' || lease.relay || ' holds it until ' || date_trunc('second', lease.until)
     WHEN q.due_at > clock_timestamp()
@@ -22,8 +22,10 @@ AS $$
       THEN 'event ' || head.event_id || ' of its ordering key'
     WHEN d.configured IS NOT TRUE
       THEN 'destination "' || q.destination || '", which is not configured'
+    WHEN d.error_code = 'PausedByOperator' AND d.paused_until > clock_timestamp()
+      THEN 'destination "' || q.destination || '", which is paused by an operator'
     WHEN d.paused_until > clock_timestamp()
-      THEN 'destination "' || q.destination || '", which is paused: ' || d.error_code
+      THEN 'destination "' || q.destination || '", which is down: ' || d.error_code
     WHEN q.crashes > 1 AND q.next_at > clock_timestamp()
       THEN 'its next try: ' || q.crashes || ' relays in a row ended while they held it'
     WHEN q.next_at > clock_timestamp()

@@ -1,0 +1,130 @@
+import { randomUUID } from 'node:crypto'
+import { beforeEach, describe, expect, test } from 'vitest'
+import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { cleanupPass } from '../../../src/core/relay/cleanup-pass.js'
+import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { countQueued, previewAction } from '../../../src/store/queue/actions.js'
+import { again, delivered, failed, ids, startQueueRig, unsent } from '../../support/queue-rig.js'
+import { RecordingTelemetry } from '../../support/recording-telemetry.js'
+import { drain } from '../races/sessions.js'
+
+// Promises 3 and 14: an action keeps the order of a key, and an action in batches comes to an end.
+
+const rig = await startQueueRig('action_order')
+const { write, claim, settle, act, query, executor, words, store } = rig
+
+const destinations = ['a', 'b', 'c']
+const routes = [
+  { eventType: 'A', to: 'a' },
+  { eventType: 'B', to: 'b' },
+]
+beforeEach(() => rig.clear(destinations, routes))
+
+describe('a reroute', () => {
+  test('moves no event past an earlier one of its key that is in flight', async () => {
+    const written = await write('A', 'k', 4)
+    const others = [...(await write('A', 'other')), ...(await write('A'))]
+    const probe = await claim('a', { maxRows: 1 })
+    const filter = { destination: 'a', to: 'c' }
+
+    expect(await previewAction(executor, 'outbox', { action: 'reroute', filter })).toMatchObject({ sample: others })
+    expect(await act('reroute', filter)).toBe(2)
+    expect(await countQueued(executor, 'outbox', filter)).toMatchObject([{ pending: 4, held: 4 }])
+    expect(ids(await drain(rig, 'c'))).toEqual(others)
+
+    await settle('a', probe, again(60_000))
+    expect(await act('reroute', filter)).toBe(4)
+    expect(ids(await drain(rig, 'c'))).toEqual(written)
+  })
+
+  test('from several destinations keeps a key together, and waits for no other destination', async () => {
+    await write('A', 'k')
+    await write('B', 'k')
+    await claim('a')
+    expect(await act('reroute', { to: 'c' })).toBe(0)
+    expect(await act('reroute', { destination: 'b', to: 'c' })).toBe(1)
+    expect(await act('reroute', { to: 'a' })).toBe(1)
+  })
+})
+
+describe('a replay', () => {
+  test('restores the order of a key whose first event was discarded last', async () => {
+    const written = await write('A', 'k', 4)
+    const inFlight = await claim('a', { maxRows: 1 })
+    expect(await act('discard', {})).toBe(3)
+    await settle('a', inFlight, unsent)
+    expect(await act('discard', {})).toBe(1)
+
+    for (let batch = 0; batch < 2; batch++) expect(await act('replay', { status: 'discarded' }, { maxRows: 2 })).toBe(2)
+    expect(ids(await drain(rig))).toEqual(written)
+  })
+
+  test('of events that had no route takes each once, and keeps its marks', async () => {
+    const written = await write('Late', 'k', 4)
+    await act('discard', { destination: '' })
+    await rig.configure(destinations, [...routes, { eventType: 'Late', to: ['a', 'b'] }])
+
+    const replayId = randomUUID()
+    const filter = { status: 'discarded', replayId, again: true }
+    for (const batch of [written.slice(0, 2), written.slice(2)]) {
+      expect(await act('replay', filter, { maxRows: 2 })).toBe(2)
+      expect(await drain(rig)).toMatchObject(batch.map((id) => ({ id, replayId, again: true })))
+    }
+    expect(await act('replay', filter)).toBe(0)
+    expect(await act('replay', { status: 'discarded' })).toBe(0)
+  })
+
+  test('continues past a batch of events that were deleted by hand', async () => {
+    await write('A', 'deleted', 2)
+    const kept = await write('A', 'kept')
+    await drain(rig)
+    await query(`DELETE FROM outbox.events WHERE ordering_key = 'deleted'`)
+    expect(await act('replay', {}, { maxRows: 2 })).toBe(1)
+    expect(ids(await claim('a'))).toEqual(kept)
+  })
+})
+
+test.each([
+  ['redrive', failed],
+  ['send', again(60_000)],
+])('a retry in batches reaches every event, although each is rejected again: %s', async (action, outcome) => {
+  const written = await write('A', null, 6)
+  await settle('a', await claim('a'), outcome)
+  const retried: string[] = []
+  for (let batch = 0; batch < 3; batch++) {
+    expect(await act(action, {}, { maxRows: 2 })).toBe(2)
+    const events = await claim('a')
+    retried.push(...ids(events))
+    await settle('a', events, outcome)
+  }
+  expect(retried).toEqual(written)
+})
+
+test('cleanup ends although events keep passing their retention', async () => {
+  const written = await write('A', null, 20)
+  await settle('a', await claim('a'), delivered)
+  // Two events are past a retention of one hour. After them, one expires each minute.
+  for (const [index, id] of written.entries()) {
+    const ageMs = 3_600_000 + 90_000 - index * 60_000
+    await query(`UPDATE outbox.receipts SET at = ${words.now} - ${words.ms(ageMs)} WHERE event_id = '${id}'`)
+  }
+  let nowMs = 0
+  const cleanupThatTakesAMinute: typeof store.cleanup = async (...call) => {
+    const deleted = await store.cleanup(...call)
+    await query(`UPDATE outbox.receipts SET at = at - ${words.ms(60_000)}`)
+    nowMs += 60_000
+    return deleted
+  }
+  const deadline = deadlineAfter(systemClock, 60_000)
+  const totals = await cleanupPass({
+    store: { ...store, cleanup: cleanupThatTakesAMinute },
+    id: randomUUID(),
+    retentionSeconds: 3600,
+    maxRows: 1,
+    telemetry: new RecordingTelemetry(),
+    clock: { nowMs: () => nowMs },
+    deadline,
+    hardDeadline: deadline,
+  })
+  expect(totals).toEqual({ deleted: 2, behind: false })
+})
