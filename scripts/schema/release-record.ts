@@ -1,7 +1,7 @@
 // Keeps the record of what each release changed in the schema.
 import { triggerName } from '../../src/store/mysql/catalogue.js'
 import { checksumOf, type SqlSource, type SqlSources } from '../../src/store/schema-files.js'
-import { isInstalledIn, shortChecksum, type Manifest, type Release } from '../../src/store/schema/manifest.js'
+import { isInstalledIn, shortChecksum, type Manifest, type Release } from '../../src/store/shared/manifest.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'
 import { routinesIn, shortHashOf } from './routines.js'
 

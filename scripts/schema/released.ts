@@ -1,7 +1,7 @@
 // Reads from git what has been released, which the next release must keep.
 import { execFileSync } from 'node:child_process'
 import { withInstalledNames } from '../../src/store/mysql/routine-text.js'
-import type { Manifest } from '../../src/store/schema/manifest.js'
+import type { Manifest } from '../../src/store/shared/manifest.js'
 import { routinesIn, type Routine } from './routines.js'
 
 export interface Released {

@@ -10,7 +10,7 @@ import { format, resolveConfig } from 'prettier'
 import semver from 'semver'
 import type { RoutineNames } from '../../src/store/mysql/routine-text.js'
 import { readManifest, readSqlSources, type SqlSources } from '../../src/store/schema-files.js'
-import type { FileRecord, Manifest, Release } from '../../src/store/schema/manifest.js'
+import type { FileRecord, Manifest, Release } from '../../src/store/shared/manifest.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'
 import { dump } from './dump.js'
 import { install, type Installation } from './effects.js'
@@ -118,7 +118,7 @@ async function main(): Promise<void> {
 
   await writeFormatted('src/store/manifest.json', JSON.stringify(manifest))
   await writeFormatted(
-    'src/store/generated.ts',
+    'src/store/shared/generated.ts',
     `// ${GENERATED}
 
     /** The number of the newest migration. The relay runs on this schema, or on a later one that admits it. */

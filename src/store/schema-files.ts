@@ -4,7 +4,7 @@ import { SchemaError } from '../core/model/errors.js'
 import type { EngineName } from './shared/engine-name.js'
 import { engines } from './engine.js'
 import { withInstalledNames, type RoutineNames } from './mysql/routine-text.js'
-import type { Manifest } from './schema/manifest.js'
+import type { Manifest } from './shared/manifest.js'
 import type { SchemaDefinition, SchemaFile } from './schema/port.js'
 import type { StatementEffect } from './schema/statements.js'
 

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { mysqlRoutines } from '../../src/store/generated.js'
+import { mysqlRoutines } from '../../src/store/shared/generated.js'
 import { drain, sqlStateOf } from '../integration/races/sessions.js'
 import { emptyOutbox, unrelatedEvents, writeEvents } from '../support/mysql-writers.js'
 import { startQueueRig } from '../support/queue-rig.js'

@@ -6,7 +6,8 @@ import { splitStatements } from '../../src/store/postgres/split-statements.js'
 import { schemaSql } from '../../src/store/migrate/schema-sql.js'
 import { startTestDataApi } from '../support/data-api.js'
 import { convergenceRig, testConvergence } from './support/convergence.js'
-import { released } from './support/released.js'
+import { interruptAtEachStatement } from './support/interruptions.js'
+import { loadRelease, released } from './support/released.js'
 
 const api = await startTestDataApi()
 const session = await api.db.connect()
@@ -52,6 +53,18 @@ test('an upgrade does not wait for an old snapshot that never touched the outbox
   const report = await api.db.connect()
   await report.query('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT count(*) FROM pg_class')
   expect(await converge(schema).finally(() => report.query('COMMIT'))).toMatchObject({ problems: undefined })
+})
+
+test('a large queue gets a new index before the claim that needs it, and without blocking writers', async () => {
+  const schema = newSchema()
+  await (await loadRelease('095ff58')).migrate(database, context(schema))
+  await query(`INSERT INTO ${schema}.queue (event_id, destination, seq, due_at, skips, bytes, last_error)
+    SELECT gen_random_uuid(), 'a', n, now(), false, 1, repeat('x', 1900) FROM generate_series(1, 10000) n`)
+  const steps: string[] = []
+  const record = (step: string) => Promise.resolve(void steps.push(step))
+  const watched = /^CREATE (INDEX.* queue_priority|OR REPLACE FUNCTION claim\()/
+  await interruptAtEachStatement(database, (through) => migrate(through, context(schema)), record, watched)
+  expect(steps).toEqual([expect.stringContaining('CREATE INDEX CONCURRENTLY'), expect.stringContaining('FUNCTION claim(')])
 })
 
 const hasPgDump = /\) (1[7-9]|2\d)/.test(String(spawnSync('pg_dump', ['--version']).stdout))

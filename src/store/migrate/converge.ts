@@ -1,4 +1,4 @@
-import { OutboxError } from '../../core/model/errors.js'
+import { OutboxError, SchemaError } from '../../core/model/errors.js'
 import { findAlteredTables, type SchemaProblem } from './altered-tables.js'
 import { looksTightened } from '../schema/grants.js'
 import {
@@ -25,10 +25,10 @@ export interface Convergence {
  * Creates whatever the database lacks of `definition`. Any step may be the last one, so their order matters:
  *
  * 1. Numbered migrations come first. Once one is recorded, an older release's migrator leaves the schema alone.
- * 2. New routines and their grants come before the replacements that call them.
+ * 2. New indexes, routines and their grants come before the replacements that use them.
  * 3. A new `events` accepts rows only once its triggers exist.
  * 4. `schema_version` rises after them, so this release's relays refuse to run on an unfinished upgrade.
- * 5. Missing indexes are built last, because that can use up the time.
+ * 5. Indexes that were lost are built last, because that can use up the time.
  */
 export async function converge(
   target: MigrationTarget,
@@ -55,6 +55,8 @@ export async function converge(
   // An outbox that has a trigger may be in use, even if it is empty.
   if (![...catalogue.keys()].some((key) => key.startsWith('trigger '))) await migration.completeFirstInstallation?.(context)
   const state = await restoreState(target, catalogue)
+
+  catalogue = await buildNewIndexes(target, definition, catalogue)
 
   const { additions, replacements } = orderFunctions(migration, definition.functions, catalogue)
   // New routines lock nothing that is in use, so they can share a transaction.
@@ -88,6 +90,20 @@ export async function converge(
     restored: [...state, ...indexes.restored],
     problems: [...findAlteredTables(engine, context.schema, target.statements, catalogue), ...indexes.problems],
   }
+}
+
+/** Without their indexes, the new functions would read the whole backlog in each claim. So the upgrade ends if a build fails. */
+async function buildNewIndexes(target: MigrationTarget, definition: SchemaDefinition, catalogue: Catalogue): Promise<Catalogue> {
+  const installedVersion = (await readInstalledMeta(target, catalogue))?.schemaVersion ?? 0
+  const statements = definition.migrations.slice(installedVersion).flatMap((file) => target.engine.migration.describe(file))
+  const indexes = missingIndexes(
+    statements.filter(({ isConcurrent }) => isConcurrent === true),
+    catalogue,
+  )
+  if (indexes.length === 0) return catalogue
+  const [failure] = (await buildIndexes(target, catalogue, indexes)).problems
+  if (failure === undefined) return readCatalogue(target)
+  throw new SchemaError(`${failure.problem}, and the upgrade needs it: migrate again, or first run ${failure.cure}`)
 }
 
 async function acceptEvents({ context, engine: { migration } }: MigrationTarget): Promise<void> {
@@ -140,11 +156,15 @@ async function restoreState(target: MigrationTarget, catalogue: Catalogue): Prom
  * Builds the indexes that existing tables lack. On a large table this can take longer than the Data API allows a statement.
  * That must not fail a deployment, so it becomes a problem that comes with the statements to run directly.
  */
-export async function buildIndexes(target: MigrationTarget, catalogue: Catalogue): Promise<Omit<Convergence, 'applied'>> {
+export async function buildIndexes(
+  target: MigrationTarget,
+  catalogue: Catalogue,
+  indexes = missingIndexes(target.statements, catalogue),
+): Promise<Omit<Convergence, 'applied'>> {
   const { context, engine } = target
   const restored: string[] = []
   const problems: SchemaProblem[] = []
-  for (const index of missingIndexes(target.statements, catalogue)) {
+  for (const index of indexes) {
     let reason = 'the build has not finished'
     try {
       await engine.migration.buildIndex(context, engine.migration.indexStatements(context.schema, index, catalogue))

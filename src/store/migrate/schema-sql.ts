@@ -3,7 +3,7 @@ import type { EngineName } from '../shared/engine-name.js'
 import { engines } from '../engine.js'
 import { raiseSchemaVersion } from './converge.js'
 import { describeFiles } from './installed-schema.js'
-import { isInstalledIn } from '../schema/manifest.js'
+import { isInstalledIn } from '../shared/manifest.js'
 import { orderFunctions } from '../schema/plan.js'
 import type { SchemaFile, ScriptStep } from '../schema/port.js'
 import { plainStatement } from '../schema/statements.js'
@@ -48,7 +48,12 @@ export function schemaSql({ schema, engine: engineName = 'postgres', from }: Scr
       record: definition.grants,
     },
   ]
-  return migration.script(schema, steps, from === undefined ? 'install' : 'upgrade', releases)
+  return migration.script(
+    schema,
+    steps,
+    from === undefined ? 'install' : 'upgrade',
+    releases.flatMap(({ mysqlTriggers }) => mysqlTriggers),
+  )
 }
 
 /** Returns the installation or an upgrade of the inbox as an SQL script, for a consumer's database. */

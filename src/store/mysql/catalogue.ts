@@ -1,6 +1,6 @@
 import { deadlineAfter } from '../../core/model/deadline.js'
 import { SqlError } from '../../core/model/errors.js'
-import { shortChecksum } from '../schema/manifest.js'
+import { shortChecksum } from '../shared/manifest.js'
 import type { MigrationEngine, SchemaFile } from '../schema/port.js'
 import { single, text } from '../shared/row.js'
 import { createsEvents, withGate } from './installation-gate.js'

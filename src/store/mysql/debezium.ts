@@ -1,4 +1,4 @@
-import { mysqlRoutines } from '../generated.js'
+import { mysqlRoutines } from '../shared/generated.js'
 import type { DebeziumStatements } from '../shared/debezium-port.js'
 import { inspectLog, monitorLog } from './binary-log.js'
 import { onWriter } from './settings.js'

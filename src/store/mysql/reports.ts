@@ -1,5 +1,5 @@
 import type { SqlParameter, SqlStatement } from '../../core/ports/index.js'
-import { mysqlRoutines } from '../generated.js'
+import { mysqlRoutines } from '../shared/generated.js'
 import type { Engine, EventSearch } from '../shared/engine-port.js'
 import { behind, searchesFor } from '../shared/search.js'
 import { quotedSchema, routine } from './sql-name.js'

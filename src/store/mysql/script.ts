@@ -40,9 +40,7 @@ export function runIf(condition: string, sql: string, otherwise = 'DO 0'): reado
   return [`SET @outbox_sql = IF(${condition},\n  ${literal(sql)},\n  ${literal(otherwise)})`, ...executePrepared]
 }
 
-export const script: MigrationEngine['script'] = (schema, steps, purpose, releases) => {
-  // A script cannot look up the installed triggers, because `DROP TRIGGER` cannot be prepared.
-  const releasedTriggers = releases.flatMap(({ mysqlTriggers }) => mysqlTriggers)
+export const script: MigrationEngine['script'] = (schema, steps, purpose, releasedTriggers) => {
   const terminated = (sql: string): string => `${inSchema(sql, schema)}\n//`
   const allStatements = steps.flatMap(({ statements }) => statements)
   const gate = allStatements.some(createsEvents) ? openGate(schema).flatMap((sql) => runIf(mayOpenGate(schema), sql)) : []
@@ -83,6 +81,7 @@ function failWith(message: string): readonly string[] {
   return [`SET @outbox_sql = COALESCE(CONCAT('SELECT \`', ${message}, '\`'), 'DO 0')`, ...executePrepared]
 }
 
+/** A script cannot look up the installed triggers, because `DROP TRIGGER` cannot be prepared. */
 function dropReplacedTriggers({ name, replaces }: SchemaStatement, releasedTriggers: readonly string[]): readonly string[] {
   return releasedTriggers.filter((trigger) => trigger !== name && replaces?.test(trigger) === true).map(dropTrigger)
 }

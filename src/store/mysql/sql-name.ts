@@ -1,4 +1,4 @@
-import { mysqlRoutines } from '../generated.js'
+import { mysqlRoutines } from '../shared/generated.js'
 import { requireSchema } from '../shared/schema-name.js'
 
 /** Quotes a schema name, which may be a reserved word. Throws `ConfigurationError` if it is invalid. */

@@ -32,6 +32,9 @@ export const tables: MigrationEngine['tables'] = (schema) => ({
   repeatable: true,
 })
 
+/** An index on a queue of this size is built in a fraction of a second. */
+const SMALL_TABLE_BYTES = 16 * 2 ** 20
+
 const catalogueSql = `
   WITH relations AS (
     SELECT c.oid, CAST(c.relname AS text) AS name, c.relkind
@@ -50,6 +53,10 @@ const catalogueSql = `
   )
   SELECT CASE r.relkind WHEN 'v' THEN 'view ' WHEN 'S' THEN 'sequence ' ELSE 'table ' END || r.name AS object, '' AS detail
   FROM relations r
+  UNION ALL
+  SELECT 'small table ' || r.name, ''
+  FROM relations r
+  WHERE CASE WHEN r.relkind = 'r' AND r.name = 'queue' THEN pg_relation_size(r.oid) < ${SMALL_TABLE_BYTES} END
   UNION ALL
   SELECT 'column ' || r.name || '.' || a.attname,
          replace(replace(replace(format_type(a.atttypid, a.atttypmod), chr(34), ''), ' with time zone', 'tz'),

@@ -12,12 +12,13 @@ export const isMissing = (statement: SchemaStatement, catalogue: Catalogue): boo
 /**
  * Returns the statements of a file that must run. A file that is recorded, and whose objects all exist, needs none.
  * Concurrent indexes, and those that a table has lost, are left out, because `missingIndexes` are built without blocking writers.
+ * Only a small table gets a concurrent index at once, since a concurrent build would wait for every old snapshot of the database.
  */
 export function planFile(statements: readonly SchemaStatement[], catalogue: Catalogue, isRecorded: boolean): readonly string[] {
   const isBuiltLater = ({ kind, indexes, isConcurrent = false }: SchemaStatement): boolean => {
     const table = `table ${indexes?.[0]?.table ?? ''}`
     const isRepair = isRecorded || statements.some((other) => catalogueKey(other) === table)
-    return kind === 'index' && catalogue.has(table) && (isConcurrent || isRepair)
+    return kind === 'index' && catalogue.has(table) && ((isConcurrent && !catalogue.has(`small ${table}`)) || isRepair)
   }
   const candidates = statements.filter((statement) => !isBuiltLater(statement))
   const isComplete =

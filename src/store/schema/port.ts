@@ -3,7 +3,6 @@ import type { DatabaseUser } from '../../core/model/database-user.js'
 import type { Deadline } from '../../core/model/deadline.js'
 import type { SqlDatabase, SqlExecutor, SqlStatement } from '../../core/ports/index.js'
 import type { Grant, Permissions } from './grants.js'
-import type { Release } from './manifest.js'
 import type { ColumnDefinition, IndexDefinition, SchemaStatement } from './statements.js'
 
 /** One SQL file of the schema. */
@@ -104,8 +103,16 @@ export interface MigrationEngine {
   grantRole(role: string, user: string, host?: string): string
   makeUsers(context: MigrationContext, users: readonly DatabaseUser[]): Promise<void>
   checkUser(context: MigrationContext, user: DatabaseUser): Promise<void>
-  /** Renders steps as a script for the database's own client. The script of an upgrade can be repeated. */
-  script(schema: string, steps: readonly ScriptStep[], purpose: 'install' | 'upgrade', releases: readonly Release[]): string
+  /**
+   * Renders steps as a script for the database's own client. The script of an upgrade can be repeated, and drops those of
+   * `releasedTriggers` that it replaces.
+   */
+  script(
+    schema: string,
+    steps: readonly ScriptStep[],
+    purpose: 'install' | 'upgrade',
+    releasedTriggers: readonly string[],
+  ): string
 }
 
 export interface ScriptStep {

@@ -2,7 +2,7 @@ import coerce from 'semver/functions/coerce.js'
 import lt from 'semver/functions/lt.js'
 import { SqlError } from '../../core/model/errors.js'
 import type { OutboxMeta, OutboxStore, SqlCallOptions } from '../../core/ports/index.js'
-import { schemaVersion } from '../generated.js'
+import { schemaVersion } from './generated.js'
 
 export { schemaVersion }
 

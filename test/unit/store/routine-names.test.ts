@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { chooseNames, routinesIn } from '../../../scripts/schema/routines.js'
 import { splitStatements, withInstalledNames, withUnicodeParameters } from '../../../src/store/mysql/routine-text.js'
-import { isInstalledIn } from '../../../src/store/schema/manifest.js'
+import { isInstalledIn } from '../../../src/store/shared/manifest.js'
 import { claimFields, readClaimFields } from '../../../src/store/shared/claim-fields.js'
 
 const take = 'CREATE PROCEDURE outbox.take(p_rows INT)\n  DO p_rows + 1'

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { shortChecksumOf } from '../../../scripts/schema/release-record.js'
 import { routinesIn, shortHashOf } from '../../../scripts/schema/routines.js'
 import { relayVersion } from '../../../src/core/model/version.js'
-import { mysqlRoutines, schemaVersion } from '../../../src/store/generated.js'
+import { mysqlRoutines, schemaVersion } from '../../../src/store/shared/generated.js'
 import { splitStatements } from '../../../src/store/postgres/split-statements.js'
 import {
   readFunctions,
@@ -12,7 +12,7 @@ import {
   readMigrations,
   readSqlSources,
 } from '../../../src/store/schema-files.js'
-import { isInstalledIn } from '../../../src/store/schema/manifest.js'
+import { isInstalledIn } from '../../../src/store/shared/manifest.js'
 
 const files = [...readMigrations(), ...readFunctions(), ...readInboxMigrations()]
 const manifest = readManifest()

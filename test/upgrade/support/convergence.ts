@@ -116,14 +116,22 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
     expect(await doctor(schema)).toMatchObject({ ok: true })
   })
 
-  test.each(['9c13445', '095ff58'] as const)('a printed upgrade from %s does not wait for an open writer', async (commit) => {
+  test.each(['9c13445', '095ff58'] as const)('a printed upgrade from %s leaves the unchanged triggers alone', async (commit) => {
     const schema = newSchema()
     const release = await loadRelease(commit)
     await release.migrate(database, context(schema))
+    const script = schemaSql({ schema, engine, from: release.schemaVersion })
+    expect(script).not.toContain('-- functions/enqueue.sql')
+    await runScript(script)
+    expect(await converge(schema)).toMatchObject({ applied: [], schemaVersion })
+  })
+
+  test('a printed upgrade that changes no table or trigger does not wait for an open writer', async () => {
+    const schema = await install()
     const open = await database.begin()
     try {
       await createOutbox({ schema }).write(open, [{ eventType: 'A', orderingKey: 'k', idempotencyKey: 'i', payload: {} }])
-      await expect(runScript(schemaSql({ schema, engine, from: release.schemaVersion }))).resolves.not.toThrow()
+      await expect(runScript(schemaSql({ schema, engine, from: schemaVersion }))).resolves.not.toThrow()
     } finally {
       await open.rollback()
     }

@@ -1,7 +1,7 @@
 // The types of `manifest.json`, which `npm run schema` generates from the catalogues of real servers.
-import type { EngineName } from '../shared/engine-name.js'
-import type { SchemaFile } from './port.js'
-import type { StatementEffect } from './statements.js'
+import type { EngineName } from './engine-name.js'
+import type { SchemaFile } from '../schema/port.js'
+import type { StatementEffect } from '../schema/statements.js'
 
 export interface Manifest {
   /** Every release, from the oldest to this one. */
