@@ -37,15 +37,15 @@ describe('the probes of a destination that rejects what it gets', () => {
     expect(await claim('a')).toHaveLength(10)
   })
 
-  test('include the oldest event, one of another type, and the newest that is the head of its key', async () => {
+  test('include the oldest event, one of another type, and the two newest that are the heads of their keys', async () => {
     const [oldest] = await write('Bad', 'hot')
     await write('Bad', null, 300)
     const [otherType] = await write('Good')
     await write('Bad', null, 300)
-    const [newest] = await write('Bad', 'key')
+    const newest = [...(await write('Bad', 'one')), ...(await write('Bad', 'two'))]
     await write('Bad', 'hot', 300)
     await pause(rejecting())
-    expect(ids(await claim('a'))).toEqual(expect.arrayContaining([oldest, otherType, newest]))
+    expect(ids(await claim('a'))).toEqual(expect.arrayContaining([oldest, otherType, ...newest]))
   })
 
   test('reach every event, nine untried ones at a time', async () => {
