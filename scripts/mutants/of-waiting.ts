@@ -225,4 +225,20 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     replace: '',
     killers: [{ file: 'test/integration/queue/bursts.test.ts', test: 'does not take a rate that is used up' }],
   },
+  {
+    name: 'oldest-probes-first',
+    breaks: 'a slow destination never gets the newest probes',
+    file: DISPATCHER,
+    find: 'failures > 0 ? inProbeOrder(events) : events',
+    replace: 'events',
+    killers: [{ file: REJECTIONS, test: 'begin with the newest of each type' }],
+  },
+  {
+    name: 'batch-the-probes',
+    breaks: 'the probes behind an accepted one exceed maxPerSecond in one batch',
+    file: DISPATCHER,
+    find: ' || this.#probeIntervalMs > 0',
+    replace: '',
+    killers: [{ file: REJECTIONS, test: 'stay single events under maxPerSecond' }],
+  },
 ]

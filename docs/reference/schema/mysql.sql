@@ -465,14 +465,14 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --     json)
 --   Source: functions/choose_heads.sql.
 --
--- choose_out_of_turn_44e4e9ca(p_destination varchar(255), p_rows int, p_retries int, p_in_flight json, OUT p_chosen json)
+-- choose_out_of_turn_ae9fa035(p_destination varchar(255), p_rows int, p_retries int, p_in_flight json, OUT p_chosen json)
 --   Source: functions/choose_out_of_turn.sql.
 --
 -- claim(p_token char(36), p_relay varchar(255), p_destinations longtext, p_crashes int, p_rows int, p_bytes int, p_lease_ms
 --     int) RETURNS json
 --   Source: released/claim.sql. Only earlier releases call it. Granted to outbox_relay.
 --
--- claim_c30745d6(p_token char(36), p_relay varchar(255), p_destinations longtext, p_max_crashes int, p_max_rows int,
+-- claim_2733782c(p_token char(36), p_relay varchar(255), p_destinations longtext, p_max_crashes int, p_max_rows int,
 --     p_max_bytes int, p_lease_ms int) RETURNS json
 --   Source: functions/claim.sql. Granted to outbox_relay.
 --
@@ -659,7 +659,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --     p_lease_ms int)
 --   Source: released/take.sql. Only earlier releases call it.
 --
--- take_02bb0e85(p_token char(36), p_relay varchar(255), p_destination varchar(255), p_max_crashes int, INOUT p_rows_left int,
+-- take_00ae9347(p_token char(36), p_relay varchar(255), p_destination varchar(255), p_max_crashes int, INOUT p_rows_left int,
 --     INOUT p_bytes_left int, p_lease_ms int, p_limits json)
 --   Source: functions/take.sql.
 --

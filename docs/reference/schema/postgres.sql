@@ -515,8 +515,8 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: functions/put_off.sql.
 --
 -- queue_front(p_destination text, p_crashes integer, p_now timestamp with time zone, p_skipped_keys text[], p_rows integer)
---     RETURNS TABLE(event_id uuid, seq bigint, next_at timestamp with time zone, due_at timestamp with time zone, ordering_key
---     text, bytes integer, tries integer, crashes integer)
+--     RETURNS TABLE(event_id uuid, seq bigint, next_at timestamp with time zone, ordering_key text, bytes integer, tries
+--     integer, crashes integer)
 --   Source: functions/queue_front.sql.
 --
 -- record_pass(p_id text, p_kind text, p_version text, p_totals text) RETURNS void

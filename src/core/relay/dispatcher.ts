@@ -108,7 +108,7 @@ export class Dispatcher {
   enqueue({ events, failures }: Claim): void {
     this.#breaker.recordClaim(failures)
     this.#probeIntervalMs = failures > 0 ? 1000 / (this.publisher.pace?.maxPerSecond ?? Infinity) : 0
-    for (const event of events) {
+    for (const event of failures > 0 ? inProbeOrder(events) : events) {
       this.#held.add(event)
       this.#leases.add(event.lease)
       this.#buffer.add(event)
@@ -223,7 +223,7 @@ export class Dispatcher {
   /** Takes the events of the next request from the buffer and encodes them. */
   async #prepareRequest(): Promise<Batch> {
     const { publisher, destination, context } = this
-    const maxEntries = this.#breaker.wantsSingleEvents ? 1 : publisher.limits.maxEntries
+    const maxEntries = this.#breaker.wantsSingleEvents || this.#probeIntervalMs > 0 ? 1 : publisher.limits.maxEntries
     const batch = new Batch({ maxEntries, maxBytes: publisher.limits.maxBytes })
     const heads = this.#buffer.next(maxEntries)
     let taken = 0
@@ -287,4 +287,13 @@ export class Dispatcher {
     if (outcome.kind === 'delivered') this.#buffer.advanceKey(event)
     else for (const blocked of this.#buffer.evictKey(event)) this.#held.record(blocked, UNSENT)
   }
+}
+
+/**
+ * A slow destination gets only the first probes before the lease ends, so the most promising ones go first: the newest of each
+ * type, and then the newest of the rest. Probes are all of different keys, so they may go in any order.
+ */
+function inProbeOrder(events: readonly ClaimedEvent[]): readonly ClaimedEvent[] {
+  const newestOfType = new Set(new Map(events.map((event) => [event.eventType, event])).values())
+  return [...events].reverse().sort((a, b) => Number(newestOfType.has(b)) - Number(newestOfType.has(a)))
 }

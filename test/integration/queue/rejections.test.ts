@@ -73,9 +73,10 @@ describe('after a destination has accepted a probe', () => {
     await write('Bad', null, 30)
     await pause(unavailable())
     await settle('a', await claim('a'), delivered)
-    await query(`UPDATE outbox.queue SET due_at = due_at - ${words.ms(2000)}`)
+    await query(`UPDATE outbox.queue SET next_at = next_at - ${words.ms(2000)}`)
     await query(`UPDATE outbox.destinations SET recovered_at = recovered_at - ${words.ms(1000)} WHERE name = 'a'`)
-    await write('Bad')
+    const [rerouted] = await write('Bad')
+    await query(`UPDATE outbox.queue SET due_at = due_at - ${words.ms(60_000)} WHERE event_id = '${rerouted}'`)
     expect((await claim('a')).map(({ othersAccepted }) => othersAccepted)).toEqual([...Array<boolean>(29).fill(true), false])
   })
 
@@ -122,6 +123,12 @@ describe('the retries of rejected events', () => {
     await write('Good', null, 20)
     const taken = await claim('a', { maxRows: 10, limits: { maxRetries: 3 } })
     expect(taken.map(({ eventType }) => eventType)).toEqual([...Array<string>(3).fill('Bad'), ...Array<string>(7).fill('Good')])
+  })
+
+  test('bring only a few events of their keys, however many wait there', async () => {
+    await write('Bad', 'hot', 101)
+    await settle('a', await claim('a', { maxRows: 1 }), rejected())
+    expect(await claim('a')).toHaveLength(5)
   })
 
   test('do not include an event until its second failure, if the first may not have been about it', async () => {
@@ -172,6 +179,14 @@ describe("an operator's send", () => {
     await pause({ ...report, pauseMs: 60_000 })
     await act('send', { ids: sent })
     expect(ids(await claim('a')).filter((id) => sent.includes(id))).toHaveLength(count)
+  })
+
+  test('leaves room among the probes for a new event', async () => {
+    const sent = await write('Bad', null, 30)
+    await pause({ ...rejecting(), pauseMs: 60_000 })
+    await act('send', { ids: sent })
+    const [good] = await write('Good')
+    expect(ids(await claim('a', { maxRows: 10 }))).toContain(good)
   })
 
   test('takes effect once while the retries are paused', async () => {

@@ -58,6 +58,23 @@ describe('the probes of a claim', () => {
     expect(sent).toEqual([1, 1, 2, 2])
   })
 
+  it('stay single events under maxPerSecond after one is accepted', async () => {
+    const { dispatcher, claim, publisher, clock } = rig(acceptAll, { pace: { maxPerSecond: 2 } })
+    claim(times(10), { failures: 1 })
+    await dispatcher.waitForRequests()
+    clock.advance(500)
+    dispatcher.checkDeadlines()
+    await dispatcher.waitForRequests()
+    expect(publisher.requests.map(({ length }) => length)).toEqual([1, 1])
+  })
+
+  it('begin with the newest of each type, since a slow destination does not get them all', async () => {
+    const { dispatcher, claim, publisher } = rig(rejectsAll)
+    claim([{}, { eventType: 'Other' }, {}, {}, {}], { failures: 1 })
+    await dispatcher.waitForRequests()
+    expect(publisher.requests.flat().map(({ id }) => id)).toEqual(['5', '2', '4', '3', '1'])
+  })
+
   it('stay below 200 requests in the first minute, even with the shortest pauses of the default backoff', () => {
     let rounds = 0
     for (let atMs = 0; ; rounds++) {

@@ -14,6 +14,7 @@ BEGIN
   DECLARE c_ordinary INT DEFAULT 0;
   DECLARE c_rejected INT DEFAULT -1;
   DECLARE c_probes INT DEFAULT 10;
+  DECLARE c_beside_sent INT DEFAULT 2;
   DECLARE c_narrow_window INT DEFAULT 100;
   DECLARE c_wide_window INT DEFAULT 10000;
   -- After this many rejections without a delivery, retries are limited to c_probes in each pause.
@@ -36,13 +37,17 @@ BEGIN
     CALL choose_heads(p_destination, c_ordinary, 1 - JSON_LENGTH(p_chosen), c_narrow_window, p_in_flight, p_chosen);
     CALL choose_heads(p_destination, c_rejected, 1 - JSON_LENGTH(p_chosen), c_narrow_window, p_in_flight, p_chosen);
   ELSE
-    CALL choose_heads(p_destination, c_sent, p_rows, p_rows + COALESCE(JSON_LENGTH(p_in_flight), 0), p_in_flight, p_chosen);
+    SET v_sent = IF(v_is_probe, GREATEST(1, p_rows - c_beside_sent), p_rows);
+    CALL choose_heads(p_destination, c_sent, v_sent, v_sent + COALESCE(JSON_LENGTH(p_in_flight), 0), p_in_flight, p_chosen);
     SET v_sent = JSON_LENGTH(p_chosen);
     SET v_retries = LEAST(p_retries, p_rows - v_sent);
 
-    IF v_is_probe THEN
+    IF v_is_probe AND v_sent > 0 THEN
+      -- What an operator has sent takes the place of most probes, but must not keep new events from being tried.
+      CALL choose_heads(p_destination, c_ordinary, c_beside_sent, c_wide_window, p_in_flight, p_chosen);
+    ELSEIF v_is_probe THEN
       -- One probe is left for an event that was rejected before, in case the destination has been fixed for those.
-      CALL choose_heads(p_destination, c_ordinary, c_probes - 1 - v_sent, c_wide_window, p_in_flight, p_chosen);
+      CALL choose_heads(p_destination, c_ordinary, c_probes - 1, c_wide_window, p_in_flight, p_chosen);
       CALL choose_heads(p_destination, c_rejected, c_probes - JSON_LENGTH(p_chosen), c_wide_window, p_in_flight, p_chosen);
     ELSEIF v_rejections < c_max_rejections THEN
       CALL choose_heads(p_destination, c_rejected, v_retries, v_retries + c_narrow_window, p_in_flight, p_chosen);

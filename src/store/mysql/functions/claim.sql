@@ -109,8 +109,10 @@ BEGIN
     'tries', queued.tries,
     'crashes', queued.crashes,
     -- An untried event is marked if it is older than the last recovery.
-    'others_accepted',
-      IF(IF(queued.tries > 0, destination.accepted_at > queued.tried_at, queued.due_at <= destination.recovered_at), 1, 0),
+    'others_accepted', CASE
+      WHEN queued.tries > 0 THEN IF(destination.accepted_at > queued.tried_at, 1, 0)
+      ELSE IF(COALESCE(queued.next_at, queued.due_at) <= destination.recovered_at, 1, 0)
+    END,
     'skips', queued.skips,
     'replay_id', queued.replay_id,
     'again', queued.again,

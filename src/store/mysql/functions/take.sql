@@ -116,6 +116,9 @@ taking: BEGIN
 
   IF v_is_probe OR v_heads_only THEN
     SET v_run_length = 1;
+  ELSEIF JSON_LENGTH(v_out_of_turn) > 0 THEN
+    -- The events behind a retry are likely to be released again, so they must not fill the claim.
+    SET v_run_length = c_min_run_length;
   END IF;
 
   CALL reroute_horizon(p_destination, v_horizon);
@@ -133,7 +136,7 @@ taking: BEGIN
     ),
     front AS (
       (
-        SELECT queued.seq, queued.next_at, queued.ordering_key, queued.bytes, queued.crashes, queued.tries, queued.due_at
+        SELECT queued.seq, queued.next_at, queued.ordering_key, queued.bytes, queued.crashes, queued.tries
         FROM queue queued FORCE INDEX (queue_priority)
         WHERE NOT v_suspects
           AND queued.destination = p_destination
@@ -146,7 +149,7 @@ taking: BEGIN
       )
       UNION ALL
       (
-        SELECT queued.seq, queued.next_at, queued.ordering_key, queued.bytes, queued.crashes, queued.tries, queued.due_at
+        SELECT queued.seq, queued.next_at, queued.ordering_key, queued.bytes, queued.crashes, queued.tries
         FROM queue queued FORCE INDEX (queue_next)
         WHERE v_suspects
           AND queued.destination = p_destination
@@ -174,7 +177,7 @@ taking: BEGIN
           v_suspects
           OR NOT v_is_probe
           -- An event that is older than the last recovery gets its first try, even if younger ones have caused a new pause.
-          OR (NOT v_unavailable AND front.tries = 0 AND front.due_at <= v_recovered_at)
+          OR (NOT v_unavailable AND front.tries = 0 AND front.next_at <= v_recovered_at)
         )
     ),
     available AS (
@@ -202,7 +205,8 @@ taking: BEGIN
       WHERE head.seq IS NULL
     ),
     heads AS (
-      SELECT available.*, ROW_NUMBER() OVER (ORDER BY is_out_of_turn DESC, next_at, seq) AS run
+      -- If not all probes fit, the newest are kept.
+      SELECT available.*, ROW_NUMBER() OVER (ORDER BY is_out_of_turn DESC, IF(v_is_probe, -seq, 0), next_at, seq) AS run
       FROM available
       WHERE head_seq = seq
       ORDER BY run

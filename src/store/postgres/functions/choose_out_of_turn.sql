@@ -11,6 +11,7 @@ DECLARE
   c_ordinary       CONSTANT integer := 0;
   c_rejected       CONSTANT integer := -1;
   c_probes         CONSTANT integer := 10;
+  c_beside_sent    CONSTANT integer := 2;
   c_narrow_window  CONSTANT integer := 100;
   c_wide_window    CONSTANT integer := 10000;
   -- After this many rejections without a delivery, retries are limited to c_probes in each c_retry_pause.
@@ -18,6 +19,7 @@ DECLARE
   c_retry_pause    CONSTANT interval := '10 seconds';
   v_state          destinations%ROWTYPE;
   v_chosen         uuid[];
+  v_sent           integer;
   v_retries        integer;
   v_retried        uuid[];
 BEGIN
@@ -35,11 +37,17 @@ BEGIN
     RETURN v_chosen;
   END IF;
 
-  v_chosen := choose_heads(p_destination, c_sent, p_rows, p_rows + cardinality(p_leased), p_leased);
+  v_sent := CASE WHEN v_state.failures > 0 THEN greatest(1, p_rows - c_beside_sent) ELSE p_rows END;
+  v_chosen := choose_heads(p_destination, c_sent, v_sent, v_sent + cardinality(p_leased), p_leased);
+
+  -- What an operator has sent takes the place of most probes, but must not keep new events from being tried.
+  IF v_state.failures > 0 AND v_chosen <> '{}' THEN
+    RETURN v_chosen || choose_heads(p_destination, c_ordinary, c_beside_sent, c_wide_window, p_leased);
+  END IF;
 
   -- One probe is left for an event that was rejected before, in case the destination has been fixed for those.
   IF v_state.failures > 0 THEN
-    v_chosen := v_chosen || choose_heads(p_destination, c_ordinary, c_probes - 1 - cardinality(v_chosen), c_wide_window, p_leased);
+    v_chosen := choose_heads(p_destination, c_ordinary, c_probes - 1, c_wide_window, p_leased);
     RETURN v_chosen || choose_heads(p_destination, c_rejected, c_probes - cardinality(v_chosen), c_wide_window, p_leased);
   END IF;
 

@@ -166,7 +166,7 @@ BEGIN
     CASE
       WHEN queued.tries > 0 THEN COALESCE(lease.accepted_at > queued.tried_at, false)
       -- An untried event is marked if it is older than the last recovery. An earlier relay would charge it for that.
-      ELSE v_has_limits AND queued.due_at <= lease.recovered_at
+      ELSE v_has_limits AND COALESCE(queued.next_at, queued.due_at) <= lease.recovered_at
     END,
     queued.skips,
     CAST(queued.replay_id AS text),

@@ -9,14 +9,13 @@ CREATE OR REPLACE FUNCTION queue_front(
   p_rows integer
 )
 RETURNS TABLE (
-  event_id uuid, seq bigint, next_at timestamptz, due_at timestamptz, ordering_key text, bytes integer, tries integer,
-  crashes integer
+  event_id uuid, seq bigint, next_at timestamptz, ordering_key text, bytes integer, tries integer, crashes integer
 )
 LANGUAGE sql
 STABLE
 AS $$
   (
-    SELECT q.event_id, q.seq, q.next_at, q.due_at, q.ordering_key, q.bytes, q.tries, q.crashes
+    SELECT q.event_id, q.seq, q.next_at, q.ordering_key, q.bytes, q.tries, q.crashes
     FROM queue q
     WHERE p_crashes = 0
       AND q.destination = p_destination
@@ -29,7 +28,7 @@ AS $$
   )
   UNION ALL
   (
-    SELECT q.event_id, q.seq, q.next_at, q.due_at, q.ordering_key, q.bytes, q.tries, q.crashes
+    SELECT q.event_id, q.seq, q.next_at, q.ordering_key, q.bytes, q.tries, q.crashes
     FROM queue q
     WHERE p_crashes > 0
       AND q.destination = p_destination

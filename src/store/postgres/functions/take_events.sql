@@ -103,11 +103,12 @@ BEGIN
           v_wants_suspects
           OR NOT v_is_probe
           -- An event that is older than the last recovery gets its first try, even if younger ones have caused a new pause.
-          OR (NOT v_state.unavailable AND front.tries = 0 AND front.due_at <= v_state.recovered_at)
+          OR (NOT v_state.unavailable AND front.tries = 0 AND front.next_at <= v_state.recovered_at)
         )
     ),
+    -- If not all probes fit, the newest are kept.
     ranked AS (
-      SELECT *, row_number() OVER (ORDER BY is_out_of_turn DESC, next_at, seq) AS head_rank
+      SELECT *, row_number() OVER (ORDER BY is_out_of_turn DESC, CASE WHEN v_is_probe THEN -seq END, next_at, seq) AS head_rank
       FROM due
       -- NOT IN with a subquery is a hash lookup, while <> ALL would search the array for each row.
       WHERE due.event_id NOT IN (SELECT unnest(v_leased))
@@ -150,6 +151,8 @@ BEGIN
           LIMIT (
             SELECT CASE
               WHEN v_heads_only THEN 1
+              -- The events behind a retry are likely to be released again, so they must not fill the claim.
+              WHEN v_out_of_turn <> '{}' THEN c_min_run_length
               ELSE least(c_max_run_length, greatest(c_min_run_length, v_rows / greatest(1, count(ordering_key))))
             END
             -- More keys than these would not shorten the runs.
