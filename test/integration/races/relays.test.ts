@@ -59,7 +59,7 @@ describe('a claim', () => {
     const second = b.claim(['a', 'b'], { token, maxRows: 3 })
     await waitsForLock(rig, b)
     await a.query('COMMIT')
-    expect(ids(await second)).toEqual(ids(first))
+    await expect(second.then(ids)).resolves.toEqual(ids(first))
     expect(ids(await rig.claim('a'))).toEqual(all.slice(3))
   })
 })
