@@ -51,6 +51,7 @@ describe('the life of an event', () => {
     expect(destinations).toMatchObject([{ destination: 'b', status: 'delivered' }])
     expect(history.map(({ what }) => what)).toEqual(['failed', 'redrive', 'reroute', 'rerouted', 'delivered'])
     expect(await list({ destination: 'a' })).toEqual([])
+    expect(await query('SELECT destination, status FROM outbox.status')).toEqual([{ destination: 'b', status: 'delivered' }])
   })
 
   test('of a delivered event it says what had been in its way', async () => {
