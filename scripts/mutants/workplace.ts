@@ -40,7 +40,7 @@ export function groupByNeeds(mutants: readonly Mutant[]): readonly { readonly ne
 
 export async function prepare(root: string, needs: Needs, cleanUp: CleanUp): Promise<Workplace> {
   const checkout = await copyCheckout(root, cleanUp)
-  const environment = needs.build ? {} : { OUTBOX_TEST_WITHOUT_BUILD: 'true' }
+  const environment: Workplace['environment'] = needs.build ? {} : { OUTBOX_TEST_WITHOUT_BUILD: 'true' }
   if (!needs.mysql) return { checkout, environment, endSessions: () => Promise.resolve() }
 
   const server = await startMysql()
