@@ -62,7 +62,7 @@ describe('what one sees', () => {
     await seen(page, '"<b>bold</b>"')
     expect(await looks()).toHaveLength(1)
     await page.goto(`${console}#/acts`)
-    await page.getByRole('link', { name: `event ${(await refusedId()).slice(-12)}` }).waitFor()
+    await page.getByRole('link', { name: `event ${await refusedId()}` }).waitFor()
   })
 
   test('a key marks the event that holds it up', async () => {
@@ -98,11 +98,11 @@ describe('what one sees', () => {
     await seen(page, 'No event, aggregate or key matches “order-0815”')
   })
 
-  test('the card of a blocked key leads with the error and the retry, and its release says what will overtake', async () => {
+  test('the card of a blocked key leads with the error, offers the retry of an invalid event last, and its release says what will overtake', async () => {
     const page = await open('#/')
     const card = page.getByRole('article').filter({ hasText: 'InvalidMessageContents' })
     expect(await card.innerText()).toMatch(/^InvalidMessageContents at "mail"\s+the message holds characters/)
-    expect(await card.getByRole('button').allInnerTexts()).toEqual(['Retry now…', 'Release key…'])
+    expect(await card.getByRole('button').allInnerTexts()).toEqual(['Discard…', 'Reroute…', 'Release key…', 'Retry…'])
     await card.getByRole('button', { name: 'Release key' }).click()
     await seen(page, '12 later events will overtake it.')
   })
@@ -156,7 +156,7 @@ describe('what it does by itself', () => {
     expect(calls).toBe(2)
     await page.clock.fastForward('16:00')
     await page.clock.runFor(60_000)
-    await seen(page, /^Auto-refresh paused, updated/)
+    await seen(page, /^Auto-refresh stopped, updated/)
     const resting = calls
     await page.clock.runFor(60_000)
     expect(calls).toBe(resting)

@@ -1,3 +1,4 @@
+import { gaveUp } from '../../core/model/retry-policy.js'
 import { ActionButtons } from './action/buttons.js'
 import { eventAddress, eventsAddress } from './shared/address.js'
 import { EventRows } from './event-rows.js'
@@ -39,7 +40,12 @@ export function KeyPage({ destination, orderingKey }: { readonly destination: st
               <strong>{blocker.lastErrorCode}</strong> {blocker.lastError}
             </p>
           )}
-          <ActionButtons filter={{ ids: [blocker.id], destination }} tab={blocker.status} events={1} />
+          <ActionButtons
+            filter={{ ids: [blocker.id], destination }}
+            tab={blocker.status}
+            events={1}
+            isUnsendable={blocker.status === 'failed' && !gaveUp(blocker.lastError ?? '')}
+          />
         </section>
       )}
       {isLoaded && rows.length > 0 && <EventRows rows={rows} blockers={blockers} />}

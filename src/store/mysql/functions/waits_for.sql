@@ -1,6 +1,4 @@
 -- Describes what a queued event is waiting for. The texts are the same on PostgreSQL.
---
--- It is called on the schemas of other releases too, so its statements must not change: that would change its installed name.
 CREATE FUNCTION outbox.waits_for(p_seq BIGINT, p_destination VARCHAR(255))
 RETURNS VARCHAR(1000)
 READS SQL DATA
