@@ -41,6 +41,7 @@ test('outbox metrics serves what the monitor measures, until it is stopped, and 
     'outbox_failed_events - 1',
     'outbox_suspected_events - 0',
     'outbox_backlog_depth - 3',
+    'outbox_lost_events - 0',
     'outbox_cleanup_behind - 1',
     'outbox_horizon_holders - 0',
   ])
