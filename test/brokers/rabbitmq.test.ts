@@ -110,6 +110,15 @@ describe('a message', () => {
     expect(new Set(await takeIds('size'))).toEqual(new Set(['a', 'c']))
   })
 
+  it('reaches a virtual host whose name has a slash', async () => {
+    await broker.evaluate(`
+      rabbit_vhost:add(<<"/shop">>, <<>>),
+      ok = rabbit_auth_backend_internal:set_permissions(<<"guest">>, <<"/shop">>, <<".*">>, <<".*">>, <<".*">>, <<>>)`)
+    const post = (path: string): Promise<unknown> => send(open('amq.topic', { url: broker.url + path, mandatory: false }))
+    expect(await post('/%2Fshop')).toMatchObject([accepted])
+    expect(await post('/shop')).toMatchObject([{ code: 'RabbitMQVirtualHostRefused' }])
+  })
+
   it('needs only write permission, and is refused alone if its routing key is forbidden', async () => {
     await broker.declare('topics')
     await broker.evaluate(`
