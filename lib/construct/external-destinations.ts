@@ -1,4 +1,4 @@
-import { Fn } from 'aws-cdk-lib'
+import { Fn, Token } from 'aws-cdk-lib'
 import type { Connections } from 'aws-cdk-lib/aws-ec2'
 import { PolicyStatement } from 'aws-cdk-lib/aws-iam'
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager'
@@ -42,6 +42,12 @@ export function describeExternal(type: ExternalType, props: object): ExternalDes
   // The schema would see only the placeholder of a URL that contains a token.
   if ('url' in settings && /^\w+:\/\/[^/]*@/.test(settings.url))
     refuse('url', 'must not contain a user or password, because it appears in the template. Put them into secret')
+  if (
+    settings.type === 'webhook' &&
+    settings.allowHttp !== true &&
+    Token.isUnresolved(/^http:\/\/([^/:]*)/.exec(settings.url)?.[1])
+  )
+    refuse('url', 'must be an https:// URL. Set allowHttp to true to send events unencrypted')
   const kind = kindOf(settings)
   const config = checked(kind.configSchema, estimateDestination(settings), name)
   try {

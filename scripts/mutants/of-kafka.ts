@@ -30,7 +30,7 @@ export const mutantsOfKafka: readonly Mutant[] = [
   },
   {
     name: 'pause-for-one-partition',
-    breaks: 'a partition without a leader stops the whole topic',
+    breaks: 'a partition without a leader counts as an outage of the whole topic',
     file: 'src/destinations/kafka/publish.ts',
     find: 'sparesOthers(answer.code, partition)',
     replace: 'false',

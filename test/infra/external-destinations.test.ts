@@ -92,10 +92,11 @@ describe('brokers and webhooks in the construct', () => {
       stream: OutboxDestination.kafka({ bootstrapServers: later, topic: 'orders', auth: 'iam', clusterArn: later, connections }),
       work: OutboxDestination.rabbitmq({ url: later, exchange: 'orders', secret, connections }),
       hook: OutboxDestination.webhook({ url: `https://${later}:8443/events`, connections }),
+      plain: OutboxDestination.webhook({ url: `http://${later}/events`, allowHttp: true, connections }),
     }
     new OutboxRelay(stack, 'Outbox', propsOf(stack, { vpc, destinations, routes: [] }))
     const template = Template.fromStack(stack)
-    expect(ingressOf(template)).toEqual(['Broker 5671', 'Broker 8443', 'Broker 9098'])
+    expect(ingressOf(template)).toEqual(['Broker 5671', 'Broker 80', 'Broker 8443', 'Broker 9098'])
     expect(JSON.stringify(statementsWith(template, 'OutboxRelay', 'WriteData'))).toMatch(/:topic\/.*:cluster\/.*Later.*\/orders/)
     expect(statementsWith(template, 'OutboxRelay', 'secret:login-??????')).toHaveLength(1)
   })
@@ -103,6 +104,7 @@ describe('brokers and webhooks in the construct', () => {
   it.each([
     ['url must not contain a user or password', { url: `https://me:hunter2@${Fn.importValue('Host')}` }],
     ['url must be an https:// URL', { url: 'http://example.com/hunter2' }],
+    ['Set allowHttp to true', { url: `http://${Fn.importValue('Host')}/hunter2` }],
     ['secret must be a CDK secret', { url, secret: 'hunter2' }],
     ['secretEnv is not a prop of OutboxDestination.webhook. Use secret', { url, secretEnv: 'KEY' }],
     ['Did you mean format?', { url, fromat: 'raw' }],
