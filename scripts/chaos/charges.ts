@@ -15,6 +15,8 @@ interface Witnesses {
   readonly answers: ReadonlyMap<string, readonly EventAnswer[]>
   /** Acceptances by destination. */
   readonly accepted: ReadonlyMap<string, readonly EventAnswer[]>
+  /** The responses in which nothing was accepted, by destination. Any of them may have led to a pause. */
+  readonly failures: ReadonlyMap<string, readonly EventAnswer[]>
   /** By destination. */
   readonly deliveries: ReadonlyMap<string, readonly Delivery[]>
 }
@@ -30,9 +32,11 @@ export function wronglyCharged(
   deliveries: readonly Delivery[],
 ): readonly string[] {
   const accepted = answers.filter(({ kind }) => kind === 'accepted')
+  const failures = answers.filter(({ kind, besideAccepted }) => kind !== 'accepted' && !besideAccepted)
   const witnesses: Witnesses = {
     answers: grouped(answers, ({ eventId, destination }) => placeOf(eventId, destination)),
     accepted: grouped(accepted, ({ destination }) => destination),
+    failures: grouped(failures, ({ destination }) => destination),
     deliveries: grouped(deliveries, ({ destination }) => destination),
   }
   const lastMs = new Map<string, number>()
@@ -51,7 +55,7 @@ export function wronglyCharged(
 function chargeOf(
   { id, destination, atMs, code, claimedMs, triedMs }: SettledEvent,
   lastMs: number | undefined,
-  { answers, accepted, deliveries }: Witnesses,
+  { answers, accepted, failures, deliveries }: Witnesses,
 ): { readonly may: boolean; readonly must: boolean } {
   const never = { may: false, must: false }
   if (UNSENDABLE.test(code ?? '')) return never
@@ -72,7 +76,9 @@ function chargeOf(
     triedMs !== null &&
     claimedMs !== null &&
     (deliveries.get(destination) ?? []).some((other) => other.claimedMs > triedMs && other.atMs < claimedMs)
-  return { may, must: may && (isBesideAccepted || isKnown) }
+  // The first try that an event gets after a pause is not charged.
+  const mayFollowPause = triedMs === null && (failures.get(destination) ?? []).some((other) => other.atMs < (claimedMs ?? atMs))
+  return { may, must: may && !mayFollowPause && (isBesideAccepted || isKnown) }
 }
 
 function grouped<Value>(values: readonly Value[], keyOf: (value: Value) => string): ReadonlyMap<string, readonly Value[]> {

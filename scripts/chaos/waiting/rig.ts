@@ -23,6 +23,8 @@ import { REJECTED_MARK, Webhooks } from './webhooks.js'
 const relay = { maxAttempts: 4, leaseSeconds: 12, passSeconds: 20, retryBaseMs: 200, retryCapMs: 1500 } as const
 /** Before it tries an event that was in two crashes, a relay waits this long for its requests in flight. */
 const TRIAL_WAIT_MS = 1000
+/** A claim notices an expired lease within this time. */
+const EXPIRY_MARGIN_MS = 3000
 const PATIENCE_SECONDS = 180
 
 /** Runs the scenario `waiting`: destinations reject, are slow or throttle beside a healthy one, while relays are killed. */
@@ -65,8 +67,13 @@ export async function runWaiting(options: Omit<ChaosOptions, 'scenario'>, tools:
   tools.say('writing and breaking')
   stack.faults.set({ rules: [{ service: 'sqs', match: REJECTED_MARK, fault: { kind: 'entry-error', code: 'InternalError' } }] })
   const stop = new AbortController()
-  await Promise.all([director.play(planWaiting(options)).finally(() => stop.abort()), observer.run(stop.signal)])
-  const healedMs = Date.now()
+  const playing = director.play(planWaiting(options)).then(async () => {
+    const endMs = Date.now()
+    // What a dead relay held is known only when its lease has expired.
+    await pause(Math.max(0, (director.kills.at(-1)?.atMs ?? 0) + relay.leaseSeconds * 1000 + EXPIRY_MARGIN_MS - endMs))
+    return endMs
+  })
+  const [healedMs] = await Promise.all([playing.finally(() => stop.abort()), observer.run(stop.signal)])
 
   tools.say('healing')
   note('healing')

@@ -11,6 +11,16 @@ const settledA = (changes: Partial<SettledEvent>) => [settled('a', changes), goo
 const [ofA, ofC, ofD] = good.answers as [EventAnswer, EventAnswer, EventAnswer]
 
 describe('the oracle of charges (promise 6)', () => {
+  it('lets a first try go uncharged beside an accepted event, if its destination may have been paused before', () => {
+    const afterFailure = (destination: string, triedMs: number | null): number => {
+      const failure = answer('c', { destination, atMs: 1, kind: 'whole', code: null, besideAccepted: false })
+      return judged({ answers: [failure, ...good.answers], settled: settledA({ triedMs }) }).figures.wronglyCharged
+    }
+    expect(afterFailure('queue', null)).toBe(0)
+    expect(afterFailure('topic', null)).toBe(1)
+    expect(afterFailure('queue', 2)).toBe(1)
+  })
+
   it.each<[string, Partial<Evidence>, Record<string, number>, RegExp]>([
     [
       'an attempt that was charged though its destination accepted nothing else',
