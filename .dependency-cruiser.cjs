@@ -95,6 +95,7 @@ module.exports = {
       to: {
         pathNot: [
           '^src/console/page/',
+          '^src/core/model/retry-(policy|delays)\\.ts$',
           '^src/operations/(format/(command-line|diagnostic-text|escape|indent-json|text)|input/\\w+|actions/catalogue|diagnostics/throughput)\\.ts$',
           '^src/core/model/debezium\\.ts$',
           '^node_modules/preact/',

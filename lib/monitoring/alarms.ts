@@ -7,7 +7,6 @@ import type { Construct, IDependable } from 'constructs'
 import { alarmSettings } from '../../src/config/stack-settings.js'
 import { maxSlotLagBytes } from '../../src/core/model/debezium.js'
 import type { MetricName } from '../../src/core/ports/index.js'
-import type { EngineName } from '../../src/store/shared/engine-name.js'
 import { type AlarmOptions, type Condition, createAlarm } from './alarm.js'
 import type { AlarmName } from './alarm-catalogue.js'
 import { destinationMetric, outboxMetric } from './metrics.js'
@@ -104,7 +103,7 @@ export function createDeadLetterAlarm(scope: Construct, destination: string, que
 /** Creates the alarms that all Debezium destinations share. MySQL has no replication slot. */
 export function createDebeziumAlarms(
   scope: Construct,
-  engine: EngineName | undefined,
+  engine: 'postgres' | 'mysql' | undefined,
   props: BacklogAlarmProps,
 ): readonly Alarm[] {
   const create = (name: AlarmName, metricName: MetricName, threshold: number): Alarm => {

@@ -4,6 +4,8 @@ import { applyAction } from '../../store/queue/actions.js'
 import { setPaused } from '../../store/queue/pause.js'
 import type { OperatorAction, PauseChange } from '../../store/shared/engine-port.js'
 import { readMeta } from '../../store/queries/meta.js'
+import { schemaVersion as currentVersion } from '../../store/shared/check-schema.js'
+import { nameOfEngine } from '../../store/shared/engine-name.js'
 import { requireDestination } from './destination-name.js'
 
 const firstSchemaWithPause = 5
@@ -11,9 +13,11 @@ const firstSchemaWithPause = 5
 /**
  * Executes an action on events, with its entry in the audit log, and returns how many it changed.
  *
+ * @throws SchemaError if a MySQL outbox lacks this release's routines
  * @throws OutboxError with the code `Unresolved` if no reply arrived before the timeout
  */
 export async function executeAction(executor: SqlExecutor, schema: string, action: OperatorAction): Promise<number> {
+  if ((await nameOfEngine(executor)) === 'mysql') await requireVersion(executor, schema, action.action, currentVersion)
   return explainLostReply(action.request, applyAction(executor, schema, action))
 }
 
@@ -24,14 +28,17 @@ export async function executeAction(executor: SqlExecutor, schema: string, actio
  * @throws SchemaError if the outbox has not been migrated to a version that can pause
  */
 export async function executePause(executor: SqlExecutor, schema: string, change: PauseChange): Promise<boolean> {
-  const { schemaVersion } = await readMeta(executor, schema)
-  if (schemaVersion < firstSchemaWithPause) {
-    throw new SchemaError(
-      `${change.action} needs schema version ${firstSchemaWithPause}, and "${schema}" has ${schemaVersion}: run "outbox migrate"`,
-    )
-  }
+  const isMysql = (await nameOfEngine(executor)) === 'mysql'
+  await requireVersion(executor, schema, change.action, isMysql ? currentVersion : firstSchemaWithPause)
   await requireDestination(executor, schema, change.destination)
   return explainLostReply(change.request, setPaused(executor, schema, change))
+}
+
+/** MySQL's routines get new names when they change, and the call of a missing one would be retried until its deadline. */
+async function requireVersion(executor: SqlExecutor, schema: string, action: string, needed: number): Promise<void> {
+  const { schemaVersion } = await readMeta(executor, schema)
+  if (schemaVersion >= needed) return
+  throw new SchemaError(`${action} needs schema version ${needed}, and "${schema}" has ${schemaVersion}: run "outbox migrate"`)
 }
 
 async function explainLostReply<Result>(request: string, call: Promise<Result>): Promise<Result> {

@@ -4,8 +4,7 @@ import { isPermissionDenied } from '../shared/check-schema.js'
 import { compareGrants, grantKey, ownRole, sharedRoleNames, type Grant } from '../schema/grants.js'
 import type { MigrationEngine } from '../schema/port.js'
 import { text, textOrNull } from '../shared/row.js'
-import { runIf } from './script.js'
-import { quotedSchema } from './sql-name.js'
+import { quotedSchema, runIf } from './sql-name.js'
 
 /** A role's name has 32 characters, of which `outbox_operator.` takes 16. */
 const MAX_SCOPE_CHARACTERS = 16

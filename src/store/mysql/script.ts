@@ -5,7 +5,7 @@ import { backfillScript } from './backfill.js'
 import { columnChecksStatement } from './column-checks.js'
 import { createsEvents, mayOpenGate, openGate } from './installation-gate.js'
 import { obstacleSql } from './preconditions.js'
-import { quotedSchema } from './sql-name.js'
+import { quotedSchema, runIf } from './sql-name.js'
 
 /** The settings of a session that changes the schema. Routines and triggers keep the SQL mode that they were created with. */
 const sessionSettings: Readonly<Record<string, string>> = {
@@ -33,12 +33,6 @@ VALUES ('${name}', ${version ?? 'NULL'}, '${checksum}')
 ON DUPLICATE KEY UPDATE checksum = '${checksum}', applied_at = UTC_TIMESTAMP(3)`
 
 const executePrepared: readonly string[] = ['PREPARE outbox_statement FROM @outbox_sql', 'EXECUTE outbox_statement']
-
-/** Outside a routine, MySQL has no `IF` statement. */
-export function runIf(condition: string, sql: string, otherwise = 'DO 0'): readonly string[] {
-  const literal = (text: string): string => `'${text.replaceAll(/[\\']/g, '$&$&')}'`
-  return [`SET @outbox_sql = IF(${condition},\n  ${literal(sql)},\n  ${literal(otherwise)})`, ...executePrepared]
-}
 
 export const script: MigrationEngine['script'] = (schema, steps, purpose, releasedTriggers) => {
   const terminated = (sql: string): string => `${inSchema(sql, schema)}\n//`

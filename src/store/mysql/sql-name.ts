@@ -9,3 +9,9 @@ export type RoutineName = keyof typeof mysqlRoutines
 
 /** Returns the qualified name under which this release installs a routine. */
 export const routine = (schema: string, name: RoutineName): string => `${quotedSchema(schema)}.${mysqlRoutines[name]}`
+
+/** Outside a routine, MySQL has no `IF` statement. */
+export function runIf(condition: string, sql: string, otherwise = 'DO 0'): readonly string[] {
+  const literal = (text: string): string => `'${text.replaceAll(/[\\']/g, '$&$&')}'`
+  return [`SET @outbox_sql = IF(${condition},\n  ${literal(sql)},\n  ${literal(otherwise)})`, ...executePrepared]
+}
