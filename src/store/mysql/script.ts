@@ -5,7 +5,7 @@ import { backfillScript } from './backfill.js'
 import { columnChecksStatement } from './column-checks.js'
 import { createsEvents, mayOpenGate, openGate } from './installation-gate.js'
 import { obstacleSql } from './preconditions.js'
-import { quotedSchema, runIf } from './sql-name.js'
+import { executePrepared, quotedSchema, runIf } from './sql-name.js'
 
 /** The settings of a session that changes the schema. Routines and triggers keep the SQL mode that they were created with. */
 const sessionSettings: Readonly<Record<string, string>> = {
@@ -31,8 +31,6 @@ export const recordFile = (schema: string, { name, version, checksum }: SchemaFi
   `INSERT INTO ${quotedSchema(schema)}.migrations (name, version, checksum)
 VALUES ('${name}', ${version ?? 'NULL'}, '${checksum}')
 ON DUPLICATE KEY UPDATE checksum = '${checksum}', applied_at = UTC_TIMESTAMP(3)`
-
-const executePrepared: readonly string[] = ['PREPARE outbox_statement FROM @outbox_sql', 'EXECUTE outbox_statement']
 
 export const script: MigrationEngine['script'] = (schema, steps, purpose, releasedTriggers) => {
   const terminated = (sql: string): string => `${inSchema(sql, schema)}\n//`

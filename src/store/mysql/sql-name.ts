@@ -10,6 +10,8 @@ export type RoutineName = keyof typeof mysqlRoutines
 /** Returns the qualified name under which this release installs a routine. */
 export const routine = (schema: string, name: RoutineName): string => `${quotedSchema(schema)}.${mysqlRoutines[name]}`
 
+export const executePrepared: readonly string[] = ['PREPARE outbox_statement FROM @outbox_sql', 'EXECUTE outbox_statement']
+
 /** Outside a routine, MySQL has no `IF` statement. */
 export function runIf(condition: string, sql: string, otherwise = 'DO 0'): readonly string[] {
   const literal = (text: string): string => `'${text.replaceAll(/[\\']/g, '$&$&')}'`
