@@ -34,7 +34,7 @@ describe('status', () => {
       'overdue  problem: late at "queue": 5 events wait, the oldest for 12 minutes; 0 a minute are delivered and 0 written. ' +
         'Action required: look at what the pending events wait for; to list them: outbox list --destination queue --status pending',
       expect.stringMatching(
-        /^failed {2}problem: X at "queue": event \S+ failed .* ago\. The last error: x\. Action required: .*to retry: outbox retry --id /,
+        /^failed {2}problem: X at "queue": event \S+ failed .* ago; .*\. The last error: x\. Action required: .*to retry: outbox retry --id /,
       ),
       '',
     ])
@@ -189,7 +189,11 @@ describe('show', () => {
       'rerouted at "queue" after 1 attempt; last error X: x',
     ])
     expect(out).not.toContain('12345678901234567890')
-    expect(await run('show', id, '--payload')).toEqual({ code: 0, out: payload, err: expect.stringMatching(/^type +Both/m) as string })
+    expect(await run('show', id, '--payload')).toEqual({
+      code: 0,
+      out: payload,
+      err: expect.stringMatching(/^type +Both/m) as string,
+    })
     expect(await json('show', id, '--payload')).toMatchObject({ event: { id }, destinations: [{ destination: 'bus' }], payload })
     expect(await query("SELECT actor FROM outbox.audit WHERE action <> 'reroute'")).toEqual([{ actor: ann }, { actor: ann }])
   })

@@ -24,6 +24,9 @@ import { startTraffic } from './traffic.js'
 
 const within = () => ({ schema: 'outbox', clock: systemClock, deadline: deadlineAfter(systemClock, 120_000) })
 
+/** MySQL has many routine files, and their rows in `migrations` change nothing for a writer or a relay. */
+const changesOfTheSchema = /^(?!(COMMIT of )?INSERT INTO \S+migrations[^]*'(functions|released)\/)/
+
 /** Runs each release together with this one: during an upgrade and its rollback, and on a new installation. */
 export function testTwoReleases(engine: EngineName) {
   test.each(Object.keys(schemaVersions) as ReleasedCommit[])(
@@ -57,15 +60,20 @@ export function testTwoReleases(engine: EngineName) {
         await migrate(through, within())
         await migrateInbox(through, within())
       }
-      const interruptions = await interruptAtEachStatement(database, upgrade, async (statement) => {
-        // CloudFormation rolls a failed deployment back by running the old migration.
-        expect((await released.migrate(database, within())).applied, statement).toEqual([])
-        const count = traffic.state.written.length
-        await expect
-          .poll(() => traffic.state.written.length + traffic.state.errors.length, { interval: 5 })
-          .toBeGreaterThan(count)
-        expect(traffic.state.errors, statement).toEqual([])
-      })
+      const interruptions = await interruptAtEachStatement(
+        database,
+        upgrade,
+        async (statement) => {
+          // CloudFormation rolls a failed deployment back by running the old migration.
+          expect((await released.migrate(database, within())).applied, statement).toEqual([])
+          const count = traffic.state.written.length
+          await expect
+            .poll(() => traffic.state.written.length + traffic.state.errors.length, { interval: 5 })
+            .toBeGreaterThan(count)
+          expect(traffic.state.errors, statement).toEqual([])
+        },
+        engine === 'mysql' ? changesOfTheSchema : undefined,
+      )
       expect(interruptions).toBeGreaterThan(2 * (schemaVersion - released.schemaVersion))
 
       const newRelay = site.startRelay()
