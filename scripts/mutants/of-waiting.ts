@@ -127,7 +127,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: DISPATCHER,
     find: 'if (this.isBusy) this.#release(this.#buffer.clear((event) => event.lease === lease))',
     replace: '',
-    killers: [{ file: NEIGHBOURS, test: 'gives back what it cannot send before the lease ends' }],
+    killers: [{ file: 'test/unit/core/dispatcher.test.ts', test: 'releases events at their send deadline' }],
   },
   {
     name: 'next-of-a-key-goes-last',

@@ -129,6 +129,19 @@ describe('a dispatcher', () => {
     expect(reported().outcomes).toEqual(['1 delivered', '2 delivered', '3 retry charged', '4 unsent', '5 unsent'])
   })
 
+  it('releases events at their send deadline while the request ahead of them hangs', async () => {
+    const { script, open } = gate()
+    const { dispatcher, claim, clock, reported } = rig(script)
+    claim([{ orderingKey: 'k' }, { orderingKey: 'k' }], { sendMs: 1000 })
+    await new Promise((resolve) => setImmediate(resolve))
+    clock.advance(1001)
+    dispatcher.checkDeadlines()
+    expect(dispatcher.flush()?.outcomes.map(([{ id }, { kind }]) => `${id} ${kind}`)).toEqual(['2 unsent'])
+    open(acceptAll)
+    await dispatcher.waitForRequests()
+    expect(reported().outcomes).toEqual(['1 delivered'])
+  })
+
   it('begins no request when the lease could end before its answer', async () => {
     const { dispatcher, claim, publisher, clock, reported } = rig((events) => {
       clock.advance(600)
