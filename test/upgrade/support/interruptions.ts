@@ -11,7 +11,7 @@ export async function interruptAtEachStatement(
   migration: (database: SqlDatabase) => Promise<unknown>,
   afterInterruption: (statement: string) => Promise<void>,
   /** Limits the interruptions to these statements. A commit is named `COMMIT of <its first record>`. */
-  only = /^/,
+  only: Pick<RegExp, 'test'> = /^/,
 ) {
   const seen = new Set<string>()
   const interruptIfNew = (step: string) => {

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { randomUUID } from 'node:crypto'
+import { createHash, randomUUID } from 'node:crypto'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
@@ -24,13 +24,21 @@ import { startTraffic } from './traffic.js'
 
 const within = () => ({ schema: 'outbox', clock: systemClock, deadline: deadlineAfter(systemClock, 120_000) })
 
-/** MySQL has many routine files, and their rows in `migrations` change nothing for a writer or a relay. */
-const changesOfTheSchema = /^(?!(COMMIT of )?INSERT INTO \S+migrations[^]*'(functions|released)\/)/
+/**
+ * Most steps on MySQL create, grant or record a routine that nothing calls yet. They are all alike, and each interruption costs
+ * two migrations, so only about one in 16 of them gets one.
+ */
+const changesOfTheSchema = {
+  test: (step: string) =>
+    !/^(CREATE (FUNCTION|PROCEDURE)|GRANT EXECUTE|(COMMIT of )?INSERT INTO \S+migrations[^]*'(functions|released)\/)/.test(
+      step,
+    ) || createHash('sha256').update(step).digest().readUInt8() < 16,
+}
 
 /** Runs each release together with this one: during an upgrade and its rollback, and on a new installation. */
 export function testTwoReleases(engine: EngineName) {
   test.each(Object.keys(schemaVersions) as ReleasedCommit[])(
-    'an upgrade from %s that is interrupted at each statement and rolled back fails no write, and loses, reorders and repeats nothing',
+    'an upgrade from %s that is interrupted again and again and rolled back fails no write, and loses, reorders and repeats nothing',
     { timeout: 600_000 },
     async (commit) => {
       const released = await loadRelease(commit)
