@@ -26,6 +26,7 @@ check npm run --silent install-check -- --manager pnpm
 export PATH="$mysql84:$postgres18:$PATH"
 check env OUTBOX_MYSQL_SQL_MODE= npx vitest run --project mysql
 check npx -y node@24 node_modules/vitest/vitest.mjs run --project full
+check env OUTBOX_TEST_ALL_RELEASES=1 npx vitest run two-releases -t 9c13445
 check npm run --silent mutants
 check npx -y node@24 --import tsx scripts/examples.ts
 # a project of its own, because Prisma is larger than all the rest

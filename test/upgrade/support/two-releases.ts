@@ -35,9 +35,14 @@ const changesOfTheSchema = {
     ) || createHash('sha256').update(step).digest().readUInt8() < 16,
 }
 
+/** 9c13445 differs from 095ff58 in three SQL files, so only `npm run check:full` spends minutes on it. */
+const upgradedCommits = (Object.keys(schemaVersions) as ReleasedCommit[]).filter(
+  (commit) => commit !== '9c13445' || process.env['OUTBOX_TEST_ALL_RELEASES'] === '1',
+)
+
 /** Runs each release together with this one: during an upgrade and its rollback, and on a new installation. */
 export function testTwoReleases(engine: EngineName) {
-  test.each(Object.keys(schemaVersions) as ReleasedCommit[])(
+  test.each(upgradedCommits)(
     'an upgrade from %s that is interrupted again and again and rolled back fails no write, and loses, reorders and repeats nothing',
     { timeout: 600_000 },
     async (commit) => {
