@@ -141,7 +141,9 @@ describe('every act', () => {
     expect(await reroute()).toEqual({
       code: 1,
       out: '',
-      err: expect.stringMatching(/^outbox: skipped because they or earlier events of their keys are in flight .*: 3 events\./) as string,
+      err: expect.stringMatching(
+        /^outbox: skipped because they or earlier events of their keys are in flight .*: 3 events\./,
+      ) as string,
     })
     const acknowledge = () => run('acknowledge', '--destination', 'queue', '--reason', 'r')
     expect(await acknowledge()).toMatchObject({ code: 1, out: '2 events acknowledged\n' })
