@@ -7,7 +7,7 @@ export interface TotalBacklog {
   readonly depth: number
   readonly scheduled: number
   readonly backingOff: number
-  /** The events that are due at a paused destination. */
+  /** The events that are due at a destination that is down or paused. */
   readonly held: number
   readonly failed: number
   readonly blockedKeys: number
@@ -35,7 +35,7 @@ export function totalBacklog(destinations: readonly Backlog[]): TotalBacklog {
   }
 }
 
-/** Returns whether a destination is paused for an error that waiting does not cure. */
+/** Returns whether a destination is down for an error that waiting does not cure. */
 export function isMisconfigured({ paused }: Backlog): boolean {
   return paused !== null && isConfiguration(plainCode(paused.errorCode))
 }

@@ -67,11 +67,11 @@ export const logCatalogue: Readonly<Record<LogMessage, LogDefinition>> = {
     level: 'WARN',
     text: 'A request to a destination failed',
     meaning:
-      'No event of the request was accepted. After three such requests in a row, the destination is paused. No attempt is counted',
+      'No event of the request was accepted. After three such requests in a row, the destination counts as down. No attempt is counted',
   },
   'destination-paused': {
     level: 'ERROR',
-    text: 'A destination is down, and paused',
+    text: 'A destination is down, and relays back off',
     meaning:
       'The circuit breaker is open. All relays back off for `pauseMs`, then probe the destination with one event, or with ten if it responds and rejects them. No attempt is counted',
   },

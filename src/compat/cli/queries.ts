@@ -160,7 +160,7 @@ export async function countKeyed(source: Source, action: string, filter: ActionF
   return row?.keyed ?? 0
 }
 
-/** Returns how often in a row each destination was paused. */
+/** Returns how often in a row relays have backed off from each destination. */
 export async function readFailureCounts(source: Source): Promise<ReadonlyMap<string, number>> {
   const query = `SELECT name, failures FROM ${quotedSchema(source.schema)}.destinations`
   const rows = await select<{ name: string; failures: number }>(source, query)

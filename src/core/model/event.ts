@@ -47,7 +47,7 @@ export interface ClaimedEvent {
   readonly payload: string | null
 }
 
-/** Returns true for an untried event that is older than its destination's last recovery. Its rejection starts no pause. */
+/** Returns true for an untried event that is older than its destination's last recovery. Its rejection starts no backoff. */
 export function predatesRecovery({ tries, othersAccepted }: ClaimedEvent): boolean {
   return tries === 0 && othersAccepted
 }

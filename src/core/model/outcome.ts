@@ -47,7 +47,7 @@ export interface DestinationFault {
   readonly fault: Exclude<Fault, 'event'>
   readonly code: string
   readonly reason: string
-  /** The destination asked for a pause of this length. It is an integer, which the publisher has bounded. */
+  /** The destination asked for a backoff of this length. It is an integer, which the publisher has bounded. */
   readonly retryAfterMs?: number
 }
 

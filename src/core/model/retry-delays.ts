@@ -10,7 +10,7 @@ export interface RetryDelays {
 
 /** A destination's recovery must be noticed within a minute. */
 const LONGEST_PAUSE_MS = 60_000
-/** A destination that responds may accept the next new event, which waits for the end of the pause. */
+/** A destination that responds may accept the next new event, which waits for the end of the backoff. */
 const LONGEST_REJECTING_PAUSE_MS = 10_000
 
 /**
@@ -27,9 +27,9 @@ export function retryDelayMs(attempt: number, delays: RetryDelays, random: Pick<
 }
 
 /**
- * Returns how long to pause a destination that is down: an exponential backoff with equal jitter, of at most a minute.
+ * Returns how long to back off from a destination that is down: an exponential backoff with equal jitter, of at most a minute.
  *
- * @param failures - the number of consecutive pauses before this one
+ * @param failures - the number of consecutive backoffs before this one
  *
  * @example
  * pauseMs(3, { baseMs: 500, capMs: 60_000 }, random) // 2000..4000
@@ -40,8 +40,8 @@ export function pauseMs(failures: number, delays: RetryDelays, random: Pick<Rand
 }
 
 /**
- * Returns how long to pause a destination that responds but rejects all that it gets. Each pause ends with ten probes, so the
- * pauses start twice as long as those of `pauseMs`, which keeps the default backoff below 200 requests a minute.
+ * Returns how long to back off from a destination that responds but rejects all that it gets. Each backoff ends with ten probes,
+ * so they start twice as long as those of `pauseMs`, which keeps the default backoff below 200 requests a minute.
  */
 export function rejectingPauseMs(failures: number, delays: RetryDelays, random: Pick<Random, 'next'>): number {
   return pauseMs(failures + 1, { ...delays, capMs: Math.min(delays.capMs, LONGEST_REJECTING_PAUSE_MS) }, random)

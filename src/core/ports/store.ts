@@ -45,7 +45,7 @@ export interface ClaimRequest {
 /** Holds the claimed events of one destination. */
 export interface Claim {
   readonly destination: string
-  /** Counts the destination's consecutive pauses. It is 0 while it is healthy; otherwise the events are probes. */
+  /** Counts the destination's consecutive backoffs. It is 0 while it is healthy; otherwise the events are probes. */
   readonly failures: number
   /** There is at least one event, and they are sorted by `seq`. */
   readonly events: readonly ClaimedEvent[]
@@ -56,7 +56,7 @@ export interface Pause extends Refusal {
   /** Repeats `failures` of the last claim. */
   readonly failures: number
   readonly pauseMs: number
-  /** Set if the destination responds, and may reject only the events that it got. The pause then ends with several probes. */
+  /** Set if the destination responds, and may reject only the events that it got. The backoff then ends with several probes. */
   readonly rejecting?: true
 }
 

@@ -6,9 +6,9 @@ import { isUnavailable, refusalOf, type Failure } from '../model/retry-policy.js
 import type { Pause, Telemetry } from '../ports/index.js'
 import type { MessageAnswer } from './bisect.js'
 
-/** A destination is paused after this many requests in a row with nothing accepted. */
+/** A destination counts as down after this many requests in a row with nothing accepted. */
 const FAULTS_THAT_PAUSE = 3
-/** One that is known to reject only some events is paused after this many, and only if they come within the window. */
+/** One that is known to reject only some events counts as down after this many, and only if they come within the window. */
 const REJECTIONS_THAT_PAUSE = 15
 const REJECTION_WINDOW_MS = 10_000
 
@@ -20,19 +20,19 @@ export interface BreakerContext {
 }
 
 /**
- * Decides from one destination's responses when to pause it. It is either unavailable, or it responds and rejects all that it
- * gets. The latter may be about those events, so its pauses are short, and each ends with several probes.
+ * Decides from one destination's responses when to back off. It is either unavailable, or it responds and rejects all that it
+ * gets. The latter may be about those events, so its backoffs are short, and each ends with several probes.
  */
 export class CircuitBreaker {
   #pause: Pause | null = null
-  /** Counts the destination's consecutive pauses, as reported by the last claim. */
+  /** Counts the destination's consecutive backoffs, as reported by the last claim. */
   #failures = 0
   /** Counts consecutive requests that suggest an outage. */
   #faults = 0
   /** Holds the times of the recent rejections since the last accepted event, if the destination rejects only some events. */
   #rejectedAtMs: number[] = []
   #hasRejected = false
-  /** True once the destination has accepted an event after it rejected another, or after a pause. */
+  /** True once the destination has accepted an event after it rejected another, or after a backoff. */
   #rejectsOnlySome = false
   /** The latest rejection among the probes of one claim, until one of them is accepted. */
   #rejectedProbe: Failure | null = null
@@ -42,7 +42,7 @@ export class CircuitBreaker {
     private readonly context: BreakerContext,
   ) {}
 
-  /** True from the decision to pause until `takePause`. */
+  /** True from the decision to back off until `takePause`. */
   get isOpen(): boolean {
     return this.#pause !== null
   }
@@ -61,7 +61,7 @@ export class CircuitBreaker {
     this.#failures = failures
   }
 
-  /** Takes note of the answers to one request. Returns true if the destination is to be paused because of them. */
+  /** Takes note of the answers to one request. Returns true if relays are to back off because of them. */
   recordRequest(events: readonly ClaimedEvent[], answers: readonly MessageAnswer[]): boolean {
     const failures = answers.filter(mayBeTheDestination)
     if (failures.length > 0) this.#hasRejected = true
@@ -76,7 +76,7 @@ export class CircuitBreaker {
     return shouldPause
   }
 
-  /** Call this when every event has its answer. If they were probes and all were rejected, the destination is paused again. */
+  /** Call this when every event has its answer. If they were probes and all were rejected, relays back off again. */
   recordIdle(): void {
     if (this.#rejectedProbe !== null) this.#open(this.#rejectedProbe)
   }
@@ -135,7 +135,7 @@ export class CircuitBreaker {
     this.#rejectedProbe = null
     // A claim that was under way may still bring events, of which only one is to be tried.
     this.#faults = Math.max(this.#faults, 1)
-    // A pause that the destination asked for is replaced only by a longer one that it asks for.
+    // A backoff that the destination asked for is replaced only by a longer one that it asks for.
     if (this.#pause?.code === RETRY_AFTER && (retryAfterMs ?? 0) <= this.#pause.pauseMs) return
     const { code, reason } = refusalOf(failure)
     this.#pause = isUnavailable(failure)

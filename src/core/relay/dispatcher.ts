@@ -148,7 +148,7 @@ export class Dispatcher {
     return this.requests.wait()
   }
 
-  /** Removes and returns the buffered outcomes, or null if there are none. A pause is reported only together with outcomes. */
+  /** Removes and returns the buffered outcomes, or null if there are none. A backoff is reported only with outcomes. */
   flush(): Report | null {
     if (!this.#held.hasOutcomes) return null
     return { destination: this.destination, outcomes: this.#held.flush(), pause: this.#breaker.takePause() }

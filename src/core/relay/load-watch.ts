@@ -16,7 +16,7 @@ const RECENT_OUTCOMES = 2000
 
 /**
  * Tells from a pass's own claims and settlements whether it has a backlog that more relays could shrink. It makes no database
- * call. A paused destination returns empty claims, so its backlog does not count.
+ * call. A destination that is down or paused returns empty claims, so its backlog does not count.
  */
 export class LoadWatch {
   /** Maps each destination that has such a backlog to the first and the latest time at which a claim showed it. */

@@ -1,7 +1,7 @@
 import type { EntryAnswer, Fault, PublishAnswer } from '../../core/model/outcome.js'
 import { isConfiguration, isThrottling, plainCode } from './fault-codes.js'
 
-/** The longest pause that a destination can ask for, so that one mistaken response does not stop delivery for days. */
+/** The longest backoff that a destination can ask for, so that one mistaken response does not stop delivery for days. */
 export const MAX_RETRY_AFTER_MS = 3_600_000
 
 /** The errors with which a service rejects an event's content. Codes are normalized by `plainCode`. */

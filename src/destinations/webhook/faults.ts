@@ -15,7 +15,7 @@ const NOT_THE_EVENT = new Set([401, 407, 408, 425, 429, 502, 503, 504])
 
 export const GONE = 'Webhook410'
 
-/** Standard Webhooks asks for no more requests after a 410. The longest pause comes close, and loses no event. */
+/** Standard Webhooks asks for no more requests after a 410. The longest backoff comes close, and loses no event. */
 export function goneFault(): DestinationFault {
   const reason = 'the endpoint responded with 410 Gone, so the relay waits an hour'
   return { kind: 'destination-fault', fault: 'busy', code: GONE, reason, retryAfterMs: MAX_RETRY_AFTER_MS }

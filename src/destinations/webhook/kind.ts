@@ -46,7 +46,7 @@ const ADVICE: readonly (readonly [RegExp, ErrorAdvice['kind'], string])[] = [
   [/^Webhook3\d\d$/, 'configuration', "set the destination's url to the final address, because redirects are not followed"],
   [/^Webhook400$/, 'other', "check that the endpoint has the same signing secret, and search its logs for the event's id"],
   [/^Webhook40[13]$/, 'permission', 'check that the relay and the endpoint have the same secret, and that their clocks agree'],
-  [/^Webhook410$/, 'not-found', 'remove the destination, or correct its url and end the pause with outbox retry'],
+  [/^Webhook410$/, 'not-found', 'remove the destination, or correct its url and end the backoff with outbox retry'],
   [/^Webhook(407|ProxyFailed)$/, 'other', 'check the address and the login of the proxy, and that it allows the endpoint'],
   [/^Webhook(404|405)$/, 'not-found', "correct the destination's url, or remove the destination if the endpoint is gone"],
   [/^Webhook413$/, 'configuration', "raise the endpoint's limit on the size of a request"],

@@ -41,8 +41,8 @@ export interface RunRelayResult {
   /** Counts the events that failed during this run, and need an operator. */
   readonly failed: number
   /**
-   * Counts the events that waited for a retry, a route or a paused destination when the backlog was last measured. With `once`,
-   * it also counts the due events of a destination at which one was left that was due from the start.
+   * Counts the events that waited for a retry, a route or a destination that is down or paused, at the last measurement.
+   * With `once`, it also counts the due events of a destination at which one was left that was due from the start.
    */
   readonly waiting: number
 }
