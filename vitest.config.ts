@@ -1,48 +1,24 @@
-import { defineConfig } from 'vitest/config'
+import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config'
 import { findMysqld } from './src/local/mysql/mysqld.js'
 import { chromiumPath, hasChromium } from './test/support/chromium.js'
 
-/**
- * One project per test tier (CONTRIBUTING.md): `npx vitest run --project unit`. None has an `exclude`: `npm test` leaves out the slow
- * files by that option, and a project's own would win.
- */
-const tier = (
-  name: string,
-  options: {
-    timeoutMs: number
-    needsServices?: boolean
-    alone?: boolean
-    shared?: boolean
-    only?: string
-    setupFiles?: string[]
-    globalSetup?: string
-  },
-) => ({
-  extends: true as const,
-  test: {
-    name,
-    include: [options.only ?? `test/${name}/**/*.test.ts`],
-    testTimeout: options.timeoutMs,
-    hookTimeout: 120_000,
-    setupFiles: options.setupFiles ?? [],
-    // files that keep nothing to themselves in a module load the code of the product once, not each anew
-    isolate: options.shared !== true,
-    // after all the others and one file at a time
-    ...(options.alone === true ? { maxWorkers: 1, sequence: { groupOrder: 1 } } : {}),
-    ...(options.needsServices === true ? { globalSetup: ['test/support/global-setup.ts'] } : {}),
-    ...(options.globalSetup === undefined ? {} : { globalSetup: [options.globalSetup] }),
-  },
+type Options = NonNullable<TestProjectInlineConfiguration['test']>
+
+// No project has an `exclude`, because it would override the one with which `npm test` leaves out the slow files.
+const project = (name: string, include: string[], options: Options): TestProjectInlineConfiguration => ({
+  extends: true,
+  test: { name, include, testTimeout: 120_000, hookTimeout: 120_000, ...options },
 })
 
-/** The files of test/integration that the project "mysql" runs too. */
-const onBothEngines = [
-  'queue/*',
-  'races/{race,relays,services,operators,commit-order,key-locks}',
-  'plans',
-  'statistics.slow',
-  'list-events',
-  'cleanup-live',
-]
+const postgres: Options = { globalSetup: ['test/support/global-setup.ts'] }
+const mysql: Options = { globalSetup: ['test/support/mysql-setup.ts'] }
+/** The files keep no state in modules, so a worker loads the product once for all of them. */
+const sharedModules: Options = { isolate: false }
+/** The files run one at a time, after those of the other projects. */
+const serial: Options = { maxWorkers: 1, sequence: { groupOrder: 1 } }
+const long: Options = { testTimeout: 300_000 }
+
+const onBothEngines = ['test/db/*.test.ts', 'test/db/!(postgres|mysql)/**/*.test.ts']
 
 const hasMysql =
   process.env.OUTBOX_MYSQL_URL !== undefined ||
@@ -50,26 +26,30 @@ const hasMysql =
     () => true,
     () => false,
   ))
-// this file is read once for each project
-const said = globalThis as { noMysql?: true; noChromium?: true }
-if (!hasMysql && said.noMysql !== true) {
-  said.noMysql = true
-  process.stderr.write('The project "mysql" is left out: there is no mysqld on the PATH (scripts/fetch-tool.sh gets one).\n')
+
+/** Returns the projects if their tool is there, and otherwise says once that they are left out. */
+function needing(
+  tool: { readonly present: boolean; readonly advice: string },
+  ...projects: TestProjectInlineConfiguration[]
+): TestProjectInlineConfiguration[] {
+  if (tool.present) return projects
+  // Vitest reads this file again for each project.
+  const printed = ((globalThis as { outboxAdvice?: Set<string> }).outboxAdvice ??= new Set())
+  if (!printed.has(tool.advice)) process.stderr.write(`${tool.advice}\n`)
+  printed.add(tool.advice)
+  return []
 }
-if (!hasChromium && said.noChromium !== true) {
-  said.noChromium = true
-  process.stderr.write(
-    `The project "browser" is left out: there is no ${chromiumPath} (apt-get install chromium, or OUTBOX_CHROMIUM names one).\n`,
-  )
-}
+
+/** A project that installs and starts other servers runs only when `--project` names it. */
+const onRequest = (name: string, include: string[], options: Options): TestProjectInlineConfiguration[] =>
+  process.argv.some((argument) => argument === name || argument === `--project=${name}`) ? [project(name, include, options)] : []
 
 export default defineConfig({
   test: {
-    // most tests wait for a database, a timer or a process: more files at once than cores
+    // Most tests wait for a database, a timer or a process, so more files run at once than there are cores.
     maxWorkers: 4,
-    // a condition that is waited for may take long on a busy machine, and takes no longer than it must
     expect: { poll: { timeout: 15_000 } },
-    // seven lines from each process on Node 20
+    // On Node.js 20, each process would print this warning of seven lines.
     env: { AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true' },
     // Node.js loads built files, also those of earlier releases, as they are.
     server: { deps: { external: [/\/dist\/(esm|cjs|lambdas|local)\//] } },
@@ -79,31 +59,35 @@ export default defineConfig({
         : ['default', ['json', { outputFile: process.env.OUTBOX_TEST_RESULTS }]],
     coverage: { provider: 'v8', include: ['src/core/**/*.ts', 'src/store/**/*.ts'], reporter: ['text', 'json-summary'] },
     projects: [
-      tier('unit', { timeoutMs: 30_000, shared: true }),
-      tier('property', { timeoutMs: 60_000, shared: true }),
-      tier('contract', { timeoutMs: 120_000, needsServices: true, shared: true }),
-      tier('integration', { timeoutMs: 120_000, needsServices: true, shared: true }),
-      ...(!hasMysql
-        ? []
-        : [
-            tier('mysql', {
-              timeoutMs: 120_000,
-              alone: true,
-              only: `test/{mysql/**/*,upgrade/**/mysql*,integration/{${onBothEngines.join(',')}}}.test.ts`,
-              globalSetup: 'test/support/mysql-setup.ts',
-            }),
-          ]),
-      tier('infra', { timeoutMs: 60_000, needsServices: true, shared: true, setupFiles: ['test/infra/remove-assemblies.ts'] }),
-      tier('e2e', { timeoutMs: 120_000, needsServices: true, shared: true }),
-      tier('upgrade', { timeoutMs: 300_000, needsServices: true, only: 'test/upgrade/**/!(mysql*).test.ts' }),
-      ...(hasChromium ? [tier('browser', { timeoutMs: 60_000, needsServices: true, alone: true })] : []),
-      // These install and start other servers, so they run only when they are asked for by name.
-      ...['brokers', 'full']
-        .filter((name) => process.argv.some((argument) => argument === name || argument === `--project=${name}`))
-        .map((name) => tier(name, { timeoutMs: 300_000, needsServices: true, alone: name === 'full' })),
-      // most of it waits for leases that run out; eight relays want the machine to themselves
-      tier('chaos', { timeoutMs: 300_000, needsServices: true, only: 'test/chaos/!(eight-relays)*.test.ts' }),
-      tier('chaos-alone', { timeoutMs: 300_000, needsServices: true, alone: true, only: 'test/chaos/eight-relays*.test.ts' }),
+      project('unit', ['test/unit/**/*.test.ts'], sharedModules),
+      project('postgres', [...onBothEngines, 'test/db/postgres/**/*.test.ts'], { ...postgres, ...sharedModules }),
+      project('infra', ['test/infra/**/*.test.ts'], {
+        ...postgres,
+        ...sharedModules,
+        setupFiles: ['test/infra/remove-assemblies.ts'],
+      }),
+      project('e2e', ['test/e2e/*.test.ts', 'test/e2e/!(browser|chaos)/*.test.ts'], { ...postgres, ...sharedModules }),
+      project('upgrade', ['test/upgrade/!(mysql*).test.ts'], { ...postgres, ...long }),
+      ...needing(
+        {
+          present: hasMysql,
+          advice: "MySQL's tests are left out: there is no mysqld on the PATH (scripts/fetch-tool.sh gets one).",
+        },
+        project('mysql', [...onBothEngines, 'test/db/mysql/**/*.test.ts'], { ...mysql, ...serial }),
+        project('upgrade-mysql', ['test/upgrade/mysql*.test.ts'], { ...mysql, ...serial, ...long }),
+      ),
+      ...needing(
+        {
+          present: hasChromium,
+          advice: `The browser's tests are left out: there is no ${chromiumPath} (install Chromium, or set OUTBOX_CHROMIUM).`,
+        },
+        project('browser', ['test/e2e/browser/*.test.ts'], { ...postgres, ...serial }),
+      ),
+      // These files mostly wait for leases to expire, but eight relays need the whole machine.
+      project('chaos', ['test/e2e/chaos/!(eight-relays)*.test.ts'], { ...postgres, ...long }),
+      project('chaos-alone', ['test/e2e/chaos/eight-relays*.test.ts'], { ...postgres, ...serial, ...long }),
+      ...onRequest('brokers', ['test/external/brokers/*.test.ts'], { ...postgres, ...long }),
+      ...onRequest('external', ['test/external/*.test.ts', 'test/external/kafka/*.test.ts'], { ...postgres, ...serial, ...long }),
     ],
   },
 })

@@ -14,25 +14,25 @@ postgres13=$(fetch postgres-13) && postgres18=$(fetch postgres-18) || exit 1
 mysql80=$(fetch mysql-8.0) && mysql84=$(fetch mysql-8.4) || exit 1
 
 for bin in "$postgres13" "$postgres18"; do
-  PATH="$bin:$PATH" check env OUTBOX_POSTGRES_BIN="$bin" npx vitest run --project contract --project integration
+  PATH="$bin:$PATH" check env OUTBOX_POSTGRES_BIN="$bin" npx vitest run --project postgres
 done
-PATH="$mysql80:$PATH" check npx vitest run --project mysql
-for node in 22 24; do check npx -y "node@$node" node_modules/vitest/vitest.mjs run --project unit --project contract; done
-check npx vitest run test/chaos
+PATH="$mysql80:$PATH" check npx vitest run --project mysql --project upgrade-mysql
+for node in 22 24; do check npx -y "node@$node" node_modules/vitest/vitest.mjs run --project unit --project postgres; done
+check npx vitest run test/e2e/chaos
 check npx vitest run test/e2e/{package,public-types}.slow.test.ts
 check npm run --silent deploy-check -- --only iam --only example --only upgrade
 check npm run --silent install-check
 check npm run --silent install-check -- --manager pnpm
 export PATH="$mysql84:$postgres18:$PATH"
-check env OUTBOX_MYSQL_SQL_MODE= npx vitest run --project mysql
-check npx -y node@24 node_modules/vitest/vitest.mjs run --project full
+check env OUTBOX_MYSQL_SQL_MODE= npx vitest run --project mysql --project upgrade-mysql
+check npx -y node@24 node_modules/vitest/vitest.mjs run --project external
 check env OUTBOX_TEST_ALL_RELEASES=1 npx vitest run two-releases -t 9c13445
 check npm run --silent mutants
-check npx -y node@24 --import tsx scripts/examples.ts
+check npx -y node@24 --import tsx test/rigs/examples/run.ts
 # a project of its own, because Prisma is larger than all the rest
-check npm install --prefix test/orm --no-package-lock --ignore-scripts --no-audit --no-fund
-check npm test --prefix test/orm
-check npx tsx scripts/soak.ts
+check npm install --prefix test/external/orm --no-package-lock --ignore-scripts --no-audit --no-fund
+check npm test --prefix test/external/orm
+check npx tsx test/rigs/soak/run.ts
 for seed in 1 2 3 4 5; do
   for engine in postgres mysql; do
     check npm run --silent chaos -- --seed "$seed" --seconds 120 --relays 8 --engine "$engine" --json
@@ -51,7 +51,7 @@ for engine in postgres mysql; do
     done
   done
 done
-check npx -y node@24 --import tsx scripts/chaos/fan-out.ts
-check npx -y node@24 --import tsx scripts/bench/run.ts kafka-hot-key import rejected pace
+check npx -y node@24 --import tsx test/rigs/chaos/fan-out.ts
+check npx -y node@24 --import tsx bench/run.ts kafka-hot-key import rejected pace
 echo "$passed passed, $failed failed"
 [ "$failed" -eq 0 ]

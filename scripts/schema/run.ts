@@ -1,4 +1,4 @@
-// Generates everything that follows from the SQL files: `npm run schema`. See docs/reference/add-a-migration.md.
+// Generates everything that follows from the SQL files: `npm run schema`. See docs/contributing/add-a-migration.md.
 //   --check             changes nothing, and fails if anything is stale
 //   --released <commit> names the latest release, if that is not where this branch left main
 import { execFileSync } from 'node:child_process'

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import { incidents, until } from '../../scripts/drill/incidents.js'
-import { openDrill } from '../../scripts/drill/open.js'
+import { incidents, until } from '../rigs/drills/incidents.js'
+import { openDrill } from '../rigs/drills/open.js'
 import { stackEnvironment } from '../../src/cli/output/local-text.js'
 import { exitCode as exitCodes } from '../../src/cli/output/exit-code.js'
 import { runCli } from '../../src/cli/main.js'

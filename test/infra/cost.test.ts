@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { costOf, pricesOfResources } from '../../scripts/bench/support/month.js'
+import { costOf, pricesOfResources } from '../../bench/support/month.js'
 import { resolveTuning } from '../../src/config/relay-tuning.js'
 import { metricCatalogue } from '../../src/telemetry/metrics.js'
 import { exampleTemplate, resource, resourcesOf } from './synthesis.js'

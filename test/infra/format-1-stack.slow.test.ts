@@ -2,7 +2,7 @@ import path from 'node:path'
 import { Template } from 'aws-cdk-lib/assertions'
 import { beforeAll, expect, it } from 'vitest'
 import * as current from '../../lib/index.js'
-import { buildRelease } from '../../scripts/releases/build-release.js'
+import { buildRelease } from '../rigs/releases/build-release.js'
 import { undecidedBuses } from '../../src/config/file/bus-naming.js'
 import { environmentOf, resource, resourcesOf, temporaryApp } from './synthesis.js'
 

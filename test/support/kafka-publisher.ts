@@ -3,7 +3,7 @@ import type { OutboundEvent } from '../../src/core/model/event.js'
 import type { Publisher } from '../../src/core/ports/index.js'
 import { connect } from '../../src/destinations/kafka/connect.js'
 import type { KafkaDestination } from '../../src/destinations/kafka/kind.js'
-import { prepareAll } from '../contract/publisher-contract.js'
+import { prepareAll } from '../e2e/publishers/publisher-contract.js'
 import { outboundEvent } from './outbound-event.js'
 
 /** Returns a publisher that is closed when the test ends. */

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { freePort } from '../../scripts/deploy-check/ministack.js'
+import { freePort } from '../rigs/deploy-check/ministack.js'
 import { startWatchdog } from '../../src/local/server/watchdog.js'
 import { kafkaTopics, type KafkaTopics } from './kafka-topics.js'
 

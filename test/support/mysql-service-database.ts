@@ -1,5 +1,5 @@
 import { afterAll, inject } from 'vitest'
-import type { DriverDatabase } from '../contract/driver-contract.js'
+import type { DriverDatabase } from '../db/contracts/driver-contract.js'
 import { inboxSql, schemaSql } from '../../src/store/migrate/schema-sql.js'
 import { mysqlConnection } from './mysql-connection.js'
 import { startMysqlDataApi } from './mysql.js'

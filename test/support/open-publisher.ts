@@ -4,7 +4,7 @@ import type { OutboundEvent } from '../../src/core/model/event.js'
 import type { Publisher } from '../../src/core/ports/index.js'
 import { publishBisecting, type MessageAnswer } from '../../src/core/relay/bisect.js'
 import type { Connect } from '../../src/destinations/shared/connection.js'
-import { prepareAll, type PublisherSubject } from '../contract/publisher-contract.js'
+import { prepareAll, type PublisherSubject } from '../e2e/publishers/publisher-contract.js'
 import { outboundEvent } from './outbound-event.js'
 import { startTcpProxy } from './tcp-proxy.js'
 

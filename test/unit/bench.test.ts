@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { asChart } from '../../scripts/bench/support/chart.js'
-import { percentile } from '../../scripts/bench/support/figures.js'
-import { asTable } from '../../scripts/bench/support/report.js'
-import { interleave } from '../../scripts/bench/support/suite.js'
+import { asChart } from '../../bench/support/chart.js'
+import { percentile } from '../../bench/support/figures.js'
+import { asTable } from '../../bench/support/report.js'
+import { interleave } from '../../bench/support/suite.js'
 
 const result = { suite: 's', measure: 'a < b', unit: 'ms', value: 4, baseline: { name: 'peer', value: 2 } }
 

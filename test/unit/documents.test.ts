@@ -86,8 +86,8 @@ describe('names in Markdown', () => {
     const text = read(document)
     const scripts = [...text.matchAll(/npm run (?:--silent )?([a-z:-]+)/g)].map(([, name = '']) => name)
     expect(scripts.filter((name) => !npmScripts.includes(name))).toEqual([])
-    const tiers = [...text.matchAll(/--project ([a-z0-9]+)/g)].map(([, name = '']) => name)
-    expect(tiers.filter((name) => !read('vitest.config.ts').includes(`tier('${name}'`))).toEqual([])
+    const tiers = [...text.matchAll(/--project ([a-z0-9-]+)/g)].map(([, name = '']) => name)
+    expect(tiers.filter((name) => !read('vitest.config.ts').includes(`('${name}', [`))).toEqual([])
   })
 
   it.each(documents)('%s names only variables, tables and functions that the sources have', (document) => {

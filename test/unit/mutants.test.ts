@@ -1,10 +1,10 @@
 import { existsSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { mutants } from '../../scripts/mutants/list.js'
-import { mutated, projectOf, tierOf, withTwin, type Killer } from '../../scripts/mutants/mutant.js'
-import { mutantsOfPostgres } from '../../scripts/mutants/of-postgres.js'
-import { isAssertion, readReport } from '../../scripts/mutants/test-run.js'
+import { mutants } from '../rigs/mutants/list.js'
+import { mutated, projectOf, withTwin, type Killer } from '../rigs/mutants/mutant.js'
+import { mutantsOfPostgres } from '../rigs/mutants/of-postgres.js'
+import { isAssertion, readReport } from '../rigs/mutants/test-run.js'
 
 /** What must be in the list, whatever else is: a break for each promise about delivery that code can break. */
 const REQUIRED = [
@@ -53,11 +53,12 @@ describe('the list of mutants', () => {
     expect(mutated(mutant, source)).not.toBe(source)
   })
 
-  it.each(mutants)('$name has killers that exist', ({ killers }) => {
+  it.each(mutants)('$name has killers that exist', (mutant) => {
+    const { killers } = mutant
     expect(killers.length).toBeGreaterThan(0)
     for (const { file, test } of killers) {
       expect(existsSync(file), file).toBe(true)
-      expect(readFileSync('vitest.config.ts', 'utf8')).toContain(`'${tierOf(file)}'`)
+      expect(readFileSync('vitest.config.ts', 'utf8')).toContain(`'${projectOf(mutant, { file, test })}'`)
       expect(testsOf(file)).toContain(test)
     }
   })
@@ -71,12 +72,12 @@ describe('the list of mutants', () => {
   })
 
   it('runs the same killers for a twin in the project "mysql", and applies only its own change', () => {
-    const killer = { file: 'test/integration/queue/order.test.ts', test: 't' }
+    const killer = { file: 'test/db/queue/order.test.ts', test: 't' }
     const mysql = { file: 'src/store/mysql/functions/take.sql', find: 'a', replace: 'b' }
     const change = { file: 'src/store/postgres/functions/take.sql', find: 'c', replace: '', also: { find: 'd', replace: '' } }
     const both = withTwin({ name: 'm', breaks: 'order', killers: [killer], ...change, mysql })
     expect(both[1]).toEqual({ name: 'm-on-mysql', breaks: 'order', killers: [killer], ...mysql })
-    expect(both.map((mutant) => projectOf(mutant, killer))).toEqual(['integration', 'mysql'])
+    expect(both.map((mutant) => projectOf(mutant, killer))).toEqual(['postgres', 'mysql'])
   })
 
   it('refuses a text that is not there, or there twice', () => {

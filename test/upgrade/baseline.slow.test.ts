@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { entryPoints } from '../../scripts/build.mjs'
-import { readBaselines, sections } from '../../scripts/releases/baseline/baseline.js'
-import { findBrokenExports, type Declarations } from '../../scripts/releases/baseline/declarations.js'
-import { findBrokenFacts } from '../../scripts/releases/baseline/facts.js'
+import { readBaselines, sections } from '../rigs/releases/baseline/baseline.js'
+import { findBrokenExports, type Declarations } from '../rigs/releases/baseline/declarations.js'
+import { findBrokenFacts } from '../rigs/releases/baseline/facts.js'
 
 it.each([
   ['JSON fields, exit codes, columns and function signatures', 'behavior'],

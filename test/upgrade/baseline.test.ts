@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { readBaselines, sections } from '../../scripts/releases/baseline/baseline.js'
-import { findBrokenFacts } from '../../scripts/releases/baseline/facts.js'
+import { readBaselines, sections } from '../rigs/releases/baseline/baseline.js'
+import { findBrokenFacts } from '../rigs/releases/baseline/facts.js'
 
 it.each(['sql', 'commands', 'configuration', 'telemetry'] as const)('the build keeps the released %s', async (section) => {
   const current = await sections[section](process.cwd())

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import pg from 'pg'
 import { afterAll } from 'vitest'
-import { buildRelease } from '../../scripts/releases/build-release.js'
+import { buildRelease } from '../rigs/releases/build-release.js'
 import type { LocalStack } from '../../src/compat/local.js'
 
 /** The folder with the sources and the build of 6b76a10. */

@@ -58,7 +58,7 @@ export interface LocalResources {
 
 /**
  * Describes a kind of destination. The CDK, the CLI and every function load this, so it must not import a client library.
- * See docs/reference/add-a-destination.md.
+ * See docs/contributing/add-a-destination.md.
  */
 export interface DestinationKind<Config, Settings> {
   /** Validates a destination in the configuration file. */

@@ -5,7 +5,7 @@ import type { Outcome } from '../../../src/core/model/outcome.js'
 import type { OutboxStore } from '../../../src/core/ports/index.js'
 import { runAsHelper, runWithHelpers } from '../../../src/core/relay/scale-out.js'
 import { systemRandom } from '../../../src/db/shared/system-clock.js'
-import { claimRequest } from '../../contract/store-contract.js'
+import { claimRequest } from '../../db/contracts/store-contract.js'
 import { RecordingTelemetry } from '../../support/recording-telemetry.js'
 import { TestClock } from '../../support/test-clock.js'
 

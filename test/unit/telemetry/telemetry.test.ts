@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import { MetricSums } from '../../../scripts/chaos/metrics.js'
+import { MetricSums } from '../../rigs/chaos/metrics.js'
 import { createPowertoolsTelemetry, type InvocationTelemetry } from '../../../src/telemetry/powertools-telemetry.js'
 
 describe('metrics', () => {

@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module'
 import path from 'node:path'
-import { buildRelease } from '../../../scripts/releases/build-release.js'
+import { buildRelease } from '../../rigs/releases/build-release.js'
 import type { createInbox, createOutbox } from '../../../src/client/drivers/pg.js'
 import type { startLocalStack } from '../../../src/local/stack.js'
 import type { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'

@@ -1,0 +1,55 @@
+// Measures how fast cleanup deletes delivered events, with an empty queue and beside a large backlog.
+import { openDatabase } from '../../src/db/open-database.js'
+import { cleanupSettings } from '../../src/config/settings.js'
+import { createOutboxStore } from '../../src/store/queue/outbox-store.js'
+import type { EngineName } from '../../src/store/shared/engine-name.js'
+import { DESTINATION, engineTitles, numbers, startOutboxes } from '../support/outboxes.js'
+import { formatNumber } from '../support/report.js'
+import { interleave, ratePerSecond, type Result, type Suite, type SuiteContext } from '../support/suite.js'
+
+export const suite: Suite = async (context) => {
+  const results: Result[] = []
+  const pending = context.size(500_000)
+  for (const engine of ['postgres', 'mysql'] as const) {
+    const { alone, beside } = await interleave(context, {
+      alone: await prepare(engine, 0, context),
+      beside: await prepare(engine, pending, context),
+    })
+    results.push({
+      measure: `${engineTitles[engine]}, cleanup beside ${formatNumber(pending)} pending events`,
+      unit: 'events/s',
+      value: beside,
+      baseline: { name: 'none pending', value: alone },
+      target: { atLeast: 0.6 },
+    })
+  }
+  return results
+}
+
+/** Starts a server with delivered events for all rounds, and returns a function that deletes those of one round. */
+async function prepare(engine: EngineName, pending: number, context: SuiteContext): Promise<() => Promise<number>> {
+  const { url, query, write } = await startOutboxes(engine, context)
+  const count = context.size(10_000)
+  await write('outbox', count * context.rounds, 1000)
+  await query(`INSERT INTO outbox.receipts (event_id, destination, at, outcome, attempts)
+    SELECT event_id, destination, due_at - INTERVAL '1' DAY, 'delivered', 1
+    FROM outbox.queue`)
+  await query('TRUNCATE outbox.queue')
+  // Cleanup reads only the queue rows of pending events, so the events themselves are left out.
+  if (pending > 0) {
+    await query(`INSERT INTO outbox.queue (seq, event_id, destination, due_at, next_at, skips, bytes)
+      SELECT n, ${engine === 'mysql' ? 'UUID()' : 'gen_random_uuid()'}, '${DESTINATION}', NOW(), NOW(), FALSE, 1300
+      FROM ${numbers(engine, pending)}`)
+  }
+  const database = openDatabase({ kind: 'direct', url })
+  context.atEnd(() => database.close())
+  const store = createOutboxStore(database, { schema: 'outbox' })
+  return () =>
+    ratePerSecond(count, async () => {
+      for (let left = count; left > 0;) {
+        const deleted = await store.cleanup(60, Math.min(left, cleanupSettings.cleanupRows.default ?? left))
+        if (deleted === 0) throw new Error(`cleanup left ${left} events`)
+        left -= deleted
+      }
+    })
+}

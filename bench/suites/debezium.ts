@@ -1,0 +1,93 @@
+// Drains a backlog with 1,000 keys from PostgreSQL into real Kafka: with one relay, and with Debezium's outbox event router.
+import { Consumer } from '@platformatic/kafka'
+import { connect } from '../../src/destinations/kafka/connect.js'
+import { startKafkaConnect } from '../../test/support/kafka-connect.js'
+import { startKafka } from '../../test/support/kafka.js'
+import { relayOf } from '../support/contestants.js'
+import { PAYLOAD, startOutboxes } from '../support/outboxes.js'
+import { until } from '../support/stack.js'
+import { interleave, ratePerSecond, type Suite } from '../support/suite.js'
+
+const NAME = 'bench'
+const KEYS = 1000
+/** Unlike the tests, the benchmark leaves the optimizing compiler on. */
+const JVM_FLAGS = ['-Xms1g', '-Xmx1g']
+const STRINGS = 'org.apache.kafka.connect.storage.StringConverter'
+
+/** Debezium reads the events of the second outbox, with larger batches than by default. */
+const config = {
+  'connector.class': 'io.debezium.connector.postgresql.PostgresConnector',
+  'plugin.name': 'pgoutput',
+  'database.dbname': 'postgres',
+  'publication.autocreate.mode': 'filtered',
+  'table.include.list': 'released.events',
+  'snapshot.mode': 'no_data',
+  'topic.prefix': NAME,
+  'topic.creation.default.partitions': '1',
+  'topic.creation.default.replication.factor': '1',
+  'heartbeat.interval.ms': '1000',
+  'poll.interval.ms': '50',
+  'max.batch.size': '8192',
+  'max.queue.size': '32768',
+  'producer.override.batch.size': '262144',
+  'key.converter': STRINGS,
+  'value.converter': STRINGS,
+  transforms: 'outbox',
+  'transforms.outbox.type': 'io.debezium.transforms.outbox.EventRouter',
+  'transforms.outbox.table.field.event.key': 'ordering_key',
+  'transforms.outbox.route.by.field': 'event_type',
+  'transforms.outbox.route.topic.replacement': NAME,
+}
+
+export const suite: Suite = async (context) => {
+  const outboxes = await startOutboxes('postgres', context)
+  await outboxes.query('ALTER TABLE released.events DISABLE TRIGGER enqueue')
+  // The relay has its own server. Otherwise the connector would decode the relay's WAL while the relay is being timed.
+  const relayed = await startOutboxes('postgres', context)
+  const kafka = await startKafka({ jvmFlags: JVM_FLAGS })
+  context.atEnd(() => kafka.stop())
+  const { bootstrapServers } = kafka
+  await kafka.createTopic(NAME)
+  const worker = await startKafkaConnect(bootstrapServers, JVM_FLAGS)
+  context.atEnd(() => worker.stop())
+  await worker.add({ name: NAME, config }, outboxes.url)
+  const consumer = new Consumer({ clientId: NAME, groupId: NAME, bootstrapBrokers: [bootstrapServers] })
+  context.atEnd(() => consumer.close())
+  const records = async (): Promise<number> =>
+    (await consumer.listOffsets({ topics: [NAME] })).get(NAME)!.reduce((sum, offset) => sum + Number(offset), 0)
+
+  const count = context.size(50_000)
+  const timed = async (start: () => Promise<unknown>): Promise<number> => {
+    const expected = (await records()) + count
+    await start()
+    return ratePerSecond(count, () => until('all records', 300, async () => (await records()) >= expected))
+  }
+  const contestants = {
+    async ours(): Promise<number> {
+      const connection = connect({ type: 'kafka', bootstrapServers, topic: NAME }, { requestTimeoutMs: 5000, source: NAME })
+      const relay = await relayOf('outbox', { publisher: connection.publisher(undefined) })({
+        ...relayed,
+        payload: PAYLOAD,
+        keys: KEYS,
+      })
+      await relay.write(count)
+      let stop: (() => Promise<unknown>) | undefined
+      const rate = await timed(async () => (stop = await relay.start(() => undefined)))
+      await stop?.()
+      await connection.close?.()
+      return rate
+    },
+    async debezium(): Promise<number> {
+      // The events become visible together, so that writing them is not part of the time.
+      await outboxes.query('BEGIN')
+      await outboxes.write('released', count, KEYS)
+      return timed(() => outboxes.query('COMMIT'))
+    },
+  }
+  // This round warms up the JVMs and Node.js.
+  await contestants.ours()
+  await contestants.debezium()
+  const { ours, debezium } = await interleave(context, contestants)
+  const baseline = { name: 'Debezium', value: debezium }
+  return [{ measure: 'direct to Kafka, 1,000 keys', unit: 'events/s', value: ours, baseline, target: { atLeast: 1 } }]
+}

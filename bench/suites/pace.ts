@@ -1,0 +1,54 @@
+// Measures the rate at which a webhook with `maxPerSecond` receives a backlog from two relays.
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import type { EngineName } from '../../src/store/shared/engine-name.js'
+import { mostWithin } from '../support/figures.js'
+import { DESTINATION, numbers } from '../support/outboxes.js'
+import { startRelayProcesses } from '../support/relay-processes.js'
+import { withTools, type BenchTools } from '../support/run.js'
+import { startBenchStack, until } from '../support/stack.js'
+import type { Result, Suite } from '../support/suite.js'
+
+const MAX_PER_SECOND = 20
+const ENGINES = [
+  ['postgres', 'PostgreSQL'],
+  ['mysql', 'MySQL'],
+] as const
+
+export const suite: Suite = async (context) => {
+  const results: Result[] = []
+  for (const [engine, name] of ENGINES) {
+    const arrivalsMs = await withTools(`pace, ${name}`, (tools) => receive(engine, context.size(600), tools))
+    const mean = (1000 * (arrivalsMs.length - 1)) / (arrivalsMs.at(-1)! - arrivalsMs[0]!)
+    const setting = `${name}, two relays with maxPerSecond ${MAX_PER_SECOND}`
+    results.push(
+      { measure: `${setting}: the busiest second`, unit: 'events', value: mostWithin(arrivalsMs, 1000), target: { atMost: 26 } },
+      { measure: `${setting}: the mean`, unit: 'events/s', value: mean, target: { atLeast: 16 } },
+    )
+  }
+  return results
+}
+
+/** Returns the times at which the requests arrived. */
+async function receive(engine: EngineName, events: number, tools: BenchTools): Promise<readonly number[]> {
+  const arrivalsMs: number[] = []
+  const server = createServer({ keepAliveTimeout: 0 }, (request, response) => {
+    arrivalsMs.push(performance.now())
+    request.resume().on('end', () => response.writeHead(204).end())
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  tools.atEnd(() => {
+    server.close().closeAllConnections()
+    return once(server, 'close')
+  })
+  const bench = await startBenchStack(tools, { relays: 0, engine })
+  const sql = await bench.stack.databaseServer.open(bench.stack.description.database)
+  tools.atEnd(() => sql.close())
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const destination = { type: 'webhook', url, maxPerSecond: MAX_PER_SECOND } as const
+  await startRelayProcesses({ bench, sql, name: DESTINATION, destination, relays: 2 }, tools)
+  await sql.query(`INSERT INTO outbox.events (event_type, payload) SELECT 'OrderCreated', '{}' FROM ${numbers(engine, events)}`)
+  await until('the delivery of the backlog', 60 + events, () => arrivalsMs.length >= events)
+  return arrivalsMs
+}

@@ -1,0 +1,129 @@
+// Measures how long acceptable events wait among and behind many rejected ones, beside a run in which all are accepted.
+import { randomUUID } from 'node:crypto'
+import type { PlainSql } from '../../src/local/server/contract.js'
+import { PAYLOAD } from '../support/outboxes.js'
+import {
+  kafkaReceiver,
+  rabbitmqReceiver,
+  sqsReceiver,
+  UNWANTED,
+  webhookReceiver,
+  type RejectingReceiver,
+} from '../support/rejecting-receivers.js'
+import { startRelayProcesses } from '../support/relay-processes.js'
+import { withTools, type BenchTools } from '../support/run.js'
+import { startBenchStack, until, type BenchStack } from '../support/stack.js'
+import { interleave, type Result, type Suite, type SuiteContext } from '../support/suite.js'
+
+/** One acceptable event follows every so many unwanted ones, and this many are behind the last. */
+const SPACING = 100
+
+interface Setting {
+  readonly bench: BenchStack
+  readonly sql: PlainSql
+  readonly receiver: RejectingReceiver
+  readonly unwanted: number
+}
+
+interface Drained {
+  readonly longestWaitSeconds: number
+  /** The ids of the acceptable events and of the unwanted ones. */
+  readonly acceptableIds: readonly string[]
+  readonly unwantedIds: readonly string[]
+}
+
+export const suite: Suite = async (context) => {
+  const bench = await startBenchStack(context, { relays: 0 })
+  const sql = await bench.stack.databaseServer.open(bench.stack.description.database)
+  context.atEnd(() => sql.close())
+  const receivers: Readonly<Record<string, (tools: BenchTools) => Promise<RejectingReceiver>>> = {
+    webhook: webhookReceiver,
+    SQS: () => Promise.resolve(sqsReceiver(bench.stack)),
+    RabbitMQ: rabbitmqReceiver,
+    Kafka: kafkaReceiver,
+  }
+  const unwanted = context.size(10_000)
+  const results: Result[] = []
+  for (const [name, start] of Object.entries(receivers)) {
+    // Each server stops before the next one starts.
+    const measured = await withTools(`rejected, ${name}`, async (tools) =>
+      compare(name, { bench, sql, receiver: await start(tools), unwanted }, { ...context, ...tools }),
+    )
+    results.push(...measured)
+  }
+  return results
+}
+
+async function compare(name: string, setting: Setting, context: SuiteContext): Promise<readonly Result[]> {
+  const { receiver, unwanted } = setting
+  const rejectingRuns: Drained[] = []
+  const { rejects, accepts } = await interleave(context, {
+    accepts: async () => (await drain('accepts', setting, context)).longestWaitSeconds,
+    async rejects() {
+      const drained = await drain('rejects', setting, context)
+      rejectingRuns.push(drained)
+      return drained.longestWaitSeconds
+    },
+  })
+
+  const copies = new Map<string, number>()
+  for (const body of await receiver.read()) {
+    const { id } = JSON.parse(body) as { readonly id: string }
+    copies.set(id, (copies.get(id) ?? 0) + 1)
+  }
+  const missing = rejectingRuns.flatMap(({ acceptableIds }) => acceptableIds).filter((id) => !copies.has(id))
+  if (missing.length > 0) throw new Error(`${name} lacks ${missing.length} events that were recorded as delivered`)
+  const duplicatesOf = (ids: readonly string[]): number => ids.reduce((sum, id) => sum + (copies.get(id) ?? 1) - 1, 0)
+  const most = (kind: 'acceptableIds' | 'unwantedIds'): number => Math.max(...rejectingRuns.map((run) => duplicatesOf(run[kind])))
+
+  const measure = `${name}, longest wait beside ${unwanted.toLocaleString('en-US')} events rejected by ${receiver.rejectsBy}`
+  return [
+    { measure, unit: 's', value: rejects, baseline: { name: 'all accepted', value: accepts } },
+    {
+      measure: `${name}, duplicates of acceptable events`,
+      unit: 'messages',
+      value: most('acceptableIds'),
+      target: { atMost: 0 },
+    },
+    // Only RabbitMQ passes on a message that it rejects.
+    ...(name === 'RabbitMQ'
+      ? [{ measure: `${name}, duplicates of rejected events in another queue`, unit: 'messages', value: most('unwantedIds') }]
+      : []),
+  ]
+}
+
+/** Commits all events at once, and waits until the acceptable ones have their receipts. */
+async function drain(mode: 'rejects' | 'accepts', setting: Setting, tools: BenchTools): Promise<Drained> {
+  const { bench, sql, receiver, unwanted } = setting
+  await sql.query('TRUNCATE outbox.queue, outbox.leases, outbox.receipts')
+  // A destination of a new name has no history of failures.
+  const name = `${mode}-${randomUUID().slice(0, 8)}`
+  const fleet = await startRelayProcesses({ bench, sql, name, destination: receiver.open(mode), relays: 1 }, tools)
+
+  const among = Array.from({ length: unwanted + Math.floor(unwanted / SPACING) }, (_, n) => n % (SPACING + 1) !== SPACING)
+  const behind = Array.from({ length: SPACING }, () => false)
+  const events = [...among, ...behind].map((isUnwanted, n) => ({
+    id: randomUUID(),
+    isUnwanted,
+    ...receiver.label(n, isUnwanted),
+  }))
+  const rows = events.map(
+    ({ id, type, key, isUnwanted }) =>
+      `('${id}', '${type}', '${key}', '["${isUnwanted ? UNWANTED : 'fine'}", "${PAYLOAD.text}"]')`,
+  )
+  await sql.query(`INSERT INTO outbox.events (id, event_type, ordering_key, payload) VALUES ${rows.join()}`)
+  const committedMs = Date.now()
+
+  const acceptableIds = events.filter(({ isUnwanted }) => !isUnwanted).map(({ id }) => id)
+  let receipts: readonly { readonly at: Date }[] = []
+  await until(`the acceptable events at ${name}`, 300, async () => {
+    receipts = await bench.query<{ at: Date }>('SELECT at FROM outbox.receipts WHERE event_id = ANY ($1)', [acceptableIds])
+    return receipts.length === acceptableIds.length
+  })
+  await fleet.stop()
+  return {
+    longestWaitSeconds: (Math.max(...receipts.map(({ at }) => at.getTime())) - committedMs) / 1000,
+    acceptableIds,
+    unwantedIds: events.filter(({ isUnwanted }) => isUnwanted).map(({ id }) => id),
+  }
+}

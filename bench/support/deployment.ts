@@ -1,0 +1,70 @@
+import type { PlainSql } from '../../src/local/server/contract.js'
+import type { LocalStack } from '../../src/local/stack.js'
+import type { EngineName } from '../../src/store/shared/engine-name.js'
+import { holdToCpuShare } from './cpu-share.js'
+import { CALL_MS } from './handlers.js'
+import type { LedgerSink } from './ledger-sink.js'
+import { DESTINATION, numbers, PAYLOAD } from './outboxes.js'
+import type { BenchTools } from './run.js'
+import { startBenchStack, until } from './stack.js'
+
+const ROWS_PER_INSERT = 2000
+
+export interface Deployment {
+  readonly stack: LocalStack
+  readonly database: PlainSql
+  /** Writes the events numbered from `first`, each with a payload of 1 kB. */
+  readonly write: (first: number, count: number) => Promise<void>
+  /** Kills the scheduled relay, and none of its helpers. */
+  readonly killRelay: () => void
+  /** Counts the log lines with this id so far. */
+  readonly logged: (id: string) => number
+}
+
+/** Starts the built functions on their default schedules, with the relay held to the CPU share of its default memory. */
+export async function startDeployment(
+  tools: BenchTools,
+  sink: LedgerSink,
+  { engine = 'postgres' }: { readonly engine?: EngineName } = {},
+): Promise<Deployment> {
+  const relayPids = new Set<number>()
+  const lines: string[] = []
+  const { stack } = await startBenchStack(tools, {
+    engine,
+    config: { destinations: { [DESTINATION]: { type: 'sqs', create: {} } } },
+    environment: {
+      AWS_ENDPOINT_URL_SQS: await sink.listen(tools),
+      NODE_OPTIONS: `--import=${new URL('function-hooks.mjs', import.meta.url).href}`,
+    },
+    onLog(line) {
+      const pid = /^relay-1 pid (\d+)$/.exec(line)?.[1]
+      if (pid !== undefined) relayPids.add(Number(pid))
+      if (!line.includes('"_aws"')) lines.push(line)
+    },
+  })
+  const database = await stack.databaseServer.open(stack.description.database)
+  tools.atEnd(() => database.close())
+  await until('the first relay pass', 120, async () => (await database.query('SELECT 1 FROM outbox.passes')).length > 0)
+  stack.faults.set({ rules: [{ service: 'rds-data', fault: { kind: 'latency', ms: CALL_MS } }] })
+  holdToCpuShare(tools, (signal) => {
+    for (const pid of relayPids) if (stack.signalRelay(pid, signal) === 'gone') relayPids.delete(pid)
+  })
+  return {
+    stack,
+    database,
+    killRelay() {
+      // The stack restarts no relay that it has killed itself, so it only confirms that the process is still its own.
+      for (const pid of relayPids) if (stack.signalRelay(pid, 'SIGSTOP') === 'sent') process.kill(pid, 'SIGKILL')
+    },
+    logged: (id) => lines.filter((line) => line.includes(`"${id}"`)).length,
+    async write(first, count) {
+      for (let done = 0; done < count; done += ROWS_PER_INSERT) {
+        const number = `(n + ${first + done} - 1)`
+        await database.query(`INSERT INTO outbox.events (event_type, ordering_key, payload)
+          SELECT 'OrderCreated', CONCAT('key-', ${number} % ${sink.keys}), CONCAT('["event#', ${number}, '", "${PAYLOAD.text}"]')
+          FROM ${numbers(engine, Math.min(ROWS_PER_INSERT, count - done))}
+          ORDER BY n`)
+      }
+    },
+  }
+}

@@ -1,0 +1,89 @@
+import { fork } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { json } from 'node:stream/consumers'
+import { setTimeout as pause } from 'node:timers/promises'
+import { lambdaEnvironment } from '../../src/local/lambda/environment.js'
+import { root } from '../../scripts/build.mjs'
+import { buildRelease } from '../../test/rigs/releases/build-release.js'
+import { DESTINATION, install, openOutboxes, RELEASE, type Outboxes, type Schema } from './outboxes.js'
+import type { BenchTools } from './run.js'
+import { startBenchStack } from './stack.js'
+
+/** These delays approximate AWS. */
+export const CALL_MS = 15
+export const REQUEST_MS = 20
+const NEVER = 86_400
+
+export interface Usage {
+  readonly delivered: number
+  readonly pid: number
+  readonly cpuUs: number
+  readonly peakRssMb: number
+}
+
+export interface Handlers extends Outboxes {
+  /** Starts a process with the built relay of that schema. The returned function invokes it, and it drains the queue. */
+  readonly startRelay: (schema: Schema, environment?: Readonly<Record<string, string>>) => Promise<() => Promise<Usage>>
+}
+
+/** Starts the local Data API and an SQS endpoint, which the built handlers reach with the real AWS SDK. */
+export async function startHandlers(tools: BenchTools): Promise<Handlers> {
+  const { stack, query } = await startBenchStack(tools, { relays: 0, periods: { monitor: NEVER, cleanup: NEVER } })
+  const { endpoint, resourceArn, secretArn, database, databaseUrl } = stack.description
+  await query('DROP SCHEMA outbox CASCADE')
+  for (const schema of ['outbox', 'released'] as const) await install('postgres', databaseUrl, schema)
+  stack.faults.set({ rules: [{ service: 'rds-data', fault: { kind: 'latency', ms: CALL_MS } }] })
+  const sqs = await startSqs(tools)
+  return {
+    ...(await openOutboxes('postgres', databaseUrl, tools)),
+    async startRelay(schema, environment) {
+      const folder = schema === 'outbox' ? root : await buildRelease(RELEASE.commit)
+      const child = fork(new URL('handler-process.mjs', import.meta.url), [`${folder}/dist/lambdas/relay/index.mjs`], {
+        // A function of 256 MB has a small heap. Without a limit, V8 would size it for this machine.
+        execArgv: ['--max-semi-space-size=12', '--max-old-space-size=230'],
+        stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+        env: {
+          ...lambdaEnvironment('relay', endpoint),
+          AWS_ENDPOINT_URL_SQS: sqs,
+          OUTBOX_CLUSTER_ARN: resourceArn,
+          OUTBOX_SECRET_ARN: secretArn,
+          OUTBOX_DATABASE: database,
+          OUTBOX_SCHEMA: schema,
+          OUTBOX_INSTALLATION: 'bench',
+          OUTBOX_PROFILE: 'drain',
+          OUTBOX_DESTINATIONS: JSON.stringify({ [DESTINATION]: { type: 'sqs', queueUrl: `${sqs}/000000000000/bench` } }),
+          ...environment,
+        },
+      })
+      const exited = new AbortController()
+      child.once('exit', () => exited.abort())
+      tools.atEnd(() => Promise.resolve(child.kill()))
+      await once(child, 'message', { signal: exited.signal })
+      return async () => {
+        child.send('invoke')
+        return (await once(child, 'message', { signal: exited.signal }))[0] as Usage
+      }
+    },
+  }
+}
+
+/** Accepts every message and stores none, so that it takes little CPU from the relay. */
+async function startSqs(tools: BenchTools): Promise<string> {
+  const server = createServer((request, response) => {
+    void Promise.all([json(request), pause(REQUEST_MS)]).then(([body]) => {
+      const { Entries = [] } = body as { readonly Entries?: readonly { readonly Id: string }[] }
+      response.setHeader('content-type', 'application/x-amz-json-1.0')
+      response.end(JSON.stringify({ Successful: Entries.map(({ Id }) => ({ Id, MessageId: randomUUID() })), Failed: [] }))
+    })
+  })
+  server.keepAliveTimeout = 0
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  tools.atEnd(() => {
+    server.close().closeAllConnections()
+    return once(server, 'close')
+  })
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+}

@@ -1,0 +1,110 @@
+import { pathToFileURL } from 'node:url'
+import { createConnection } from 'mysql2/promise'
+import pg from 'pg'
+import { startMysql } from '../../src/local/mysql/launcher.js'
+import { startPostgres } from '../../src/local/postgres/launcher.js'
+import { schemaSql } from '../../src/store/migrate/schema-sql.js'
+import type { EngineName } from '../../src/store/shared/engine-name.js'
+import { mysqlCalls } from '../../test/support/mysql-connection.js'
+import { buildRelease } from '../../test/rigs/releases/build-release.js'
+import type { BenchTools } from './run.js'
+
+/** The release that the benchmarks compare this checkout with. */
+export const RELEASE = { name: '0.1.0', commit: '506ee93' } as const
+export const engineTitles = { postgres: 'PostgreSQL', mysql: 'MySQL' } as const
+export const DESTINATION = 'queue'
+/** Every event has this payload of 1 kB. */
+export const PAYLOAD = { text: 'x'.repeat(989) } as const
+
+export type Schema = 'outbox' | 'released'
+export type Query = <Row = Record<string, unknown>>(sql: string) => Promise<Row[]>
+
+/** A database with this checkout's outbox in the schema `outbox`, and that of the release in `released`. */
+export interface Outboxes {
+  readonly engine: EngineName
+  readonly url: string
+  readonly query: Query
+  /** Opens another session. */
+  readonly connect: () => Promise<Query>
+  /** Writes events with plain SQL. They use `keys` ordering keys in turn. */
+  readonly write: (schema: Schema, count: number, keys?: number) => Promise<void>
+  readonly empty: (schema: Schema) => Promise<void>
+}
+
+/** Imports a source file of the release. */
+export async function importReleased<Module>(file: string): Promise<Module> {
+  return (await import(pathToFileURL(`${await buildRelease(RELEASE.commit)}/${file}`).href)) as Module
+}
+
+/** Starts a server with both outboxes. */
+export async function startOutboxes(engine: EngineName, tools: BenchTools): Promise<Outboxes> {
+  const server = engine === 'mysql' ? await startMysql() : await startPostgres()
+  tools.atEnd(() => server.stop())
+  const url = server.url(engine === 'mysql' ? '' : 'postgres')
+  await install(engine, url, 'outbox')
+  await install(engine, url, 'released')
+  return openOutboxes(engine, engine === 'mysql' ? server.url('outbox') : url, tools)
+}
+
+/** Installs an outbox that routes all events to one destination. */
+export async function install(engine: EngineName, url: string, schema: Schema): Promise<void> {
+  const source =
+    schema === 'outbox' ? { schemaSql } : await importReleased<{ schemaSql: typeof schemaSql }>('src/store/schema-sql.ts')
+  const script = source.schemaSql({ schema, engine })
+  const routes = JSON.stringify([{ eventType: '%', to: [DESTINATION], skips: false }])
+  const configure = `${schema}.configure('[{"name": "${DESTINATION}"}]', '${routes}')`
+  if (engine === 'mysql') {
+    const connection = await createConnection(url)
+    await mysqlCalls(connection).run(script)
+    await connection.query(`CALL ${configure}`)
+    await connection.end()
+  } else {
+    const client = await connectPostgres(url)
+    await client.query(script)
+    await client.query(`SELECT ${configure}`)
+    await client.end()
+  }
+}
+
+export async function openOutboxes(engine: EngineName, url: string, tools: BenchTools): Promise<Outboxes> {
+  const connect = async (): Promise<Query> => {
+    if (engine === 'mysql') {
+      const connection = await createConnection(url)
+      tools.atEnd(() => connection.end())
+      return async <Row>(sql: string) => (await connection.query(sql))[0] as Row[]
+    }
+    const client = await connectPostgres(url)
+    tools.atEnd(() => client.end())
+    return async <Row>(sql: string) => (await client.query(sql)).rows as Row[]
+  }
+  const query = await connect()
+  return {
+    ...{ engine, url, query, connect },
+    async write(schema, count, keys = 0) {
+      for (let done = 0; done < count; done += 10_000) {
+        const key = keys === 0 ? 'NULL' : `CONCAT('key-', (n + ${done}) % ${keys})`
+        await query(`INSERT INTO ${schema}.events (event_type, ordering_key, payload)
+          SELECT 'OrderCreated', ${key}, '${JSON.stringify(PAYLOAD)}'
+          FROM ${numbers(engine, Math.min(10_000, count - done))}`)
+      }
+    },
+    async empty(schema) {
+      for (const table of ['events', 'queue', 'receipts', 'leases']) await query(`TRUNCATE ${schema}.${table}`)
+    },
+  }
+}
+
+/** Returns a table expression whose column `n` counts from 1. */
+export function numbers(engine: EngineName, count: number): string {
+  return engine === 'mysql'
+    ? `JSON_TABLE(CONCAT('[0', REPEAT(',0', ${count - 1}), ']'), '$[*]' COLUMNS (n FOR ORDINALITY)) numbers`
+    : `generate_series(1, ${count}) AS n`
+}
+
+export async function connectPostgres(url: string): Promise<pg.Client> {
+  const client = new pg.Client(url)
+  // The server may stop first.
+  client.on('error', () => undefined)
+  await client.connect()
+  return client
+}

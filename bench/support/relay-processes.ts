@@ -1,0 +1,43 @@
+import type { DestinationConfig } from '../../src/destinations/kinds.js'
+import type { PlainSql } from '../../src/local/server/contract.js'
+import { configure } from '../../src/store/queue/configure.js'
+import { ProcessFleet } from '../../test/rigs/chaos/process-fleet.js'
+import type { BenchTools } from './run.js'
+import { until, type BenchStack } from './stack.js'
+
+export interface RelayProcessesOptions {
+  readonly bench: BenchStack
+  readonly sql: PlainSql
+  /** Every event is routed to the one destination of this name. */
+  readonly name: string
+  readonly destination: DestinationConfig
+  readonly relays: number
+}
+
+/** Starts `outbox run` with the default settings, and waits until each process has begun a pass. */
+export async function startRelayProcesses(options: RelayProcessesOptions, tools: BenchTools): Promise<ProcessFleet> {
+  const { bench, sql, name, destination, relays } = options
+  const { description, databaseServer } = bench.stack
+  const routes = [{ eventType: '*', to: [name] }]
+  await configure(bench.database, 'outbox', { destinations: [name], routes })
+  const countPasses = async (): Promise<number> => (await sql.query("SELECT 1 FROM outbox.passes WHERE kind = 'relay'")).length
+  const earlierPasses = await countPasses()
+  const fleet = await ProcessFleet.create(
+    {
+      endpoint: description.endpoint,
+      databaseUrl: databaseServer.url(databaseServer.databases('outbox').functions),
+      config: { routes, destinations: { [name]: destination } },
+      clockShiftsMs: Array.from({ length: relays }, () => 0),
+      log: () => undefined,
+    },
+    tools,
+  )
+  fleet.start()
+  await until(
+    'the start of the relays',
+    180,
+    async () => fleet.crashes.length > 0 || (await countPasses()) >= earlierPasses + relays,
+  )
+  if (fleet.crashes.length > 0) throw new Error(fleet.crashes[0])
+  return fleet
+}

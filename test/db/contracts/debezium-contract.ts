@@ -1,0 +1,224 @@
+import { randomUUID } from 'node:crypto'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
+import { runCli } from '../../../src/cli/main.js'
+import type { MessageFormat } from '../../../src/core/model/destination.js'
+import { openDatabase } from '../../../src/db/open-database.js'
+import { connect } from '../../../src/destinations/debezium/connect.js'
+import { createDebeziumStore } from '../../../src/store/queue/debezium-store.js'
+import type { DebeziumRig } from '../../support/debezium-rig.js'
+import { fakeTerminal } from '../../support/fake-terminal.js'
+import { delivered, ids } from '../../support/queue-rig.js'
+import { startTcpProxy } from '../../support/tcp-proxy.js'
+import { prepareAll, publisherContract } from '../../e2e/publishers/publisher-contract.js'
+
+const cdc = { type: 'debezium', topic: 'orders' } as const
+const queue = { type: 'sqs', queueUrl: 'http://127.0.0.1/000000000000/queue' } as const
+const LARGE = { payload: JSON.stringify(['x'.repeat(48_000)]) }
+const LEVELS = ['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE']
+
+/** Tests which events a writer hands to Debezium itself, on either engine. */
+export async function handOverContract(rig: DebeziumRig): Promise<void> {
+  const [one, other] = [await rig.openSession(), await rig.openSession()]
+  const fed = async (): Promise<string[]> => (await rig.takeFeed()).map((row) => row.event_id)
+
+  async function insert(columns: Readonly<Record<string, string>>, session: Pick<DebeziumRig, 'query'> = rig): Promise<string> {
+    const row = { id: randomUUID(), event_type: 'Made', payload: '{}', ...columns }
+    const values = Object.values(row)
+    const placeholders = values.map((_, index) => `$${index + 1}`)
+    await session.query(`INSERT INTO outbox.events (${Object.keys(row).join()}) VALUES (${placeholders.join()})`, values)
+    return row.id
+  }
+
+  /** Sets the level for one transaction, as drivers do, and takes the snapshot. */
+  async function begin(session: typeof one, level: string): Promise<void> {
+    const statements = ['BEGIN', `SET TRANSACTION ISOLATION LEVEL ${level}`]
+    for (const sql of rig.engine === 'mysql' ? statements.toReversed() : statements) await session.query(sql)
+    await session.query('SELECT COUNT(*) FROM outbox.audit')
+  }
+
+  async function outbox(...args: string[]): Promise<string> {
+    const terminal = fakeTerminal({ environment: { OUTBOX_DATABASE_URL: rig.url } })
+    expect(await runCli(args, terminal), terminal.errText()).toBe(0)
+    return terminal.outText()
+  }
+
+  describe('the trigger hand_over', () => {
+    beforeEach(async () => {
+      for (const table of ['events', 'queue', 'leases', 'receipts', 'seen']) await rig.query(`DELETE FROM outbox.${table}`)
+      await rig.deploy({ cdc })
+    })
+    afterEach(async () => {
+      await Promise.all([one.query('ROLLBACK'), other.query('ROLLBACK')])
+    })
+
+    it('hands over what the routes say, and cleanup waits only for the other destinations', async () => {
+      await rig.deploy({ cdc, queue }, [
+        { eventType: 'Made', to: ['cdc', 'queue'] },
+        { eventType: '*', to: 'queue' },
+      ])
+      await rig.write('Other', 'k')
+      const made = [...(await rig.write('Made', 'k', 3)), ...(await rig.write('Made'))]
+      expect(await fed()).toEqual(made)
+      expect(await rig.claim('cdc')).toEqual([])
+      expect(await rig.query('SELECT id FROM outbox.debezium_feed')).toEqual([])
+      expect(await rig.store.cleanup(0, 100)).toBe(0)
+      await rig.settle('queue', await rig.claim('queue'), delivered)
+      await expect.poll(() => rig.store.cleanup(0, 100).then(() => rig.query('SELECT id FROM outbox.events'))).toEqual([])
+    })
+
+    it.each<MessageFormat>(['cloudevents', 'raw'])('writes the same record as the relay, as %s', async (format) => {
+      await rig.deploy({ cdc: { ...cdc, format } })
+      const written = [
+        await insert({ created_at: '2026-01-01 23:59:59.9996', payload: 'null' }),
+        await insert({ ordering_key: 'é"\\\n\u0001\u001f/😀', aggregate_id: '', event_type: 'a"b', event_version: '-2' }),
+        await insert({ aggregate_id: 'null', headers: '{ }', payload: ' { "a":1.10,\n"a":"\\u0041\uFFFF😀" } ' }),
+        await insert({ headers: '{"Z-Tenant" : "a, b: {c}", "traceParent":"00-ab-01","a-name-of-more-than-twenty-letters":""}' }),
+        await insert({ headers: '{"traceparent":""}' }),
+      ]
+      const byTrigger = await rig.takeFeed()
+      expect(byTrigger.map((row) => row.event_id)).toEqual(written)
+
+      await rig.act('replay', { destination: 'cdc' })
+      const events = (await rig.claim('cdc')).map((event) => ({ ...event, eventType: event.eventType!, payload: event.payload! }))
+      const options = { source: 'shop', requestTimeoutMs: 60_000, store: createDebeziumStore(rig.database, 'outbox') }
+      const publisher = connect({ ...cdc, format }, options).publisher(undefined)
+      await publisher.publish(prepareAll(publisher, events))
+      expect(await rig.takeFeed()).toEqual(byTrigger)
+    })
+
+    it('leaves to the relay what it cannot encode', async () => {
+      await rig.deploy({ cdc: { ...cdc, maxBytes: 1024 } })
+      const unusual = [
+        '{"a":1}',
+        '{"a":["b"]}',
+        '{"a":{"b":"c"}}',
+        '{"ID":"x"}',
+        '{"-":"x"}',
+        '{"a":"","A":""}',
+        '{"a":"\\u0000"}',
+      ]
+      for (const headers of unusual) await insert({ headers })
+      await insert({ payload: JSON.stringify(['x'.repeat(900)]) })
+      await insert({ created_at: '0100-01-01' })
+      expect(await fed()).toEqual([])
+      expect(await rig.claim('cdc')).toHaveLength(unusual.length + 2)
+    })
+
+    it('leaves a scheduled event queued, without blocking its key', async () => {
+      await rig.write('Made', 'k', 1, { inMs: 3_600_000 })
+      const due = await rig.write('Made', 'k')
+      expect(await fed()).toEqual(due)
+    })
+
+    it('never overtakes a queued event, and takes over again once the key is idle', async () => {
+      const queued = [await insert({ ...LARGE, ordering_key: 'k' }), ...(await rig.write('Made', 'k', 2))]
+      const claimed = await rig.claim('cdc')
+      expect(ids(claimed)).toEqual(queued)
+      await rig.settle('cdc', claimed, delivered)
+      const next = await rig.write('Made', 'k')
+      expect(await fed()).toEqual(next)
+    })
+
+    it('never overtakes a replayed, rerouted or unrouted event', async () => {
+      await rig.deploy({ cdc }, [{ eventType: 'Made', to: 'cdc' }])
+      const first = await rig.write('Made', 'replayed')
+      await rig.act('replay', { ids: first })
+      await rig.act('reroute', { ids: await rig.write('Made', 'rerouted', 1, { destination: 'gone' }), to: 'cdc' })
+      await rig.write('Unknown', 'unrouted')
+      for (const key of ['replayed', 'rerouted', 'unrouted']) await rig.write('Made', key)
+      expect(await fed()).toEqual(first)
+    })
+
+    it.each(LEVELS)('never overtakes an event that was committed after its snapshot, under %s', async (level) => {
+      const key = randomUUID()
+      await begin(one, level)
+      await begin(other, level)
+      const large = await insert({ ...LARGE, ordering_key: key }, other)
+      const writing = one.write('Made', key, 2)
+      await expect
+        .poll(() => rig.query(rig.words.lockWait, [one.backend]), { interval: rig.words.lockWaitEveryMs })
+        .toHaveLength(1)
+      await other.query('COMMIT')
+      const later = await writing
+      await one.query('COMMIT')
+      expect(ids(await rig.claim('cdc'))).toEqual([large, ...later])
+    })
+
+    it.each(LEVELS)('makes no unrelated writer or relay wait or fail, under %s', async (level) => {
+      await insert({ ...LARGE, ordering_key: 'a' })
+      await begin(one, level)
+      await begin(other, level)
+      // Both transactions stay open, so any wait would never end.
+      for (const [index, key] of ['a', 'b', 'c', 'd', null, null].entries())
+        await expect((index % 2 === 0 ? one : other).write('Made', key)).resolves.toHaveLength(1)
+      await rig.settle('cdc', await rig.claim('cdc'), delivered)
+      await one.query('COMMIT')
+      await other.query('COMMIT')
+      const handsOver = level === 'READ COMMITTED' || (level === 'REPEATABLE READ' && rig.engine === 'mysql')
+      expect(await fed()).toHaveLength(handsOver ? 5 : 0)
+    })
+
+    it('hands over nothing while the destination is paused', async () => {
+      await outbox('pause', '--destination', 'cdc', '--reason', 'test')
+      await rig.write('Made')
+      await outbox('resume', '--destination', 'cdc', '--reason', 'test')
+      const resumed = await rig.write('Made')
+      expect(await fed()).toEqual(resumed)
+    })
+
+    it.each(['[]', '[{"name": "cdc", "target": "queue"}]'])('stops when release 0.1.0 deploys %s', async (destinations) => {
+      await rig.query(`${rig.engine === 'mysql' ? 'CALL' : 'SELECT'} outbox.configure($1, '[]')`, [destinations])
+      await rig.write('Made', null, 1, { destination: 'cdc' })
+      expect(await fed()).toEqual([])
+    })
+
+    it('is left alone by a deployment that changes nothing, and dropped with the last Debezium destination', async () => {
+      const sql = `SELECT 1 FROM information_schema.triggers WHERE trigger_schema = 'outbox' AND trigger_name = 'hand_over'`
+      await begin(one, 'READ COMMITTED')
+      await one.write('Made')
+      await rig.deploy({ cdc })
+      await one.query('COMMIT')
+      expect(await rig.query(sql)).toHaveLength(1)
+      await rig.deploy({ cdc: queue })
+      expect(await rig.query(sql)).toEqual([])
+    })
+
+    it('is restored by the deployment after an interrupted one', async () => {
+      await rig.query('DELETE FROM outbox.debezium_destinations')
+      await rig.write('Made')
+      await rig.deploy({ cdc })
+      const restored = await rig.write('Made')
+      expect(await fed()).toEqual(restored)
+    })
+
+    it('is reported as a handover, and not as a delivery', async () => {
+      const id = await insert({})
+      for (const args of [['status'], ['list'], ['show', id]]) expect(await outbox(...args)).toContain('  handed to Debezium')
+      expect(await outbox('show', id)).not.toContain('delivered')
+    })
+  })
+}
+
+/** Runs the publishers' conformance suite, with the feed table as the destination. */
+export function feedPublisherContract(rig: DebeziumRig): void {
+  publisherContract(`Debezium on ${rig.engine}`, async () => {
+    const proxy = await startTcpProxy(Number(new URL(rig.url).port))
+    const database = openDatabase({ kind: 'direct', url: proxy.url(rig.url) })
+    onTestFinished(() => database.close().then(() => proxy.stop()))
+    await rig.takeFeed()
+    const options = { source: 'shop', requestTimeoutMs: 20_000, store: createDebeziumStore(database, 'outbox') }
+    return {
+      hasNoMessageIds: true,
+      publisher: (format) => connect({ ...cdc, format }, options).publisher(undefined),
+      arrived: async () => (await rig.takeFeed()).map((row) => ({ eventId: row.event_id, text: row.record_value })),
+      async whileUnreachable(use) {
+        proxy.refuse()
+        await use().finally(() => proxy.restore())
+      },
+      async whileLosingReplies(use) {
+        proxy.dropReply('hand_over_records')
+        await use()
+      },
+    }
+  })
+}

@@ -1,0 +1,46 @@
+import { randomUUID } from 'node:crypto'
+import { expect, it, onTestFinished } from 'vitest'
+import type { FeedRecord } from '../../../src/core/model/debezium.js'
+import { openDatabase } from '../../../src/db/open-database.js'
+import type { DebeziumRig } from '../../support/debezium-rig.js'
+
+/** Tests to which topics the relay's role can write, through the routine that every release calls. */
+export function topicContract(rig: DebeziumRig): void {
+  it("the relay's role writes only to the configured topics and to the heartbeat", async () => {
+    const username = `relay_${randomUUID().slice(0, 8)}`
+    await rig.query(
+      rig.engine === 'mysql'
+        ? `CREATE USER ${username} IDENTIFIED BY 'any' DEFAULT ROLE outbox_relay`
+        : `CREATE ROLE ${username} LOGIN PASSWORD 'any' IN ROLE outbox_relay`,
+    )
+    const url = Object.assign(new URL(rig.url), { username, password: 'any' }, rig.engine === 'mysql' && { pathname: '/' })
+    const relay = openDatabase({ kind: 'direct', url: url.href })
+    onTestFinished(() => relay.close())
+    const handOver = (topic: string, record: FeedRecord) =>
+      relay.execute({
+        sql: 'SELECT outbox.hand_over_records(:topic, :records) AS done',
+        parameters: { topic, records: JSON.stringify([record]) },
+        repeatable: false,
+      })
+    await rig.deploy({ cdc: { type: 'debezium', topic: 'removed' } })
+    await rig.deploy({ cdc: { type: 'debezium', topic: 'orders' } })
+    await rig.takeFeed()
+
+    const heartbeat = '__debezium-heartbeat.outbox-shop'
+    await handOver('orders', { key: 'k', value: 'text' })
+    await handOver('orders', { value: 'text', traceparent: '00-ab-01' })
+    await handOver(heartbeat, { value: '{}' })
+    const refused: readonly [string, FeedRecord][] = [
+      ['payments', { value: '{}' }],
+      ['removed', { value: '{}' }],
+      ['Orders', { value: '{}' }],
+      ['orders/traced', { value: '{}', traceparent: '00-ab-01' }],
+      [heartbeat, { value: 'text' }],
+      [heartbeat, { value: '{}', key: 'k' }],
+    ]
+    for (const [topic, record] of refused) {
+      await expect(handOver(topic, record)).rejects.toThrow(`no Debezium destination has the topic "${topic}"`)
+    }
+    expect((await rig.takeFeed()).map(({ route }) => route)).toEqual(['orders', 'orders/traced', heartbeat])
+  })
+}

@@ -1,0 +1,134 @@
+import { randomUUID } from 'node:crypto'
+import { afterAll, afterEach, describe, expect, test, vi } from 'vitest'
+import type { SqlExecutor } from '../../../src/core/ports/index.js'
+import { MAX_CONNECTIONS } from '../../../src/db/direct/pool.js'
+import { openDatabase } from '../../../src/db/open-database.js'
+import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { isMissingSchema } from '../../../src/operations/format/error-line.js'
+import { changeUrl, errorOf, openForTest, openThroughProxy, run } from '../../support/direct.js'
+
+/** Lets the test decide when the next attempt times out. It returns the function that does so. */
+function controlNextTimeout(): () => void {
+  let expire = (): void => undefined
+  const expired = new Promise<void>((resolve) => (expire = resolve))
+  vi.spyOn(systemClock, 'sleep').mockReturnValueOnce(expired)
+  return expire
+}
+
+/** Every driver passes this suite about the pool, cancellation and network faults, also behind a pooler. */
+export function describeDirectConnections(name: string, url: string): void {
+  const isMysql = url.startsWith('mysql')
+  const observer = openDatabase({ kind: 'direct', url })
+  const activity = isMysql
+    ? `SELECT id FROM information_schema.processlist WHERE state = 'User sleep' AND info = :sql`
+    : `SELECT pid AS id FROM pg_stat_activity WHERE wait_event = 'PgSleep' AND query = :sql`
+  const ping = { sql: 'SELECT 1', repeatable: true }
+  const fillPool = (database: SqlExecutor) => Promise.all(Array.from({ length: 30 }, () => database.execute(ping)))
+
+  async function startSleeping(executor: SqlExecutor, options: { readonly continueAfterTimeout?: true } = {}) {
+    const sql = `SELECT ${isMysql ? 'SLEEP' : 'pg_sleep'}(100), '${randomUUID()}'`
+    const expire = controlNextTimeout()
+    const error = errorOf(executor.execute({ sql, repeatable: false, ...options }))
+    const isRunning = async () => (await run(observer, activity, { sql })).length > 0
+    await expect.poll(isRunning).toBe(true)
+    return { sql, error, expire, isRunning }
+  }
+
+  describe(name, () => {
+    afterEach(() => void vi.restoreAllMocks())
+    afterAll(() => observer.close())
+
+    test('keeps a bounded number of connections until it is told to disconnect', async () => {
+      const { database, proxy } = await openThroughProxy(url)
+      await fillPool(database)
+      await fillPool(database)
+      expect(proxy.accepted()).toBe(MAX_CONNECTIONS)
+      await database.disconnect?.()
+      await expect.poll(() => proxy.open()).toBe(0)
+      expect(await run(database, 'SELECT 1')).toHaveLength(1)
+    })
+
+    test('loses no place in the pool to failures, rollbacks or callers that gave up', async () => {
+      const database = openForTest(url)
+      for (let round = 0; round < 2; round++) {
+        const transactions = await Promise.all(Array.from({ length: MAX_CONNECTIONS }, () => database.begin()))
+        const waiting = database.execute(ping, { deadline: { remainingMs: () => 1 } })
+        await expect(waiting).rejects.toMatchObject({ kind: 'not-executed', errorName: 'PoolTimeout' })
+        await errorOf(run(transactions[0]!, 'SELEC'))
+        await Promise.all(transactions.map((transaction) => transaction.rollback()))
+      }
+    })
+
+    test('cancels only the statement that timed out, and the others when it is closed', async () => {
+      const database = openForTest(url)
+      const [late, other] = [await startSleeping(database), await startSleeping(database)]
+      late.expire()
+      expect(await late.error).toMatchObject({ kind: 'ambiguous', errorName: 'TimeoutError' })
+      await expect.poll(late.isRunning).toBe(false)
+      expect(await other.isRunning()).toBe(true)
+      await database.close()
+      expect(await other.error).toMatchObject({ code: 'Sql' })
+      await expect.poll(other.isRunning).toBe(false)
+      await expect(database.execute(ping)).rejects.toMatchObject({ errorName: 'DatabaseClosed' })
+    })
+
+    test('cancels a statement whose own connection hangs', async () => {
+      const { database, proxy } = await openThroughProxy(url)
+      const statement = await startSleeping(database)
+      proxy.hang('open')
+      statement.expire()
+      await expect.poll(statement.isRunning).toBe(false)
+    })
+
+    test('lets a statement continue after its timeout if it asks for that', async () => {
+      const { database, proxy } = await openThroughProxy(url)
+      const statement = await startSleeping(database, { continueAfterTimeout: true })
+      proxy.hang('open')
+      statement.expire()
+      expect(await statement.error).toMatchObject({ kind: 'ambiguous' })
+      await database.close()
+      const sessions = await run(observer, activity, { sql: statement.sql })
+      expect(sessions).toHaveLength(1)
+      await run(observer, isMysql ? 'KILL :id' : 'SELECT pg_terminate_backend(CAST(:id AS integer))', sessions[0])
+    })
+
+    test('replaces all connections when one of them hangs', async () => {
+      const { database, proxy } = await openThroughProxy(url)
+      await fillPool(database)
+      proxy.hang('open')
+      controlNextTimeout()()
+      expect(await database.execute(ping)).toMatchObject({ repeated: true })
+    })
+
+    test('sends no statement over a connection that died while the process was frozen', async () => {
+      const { database, proxy } = await openThroughProxy(url)
+      await database.execute(ping)
+      vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 60_000)
+      proxy.hang('open')
+      expect(await run(database, 'SELECT 1')).toHaveLength(1)
+    })
+
+    test('waits for a server that is down, even with a statement that is not repeatable', async () => {
+      const { database, proxy } = await openThroughProxy(url)
+      proxy.refuse()
+      const rows = run(database, 'SELECT 1')
+      await expect.poll(() => proxy.accepted()).toBeGreaterThan(1)
+      proxy.restore()
+      expect(await rows).toHaveLength(1)
+    })
+
+    test('gives up on a server that never responds, and says that nothing ran', async () => {
+      const { database, proxy } = await openThroughProxy(url)
+      proxy.hang()
+      const error = await errorOf(database.execute(ping, { deadline: { remainingMs: () => 20 } }))
+      expect(error.kind).toBe('not-executed')
+      expect(error.message).toMatch(/cannot connect to \w+:\/\/\w+@127.* check the host and port/)
+    })
+
+    test('names a database that does not exist, and does not mistake it for a missing outbox', async () => {
+      const error = await errorOf(openForTest(changeUrl(url, { pathname: 'nowhere' })).execute(ping))
+      expect(error.message).toContain('check the database name "nowhere"')
+      expect(isMissingSchema(error)).toBe(false)
+    })
+  })
+}

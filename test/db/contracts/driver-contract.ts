@@ -1,0 +1,190 @@
+import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import {
+  OutboxError,
+  type Inbox,
+  type InboxOptions,
+  type NewEvent,
+  type Outbox,
+  type OutboxOptions,
+  type PrunableInbox,
+} from '../../../src/client/drivers/exports.js'
+
+/** One library, as a service uses it. */
+export interface DriverUnderTest<Tx> {
+  readonly createOutbox: (options?: OutboxOptions) => Outbox<Tx>
+  createInbox(options?: Omit<InboxOptions<unknown>, 'database'>): PrunableInbox<Tx>
+  /** The library's own. */
+  transaction<Value>(work: (tx: Tx) => Promise<Value>): Promise<Value>
+  run(tx: Tx, sql: string): Promise<unknown>
+  /** What somebody in a hurry gives in place of a transaction, as far as it can be told apart. */
+  readonly mistaken: readonly unknown[]
+  /** Whether the transaction can be ended by plain SQL, behind the library's back. */
+  readonly endsBySql: boolean
+}
+
+/** Reads as a superuser: tables `orders`, `outbox.events`, `outbox.queue` and `outbox.inbox`. */
+export interface DriverDatabase {
+  query(sql: string): Promise<readonly Record<string, unknown>[]>
+}
+
+/** What a service may expect of the writer and the inbox, whatever its driver. */
+export function describeDriver<Tx>(name: string, database: DriverDatabase, open: () => DriverUnderTest<Tx>): void {
+  const order = (id: number) => `INSERT INTO orders (id) VALUES (${id})`
+  const created = (orderId: number, more: Partial<NewEvent> = {}): NewEvent => ({
+    eventType: 'OrderCreated',
+    payload: { orderId },
+    ...more,
+  })
+  const count = async (table: string) => (await database.query(`SELECT * FROM ${table}`)).length
+
+  describe(`${name}:`, () => {
+    let driver: DriverUnderTest<Tx>
+    let outbox: Outbox<Tx>
+    let inbox: Inbox<Tx>
+    beforeEach(async () => {
+      for (const table of ['orders', 'outbox.queue', 'outbox.events', 'outbox.inbox', 'outbox.inbox_events'])
+        await database.query(`DELETE FROM ${table}`)
+      driver = open()
+      outbox = driver.createOutbox()
+      inbox = driver.createInbox()
+    })
+    const place = (id: number, events: readonly NewEvent[] = [created(id)]) =>
+      driver.transaction(async (tx) => {
+        await driver.run(tx, order(id))
+        return outbox.write(tx, events)
+      })
+
+    test('order and events are committed together, byte for byte and in their order', async () => {
+      const payload = '{"text": "Zoë \\"quotes\\" \\\\ \u{1f4e6} it\'s :this ? $1 %s", "total": 19.90}'
+      const all = created(2, {
+        payload,
+        eventVersion: 3,
+        aggregateType: 'order',
+        aggregateId: '42',
+        orderingKey: 'customer-7',
+        destination: 'queue',
+        headers: { tenant: 't1' },
+        idempotencyKey: 'payment-7',
+        availableAt: new Date('2030-01-02T03:04:05.678Z'),
+      })
+      const ids = await place(1, [created(1), all])
+      expect(await count('orders')).toBe(1)
+      expect(await database.query('SELECT event_id AS id FROM outbox.queue ORDER BY seq')).toEqual(ids.map((id) => ({ id })))
+      const columns = 'payload, event_version, aggregate_type, aggregate_id, ordering_key, destination, headers, idempotency_key'
+      expect(await database.query(`SELECT ${columns} FROM outbox.events WHERE id = '${ids[1]}'`)).toEqual([
+        {
+          payload,
+          event_version: 3,
+          aggregate_type: 'order',
+          aggregate_id: '42',
+          ordering_key: 'customer-7',
+          destination: 'queue',
+          headers: '{"tenant":"t1"}',
+          idempotency_key: 'payment-7',
+        },
+      ])
+    })
+
+    test('a rollback leaves neither', async () => {
+      const placed = driver.transaction(async (tx) => {
+        await driver.run(tx, order(1))
+        await outbox.write(tx, [created(1)])
+        throw new Error('out of stock')
+      })
+      await expect(placed).rejects.toThrow('out of stock')
+      expect([await count('orders'), await count('outbox.events'), await count('outbox.queue')]).toEqual([0, 0, 0])
+    })
+
+    test('of an event whose idempotency key exists the first id is returned, and the transaction goes on', async () => {
+      const [first] = await place(1, [created(1, { idempotencyKey: 'payment-7' })])
+      expect(await place(2, [created(2, { idempotencyKey: 'payment-7' })])).toEqual([first])
+      expect([await count('orders'), await count('outbox.events')]).toEqual([2, 1])
+    })
+
+    test('what the database refuses comes as an error, and nothing is left', async () => {
+      const elsewhere = driver.createOutbox({ schema: 'elsewhere' })
+      const placed = driver.transaction(async (tx) => {
+        await driver.run(tx, order(1))
+        return elsewhere.write(tx, [created(1)])
+      })
+      await expect(placed).rejects.toBeInstanceOf(Error)
+      expect(await count('orders')).toBe(0)
+    })
+
+    test('an inbox without its table says how to make it', async () => {
+      const elsewhere = driver.createInbox({ schema: 'elsewhere' })
+      await expect(elsewhere.handle('e1', () => Promise.resolve())).rejects.toThrow('create it with "outbox migrate --inbox"')
+    })
+
+    test('what is no transaction is refused before anything is written', async () => {
+      const refused = { code: 'Configuration', message: expect.stringMatching(/^tx is not an open transaction: /) as string }
+      for (const mistaken of driver.mistaken as readonly Tx[]) {
+        await expect(outbox.write(mistaken, [created(1)])).rejects.toMatchObject(refused)
+        await expect(inbox.once(mistaken, 'e1', () => Promise.resolve())).rejects.toMatchObject(refused)
+      }
+      expect([await count('outbox.events'), await count('outbox.inbox')]).toEqual([0, 0])
+    })
+
+    test('an event has its effect once, and once more for each replay that is meant to', async () => {
+      const effect = (id: number) => (tx: Tx) => driver.run(tx, order(id)).then(() => 'done')
+      const event = { id: 'e1' }
+      expect(await inbox.handle(event, effect(1))).toEqual({ handled: true, value: 'done' })
+      expect(await inbox.handle(event, effect(2))).toEqual({ handled: false })
+      expect(await inbox.handle({ ...event, replayid: 'r1' }, effect(3))).toMatchObject({ handled: true })
+      expect(await inbox.handle({ ...event, replayid: 'r1' }, effect(4))).toEqual({ handled: false })
+      expect(await count('orders')).toBe(2)
+    })
+
+    test('each named consumer handles an event once, until its record is pruned', async () => {
+      const consumers = ['stock', 'billing'].map((consumer) => driver.createInbox({ consumer }))
+      const deliver = () => Promise.all(consumers.map(async (one) => (await one.handle('e1', () => Promise.resolve())).handled))
+      expect(await deliver()).toEqual([true, true])
+      expect(await deliver()).toEqual([false, false])
+      await database.query("UPDATE outbox.inbox_events SET handled_at = '2020-01-01'")
+      expect(await consumers[0]!.prune({ olderThanDays: 30 })).toEqual({ deleted: 1, more: false })
+      expect(await deliver()).toEqual([true, false])
+    })
+
+    test('the unnamed inbox warns when two queues share it', async () => {
+      const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+      onTestFinished(() => warn.mockRestore())
+      for (const queueArn of ['stock', 'stock', 'billing']) await inbox.handle('e1', () => Promise.resolve(), { queueArn })
+      expect(warn.mock.calls).toEqual([[expect.stringContaining('e1 from billing was skipped'), 'SharedInboxWarning']])
+    })
+
+    test('an effect may handle a second event in its transaction', async () => {
+      const outcome = await inbox.handle('e1', (tx) => inbox.once(tx, 'e2', () => Promise.resolve()))
+      expect(outcome).toEqual({ handled: true, value: { handled: true } })
+    })
+
+    test('an effect that fails leaves nothing, and the event may come again', async () => {
+      const failing = inbox.handle('e1', async (tx) => {
+        await driver.run(tx, order(1))
+        throw new Error('out of stock')
+      })
+      await expect(failing).rejects.toThrow('out of stock')
+      expect([await count('orders'), await count('outbox.inbox')]).toEqual([0, 0])
+      expect(await inbox.handle('e1', (tx) => driver.run(tx, order(1)))).toMatchObject({ handled: true })
+    })
+
+    test('of consumers that get an event at once one has the effect', async () => {
+      const outcomes = await Promise.all([1, 2, 3].map((id) => inbox.handle('e1', (tx) => driver.run(tx, order(id)))))
+      expect(outcomes.filter(({ handled }) => handled)).toHaveLength(1)
+      expect(await count('orders')).toBe(1)
+    })
+
+    test('an effect that does not notice that its transaction is over does not count', async () => {
+      if (!driver.endsBySql) return
+      const handled = inbox.handle('e1', (tx) => driver.run(tx, 'ROLLBACK'))
+      await expect(handled).rejects.toBeInstanceOf(OutboxError)
+      expect(await count('outbox.inbox')).toBe(0)
+    })
+
+    test('events and the record of a handled one are one transaction', async () => {
+      const consume = () => driver.transaction((tx) => inbox.once(tx, 'e1', () => outbox.write(tx, [created(1)])))
+      expect(await consume()).toMatchObject({ handled: true })
+      expect(await consume()).toEqual({ handled: false })
+      expect(await count('outbox.events')).toBe(1)
+    })
+  })
+}

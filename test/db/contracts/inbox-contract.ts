@@ -1,0 +1,264 @@
+import { readFileSync } from 'node:fs'
+import path from 'node:path'
+import { afterEach, beforeAll, beforeEach, describe, expect, test, vi, type MockInstance } from 'vitest'
+import { buildRelease } from '../../rigs/releases/build-release.js'
+import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import type { SqlDatabase } from '../../../src/core/ports/index.js'
+import { systemClock } from '../../../src/db/shared/system-clock.js'
+import * as current from '../../../src/client/drivers/sql.js'
+import type { EngineName } from '../../../src/store/shared/engine-name.js'
+import { migrateInbox } from '../../../src/store/migrate/migrator.js'
+
+export const INBOX_SCHEMA = 'inbox_under_test'
+
+export interface InboxTestDatabase {
+  readonly engine: EngineName
+  readonly owner: SqlDatabase
+  /** A user without permissions. */
+  readonly user: string
+  /** Opens a connection of `user` that fails rather than waits for ever for a lock. */
+  readonly connect: () => Promise<current.AnyTransaction & { end(): Promise<void> }>
+}
+
+type Options = Partial<current.InboxOptions<current.AnyDatabase<current.AnyTransaction>>>
+
+/** Tests named consumers and pruning on an inbox that release 506ee93 created, beside that release's consumers. */
+export function describeInbox({ engine, owner, user, connect }: InboxTestDatabase): void {
+  const schema = INBOX_SCHEMA
+  const isMysql = engine === 'mysql'
+  const asOwner = async (sql: string) => (await owner.execute({ sql, repeatable: false })).rows
+  const count = async (table: string) => Number((await asOwner(`SELECT count(*) AS n FROM ${schema}.${table}`))[0]?.['n'])
+  const migrateOptions = () => ({ schema, clock: systemClock, deadline: deadlineAfter(systemClock, 60_000) })
+
+  async function transaction<Value>(work: (tx: current.AnyTransaction) => Promise<Value>, setup = 'SELECT 1'): Promise<Value> {
+    const tx = await connect()
+    try {
+      await tx.query(setup, [])
+      await tx.query('BEGIN', [])
+      const value = await work(tx)
+      await tx.query('COMMIT', [])
+      return value
+    } finally {
+      await tx.end()
+    }
+  }
+  const open = (options: Options = {}, library = current) =>
+    library.createInbox({ database: { transaction }, schema, ...options })
+  const noEffect = () => Promise.resolve()
+  const handles = async (inbox: current.Inbox<current.AnyTransaction>, id: string) => (await inbox.handle(id, noEffect)).handled
+
+  /** Delivers events from a queue through `sqsHandler`, and returns the ids that took effect. */
+  async function receive(inbox: current.Inbox<current.AnyTransaction>, queue: string, ...ids: string[]): Promise<string[]> {
+    const effects: string[] = []
+    const Records = ids.map((id) => ({
+      messageId: id,
+      body: JSON.stringify({ specversion: '1.0', id, type: 'A' }),
+      eventSourceARN: `arn:aws:sqs:us-east-1:111122223333:${queue}`,
+      attributes: {},
+      messageAttributes: {},
+    }))
+    const handler = current.sqsHandler(inbox, { A: ({ id }) => Promise.resolve(effects.push(id)) })
+    expect(await handler({ Records })).toEqual({ batchItemFailures: [] })
+    return effects
+  }
+
+  /** Returns the statements of the guide's SQL block for this engine that contains `text`. */
+  function guideSql(text: string): string[] {
+    const blocks = readFileSync('docs/guide/consume-once.md', 'utf8').split('```')
+    const block = blocks.find((it) => it.startsWith(`sql\n-- ${isMysql ? 'MySQL' : 'PostgreSQL'}`) && it.includes(text))
+    return block!.slice('sql'.length).replaceAll('outbox.', `${schema}.`).split(';').slice(0, -1)
+  }
+
+  let released: typeof current
+  let releasedMigrator: { migrateInbox: typeof migrateInbox }
+  let warn: MockInstance<typeof process.emitWarning>
+  const warnings = () => warn.mock.calls.map(([message]) => String(message))
+
+  async function installReleasedInbox(): Promise<void> {
+    await asOwner(`DROP SCHEMA IF EXISTS ${schema} ${isMysql ? '' : 'CASCADE'}`)
+    await releasedMigrator.migrateInbox(owner, migrateOptions())
+    await asOwner(isMysql ? `REVOKE ALL, GRANT OPTION FROM ${user}` : `GRANT USAGE ON SCHEMA ${schema} TO ${user}`)
+    await asOwner(`GRANT SELECT, INSERT ON ${schema}.inbox TO ${user}`)
+  }
+  async function upgrade(): Promise<void> {
+    await migrateInbox(owner, migrateOptions())
+    for (const table of ['inbox', 'inbox_events']) await asOwner(`GRANT SELECT, INSERT, DELETE ON ${schema}.${table} TO ${user}`)
+  }
+
+  beforeAll(async () => {
+    const source = path.join(await buildRelease('506ee93'), 'dist/esm/src')
+    released = (await import(path.join(source, 'drivers/sql.js'))) as typeof released
+    releasedMigrator = (await import(path.join(source, 'store/migrator.js'))) as typeof releasedMigrator
+  })
+  beforeEach(async () => {
+    await installReleasedInbox()
+    warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+  })
+  afterEach(() => warn.mockRestore())
+
+  describe('An unnamed consumer with only SELECT and INSERT on its table', () => {
+    test('works before and after the migration, beside the earlier release', async () => {
+      const running = open()
+      await handles(open({}, released), 'a')
+      expect(await receive(running, 'stock', 'a', 'b', 'b')).toEqual(['b'])
+      await migrateInbox(owner, migrateOptions())
+      expect(await receive(running, 'stock', 'b', 'c')).toEqual(['c'])
+      expect(await receive(open(), 'stock', 'a', 'c', 'd', 'd')).toEqual(['d'])
+      expect(await receive(open({}, released), 'stock', 'd', 'e')).toEqual(['e'])
+      expect(warnings()).toEqual([])
+    })
+
+    test('can still insert without a column list', async () => {
+      await migrateInbox(owner, migrateOptions())
+      await transaction(async (tx) => tx.query(`INSERT INTO ${schema}.inbox VALUES ('a', '', ${isMysql ? "''," : ''} now())`, []))
+      expect(await handles(open(), 'a')).toBe(false)
+    })
+
+    test("warns once when another queue's handler recorded its events", async () => {
+      await migrateInbox(owner, migrateOptions())
+      await receive(open(), 'stock', 'a', 'b')
+      expect(await receive(open(), 'billing', 'a', 'b')).toEqual([])
+      expect(warnings()).toEqual([expect.stringMatching(/^Event a from \S+billing was skipped, .* \S+stock .*\{ consumer \}/)])
+    })
+
+    test('recovers when its database is restored to before the migration', async () => {
+      await migrateInbox(owner, migrateOptions())
+      const inbox = open()
+      await receive(inbox, 'stock', 'a')
+      await installReleasedInbox()
+      await expect(inbox.handle('b', noEffect, { queueArn: 'stock' })).rejects.toThrow()
+      expect(await receive(inbox, 'stock', 'b')).toEqual(['b'])
+    })
+
+    test('is told what a name and pruning need', async () => {
+      const cure = /inbox_events .*"outbox migrate --inbox", and grant SELECT and INSERT/
+      await expect(handles(open({ consumer: 'stock' }), 'a')).rejects.toThrow(cure)
+      await migrateInbox(owner, migrateOptions())
+      await expect(handles(open({ consumer: 'stock', ownsUnnamedInbox: true }), 'a')).rejects.toThrow(cure)
+      expect(await count('inbox')).toBe(0)
+      await addRecords(undefined, 40, 1)
+      await expect(open().prune({ olderThanDays: 30 })).rejects.toThrow('grant SELECT and DELETE')
+    })
+  })
+
+  describe('A named consumer', () => {
+    beforeEach(upgrade)
+
+    test('that owns the unnamed inbox repeats no effect across upgrade, rollback and removal of the option', async () => {
+      const [before, named] = [open({}, released), open({ consumer: 'stock', ownsUnnamedInbox: true })]
+      await handles(before, 'a')
+      expect(await receive(named, 'stock', 'a', 'b')).toEqual(['b'])
+      expect(await receive(before, 'stock', 'b')).toEqual([])
+      expect(await receive(open({ consumer: 'stock' }), 'stock', 'b', 'c')).toEqual(['c'])
+      expect(await receive(named, 'stock', 'c')).toEqual([])
+      expect(await receive(open({ consumer: 'billing' }), 'billing', 'a', 'b')).toEqual(['a', 'b'])
+      expect(warnings()).toEqual([])
+    })
+
+    test('races with its previous and its next version without a deadlock or a second effect', async () => {
+      const named = open({ consumer: 'stock', ownsUnnamedInbox: true })
+      const neighbours = [open({}, released), open({ consumer: 'stock' })]
+      for (let round = 0; round < 20; round++) {
+        const other = neighbours[round % 2]!
+        const outcomes = await Promise.all([named, other, named, other].map((inbox) => handles(inbox, `e${round}`)))
+        expect(outcomes.filter(Boolean)).toHaveLength(1)
+      }
+    })
+
+    test("shares its records with the guide's plain SQL", async () => {
+      const [insert = ''] = guideSql('INSERT')
+      await transaction(async (tx) => [await tx.query(insert, []), await tx.query(insert, [])])
+      expect(await handles(open({ consumer: 'stock' }), '<event id>')).toBe(false)
+    })
+
+    test('blocks no other event or consumer while its transaction is open, even after a duplicate', async () => {
+      const inbox = open({ consumer: 'stock', ownsUnnamedInbox: true })
+      await handles(inbox, 'b')
+      await handles(open({ consumer: 'stock' }), 'd')
+      await transaction(async (tx) => {
+        for (const id of ['b', 'd', 'f']) await inbox.once(tx, id, noEffect)
+        for (const id of ['a', 'c', 'e', 'g']) expect(await handles(inbox, id)).toBe(true)
+        expect(await handles(open({ consumer: 'billing' }), 'f')).toBe(true)
+      })
+    })
+
+    test.runIf(isMysql)('fails rather than skips an event whose key MySQL truncates', async () => {
+      await asOwner(`ALTER TABLE ${schema}.inbox_events MODIFY event_id VARCHAR(3) NOT NULL`)
+      await expect(handles(open({ consumer: 'stock' }), 'abcd')).rejects.toThrow("did not store the event's key unchanged")
+    })
+  })
+
+  async function addRecords(consumer: string | undefined, ageDays: number, length: number): Promise<void> {
+    const rows = Array.from(
+      { length },
+      (_, index) => `('${ageDays}ë${index}', now() - INTERVAL '${ageDays}' DAY, '${consumer ?? ''}')`,
+    )
+    const target =
+      consumer === undefined
+        ? `inbox (event_id, handled_at, ${isMysql ? 'call_id' : 'replay_id'})`
+        : 'inbox_events (event_id, handled_at, consumer)'
+    await asOwner(`INSERT INTO ${schema}.${target} VALUES ${rows.join(',')}`)
+  }
+
+  describe('Pruning', () => {
+    beforeEach(async () => {
+      await upgrade()
+      for (const consumer of [undefined, 'billing', 'stock']) await addRecords(consumer, 31, 600)
+    })
+    async function expectConsumersToProceed(): Promise<void> {
+      for (const consumer of [undefined, 'billing', 'stock']) {
+        for (const prefix of ['0', '31ë1', 'z'])
+          expect(await handles(open({ consumer }), prefix + crypto.randomUUID())).toBe(true)
+      }
+    }
+
+    test("deletes only the consumer's own old records", async () => {
+      for (const consumer of [undefined, 'stock']) await addRecords(consumer, 29, 5)
+      expect(await open({ consumer: 'stock' }).prune({ olderThanDays: 30 })).toEqual({ deleted: 600, more: false })
+      expect([await count('inbox'), await count('inbox_events')]).toEqual([605, 605])
+      expect(await open().prune({ olderThanDays: 30 })).toEqual({ deleted: 600, more: false })
+      expect([await count('inbox'), await count('inbox_events')]).toEqual([5, 605])
+    })
+
+    const beforeEachCommit = (hook: () => unknown): current.AnyDatabase<current.AnyTransaction> => ({
+      transaction: (work) =>
+        transaction(async (tx) => {
+          const value = await work(tx)
+          await hook()
+          return value
+        }),
+    })
+
+    test('stops after the current batch when it is aborted', async () => {
+      const controller = new AbortController()
+      const inbox = open({ database: beforeEachCommit(() => controller.abort()) })
+      expect(await inbox.prune({ olderThanDays: 30, signal: controller.signal })).toEqual({ deleted: 500, more: true })
+      expect(await count('inbox')).toBe(100)
+    })
+
+    test('blocks no event whose id sorts after the old ones', async () => {
+      const stock = { consumer: 'stock', ownsUnnamedInbox: true }
+      const handleNew = async () => expect(await handles(open(stock), `z${crypto.randomUUID()}`)).toBe(true)
+      const inbox = open({ ...stock, database: beforeEachCommit(handleNew) })
+      expect(await inbox.prune({ olderThanDays: 30 })).toEqual({ deleted: 1200, more: false })
+    })
+
+    // InnoDB locks the gap before a deleted row that is the first of its page, so these records fit into one page.
+    test('locks no gap within an index page', async () => {
+      for (const table of ['inbox', 'inbox_events']) await asOwner(`TRUNCATE ${schema}.${table}`)
+      for (const consumer of [undefined, 'billing', 'stock']) await addRecords(consumer, 31, 20)
+      const inbox = open({ consumer: 'stock', ownsUnnamedInbox: true, database: beforeEachCommit(expectConsumersToProceed) })
+      expect(await inbox.prune({ olderThanDays: 30 })).toEqual({ deleted: 40, more: false })
+    })
+
+    test.each(['inbox_events', 'inbox'])("of %s with the guide's SQL blocks no consumer", async (table) => {
+      const [named = '', setup] = guideSql('DELETE').reverse()
+      const sql = table === 'inbox' ? named.replaceAll('inbox_events', table).replace("consumer = 'stock'", 'TRUE') : named
+      await transaction(async (tx) => {
+        await tx.query(sql, [])
+        await expectConsumersToProceed()
+      }, setup)
+      expect(await count(`${table} WHERE handled_at < now() - INTERVAL '30' DAY`)).toBe(table === 'inbox' ? 0 : 600)
+    })
+  })
+}

@@ -1,0 +1,222 @@
+import { randomUUID } from 'node:crypto'
+import { beforeEach, describe, expect, test } from 'vitest'
+import type { ClaimedEvent } from '../../../src/core/model/event.js'
+import type { Outcome } from '../../../src/core/model/outcome.js'
+import type { ClaimRequest, OutboxStore, Pause } from '../../../src/core/ports/index.js'
+import type { NewEventRow } from '../../../src/store/shared/writing-port.js'
+
+/** An implementation of `OutboxStore`, and the world around it. Its events go to the destinations `queue` and `bus`. */
+export interface StoreUnderTest {
+  readonly store: OutboxStore
+  /** Commits these events, in this order. */
+  readonly write: (events: readonly NewEventRow[]) => Promise<void>
+  /** As if so much time had passed that every lease, pause and wait for a next try is over. */
+  readonly letTimePass: () => Promise<void>
+  /** Removes all events. */
+  readonly empty: () => Promise<void>
+}
+
+export const claimRequest = (request: Partial<ClaimRequest> = {}): ClaimRequest => ({
+  lease: { token: randomUUID(), sendBy: { remainingMs: () => Infinity } },
+  leaseMs: 30_000,
+  relay: 'relay-1',
+  destinations: ['queue'],
+  suspects: 'left-out',
+  maxRows: 500,
+  maxBytes: 700_000,
+  waitMs: 0,
+  ...request,
+})
+
+export const newEvent = (event: Partial<NewEventRow> = {}): NewEventRow => ({
+  id: randomUUID(),
+  eventType: 'OrderCreated',
+  payload: '{"orderId": 42}',
+  ...event,
+})
+
+const delivered: Outcome = { kind: 'delivered', messageId: 'm-1' }
+const failed: Outcome = { kind: 'failed', charge: true, errorCode: 'TooBig', error: 'too big' }
+const retried = (delayMs: number, error = 'boom'): Outcome => ({ kind: 'retry', delayMs, charge: true, errorCode: 'Oops', error })
+
+/** What core relies on, for every implementation. */
+export function describeOutboxStore(name: string, { store, write, letTimePass, empty }: StoreUnderTest): void {
+  const claim = async (request: Partial<ClaimRequest> = {}) =>
+    (await store.claim(claimRequest(request))).flatMap(({ events }) => events)
+  const settle = (outcomes: readonly (readonly [ClaimedEvent, Outcome])[], pause: Pause | null = null) =>
+    store.settle([{ destination: 'queue', outcomes, pause }])
+  const backlog = async () => (await store.backlog()).find(({ destination }) => destination === 'queue')
+
+  describe(`the outbox store (${name})`, () => {
+    beforeEach(empty)
+
+    test('a claim returns each event whole, its payload and headers byte for byte', async () => {
+      const whole = newEvent({
+        eventVersion: 3,
+        aggregateType: 'order',
+        aggregateId: 'order-42',
+        orderingKey: 'customer-7',
+        destination: 'queue',
+        headers: '{ "traceparent": "00-ab", "tenant":"é😀" }',
+        payload: '{"n": 12345678901234567890.10,  "a":1, "a":2, "nul":"\\u0000", "text":"\\ud83d\\ude00 é😀"}',
+      })
+      await write([whole])
+      const request = claimRequest()
+      expect(await store.claim(request)).toEqual([
+        {
+          destination: 'queue',
+          failures: 0,
+          events: [
+            {
+              lease: request.lease,
+              id: whole.id,
+              seq: expect.any(BigInt) as bigint,
+              eventType: 'OrderCreated',
+              eventVersion: 3,
+              aggregateType: 'order',
+              aggregateId: 'order-42',
+              orderingKey: 'customer-7',
+              headers: whole.headers,
+              attempts: 0,
+              tries: 0,
+              crashes: 0,
+              othersAccepted: false,
+              skips: false,
+              replayId: null,
+              again: false,
+              createdAtMs: expect.any(Number) as number,
+              dueAtMs: expect.any(Number) as number,
+              payloadBytes: Buffer.byteLength(whole.payload),
+              payload: whole.payload,
+            },
+          ],
+        },
+      ])
+    })
+
+    test('the least that an event needs is a type and a payload', async () => {
+      await write([newEvent()])
+      const nothing = { aggregateType: null, aggregateId: null, orderingKey: null, headers: null }
+      expect(await claim()).toMatchObject([{ eventVersion: 1, ...nothing }])
+    })
+
+    test('events of a key come in the order in which they were written', async () => {
+      const written = Array.from({ length: 20 }, () => newEvent({ orderingKey: 'k' }))
+      await write(written)
+      const events = await claim()
+      expect(events.map(({ id }) => id)).toEqual(written.map(({ id }) => id))
+      const seqs = events.map(({ seq }) => seq)
+      expect(seqs).toEqual([...seqs].sort((a, b) => (a < b ? -1 : 1)))
+    })
+
+    test('what is claimed is not handed out again, and a repeat of the claim returns it again', async () => {
+      await write([newEvent(), newEvent()])
+      const request = claimRequest()
+      const first = await store.claim(request)
+      expect(await claim()).toEqual([])
+      expect(await store.claim(request)).toEqual(first)
+    })
+
+    test('a claim asks for several destinations, and says which event is for which', async () => {
+      await write([newEvent({ destination: 'bus' }), newEvent({ destination: 'queue' }), newEvent({ destination: 'bus' })])
+      const claims = await store.claim(claimRequest({ destinations: ['queue', 'bus'] }))
+      expect(Object.fromEntries(claims.map(({ destination, events }) => [destination, events.length]))).toEqual({
+        queue: 1,
+        bus: 2,
+      })
+    })
+
+    test('a settlement records each outcome, and its repeat changes nothing', async () => {
+      await write(Array.from({ length: 4 }, () => newEvent()))
+      const [a, b, c, d] = await claim()
+      const outcomes = [
+        [a!, delivered],
+        [b!, retried(60_000)],
+        [c!, failed],
+        [d!, { kind: 'unsent' }],
+      ] as const
+      for (let sending = 0; sending < 2; sending++) {
+        expect(await settle(outcomes)).toEqual(new Set())
+        expect(await backlog()).toMatchObject({ due: 2, retrying: 1, failed: 1 })
+      }
+      expect(await claim()).toMatchObject([{ id: d!.id, tries: 0 }])
+    })
+
+    test('a settlement after the lease was lost changes nothing, and says of which events', async () => {
+      await write([newEvent()])
+      const [event] = await claim()
+      await letTimePass()
+      expect(await claim({ suspects: 'welcome' })).toMatchObject([{ id: event!.id, crashes: 1 }])
+      expect(await settle([[event!, retried(0)]])).toEqual(new Set([event]))
+      expect(await backlog()).toMatchObject({ due: 1, retrying: 0 })
+    })
+
+    test('events written twice are there once, with the ids that the writer chose', async () => {
+      const events = [newEvent(), newEvent()]
+      await write(events)
+      await write(events)
+      expect((await claim()).map(({ id }) => id)).toEqual(events.map(({ id }) => id))
+    })
+
+    test('a retry comes back with its attempts, and not before its time', async () => {
+      await write([newEvent()])
+      await settle([[(await claim())[0]!, retried(0)]])
+      const [again] = await claim()
+      expect(again).toMatchObject({ attempts: 1, tries: 1 })
+      await settle([[again!, retried(60_000)]])
+      expect(await claim()).toEqual([])
+    })
+
+    test('a paused destination is left alone, and then tried with one event', async () => {
+      await write([newEvent(), newEvent(), newEvent()])
+      const pause = { failures: 0, pauseMs: 60_000, code: 'Down', reason: 'down\u0000' }
+      await settle([[(await claim({ maxRows: 1 }))[0]!, { kind: 'unsent' }]], pause)
+      expect(await claim()).toEqual([])
+      expect((await backlog())?.paused).toMatchObject({ errorCode: 'Down', error: 'down' })
+      await letTimePass()
+      expect(await store.claim(claimRequest())).toMatchObject([{ failures: 1, events: [{}] }])
+    })
+
+    test('texts with U+0000 and lone surrogates, and long ones, are stored without what no database keeps', async () => {
+      await write([newEvent(), newEvent()])
+      const [a, b] = await claim()
+      const wild = retried(60_000, `a\u0000b\ud83dc😀${'x'.repeat(5_000)}`)
+      expect(
+        await settle([
+          [a!, wild],
+          [b!, { kind: 'delivered', messageId: 'm\u0000\udc00' }],
+        ]),
+      ).toEqual(new Set())
+      expect(await backlog()).toMatchObject({ due: 1, retrying: 1 })
+    })
+
+    test.each([
+      ['of ASCII', 'x'],
+      ['of 4-byte characters', '😀'],
+      ['of quotes, which JSON doubles', '\\"'],
+    ])('a payload of 1 MB %s does not come with the claim, and is read whole', async (_, character) => {
+      const payload = `["${character.repeat(1_048_000 / Buffer.byteLength(character))}"]`
+      await write([newEvent({ payload })])
+      const [event] = await claim()
+      expect(event).toMatchObject({ payload: null, payloadBytes: Buffer.byteLength(payload) })
+      expect((await store.readPayload(event!.id)) === payload).toBe(true)
+    })
+
+    test('the payload of an event that is gone is null', async () => {
+      expect(await store.readPayload(randomUUID())).toBeNull()
+    })
+
+    test('cleanup deletes what is delivered and past retention, and nothing else', async () => {
+      await write([newEvent(), newEvent(), newEvent()])
+      const [a, b] = await claim()
+      await settle([
+        [a!, delivered],
+        [b!, failed],
+      ])
+      expect(await store.cleanup(3600, 100)).toBe(0)
+      expect(await store.cleanup(0, 100)).toBe(1)
+      expect(await store.cleanup(0, 100)).toBe(0)
+      expect(await backlog()).toMatchObject({ due: 1, failed: 1 })
+    })
+  })
+}

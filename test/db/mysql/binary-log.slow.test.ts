@@ -1,0 +1,138 @@
+import { afterAll, afterEach, describe, expect, it, onTestFinished } from 'vitest'
+import { startMysql } from '../../../src/local/mysql/launcher.js'
+import { readMetrics } from '../../../src/operations/diagnostics/metrics.js'
+import { checkPlacement } from '../../../src/store/queries/placement.js'
+import { createDebeziumStore } from '../../../src/store/queue/debezium-store.js'
+import { topicContract } from '../contracts/debezium-topics.js'
+import { startDebeziumRig } from '../../support/debezium-rig.js'
+import { install, migrationContext } from '../../support/install.js'
+import { MYSQL_FOR_DEBEZIUM } from '../../support/kafka-connect.js'
+import { delivered, ids } from '../../support/queue-rig.js'
+
+// The server of the project `mysql` has neither a binary log nor the Performance Schema.
+const server = await startMysql({ settings: [...MYSQL_FOR_DEBEZIUM, '--binlog-ignore-db=other', '--binlog-ignore-db=ignored'] })
+afterAll(() => server.stop())
+const url = server.url('mysql')
+const rig = await startDebeziumRig(url)
+const destinations = { cdc: { type: 'debezium', topic: 'orders' } } as const
+const schemasNamed = (name: string) => rig.query('SELECT 1 FROM information_schema.schemata WHERE schema_name = $1', [name])
+
+async function setGlobal(setting: string, value: string): Promise<void> {
+  await rig.query(`SET GLOBAL ${setting} = ${value}`)
+  onTestFinished(async () => {
+    await rig.query(`SET GLOBAL ${setting} = DEFAULT`)
+  })
+}
+
+afterEach(async () => {
+  for (const table of ['queue', 'leases', 'events']) await rig.query(`DELETE FROM outbox.${table}`)
+})
+
+describe('Debezium', () => {
+  topicContract(rig)
+
+  it.each(['x', ''])('gets the event of the XA transaction "%s" from the relay, after its commit', async (xid) => {
+    await rig.deploy(destinations)
+    await rig.takeFeed()
+    const session = await rig.openSession()
+    await session.query(`XA START '${xid}'`)
+    const distributed = await session.write('Made', `key-${xid}`)
+    for (const step of ['END', 'PREPARE', 'COMMIT']) await session.query(`XA ${step} '${xid}'`)
+    const plain = await session.write('Made')
+    expect((await rig.takeFeed()).map((row) => row.event_id)).toEqual(plain)
+    expect(ids(await rig.claim('cdc'))).toEqual(distributed)
+  })
+
+  it('gets a trigger of this release from a migration that has no configuration', async () => {
+    await rig.deploy(destinations)
+    await rig.query('DROP TRIGGER outbox.hand_over')
+    await rig.query('CREATE TRIGGER outbox.hand_over AFTER INSERT ON outbox.events FOR EACH ROW DO 0')
+    await install(migrationContext(url, 'outbox'))
+    await rig.takeFeed()
+    const written = await rig.write('Made')
+    expect(await rig.takeFeed()).toMatchObject([{ route: 'orders', event_id: written[0] }])
+  })
+
+  it('is refused, before anything is created, if the binary log ignores the schema', async () => {
+    await expect(install(migrationContext(url, 'ignored'), destinations)).rejects.toThrow(
+      'binlog-ignore-db is other,ignored, and must not include ignored',
+    )
+    expect(await schemasNamed('ignored')).toEqual([])
+  })
+
+  it("has a filter reported by a monitor's role, and a warning in the migration, if it was in use before", async () => {
+    const context = migrationContext(url, 'ignored')
+    await install(context)
+    await rig.query(`INSERT INTO ignored.destinations (name, target) VALUES ('cdc', 'debezium:orders')`)
+    await rig.query(`CREATE USER watcher IDENTIFIED BY 'any' DEFAULT ROLE outbox_monitor`)
+    const { database } = migrationContext(server.url('').replace('root:', 'watcher:'), 'ignored')
+    expect(await createDebeziumStore(database, 'ignored').logProblems()).toEqual([expect.stringContaining('binlog-ignore-db')])
+    expect(await createDebeziumStore(database, 'outbox').logProblems()).toEqual([])
+    expect((await install(context, destinations)).warnings).toEqual([
+      expect.stringContaining('binlog-ignore-db is other,ignored'),
+      expect.stringContaining('sync_binlog is 0'),
+    ])
+  })
+
+  it.each([
+    ['binlog_row_image', 'MINIMAL'],
+    ['binlog_format', 'MIXED'],
+  ])('raises the alarm when %s becomes %s, also in a session from before', async (setting, value) => {
+    await rig.deploy(destinations)
+    expect(await readMetrics(rig.database, 'outbox', 'shop')).toContain('outbox_debezium_log_down{installation="shop"} 0')
+    await setGlobal(setting, `'${value}'`)
+    expect(await readMetrics(rig.database, 'outbox', 'shop')).toContain('outbox_debezium_log_down{installation="shop"} 1')
+    expect(await createDebeziumStore(rig.database, 'outbox').logProblems()).toEqual([
+      expect.stringContaining(`${setting} is ${value}`),
+    ])
+  })
+
+  it('is added with a warning under a setting that only makes its events wait', async () => {
+    await rig.deploy({ hook: { type: 'webhook', url: 'https://127.0.0.1/' } })
+    await setGlobal('binlog_row_image', 'MINIMAL')
+    const { warnings } = await install(migrationContext(url, 'outbox'), destinations)
+    expect(warnings).toContainEqual(expect.stringContaining('binlog_row_image is MINIMAL, and must be FULL'))
+  })
+})
+
+describe('a replica', () => {
+  const queue = { type: 'sqs', queueUrl: 'http://127.0.0.1/000000000000/queue' } as const
+
+  it("is not changed by an administrator's relay, cleanup, actions or migration, and can be monitored", async () => {
+    await rig.deploy({ queue })
+    await rig.write('Made')
+    const claimed = await rig.claim('queue')
+    const waiting = await rig.write('Made')
+    const [lost] = await rig.write('Made')
+    await rig.query('DELETE FROM outbox.queue WHERE event_id = $1', [lost])
+    const position = () => rig.query('SELECT log.local FROM performance_schema.log_status log')
+    await setGlobal('read_only', 'ON')
+    const before = await position()
+
+    const calls = [
+      () => rig.store.recordPass({ id: 'pass', kind: 'relay', totals: null }),
+      () => rig.claim('queue'),
+      () => rig.settle('queue', claimed, delivered),
+      () => rig.store.takeSlot({ kind: 'helper', holder: 'relay', slots: 1, holdMs: 1000 }),
+      () => rig.store.handOver('orders', [{ value: '{}' }]),
+      () => rig.store.cleanup(0, 100),
+      () => rig.act('discard', { ids: waiting }),
+    ]
+    // A connection treats this error as a failover, and looks for the writer.
+    for (const call of calls) await expect(call(), String(call)).rejects.toMatchObject({ errorNumber: 1290 })
+    await expect(install(migrationContext(url, 'outbox'))).rejects.toThrow('read_only is ON')
+    expect(await rig.store.findLostEvents()).toEqual({ events: 1, scan: { startId: null, nextId: null } })
+    expect(await position()).toEqual(before)
+  })
+
+  it('that accepts writes gets a warning', async () => {
+    expect(await checkPlacement(rig.database, 'outbox')).toEqual([])
+    await rig.query(`CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = ${server.port}`)
+    // The applier alone connects to no source.
+    await rig.query('START REPLICA SQL_THREAD')
+    onTestFinished(async () => {
+      await rig.query('STOP REPLICA')
+    })
+    await expect.poll(() => checkPlacement(rig.database, 'outbox')).toEqual([expect.stringContaining('this server replicates')])
+  })
+})

@@ -1,0 +1,37 @@
+import { inspect } from 'node:util'
+import { expect, inject, test } from 'vitest'
+import { awkwardTexts, describeDatabase, directly, throughDataApi } from '../contracts/database-contract.js'
+import { describeDirectConnections } from '../contracts/direct-contract.js'
+import { changeUrl, errorOf, openForTest, run } from '../../support/direct.js'
+import { startMysqlDataApi } from '../../support/mysql.js'
+
+const api = await startMysqlDataApi()
+const url = changeUrl(inject('mysqlUrl'), { pathname: api.database })
+
+describeDatabase('The Data API on MySQL', throughDataApi(api))
+describeDatabase('mysql2', await directly(url))
+describeDirectConnections('The pool of mysql2', url)
+
+test.each(['NO_BACKSLASH_ESCAPES', 'ANSI'])('Parameters stay data in the SQL mode %s', async (mode) => {
+  const database = openForTest(url)
+  await run(database, 'SET sql_mode = :mode', { mode })
+  for (const text of [...awkwardTexts, '\0']) expect(await run(database, 'SELECT :text AS text', { text })).toEqual([{ text }])
+})
+
+test('A syntax error does not quote the values that follow it', async () => {
+  const error = await errorOf(run(openForTest(url), 'SELEC :value', { value: 's3cret' }))
+  expect(error.errorNumber).toBe(1064)
+  expect(inspect(error)).not.toContain('s3cret')
+})
+
+test.each(['SELECT 1', 'SELEC 1'])(
+  'The settings of a transaction that is rolled back after %s reach no later call',
+  async (sql) => {
+    const database = openForTest(url)
+    const transaction = await database.begin()
+    await run(transaction, 'SET SESSION lock_wait_timeout = 2')
+    await run(transaction, sql).catch(() => undefined)
+    await transaction.rollback()
+    expect(await run(database, 'SELECT @@lock_wait_timeout = 2 AS leaked')).toEqual([{ leaked: 0n }])
+  },
+)

@@ -1,0 +1,3 @@
+import { describeHosting } from '../../support/hosting-suite.js'
+
+await describeHosting('mysql')

@@ -1,0 +1,107 @@
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { sqlStateOf, waitsForLock } from '../races/sessions.js'
+import { emptyOutbox, unrelatedEvents, writeEvents } from '../../support/mysql-writers.js'
+import { startQueueRig } from '../../support/queue-rig.js'
+
+const rig = await startQueueRig('idempotency')
+await rig.reset(['a'], [{ eventType: '*', to: 'a' }])
+const [a, b, bystander] = [await rig.openSession(), await rig.openSession(), await rig.openSession()]
+await bystander.query('SET innodb_lock_wait_timeout = 1')
+
+const payment = { idempotencyKey: 'payment-7' }
+const plainInsert = `INSERT INTO outbox.events (event_type, payload, idempotency_key) VALUES ('A', '{}', 'payment-7')`
+const writeUnrelated = (): Promise<string> =>
+  sqlStateOf(writeEvents(bystander, [...unrelatedEvents('order'), { idempotencyKey: 'payment-8' }]))
+
+beforeEach(() => emptyOutbox(rig))
+afterEach(() => Promise.all([a.query('ROLLBACK'), b.query('ROLLBACK')]))
+
+describe.each(['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE'])('under %s', (isolation) => {
+  // The transaction takes its snapshot before the first event with the key is written.
+  beforeEach(async () => {
+    await a.query(`SET TRANSACTION ISOLATION LEVEL ${isolation}`)
+    await a.query('BEGIN')
+    await a.write('A')
+  })
+
+  test('a key repeated by the writer returns the first id and blocks nobody', async () => {
+    const first = await writeEvents(b, [payment])
+    expect(await writeEvents(a, [payment])).toEqual(first)
+    expect(await writeUnrelated()).toBe('ok')
+  })
+
+  test('a key repeated by a plain INSERT is a duplicate and blocks nobody', async () => {
+    await b.query(plainInsert)
+    expect(await sqlStateOf(a.query(plainInsert))).toBe('ER_DUP_ENTRY')
+    expect(await writeUnrelated()).toBe('ok')
+  })
+})
+
+test('a repeat waits for the open transaction that wrote the key, and blocks nobody meanwhile', async () => {
+  await a.query('BEGIN')
+  const first = await writeEvents(a, [payment])
+  const repeat = writeEvents(b, [payment])
+  await waitsForLock(rig, b)
+  expect(await writeUnrelated()).toBe('ok')
+  await a.query('COMMIT')
+  expect(await repeat).toEqual(first)
+})
+
+test('of two events with one key in one call, the first is written', async () => {
+  for (const keys of [
+    ['k1', 'k2'],
+    ['k2', 'k1'],
+  ]) {
+    const [id, repeatId] = await writeEvents(
+      a,
+      keys.map((orderingKey) => ({ orderingKey, idempotencyKey: keys.join() })),
+    )
+    expect(repeatId).toBe(id)
+    expect(await rig.query('SELECT ordering_key FROM outbox.events WHERE id = $1', [id])).toEqual([{ ordering_key: keys[0] }])
+  }
+})
+
+test('a key whose event was deleted makes a new event with a new id', async () => {
+  const [first] = await writeEvents(a, [payment])
+  await rig.query('DELETE FROM outbox.events')
+  const [second] = await writeEvents(a, [payment])
+  expect(second).not.toBe(first)
+  expect(await rig.query('SELECT id FROM outbox.events')).toEqual([{ id: second }])
+})
+
+test('a key that has no lock row is still recognised', async () => {
+  const first = await writeEvents(a, [payment])
+  await rig.query('DELETE FROM outbox.writer_locks')
+  expect(await writeEvents(a, [payment])).toEqual(first)
+})
+
+test.each(['this', 'another'])('a key deleted since the snapshot returns the id that %s transaction stores', async (who) => {
+  await writeEvents(b, [payment])
+  await a.query('START TRANSACTION WITH CONSISTENT SNAPSHOT')
+  for (const table of ['events', 'writer_locks']) await rig.query(`DELETE FROM outbox.${table}`)
+  if (who === 'another') await writeEvents(b, [payment])
+  const [id] = await writeEvents(a, [payment])
+  await a.query('COMMIT')
+  expect(await rig.query('SELECT id FROM outbox.events')).toEqual([{ id }])
+  expect(await rig.query('SELECT event_id FROM outbox.queue')).toHaveLength(2)
+})
+
+test('repeats that wait for each other do not deadlock', async () => {
+  const c = await rig.openSession()
+  const first = await writeEvents(a, [payment])
+  await a.query('BEGIN')
+  await writeEvents(a, [payment])
+  const repeats = Promise.all([writeEvents(b, [payment]), writeEvents(c, [payment])])
+  await waitsForLock(rig, b)
+  await waitsForLock(rig, c)
+  await a.query('COMMIT')
+  expect(await repeats).toEqual([first, first])
+})
+
+test('a session that turns subqueries into joins blocks nobody', async () => {
+  const session = await rig.openSession()
+  await session.query(`SET optimizer_switch = 'subquery_to_derived=on'`)
+  await session.query('BEGIN')
+  await writeEvents(session, [payment])
+  expect(await writeUnrelated().finally(() => session.query('ROLLBACK'))).toBe('ok')
+})

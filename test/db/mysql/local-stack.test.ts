@@ -1,0 +1,75 @@
+import { chmod, mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import mysql from 'mysql2/promise'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { stackEnvironment } from '../../../src/cli/output/local-text.js'
+import { findMysqld } from '../../../src/local/mysql/mysqld.js'
+import type { LocalStackDescription, LocalState } from '../../../src/local/stack.js'
+import { backlogOf } from '../../support/backlog.js'
+import { discardLocalProcesses, startLocalProcess } from '../../support/local-process.js'
+import { runOutbox } from '../../support/outbox-command.js'
+import { outboxClients } from '../../support/outbox-clients.js'
+import { descendantsOf, stillAlive } from '../../support/remains.js'
+
+const hasMysqld = await findMysqld().then(
+  () => true,
+  () => false,
+)
+
+describe.skipIf(!hasMysqld)('a local stack on MySQL (needs mysqld on the PATH)', () => {
+  let directory: string
+  beforeAll(async () => {
+    directory = await mkdtemp(join(tmpdir(), 'outbox-stack-test-'))
+    // as root, MySQL runs as another user, who must be able to enter it
+    await chmod(directory, 0o755)
+  })
+  afterAll(async () => {
+    await discardLocalProcesses()
+    await rm(directory, { recursive: true, force: true })
+  })
+
+  /** As a service in any language does it. */
+  const insert = async ({ databaseUrl }: LocalStackDescription, destination: string, payload: string) => {
+    const connection = await mysql.createConnection(databaseUrl)
+    const sql = 'INSERT INTO outbox.events (event_type, destination, payload) VALUES (?, ?, ?)'
+    await connection.query(sql, ['OrderPlaced', destination, payload])
+    await connection.end()
+  }
+
+  it('delivers what plain SQL wrote, and ends with all that it started', { timeout: 400_000 }, async () => {
+    const local = await startLocalProcess('--engine', 'mysql')
+    const started = descendantsOf(local.pid)
+    expect(started.map(({ command }) => command)).toContain('mysqld')
+    const clients = outboxClients(local.description)
+    await insert(local.description, 'queue', '{"orderId": 7}')
+    expect((await clients.take('queue', 1))[0]).toContain('"data":{"orderId": 7}')
+    clients.destroy()
+    const status = await runOutbox(['status', '--json'], stackEnvironment(local.description))
+    expect(status).toMatchObject({ code: 0, err: '' })
+    expect(await local.end('SIGTERM')).toEqual({ code: 0, signal: null })
+    await expect.poll(() => stillAlive(started)).toEqual([])
+    expect(await local.leftovers()).toEqual([])
+  })
+
+  it('keeps the database with --data, also when everything was killed at once', { timeout: 400_000 }, async () => {
+    const options = ['--engine', 'mysql', '--relays', '0', '--data', join(directory, 'data')]
+    const first = await startLocalProcess(...options)
+    await insert(first.description, 'nowhere', '{"orderId": 8}')
+    // also the shell that otherwise ends the server, and the server
+    for (const { pid } of [...descendantsOf(first.pid), first]) {
+      try {
+        process.kill(pid, 'SIGKILL')
+      } catch (error) {
+        // A process may end by itself as soon as an earlier one is killed.
+        if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error
+      }
+    }
+
+    const second = await startLocalProcess(...options)
+    const state = (await (await fetch(`${second.description.endpoint}/_local/state`)).json()) as LocalState
+    expect(backlogOf(state)).toEqual({ due: 1, failed: 0 })
+    expect(await second.end('SIGTERM')).toEqual({ code: 0, signal: null })
+    expect(await second.leftovers()).toEqual([])
+  })
+})

@@ -1,0 +1,140 @@
+import { randomUUID } from 'node:crypto'
+import { afterAll, describe, expect, it } from 'vitest'
+import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { createRdsDataClient } from '../../../src/db/data-api/client.js'
+import { createDataApiDatabase } from '../../../src/db/data-api/database.js'
+import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { startMysql } from '../../../src/local/mysql/launcher.js'
+import { schemaVersion } from '../../../src/store/shared/check-schema.js'
+import { configure } from '../../../src/store/queue/configure.js'
+import { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'
+import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
+import { readFunctions, readInboxMigrations, readMigrations } from '../../../src/store/schema-files.js'
+import { cannotInstall } from '../../../src/store/mysql/privileges.js'
+import { migrationContext } from '../../support/install.js'
+import { mysqlConnection } from '../../support/mysql-connection.js'
+import { startMysqlDataApi } from '../../support/mysql.js'
+
+const schemas = Array.from({ length: 3 }, () => `migrated_${randomUUID().slice(0, 8)}`)
+const [cut, shared, altered] = schemas as [string, string, string]
+const api = await startMysqlDataApi(schemas)
+const { resourceArn, secretArn, database: name } = api
+const database = createDataApiDatabase({ client: createRdsDataClient(api.clientConfig), resourceArn, secretArn, database: name })
+const within = (schema: string) => ({ schema, clock: systemClock, deadline: deadlineAfter(systemClock, 50_000) })
+const files = [...readMigrations('mysql'), ...readFunctions('mysql')]
+
+describe('a migration', () => {
+  it('that was cut after any statement goes on from there', async () => {
+    // its transactions end after a different number of statements each time
+    for (let statements = 3; ; statements += 7) {
+      let left = statements
+      const cutting = {
+        ...database,
+        begin: async (...options: Parameters<typeof database.begin>) => {
+          const transaction = await database.begin(...options)
+          return {
+            ...transaction,
+            execute: (...call: Parameters<typeof transaction.execute>) =>
+              left-- > 0 ? transaction.execute(...call) : Promise.reject(new Error('killed')),
+          } as typeof transaction
+        },
+      }
+      const outcome = await migrate(cutting, within(cut)).catch((error: unknown) => (error as Error).message)
+      if (outcome !== 'killed') break
+    }
+    expect(await migrate(database, within(cut))).toMatchObject({ schemaVersion, applied: [] })
+    await configure(database, cut, { destinations: ['a'], routes: [{ eventType: '*', to: 'a' }] })
+    await api.query(`INSERT INTO ${cut}.events (event_type, payload) VALUES ('A', '{}')`)
+    expect(await api.query(`SELECT destination FROM ${cut}.queue`)).toEqual([{ destination: 'a' }])
+  })
+
+  it('shares its work with another one', async () => {
+    const reports = await Promise.all([migrate(database, within(shared)), migrate(database, within(shared))])
+    expect(reports.flatMap(({ applied }) => applied).sort()).toEqual(files.map((file) => file.name).sort())
+  })
+
+  it("of an inbox leaves the consumer's database as it is", async () => {
+    const collation = () =>
+      api.query('SELECT default_collation_name AS it FROM information_schema.schemata WHERE schema_name = ?', [name])
+    const before = await collation()
+    expect(await migrateInbox(database, within(name))).toEqual({
+      schema: name,
+      applied: readInboxMigrations('mysql').map((file) => file.name),
+    })
+    expect(await collation()).toEqual(before)
+  })
+
+  it('refuses one that was altered after it was applied', async () => {
+    await migrate(database, within(altered))
+    await api.query(`UPDATE ${altered}.migrations SET checksum = 'x' WHERE version = 2`)
+    await expect(migrate(database, within(altered))).rejects.toThrow('0002-queue.sql was applied')
+  })
+})
+
+describe('a server whose settings do not fit is refused with the setting, its value and the one needed', async () => {
+  const server = await startMysql({ settings: ['--log-bin', '--server-id=1', '--log-bin-trust-function-creators=0'] })
+  afterAll(() => server.stop())
+  const owner = mysqlConnection(server.url(''))
+  // as on Aurora: nobody has SUPER
+  await owner.query(`CREATE USER master IDENTIFIED BY 'any'`)
+  await owner.query(`GRANT CREATE, ALTER, DROP, INSERT, SELECT, UPDATE, DELETE, INDEX, TRIGGER, CREATE VIEW, CREATE ROUTINE,
+    ALTER ROUTINE, EXECUTE, REFERENCES, PROCESS, CREATE ROLE ON *.* TO master WITH GRANT OPTION`)
+  const master = mysqlConnection(server.url('').replace('root:', 'master:'))
+  // each statement for itself: MySQL commits what changes a schema anyway
+  const plain = { ...master.executor, begin: () => Promise.resolve({ ...master.executor, commit, rollback: commit }) }
+
+  it('binlog_format', async () => {
+    await owner.query(`SET GLOBAL binlog_format = 'MIXED'`)
+    const fresh = mysqlConnection(server.url('').replace('root:', 'master:'))
+    await expect(migrate({ ...plain, ...fresh.executor }, within('outbox'))).rejects.toThrow(
+      /binlog_format is MIXED while the binary log is on, and must be ROW/,
+    )
+    await owner.query(`SET GLOBAL binlog_format = 'ROW'`)
+  })
+
+  it('log_bin_trust_function_creators', async () => {
+    await expect(migrate(plain, within('outbox'))).rejects.toThrow(
+      /log_bin_trust_function_creators is 0 while the binary log is on, and must be 1/,
+    )
+    await expect(master.run(schemaSql({ schema: 'outbox', engine: 'mysql' }))).rejects.toThrow(
+      'log_bin_trust_function_creators is 0',
+    )
+    expect(await owner.query(`SHOW DATABASES LIKE 'outbox'`)).toEqual([])
+    await owner.query('SET GLOBAL log_bin_trust_function_creators = 1')
+    expect(await migrate(plain, within('outbox'))).toMatchObject({ schemaVersion })
+    // A migration that creates no function does not need it.
+    await owner.query('SET GLOBAL log_bin_trust_function_creators = 0')
+    expect(await migrate(plain, within('outbox'))).toMatchObject({ applied: [] })
+    await owner.query('SET GLOBAL log_bin_trust_function_creators = 1')
+  })
+
+  it.each(['TRIGGER', 'GRANT OPTION', 'CREATE ROLE'])('the privilege %s, before anything is created', async (privilege) => {
+    await owner.query(`REVOKE ${privilege} ON *.* FROM master`)
+    const { database } = migrationContext(server.url('').replace('root:', 'master:'), 'unprivileged')
+    await expect(migrate(database, within('unprivileged'))).rejects.toThrow(new RegExp(`lacks privileges.*${privilege}`))
+    expect(await owner.query(`SHOW DATABASES LIKE 'unprivileged'`)).toEqual([])
+    await owner.query(`GRANT ${privilege} ON *.* TO master`)
+  })
+
+  it('but not privileges that come from a pattern of schemas', async () => {
+    await owner.query(`CREATE USER tenant IDENTIFIED BY 'any'`)
+    await owner.query('GRANT ALL ON `tenant\\_%`.* TO tenant WITH GRANT OPTION')
+    await owner.query('GRANT CREATE ROLE ON *.* TO tenant')
+    const url = server.url('').replace('root:', 'tenant:')
+    expect(await cannotInstall(migrationContext(url, 'tenant_outbox'))).toBe(false)
+    expect(await cannotInstall(migrationContext(url, 'tenants'))).toBe(true)
+  })
+
+  it('version', async () => {
+    const old = {
+      ...plain,
+      execute: async (...call: Parameters<typeof plain.execute>) => {
+        const result = await plain.execute(...call)
+        return { ...result, rows: result.rows.map((row) => ('version' in row ? { ...row, version: '8.0.28' } : row)) }
+      },
+    }
+    await expect(migrate(old, within('elsewhere'))).rejects.toThrow(/version 8.0.28, and the outbox needs 8.0.31 or later/)
+  })
+})
+
+const commit = () => Promise.resolve()

@@ -1,0 +1,81 @@
+import { GetSecretValueCommand, PutSecretValueCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager'
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import { userRoles, type UserRole } from '../../../src/core/model/database-user.js'
+import { openDatabase } from '../../../src/db/open-database.js'
+import type { DatabaseHandle } from '../../../src/db/shared/handle.js'
+import { type LocalStack, startLocalStack } from '../../../src/local/stack.js'
+import { loginSecretArn } from '../../../src/local/stack/database.js'
+import type { Login } from '../../../src/secrets/login.js'
+import { sdkOptions } from '../../support/local-services.js'
+
+/** CloudFormation generates passwords of this form. */
+const generated = 'aB3'.repeat(13) + 'x'
+
+// The policy applies to a whole server, so these tests have their own.
+let stack: LocalStack
+let secrets: SecretsManagerClient
+let database: DatabaseHandle
+
+const execute = (sql: string): Promise<unknown> => database.execute({ sql, repeatable: false })
+const migrate = async (): Promise<string | undefined> => (await stack.invoke('migrate')).error?.message
+
+async function loginOf(role: UserRole): Promise<Login> {
+  const { SecretString = '' } = await secrets.send(new GetSecretValueCommand({ SecretId: loginSecretArn(role) }))
+  return JSON.parse(SecretString) as Login
+}
+
+async function generate(role: UserRole): Promise<Login> {
+  const login = { username: `local_${role}`, password: generated }
+  await secrets.send(new PutSecretValueCommand({ SecretId: loginSecretArn(role), SecretString: JSON.stringify(login) }))
+  return login
+}
+
+async function expectLogin({ username, password }: Login): Promise<void> {
+  const url = Object.assign(new URL(stack.description.databaseUrl), { username, password, pathname: '' }).href
+  const session = openDatabase({ kind: 'direct', url })
+  const { rows } = await session.execute({ sql: 'SELECT CURRENT_USER() AS me', repeatable: true }).finally(() => session.close())
+  expect(rows).toEqual([{ me: `${username}@%` }])
+}
+
+beforeAll(async () => {
+  stack = await startLocalStack({ port: 0, relays: 0, engine: 'mysql', periods: { monitor: 3600 } })
+  secrets = new SecretsManagerClient(sdkOptions(stack.description.endpoint))
+  database = openDatabase({ kind: 'direct', url: stack.description.databaseUrl })
+}, 600_000)
+
+afterAll(async () => {
+  secrets.destroy()
+  await database.close()
+  await stack.stop()
+})
+
+it('a server that forbids the reuse of passwords accepts repeated migrations, which change no secret', async () => {
+  await execute('SET GLOBAL password_history = 5, GLOBAL password_reuse_interval = 365')
+  const login = await generate('relay')
+  await execute('DROP USER local_cleanup')
+  // An earlier release left its users with the server's limits.
+  await execute('ALTER USER local_relay PASSWORD HISTORY DEFAULT PASSWORD REUSE INTERVAL DEFAULT')
+  await execute(`ALTER USER local_relay IDENTIFIED BY '${generated}'`)
+  expect([await migrate(), await migrate()]).toEqual([undefined, undefined])
+  expect(await loginOf('relay')).toEqual(login)
+  await expectLogin(login)
+})
+
+it('only the passwords that the policy refuses are replaced, and a previous login keeps working', async () => {
+  const previous = await generate('relay')
+  await migrate()
+  await generate('monitor')
+  await execute('DROP USER local_monitor')
+  const accepted = await loginOf('cleanup')
+  await execute(`INSTALL COMPONENT 'file://component_validate_password'`)
+
+  await execute('SET GLOBAL validate_password.length = 50')
+  expect(await migrate()).toMatch(/password of database user "local_relay_2" does not satisfy the server's policy/)
+  expect(await loginOf('relay')).toEqual(previous)
+
+  await execute('SET GLOBAL validate_password.length = 8')
+  expect(await migrate()).toBeUndefined()
+  for (const role of userRoles) await expectLogin(await loginOf(role))
+  await expectLogin(previous)
+  expect(await loginOf('cleanup')).toEqual(accepted)
+})

@@ -1,0 +1,85 @@
+import { randomUUID } from 'node:crypto'
+import { afterAll, beforeEach, expect, it } from 'vitest'
+import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { createRdsDataClient } from '../../../src/db/data-api/client.js'
+import { createDataApiDatabase } from '../../../src/db/data-api/database.js'
+import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'
+import { startMysqlDataApi } from '../../support/mysql.js'
+
+// What docs/guide and docs/reference/writing.md say of services that write plain SQL, as a user with the role outbox_writer.
+const schema = `plain_${randomUUID().slice(0, 8)}`
+const api = await startMysqlDataApi([schema])
+const { clientConfig, resourceArn, secretArn, database } = api
+const outbox = createDataApiDatabase({ client: createRdsDataClient(clientConfig), resourceArn, secretArn, database })
+await migrate(outbox, { schema, clock: systemClock, deadline: deadlineAfter(systemClock, 60_000) })
+await migrateInbox(outbox, { schema, clock: systemClock, deadline: deadlineAfter(systemClock, 60_000) })
+const user = `plain_${randomUUID().slice(0, 8)}`
+await api.query(`CREATE USER ${user} IDENTIFIED BY 'any'`)
+await api.query(`GRANT outbox_writer TO ${user}`)
+await api.query(`SET DEFAULT ROLE ALL TO ${user}`)
+await api.query(`GRANT SELECT, INSERT ON ${schema}.inbox TO ${user}`)
+afterAll(() => api.query(`DROP USER ${user}`))
+const service = await api.connect({ user })
+const errorOf = (sql: string) =>
+  service.query(sql).then(
+    () => null,
+    (error: unknown) => (error as { errno: number }).errno,
+  )
+
+beforeEach(() => api.query(`DELETE FROM ${schema}.events`))
+
+const insertUnder = async (sqlMode: string, values: string): Promise<number | null> => {
+  await service.query('SET sql_mode = ?', [sqlMode])
+  const errno = await errorOf(`INSERT INTO ${schema}.events ${values}`)
+  await service.query('SET sql_mode = DEFAULT')
+  return errno
+}
+
+it.each([
+  ['a payload that was encoded twice', `(event_type, payload) VALUES ('t', '"{}"')`, 3819],
+  ['an ordering key of more than 255 bytes', `(event_type, payload, ordering_key) VALUES ('t', '{}', REPEAT('ä', 200))`, 3819],
+  [
+    'an ordering key of more than 255 characters',
+    `(event_type, payload, ordering_key) VALUES ('t', '{}', REPEAT('a', 300))`,
+    1406,
+  ],
+  ['a payload that is no JSON', `(event_type, payload) VALUES ('t', '{')`, 3819],
+  ['half of a surrogate pair', String.raw`(event_type, payload) VALUES ('t', '{"a": "\\ud83d"}')`, 3819],
+  ['no payload', `(event_type) VALUES ('t')`, 1364],
+  ['a long idempotency key', `(event_type, payload, idempotency_key) VALUES ('t', '{}', REPEAT('a', 300))`, 1406],
+  ['a long event type', `(event_type, payload) VALUES (REPEAT('a', 300), '{}')`, 1406],
+  ['a word as a time', `(event_type, payload, available_at) VALUES ('t', '{}', 'tomorrow')`, 1292],
+  ['a day that does not exist', `(event_type, payload, available_at) VALUES ('t', '{}', '2030-02-30')`, 1292],
+  ['a month of zero', `(event_type, payload, available_at) VALUES ('t', '{}', '2030-00-10')`, 1292],
+])('%s is refused, with and without a strict sql_mode', async (_, values, errno) => {
+  expect(await insertUnder('STRICT_TRANS_TABLES', values)).toBe(errno)
+  expect(await insertUnder('', values)).toBe(errno === 1292 ? errno : 3819)
+})
+
+it('a service may read ids and idempotency keys, and nothing else', async () => {
+  expect(await errorOf(`SELECT id, idempotency_key FROM ${schema}.events`)).toBe(null)
+  expect([1142, 1143]).toContain(await errorOf(`SELECT payload FROM ${schema}.events`))
+  expect(await errorOf(`DELETE FROM ${schema}.events`)).toBe(1142)
+  expect(await errorOf(`INSERT INTO nowhere.events (event_type, payload) VALUES ('t', '{}')`)).toBe(1142)
+})
+
+it('after a second event with an idempotency key the transaction goes on', async () => {
+  const insert = (type: string) =>
+    `INSERT INTO ${schema}.events (event_type, payload, idempotency_key) VALUES ('${type}', '{}', 'payment-7')`
+  await service.query(insert('First'))
+  await service.beginTransaction()
+  await service.query(`INSERT INTO ${schema}.events (event_type, payload) VALUES ('Before', '{}')`)
+  expect(await errorOf(insert('Second'))).toBe(1062)
+  await service.commit()
+  expect(await api.query(`SELECT event_type FROM ${schema}.events ORDER BY event_type`)).toEqual([
+    { event_type: 'Before' },
+    { event_type: 'First' },
+  ])
+})
+
+it('a consumer remembers an event by INSERT IGNORE', async () => {
+  const remember = `INSERT IGNORE INTO ${schema}.inbox (event_id, replay_id) VALUES ('an id', '')`
+  expect(await service.query(remember)).toMatchObject([{ affectedRows: 1 }, undefined])
+  expect(await service.query(remember)).toMatchObject([{ affectedRows: 0 }, undefined])
+})

@@ -1,0 +1,45 @@
+import { randomUUID } from 'node:crypto'
+import { afterAll, expect, it } from 'vitest'
+import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { createRdsDataClient } from '../../../src/db/data-api/client.js'
+import { createDataApiDatabase } from '../../../src/db/data-api/database.js'
+import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { migrate } from '../../../src/store/migrate/migrator.js'
+import { createOutboxStore } from '../../../src/store/queue/outbox-store.js'
+import { checkUser, makeUsers } from '../../../src/store/migrate/users.js'
+import { documentSql } from '../../support/document-sql.js'
+import { startMysqlDataApi } from '../../support/mysql.js'
+
+const schema = `rights_${randomUUID().slice(0, 8)}`
+const api = await startMysqlDataApi([schema])
+const migrator = `migrator_${randomUUID().slice(0, 8)}`
+const relay = `relay_${randomUUID().slice(0, 8)}`
+afterAll(() => api.query(`DROP USER IF EXISTS ${migrator}, ${relay}`))
+
+it('a user with the privileges that docs/reference/security.md grants can migrate, and make and check the users of functions', async () => {
+  await api.query(`CREATE USER ${migrator} IDENTIFIED BY 'any'`)
+  const grants = documentSql('docs/reference/security.md', '### Another user for the migration, on MySQL', schema)
+  expect(grants).toContain('migrator')
+  const own = grants.replaceAll('migrator', migrator).replace('shop.', `${api.database}.`)
+  for (const [grant] of own.matchAll(/^GRANT [^;]+/gm)) await api.query(grant)
+
+  const { clientConfig, resourceArn, database } = api
+  const secretArn = api.secretFor(migrator)
+  const outbox = createDataApiDatabase({ client: createRdsDataClient(clientConfig), resourceArn, secretArn, database })
+  const context = { database: outbox, schema, clock: systemClock, deadline: deadlineAfter(systemClock, 50_000) }
+  await migrate(outbox, context)
+  const user = { role: 'relay', name: relay, password: 'any' } as const
+  await makeUsers(context, [user])
+  await checkUser(context, user)
+  // the Data API logs in to the service's database, whose tables are none of the relay's business
+  const asRelay = createDataApiDatabase({
+    client: createRdsDataClient(clientConfig),
+    resourceArn,
+    secretArn: api.secretFor(relay),
+    database,
+  })
+  expect(await createOutboxStore(asRelay, { schema }).meta()).toMatchObject({ installation: null })
+  await expect(asRelay.execute({ sql: 'SELECT * FROM orders', repeatable: true })).rejects.toThrow('denied')
+  // reads what only its owner may see
+  expect((await outbox.execute({ sql: `SELECT ${schema}.doctor() AS health`, repeatable: true })).rows).toHaveLength(1)
+})

@@ -1,0 +1,27 @@
+import { randomUUID } from 'node:crypto'
+import { expect, it } from 'vitest'
+import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { createRdsDataClient } from '../../../src/db/data-api/client.js'
+import { createDataApiDatabase } from '../../../src/db/data-api/database.js'
+import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { migrate } from '../../../src/store/migrate/migrator.js'
+import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
+import { startMysqlDataApi } from '../../support/mysql.js'
+
+const schema = `printed_${randomUUID().slice(0, 8)}`
+const api = await startMysqlDataApi([schema])
+
+it('the printed schema installs an outbox that works, and that a migration finds up to date', async () => {
+  // as the client `mysql` reads it
+  const [, script = ''] = schemaSql({ schema, engine: 'mysql' }).split('DELIMITER //\n')
+  for (const statement of (script.split('DELIMITER ;')[0] ?? '').split(/^\/\/$/m)) {
+    if (statement.trim() !== '') await api.query(statement)
+  }
+  await api.query(`INSERT INTO ${schema}.events (event_type, payload) VALUES ('OrderPlaced', '{}')`)
+  expect(await api.query(`SELECT destination FROM ${schema}.queue`)).toEqual([{ destination: '' }])
+
+  const { clientConfig, resourceArn, secretArn, database } = api
+  const outbox = createDataApiDatabase({ client: createRdsDataClient(clientConfig), resourceArn, secretArn, database })
+  const migrated = await migrate(outbox, { schema, clock: systemClock, deadline: deadlineAfter(systemClock, 60_000) })
+  expect(migrated.applied).toEqual([])
+})

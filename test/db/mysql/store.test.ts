@@ -1,0 +1,87 @@
+import { randomUUID } from 'node:crypto'
+import { expect, test } from 'vitest'
+import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { createRdsDataClient } from '../../../src/db/data-api/client.js'
+import { createDataApiDatabase } from '../../../src/db/data-api/database.js'
+import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { checkSchema, readSchemaCheck, schemaVersion } from '../../../src/store/shared/check-schema.js'
+import { mysqlRoutines } from '../../../src/store/shared/generated.js'
+import { configure } from '../../../src/store/queue/configure.js'
+import { migrate } from '../../../src/store/migrate/migrator.js'
+import { createOutboxStore } from '../../../src/store/queue/outbox-store.js'
+import type { NewEventRow } from '../../../src/store/shared/writing-port.js'
+import { writingOn } from '../../../src/store/writing.js'
+import { claimRequest, describeOutboxStore, newEvent } from '../contracts/store-contract.js'
+import { startMysqlDataApi } from '../../support/mysql.js'
+
+const schema = `billing_${randomUUID().slice(0, 8)}`
+const api = await startMysqlDataApi([schema])
+const client = createRdsDataClient(api.clientConfig)
+const databaseAs = (secretArn: string) =>
+  createDataApiDatabase({ client, resourceArn: api.resourceArn, secretArn, database: api.database })
+const database = databaseAs(api.secretArn)
+await migrate(database, { schema, clock: systemClock, deadline: deadlineAfter(systemClock, 60_000) })
+const deploy = () => configure(database, schema, { destinations: ['queue', 'bus'], routes: [{ eventType: '*', to: 'queue' }] })
+
+// Each part has the least privileges, as in an account. The Data API logs in as these users.
+const login = async (roles: string) => {
+  const user = `login_${randomUUID().slice(0, 8)}`
+  await api.query(`CREATE USER ${user} IDENTIFIED BY 'any' DEFAULT ROLE ${roles}`)
+  await api.query(`GRANT SELECT ON ${api.database}.* TO ${user}`)
+  return databaseAs(api.secretFor(user))
+}
+const relay = await login('outbox_relay, outbox_cleanup, outbox_monitor')
+const writer = await login('outbox_writer')
+const store = createOutboxStore(relay, { schema })
+
+const write = async (events: readonly NewEventRow[]) => {
+  await writingOn.mysql.insertEvents(async (statement) => (await writer.execute(statement)).rows, events, schema)
+}
+const empty = async () => {
+  for (const table of ['events', 'queue', 'receipts', 'leases']) await api.query(`TRUNCATE ${schema}.${table}`)
+  await api.query(`DELETE FROM ${schema}.destinations WHERE name <> ''`)
+  await deploy()
+}
+const letTimePass = async () => {
+  await api.query(`UPDATE ${schema}.leases SET until = taken_at`)
+  await api.query(`CALL ${schema}.${mysqlRoutines.expire_leases}('["queue", "bus"]')`)
+  await api.query(`UPDATE ${schema}.destinations SET paused_until = '1970-01-01'`)
+  await api.query(`UPDATE ${schema}.queue SET next_at = UTC_TIMESTAMP(3) WHERE next_at IS NOT NULL`)
+}
+
+describeOutboxStore('MySQL through the Data API', {
+  store,
+  write,
+  empty,
+  letTimePass,
+})
+
+test('an event whose row was deleted by hand is claimed without a type, to be failed', async () => {
+  await empty()
+  await write([newEvent()])
+  await api.query(`DELETE FROM ${schema}.events`)
+  expect(await store.claim(claimRequest())).toMatchObject([{ events: [{ eventType: null, payload: null }] }])
+})
+
+test('a handler reads at its start whether it may run on this outbox', async () => {
+  const expectation = { relayVersion: '0.1.0-dev', installation: 'orders', schema }
+  expect(await store.meta()).toEqual({ schemaVersion, minRelayVersion: '0.1.0', installation: null })
+  expect(await readSchemaCheck(store, expectation)).toEqual({ ok: true })
+  const elsewhere = { ...expectation, schema: 'nowhere' }
+  expect(await readSchemaCheck(createOutboxStore(database, { schema: 'nowhere' }), elsewhere)).toEqual(
+    checkSchema(null, elsewhere),
+  )
+  const stranger = createOutboxStore(writer, { schema })
+  expect(await readSchemaCheck(stranger, expectation)).toMatchObject({
+    ok: false,
+    reason: expect.stringContaining('outbox_relay') as string,
+  })
+})
+
+test('the cleanup role may prune lock rows', async () => {
+  await empty()
+  await write([{ ...newEvent(), orderingKey: 'k', idempotencyKey: 'i' }])
+  await api.query(`DELETE FROM ${schema}.events`)
+  await createOutboxStore(await login('outbox_cleanup'), { schema }).cleanup(60, 1000)
+  expect(await api.query(`SELECT lock_key FROM ${schema}.writer_locks`)).toEqual([])
+})

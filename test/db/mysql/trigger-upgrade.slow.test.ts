@@ -1,0 +1,57 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { buildRelease } from '../../rigs/releases/build-release.js'
+import { drain, sqlStateOf, waitsForLock } from '../races/sessions.js'
+import { writeEvents } from '../../support/mysql-writers.js'
+import { ids, startQueueRig } from '../../support/queue-rig.js'
+
+const statementsOf = (root: string, file: string): string[] =>
+  readFileSync(join(root, 'src/store/mysql', file), 'utf8').split(/^\/\/$/m)
+const [releasedTrigger = ''] = statementsOf(await buildRelease('506ee93'), 'functions/enqueue.sql')
+const createTables = statementsOf('.', 'migrations/0004-key-locks.sql')
+const [beginUpgrade = '', createTrigger = '', endUpgrade = ''] = statementsOf('.', 'functions/enqueue.sql')
+const steps = [...createTables, beginUpgrade, createTrigger, 'DROP TRIGGER outbox.enqueue_released', endUpgrade]
+
+const rig = await startQueueRig('trigger_upgrade')
+const [a, b, alsoOld] = [await rig.openSession(), await rig.openSession(), await rig.openSession()]
+await b.query('SET innodb_lock_wait_timeout = 4')
+
+beforeEach(async () => {
+  await rig.reset(['a', 'b'], [{ eventType: '*', to: ['a', 'b'] }])
+  const triggers = await rig.query<{ Trigger: string }>(`SHOW TRIGGERS FROM outbox LIKE 'events'`)
+  for (const { Trigger } of triggers) await rig.query(`DROP TRIGGER outbox.${Trigger}`)
+  await rig.query('DROP TABLE outbox.writer_locks, outbox.snapshot_probe')
+  await rig.query(releasedTrigger.replace('outbox.enqueue', 'outbox.enqueue_released'))
+})
+afterEach(() => a.query('ROLLBACK'))
+
+test('after each step of the upgrade, a key stays in order and other keys do not wait', async () => {
+  for (const step of steps) {
+    await rig.query(step)
+    await a.query('BEGIN')
+    const first = await writeEvents(a, [{ orderingKey: 'k' }])
+    const other = await b.write('A', 'other')
+    const last = b.write('A', 'k')
+    await waitsForLock(rig, b)
+    const second = await a.write('A', 'k')
+    await a.query('COMMIT')
+    const written = [...first, ...other, ...second, ...(await last)]
+    for (const destination of ['a', 'b']) expect(ids(await drain(rig, destination))).toEqual(written)
+  }
+})
+
+test('a transaction whose snapshot is older than the upgrade writes, and holds its key', async () => {
+  for (const session of [a, alsoOld]) await session.query('START TRANSACTION WITH CONSISTENT SNAPSHOT')
+  for (const step of [...steps, ...statementsOf('.', 'functions/prepare_event.sql')]) await rig.query(step)
+  const first = await writeEvents(b, [{ orderingKey: 'k', idempotencyKey: 'i' }])
+  expect(await writeEvents(a, [{ idempotencyKey: 'i' }])).toEqual(first)
+  expect(await sqlStateOf(a.write('A', 'k'))).toBe('ok')
+  const oldWaiter = alsoOld.write('A', 'k').finally(() => alsoOld.query('COMMIT'))
+  await waitsForLock(rig, alsoOld)
+  const newWaiter = b.write('A', 'k')
+  await waitsForLock(rig, b)
+  await a.query('COMMIT')
+  await Promise.all([oldWaiter, newWaiter])
+  expect(await drain(rig)).toHaveLength(4)
+})

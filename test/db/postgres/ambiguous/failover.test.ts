@@ -1,0 +1,192 @@
+import { randomUUID } from 'node:crypto'
+import { afterAll, beforeEach, describe, expect, it, vi } from 'vitest'
+import { startPostgres } from '../../../../src/local/postgres/launcher.js'
+import { createOutbox, createDataApiDatabase } from '../../../../src/client/drivers/data-api.js'
+import { createRdsDataClient } from '../../../../src/db/data-api/client.js'
+import { systemClock } from '../../../../src/db/shared/system-clock.js'
+import type { FaultRule, InjectedFault } from '../../../support/data-api.js'
+import { relayRig } from '../../../support/relay.js'
+import { ScriptedPublisher } from '../../../support/scripted-publisher.js'
+
+// a server of its own, which the tests kill
+const postgres = await startPostgres()
+afterAll(() => postgres.stop())
+const rig = await relayRig({ postgresUrl: postgres.url() })
+const { resourceArn, secretArn, database: name, clientConfig } = rig.api
+await rig.api.db.query('CREATE TABLE orders (id uuid PRIMARY KEY)')
+// so that what is not committed does not reach the log by itself, however slow the machine is
+await rig.api.db.query(`ALTER SYSTEM SET wal_writer_delay = '10s'`)
+await rig.api.db.query('ALTER SYSTEM SET autovacuum = off')
+await rig.api.db.query('SELECT pg_reload_conf()')
+
+let restarted: Promise<void> = Promise.resolve()
+const begin = async () => {
+  await restarted
+  await rig.reset()
+  await rig.api.db.query('TRUNCATE orders')
+}
+beforeEach(begin)
+
+/** Kills the server, all of its processes at once; it comes back by itself, with what was committed. */
+const failOver = async () => {
+  await postgres.crash()
+  restarted = postgres.restart()
+}
+const moments: readonly (readonly [moment: string, fault: InjectedFault])[] = [
+  ['after it is committed, before its reply', { kind: 'drop-reply', meanwhile: failOver }],
+  ['before it is executed', { kind: 'reset', meanwhile: failOver }],
+]
+
+describe.each(['claim', 'settle'])('PostgreSQL killed under a relay, at a call of %s', (name) => {
+  it.each(moments)('%s: every event is delivered once and recorded once, in order', async (_, fault) => {
+    const queue = new ScriptedPublisher()
+    await rig.write(`SELECT 'Made', '{"i": ' || i || '}', 'key-' || i % 9, NULL FROM generate_series(1, 200) i`)
+    rig.api.inject({ match: `.${name}(`, fault })
+    const { totals } = await rig.pass({ publishers: { queue }, passMs: 60_000 })
+    expect(queue.accepted).toHaveLength(200)
+    expect(queue.order.violations).toEqual([])
+    expect(totals).toMatchObject({ delivered: 200, leaseLost: 0 })
+    expect((await rig.status(`status = 'delivered' AND attempts = 1`)).map(({ id }) => id).sort()).toEqual(
+      queue.acceptedIds().sort(),
+    )
+    expect(await rig.api.db.query('SELECT 1 FROM outbox.queue')).toEqual([])
+  })
+})
+
+it('PostgreSQL killed while a claim is being executed leaves nothing of it: its repeat claims', async () => {
+  const queue = new ScriptedPublisher()
+  await rig.write(`SELECT 'Made', '{}', 'key-' || i % 9, NULL FROM generate_series(1, 200) i`)
+  const blocker = await rig.api.db.connect()
+  await blocker.query('BEGIN')
+  await blocker.query('LOCK TABLE outbox.leases IN ACCESS EXCLUSIVE MODE')
+  const pass = rig.pass({ publishers: { queue }, passMs: 60_000 })
+  const waiting = `SELECT 1 FROM pg_stat_activity WHERE query LIKE '%.claim(%' AND wait_event_type = 'Lock'`
+  await vi.waitFor(async () => expect(await rig.api.db.query(waiting)).toHaveLength(1), { timeout: 60_000 })
+  await failOver()
+  expect((await pass).totals).toMatchObject({ delivered: 200, leaseLost: 0 })
+  expect(queue.accepted).toHaveLength(200)
+  expect(queue.order.violations).toEqual([])
+})
+
+it('a lease that ended while PostgreSQL was down is held against none of its events', async () => {
+  const queue = new ScriptedPublisher()
+  await rig.write(`SELECT 'Made', '{}', NULL, NULL FROM generate_series(1, 20)`)
+  const lease = { token: randomUUID(), sendBy: { remainingMs: () => 0 } }
+  const request = { lease, leaseMs: 1, relay: 'killed', destinations: ['queue'], suspects: 'left-out' } as const
+  await rig.store.claim({ ...request, maxRows: 20, maxBytes: 700_000, waitMs: 0 })
+  await failOver()
+  await restarted
+  await rig.pass({ publishers: { queue } })
+  expect(queue.accepted.map(({ crashes }) => crashes)).toEqual(Array.from({ length: 20 }, () => 0))
+})
+
+describe('PostgreSQL killed under a writer', () => {
+  const database = createDataApiDatabase({ resourceArn, secretArn, database: name, client: createRdsDataClient(clientConfig) })
+  const outbox = createOutbox()
+  const points: readonly (readonly [what: string, rule: Omit<FaultRule, 'fault'>])[] = [
+    ['the begin of its transaction', { operation: 'BeginTransaction' }],
+    ['a statement of its own', { match: 'INSERT INTO orders' }],
+    ['the insert of its events', { match: '.events (id' }],
+    ['its commit', { operation: 'CommitTransaction' }],
+  ]
+  describe.each(points)('at %s', (_, rule) => {
+    it.each(moments)('%s: order and event are there once, and its relay delivers', async (__, fault) => {
+      const id = randomUUID()
+      rig.api.inject({ ...rule, fault })
+      const ids = await database.transaction(async (tx) => {
+        await tx.execute('INSERT INTO orders (id) VALUES (CAST(:id AS uuid))', { id })
+        return outbox.write(tx, [{ eventType: 'OrderCreated', orderingKey: id, payload: { id } }])
+      })
+      expect(await rig.api.db.query('SELECT id FROM orders')).toEqual([{ id }])
+      expect(await rig.api.db.query('SELECT id FROM outbox.events')).toEqual(ids.map((event) => ({ id: event })))
+      const queue = new ScriptedPublisher()
+      await rig.pass({ publishers: { queue } })
+      expect(queue.acceptedIds()).toEqual(ids)
+    })
+  })
+
+  it('at its commit, which worked: what was delivered and cleaned up before the writer asks is not written again', async () => {
+    let lateMs = 0
+    const clock = { ...systemClock, nowMs: () => systemClock.nowMs() + lateMs }
+    const client = createRdsDataClient(clientConfig)
+    const late = createDataApiDatabase({ resourceArn, secretArn, database: name, client, clock })
+    const meanwhile = async () => {
+      await postgres.crash()
+      await postgres.restart()
+      await vi.waitFor(() => rig.api.db.query('DELETE FROM outbox.queue'), { timeout: 60_000 })
+      await rig.api.db.query('DELETE FROM outbox.events')
+      // the shortest retention
+      lateMs = 60_000
+    }
+    rig.api.inject({ operation: 'CommitTransaction', fault: { kind: 'drop-reply', meanwhile } })
+    const placed = late.transaction(async (tx) => {
+      await tx.execute('INSERT INTO orders (id) VALUES (CAST(:id AS uuid))', { id: randomUUID() })
+      return outbox.write(tx, [{ eventType: 'OrderCreated', payload: {} }])
+    })
+    await expect(placed).rejects.toMatchObject({ kind: 'ambiguous' })
+    expect(await rig.api.db.query('SELECT 1 AS n FROM orders')).toEqual([{ n: 1 }])
+  })
+
+  const crashes: readonly (readonly [what: string, crash: () => Promise<void>, outcome: 'tried again' | 'ambiguous'])[] = [
+    [
+      'and the server is started anew',
+      async () => {
+        await postgres.crash()
+        await postgres.restart()
+      },
+      'tried again',
+    ],
+    [
+      'and the server recovers by itself',
+      async () => {
+        const victim = await rig.api.db.connect()
+        const { rows } = await victim.query<{ pid: number }>('SELECT pg_backend_pid() AS pid')
+        // until all others are ended, the server works on, and writes out what must be lost
+        const witness = await rig.api.db.connect()
+        const ended = new Promise((resolve) => witness.once('error', resolve).once('end', resolve))
+        process.kill(rows[0]!.pid, 'SIGKILL')
+        await ended
+        await vi.waitFor(() => rig.api.db.query('SELECT 1'), { timeout: 60_000 })
+      },
+      // nothing tells the two apart, so nobody says committed
+      'ambiguous',
+    ],
+  ]
+  /** The server crashes before the commit; whether the number of the transaction was then given to another one. */
+  const placeInCrash = async (crash: () => Promise<void>) => {
+    const id = randomUUID()
+    const xid = async () => Number((await rig.api.db.query<{ xid: string }>(`SELECT pg_current_xact_id()::text AS xid`))[0]?.xid)
+    let own = 0
+    const later: number[] = []
+    const meanwhile = async () => {
+      await crash()
+      while (later.length < 20) later.push(await xid())
+    }
+    rig.api.inject({ operation: 'CommitTransaction', fault: { kind: 'reset', meanwhile } })
+    const placed = database.transaction(async (tx) => {
+      await tx.execute('INSERT INTO orders (id) VALUES (CAST(:id AS uuid))', { id })
+      if (own === 0) own = Number((await tx.execute('SELECT CAST(pg_current_xact_id() AS text) AS xid')).rows[0]?.['xid'])
+      return outbox.write(tx, [{ eventType: 'OrderCreated', payload: {} }])
+    })
+    const ids = await placed.catch((error: unknown) => error)
+    return { id, ids, isReused: later.includes(own) }
+  }
+  it.each(crashes)(
+    'before its commit is executed, %s, and its transaction id is given to another: it is not taken for the other',
+    async (_, crash, outcome) => {
+      let order = await placeInCrash(crash)
+      // the number is free again only if nothing of the transaction had reached the log, which is chance
+      for (let more = 5; !order.isReused && more > 0; more--) {
+        await begin()
+        order = await placeInCrash(crash)
+      }
+      expect(order.isReused).toBe(true)
+      const [orders, events] = [
+        await rig.api.db.query('SELECT id FROM orders'),
+        await rig.api.db.query<{ id: string }>('SELECT id FROM outbox.events'),
+      ]
+      if (outcome === 'ambiguous') expect([order.ids, orders, events]).toMatchObject([{ kind: 'ambiguous' }, [], []])
+      else expect([order.ids, orders]).toEqual([events.map((event) => event.id), [{ id: order.id }]])
+    },
+  )
+})

@@ -1,0 +1,196 @@
+import { afterEach, beforeAll, describe, expect, test } from 'vitest'
+import { createDataApiDatabase, createOutbox, type DataApiDatabase } from '../../../../src/client/drivers/data-api.js'
+import { DATA_API_LIMITS } from '../../../../src/local/data-api/shared/limits.js'
+import type { ServiceResponse } from '../../../../src/local/shared/service.js'
+import { callFailures } from '../../../support/call-failures.js'
+import type { FaultRule } from '../../../support/data-api.js'
+import { holdTimers } from '../../../support/held-timers.js'
+import { startServiceDatabase, type ServiceDatabase } from '../../../support/outbox-data-api.js'
+import { sleepingSessions } from '../../../support/postgres.js'
+import { TestClock } from '../../../support/test-clock.js'
+
+const idleTimers = holdTimers(DATA_API_LIMITS.transactionIdleMs)
+const statementTimers = holdTimers(DATA_API_LIMITS.statementTimeoutMs)
+let service: ServiceDatabase
+const outbox = createOutbox()
+
+beforeAll(async () => {
+  service = await startServiceDatabase()
+})
+afterEach(async () => {
+  service.server.clearFaults()
+  idleTimers.expire()
+  await expect.poll(() => service.server.dataApi.openTransactions().length, { timeout: 30_000 }).toBe(0)
+  await service.server.db.query('TRUNCATE outbox.events, outbox.queue, orders')
+  service.server.requests.length = 0
+})
+
+const placeOrder = (database: DataApiDatabase = service.database, pause: () => unknown = () => undefined) =>
+  database.transaction(async (tx) => {
+    await tx.execute('INSERT INTO orders (id) VALUES (:id)', { id: 1 })
+    await pause()
+    return outbox.write(tx, [
+      { eventType: 'OrderCreated', orderingKey: 'order-1', payload: { orderId: 1 } },
+      { eventType: 'OrderPaid', orderingKey: 'order-1', payload: { orderId: 1 } },
+    ])
+  })
+/** Gives a call up after 500 ms of backoff. The time that the server takes does not count. */
+function impatient(): DataApiDatabase {
+  const { client, resourceArn, secretArn, server } = service
+  return createDataApiDatabase({
+    client,
+    resourceArn,
+    secretArn,
+    database: server.database,
+    defaultDeadlineMs: 500,
+    clock: new TestClock(),
+  })
+}
+const begun = () => service.server.requests.filter(({ operation }) => operation === 'BeginTransaction').length
+/** Orders, events by the ids that the writer returned, queue rows in their order. */
+const expectOnce = async (ids: readonly string[]) => {
+  expect(await service.server.db.query('SELECT id::int FROM orders')).toEqual([{ id: 1 }])
+  expect(await service.server.db.query('SELECT id FROM outbox.events ORDER BY id')).toEqual([...ids].sort().map((id) => ({ id })))
+  expect(await service.server.db.query('SELECT event_id FROM outbox.queue ORDER BY seq')).toEqual(
+    ids.map((id) => ({ event_id: id })),
+  )
+}
+
+const points: readonly (readonly [name: string, rule: Omit<FaultRule, 'fault'>])[] = [
+  ['the begin of a transaction', { operation: 'BeginTransaction' }],
+  ['a statement of the service', { operation: 'Execute', match: 'INSERT INTO orders' }],
+  ['the insert of the events', { operation: 'Execute', match: '.events (id' }],
+  ['the commit', { operation: 'CommitTransaction' }],
+]
+
+describe.each(points)('%s that', (_, point) => {
+  test.each(callFailures.filter(([, { kind }]) => kind !== 'twice'))(
+    '%s leaves the order and its events once, with the ids that are returned',
+    async (__, fault) => {
+      service.server.inject({ ...point, fault })
+      const used = service.server.requests
+      await expectOnce(await placeOrder())
+      expect(
+        used.filter(({ operation, sql = '' }) => operation === point.operation && sql.includes(String(point.match ?? ''))).length,
+      ).toBeGreaterThan(1)
+    },
+  )
+})
+
+test('A commit that is sent twice without telling is known by what it wrote: it is neither called lost nor repeated', async () => {
+  service.server.inject({ operation: 'CommitTransaction', fault: { kind: 'twice' } })
+  const ids = await placeOrder()
+  expect(begun()).toBe(1)
+  await expectOnce(ids)
+})
+
+test('An insert and a commit that are both sent twice without telling leave each event once, with the ids that are returned', async () => {
+  service.server.inject({ match: 'INSERT INTO "outbox".events', fault: { kind: 'twice' } })
+  service.server.inject({ operation: 'CommitTransaction', fault: { kind: 'twice' } })
+  const ids = await placeOrder()
+  expect(begun()).toBe(1)
+  await expectOnce(ids)
+})
+
+test('A commit without an event that is sent twice without telling is ambiguous: it is not repeated', async () => {
+  service.server.inject({ operation: 'CommitTransaction', fault: { kind: 'twice' } })
+  const placed = service.database.transaction((tx) => tx.execute('INSERT INTO orders (id) VALUES (:id)', { id: 1 }))
+  await expect(placed).rejects.toMatchObject({ kind: 'ambiguous' })
+  expect(begun()).toBe(1)
+})
+
+test('A begin that nobody answers is no commit in doubt', async () => {
+  service.server.inject({ operation: 'BeginTransaction', times: 1000, fault: { kind: 'reset' } })
+  await expect(placeOrder(impatient())).rejects.toMatchObject({ kind: 'transaction-lost' })
+})
+
+test('A commit that is sent twice without telling, and cannot be looked up, is ambiguous: it is not repeated', async () => {
+  service.server.inject({ operation: 'CommitTransaction', fault: { kind: 'twice' } })
+  const fault = { kind: 'error', name: 'AccessDeniedException', status: 403 } as const
+  service.server.inject({ operation: 'Execute', match: 'AS outcome', times: 100, fault })
+  await expect(placeOrder()).rejects.toMatchObject({ kind: 'ambiguous' })
+  expect(begun()).toBe(1)
+})
+
+describe('A call that arrives late', () => {
+  const heldBack = (rule: Omit<FaultRule, 'fault'>) => {
+    let arrive = (): void => undefined
+    let heard: (answer: ServiceResponse) => void = () => undefined
+    const until = new Promise<void>((resolve) => (arrive = resolve))
+    const answer = new Promise<ServiceResponse>((resolve) => (heard = resolve))
+    service.server.inject({ ...rule, fault: { kind: 'late', until, arrived: heard } })
+    return () => {
+      arrive()
+      return answer
+    }
+  }
+
+  test.each(points.slice(1))(
+    '%s, after its transaction was given up and its work is committed by another, changes nothing',
+    async (_, point) => {
+      const arrives = heldBack(point)
+      const ids = await placeOrder()
+      const { status, headers } = await arrives()
+      expect([status, headers['x-amzn-errortype']]).toEqual([404, 'TransactionNotFoundException'])
+      await expectOnce(ids)
+    },
+  )
+
+  test('a commit, after nothing was answered to any of its sendings and the transaction was rolled back, changes nothing', async () => {
+    const arrives = heldBack({ operation: 'CommitTransaction' })
+    service.server.inject({ operation: 'CommitTransaction', times: 1000, fault: { kind: 'reset' } })
+    const ids = await placeOrder(impatient(), () => {
+      if (begun() === 2) service.server.clearFaults()
+    })
+    expect(begun()).toBe(2)
+    expect((await arrives()).status).toBe(404)
+    await expectOnce(ids)
+  })
+})
+
+describe('A transaction that the database has ended', () => {
+  test('because nobody used it for too long is begun again, whole', async () => {
+    let waits = 0
+    const ids = await placeOrder(service.database, () => {
+      if (++waits === 1) idleTimers.expire()
+    })
+    expect(waits).toBe(2)
+    await expectOnce(ids)
+  })
+
+  test('because a statement of it ran into the statement timeout is begun again, whole', async () => {
+    let tries = 0
+    const placed = service.database.transaction(async (tx) => {
+      await tx.execute('INSERT INTO orders (id) VALUES (:id)', { id: 1 })
+      if (++tries === 1) await tx.execute('SELECT CAST(pg_sleep(60) AS text)')
+      return outbox.write(tx, [{ eventType: 'OrderCreated', payload: {} }])
+    })
+    await expect.poll(() => sleepingSessions(service.server.db)).toHaveLength(1)
+    statementTimers.expire()
+    const ids = await placed
+    expect(tries).toBe(2)
+    await expectOnce(ids)
+  })
+
+  test('because an answer was too large is not tried again, and leaves nothing', async () => {
+    const placed = service.database.transaction(async (tx) => {
+      await outbox.write(tx, [{ eventType: 'OrderCreated', payload: {}, idempotencyKey: 'a' }])
+      await tx.execute(`SELECT repeat('x', 70000)`)
+    })
+    await expect(placed).rejects.toMatchObject({ code: 'Sql', kind: 'oversize' })
+    expect(await service.server.db.query('SELECT id FROM outbox.events')).toEqual([])
+    expect(begun()).toBe(1)
+  })
+
+  test('because its connection was cut is begun again, whole', async () => {
+    let tries = 0
+    const ids = await placeOrder(service.database, async () => {
+      if (++tries > 1) return
+      await service.server.db.query(
+        `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = current_database() AND state = 'idle in transaction'`,
+      )
+    })
+    expect(tries).toBe(2)
+    await expectOnce(ids)
+  })
+})

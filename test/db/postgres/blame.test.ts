@@ -1,0 +1,138 @@
+import { beforeEach, describe, expect, it } from 'vitest'
+import type { RelayPassSettings } from '../../../src/core/relay/relay-pass.js'
+import { relayRig } from '../../support/relay.js'
+import { acceptAll, fault, perEntry, ScriptedPublisher, type Script } from '../../support/scripted-publisher.js'
+
+// Promise 6: only what the event itself causes is charged to it.
+
+const rig = await relayRig()
+beforeEach(() => rig.reset())
+
+const write = (type: string, count = 1) => rig.write(`SELECT '${type}', '{}', NULL, NULL FROM generate_series(1, ${count})`)
+const refused = (kind: 'unclear' | 'busy') => ({ kind: 'refused', fault: kind, code: 'InternalError', reason: 'no' }) as const
+/** The next try comes when the test says so. */
+const settings: Partial<RelayPassSettings> = { policy: { maxAttempts: 3, baseMs: 60_000, capMs: 60_000 } }
+/** Brings forward what waits for its next try, and ends a pause. */
+const goOn = async () => {
+  await rig.api.db.query(`UPDATE outbox.queue SET next_at = now() WHERE next_at IS NOT NULL`)
+  await rig.api.db.query(`UPDATE outbox.destinations SET paused_until = '-infinity'`)
+}
+
+/** How a destination may say that it does not bear one event: for its entry, or for the whole request. */
+const refusals: readonly (readonly [string, Script])[] = [
+  ['its entry is refused', perEntry(({ eventType }) => (eventType === 'Bad' ? refused('unclear') : undefined))],
+  ['its entry is never mentioned', perEntry(({ eventType }) => (eventType === 'Bad' ? { kind: 'missing' } : undefined))],
+  [
+    'each request with it fails whole',
+    (events, request) =>
+      events.some(({ eventType }) => eventType === 'Bad') ? fault('InternalFailure') : acceptAll(events, request),
+  ],
+]
+
+describe.each(refusals)('an event that its destination refuses for ever with an error of its own (%s)', (_, script) => {
+  it('fails in the end while others are accepted: profile drain, where each pass finds it together with new ones', async () => {
+    const queue = new ScriptedPublisher()
+    queue.script = script
+    await write('Bad')
+    for (let pass = 0; pass < 6; pass++) {
+      await write('Good', 5)
+      await goOn()
+      await rig.pass({ publishers: { queue }, settings })
+    }
+    await goOn()
+    await rig.pass({ publishers: { queue }, settings })
+    expect(await rig.status(`event_type = 'Bad'`)).toMatchObject([{ status: 'failed', attempts: 3 }])
+    expect(await rig.status(`event_type = 'Good' AND status <> 'delivered'`)).toEqual([])
+  })
+
+  it('fails in the end while others are accepted: profile continuous', async () => {
+    const queue = new ScriptedPublisher()
+    queue.script = script
+    await write('Bad')
+    const quick = { profile: 'continuous', policy: { maxAttempts: 3, baseMs: 5, capMs: 20 } } as const
+    const status = async () => (await rig.status(`event_type = 'Bad'`))[0]?.status
+    while ((await status()) === 'pending') {
+      const pass = rig.pass({ publishers: { queue }, settings: quick, stop: AbortSignal.timeout(500) })
+      for (let n = 0; n < 5; n++) await write('Good')
+      await pass
+    }
+    expect(await rig.status(`event_type = 'Good' AND status = 'failed'`)).toEqual([])
+  })
+
+  it('stays pending with nothing to compare it with, however often it is tried', async () => {
+    const queue = new ScriptedPublisher()
+    queue.script = script
+    await write('Bad')
+    for (let pass = 0; pass < 8; pass++) {
+      await goOn()
+      await rig.pass({ publishers: { queue }, settings })
+    }
+    expect(queue.requests.length).toBeGreaterThanOrEqual(8)
+    expect(await rig.status()).toMatchObject([{ status: 'pending', attempts: 0 }])
+  })
+
+  it('does not have its destination paused for the others', async () => {
+    const queue = new ScriptedPublisher()
+    queue.script = script
+    await write('Bad')
+    await write('Good')
+    await rig.pass({ publishers: { queue }, settings })
+    for (let pass = 0; pass < 5; pass++) {
+      await goOn()
+      const { telemetry } = await rig.pass({ publishers: { queue }, settings })
+      expect(telemetry.logged('destination-paused')).toEqual([])
+    }
+  })
+})
+
+describe('an outage', () => {
+  it('costs no event an attempt, however long it is, and ends in order', async () => {
+    const queue = new ScriptedPublisher()
+    await rig.write(`SELECT 'Made', '{}', 'key-' || i % 5, NULL FROM generate_series(1, 100) i`)
+    await write('Made', 20)
+    for (const error of ['ServiceUnavailable', 'AccessDenied', 'TimeoutError']) {
+      queue.script = () => fault(error)
+      for (let pass = 0; pass < 4; pass++) {
+        await goOn()
+        await rig.pass({ publishers: { queue }, settings })
+      }
+    }
+    expect(await rig.status(`status <> 'pending' OR attempts > 0`)).toEqual([])
+    const [destination] = await rig.api.db.query(
+      `SELECT failures > 10 AS long, error_code FROM outbox.destinations WHERE name = 'queue'`,
+    )
+    expect(destination).toEqual({ long: true, error_code: 'TimeoutError' })
+
+    queue.script = acceptAll
+    await goOn()
+    await rig.drain({ publishers: { queue } })
+    expect(queue.accepted).toHaveLength(120)
+    expect(queue.order.violations).toEqual([])
+    expect(await rig.status(`status <> 'delivered'`)).toEqual([])
+  })
+
+  it('sends a destination that is unavailable one event at a time, and few of them', async () => {
+    const queue = new ScriptedPublisher()
+    queue.script = () => ({ ...fault(), fault: 'busy' })
+    await write('Made', 500)
+    await rig.pass({ publishers: { queue }, settings })
+    const before = queue.requests.length
+    for (let pass = 0; pass < 5; pass++) {
+      await goOn()
+      await rig.pass({ publishers: { queue }, settings })
+    }
+    expect(queue.requests.slice(before).map(({ length }) => length)).toEqual([1, 1, 1, 1, 1])
+  })
+})
+
+it('an event that is throttled is never charged, though others are accepted', async () => {
+  const queue = new ScriptedPublisher()
+  queue.script = perEntry(({ eventType }) => (eventType === 'Slow' ? refused('busy') : undefined))
+  await write('Slow')
+  for (let pass = 0; pass < 6; pass++) {
+    await write('Good', 5)
+    await goOn()
+    await rig.pass({ publishers: { queue }, settings })
+  }
+  expect(await rig.status(`event_type = 'Slow'`)).toMatchObject([{ status: 'pending', attempts: 0, last_error: 'no' }])
+})

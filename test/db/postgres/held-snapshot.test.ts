@@ -1,0 +1,47 @@
+import { afterEach, expect, test } from 'vitest'
+import { add, emptyOutbox, outboxDatabase, pagesOf } from '../../support/outbox-sql.js'
+
+// MySQL counts neither pages nor the dead rows that a statement steps over, so these tests run only on PostgreSQL.
+
+const database = await outboxDatabase('held_snapshot')
+const [relay, holder] = [await database.open(), await database.open()]
+await relay.query('ALTER TABLE outbox.queue SET (autovacuum_enabled = off)')
+
+afterEach(async () => {
+  await holder.query('ROLLBACK')
+  await emptyOutbox(relay)
+})
+
+test('under a held snapshot, a claim reads the dead rows only of the keys that it takes', async () => {
+  const keys = { key: `'key-' || i % 200` }
+  const pagesOfClaim = async (pending: number) => {
+    await relay.query('DELETE FROM outbox.queue; DELETE FROM outbox.leases')
+    await add(relay, pending, keys)
+    return pagesOf(relay, `SELECT * FROM outbox.claim(gen_random_uuid(), 'r', '["q"]', 0, 200, 700000, 15000, 0)`)
+  }
+  await pagesOfClaim(1)
+  await holder.query('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1')
+  await add(relay, 10_000, keys)
+  const oneOfEachKey = await pagesOfClaim(200)
+  const runsOfFewKeys = await pagesOfClaim(1000)
+  expect(runsOfFewKeys).toBeLessThan(oneOfEachKey / 2)
+})
+
+test('dead rows that a long transaction pins are stepped over, and cost nothing else', async () => {
+  const deadRows = 4000
+  const pagesOfClaim = async () => {
+    await add(relay, 200)
+    const pages = await pagesOf(relay, `SELECT * FROM outbox.claim(gen_random_uuid(), 'r', '["q"]', 9, 200, 700000, 30000, 0)`)
+    await relay.query('DELETE FROM outbox.queue')
+    return pages
+  }
+  await pagesOfClaim()
+  const before = await pagesOfClaim()
+  await holder.query('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1')
+  await add(relay, deadRows)
+  await relay.query('DELETE FROM outbox.queue')
+  // Vacuum can remove none of them, and the statistics then say that the queue is empty.
+  await relay.query('VACUUM ANALYZE outbox.queue')
+  // Each statement of the claim may step over them once. A join with a scan would do so for each of the 200 events.
+  expect(await pagesOfClaim()).toBeLessThan(2 * before + 5 * deadRows)
+})

@@ -1,0 +1,243 @@
+import { afterEach, beforeAll, describe, expect, test } from 'vitest'
+import {
+  createDataApiDatabase,
+  createInbox,
+  type DataApiDatabase,
+  type DataApiTransaction,
+  type Inbox,
+} from '../../../src/client/drivers/data-api.js'
+import { inboxSql } from '../../../src/store/migrate/schema-sql.js'
+import { startServiceDatabase, type ServiceDatabase } from '../../support/outbox-data-api.js'
+import { TestClock } from '../../support/test-clock.js'
+
+let service: ServiceDatabase
+let database: DataApiDatabase
+let inbox: Inbox<DataApiTransaction>
+
+beforeAll(async () => {
+  service = await startServiceDatabase()
+  database = service.database
+  inbox = createInbox({ database })
+  await service.server.db.query(inboxSql({ schema: 'outbox' }))
+  await service.server.db.query(`GRANT SELECT, INSERT ON outbox.inbox TO service_${service.server.database}`)
+  await service.server.db.query(`GRANT SELECT, INSERT, DELETE ON outbox.inbox_events TO service_${service.server.database}`)
+})
+afterEach(async () => {
+  service.server.clearFaults()
+  await expect.poll(() => service.server.dataApi.openTransactions().length).toBe(0)
+  await service.server.db.query('TRUNCATE outbox.inbox, outbox.inbox_events, outbox.events, outbox.queue, orders')
+  service.server.requests.length = 0
+})
+
+const effect = (tx: DataApiTransaction) =>
+  tx.execute({ sql: 'INSERT INTO orders (id) SELECT COALESCE(max(id), 0) + 1 FROM orders', repeatable: false })
+const effects = async (): Promise<number> => (await service.server.db.query('SELECT id FROM orders')).length
+const handledIds = async (): Promise<string[]> =>
+  (await service.server.db.query<{ event_id: string }>('SELECT event_id FROM outbox.inbox ORDER BY 1')).map((row) => row.event_id)
+
+describe('An event', () => {
+  test('that was handled without a name is skipped by the owner of the unnamed inbox', async () => {
+    await inbox.handle('e1', effect)
+    const owner = createInbox({ database, consumer: 'stock', ownsUnnamedInbox: true })
+    expect(await owner.handle('e1', effect)).toEqual({ handled: false })
+  })
+
+  test('that comes twice in one transaction has its effect once', async () => {
+    await database.transaction(async (tx) => {
+      expect(await inbox.once(tx, 'e1', effect)).toMatchObject({ handled: true })
+      expect(await inbox.once(tx, 'e1', effect)).toEqual({ handled: false })
+      expect(await inbox.once(tx, 'e2', effect)).toMatchObject({ handled: true })
+      expect(await inbox.once(tx, 'e1', effect)).toEqual({ handled: false })
+    })
+    expect(await effects()).toBe(2)
+  })
+
+  test.each<[string, unknown, string]>([
+    ['an empty id', '', 'id must have 1 to 255 bytes, not 0'],
+    ['an endless id', { id: 'x'.repeat(256) }, 'id must have 1 to 255 bytes, not 256'],
+    ['no id', { detail: { id: 'e1' } }, 'id must be a string, not of type undefined'],
+    ['the envelope around it', { id: 'e1', 'detail-type': 'A', detail: {} }, 'event is an EventBridge envelope: pass its detail'],
+    ['its text', '{"id":"e1"}', 'event is JSON text: give JSON.parse(event)'],
+    ['a replay id that is none', { id: 'e1', replayid: 7 }, 'replayid must be a string, not of type number'],
+  ])('with %s is refused', async (_what, event, message) => {
+    await expect(inbox.handle(event as string, effect)).rejects.toMatchObject({ code: 'InvalidEvent', message })
+  })
+})
+
+describe('The statement that makes RDS Proxy pin a session', () => {
+  /** Handles a new event twice, and tells whether that sent `set_config`. */
+  async function isSentBy(consumer: Inbox<DataApiTransaction>): Promise<boolean> {
+    const id = crypto.randomUUID()
+    service.server.requests.length = 0
+    expect([await consumer.handle(id, effect), await consumer.handle(id, effect)]).toMatchObject([
+      { handled: true },
+      { handled: false },
+    ])
+    return JSON.stringify(service.server.requests).includes('set_config')
+  }
+  const migrate = (): Promise<unknown> => service.server.db.query(inboxSql({ schema: 'outbox', from: 2 }))
+  const dropFunction = (): Promise<unknown> => service.server.db.query('DROP FUNCTION outbox.inbox_mark_call')
+  afterEach(async () => {
+    await dropFunction()
+    await migrate()
+  })
+
+  test('is never sent to a migrated inbox', async () => {
+    expect(await isSentBy(createInbox({ database, consumer: 'stock', ownsUnnamedInbox: true }))).toBe(false)
+  })
+
+  test('is sent until the inbox is migrated, which a running consumer notices', async () => {
+    await dropFunction()
+    const consumer = createInbox({ database })
+    expect(await isSentBy(consumer)).toBe(true)
+    await migrate()
+    await isSentBy(consumer)
+    expect(await isSentBy(consumer)).toBe(false)
+  })
+
+  test('is sent again after one failure, if the consumer may no longer call the function', async () => {
+    const consumer = createInbox({ database })
+    await isSentBy(consumer)
+    await service.server.db.query('REVOKE EXECUTE ON FUNCTION outbox.inbox_mark_call FROM PUBLIC')
+    await expect(consumer.handle('e1', effect)).rejects.toThrow('permission denied for function')
+    expect(await isSentBy(consumer)).toBe(true)
+  })
+})
+
+describe('Consumers that get the same event at once', () => {
+  test('wait for the first: if it commits, the second does nothing', async () => {
+    const first = await database.begin()
+    expect(await inbox.once(first, 'e1', effect)).toMatchObject({ handled: true })
+    const second = inbox.handle('e1', effect)
+    await isWaiting()
+    await first.commit()
+    expect(await second).toEqual({ handled: false })
+    expect(await effects()).toBe(1)
+  })
+
+  test('wait for the first: if it rolls back, the second takes over', async () => {
+    const first = await database.begin()
+    await inbox.once(first, 'e1', effect)
+    const second = inbox.handle('e1', effect)
+    await isWaiting()
+    await first.rollback()
+    expect(await second).toMatchObject({ handled: true })
+    expect(await effects()).toBe(1)
+  })
+
+  const isWaiting = () =>
+    expect
+      .poll(() =>
+        service.server.db.query(`SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`),
+      )
+      .toHaveLength(1)
+})
+
+describe('A lost reply', () => {
+  test.each(['drop-reply', 'reset'] as const)('of any call (%s) neither doubles the effect nor loses it', async (kind) => {
+    for (const [index, fault] of [
+      { match: '.inbox' },
+      { match: 'INSERT INTO orders' },
+      { operation: 'CommitTransaction' as const },
+    ].entries()) {
+      service.server.inject({ ...fault, fault: { kind } })
+      expect(await inbox.handle(`e${index}`, effect)).toMatchObject({ handled: true })
+      expect(await effects()).toBe(index + 1)
+    }
+    expect(await handledIds()).toEqual(['e0', 'e1', 'e2'])
+  })
+
+  test('of a call that a proxy sends again without telling neither doubles the effect nor skips it', async () => {
+    for (const [index, where] of [{ match: '.inbox' }, { operation: 'CommitTransaction' as const }].entries()) {
+      service.server.inject({ ...where, fault: { kind: 'twice' } })
+      expect(await inbox.handle(`e${index}`, effect)).toMatchObject({ handled: true })
+      expect(await inbox.handle(`e${index}`, effect)).toEqual({ handled: false })
+      expect(await effects()).toBe(index + 1)
+    }
+  })
+
+  test.each(['drop-reply', 'twice'] as const)(
+    '(%s) leaves one effect of a consumer that records in both tables',
+    async (kind) => {
+      const named = createInbox({ database, consumer: 'stock', ownsUnnamedInbox: true })
+      const calls = [{ match: '.inbox ' }, { match: '.inbox_events' }, { operation: 'CommitTransaction' as const }]
+      for (const [index, call] of calls.entries()) {
+        service.server.inject({ ...call, fault: { kind } })
+        expect(await named.handle(`e${index}`, effect)).toMatchObject({ handled: true })
+        expect(await named.handle(`e${index}`, effect)).toEqual({ handled: false })
+      }
+      expect(await effects()).toBe(calls.length)
+    },
+  )
+
+  test('of the commit that had nothing to do is no failure', async () => {
+    await inbox.handle('e1', effect)
+    service.server.inject({ operation: 'CommitTransaction', fault: { kind: 'drop-reply' } })
+    expect(await inbox.handle('e1', effect)).toEqual({ handled: false })
+  })
+
+  const impatient = () => {
+    const { client, resourceArn, secretArn, server } = service
+    return createDataApiDatabase({
+      client,
+      resourceArn,
+      secretArn,
+      database: server.database,
+      defaultDeadlineMs: 300,
+      clock: new TestClock(),
+    })
+  }
+
+  test('of a commit that no sending reached fails, and leaves nothing', async () => {
+    service.server.inject({ operation: 'CommitTransaction', times: 100, fault: { kind: 'reset' } })
+    await expect(createInbox({ database: impatient() }).handle('e1', effect)).rejects.toMatchObject({ kind: 'transaction-lost' })
+    expect([await effects(), await handledIds()]).toEqual([0, []])
+  })
+
+  test('of a commit that no sending reached fails, although another consumer took over one of its events', async () => {
+    service.server.inject({ operation: 'CommitTransaction', times: 100, fault: { kind: 'reset' } })
+    service.server.inject({ operation: 'RollbackTransaction', times: 100, fault: { kind: 'drop-reply' } })
+    let takenOver: Promise<unknown> = Promise.resolve()
+    const both = impatient().transaction(
+      async (tx) => {
+        await inbox.once(tx, 'e1', effect)
+        await inbox.once(tx, 'e2', effect)
+        // waits for this transaction to end
+        takenOver = service.server.db.query(`INSERT INTO outbox.inbox (event_id, replay_id) VALUES ('e2', '')`)
+      },
+      { maxAttempts: 1 },
+    )
+    await expect(both).rejects.toMatchObject({ code: 'Sql' })
+    await takenOver
+    expect([await effects(), await handledIds()]).toEqual([0, ['e2']])
+  })
+
+  test('of a commit that no sending reached fails, although another event of its transaction was handled before', async () => {
+    await inbox.handle('e2', effect)
+    service.server.inject({ operation: 'CommitTransaction', times: 100, fault: { kind: 'reset' } })
+    service.server.inject({ operation: 'RollbackTransaction', times: 100, fault: { kind: 'drop-reply' } })
+    const both = impatient().transaction(async (tx) => {
+      await inbox.once(tx, 'e1', effect)
+      await inbox.once(tx, 'e2', effect)
+    })
+    await expect(both).rejects.toMatchObject({ code: 'Sql' })
+    expect([await effects(), await handledIds()]).toEqual([1, ['e2']])
+  })
+})
+
+describe('An invalid option is refused', () => {
+  test.each<[object, RegExp]>([
+    [{ consumer: '' }, /^consumer must be a name of 1 to 100 .*, not ""$/],
+    [{ consumer: 'stock ' }, /not "stock "$/],
+    [{ consumer: 'x'.repeat(101) }, /^consumer must/],
+    [{ consumer: null }, /not null$/],
+    [{ ownsUnnamedInbox: true }, /^consumer must .*, not undefined$/],
+    [{ consumer: 'stock', ownsUnnamedInbox: 'false' }, /must be true or false, not "false"$/],
+  ])('%o', (options, message) => {
+    expect(() => createInbox({ database, ...options })).toThrow(message)
+  })
+
+  test.each<unknown>([0, -1, 1.5, NaN, 36_501, '30', undefined])('olderThanDays: %o', async (days) => {
+    await expect(createInbox({ database }).prune({ olderThanDays: days as number })).rejects.toThrow('an integer from 1 to 36500')
+  })
+})

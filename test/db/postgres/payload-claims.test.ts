@@ -1,0 +1,129 @@
+import { randomUUID } from 'node:crypto'
+import { beforeEach, describe, expect, it } from 'vitest'
+import type { Outcome } from '../../../src/core/model/outcome.js'
+import { DATA_API_LIMITS } from '../../../src/local/data-api/shared/limits.js'
+import { headersOf, payloadOf, type Alphabet } from '../../support/payloads.js'
+import { relayRig } from '../../support/relay.js'
+
+// Promise 11, with the Data API's own limits: 64 KB a row, 1 MiB an answer, 4 MiB a request.
+
+const rig = await relayRig()
+beforeEach(() => rig.reset())
+
+/** `count` events whose every column is as long as the table takes it. They go to destinations with the longest names. */
+const writeWidest = (count: number, payload: string, headers = headersOf(8192)) =>
+  rig.api.db.query(
+    `INSERT INTO outbox.events (event_type, event_version, aggregate_type, aggregate_id, ordering_key, destination, headers, payload, idempotency_key)
+     SELECT repeat('t', 255), -2147483648, repeat('a', 255), repeat('i', 255), left(i || repeat('k', 255), 255), i % 3 || repeat('d', 254), $2, $1,
+            left(gen_random_uuid() || repeat('p', 255), 255)
+       FROM generate_series(1, $3) i`,
+    [payload, headers, count],
+  )
+const destinations = ['0', '1', '2'].map((n) => n + 'd'.repeat(254))
+
+const claim = async (token: string = randomUUID(), maxBytes = 700_000) => {
+  const claims = await rig.store.claim({
+    lease: { token, sendBy: { remainingMs: () => Infinity } },
+    leaseMs: 30_000,
+    relay: 'test',
+    destinations,
+    suspects: 'left-out',
+    maxRows: 1000,
+    maxBytes,
+    waitMs: 0,
+  })
+  return { claims, events: claims.flatMap(({ events }) => events) }
+}
+const settle = async ({ claims }: Awaited<ReturnType<typeof claim>>, outcome: Outcome) =>
+  rig.store.settle(
+    claims.map(({ destination, events }) => ({
+      destination,
+      pause: null,
+      outcomes: events.map((event) => [event, outcome] as const),
+    })),
+  )
+/** For how many bytes they were counted. */
+const counted = async (events: readonly { readonly id: string }[]) => {
+  const sql = 'SELECT sum(bytes)::int AS bytes FROM outbox.queue WHERE event_id = ANY ($1)'
+  return (await rig.api.db.query<{ bytes: number }>(sql, [events.map(({ id }) => id)]))[0]!.bytes
+}
+
+describe('a row that a claim returns', () => {
+  it.each<[number, Alphabet]>([
+    [1, 'ascii'],
+    [47_999, 'four-byte'],
+    [48_000, 'ascii'],
+    [48_000, 'four-byte'],
+    [48_001, 'four-byte'],
+    [1_000_000, 'ascii'],
+  ])(
+    'stays below 64 KB, and about what it was counted for, with a payload of %i bytes (%s) and every column at its longest',
+    async (bytes, alphabet) => {
+      await rig.configure(destinations)
+      await writeWidest(9, payloadOf(bytes, alphabet))
+      const token = randomUUID()
+      const { events } = await claim(token)
+      expect(events).toHaveLength(9)
+      expect(new Set(events.map(({ payload }) => payload))).toEqual(new Set([bytes > 48_000 ? null : payloadOf(bytes, alphabet)]))
+      // the text of all columns of the same claim once more
+      const [sizes] = await rig.api.db.query<{ largest: number; all: number }>(
+        `SELECT max(bytes)::int AS largest, sum(bytes)::int AS all
+           FROM (SELECT octet_length(replace(CAST(c AS text), '""', '"')) AS bytes FROM outbox.claim($1, 'test', '[]', 0, 1000, 1, 1, 0) c) r`,
+        [token],
+      )
+      expect(sizes!.largest).toBeLessThan(DATA_API_LIMITS.maxRowBytes)
+      expect(sizes!.all).toBeLessThanOrEqual(1.1 * (await counted(events)))
+    },
+  )
+})
+
+describe('the answer to a claim', () => {
+  it.each([
+    ['700,000 bytes, the default,', 700_000],
+    ['800,000 bytes, the most that can be set,', 800_000],
+  ])('stays below 1 MiB when %s are asked for, and comes near to them, whatever the sizes', async (_, maxBytes) => {
+    await rig.configure(destinations)
+    await writeWidest(20, payloadOf(48_000, 'four-byte'))
+    await writeWidest(200, payloadOf(48_001, 'four-byte'))
+    await writeWidest(20, payloadOf(30_000, 'ascii'), '{}')
+    await writeWidest(500, '1', '{}')
+    for (let left = 740; left > 0;) {
+      const claimed = await claim(randomUUID(), maxBytes) // refused, if it were too large
+      const bytes = await counted(claimed.events)
+      expect(bytes).toBeLessThanOrEqual(maxBytes + DATA_API_LIMITS.maxRowBytes)
+      left -= claimed.events.length
+      if (left > 0) expect(bytes).toBeGreaterThan(maxBytes - DATA_API_LIMITS.maxRowBytes)
+      await settle(claimed, { kind: 'delivered', messageId: 'm' })
+    }
+  })
+})
+
+describe('a settlement', () => {
+  it.each([
+    ['quotes, which are escaped twice on the way', '"'],
+    ['control characters', '\u0001'],
+    ['characters that PostgreSQL refuses', '\u0000\uD800x'],
+  ])('of all that a relay can hold stays below 4 MiB when every error is a long text of %s', async (_, characters) => {
+    const error = characters.repeat(2000)
+    await rig.write(`SELECT 't', '{}', NULL, NULL FROM generate_series(1, 1000)`)
+    await rig.api.db.query(`UPDATE outbox.queue SET destination = $1`, [destinations[0]])
+    await rig.configure(destinations)
+    const claimed = await claim()
+    expect(claimed.events).toHaveLength(1000)
+    // twice the rows of the largest claim, and the last one that it may still make
+    const absent = Array.from({ length: 2000 }, () => ({ ...claimed.events[0]!, id: randomUUID() }))
+    const events = [...claimed.events, ...absent]
+    await settle(
+      { claims: [{ destination: destinations[0]!, failures: 0, events }], events },
+      {
+        kind: 'retry',
+        delayMs: 60_000,
+        charge: false,
+        errorCode: 'Broken',
+        error,
+      },
+    )
+    const rows = await rig.api.db.query('SELECT left(last_error, 3) AS "left", count(*)::int AS n FROM outbox.queue GROUP BY 1')
+    expect(rows).toEqual([{ left: characters === '\u0000\uD800x' ? 'xxx' : characters.repeat(3), n: 1000 }])
+  })
+})

@@ -1,0 +1,52 @@
+import { beforeEach, describe, expect, it } from 'vitest'
+import { payloadOf } from '../../support/payloads.js'
+import { relayRig } from '../../support/relay.js'
+import { ScriptedPublisher } from '../../support/scripted-publisher.js'
+
+// Promise 11, with a Data API that counts otherwise than we do: one event of 40,000 bytes fits into an answer, two do not.
+
+const rig = await relayRig({ limits: { maxResponseBytes: 60_000 } })
+beforeEach(() => rig.reset())
+
+describe('a claim whose answer is too large', () => {
+  it('is repeated with fewer rows, down to one; small events among the large ones arrive, and all in order per key', async () => {
+    const queue = new ScriptedPublisher()
+    // the first ten are large, so of these no two fit
+    await rig.api.db.query(
+      `INSERT INTO outbox.events (event_type, payload, ordering_key)
+       SELECT CASE WHEN large THEN 'Large' ELSE 'Small' END, CASE WHEN large THEN $1 ELSE '{"i":' || i || '}' END,
+              CASE WHEN i % 2 = 0 THEN 'key-' || i % 5 END
+         FROM generate_series(1, 60) i, LATERAL (SELECT i <= 10 OR i % 3 = 0 AS large) _ ORDER BY i`,
+      [payloadOf(40_000, 'four-byte')],
+    )
+    const sizes: unknown[] = []
+    const { telemetry, totals } = await rig.pass({
+      publishers: { queue },
+      store: {
+        ...rig.store,
+        claim: (request, options) => {
+          sizes.push(request.maxRows)
+          return rig.store.claim(request, options)
+        },
+      },
+    })
+    expect(telemetry.logged('claim-oversize')).not.toEqual([])
+    expect(sizes).toContain(1)
+    expect(totals).toMatchObject({ delivered: 60, leaseLost: 0 })
+    expect(new Set(queue.acceptedIds()).size).toBe(60)
+    expect(queue.accepted).toHaveLength(60)
+    expect(queue.order.violations).toEqual([])
+    // nothing stays leased by a claim that nobody could read
+    expect(await rig.api.db.query(`SELECT 1 FROM outbox.leases WHERE events <> '{}'`)).toEqual([])
+  })
+
+  it('is followed by larger ones again once answers fit', async () => {
+    const queue = new ScriptedPublisher()
+    await rig.write(`SELECT 'Large', '["' || repeat('x', 40000) || '"]', NULL, NULL FROM generate_series(1, 20)`)
+    await rig.write(`SELECT 'Small', '{}', NULL, NULL FROM generate_series(1, 400) i`)
+    const { totals } = await rig.pass({ publishers: { queue } })
+    expect(totals.delivered).toBe(420)
+    // row by row they would be 420
+    expect(totals.claims).toBeLessThan(150)
+  })
+})

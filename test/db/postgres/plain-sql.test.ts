@@ -1,0 +1,126 @@
+import { readFileSync } from 'node:fs'
+import type pg from 'pg'
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { count, outboxDatabase, sqlStateOf, type Session } from '../../support/outbox-sql.js'
+
+/** The write that README begins with. */
+const minimalInsert = /^INSERT INTO outbox\.events .*$/m.exec(readFileSync('README.md', 'utf8'))![0]
+
+const database = await outboxDatabase('plain_sql')
+const user = `plain_${database.name}`
+let owner: Session
+/** A service's own login user: owner of its tables, member of `outbox_writer`, nothing else. */
+let service: pg.Client
+
+beforeAll(async () => {
+  owner = await database.open()
+  await database.query(`CREATE ROLE ${user} LOGIN`)
+  await database.query(`GRANT outbox_writer TO ${user}`)
+  await database.query(`CREATE SCHEMA shop AUTHORIZATION ${user}`)
+  service = await database.connect(user)
+  await service.query('CREATE TABLE shop.orders (id bigint PRIMARY KEY)')
+  afterAll(async () => {
+    await service.end()
+    await database.query(`DROP OWNED BY ${user}`)
+    await database.query(`DROP ROLE ${user}`)
+  })
+})
+beforeEach(async () => {
+  await database.query('TRUNCATE outbox.events, outbox.queue, shop.orders')
+})
+
+const left = async () => ({
+  orders: await owner.one<number>('SELECT count(*) FROM shop.orders'),
+  events: await count(owner, 'events'),
+  queued: await count(owner, 'queue'),
+})
+
+describe('A service that writes plain SQL', () => {
+  test('writes the minimal insert of README, which docs/reference/writing.md and the examples show too', async () => {
+    for (const file of ['docs/reference/writing.md', 'docs/reference/local.md'])
+      expect(readFileSync(file, 'utf8')).toContain(minimalInsert)
+    await service.query(minimalInsert)
+    const [row] = await database.query('SELECT * FROM outbox.events')
+    expect(row).toMatchObject({ event_type: 'OrderCreated', payload: '{"orderId": 42}', event_version: 1, ordering_key: null })
+    expect(row?.['id']).toMatch(/^[0-9a-f]{8}-[0-9a-f]{4}-7[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/)
+    expect(await left()).toMatchObject({ events: 1, queued: 1 })
+  })
+
+  test('gives plain strings to every column, without a cast', async () => {
+    const id = '0197f3a2-0000-7000-8000-000000000000'
+    await service.query(
+      `INSERT INTO outbox.events (id, event_type, event_version, aggregate_type, aggregate_id, ordering_key, destination, headers, payload,
+         idempotency_key, available_at) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)`,
+      [id, 'A', 2, 'order', '42', 'k', 'queue', '{"tenant":"t1"}', '{"a": 1e2}', 'once', '2030-01-02T03:04:05Z'],
+    )
+    expect(await database.query('SELECT id, headers, payload, available_at FROM outbox.events')).toEqual([
+      { id, headers: '{"tenant":"t1"}', payload: '{"a": 1e2}', available_at: new Date('2030-01-02T03:04:05Z') },
+    ])
+  })
+
+  test('gets the id back, and skips an event whose idempotency key exists', async () => {
+    const sql = `INSERT INTO outbox.events (event_type, payload, idempotency_key) VALUES ('A', '{}', $1) ON CONFLICT DO NOTHING RETURNING id`
+    const first = await service.query<{ id: string }>(sql, ['payment-7'])
+    expect(first.rows).toHaveLength(1)
+    expect((await service.query(sql, ['payment-7'])).rows).toEqual([])
+    const found = await service.query('SELECT id FROM outbox.events WHERE idempotency_key = $1', ['payment-7'])
+    expect(found.rows).toEqual(first.rows)
+    expect(await left()).toMatchObject({ events: 1, queued: 1 })
+  })
+
+  test('is refused a second event with that key if it does not ask for the skip', async () => {
+    const sql = `INSERT INTO outbox.events (event_type, payload, idempotency_key) VALUES ('A', '{}', 'payment-7')`
+    await service.query(sql)
+    await expect(service.query(sql)).rejects.toMatchObject({ code: '23505', constraint: 'events_idempotency_key' })
+  })
+
+  test.each(['COMMIT', 'ROLLBACK'] as const)('leaves business row and events together: %s', async (end) => {
+    await service.query('BEGIN')
+    await service.query('INSERT INTO shop.orders (id) VALUES (42)')
+    await service.query(minimalInsert)
+    await service.query(`INSERT INTO outbox.events (event_type, payload, ordering_key) VALUES ('A', '1', 'k'), ('B', '2', 'k')`)
+    expect(await left()).toEqual({ orders: 0, events: 0, queued: 0 })
+    await service.query(end)
+    expect(await left()).toEqual(end === 'COMMIT' ? { orders: 1, events: 3, queued: 3 } : { orders: 0, events: 0, queued: 0 })
+  })
+
+  test('rolls its business row back with an event that is refused', async () => {
+    await service.query('BEGIN')
+    await service.query('INSERT INTO shop.orders (id) VALUES (42)')
+    const twiceEncoded = JSON.stringify(JSON.stringify({ orderId: 42 }))
+    const insert = service.query(`INSERT INTO outbox.events (event_type, payload) VALUES ('A', $1)`, [twiceEncoded])
+    await expect(insert).rejects.toMatchObject({ code: '23514', constraint: 'payload_json_not_string' })
+    // PostgreSQL makes a rollback of it
+    expect((await service.query('COMMIT')).command).toBe('ROLLBACK')
+    expect(await left()).toEqual({ orders: 0, events: 0, queued: 0 })
+  })
+
+  test('can write many in one statement, each of which is queued', async () => {
+    await service.query(
+      `INSERT INTO outbox.events (event_type, payload) SELECT 'Imported', json_build_object('n', n)::text FROM generate_series(1, 1000) n`,
+    )
+    expect(await left()).toMatchObject({ events: 1000, queued: 1000 })
+  })
+})
+
+/** What privileges of tables and functions give is in roles.test.ts. */
+test.each([
+  ['get more than the id back', `INSERT INTO outbox.events (event_type, payload) VALUES ('A', '1') RETURNING payload`],
+  ['read by a condition', `SELECT id FROM outbox.events WHERE payload LIKE '%another%'`],
+  ['lock rows', 'SELECT id FROM outbox.events FOR UPDATE'],
+  ['lock the table against others', 'DO $$ BEGIN LOCK TABLE outbox.events IN ACCESS EXCLUSIVE MODE; END $$'],
+  ['turn the trigger off', 'ALTER TABLE outbox.events DISABLE TRIGGER enqueue'],
+  ['make a table in the schema', 'CREATE TABLE outbox.mine (id integer)'],
+  ['become the relay', 'SET ROLE outbox_relay'],
+])('A user who has outbox_writer alone may not %s', async (_what, sql) => {
+  expect(await sqlStateOf(service.query(sql))).toBe('42501')
+})
+
+test('A user without the role is refused, with the SQLSTATE that docs/reference/writing.md names', async () => {
+  await database.query(`REVOKE outbox_writer FROM ${user}`)
+  try {
+    expect(await sqlStateOf(service.query(minimalInsert))).toBe('42501')
+  } finally {
+    await database.query(`GRANT outbox_writer TO ${user}`)
+  }
+})

@@ -1,0 +1,193 @@
+import { beforeEach, describe, expect, it } from 'vitest'
+import type { OutboxStore } from '../../../src/core/ports/index.js'
+import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { relayRig } from '../../support/relay.js'
+import { acceptAll, fault, gate, perEntry, ScriptedPublisher } from '../../support/scripted-publisher.js'
+
+// Promises 5, 9 and 10: what a relay does when destinations, the database or itself fail.
+
+const rig = await relayRig()
+beforeEach(() => rig.reset())
+
+const write = (count: number, key = 'NULL', destination = 'NULL') =>
+  rig.write(`SELECT 'Made', '{"i": ' || i || '}', ${key}, ${destination} FROM generate_series(1, ${count}) i`)
+const delivered = async () => (await rig.status(`status = 'delivered'`)).length
+const held = async () => (await rig.api.db.query('SELECT unnest(events) FROM outbox.leases WHERE until > now()')).length
+/** A clock that jumps when the test says so. */
+function jumpingClock() {
+  let lateMs = 0
+  return { clock: { ...systemClock, nowMs: () => systemClock.nowMs() + lateMs }, jump: (ms: number) => (lateMs = ms) }
+}
+describe('a relay whose lease is over', () => {
+  it('changes nothing that another relay did since, and counts it; what it sent late are duplicates (5)', async () => {
+    const [zombie, heir] = [new ScriptedPublisher(), new ScriptedPublisher()]
+    const { script, open } = gate()
+    zombie.script = script
+    await write(20)
+    const { clock, jump } = jumpingClock()
+    const pass = rig.pass({ publishers: { queue: zombie }, clock, passMs: 60_000, settings: { requestsInFlight: 2 } })
+    await expect.poll(() => zombie.inFlight).toBe(2)
+    jump(60_000) // its time is over, so that it claims nothing more
+    await rig.endLeases()
+    await rig.drain({ publishers: { queue: heir } })
+    expect(heir.accepted).toHaveLength(20)
+    const receipts = await rig.api.db.query('SELECT * FROM outbox.receipts ORDER BY event_id')
+
+    open(perEntry(({ id }) => ({ kind: 'accepted', messageId: `late ${id}` })))
+    const { totals, telemetry } = await pass
+    expect(zombie.accepted).toHaveLength(20)
+    expect(totals).toMatchObject({ delivered: 0, leaseLost: 20 })
+    expect(telemetry.logged('lease-lost')).toEqual([{ events: 20 }])
+    expect(await rig.api.db.query('SELECT * FROM outbox.receipts ORDER BY event_id')).toEqual(receipts)
+    expect(zombie.acceptedIds().sort()).toEqual(heir.acceptedIds().sort())
+  })
+
+  it('sends nothing of it: the time of the claim itself counts', async () => {
+    const queue = new ScriptedPublisher()
+    await write(5)
+    const { clock, jump } = jumpingClock()
+    let claims = 0
+    const store: OutboxStore = {
+      ...rig.store,
+      claim: async (...request) => {
+        const claimed = await rig.store.claim(...request)
+        if (claims++ === 0) jump(27_000) // of a lease of 30 s, of which a request and its settlement need 3
+        return claimed
+      },
+    }
+    const { totals } = await rig.pass({ publishers: { queue }, store, clock, passMs: 60_000 })
+    expect(totals.claimed).toBe(10) // given back, and claimed again
+    expect(queue.requests).toHaveLength(1)
+    expect(await delivered()).toBe(5)
+  })
+})
+
+describe('while a destination is called', () => {
+  it('no transaction is open and nothing is locked (10)', async () => {
+    const queue = new ScriptedPublisher()
+    const { script, open } = gate()
+    queue.script = script
+    await write(3)
+    const pass = rig.pass({ publishers: { queue } })
+    await expect.poll(() => queue.inFlight).toBe(1)
+    // (claims come and go meanwhile: each lasts a few milliseconds)
+    const inTransactions = `SELECT state FROM pg_stat_activity
+      WHERE datname = current_database() AND pid <> pg_backend_pid() AND xact_start IS NOT NULL`
+    await expect.poll(() => rig.api.db.query(inTransactions)).toEqual([])
+    const all = 'SELECT name FROM outbox.destinations, outbox.queue, outbox.leases FOR UPDATE NOWAIT'
+    await expect.poll(() => rig.api.db.query(all).catch(() => [])).not.toEqual([])
+    expect(queue.inFlight).toBe(1)
+    open()
+    await pass
+  })
+
+  it('that does not answer, the others go on; what waits for it is tried again, uncharged (9)', async () => {
+    const [stuck, quick] = [new ScriptedPublisher(), new ScriptedPublisher()]
+    const { script, open } = gate()
+    stuck.script = script
+    await rig.configure(['stuck', 'quick'])
+    await write(400, 'NULL', `'stuck'`)
+    // so an event that is charged once has failed
+    const settings = { requestsInFlight: 8, policy: { maxAttempts: 1, baseMs: 10, capMs: 50 } }
+    const pass = rig.pass({ publishers: { stuck, quick }, passMs: 60_000, settings })
+    await expect.poll(() => stuck.inFlight).toBe(8)
+    for (let wave = 1; wave <= 5; wave++) {
+      await write(50, `'key-' || i % 20`, `'quick'`)
+      await expect.poll(() => quick.accepted.length).toBe(50 * wave)
+    }
+    expect(await delivered()).toBeGreaterThanOrEqual(200)
+    expect(stuck.inFlight).toBe(8)
+    stuck.script = acceptAll
+    open(() => fault('TimeoutError'))
+    await pass
+    await rig.drain({ publishers: { stuck, quick }, settings })
+    expect(stuck.accepted).toHaveLength(400)
+    expect(await rig.status(`status <> 'delivered'`)).toEqual([])
+  })
+
+  it('a slow request holds up nothing but its own events', async () => {
+    const queue = new ScriptedPublisher()
+    const { script, open } = gate()
+    queue.script = (events, request) => (request === 1 ? script : acceptAll)(events, request)
+    await write(100)
+    const pass = rig.pass({ publishers: { queue }, passMs: 60_000 })
+    await expect.poll(delivered).toBe(90)
+    open()
+    await pass
+    expect(await delivered()).toBe(100)
+  })
+})
+
+describe('a relay pass ends', () => {
+  it('when nothing is in flight any more, and has given everything back', async () => {
+    const queue = new ScriptedPublisher()
+    const { script, open } = gate()
+    queue.script = script
+    await write(100)
+    let returned = false
+    const { clock, jump } = jumpingClock()
+    const settings = { requestsInFlight: 2 }
+    const pass = rig.pass({ publishers: { queue }, clock, settings, passMs: 60_000 }).finally(() => (returned = true))
+    await expect.poll(() => queue.inFlight).toBe(2)
+    jump(60_000)
+    await expect.poll(held).toBe(20) // the rest is given back
+    expect(returned).toBe(false)
+    open()
+    expect((await pass).totals.delivered).toBe(20)
+    expect(queue.requests).toHaveLength(2)
+    expect(await held()).toBe(0)
+    expect(await rig.status(`status = 'pending' AND attempts = 0`)).toHaveLength(80)
+  })
+
+  it('with the error when the database refuses it, after what was in flight; nothing is lost', async () => {
+    const queue = new ScriptedPublisher()
+    await write(30)
+    rig.api.inject({ match: '.settle(', fault: { kind: 'error', name: 'AccessDeniedException', message: 'no' }, times: 50 })
+    await expect(rig.pass({ publishers: { queue } })).rejects.toMatchObject({ code: 'Sql', kind: 'permanent' })
+    expect(queue.inFlight).toBe(0)
+    rig.api.clearFaults()
+    await rig.endLeases()
+    await rig.drain({ publishers: { queue } })
+    expect(await delivered()).toBe(30)
+  })
+})
+
+it('events whose requests break off for a fault of the relay itself are put off, uncharged', async () => {
+  const queue = new ScriptedPublisher()
+  const stop = new AbortController()
+  queue.script = (_, request) => {
+    if (request === 1) setTimeout(() => stop.abort(), 500)
+    throw new Error('a bug')
+  }
+  await write(30, `'key-' || i % 20`)
+  await rig.pass({ publishers: { queue }, stop: stop.signal })
+  expect(await rig.status(`status = 'pending' AND attempts = 0`)).toHaveLength(30)
+  expect(await rig.status(`last_error_code = 'EventFault' AND last_error = 'Error: a bug'`)).not.toEqual([])
+  expect(await held()).toBe(0)
+
+  queue.script = acceptAll
+  await rig.drain({ publishers: { queue } })
+  expect(new Set(queue.acceptedIds()).size).toBe(30)
+  expect(queue.order.violations).toEqual([])
+})
+
+it('two relays deliver in order per key, whatever errors, missing entries and whole failures they meet (3)', async () => {
+  const [a, b] = [new ScriptedPublisher(), new ScriptedPublisher()]
+  let answers = 0
+  for (const publisher of [a, b]) {
+    const moody = perEntry(() => {
+      answers += 1
+      if (answers % 11 === 0) return { kind: 'refused', fault: 'unclear', code: 'InternalError', reason: 'moody' }
+      return answers % 17 === 0 ? { kind: 'missing' } : undefined
+    })
+    publisher.script = (events, request) => (request % 7 === 0 ? fault() : moody(events, request))
+  }
+  await rig.configure(['a', 'b'], [{ eventType: '*', to: ['a', 'b'] }])
+  await write(600, `'key-' || i % 40`)
+  const settings = { claimRows: 50, policy: { maxAttempts: 100, baseMs: 5, capMs: 20 } }
+  await Promise.all([1, 2].map(() => rig.drain({ publishers: { a, b }, settings })))
+  for (const { accepted, order } of [a, b]) {
+    expect(order.violations).toEqual([])
+    expect(accepted).toHaveLength(600)
+  }
+})

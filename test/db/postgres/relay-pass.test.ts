@@ -1,0 +1,278 @@
+import { beforeEach, describe, expect, it } from 'vitest'
+import type { OutboundEvent } from '../../../src/core/model/event.js'
+import type { OutboxStore } from '../../../src/core/ports/index.js'
+import { relayRig, steppedClock } from '../../support/relay.js'
+import { acceptAll, gate, perEntry, ScriptedPublisher } from '../../support/scripted-publisher.js'
+
+// Promises 1, 2, 3, 4 and 8: what a relay does when nothing goes wrong but an event.
+
+const rig = await relayRig()
+beforeEach(() => rig.reset())
+
+const refusedForGood = { kind: 'refused', fault: 'event', code: 'InvalidMessageContents', reason: 'a character' } as const
+const number = (event: OutboundEvent) => (JSON.parse(event.payload) as { i: number }).i
+/** Events numbered from 1; `key` and `destination` are SQL that may use the number `i`. */
+const write = (count: number, key = 'NULL', destination = 'NULL') =>
+  rig.write(`SELECT 'Made', '{"i": ' || i || '}', ${key}, ${destination} FROM generate_series(1, ${count}) i`)
+
+describe('a relay pass', () => {
+  it('delivers every committed event exactly as written, and records when, where and under which message id (1)', async () => {
+    const queue = new ScriptedPublisher()
+    await rig.write(`SELECT 'Made', '{"i": ' || i || ', "big":9007199254740993}', NULL, NULL FROM generate_series(1, 700) i`)
+    const { totals, telemetry } = await rig.pass({ publishers: { queue } })
+
+    expect(totals).toMatchObject({ claimed: 700, delivered: 700, retried: 0, failed: 0, leaseLost: 0 })
+    expect(new Set(queue.acceptedIds()).size).toBe(700)
+    expect(queue.accepted.every(({ payload }) => /^\{"i": \d+, "big":9007199254740993\}$/.test(payload))).toBe(true)
+    const receipts = await rig.api.db.query(
+      `SELECT count(*)::int AS n FROM outbox.receipts
+        WHERE destination = 'queue' AND outcome = 'delivered' AND broker_message_id LIKE 'm-%' AND attempts = 1`,
+    )
+    expect(receipts).toEqual([{ n: 700 }])
+    expect(telemetry.samples('DeliveryLatency', 'queue')).toBe(700)
+  })
+
+  it.each([
+    ['no keys', 1000, 'NULL', [500, 500]],
+    ['200 keys', 1000, `'k' || i % 200`, [500, 500]],
+    ['one key', 200, `'k'`, [100, 100]],
+  ])('drains a backlog with %s in few claims', async (_, count, key, expected) => {
+    await write(count, key)
+    const sizes: number[] = []
+    const store: OutboxStore = {
+      ...rig.store,
+      claim: async (request, options) => {
+        const claims = await rig.store.claim(request, options)
+        sizes.push(...claims.map(({ events }) => events.length))
+        return claims
+      },
+    }
+    await rig.pass({ publishers: { queue: new ScriptedPublisher() }, store, clock: steppedClock() })
+    expect(sizes).toEqual(expected)
+  })
+
+  it('that has nothing to do keeps no migration from a table', async () => {
+    const stop = new AbortController()
+    const waitsMs: number[] = []
+    const store: OutboxStore = {
+      ...rig.store,
+      claim: (request, options) => {
+        waitsMs.push(request.waitMs)
+        return rig.store.claim(request, options)
+      },
+    }
+    const idle = () =>
+      rig.pass({ publishers: { queue: new ScriptedPublisher() }, settings: { profile: 'continuous' }, store, stop: stop.signal })
+    const passes = [idle(), idle()]
+    const waiting = `SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep' AND datname = current_database()`
+    await expect.poll(() => rig.api.db.query(waiting), { interval: 10 }).toHaveLength(2)
+    const migration = await rig.api.db.connect()
+    await migration.query(`SET lock_timeout = '15s'`)
+    for (const table of ['queue', 'leases', 'destinations']) {
+      await migration.query(`BEGIN; LOCK TABLE outbox.${table} IN ACCESS EXCLUSIVE MODE; COMMIT`)
+    }
+    stop.abort()
+    await Promise.all(passes)
+    // A migration waits 2 s for a table, and a claim holds it for as long as it waits.
+    expect(Math.max(...waitsMs)).toBeLessThan(1000)
+  })
+
+  it('brings an event to each destination of its route, and to no other', async () => {
+    const [a, b, c] = [new ScriptedPublisher(), new ScriptedPublisher(), new ScriptedPublisher()]
+    await rig.configure(['a', 'b', 'c'], [{ eventType: 'Made', to: ['a', 'b'] }])
+    await write(30, `'key-' || i % 4`)
+    await rig.drain({ publishers: { a, b, c } })
+    for (const publisher of [a, b]) {
+      expect(publisher.accepted).toHaveLength(30)
+      expect(publisher.order.violations).toEqual([])
+    }
+    expect(c.accepted).toEqual([])
+  })
+
+  it('never sends what was rolled back, and delivers what commits while it runs (2)', async () => {
+    const queue = new ScriptedPublisher()
+    const [late, undone] = [await rig.api.db.connect(), await rig.api.db.connect()]
+    for (const [client, type] of [[late, 'Late'] as const, [undone, 'Undone'] as const]) {
+      await client.query('BEGIN')
+      await client.query(`INSERT INTO outbox.events (event_type, payload) VALUES ('${type}', '{}')`)
+    }
+    await rig.write(`SELECT 'Later', '{}', NULL, NULL`)
+    await rig.pass({ publishers: { queue } })
+    expect(queue.accepted.map(({ eventType }) => eventType)).toEqual(['Later'])
+
+    // its id and seq are lower than what is delivered already: no watermark may hide it
+    await undone.query('ROLLBACK')
+    await late.query('COMMIT')
+    await rig.pass({ publishers: { queue } })
+    expect(queue.accepted.map(({ eventType }) => eventType)).toEqual(['Later', 'Late'])
+  })
+
+  it('sends the events of a key one at a time, each after the one before is confirmed, in commit order (3)', async () => {
+    const [a, b] = [new ScriptedPublisher(), new ScriptedPublisher()]
+    await rig.configure(['a', 'b'], [{ eventType: '*', to: ['a', 'b'] }])
+    await write(300, `'key-' || i % 7`)
+    a.script = perEntry((event, request) =>
+      request % 5 === 0 && number(event) % 3 === 0 ? { ...refusedForGood, fault: 'unclear' } : undefined,
+    )
+    const settings = { policy: { maxAttempts: 100, baseMs: 5, capMs: 20 } }
+    await rig.drain({ publishers: { a, b }, settings })
+    for (const { accepted, requests, order } of [a, b]) {
+      expect(order.violations).toEqual([])
+      expect(accepted).toHaveLength(300)
+      for (const request of requests) expect(new Set(request.map(({ orderingKey }) => orderingKey)).size).toBe(request.length)
+    }
+  })
+
+  it('records as delivered only what the destination confirmed, entry by entry (4)', async () => {
+    const queue = new ScriptedPublisher()
+    await write(10)
+    queue.script = perEntry((event) => (number(event) === 4 ? { kind: 'missing' } : undefined))
+    const { telemetry } = await rig.pass({
+      publishers: { queue },
+      settings: { policy: { maxAttempts: 10, baseMs: 60_000, capMs: 60_000 } },
+    })
+    expect(await rig.status(`status = 'pending'`)).toMatchObject([{ attempts: 1, last_error_code: 'UnknownEntry' }])
+    expect(await rig.status(`status = 'delivered'`)).toHaveLength(9)
+    expect(telemetry.logged('unknown-entry')).toEqual([{ destination: 'queue', entries: 1 }])
+  })
+
+  it('fails an event at once that can never be sent, and says why; its key waits for an operator, nothing else does (8)', async () => {
+    const queue = new ScriptedPublisher()
+    await write(6, `CASE WHEN i < 4 THEN 'k' END`)
+    queue.script = perEntry((event) => (number(event) === 2 ? refusedForGood : undefined))
+    const { telemetry, totals } = await rig.pass({ publishers: { queue } })
+    await rig.pass({ publishers: { queue } })
+
+    expect(queue.accepted.map(number).sort()).toEqual([1, 4, 5, 6])
+    const [failed] = await rig.status(`status = 'failed'`)
+    expect(failed).toMatchObject({ last_error_code: 'InvalidMessageContents', last_error: 'a character' })
+    expect(await rig.status(`status = 'pending'`)).toMatchObject([
+      { waits_for: `failed event ${failed?.id} of its ordering key` },
+    ])
+    expect(totals.failed).toBe(1)
+    expect(telemetry.logged('event-failed')).toMatchObject([{ errorCode: 'InvalidMessageContents', blocksKey: true }])
+  })
+
+  it('lets a key go on behind a failed event where its route says skip (8)', async () => {
+    const queue = new ScriptedPublisher()
+    await rig.configure(['queue'], [{ eventType: 'Made', to: 'queue', onFailure: 'skip' }])
+    await write(3, `'k'`)
+    queue.script = perEntry((event) => (number(event) === 2 ? refusedForGood : undefined))
+    await rig.drain({ publishers: { queue } })
+    expect(queue.accepted.map(number)).toEqual([1, 3])
+  })
+
+  it('leaves events alone that have no route, or an unknown destination, until they have one (1)', async () => {
+    const [queue, elsewhere] = [new ScriptedPublisher(), new ScriptedPublisher()]
+    await rig.configure(['queue'], [{ eventType: 'Known', to: 'queue' }])
+    await rig.write(
+      `VALUES ('Known', '{"i": 1}', NULL, NULL), ('Nobody', '{"i": 2}', NULL, NULL), ('Known', '{"i": 3}', NULL, 'elsewhere')`,
+    )
+    const { totals } = await rig.pass({ publishers: { queue } })
+    expect(queue.accepted.map(number)).toEqual([1])
+    expect(totals).toMatchObject({ claimed: 1, delivered: 1, retried: 0, failed: 0 })
+    expect((await rig.status(`status = 'pending'`)).map(({ waits_for }) => waits_for).sort()).toEqual([
+      'a route for its type',
+      'destination "elsewhere", which is not configured',
+    ])
+    await rig.drain({ publishers: { queue, elsewhere } })
+    expect([queue, elsewhere].map(({ accepted }) => accepted.map(number))).toEqual([[1, 2], [3]])
+  })
+})
+
+describe('large payloads', () => {
+  it('are fetched when they are sent, and arrive verbatim', async () => {
+    const queue = new ScriptedPublisher()
+    const payload = `{"i": 1, "text": "${'é😀'.repeat(40_000)}", "digits":1234567890123456789}`
+    await rig.api.db.query(`INSERT INTO outbox.events (event_type, payload) VALUES ('Large', $1), ('Small', '{"i": 2}')`, [
+      payload,
+    ])
+    await rig.pass({ publishers: { queue } })
+    expect(queue.accepted.find(({ eventType }) => eventType === 'Large')?.payload === payload).toBe(true)
+    expect(queue.accepted).toHaveLength(2)
+  })
+
+  it('are not fetched if no message could carry them: the event fails', async () => {
+    const queue = new ScriptedPublisher({ maxBytes: 100_000 })
+    await rig.write(`SELECT 'Large', '["' || repeat('x', 200000) || '"]', NULL, NULL`)
+    rig.api.requests.length = 0
+    await rig.pass({ publishers: { queue } })
+    const [failed] = await rig.status()
+    expect(failed).toMatchObject({ status: 'failed', last_error_code: 'PayloadTooLarge' })
+    expect(failed?.last_error).toMatch(/200004 bytes.*takes 100000/)
+    expect(rig.api.requests.some(({ sql }) => sql?.includes('payload_chunks'))).toBe(false)
+  })
+
+  it.each([
+    ['before its claim', '{}', rig.store],
+    [
+      'between its claim and the fetching of its payload',
+      `["' || repeat('x', 60000) || '"]`,
+      { ...rig.store, readPayload: () => Promise.resolve(null) },
+    ],
+  ])('an event whose row somebody deleted by hand %s fails, and says so', async (_, payload, store: OutboxStore) => {
+    const queue = new ScriptedPublisher()
+    await rig.write(`SELECT 'Gone', '${payload}', NULL, NULL UNION ALL SELECT 'Made', '{}', NULL, NULL`)
+    if (store === rig.store) await rig.api.db.query(`DELETE FROM outbox.events WHERE event_type = 'Gone'`)
+    const { telemetry } = await rig.pass({ publishers: { queue }, store })
+    expect(queue.accepted.map(({ eventType }) => eventType)).toEqual(['Made'])
+    expect(telemetry.logged('event-failed')).toMatchObject([{ errorCode: 'EventRowMissing' }])
+  })
+})
+
+describe('the loop of a relay pass', () => {
+  it('claims on while it sends, and settles many events in one call', async () => {
+    const queue = new ScriptedPublisher()
+    await write(400)
+    rig.api.requests.length = 0
+    /** How many were accepted when a claim brought events. */
+    const acceptedAtClaim: number[] = []
+    const store: OutboxStore = {
+      ...rig.store,
+      claim: async (...request) => {
+        const claims = await rig.store.claim(...request)
+        if (claims.length > 0) acceptedAtClaim.push(queue.accepted.length)
+        return claims
+      },
+    }
+    queue.script = async (events, request) => {
+      // the tenth request has the last events of the first claim
+      if (request === 10) await expect.poll(() => acceptedAtClaim.length).toBeGreaterThan(1)
+      return acceptAll(events, request)
+    }
+    await rig.pass({ publishers: { queue }, store, settings: { claimRows: 100, requestsInFlight: 1 } })
+    expect(queue.accepted).toHaveLength(400)
+    expect(acceptedAtClaim[1]).toBeLessThan(100)
+    const settlements = rig.api.requests.filter(({ sql }) => sql?.includes('.settle(')).length
+    expect(settlements).toBeLessThanOrEqual(8)
+  })
+
+  it('drains what becomes due by its own last settlement, however late that comes', async () => {
+    const queue = new ScriptedPublisher()
+    await write(105, `'k'`) // a hundred come along; the others sleep until these are through
+    const { script, open } = gate()
+    queue.script = script
+    let claims = 0
+    const store: OutboxStore = {
+      ...rig.store,
+      claim: async (request, options) => {
+        const claimed = await rig.store.claim(request, options)
+        claims += 1
+        if (claims === 3) {
+          open() // all hundred are accepted while this claim is out, which found nothing
+          await expect.poll(() => queue.accepted.length).toBe(100)
+        }
+        return claimed
+      },
+    }
+    await rig.pass({ publishers: { queue }, store })
+    expect(queue.accepted.map(number)).toEqual(Array.from({ length: 105 }, (_, i) => i + 1))
+  })
+
+  it('leaves a heartbeat with what it did', async () => {
+    await write(3)
+    const { totals } = await rig.pass({ publishers: { queue: new ScriptedPublisher() } })
+    const passes = await rig.api.db.query('SELECT kind, ended_at IS NOT NULL AS ended, totals FROM outbox.passes')
+    expect(passes).toMatchObject([{ kind: 'relay', ended: true, totals }])
+  })
+})

@@ -1,0 +1,81 @@
+import { afterAll, expect, test } from 'vitest'
+import { startPostgres } from '../../../src/local/postgres/launcher.js'
+import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
+import { outboxDatabase } from '../../support/outbox-sql.js'
+import { freshDatabase } from '../../support/postgres.js'
+import { again, delivered, failed, queueCalls, type QueueCalls } from '../../support/queue-rig.js'
+
+// What a dump and its restore, a copy of the cluster or a promoted replica leave: the same rows in a server whose transaction
+// ids, log positions and sessions are others.
+
+const source = queueCalls(await (await outboxDatabase('restore')).connect())
+const server = await startPostgres()
+afterAll(() => server.stop())
+const copy = queueCalls(await (await freshDatabase('restored', server.url())).connect())
+
+/** As pg_restore does: rows without triggers, then the sequence. */
+async function restore(from: QueueCalls, to: QueueCalls): Promise<void> {
+  await to.query(schemaSql({ schema: 'outbox' }))
+  await to.query('SET session_replication_role = replica; SET row_security = off; SET check_function_bodies = off')
+  const tables = await from.query<{ name: string; columns: string }>(
+    `SELECT table_name AS name, string_agg(column_name, ', ') AS columns
+       FROM information_schema.columns JOIN information_schema.tables USING (table_schema, table_name)
+      WHERE table_schema = 'outbox' AND table_type = 'BASE TABLE' AND is_generated = 'NEVER' AND table_name NOT IN ('meta', 'migrations')
+      GROUP BY 1`,
+  )
+  for (const { name, columns } of tables) {
+    const [found] = await from.query<{ rows: string }>(`SELECT COALESCE(json_agg(t), '[]')::text AS rows FROM outbox.${name} t`)
+    await to.query(`DELETE FROM outbox.${name}`)
+    await to.query(
+      `INSERT INTO outbox.${name} (${columns}) OVERRIDING SYSTEM VALUE
+       SELECT ${columns} FROM json_populate_recordset(NULL::outbox.${name}, $1::json)`,
+      [found?.rows],
+    )
+  }
+  const [last] = await from.query<{ seq: string }>('SELECT last_value AS seq FROM outbox.queue_seq')
+  await to.query(`SELECT setval('outbox.queue_seq', $1)`, [last?.seq])
+  await to.query('SET session_replication_role = origin')
+}
+
+test('what waited is delivered by the copy, in order, and new events behind it, though its transaction ids begin anew', async () => {
+  for (let transactions = 0; transactions < 2_000; transactions += 1) await source.query('SELECT pg_current_xact_id()')
+  const written = new Map<string, string[]>()
+  const write = async (rig: QueueCalls) => {
+    for (const key of ['a', 'b', 'c', 'd', 'e', 'f'])
+      written.set(key, [...(written.get(key) ?? []), ...(await rig.write('Moved', key, 10))])
+  }
+  const arrived = new Map<string, string[]>()
+  const deliver = async (rig: QueueCalls, maxRows = 500) => {
+    const events = await rig.claim('q', { maxRows, suspects: 'welcome' })
+    for (const { id, orderingKey } of events) arrived.set(orderingKey!, [...(arrived.get(orderingKey!) ?? []), id])
+    await rig.settle('q', events, delivered)
+  }
+  await write(source)
+  await deliver(source, 25) // a and b are through, c is half way
+  await source.settle('q', await source.claim('q', { maxRows: 1 }), again(100))
+  await source.settle('q', await source.claim('q', { maxRows: 1 }), failed)
+  expect(await source.claim('q', { maxRows: 1, leaseMs: 500 })).toHaveLength(1)
+
+  await restore(source, copy)
+  const transactionId = async (rig: QueueCalls) =>
+    Number((await rig.query<{ id: string }>('SELECT pg_current_xact_id()::text AS id'))[0]?.id)
+  expect(await transactionId(copy)).toBeLessThan(await transactionId(source))
+  await write(copy)
+  expect(await copy.act('redrive', {})).toBe(1)
+  const left = async () => {
+    await deliver(copy)
+    return copy.query('SELECT event_id FROM outbox.queue')
+  }
+  // the lease of a relay that knows nothing of the copy ends there too, and its event is put off for 5 s
+  await expect.poll(left, { timeout: 60_000 }).toEqual([])
+  expect(arrived).toEqual(written)
+})
+
+test('no column holds what only this server understands', async () => {
+  expect(
+    await source.query(
+      `SELECT table_name, column_name FROM information_schema.columns
+        WHERE table_schema = 'outbox' AND udt_name IN ('xid', 'xid8', 'pg_lsn', 'pg_snapshot', 'txid_snapshot', 'oid', 'tid', 'cid')`,
+    ),
+  ).toEqual([])
+})

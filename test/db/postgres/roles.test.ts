@@ -1,0 +1,90 @@
+import { expect, test } from 'vitest'
+import { outboxDatabase } from '../../support/outbox-sql.js'
+import { delivered, queueCalls } from '../../support/queue-rig.js'
+
+const database = await outboxDatabase('roles')
+
+const roles = ['outbox_writer', 'outbox_relay', 'outbox_cleanup', 'outbox_monitor', 'outbox_operator'] as const
+
+/** All that a role may do to what is in the schema, whoever was given the right: it, or everybody. */
+const privileges = `
+  WITH things AS (
+    SELECT r.role, c.oid, c.relname, c.relkind FROM pg_class c, unnest($1::text[]) r(role) WHERE c.relnamespace = 'outbox'::regnamespace AND c.relkind IN ('r', 'v', 'S'))
+  SELECT role, p || ' ' || relname AS may FROM things, unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE', 'TRUNCATE', 'REFERENCES', 'TRIGGER']) p
+   WHERE relkind <> 'S' AND has_table_privilege(role, oid, p)
+   UNION ALL
+  SELECT role, p || ' ' || relname || '.' || attname FROM things JOIN pg_attribute ON attrelid = oid AND attnum > 0, unnest(ARRAY['SELECT', 'INSERT', 'UPDATE']) p
+   WHERE relkind <> 'S' AND has_column_privilege(role, oid, attnum, p) AND NOT has_table_privilege(role, oid, p)
+   UNION ALL
+  SELECT role, 'use ' || relname FROM things WHERE relkind = 'S' AND has_sequence_privilege(role, oid, 'USAGE, SELECT, UPDATE')
+   UNION ALL
+  SELECT r.role, 'call ' || proname FROM pg_proc f, unnest($1::text[]) r(role) WHERE pronamespace = 'outbox'::regnamespace AND has_function_privilege(r.role, f.oid, 'EXECUTE')
+   ORDER BY 1, 2`
+
+const allowed: Readonly<Record<(typeof roles)[number], readonly string[]>> = {
+  outbox_writer: ['INSERT events', 'SELECT events.id', 'SELECT events.idempotency_key', 'call find_event_id'],
+  outbox_relay: [
+    'SELECT meta',
+    'call claim',
+    'call hand_over_records',
+    'call payload_chunks',
+    'call record_pass',
+    'call settle',
+    'call take_slot',
+  ],
+  outbox_cleanup: ['SELECT meta', 'call cleanup', 'call record_pass'],
+  outbox_monitor: [
+    'SELECT meta',
+    'SELECT routes',
+    'SELECT debezium_destinations',
+    'call backlog',
+    'call find_lost_events',
+    'call horizon_holders',
+    'call move_event_scan',
+  ],
+  outbox_operator: [
+    'use audit_id_seq',
+    'use queue_seq',
+    ...['audit', 'destinations', 'events', 'leases', 'meta', 'passes', 'queue', 'receipts', 'routes', 'slots', 'status'].map(
+      (name) => `SELECT ${name}`,
+    ),
+    ...[
+      'act',
+      'backlog',
+      'choose',
+      'doctor',
+      'find_lost_events',
+      'horizon_holders',
+      'open_payload',
+      'payload_chunks',
+      'repair',
+      'replay',
+      'set_paused',
+      'waits_for',
+    ].map((name) => `call ${name}`),
+  ],
+}
+
+test.each(roles)('%s may do what it needs, and nothing else', async (role) => {
+  const rows = await database.query<{ may: string }>(privileges, [[role]])
+  const own = await database.query<{ may: string }>(privileges, [[`${role}.${database.name}.outbox`]])
+  expect(own.map(({ may }) => may)).toEqual(rows.map(({ may }) => may))
+  expect(rows.map(({ may }) => may).sort()).toEqual([...allowed[role]].sort())
+})
+
+test('a user that is a member of the roles writes and delivers, and its temporary tables shadow nothing', async () => {
+  const user = `user_of_${database.name}`
+  await database.query(`CREATE ROLE ${user} LOGIN IN ROLE outbox_writer, outbox_relay`)
+  try {
+    const rig = queueCalls(await database.connect(user))
+    await rig.query('CREATE TEMP TABLE queue (event_id uuid); CREATE TEMP TABLE leases (token uuid)')
+    const [id] = await rig.write('Written', 'k')
+    const claimed = await rig.claim('q')
+    expect(claimed).toMatchObject([{ id }])
+    expect(await rig.settle('q', claimed, delivered)).toEqual([])
+    expect(await database.query('SELECT event_id FROM outbox.receipts')).toEqual([{ event_id: id }])
+  } finally {
+    await database.query(`DROP OWNED BY ${user}`)
+    await database.query(`DROP ROLE ${user}`)
+  }
+})

@@ -1,0 +1,38 @@
+import { expect, test } from 'vitest'
+import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { createRdsDataClient } from '../../../src/db/data-api/client.js'
+import { createDataApiDatabase } from '../../../src/db/data-api/database.js'
+import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { newPassword } from '../../../src/secrets/password.js'
+import { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'
+import { configure } from '../../../src/store/queue/configure.js'
+import { checkUser, makeUsers } from '../../../src/store/migrate/users.js'
+import { startTestDataApi } from '../../support/data-api.js'
+
+const api = await startTestDataApi()
+
+/** What is left without strings, quoted names and dollar-quoted bodies. */
+const bare = (sql: string) => sql.replaceAll(/(\$\w*\$)[^]*?\1|'[^']*'|"[^"]*"/g, '')
+
+/** The Data API refuses several statements in one call, and nobody knows how it tells them apart. */
+test('nothing that a deployment sends has a comment, or a semicolon, where the Data API could take it for two statements', async () => {
+  const client = createRdsDataClient(api.clientConfig)
+  const database = createDataApiDatabase({ client, ...api })
+  const context = { database, schema: 'outbox', clock: systemClock, deadline: deadlineAfter(systemClock, 60_000) }
+  const user = { role: 'relay', name: `${api.database}_relay`, password: newPassword() } as const
+  try {
+    await migrate(database, { ...context, installation: 'orders' })
+    await migrateInbox(database, context)
+    await makeUsers(context, [user])
+    await makeUsers(context, [user])
+    await checkUser(context, user)
+    await configure(database, 'outbox', { destinations: ['queue'], routes: [{ eventType: '*', to: 'queue' }] })
+  } finally {
+    client.destroy()
+    await api.db.query(`DROP OWNED BY "${user.name}"`)
+    await api.db.query(`DROP ROLE "${user.name}"`)
+  }
+  const sent = api.requests.flatMap(({ sql }) => sql ?? [])
+  expect(sent.length).toBeGreaterThan(100)
+  expect(sent.filter((sql) => /--|\/\*|;/.test(bare(sql)))).toEqual([])
+})

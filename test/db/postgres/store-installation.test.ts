@@ -1,0 +1,88 @@
+import { describe, expect, test } from 'vitest'
+import { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'
+import { delivered, migratorRig, schemaFiles } from '../../support/migrator-rig.js'
+
+const { api, database, databaseAs, emptySchema, installed, within, deliverOne } = await migratorRig()
+
+describe('an installation', () => {
+  test('is recorded by the first migration that names it; another one is refused with both names, before it changes anything', async () => {
+    const schema = await installed()
+    expect(await migrate(database, within(schema))).toMatchObject({ installation: null })
+    expect(await migrate(database, within(schema, { installation: 'orders' }))).toMatchObject({ installation: 'orders' })
+    await api.db.query(`UPDATE ${schema}.migrations SET checksum = 'older' WHERE name = 'functions/put_off.sql'`)
+    await expect(migrate(database, within(schema, { installation: 'billing' }))).rejects.toThrow(
+      `the outbox in schema "${schema}" is served by installation "orders", so "billing" must not deliver from it`,
+    )
+    expect(await migrate(database, within(schema, { installation: 'orders' }))).toMatchObject({
+      applied: ['functions/put_off.sql'],
+    })
+  })
+
+  test('takes an outbox over only from the one that it is told to, and the other then gets it back only in the same way', async () => {
+    const schema = await installed()
+    const as = (installation: string, takeOverFrom?: string) => migrate(database, within(schema, { installation, takeOverFrom }))
+    await as('orders')
+    await expect(as('billing', 'shop')).rejects.toThrow(
+      `the outbox in schema "${schema}" is served by installation "orders", so "billing" must not deliver from it: ` +
+        'give "billing" another schema (setting schema), or take this one over: set takeOverFrom (--take-over-from) to "orders" (takeOverFrom is "shop")',
+    )
+    expect(await as('billing', 'orders')).toMatchObject({ installation: 'billing' })
+    expect(await as('billing', 'orders')).toMatchObject({ installation: 'billing', applied: [] })
+    await expect(as('orders')).rejects.toThrow(/is served by installation "billing", so "orders" must not deliver/)
+    expect(await as('orders', 'billing')).toMatchObject({ installation: 'orders' })
+  })
+
+  test('of two that take an outbox over at once one has it, and the other is refused', async () => {
+    const schema = await installed()
+    await migrate(database, within(schema, { installation: 'orders' }))
+    const answers = await Promise.allSettled(
+      ['billing', 'shop'].map((installation) => migrate(database, within(schema, { installation, takeOverFrom: 'orders' }))),
+    )
+    expect(answers.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected'])
+  })
+
+  test('is recorded, and takes over, also where a newer release left its schema', async () => {
+    const schema = await installed()
+    await api.db.query(`INSERT INTO ${schema}.migrations (name, version, checksum) VALUES ('0099-later.sql', 99, 'x')`)
+    await api.db.query(`UPDATE ${schema}.meta SET schema_version = 99`)
+    expect(await migrate(database, within(schema, { installation: 'orders' }))).toMatchObject({ installation: 'orders' })
+    const options = within(schema, { installation: 'billing', takeOverFrom: 'orders' })
+    expect(await migrate(database, options)).toMatchObject({ installation: 'billing', schemaVersion: 99 })
+  })
+
+  test('of two that come at once one is recorded, and the other is refused', async () => {
+    const schema = emptySchema()
+    const answers = await Promise.allSettled(
+      ['orders', 'billing'].map((installation) => migrate(database, within(schema, { installation }))),
+    )
+    expect(answers.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected'])
+  })
+})
+
+describe('the migrating user', () => {
+  let users = 0
+  const login = async (attributes = '') => {
+    const user = `migrator_${++users}`
+    await api.db.query(`CREATE ROLE ${user} LOGIN ${attributes}`)
+    return { user, as: databaseAs(api.secretFor(user)) }
+  }
+
+  test('need not be a superuser: privileges on its schema are enough once the roles are there', async () => {
+    const { user, as } = await login()
+    const schema = emptySchema()
+    await api.db.query(`CREATE SCHEMA ${schema} AUTHORIZATION ${user}`)
+    expect((await migrate(as, within(schema))).applied.toSorted()).toEqual(schemaFiles)
+    expect(await deliverOne(schema)).toEqual(delivered)
+  })
+
+  test('is told which schema it may not use', async () => {
+    const { as } = await login()
+    const schema = emptySchema()
+    await expect(migrate(as, within(schema))).rejects.toThrow(
+      /^migrations: could not be applied .*permission denied for database/,
+    )
+    await api.db.query(`CREATE SCHEMA ${schema}`)
+    await expect(migrate(as, within(schema))).rejects.toThrow(/^migrations: could not be applied .*permission denied for schema/)
+    await expect(migrateInbox(as, within(schema))).rejects.toThrow(/^inbox\.sql: .*schema "s\d+"/)
+  })
+})

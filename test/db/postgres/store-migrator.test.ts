@@ -1,0 +1,197 @@
+import { describe, expect, test } from 'vitest'
+import { SchemaError } from '../../../src/core/model/errors.js'
+import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { schemaVersion } from '../../../src/store/shared/check-schema.js'
+import { relayVersion } from '../../../src/core/model/version.js'
+import { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'
+import { inboxSql, schemaSql } from '../../../src/store/migrate/schema-sql.js'
+import { delivered, migratorRig, schemaFiles } from '../../support/migrator-rig.js'
+import { TestClock } from '../../support/test-clock.js'
+
+const { api, database, emptySchema, installed, within, describeSchema, deliverOne } = await migratorRig()
+
+describe('a migration', () => {
+  test('installs the outbox in an empty schema, and done again it changes nothing', async () => {
+    const schema = emptySchema()
+    const report = await migrate(database, within(schema))
+    expect({ ...report, applied: report.applied.toSorted() }).toEqual({
+      schema,
+      schemaVersion,
+      applied: schemaFiles,
+      installation: null,
+    })
+    expect(await deliverOne(schema)).toEqual(delivered)
+    // ON CONFLICT watches one index: with another one, two migrators at one file would now and then fail in place of waiting
+    const unique = `SELECT indexname FROM pg_indexes WHERE schemaname = $1 AND tablename = 'migrations'`
+    expect(await api.db.query(unique, [schema])).toEqual([{ indexname: 'migrations_pkey' }])
+    api.requests.length = 0
+    expect(await migrate(database, within(schema))).toEqual({ schema, schemaVersion, applied: [], installation: null })
+    expect(api.requests.map(({ operation }) => operation)).not.toContain('BeginTransaction')
+  })
+
+  test('serves two outboxes in one database, each with its own events, in schemas of any plain name', async () => {
+    await api.db.query(schemaSql({ schema: 'shop' }))
+    await migrate(database, within('select')) // a reserved word
+    expect(await deliverOne('select')).toEqual(delivered)
+    expect(await deliverOne('shop')).toEqual(delivered)
+    expect(await api.db.query(`SELECT count(*)::int AS events FROM "select".events`)).toEqual([{ events: 1 }])
+    expect(await describeSchema('select')).toEqual(await describeSchema('shop'))
+  })
+
+  test('refuses a schema name that would have to be escaped', async () => {
+    await expect(migrate(database, within('a"; DROP SCHEMA public'))).rejects.toThrow(/plain lower-case name/)
+  })
+
+  test('is done once by three migrators at the same time', async () => {
+    const schema = emptySchema()
+    const reports = await Promise.all([1, 2, 3].map(() => migrate(database, within(schema))))
+    expect(reports.flatMap(({ applied }) => applied).sort()).toEqual([...schemaFiles].sort())
+    expect(await deliverOne(schema)).toEqual(delivered)
+  })
+
+  test('survives a database that is resuming, and calls that fail before and after their effect', async () => {
+    const schema = emptySchema()
+    const resuming = { kind: 'error', name: 'DatabaseResumingException' } as const
+    api.inject({ times: 1, fault: resuming })
+    api.inject({ operation: 'BeginTransaction', times: 1, fault: { kind: 'drop-reply' } })
+    api.inject({ match: 'CREATE TABLE queue', fault: { kind: 'reset' } })
+    api.inject({ match: 'VIEW status', fault: { kind: 'drop-reply' } })
+    api.inject({ match: 'FUNCTION claim', fault: { kind: 'error', name: 'DatabaseUnavailableException', status: 504 } })
+    api.inject({ operation: 'CommitTransaction', times: 3, fault: { kind: 'drop-reply' } })
+    await migrate(database, within(schema))
+    expect(await deliverOne(schema)).toEqual(delivered)
+    expect(await describeSchema(schema)).toEqual(await describeSchema(await installed()))
+  })
+
+  test('waits for tables that are in use, 2 s at a time, and goes on when they are free', async () => {
+    const schema = await installed()
+    await api.db.query(`DELETE FROM ${schema}.migrations WHERE name = 'functions/claim.sql'`)
+    const other = await api.db.connect()
+    await other.query('BEGIN')
+    await other.query(`INSERT INTO ${schema}.migrations (name, checksum) VALUES ('functions/claim.sql', 'x')`)
+    let waits = 0
+    const clock = {
+      ...systemClock,
+      sleep: async (ms: number, signal?: AbortSignal) => {
+        if (waits++ === 0) await other.query('ROLLBACK')
+        await systemClock.sleep(Math.min(ms, 1), signal)
+      },
+    }
+    expect((await migrate(database, within(schema, { clock }))).applied).toEqual(['functions/claim.sql'])
+    expect(waits).toBe(1)
+  })
+
+  test('gives up at its deadline, and says where it was', async () => {
+    const schema = await installed()
+    await api.db.query(`DELETE FROM ${schema}.migrations WHERE name = 'functions/claim.sql'`)
+    const other = await api.db.connect()
+    await other.query('BEGIN')
+    await other.query(`INSERT INTO ${schema}.migrations (name, checksum) VALUES ('functions/claim.sql', 'x')`)
+    // The deadline passes during the pause after the first lock timeout.
+    const clock = new TestClock()
+    const deadline = { remainingMs: () => (clock.slept.length === 0 ? 60_000 : 0) }
+    const failure = await migrate(database, within(schema, { clock, deadline })).catch((e: unknown) => e)
+    await other.query('ROLLBACK')
+    expect(failure).toBeInstanceOf(SchemaError)
+    expect((failure as Error).message).toMatch(
+      /^functions\/claim\.sql: not applied to schema "s\d+" in the time given; last failure: .*lock timeout/,
+    )
+  })
+
+  test('applies a function again when its text has changed, and keeps its privileges', async () => {
+    const schema = await installed()
+    const before = await describeSchema(schema)
+    await api.db.query(`UPDATE ${schema}.migrations SET checksum = 'older' WHERE name = 'functions/put_off.sql'`)
+    await api.db.query(
+      `CREATE OR REPLACE FUNCTION ${schema}.put_off(p_crashes integer) RETURNS interval LANGUAGE sql AS $$ SELECT interval '1 s' $$`,
+    )
+    expect((await migrate(database, within(schema))).applied).toEqual(['functions/put_off.sql'])
+    expect(await describeSchema(schema)).toEqual(before)
+  })
+})
+
+describe('a schema that is not what this release knows is refused, and left as it is', () => {
+  test('a migration that was edited after it was applied', async () => {
+    const schema = await installed()
+    await api.db.query(`UPDATE ${schema}.migrations SET checksum = repeat('e', 64) WHERE name = '0002-queue.sql'`)
+    await expect(migrate(database, within(schema))).rejects.toThrow(
+      new RegExp(
+        `^migration 0002-queue\\.sql was applied to schema "${schema}" with another text \\(checksum eeeeeeeeeeee, this release has 0002-queue`,
+      ),
+    )
+  })
+
+  test('one of a newer release that needs a newer relay', async () => {
+    const schema = await installed()
+    await api.db.query(`INSERT INTO ${schema}.migrations (name, version, checksum) VALUES ('0099-later.sql', 99, 'x')`)
+    await api.db.query(`UPDATE ${schema}.meta SET schema_version = 99, min_relay_version = '9.1.0'`)
+    await expect(migrate(database, within(schema))).rejects.toThrow(
+      `schema "${schema}" belongs to a newer release: it needs 9.1.0 or later, this is ${relayVersion}; migrate with that one`,
+    )
+  })
+
+  test.each([
+    [
+      'a record of migrations with checksums, and a table of its own named events',
+      [
+        'CREATE TABLE migrations (name text PRIMARY KEY, version integer, checksum text, applied_at timestamptz)',
+        'CREATE TABLE events (id integer)',
+      ],
+      'events, migrations',
+    ],
+    ['a table', ['CREATE TABLE orders (id integer)'], 'orders'],
+    [
+      "another tool's record of migrations, and more",
+      [
+        'CREATE TABLE migrations (id integer)',
+        'CREATE TABLE a (id integer)',
+        'CREATE VIEW b AS SELECT 1',
+        'CREATE TABLE c (id integer)',
+      ],
+      'a, b, c, ...',
+    ],
+  ])('one that holds %s', async (_, statements, names) => {
+    const schema = emptySchema()
+    await api.db.query(`CREATE SCHEMA ${schema}; SET search_path = ${schema}; ${statements.join('; ')}; RESET search_path`)
+    const before = await describeSchema(schema)
+    await expect(migrate(database, within(schema))).rejects.toThrow(
+      `schema "${schema}" holds tables that are not the outbox's (${names}): the outbox needs a schema of its own; choose another name (setting schema`,
+    )
+    expect(await describeSchema(schema)).toEqual(before)
+  })
+})
+
+describe('a schema of a newer release that still admits this one', () => {
+  test('is left as it is, functions included, so that a deployment can be rolled back', async () => {
+    const schema = await installed()
+    await api.db.query(`INSERT INTO ${schema}.migrations (name, version, checksum) VALUES ('0099-later.sql', 99, 'x')`)
+    await api.db.query(`UPDATE ${schema}.meta SET schema_version = 99`)
+    await api.db.query(`UPDATE ${schema}.migrations SET checksum = 'later' WHERE name = 'functions/put_off.sql'`)
+    expect(await migrate(database, within(schema))).toEqual({ schema, schemaVersion: 99, applied: [], installation: null })
+    const [record] = await api.db.query(`SELECT checksum FROM ${schema}.migrations WHERE name = 'functions/put_off.sql'`)
+    expect(record).toEqual({ checksum: 'later' })
+  })
+})
+
+describe('plain SQL, for teams that apply it by hand', () => {
+  test('makes the same schema as the migrator, which then has nothing to do', async () => {
+    const [byHand, byMigrator] = [emptySchema(), emptySchema()]
+    await api.db.query(schemaSql({ schema: byHand }))
+    await migrate(database, within(byMigrator))
+    expect(await migrate(database, within(byHand))).toEqual({ schema: byHand, schemaVersion, applied: [], installation: null })
+    expect(await describeSchema(byHand)).toEqual(await describeSchema(byMigrator))
+  })
+
+  test('makes the inbox', async () => {
+    const schema = emptySchema()
+    await api.db.query(inboxSql({ schema }))
+    expect(await migrateInbox(database, within(schema))).toEqual({ schema, applied: [] })
+  })
+})
+
+test('the inbox is created once, by two at the same time too', async () => {
+  const schema = emptySchema()
+  const reports = await Promise.all([migrateInbox(database, within(schema)), migrateInbox(database, within(schema))])
+  expect(reports.some(({ applied }) => applied.includes('inbox.sql'))).toBe(true)
+  expect(await api.db.query(`SELECT * FROM ${schema}.inbox`)).toEqual([])
+})

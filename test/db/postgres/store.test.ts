@@ -1,0 +1,107 @@
+import { randomUUID } from 'node:crypto'
+import { expect, test } from 'vitest'
+import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { createRdsDataClient } from '../../../src/db/data-api/client.js'
+import { createDataApiDatabase } from '../../../src/db/data-api/database.js'
+import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { checkSchema, readSchemaCheck, schemaVersion } from '../../../src/store/shared/check-schema.js'
+import { migrate } from '../../../src/store/migrate/migrator.js'
+import { configure } from '../../../src/store/queue/configure.js'
+import { eventsByIdempotencyKeyStatement, insertEventsStatement } from '../../../src/store/postgres/writing.js'
+import { createOutboxStore } from '../../../src/store/queue/outbox-store.js'
+import { startTestDataApi } from '../../support/data-api.js'
+import { claimRequest, describeOutboxStore, newEvent } from '../contracts/store-contract.js'
+
+const schema = 'billing'
+const api = await startTestDataApi()
+const client = createRdsDataClient(api.clientConfig)
+const databaseAs = (secretArn: string) =>
+  createDataApiDatabase({ client, resourceArn: api.resourceArn, secretArn, database: api.database })
+const database = databaseAs(api.secretArn)
+await migrate(database, { schema, clock: systemClock, deadline: deadlineAfter(systemClock, 60_000) })
+const deploy = () => configure(database, schema, { destinations: ['queue', 'bus'], routes: [{ eventType: '*', to: 'queue' }] })
+
+// Each part has the least privileges, as in an account. The Data API logs in as these users.
+const login = async (roles: string) => {
+  const user = `login_${randomUUID().slice(0, 8)}`
+  await api.db.query(`CREATE ROLE ${user} LOGIN IN ROLE ${roles}`)
+  return databaseAs(api.secretFor(user))
+}
+const relay = await login('outbox_relay, outbox_cleanup, outbox_monitor')
+const writer = await login('outbox_writer')
+const store = createOutboxStore(relay, { schema })
+
+const write = async (events: Parameters<typeof insertEventsStatement>[0]) => {
+  await writer.execute(insertEventsStatement(events, schema))
+}
+const empty = async () => {
+  await api.db.query(`TRUNCATE ${schema}.events, ${schema}.queue, ${schema}.receipts, ${schema}.leases`)
+  await api.db.query(`DELETE FROM ${schema}.destinations WHERE name <> ''`)
+  await deploy()
+}
+const letTimePass = async () => {
+  await api.db.query(`UPDATE ${schema}.leases SET until = '-infinity'`)
+  await api.db.query(`SELECT ${schema}.expire_leases(name) FROM ${schema}.destinations`)
+  await api.db.query(`UPDATE ${schema}.destinations SET paused_until = '-infinity'`)
+  await api.db.query(`UPDATE ${schema}.queue SET next_at = now() WHERE next_at IS NOT NULL`)
+}
+
+describeOutboxStore('PostgreSQL through the Data API', { store, write, empty, letTimePass })
+
+test('a sequence number beyond 2^53 keeps every digit', async () => {
+  await empty()
+  await api.db.query(`ALTER SEQUENCE ${schema}.queue_seq RESTART 9007199254740993`)
+  await write([newEvent()])
+  expect(await store.claim(claimRequest())).toMatchObject([{ events: [{ seq: 9007199254740993n }] }])
+  await api.db.query(`ALTER SEQUENCE ${schema}.queue_seq RESTART 1`)
+})
+
+test('a payload may hold what is half of a character', async () => {
+  await empty()
+  const payload = '{"text":"\\ud83d"}'
+  await write([newEvent({ payload })])
+  expect(await store.claim(claimRequest())).toMatchObject([{ events: [{ payload }] }])
+})
+
+test('an event whose row was deleted by hand is claimed without a type, to be failed', async () => {
+  await empty()
+  await write([newEvent()])
+  await api.db.query(`DELETE FROM ${schema}.events`)
+  expect(await store.claim(claimRequest())).toMatchObject([{ events: [{ eventType: null, payload: null }] }])
+})
+
+test('events written twice are there once, in the order of the list, and the second time no id is returned', async () => {
+  await empty()
+  const events = Array.from({ length: 20 }, (_, number) =>
+    newEvent({ payload: String(number), orderingKey: 'k', idempotencyKey: `i${number}` }),
+  )
+  const statement = insertEventsStatement(events, schema)
+  expect((await writer.execute(statement)).rows).toMatchObject(events.map(({ id }) => ({ id })))
+  expect((await writer.execute(statement)).rows).toEqual([])
+  const [claimed] = await store.claim(claimRequest())
+  expect(claimed?.events.map(({ payload }) => payload)).toEqual(events.map(({ payload }) => payload))
+})
+
+test('an idempotency key that is taken leaves its event out, and tells which event has it', async () => {
+  await empty()
+  const first = newEvent({ idempotencyKey: 'once' })
+  await write([first])
+  const statement = insertEventsStatement([newEvent({ idempotencyKey: 'once' })], schema)
+  expect((await writer.execute(statement)).rows).toEqual([])
+  expect((await writer.execute(eventsByIdempotencyKeyStatement(['once', 'never'], schema))).rows).toMatchObject([
+    { idempotency: 'once', id: first.id },
+  ])
+})
+
+test('a handler reads at its start whether it may run on this outbox', async () => {
+  const expectation = { relayVersion: '0.1.0-dev', installation: 'orders', schema }
+  expect(await store.meta()).toEqual({ schemaVersion, minRelayVersion: '0.1.0', installation: null })
+  expect(await readSchemaCheck(store, expectation)).toEqual({ ok: true })
+  const elsewhere = { ...expectation, schema: 'nowhere' }
+  expect(await readSchemaCheck(createOutboxStore(relay, { schema: 'nowhere' }), elsewhere)).toEqual(checkSchema(null, elsewhere))
+  const stranger = createOutboxStore(writer, { schema })
+  expect(await readSchemaCheck(stranger, expectation)).toMatchObject({
+    ok: false,
+    reason: expect.stringContaining('outbox_relay') as string,
+  })
+})

@@ -1,0 +1,160 @@
+import type { Browser, Page } from 'playwright-core'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { copyWith, startBrowser } from '../../support/browser.js'
+import { startIncident, type Incident } from '../../support/incident.js'
+
+let incident: Incident
+let browser: Browser
+let page: Page
+beforeAll(async () => {
+  ;[incident, browser] = await Promise.all([startIncident(), startBrowser()])
+  page = await browser.newPage({ permissions: ['clipboard-read', 'clipboard-write'] })
+  page.setDefaultTimeout(15_000)
+})
+afterAll(async () => {
+  await browser.close()
+  await incident.stop()
+})
+
+const open = (hash: string, tab = page) => tab.goto(`${incident.stack.description.endpoint}/_local/console/${hash}`)
+const audit = () => incident.query('SELECT action, reason, cardinality(event_ids) AS events FROM outbox.audit ORDER BY id')
+
+test('whoever discards many types how many they are', async () => {
+  await open('#/events?status=pending&type=VoucherIssued')
+  await page.getByRole('button', { name: 'Discard' }).click()
+  const confirm = page.getByRole('button', { name: 'Discard 3 events' })
+  await page.getByLabel('Reason', { exact: true }).fill('nobody sells vouchers any more')
+  expect(await confirm.isDisabled()).toBe(true)
+  await page.getByLabel('Type 3 to confirm').fill('3')
+  await confirm.click()
+  await page.getByText('3 discarded', { exact: true }).waitFor()
+  expect(await audit()).toEqual([{ action: 'discard', reason: 'nobody sells vouchers any more', events: 3 }])
+  await page.getByRole('button', { name: 'Done' }).click()
+  await page.getByText('No event matches.').waitFor()
+
+  await open('#/acts')
+  await page.getByRole('link', { name: /VoucherIssued/ }).click()
+  await expect.poll(() => page.getByRole('row').filter({ hasText: 'discarded' }).count()).toBe(3)
+})
+
+test('from the card to the truth by keyboard alone: what was redriven failed again, and is delivered when its cause is gone', async () => {
+  await open('#/key?destination=mail&key=customer-7')
+  const redrive = page.getByRole('button', { name: 'Retry…' })
+  const act = async (reason: string) => {
+    await redrive.focus()
+    await page.keyboard.press('Enter')
+    await page.getByLabel('Reason', { exact: true }).waitFor()
+    await page.keyboard.type(reason)
+    await page.keyboard.press('Enter')
+  }
+  await act('another try')
+  await page.getByText('1 queued for retry: 1 failed again').waitFor()
+  await page.keyboard.press('Enter')
+  await page.getByRole('dialog').waitFor({ state: 'detached' })
+
+  incident.heal()
+  await act('the queue takes it now')
+  await page.getByText('1 queued for retry: 1 delivered').waitFor()
+  await page.keyboard.press('Escape')
+  await page.getByRole('dialog').waitFor({ state: 'detached' })
+  // and those behind it went out, too
+  await expect.poll(() => incident.query("SELECT 1 FROM outbox.queue WHERE destination = 'mail'")).toEqual([])
+})
+
+test('more than 1,000 events go at a rate, and can be stopped', async () => {
+  await incident.query(`INSERT INTO outbox.events (event_type, payload, available_at)
+    SELECT 'OrderReminder', '{}', now() + interval '1 day' FROM generate_series(1, 1200)`)
+  const page = await browser.newPage()
+  onTestFinished(() => page.close())
+  await page.clock.install()
+  await open('#/events?status=scheduled', page)
+  await page.getByRole('button', { name: 'Discard' }).click()
+  await page.getByLabel('Reason', { exact: true }).fill('written by mistake')
+  await page.getByLabel('Events a minute').selectOption('600')
+  await page.getByLabel('Type 1200 to confirm').fill('1,200')
+  // The second batch is due five seconds after the first, and must not overtake the click on Stop.
+  await page.clock.pauseAt(Date.now() + 60_000)
+  await page.getByRole('button', { name: 'Discard 1,200 events' }).click()
+  await page.getByText('50 of 1,200 events').waitFor()
+  await page.getByRole('button', { name: 'Stop', exact: true }).click()
+  await page.getByText('You stopped it. 1,150 events were left alone.').waitFor()
+  expect((await audit()).at(-1)).toEqual({ action: 'discard', reason: 'written by mistake', events: 50 })
+  await page.getByRole('button', { name: 'Done' }).click()
+})
+
+test('the drawer keeps the focus, and Escape gives it back', async () => {
+  await open('#/events?status=delivered')
+  const replay = page.getByRole('button', { name: 'Replay' })
+  await replay.focus()
+  await page.keyboard.press('Enter')
+  await page.getByLabel('Reason', { exact: true }).waitFor()
+  for (let tabs = 0; tabs < 20; tabs++) {
+    await page.keyboard.press('Tab')
+    expect(
+      await page.evaluate("document.activeElement === document.body || document.activeElement.closest('dialog') !== null"),
+    ).toBe(true)
+  }
+  await page.keyboard.press('Escape')
+  await page.getByRole('dialog').waitFor({ state: 'detached' })
+  expect(await page.evaluate('document.activeElement.textContent')).toBe('Replay…')
+})
+
+test('a destination is paused from its row, and resumed from its card', async () => {
+  const confirm = async (reason: string): Promise<void> => {
+    await page.getByLabel('Reason', { exact: true }).fill(reason)
+    await page.keyboard.press('Enter')
+    await page.getByRole('dialog').waitFor({ state: 'detached' })
+  }
+  await open('#/')
+  await page.getByRole('button', { name: 'Pause bus' }).click()
+  await confirm('maintenance')
+  const card = page.getByRole('article').filter({ hasText: '"bus" is paused' })
+  expect(await card.innerText()).toContain('maintenance')
+  await card.getByRole('button', { name: 'Resume' }).click()
+  await confirm('done')
+  await card.waitFor({ state: 'detached' })
+  expect((await audit()).slice(-2)).toMatchObject([{ action: 'pause' }, { action: 'resume' }])
+})
+
+test('event text never becomes a suggested command, and hidden characters are escaped on the clipboard too', async () => {
+  const type = `x' outbox discard --all --reason "$(touch M)" y\u202E\n`
+  await incident.query(`INSERT INTO outbox.events (event_type, payload) VALUES ($text$${type}$text$, '{}')`)
+  await open('#/')
+  await page.reload()
+  const card = page.getByRole('article').filter({ hasText: 'No route' })
+  expect(await card.innerText()).toContain('y\\u202e\\n')
+  expect(await page.locator('body').innerText()).not.toContain('\u202E')
+  expect(await page.locator('code').count()).toBe(0)
+
+  await card.getByRole('button').click()
+  await page.getByRole('combobox').selectOption('bus')
+  expect(await copyWith(page, 'Copy')).toBe(
+    String.raw`outbox reroute --type 'x'\'' outbox discard --all --reason "$(touch M)" y'$'\xe2\x80\xae'''$'\x0a''' ` +
+      '--destination "" --to bus --reason "..."',
+  )
+})
+
+test('a huge, deeply nested payload is shown in part', async () => {
+  const [row] = await incident.query(`INSERT INTO outbox.events (event_type, payload)
+    VALUES ('Nested', repeat('[', 10000) || '"' || repeat('x', 1000000) || '"' || repeat(']', 10000)) RETURNING id`)
+  await open(`#/event/${String(row?.['id'])}`)
+  await page.getByRole('button', { name: 'Show payload' }).click()
+  await page.getByText('These are the first 262,144 of 1,020,002 bytes.').waitFor()
+  const shown = await page.getByLabel('Payload').innerText()
+  expect(shown.slice(0, 6)).toBe('[\n  [\n')
+  expect(shown.length).toBeLessThan(263_000)
+})
+
+test('a refresh during a call is not dropped', async () => {
+  const tab = await browser.newPage()
+  onTestFinished(() => tab.close())
+  let calls = 0
+  await tab.route('**/api/acts', async (route) => {
+    calls += 1
+    if (calls === 1) await tab.evaluate(`document.dispatchEvent(new Event('visibilitychange'))`)
+    await route.continue()
+  })
+  await open('#/acts', tab)
+  await expect.poll(() => calls).toBe(2)
+  await tab.unrouteAll({ behavior: 'wait' })
+})

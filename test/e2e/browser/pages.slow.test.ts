@@ -1,0 +1,218 @@
+import type { Browser, BrowserContextOptions, Page } from 'playwright-core'
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
+import { startConsole } from '../../../src/console/server.js'
+import { withDataApi } from '../../../src/local/stack/database.js'
+import { accessibilityErrors, copyWith, startBrowser } from '../../support/browser.js'
+import { hostileKey, refusedOrder, startIncident, type Incident } from '../../support/incident.js'
+
+let incident: Incident
+let browser: Browser
+let console: string
+beforeAll(async () => {
+  ;[incident, browser] = await Promise.all([startIncident(), startBrowser()])
+  console = `${incident.stack.description.endpoint}/_local/console/`
+})
+afterAll(async () => {
+  await browser.close()
+  await incident.stop()
+})
+afterEach(() => Promise.all(browser.contexts().map((context) => context.close())))
+
+const open = async (hash: string, options: BrowserContextOptions = {}): Promise<Page> => {
+  const page = await (await browser.newContext({ viewport: { width: 1280, height: 900 }, ...options })).newPage()
+  page.setDefaultTimeout(15_000)
+  await page.goto(console + hash)
+  return page
+}
+const seen = (page: Page, text: string | RegExp) => page.getByText(text).first().waitFor()
+const refusedId = async () => {
+  const [row] = await incident.query(`SELECT CAST(id AS text) AS id FROM outbox.events WHERE aggregate_id = '${refusedOrder}'`)
+  return String(row?.['id'])
+}
+
+describe('what one sees', () => {
+  test('Now has a sentence, and a card for each cause with the way to its events', async () => {
+    const page = await open('#/')
+    await page.getByRole('heading', { name: '3 problems require action' }).waitFor()
+    await expect.poll(() => page.title()).toBe('3 problems require action · Outbox local')
+    const card = page.getByRole('article').filter({ hasText: 'AccessDenied at "billing"' })
+    expect(await card.innerText()).toMatch(/184 events\s+since .*\(42 min\)\s+action required/)
+    await card.getByRole('link', { name: 'View the events' }).click()
+    await seen(page, 'All 184 events:')
+  })
+
+  test('Events opens on what is pending or failed, by what it has in common; a filter is an address', async () => {
+    const page = await open('#/events', { permissions: ['clipboard-read', 'clipboard-write'] })
+    const group = page.getByRole('row').filter({ hasText: 'VoucherIssued' }).filter({ hasText: 'no route' }).first()
+    await group.getByRole('link', { name: '3', exact: true }).click()
+    await seen(page, 'All 3 events:')
+    expect(page.url()).toContain('#/events?status=pending&type=VoucherIssued&destination=')
+    expect(await copyWith(page, 'Copy command')).toBe(`outbox console --open '${new URL(page.url()).hash}'`)
+  })
+
+  test('an event tells its life and who waits behind it; its payload comes on a click, which the audit has', async () => {
+    const page = await open(`#/event/${await refusedId()}`)
+    await seen(page, 'InvalidMessageContents')
+    await seen(page, '12 later events')
+    expect(await page.locator('.timeline').innerText()).toMatch(/Written[^]*Failed at mail/)
+    const looks = () =>
+      incident.query(`SELECT 1 FROM outbox.audit WHERE event_ids @> ARRAY[CAST('${page.url().slice(-36)}' AS uuid)]`)
+    expect(await looks()).toHaveLength(0)
+    await page.getByRole('button', { name: 'Show payload' }).click()
+    await seen(page, '"<b>bold</b>"')
+    expect(await looks()).toHaveLength(1)
+    await page.goto(`${console}#/acts`)
+    await page.getByRole('link', { name: `event ${await refusedId()}` }).waitFor()
+  })
+
+  test('a key marks the event that holds it up', async () => {
+    const page = await open('#/key?destination=mail&key=customer-7')
+    const marked = page.getByRole('row').filter({ hasText: 'blocks the key' })
+    await marked.waitFor()
+    expect(await marked.innerText()).toContain(refusedOrder)
+  })
+
+  test('the search finds an order, a key and an event by their names', async () => {
+    const page = await open('#/')
+    const find = async (text: string) => {
+      await page.keyboard.press('/')
+      await page.keyboard.type(text)
+      await page.keyboard.press('Enter')
+    }
+    await seen(page, 'Destinations')
+    await find(refusedOrder)
+    await page.waitForURL(/#\/events\?status=any&aggregate=order-4711/)
+    await find('customer-7')
+    await page.waitForURL(/#\/events\?status=any&key=customer-7/)
+    const id = await refusedId()
+    await find(` ${id.toUpperCase()} `)
+    await page.waitForURL(new RegExp(`#/event/${id}`))
+    const write = (aggregateId: string) =>
+      incident.query(`INSERT INTO outbox.events (event_type, aggregate_id, payload, available_at)
+        VALUES ('OrderPaid', '${aggregateId}', '{}', now() + interval '1 day')`)
+    await write('987654')
+    await write('no-number')
+    await find('987654')
+    await page.waitForURL(/aggregate=987654/)
+    await find('order-0815')
+    await seen(page, 'No event, aggregate or key matches “order-0815”')
+  })
+
+  test('the card of a blocked key leads with the error, offers the retry of an invalid event last, and its release says what will overtake', async () => {
+    const page = await open('#/')
+    const card = page.getByRole('article').filter({ hasText: 'InvalidMessageContents' })
+    expect(await card.innerText()).toMatch(/^InvalidMessageContents at "mail"\s+the message holds characters/)
+    expect(await card.getByRole('button').allInnerTexts()).toEqual(['Discard…', 'Reroute…', 'Release key…', 'Retry…'])
+    await card.getByRole('button', { name: 'Release key' }).click()
+    await seen(page, '12 later events will overtake it.')
+  })
+
+  test('filters take what people type, and a wrong one is refused rather than ignored', async () => {
+    const page = await open(`#/event/ ${(await refusedId()).toUpperCase()}`)
+    await seen(page, 'History')
+    await page.goto(`${console}#/events?status=FAILED&from=1h30m&until=2999-12-25 00:30:00.123+00`)
+    await seen(page, '1 row')
+    const from = page.getByLabel('From')
+    await from.fill('Now')
+    await from.blur()
+    await seen(page, 'No event matches.')
+    await from.fill('last summer')
+    await from.blur()
+    await seen(page, 'from is "last summer". It must be')
+    expect(await page.getByRole('button', { name: 'Discard' }).count()).toBe(0)
+  })
+
+  test('HTML in a value is shown as text', async () => {
+    const page = await open('#/events?type=VoucherIssued')
+    await seen(page, hostileKey)
+    expect(await page.locator('img').count()).toBe(0)
+    expect(await page.title()).not.toBe('hacked')
+  })
+})
+
+describe('what it does by itself', () => {
+  test('old numbers are called old, and nothing is green, when the outbox cannot be read', async () => {
+    const page = await open('#/')
+    await seen(page, '3 problems require action')
+    await page.context().setOffline(true)
+    await page.getByRole('button', { name: 'Refresh' }).click()
+    await page.getByRole('heading', { name: 'The outbox could not be read' }).waitFor()
+    await seen(page, 'This data is stale.')
+  })
+
+  test('it asks again while somebody looks, and rests after 15 minutes', async () => {
+    const context = await browser.newContext()
+    const page = await context.newPage()
+    await page.clock.install()
+    let calls = 0
+    page.on('request', (request) => (calls += request.url().endsWith('/api/now') ? 1 : 0))
+    await page.goto(console)
+    await seen(page, 'Destinations')
+    const footer = () => page.locator('footer').innerText()
+    const afterFirstReply = await footer()
+    await page.clock.runFor(11_000)
+    // The footer changes with the reply. Until then, the page would ignore a click on Refresh.
+    await expect.poll(footer).not.toBe(afterFirstReply)
+    expect(calls).toBe(2)
+    await page.clock.fastForward('16:00')
+    await page.clock.runFor(60_000)
+    await seen(page, /^Auto-refresh stopped, updated/)
+    const resting = calls
+    await page.clock.runFor(60_000)
+    expect(calls).toBe(resting)
+    await page.getByRole('button', { name: 'Refresh' }).click()
+    await expect.poll(() => calls).toBe(resting + 1)
+  })
+})
+
+describe('who can use it', () => {
+  test.each(['light', 'dark'] as const)('axe finds no error on any page, %s', async (colorScheme) => {
+    const page = await open('#/', { colorScheme })
+    const errors: Record<string, readonly string[]> = {}
+    const pages = {
+      '#/': 'Destinations',
+      '#/events?type=MailRequested': 'Event groups',
+      [`#/event/${await refusedId()}`]: 'History',
+      '#/key?destination=mail&key=customer-7': 'blocks the key',
+      '#/acts': 'Audit log',
+    }
+    for (const [hash, text] of Object.entries(pages)) {
+      await page.goto(console + hash)
+      await page.locator('main').getByText(text).first().waitFor()
+      errors[hash] = await accessibilityErrors(page)
+    }
+    await page.goto(`${console}#/events?status=failed`)
+    await page.getByRole('button', { name: 'Discard' }).click()
+    await page.getByLabel('Reason', { exact: true }).waitFor()
+    errors['the drawer'] = await accessibilityErrors(page)
+    expect(errors).toEqual(Object.fromEntries([...Object.keys(pages), 'the drawer'].map((name) => [name, []])))
+  })
+
+  test('a phone shows all of it without scrolling sideways', async () => {
+    const page = await open('#/', { viewport: { width: 360, height: 740 } })
+    for (const hash of ['#/', '#/events', `#/event/${await refusedId()}`, '#/acts']) {
+      await page.goto(console + hash)
+      await page.locator('main h1').waitFor()
+      await page.waitForLoadState('networkidle')
+      expect(await page.evaluate('document.documentElement.scrollWidth'), hash).toBe(360)
+    }
+  })
+
+  test('who may only read gets each act as a command line', async () => {
+    const { database: databaseName, schema } = incident.stack.description
+    await withDataApi(incident.stack.description, async (database) => {
+      const server = await startConsole({ database, databaseName, schema, actor: 'ann', mayWrite: false }, 0)
+      try {
+        const page = await open('')
+        await page.goto(`${server.address}#/events?status=failed`)
+        await page.getByRole('button', { name: 'Retry' }).click()
+        const drawer = page.getByRole('dialog')
+        await drawer.getByText('outbox retry --status failed --reason "..."').waitFor()
+        expect(await drawer.getByRole('button').allInnerTexts()).toEqual(['Close', 'Copy'])
+        expect(await page.evaluate("fetch('api/pause', { method: 'POST', body: '{}' }).then(({ status }) => status)")).toBe(403)
+      } finally {
+        await server.stop()
+      }
+    })
+  })
+})

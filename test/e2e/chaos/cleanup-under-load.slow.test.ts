@@ -1,0 +1,137 @@
+import { randomUUID } from 'node:crypto'
+import { setTimeout as pause } from 'node:timers/promises'
+import pg from 'pg'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { startLocalStack, type LocalStack } from '../../../src/local/stack.js'
+import { readQueue } from '../../support/queue-reader.js'
+
+// Promise 13: cleanup deletes what is through everywhere, and never anything else.
+
+const events = Number(process.env['OUTBOX_CHAOS_EVENTS'] ?? 2000)
+const seed = Number(process.env['OUTBOX_SEED'] ?? Date.now() % 1_000_000)
+const cleanupRows = 100
+const scheduled = 20
+
+describe(`cleanup as a process beside relays (seed ${seed}; OUTBOX_SEED replays the faults)`, () => {
+  let stack: LocalStack
+  let db: pg.Pool
+  const lines: string[] = []
+  const rows = async <Row extends pg.QueryResultRow>(sql: string) => (await db.query<Row>(sql)).rows
+
+  beforeAll(async () => {
+    stack = await startLocalStack({
+      port: 0,
+      relays: 3,
+      config: { relay: { retryBaseMs: 50, maxHelpers: 0 } },
+      // the shortest retention is a minute; `operate` lets time go by
+      environment: { OUTBOX_RETENTION_SECONDS: '60', OUTBOX_CLEANUP_ROWS: String(cleanupRows) },
+      periods: { cleanup: 1 },
+      log: (line) => lines.push(line),
+    })
+    db = new pg.Pool({ connectionString: stack.description.databaseUrl, max: 4 })
+  }, 120_000)
+  afterAll(async () => {
+    await db.end()
+    await stack.stop()
+  })
+
+  it(`of ${events} events each is received, or discarded with an audit row, and then deleted; what is scheduled stays`, async () => {
+    stack.faults.set({
+      seed,
+      rules: [
+        { service: 'sqs', rate: 0.03, fault: { kind: 'entry-error', code: 'InvalidMessageContents', senderFault: true } },
+        { service: 'sqs', rate: 0.03, fault: { kind: 'entry-error', code: 'InternalError' } },
+        { service: 'sqs', operation: 'SendMessageBatch', rate: 0.02, fault: { kind: 'drop-reply' } },
+        ...['.cleanup(', '.settle('].map((match) => ({
+          service: 'rds-data' as const,
+          match,
+          rate: 0.1,
+          fault: { kind: 'drop-reply' as const },
+        })),
+      ],
+    })
+    const run: { operating: boolean; wanted?: readonly string[] } = { operating: true }
+    const { endpoint, queues } = stack.description
+    const reading = readQueue(
+      endpoint,
+      queues.queue!,
+      (deliveries) => {
+        if (run.wanted === undefined) return false
+        const ids = new Set(deliveries.map(({ eventId }) => eventId))
+        return run.wanted.every((id) => ids.has(id))
+      },
+      240_000,
+    )
+    const operating = operate(run)
+    const committed = await write()
+    const due = () => rows('SELECT 1 FROM outbox.queue WHERE due_at <= now() LIMIT 1')
+    await expect.poll(due, { timeout: 120_000 }).toEqual([])
+    run.operating = false
+    await operating
+
+    const audits = await rows<{ action: string; id: string }>('SELECT action, unnest(event_ids) AS id FROM outbox.audit')
+    const discarded = new Set(audits.filter(({ action }) => action === 'discard').map(({ id }) => id))
+    run.wanted = [...committed].filter((id) => !discarded.has(id))
+    const received = new Set((await reading).map(({ eventId }) => eventId))
+    expect([...received].filter((id) => !committed.has(id))).toEqual([])
+
+    // nothing but what is scheduled is left, once the last cleanup has run
+    await letTimeGoBy()
+    await expect.poll(() => rows('SELECT 1 FROM outbox.receipts LIMIT 1'), { timeout: 30_000 }).toEqual([])
+    expect(await rows(`SELECT event_type, count(*)::int AS events FROM outbox.events GROUP BY 1`)).toEqual([
+      { event_type: 'Scheduled', events: scheduled },
+    ])
+    expect(await rows('SELECT count(*)::int AS events FROM outbox.queue')).toEqual([{ events: scheduled }])
+
+    for (const wanted of ['discard', 'redrive']) expect(audits.some(({ action }) => action === wanted)).toBe(true)
+    expect(await rows(`SELECT deadlocks::int FROM pg_stat_database WHERE datname = current_database()`)).toEqual([
+      { deadlocks: 0 },
+    ])
+    expect(lines.filter((line) => /EventRowMissing|deadlock|40P01|database-error/.test(line))).toEqual([])
+    const cleanups = lines.filter((line) => line.startsWith('cleanup ') && line.includes('cleanup-completed'))
+    expect(cleanups.length).toBeGreaterThan(2)
+    const hits = stack.faults.get().rules.map((rule) => rule.hits)
+    console.log(`${cleanups.length} cleanups, ${discarded.size} discarded, ${received.size} received, faults ${hits.join('/')}`)
+  })
+
+  /** Transactions of 20 events, a third of them of 50 keys; returns the ids of what must be delivered. */
+  async function write(): Promise<Set<string>> {
+    const committed = new Set<string>()
+    await db.query(
+      `INSERT INTO outbox.events (event_type, payload, destination, available_at)
+       SELECT 'Scheduled', '{}', 'queue', now() + interval '1 day' FROM generate_series(1, ${scheduled})`,
+    )
+    while (committed.size < events) {
+      const inserted = await rows<{ id: string }>(
+        `INSERT INTO outbox.events (event_type, payload, destination, ordering_key)
+         SELECT 'Moved', '{"n":1}', 'queue', CASE WHEN i % 3 = 0 THEN 'key-' || floor(random() * 50) END FROM generate_series(1, 20) i RETURNING id`,
+      )
+      for (const { id } of inserted) committed.add(id)
+      await pause(20)
+    }
+    return committed
+  }
+
+  /** Redrives half of what failed, discards the rest, and has time go by. */
+  async function operate(run: { readonly operating: boolean }): Promise<void> {
+    const act = (action: string, ids: readonly string[]) =>
+      db.query(`SELECT outbox.act($1, $2, 100, 'ann', 'test', $3)`, [action, JSON.stringify({ ids }), randomUUID()])
+    while (run.operating) {
+      const failed = await rows<{ id: string }>('SELECT event_id AS id FROM outbox.queue WHERE failed_at IS NOT NULL LIMIT 20')
+      const ids = failed.map(({ id }) => id)
+      await act('redrive', ids.slice(0, ids.length / 2))
+      await act('discard', ids.slice(ids.length / 2))
+      await letTimeGoBy()
+      await pause(50)
+    }
+  }
+
+  /** What is delivered was delivered two minutes ago. */
+  async function letTimeGoBy(): Promise<void> {
+    await db.query(
+      `UPDATE outbox.receipts r SET at = r.at - interval '2 minutes' FROM (
+         SELECT event_id, destination, at FROM outbox.receipts WHERE at > now() - interval '1 minute' FOR UPDATE SKIP LOCKED) n
+        WHERE r.event_id = n.event_id AND r.destination = n.destination AND r.at = n.at`,
+    )
+  }
+})

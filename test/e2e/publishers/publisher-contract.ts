@@ -1,0 +1,162 @@
+import { describe, expect, it as vitestIt } from 'vitest'
+import type { MessageFormat } from '../../../src/core/model/destination.js'
+import type { OutboundEvent } from '../../../src/core/model/event.js'
+import type { Message, Publisher } from '../../../src/core/ports/index.js'
+import { Batch } from '../../../src/core/relay/batching.js'
+import { publishBisecting, type MessageAnswer } from '../../../src/core/relay/bisect.js'
+import { outboundEvent } from '../../support/outbound-event.js'
+
+/** One message as a consumer finds it. */
+export interface Arrival {
+  readonly eventId: string
+  /** What the publisher's text became. */
+  readonly text: string
+}
+
+/** A new, empty destination. Use `onTestFinished` to release what it opens. */
+export interface PublisherSubject {
+  /** True if the protocol forbids U+FFFE and U+FFFF, so that they arrive as JSON escapes. */
+  readonly escapesNoncharacters?: boolean
+  /** True if no broker answers, so that all messages get the same id. */
+  readonly hasNoMessageIds?: boolean
+  publisher(format?: MessageFormat): Publisher
+  /** Returns everything that has arrived since the last call. */
+  arrived(): Promise<readonly Arrival[]>
+  /** Runs `use` while no request reaches the destination. */
+  whileUnreachable(use: () => Promise<void>): Promise<void>
+  /** Runs `use` while messages arrive, but the connection breaks before the reply. The publisher has connected before. */
+  whileLosingReplies(use: () => Promise<void>): Promise<void>
+}
+
+/**
+ * Tests what every publisher promises, whatever its protocol.
+ *
+ * @param open - receives a name that no other test of this suite uses
+ * @param differences - the reason why an emulator fails a test, by test name. Such a test must fail.
+ */
+export function publisherContract(
+  name: string,
+  open: (id: string) => Promise<PublisherSubject>,
+  differences: Readonly<Record<string, string>> = {},
+): void {
+  const it = (promise: string, test: () => Promise<void>): void => {
+    const difference = differences[promise]
+    if (difference === undefined) vitestIt(promise, test)
+    else vitestIt.fails(`${promise}: not on this emulator, ${difference}`, test)
+  }
+  let opened = 0
+  const fresh = (): Promise<PublisherSubject> => open(`conformance-${opened++}`)
+
+  /** Returns a publisher that has already delivered an event, and a small request for it. */
+  async function connected(count: number): Promise<{
+    subject: PublisherSubject
+    events: OutboundEvent[]
+    send: () => Promise<readonly MessageAnswer[]>
+  }> {
+    const subject = await fresh()
+    const publisher = subject.publisher()
+    await publisher.publish(prepareAll(publisher, [outboundEvent()]))
+    expect(await subject.arrived()).toHaveLength(1)
+    const events = named(Math.min(count, publisher.limits.maxEntries))
+    return { subject, events, send: () => publishBisecting(publisher, prepareAll(publisher, events)) }
+  }
+
+  describe(`the publisher for ${name}`, () => {
+    it('delivers what it says was accepted, a full request of entries at once, with an id of the broker for each', async () => {
+      const subject = await fresh()
+      const publisher = subject.publisher()
+      const events = named(publisher.limits.maxEntries)
+      const answer = await publisher.publish(prepareAll(publisher, events))
+      const entries = answer.kind === 'answered' ? answer.entries : []
+      expect(kinds(entries)).toEqual(events.map(() => 'accepted'))
+      expect(new Set(entries.map((entry) => entry.kind === 'accepted' && entry.messageId)).size).toBe(
+        subject.hasNoMessageIds === true ? 1 : events.length,
+      )
+      expect(sorted(await subject.arrived())).toEqual(ids(events))
+    })
+
+    it('prepares messages of any size that go out in packed requests without one that is too long', async () => {
+      const subject = await fresh()
+      const publisher = subject.publisher()
+      const { maxBytes } = publisher.limits
+      const small = Array.from({ length: 25 }, (_, index) => Math.floor((index * maxBytes) / 26) % Math.floor(maxBytes / 3))
+      const sizes = [...small, Math.floor(maxBytes * 0.9), 1, Math.floor(maxBytes * 0.99)]
+      const events = sizes.map((size, index) =>
+        outboundEvent({ id: `event-${index}`, payload: JSON.stringify('é'.repeat(size / 2)) }),
+      )
+      const queue = prepareAll(publisher, events)
+      while (queue.length > 0) {
+        const batch = new Batch(publisher.limits)
+        while (queue[0] !== undefined && batch.add(outboundEvent(), queue[0])) queue.shift()
+        const answer = await publisher.publish(batch.messages)
+        expect(answer.kind === 'answered' ? kinds(answer.entries) : answer).toEqual(batch.messages.map(() => 'accepted'))
+      }
+      expect(sorted(await subject.arrived())).toEqual(ids(events))
+    })
+
+    it('carries a payload verbatim, in both formats, and what destinations forbid as escapes', async () => {
+      const subject = await fresh()
+      const payload = '{ "z":1, "a":9007199254740993,\t"a":1.10, "escaped":"\\u0041", "pair":"😀", "forbidden":"\uFFFE\uFFFF" }'
+      const arrives = subject.escapesNoncharacters !== true ? payload : payload.replace('\uFFFE\uFFFF', '\\ufffe\\uffff')
+      for (const [format, text] of [
+        ['raw', (whole: string) => whole],
+        ['cloudevents', (whole: string) => whole.slice(whole.indexOf('"data":') + '"data":'.length, -1)],
+      ] as const) {
+        const publisher = subject.publisher(format)
+        await publisher.publish(prepareAll(publisher, [outboundEvent({ payload })]))
+        const [arrival] = await subject.arrived()
+        expect(text(arrival!.text)).toBe(arrives)
+      }
+    })
+
+    it('lets consumers find the event id in both formats, the same on every repeat', async () => {
+      const subject = await fresh()
+      for (const format of ['raw', 'cloudevents'] as const) {
+        const publisher = subject.publisher(format)
+        for (const repeat of [0, 1]) {
+          await publisher.publish(prepareAll(publisher, [outboundEvent({ id: 'event-1', attempts: repeat })]))
+          expect(await subject.arrived()).toMatchObject([{ eventId: 'event-1' }])
+        }
+      }
+    })
+
+    it('blames no event while the destination is unreachable, and delivers once it is back', async () => {
+      const { subject, events, send } = await connected(2)
+      await subject.whileUnreachable(async () => {
+        expect(await send()).toMatchObject(events.map(() => ({ fault: 'busy' })))
+      })
+      expect(await subject.arrived()).toEqual([])
+      expect(kinds(await send())).toEqual(events.map(() => 'accepted'))
+      expect(sorted(await subject.arrived())).toEqual(ids(events))
+    })
+
+    it('does not know what arrived when the reply is lost', async () => {
+      // A broker that confirms messages one by one could confirm the first of two before the connection breaks.
+      const { subject, events, send } = await connected(1)
+      await subject.whileLosingReplies(async () => {
+        expect(await send()).toMatchObject(events.map(() => ({ fault: 'busy' })))
+      })
+      expect(sorted(await subject.arrived())).toEqual(ids(events))
+    })
+
+    it('refuses to prepare what exceeds a request', async () => {
+      const publisher = (await fresh()).publisher()
+      const payload = JSON.stringify('x'.repeat(publisher.limits.maxBytes))
+      expect(publisher.prepare(outboundEvent({ payload }))).toMatchObject({ ok: false, code: 'TooLarge' })
+    })
+  })
+}
+
+export const named = (count: number): OutboundEvent[] =>
+  Array.from({ length: count }, (_, index) => outboundEvent({ id: `event-${index}` }))
+export const ids = (events: readonly OutboundEvent[]): string[] => events.map(({ id }) => id).sort()
+export const sorted = (arrivals: readonly Arrival[]): string[] => arrivals.map(({ eventId }) => eventId).sort()
+export const kinds = (answers: readonly MessageAnswer[]): string[] => answers.map(({ kind }) => kind)
+
+export function prepareAll(publisher: Publisher, events: readonly OutboundEvent[]): Message[] {
+  return events.map((event) => {
+    const preparation = publisher.prepare(event)
+    if (!preparation.ok) throw new Error(preparation.reason)
+    return preparation.message
+  })
+}

@@ -1,0 +1,143 @@
+import { afterAll, afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { freePort } from '../../rigs/deploy-check/ministack.js'
+import { connect } from '../../../src/destinations/kafka/connect.js'
+import { publisherContract } from '../../e2e/publishers/publisher-contract.js'
+import { kafkaPublisher, publishEvents } from '../../support/kafka-publisher.js'
+import { startKafka } from '../../support/kafka.js'
+import { startTcpProxy } from '../../support/tcp-proxy.js'
+
+const port = await freePort()
+const proxy = await startTcpProxy(port)
+const kafka = await startKafka({
+  neverRestarts: true,
+  listeners: { PROXIED: { protocol: 'PLAINTEXT', port, advertisedPort: proxy.port } },
+})
+const bootstrapServers = `127.0.0.1:${proxy.port}`
+afterAll(() => Promise.all([proxy.stop(), kafka.stop()]))
+afterEach(() => {
+  vi.useRealTimers()
+  proxy.restore()
+})
+
+const storedIds = async (topic: string): Promise<string[]> => (await kafka.read(topic)).map(({ headers }) => headers['eventId']!)
+const text = (bytes: number): string => JSON.stringify('x'.repeat(bytes))
+
+publisherContract('Kafka', async (topic) => {
+  await kafka.createTopic(topic, { partitions: 1 })
+  let seen = 0
+  return {
+    publisher: (format) => kafkaPublisher({ bootstrapServers, topic, format }),
+    async arrived() {
+      const records = (await kafka.read(topic)).slice(seen)
+      seen += records.length
+      return records.map(({ headers, value }) => ({ eventId: headers['eventId']!, text: value }))
+    },
+    whileUnreachable(use) {
+      proxy.refuse()
+      return use().finally(() => proxy.restore())
+    },
+    whileLosingReplies(use) {
+      proxy.dropReply('eventId')
+      return use()
+    },
+  }
+})
+
+describe('a Kafka destination', () => {
+  it('fails an oversized record alone, leaves the rest of its key unsent, and writes all others once', async () => {
+    await kafka.createTopic('small', { partitions: 3, config: { 'max.message.bytes': '5000' } })
+    const events = Array.from({ length: 100 }, (_, n) => ({
+      id: `${n}`,
+      orderingKey: `k${n % 10}`,
+      payload: text(n === 43 ? 6000 : 1),
+    }))
+    const expected = events.map((_, n) =>
+      n === 43 ? 'event KafkaRecordTooLarge' : n > 43 && n % 10 === 3 ? 'unsent' : 'accepted',
+    )
+    expect(await publishEvents(kafkaPublisher({ bootstrapServers, topic: 'small' }), events)).toEqual(expected)
+    const byKey = (a: number, b: number): number => (a % 10) - (b % 10)
+    const accepted = [...expected.keys()].filter((n) => expected[n] === 'accepted')
+    expect((await storedIds('small')).map(Number).sort(byKey)).toEqual(accepted.sort(byKey))
+  })
+
+  it('fails only the record without a key on a compacted topic, and does not repeat the partitions that were written', async () => {
+    await kafka.createTopic('compacted', { config: { 'cleanup.policy': 'compact' } })
+    const events = ['a', 'b', null, 'c', 'd'].map((orderingKey) => ({ id: String(orderingKey), orderingKey }))
+    const answers = await publishEvents(kafkaPublisher({ bootstrapServers, topic: 'compacted' }), events)
+    expect(answers).toEqual(['accepted', 'accepted', 'event KafkaInvalidRecord', 'accepted', 'accepted'])
+    expect((await storedIds('compacted')).sort()).toEqual(['a', 'b', 'c', 'd'])
+  })
+
+  it("never prepares a record that the broker refuses, if maxBytes is the topic's limit", async () => {
+    await kafka.createTopic('exact', { partitions: 1, config: { 'max.message.bytes': '20000' } })
+    const publisher = kafkaPublisher({ bootstrapServers, topic: 'exact', maxBytes: 20_000 })
+    const event = { orderingKey: 'k'.repeat(200), eventType: 'T'.repeat(100), headers: `{"traceparent":${text(70)}}` }
+    let answers: string[] | undefined
+    for (let bytes = 20_000; answers === undefined; bytes--) {
+      answers = await publishEvents(publisher, [{ ...event, payload: text(bytes) }]).catch(() => undefined)
+    }
+    expect(answers).toEqual(['accepted'])
+  })
+
+  it('reports a missing topic, and delivers once it exists', async () => {
+    const publisher = kafkaPublisher({ bootstrapServers, topic: 'late' })
+    expect(await publishEvents(publisher)).toEqual(['busy KafkaTopicNotFound'])
+    await kafka.createTopic('late', { partitions: 1 })
+    expect(await publishEvents(publisher)).toEqual(['accepted'])
+  })
+
+  it('gives up on a bootstrap server that hangs, and asks the next one', async () => {
+    await kafka.createTopic('hanging', { partitions: 1 })
+    const publisher = kafkaPublisher({ bootstrapServers: `${bootstrapServers},${kafka.bootstrapServers}`, topic: 'hanging' })
+    expect(await publishEvents(publisher)).toEqual(['accepted'])
+    proxy.hang()
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+    const hanging = publishEvents(publisher)
+    await vi.advanceTimersByTimeAsync(120_000)
+    vi.useRealTimers()
+    expect(await hanging).toEqual(['busy KafkaUnavailable'])
+    expect(await publishEvents(publisher)).toEqual(['accepted'])
+  })
+
+  it('goes on with the brokers that it discovered when the only configured server is lost, also in the next pass', async () => {
+    await kafka.createTopic('discovered', { partitions: 1 })
+    const alias = await startTcpProxy(port)
+    onTestFinished(() => alias.stop())
+    const connection = connect(
+      { type: 'kafka', bootstrapServers: `127.0.0.1:${alias.port}`, topic: 'discovered' },
+      { source: 'shop', requestTimeoutMs: 120_000 },
+    )
+    onTestFinished(() => connection.close?.())
+    const publisher = connection.publisher(undefined)
+    expect(await publishEvents(publisher)).toEqual(['accepted'])
+    await alias.stop()
+    await connection.close?.()
+    expect(await publishEvents(publisher)).toEqual(['accepted'])
+  })
+
+  it('closes its sockets after a pass, and connects again for the next', async () => {
+    await kafka.createTopic('passes', { partitions: 1 })
+    const connection = connect(
+      { type: 'kafka', bootstrapServers, topic: 'passes' },
+      { source: 'shop', requestTimeoutMs: 120_000 },
+    )
+    for (const id of ['first', 'second']) {
+      await publishEvents(connection.publisher(undefined), [{ id }])
+      await connection.close?.()
+      await expect.poll(() => proxy.open(), { timeout: 120_000 }).toBe(0)
+    }
+    expect(await storedIds('passes')).toEqual(['first', 'second'])
+  })
+})
+
+it('a quota asks for a pause, and the requests behind the one that exceeded it are not written', async () => {
+  onTestFinished(() => kafka.setQuota(undefined))
+  await kafka.setQuota(100)
+  // The broker applies metadata changes in order, so the quota holds once the topic exists.
+  await kafka.createTopic('quota', { partitions: 1 })
+  const publisher = kafkaPublisher({ bootstrapServers, topic: 'quota' })
+  const requests = ['first', 'second', 'third'].map((id) => publishEvents(publisher, [{ id, payload: text(100_000) }]))
+  expect((await Promise.all(requests)).flat()).toEqual(['accepted', 'busy RetryAfter', 'busy RetryAfter'])
+  expect(await publishEvents(publisher)).toEqual(['busy RetryAfter'])
+  expect(await storedIds('quota')).toEqual(['first'])
+})

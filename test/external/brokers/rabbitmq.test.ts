@@ -1,0 +1,208 @@
+import { HTTP, type CloudEvent } from 'cloudevents'
+import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
+import { fromAmqp } from '../../../src/client/inbox/messages.js'
+import type { Publisher } from '../../../src/core/ports/index.js'
+import { adviseOnError } from '../../../src/destinations/kinds.js'
+import { connect } from '../../../src/destinations/rabbitmq/connect.js'
+import type { RabbitmqDestination } from '../../../src/destinations/rabbitmq/kind.js'
+import { kinds, named, publisherContract } from '../../e2e/publishers/publisher-contract.js'
+import { createCertificateAuthority } from '../../support/certificate-authority.js'
+import { behindProxy, openPublisher, send, startRequest } from '../../support/open-publisher.js'
+import { outboundEvent } from '../../support/outbound-event.js'
+import { startRabbitmq } from '../../support/rabbitmq.js'
+import { startTcpProxy } from '../../support/tcp-proxy.js'
+
+const MAX_MESSAGE_BYTES = 1_045_000
+const MAX_CHANNELS = 100
+const patiently = { timeout: 120_000 }
+const accepted = { kind: 'accepted' }
+const guest = { username: 'guest', password: 'guest' }
+
+const authority = await createCertificateAuthority()
+const broker = await startRabbitmq({
+  tls: await authority.issue(),
+  clientAuthorityFile: authority.certFile,
+  config: [`max_message_size = ${MAX_MESSAGE_BYTES}`, `channel_max = ${MAX_CHANNELS}`],
+})
+const tlsUrl = `amqps://127.0.0.1:${broker.tlsPort}`
+afterAll(() => Promise.all([broker.stop(), authority.remove()]))
+
+function open(exchange: string, settings: Partial<RabbitmqDestination> = {}, secret?: object): Publisher {
+  return openPublisher(connect, { type: 'rabbitmq', url: broker.url, exchange, ...settings }, secret)
+}
+
+async function takeIds(queue: string): Promise<string[]> {
+  return (await broker.takeAll(queue)).map(({ properties }) => properties.messageId as string)
+}
+
+publisherContract('RabbitMQ', async (name) => {
+  await broker.declare(name)
+  const proxied = await behindProxy(broker)
+  return {
+    ...proxied,
+    publisher: (format) => open(name, { url: proxied.url, format }),
+    arrived: async () =>
+      (await broker.takeAll(name)).map(({ properties, content }) => ({
+        eventId: properties.messageId as string,
+        text: content.toString(),
+      })),
+  }
+})
+
+describe('a message', () => {
+  it('is a persistent CloudEvent with the event type as its routing key, also over TLS to a quorum queue', async () => {
+    await broker.declare('shape', { arguments: { 'x-queue-type': 'quorum' } })
+    const traceparent = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`
+    const event = outboundEvent({ orderingKey: 'größe', headers: JSON.stringify({ CC: 'other', traceparent }) })
+    expect(await send(open('shape', { url: tlsUrl }, { ...guest, ca: authority.cert }), [event])).toMatchObject([accepted])
+    const { fields, properties, content } = (await broker.takeAll('shape'))[0]!
+    expect(fields.routingKey).toBe('OrderCreated')
+    expect(properties).toMatchObject({ deliveryMode: 2, type: 'OrderCreated', headers: { orderingKey: 'größe', traceparent } })
+    const read = HTTP.toEvent({ headers: { 'content-type': properties.contentType as string }, body: content.toString() })
+    expect(read).toMatchObject({ id: event.id, cc: 'other', data: { orderId: 42 } })
+    expect((read as CloudEvent).validate()).toBe(true)
+  })
+
+  it('whose type is too long for a routing key needs a configured one', async () => {
+    await broker.declare('direct')
+    const event = outboundEvent({ eventType: 'é'.repeat(128) })
+    expect(open('direct').prepare(event)).toMatchObject({ code: 'RoutingKeyTooLong' })
+    await send(open('', { routingKey: 'direct', format: 'raw' }), [event])
+    expect((await broker.takeAll('direct')).map(fromAmqp)).toEqual([
+      { id: event.id, type: event.eventType, data: { orderId: 42 } },
+    ])
+  })
+
+  it('that is returned is not delivered until a queue is bound, and does not affect the others', async () => {
+    await broker.declare('returns', { bindingKey: 'OrderCreated' })
+    const publisher = open('returns')
+    const unbound = { id: 'b', eventType: 'Unbound' }
+    const returned = { fault: 'unclear', destinationUp: true, code: 'RabbitMQUnroutable' }
+    expect(await send(publisher, [{ id: 'a' }, unbound, { id: 'c' }])).toMatchObject([accepted, returned, accepted])
+    await broker.declare('returns', { bindingKey: 'Unbound' })
+    expect(await send(publisher, [unbound])).toMatchObject([accepted])
+    expect(await takeIds('returns')).toEqual(['a', 'c', 'b'])
+  })
+
+  it('without a subscriber counts as delivered if it is not mandatory, but not without its exchange', async () => {
+    await broker.declare('optional', { bindingKey: 'OrderCreated' })
+    const events = [{ id: 'a', eventType: 'Unbound' }, { id: 'b' }]
+    expect(await send(open('optional', { mandatory: false }), events)).toMatchObject([accepted, accepted])
+    expect(await takeIds('optional')).toEqual(['b'])
+    expect(await send(open('missing', { mandatory: false }))).toMatchObject([{ code: 'RabbitMQExchangeNotFound' }])
+  })
+
+  it('is sent with a client certificate, which also logs in if the secret has no user', async () => {
+    await broker.declare('mutual')
+    const post = async (name: string, login = {}): Promise<unknown> => {
+      const { cert, key } = await authority.issue([name])
+      return send(open('mutual', { url: tlsUrl }, { ca: authority.cert, cert, key, ...login }))
+    }
+    expect(await post('guest')).toMatchObject([accepted])
+    expect(await post('stranger')).toMatchObject([{ fault: 'busy', code: 'RabbitMQLoginRefused' }])
+    expect(await post('stranger', guest)).toMatchObject([accepted])
+  })
+
+  it('that closes the channel by its size fails alone', async () => {
+    await broker.declare('size')
+    const events = [{ id: 'a' }, { id: 'b', payload: JSON.stringify('x'.repeat(MAX_MESSAGE_BYTES)) }, { id: 'c' }]
+    expect(await send(open('size'), events)).toMatchObject([accepted, { fault: 'event', code: 'TooLarge' }, accepted])
+    expect(new Set(await takeIds('size'))).toEqual(new Set(['a', 'c']))
+  })
+
+  it('reaches a virtual host whose name has a slash', async () => {
+    await broker.evaluate(`
+      rabbit_vhost:add(<<"/shop">>, <<>>),
+      ok = rabbit_auth_backend_internal:set_permissions(<<"guest">>, <<"/shop">>, <<".*">>, <<".*">>, <<".*">>, <<>>)`)
+    const post = (path: string): Promise<unknown> => send(open('amq.topic', { url: broker.url + path, mandatory: false }))
+    expect(await post('/%2Fshop')).toMatchObject([accepted])
+    expect(await post('/shop')).toMatchObject([{ code: 'RabbitMQVirtualHostRefused' }])
+  })
+
+  it('needs only write permission, and is refused alone if its routing key is forbidden', async () => {
+    await broker.declare('topics')
+    await broker.evaluate(`
+      Users = rabbit_auth_backend_internal,
+      ok = Users:add_user(<<"relay">>, <<"p@ss/:%">>, <<>>),
+      ok = Users:set_permissions(<<"relay">>, <<"/">>, <<"^$">>, <<"^topics$">>, <<"^$">>, <<>>),
+      ok = Users:set_topic_permissions(<<"relay">>, <<"/">>, <<"topics">>, <<"^Order">>, <<"^$">>, <<>>)`)
+    const login = { username: 'relay', password: 'p@ss/:%' }
+    const answers = await send(open('topics', {}, login), [{ id: 'a', eventType: 'Forbidden' }, { id: 'b' }])
+    expect(answers).toMatchObject([{ code: 'RabbitMQAccessRefused', destinationUp: true }, accepted])
+    expect(await send(open('amq.topic', {}, login))).toMatchObject([{ code: 'RabbitMQAccessRefused', fault: 'busy' }])
+  })
+})
+
+describe('no event is at fault', () => {
+  it.each([
+    ['RabbitMQExchangeNotFound', broker.url, guest],
+    ['RabbitMQLoginRefused', broker.url, { ...guest, password: 'private' }],
+    ['RabbitMQVirtualHostRefused', `${broker.url}/missing`, guest],
+    ['RabbitMQTlsFailed', tlsUrl, guest],
+    ['SecretInvalid', broker.url, { password: 'private' }],
+  ])('for %s', async (code, url, secret) => {
+    const answers = await send(open('missing', { url }, secret), named(2))
+    expect(answers).toMatchObject([
+      { fault: 'busy', code },
+      { fault: 'busy', code },
+    ])
+    expect(JSON.stringify(answers)).not.toContain('private')
+    expect(adviseOnError(code, null)).toBeDefined()
+  })
+
+  it('for a full queue', async () => {
+    await broker.declare('full', { arguments: { 'x-max-length': 1, 'x-overflow': 'reject-publish' } })
+    expect(await send(open('full'), named(2))).toMatchObject([
+      accepted,
+      { fault: 'busy', destinationUp: true, code: 'RabbitMQNack' },
+    ])
+  })
+
+  it('for more requests in flight than the broker has channels', async () => {
+    await broker.declare('channels')
+    const publisher = open('channels')
+    const answers = await Promise.all(named(MAX_CHANNELS + 1).map((event) => send(publisher, [event])))
+    expect(answers.flat().filter(({ kind }) => kind !== 'accepted')).toMatchObject([
+      { fault: 'busy', code: 'RabbitMQChannelLimit' },
+    ])
+  })
+
+  it('for a connection that hangs, which is replaced', async () => {
+    await broker.declare('hangs')
+    const proxy = await startTcpProxy(broker.port)
+    onTestFinished(() => proxy.stop())
+    const publisher = open('hangs', { url: proxy.url(broker.url) })
+    const concurrent = await Promise.all(named(3).map((event) => send(publisher, [event])))
+    expect(kinds(concurrent.flat())).toEqual(['accepted', 'accepted', 'accepted'])
+    proxy.hang('open')
+    const neighbour = send(publisher)
+    expect(await startRequest(publisher)()).toMatchObject([{ fault: 'busy', code: 'RabbitMQUnavailable' }])
+    expect(await neighbour).toMatchObject([{ fault: 'busy', code: 'RabbitMQUnavailable' }])
+    expect(await send(publisher)).toMatchObject([accepted])
+    expect(proxy.accepted()).toBe(2)
+  })
+
+  it('for a blocked connection, to which nothing more is written', async () => {
+    await broker.declare('blocked')
+    const publisher = open('blocked')
+    await send(publisher)
+    await broker.evaluate('rabbit_alarm:set_alarm({{resource_limit, memory, node()}, []}), rabbit_alarm:get_alarms()')
+    // Only a request that starts after the broker's notice has arrived is refused. The earlier ones hang.
+    let refusal: unknown
+    const timeOut = startRequest(publisher)
+    await expect
+      .poll(
+        () => {
+          void send(publisher).then((answers) => (refusal = answers))
+          return refusal
+        },
+        { ...patiently, interval: 200 },
+      )
+      .toMatchObject([{ fault: 'busy', code: 'RabbitMQBlocked' }])
+    await timeOut()
+    expect(await send(publisher, [{ id: 'while-blocked' }])).toMatchObject([{ code: 'RabbitMQBlocked' }])
+    await broker.evaluate('rabbit_alarm:clear_alarm({resource_limit, memory, node()})')
+    await expect.poll(() => send(publisher), patiently).toMatchObject([accepted])
+    expect(await takeIds('blocked')).not.toContain('while-blocked')
+  })
+})

@@ -1,0 +1,77 @@
+import { afterAll, describe, expect, it } from 'vitest'
+import { startMysql } from '../../src/local/mysql/launcher.js'
+import { feedPublisherContract, handOverContract } from '../db/contracts/debezium-contract.js'
+import { startDebeziumRig } from '../support/debezium-rig.js'
+import { MYSQL_FOR_DEBEZIUM } from '../support/kafka-connect.js'
+import { freshDatabase } from '../support/postgres.js'
+import { delivered } from '../support/queue-rig.js'
+
+// The server of the project `mysql` has neither a binary log nor the Performance Schema.
+const server = await startMysql({ settings: MYSQL_FOR_DEBEZIUM })
+afterAll(() => server.stop())
+const mysql = await startDebeziumRig(server.url('mysql'))
+const postgres = await startDebeziumRig((await freshDatabase('debezium')).url())
+
+describe('a MySQL writer', () => handOverContract(mysql))
+feedPublisherContract(mysql)
+feedPublisherContract(postgres)
+
+it.each([
+  ['sql_log_bin = 0', 0],
+  ["binlog_row_image = 'MINIMAL'", 0],
+  ["transaction_isolation = 'READ-UNCOMMITTED'", 0],
+  ["sql_safe_updates = 1, sql_mode = 'ANSI', time_zone = '+05:00', collation_connection = 'latin1_swedish_ci'", 1],
+])('a MySQL session with %s hands over %i events', async (settings, events) => {
+  await mysql.deploy({ cdc: { type: 'debezium', topic: 'orders' } })
+  await mysql.takeFeed()
+  const session = await mysql.openSession()
+  await session.query(`SET SESSION ${settings}`)
+  await session.write('Made', settings)
+  expect(await session.query('SHOW WARNINGS')).toEqual([])
+  expect(await mysql.takeFeed()).toHaveLength(events)
+})
+
+it.each([mysql, postgres])('writers of shared keys and a relay keep the order, and none fails, on $engine', async (rig) => {
+  await rig.deploy({ race: { type: 'debezium', topic: 'orders' } })
+  await rig.takeFeed()
+  const levels = ['READ COMMITTED', 'READ COMMITTED', 'READ COMMITTED', 'REPEATABLE READ', 'REPEATABLE READ', 'SERIALIZABLE']
+  const transactions = 150
+  let writing = levels.length
+  let relayed = 0
+
+  const write = async (level: string, writer: number): Promise<void> => {
+    const session = await rig.openSession()
+    const opening = ['BEGIN', `SET TRANSACTION ISOLATION LEVEL ${level}`]
+    for (let count = 0; count < transactions; count++) {
+      for (const sql of rig.engine === 'mysql' ? opening.toReversed() : opening) await session.query(sql)
+      await session.write('Made', `key-${(count * (writer + 1)) % 23}`, 2)
+      await session.query('COMMIT')
+    }
+  }
+  const relay = async (): Promise<void> => {
+    for (;;) {
+      const isLast = writing === 0
+      const events = await rig.claim('race', { leaseMs: 300_000 })
+      if (isLast && events.length === 0) return
+      await rig.store.handOver(
+        'orders',
+        events.map(({ id }) => ({ eventId: id, value: '{}' })),
+      )
+      await rig.settle('race', events, delivered)
+      relayed += events.length
+    }
+  }
+  await Promise.all([relay(), ...levels.map((level, writer) => write(level, writer).finally(() => writing--))])
+
+  const sortedBy = (column: string): Promise<unknown[]> =>
+    rig.query(`SELECT r.seq
+      FROM outbox.receipts r
+      JOIN outbox.seen s ON s.event_id = CONCAT(r.event_id)
+      ORDER BY r.ordering_key, ${column}`)
+  const committed = await sortedBy('r.seq')
+  expect(committed).toHaveLength(levels.length * transactions * 2)
+  expect(await sortedBy('s.place')).toEqual(committed)
+  // A replay follows the times of the receipts.
+  expect(await sortedBy('r.at')).toEqual(committed)
+  expect(relayed).toBeLessThan(committed.length)
+})

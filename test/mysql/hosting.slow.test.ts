@@ -1,3 +1,0 @@
-import { describeHosting } from '../support/hosting-suite.js'
-
-await describeHosting('mysql')

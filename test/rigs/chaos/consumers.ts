@@ -1,0 +1,132 @@
+import {
+  DeleteMessageBatchCommand,
+  GetQueueAttributesCommand,
+  ReceiveMessageCommand,
+  SQSClient,
+  type Message,
+} from '@aws-sdk/client-sqs'
+import { setMaxListeners } from 'node:events'
+import { setTimeout as pause } from 'node:timers/promises'
+import { createInbox, type DataApiDatabase, type DataApiTransaction, type Inbox } from '../../../src/client/drivers/data-api.js'
+import { placeOf } from './answers.js'
+import type { LocalStackDescription } from '../../../src/local/stack.js'
+
+/** How often, and when first, an event was delivered to a destination. */
+export interface Delivered {
+  /** When its first message was accepted, by the queue's clock: one clock for all queues. */
+  readonly firstSentMs: number
+  readonly messages: number
+}
+
+const receiversPerQueue = 4
+/** Longer than the inbox takes for ten events while the database is up; what it could not do comes again. */
+const visibilitySeconds = 10
+
+/** What a consumer needs of a message's CloudEvent. */
+interface Received {
+  readonly id: string
+  readonly replayid?: string
+}
+
+/** A consumer for each destination, with an inbox of its own, through which each event takes effect. */
+export class Consumers {
+  /** By place. */
+  readonly delivered = new Map<string, Delivered>()
+  /** A place, and the replay that is meant to have its effect again. */
+  readonly effects = new Set<string>()
+  readonly #seen = new Set<string>()
+  readonly #client: SQSClient
+  readonly #stop = new AbortController()
+  readonly #loops: Promise<void>[]
+  readonly #queueUrls: readonly string[]
+
+  constructor({ endpoint, region, queues }: LocalStackDescription, database: DataApiDatabase) {
+    const credentials = { accessKeyId: 'local', secretAccessKey: 'local' }
+    this.#client = new SQSClient({ endpoint, region, credentials, useQueueUrlAsEndpoint: false, md5: false })
+    this.#queueUrls = Object.values(queues)
+    setMaxListeners(0, this.#stop.signal)
+    this.#loops = Object.entries(queues).flatMap(([name, url]) => {
+      // "bus-target" has what came to the bus, "topic-subscriber" what came to the topic
+      const destination = name.replace(/-(target|subscriber)$/, '')
+      const inbox = createInbox({ database, schema: inboxOf(destination) })
+      return Array.from({ length: receiversPerQueue }, () => this.#receive(url, destination, inbox))
+    })
+  }
+
+  /** Messages that are in the queues, received ones that are not deleted included. */
+  async waiting(): Promise<number> {
+    const names = ['ApproximateNumberOfMessages', 'ApproximateNumberOfMessagesNotVisible'] as const
+    const counts = this.#queueUrls.map(async (QueueUrl) => {
+      const { Attributes: attributes } = await this.#client.send(
+        new GetQueueAttributesCommand({ QueueUrl, AttributeNames: [...names] }),
+      )
+      return names.reduce((sum, name) => sum + Number(attributes?.[name] ?? 0), 0)
+    })
+    return (await Promise.all(counts)).reduce((sum, count) => sum + count, 0)
+  }
+
+  async stop(): Promise<void> {
+    this.#stop.abort()
+    await Promise.all(this.#loops)
+    this.#client.destroy()
+  }
+
+  async #receive(QueueUrl: string, destination: string, inbox: Inbox<DataApiTransaction>): Promise<void> {
+    const abortSignal = this.#stop.signal
+    while (!abortSignal.aborted) {
+      try {
+        const { Messages: messages = [] } = await this.#client.send(
+          new ReceiveMessageCommand({
+            QueueUrl,
+            MaxNumberOfMessages: 10,
+            WaitTimeSeconds: 2,
+            VisibilityTimeout: visibilitySeconds,
+            MessageSystemAttributeNames: ['SentTimestamp'],
+          }),
+          { abortSignal },
+        )
+        const Entries = []
+        // one after the other: all at once they would take the connections that the writers' transactions need to end
+        for (const [index, message] of messages.entries()) {
+          const ReceiptHandle = await this.#handle(message, destination, inbox)
+          if (ReceiptHandle !== undefined) Entries.push({ Id: String(index), ReceiptHandle })
+        }
+        // lost here, it comes once more, and the inbox knows it
+        if (Entries.length > 0) await this.#client.send(new DeleteMessageBatchCommand({ QueueUrl, Entries }))
+      } catch {
+        // stopped, or a broken connection: the loop's condition tells
+        await pause(50)
+      }
+    }
+  }
+
+  /** Its receipt handle, once its effect is there. */
+  async #handle(message: Message, destination: string, inbox: Inbox<DataApiTransaction>): Promise<string | undefined> {
+    const event = this.#note(message, destination)
+    const sql = 'INSERT INTO chaos.applied (place, replay_id) VALUES (:place, :replay_id)'
+    const parameters = { place: placeOf(event.id, destination), replay_id: event.replayid ?? '' }
+    try {
+      await inbox.handle(event, (tx) => tx.execute({ sql, parameters, repeatable: false }))
+      return message.ReceiptHandle
+    } catch {
+      return undefined
+    }
+  }
+
+  /** A message that comes again, because it was not deleted in time, is no second delivery. */
+  #note({ MessageId: messageId = '', Body: body = '', Attributes: attributes = {} }: Message, destination: string): Received {
+    const received = JSON.parse(body) as Received & { readonly detail?: Received }
+    const event = received.detail ?? received
+    if (this.#seen.has(messageId)) return event
+    this.#seen.add(messageId)
+    const place = placeOf(event.id, destination)
+    const sentMs = Number(attributes.SentTimestamp)
+    const { firstSentMs, messages } = this.delivered.get(place) ?? { firstSentMs: sentMs, messages: 0 }
+    this.delivered.set(place, { firstSentMs: Math.min(firstSentMs, sentMs), messages: messages + 1 })
+    this.effects.add(`${place} ${event.replayid ?? ''}`)
+    return event
+  }
+}
+
+/** The schema of a consumer's inbox. */
+export const inboxOf = (destination: string): string => `consumer_of_${destination}`

@@ -1,0 +1,142 @@
+import { setTimeout as pause } from 'node:timers/promises'
+import { configure } from '../../../../src/store/queue/configure.js'
+import type { BenchTools } from '../../../../bench/support/run.js'
+import { startBenchStack, type BenchStack } from '../../../../bench/support/stack.js'
+import { ProcessFleet } from '../process-fleet.js'
+import { numberOf, payloadOf, tally, type Tally } from './ledger.js'
+import { kafkaTarget, rabbitmqTarget, sqsTarget, webhookTarget, type Target } from './targets.js'
+
+export interface FanOutOptions {
+  readonly events: number
+  readonly keys: number
+  readonly relays: number
+}
+
+interface DestinationResult extends Tally {
+  /** No event is at fault in this run, so every attempt that was charged counts. */
+  readonly wronglyCharged: number
+  readonly stuck: number
+  /** Whether the other destinations emptied their queues during both outages of this one. */
+  readonly othersWentOn: boolean
+}
+
+export interface FanOutResult {
+  readonly destinations: Readonly<Record<string, DestinationResult>>
+  readonly relaysKilled: number
+  readonly crashes: readonly string[]
+}
+
+const relay = { leaseSeconds: 8, passSeconds: 8, requestTimeoutMs: 3_000, retryBaseMs: 50, retryCapMs: 1_500 }
+const outages = [
+  ['kill', 'restart'],
+  ['freeze', 'thaw'],
+] as const
+const rowsPerInsert = 250
+/** A wait ends when the queues have not shrunk for this long. A destination's longest pause is a minute. */
+const stalledMs = 180_000
+
+/** A receipt does not say which attempts were charged, so a trigger records them. */
+const recordChargesSql = `
+CREATE TABLE public.charges (destination text NOT NULL);
+
+CREATE FUNCTION public.record_charge() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+  INSERT INTO public.charges VALUES (NEW.destination);
+  RETURN NULL;
+END $$;
+
+CREATE TRIGGER record_charge
+AFTER UPDATE ON outbox.queue
+FOR EACH ROW WHEN (NEW.attempts > OLD.attempts)
+EXECUTE FUNCTION public.record_charge()`
+
+/** Sends every event to four destinations. Each is killed once and frozen once, and a relay is killed during every outage. */
+export async function runFanOut(options: FanOutOptions, tools: BenchTools): Promise<FanOutResult> {
+  const bench = await startBenchStack(tools, { relays: 0 })
+  await bench.query(recordChargesSql)
+  const targets = Object.entries<Target>({
+    sqs: sqsTarget(bench.stack),
+    kafka: await kafkaTarget(tools),
+    rabbitmq: await rabbitmqTarget(tools),
+    webhook: await webhookTarget(tools),
+  })
+  const names = targets.map(([name]) => name)
+  const routes = [{ eventType: '*', to: names }]
+  await configure(bench.database, 'outbox', { destinations: names, routes })
+  const config = { relay, routes, destinations: Object.fromEntries(targets.map(([name, target]) => [name, target.config])) }
+  const clockShiftsMs = Array.from({ length: options.relays }, () => 0)
+  const fleet = await ProcessFleet.create({ ...bench.stack.description, config, clockShiftsMs, log: () => undefined }, tools)
+  fleet.start()
+
+  const writePart = partWriter(bench, options, targets.length * outages.length * 2)
+  const stalledBy = new Set<string>()
+  let relaysKilled = 0
+  for (const [begin, end] of outages) {
+    for (const [name, target] of targets) {
+      const others = names.filter((other) => other !== name)
+      // The outage begins when the destination is part of the way through its events.
+      const written = await writePart()
+      await shrinksTo(bench, [name], Math.floor(written * 0.9))
+      await target[begin]()
+      await writePart()
+      if (fleet.kill(relaysKilled % options.relays)) relaysKilled += 1
+      const [wentOn] = await Promise.all([shrinksTo(bench, others, 0), pause(2 * relay.requestTimeoutMs)])
+      if (!wentOn) stalledBy.add(name)
+      const waiting = await countQueued(bench, [name])
+      tools.say(`${begin} ${name}: ${waiting} events wait there, and the others ${wentOn ? 'went on' : 'STALLED'}`)
+      if (waiting === 0) throw new Error(`${name} has no events left, although it could not have confirmed them`)
+      await target[end]()
+    }
+  }
+  await shrinksTo(bench, names, 0)
+  await fleet.stop()
+
+  const destinations: Record<string, DestinationResult> = {}
+  for (const [name, target] of targets) {
+    destinations[name] = {
+      ...tally((await target.read()).map(numberOf), options),
+      wronglyCharged: await countCharged(bench, name),
+      stuck: await countQueued(bench, [name]),
+      othersWentOn: !stalledBy.has(name),
+    }
+  }
+  return { destinations, relaysKilled, crashes: fleet.crashes }
+}
+
+/** Returns a function that writes the next of `parts` equal parts of the events, and returns its size. */
+function partWriter({ query }: BenchStack, { events, keys }: FanOutOptions, parts: number): () => Promise<number> {
+  let part = 0
+  return async () => {
+    const from = Math.round((events * part) / parts)
+    const until = Math.round((events * ++part) / parts)
+    for (let first = from; first < until; first += rowsPerInsert) {
+      const numbers = Array.from({ length: Math.min(rowsPerInsert, until - first) }, (_, index) => first + index)
+      const rows = numbers.map((n) => `('FannedOut', 'key-${n % keys}', '${payloadOf(n)}')`)
+      await query(`INSERT INTO outbox.events (event_type, ordering_key, payload) VALUES ${rows.join(', ')}`)
+    }
+    return until - from
+  }
+}
+
+/** Waits until the queues hold at most `size` events. Returns false if they stop shrinking. */
+async function shrinksTo(bench: BenchStack, destinations: readonly string[], size: number): Promise<boolean> {
+  let smallest = { queued: Infinity, atMs: 0 }
+  for (;;) {
+    const queued = await countQueued(bench, destinations)
+    if (queued <= size) return true
+    if (queued < smallest.queued) smallest = { queued, atMs: performance.now() }
+    if (performance.now() - smallest.atMs > stalledMs) return false
+    await pause(200)
+  }
+}
+
+async function countQueued({ query }: BenchStack, destinations: readonly string[]): Promise<number> {
+  const [row] = await query<{ count: string }>('SELECT count(*) FROM outbox.queue WHERE destination = ANY ($1)', [destinations])
+  return Number(row?.count)
+}
+
+async function countCharged({ query }: BenchStack, destination: string): Promise<number> {
+  const sql = 'SELECT count(*) AS charged FROM public.charges WHERE destination = $1'
+  const [row] = await query<{ charged: string }>(sql, [destination])
+  return Number(row?.charged)
+}

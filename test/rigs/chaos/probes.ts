@@ -1,0 +1,88 @@
+import { nextEventId } from '../../../src/client/writer/event-id.js'
+import type { SqlExecutor } from '../../../src/core/ports/index.js'
+import type { LocalStack } from '../../../src/local/stack.js'
+import type { OperatorAct } from './evidence.js'
+import { payloadOf, unsendableBytes, type PlannedEvent } from './operations.js'
+import { operate } from './operators.js'
+import type { ChaosDatabase } from './read-evidence.js'
+import type { Scenario } from './scenarios.js'
+import { insertSql } from './writers.js'
+
+export interface ProbeOptions {
+  readonly scenario: Scenario
+  readonly faults: LocalStack['faults']
+  readonly database: SqlExecutor
+  readonly plain: ChaosDatabase
+  readonly until: (what: string, holds: () => Promise<boolean>) => Promise<void>
+}
+
+/**
+ * Makes certain what random faults make only likely: that events are committed, that an attempt is charged, and that each
+ * operator action has one event to change. It needs a healed stack with running relays, and leaves events to be drained.
+ */
+export async function runProbes({ scenario, faults, database, plain, until }: ProbeOptions): Promise<readonly OperatorAct[]> {
+  const write = async (changes: Partial<PlannedEvent> = {}): Promise<string> => {
+    const id = nextEventId()
+    const event = {
+      eventType: 'Probe',
+      key: id,
+      destination: 'queue',
+      payloadBytes: 40,
+      availableInMs: null,
+      createdOffMs: null,
+      ...changes,
+    }
+    await plain.query(insertSql(id, event, payloadOf(event, 0, 0)))
+    return id
+  }
+  await write({ eventType: 'Moved' })
+  if (!scenario.operators) return []
+
+  // A refused event is charged. An oversized one fails without a charge, which suits the other scenarios.
+  const fault = { kind: 'entry-error', code: 'InvalidMessageContents', senderFault: true } as const
+  faults.set({ rules: [{ service: 'sqs', operation: 'SendMessageBatch', match: 'Probe', fault }] })
+  const failing = scenario.charges ? {} : { payloadBytes: unsendableBytes }
+  const ids = [await write(failing), await write(failing), await write(failing)] as const
+  await until('the probes', async () => {
+    // The destination may still be paused after its last outage.
+    await operate(database, { action: 'send', filter: { ids }, maxRows: ids.length })
+    const failed = await plain.query(`SELECT event_id FROM outbox.queue WHERE event_type = 'Probe' AND failed_at IS NOT NULL`)
+    return failed.length === ids.length
+  })
+  faults.clear()
+
+  const [discarded, redriven, rerouted] = ids
+  const scheduled = await write({ availableInMs: 3_600_000 })
+  const acts: OperatorAct[] = []
+  // An action that makes an event due is the last one on that event, so no relay can take it from a later action.
+  for (const [action, filter] of [
+    ['acknowledge', { ids: [discarded] }],
+    ['release', { ids: [discarded] }],
+    ['discard', { ids: [discarded] }],
+    ['replay', { ids: [discarded], status: 'discarded' }],
+    ['redrive', { ids: [redriven] }],
+    ['reroute', { ids: [rerouted], to: 'topic' }],
+    ['send', { ids: [scheduled] }],
+  ] as const) {
+    acts.push(await operate(database, { action, filter, maxRows: 10 }))
+  }
+  return acts
+}
+
+/** Counts the events that cleanup may delete now. If there are any, it waits until cleanup has deleted one. */
+export async function awaitCleanup(
+  { plain, until }: Pick<ProbeOptions, 'plain' | 'until'>,
+  retentionSeconds: number,
+): Promise<number> {
+  const expired = await plain.query(
+    `SELECT r.event_id
+     FROM outbox.receipts r
+     WHERE NOT EXISTS (SELECT 1 FROM outbox.queue q WHERE q.event_id = r.event_id)
+     GROUP BY r.event_id
+     HAVING ${plain.sql.secondsSince('max(r.at)')} > ${retentionSeconds}`,
+  )
+  if (expired.length > 0) {
+    await until('the expired events', async () => (await plain.query('SELECT event_id FROM chaos.deleted LIMIT 1')).length > 0)
+  }
+  return expired.length
+}

@@ -1,0 +1,112 @@
+import { spawn, type ChildProcess } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import type { PartialConfig } from '../../../src/config/file/parse.js'
+import { lambdaEnvironment } from '../../../src/local/lambda/environment.js'
+import { builtFile } from '../../../src/local/lambda/package-root.js'
+import { INSTALLATION } from '../../../src/local/stack/database.js'
+import type { BenchTools } from '../../../bench/support/run.js'
+import { shiftedClock, type Fleet } from './fleet.js'
+
+export interface ProcessFleetOptions {
+  /** The local stack's endpoint for AWS services. */
+  readonly endpoint: string
+  readonly databaseUrl: string
+  readonly config: PartialConfig
+  /** There is one relay for each entry. */
+  readonly clockShiftsMs: readonly number[]
+  readonly log: (line: string) => void
+}
+
+/** After this time a supervisor kills a process that fails its liveness probe. */
+const livenessMs = 20_000
+/** `outbox run` outlives its parent. With this module it exits when its stdin closes, however the rig ends. */
+const exitWithRig = 'data:text/javascript,process.stdin.on("close",()=>process.exit(1)).resume().unref()'
+
+/** Runs `outbox run` on direct connections, and restarts a process that ends, as ECS or Kubernetes does. */
+export class ProcessFleet implements Fleet {
+  /** Describes each process that ended although the rig had not told it to. */
+  readonly crashes: string[] = []
+  readonly #alive = new Set<ChildProcess>()
+  readonly #toldToEnd = new WeakSet<ChildProcess>()
+  #current: ChildProcess[] = []
+
+  private constructor(
+    private readonly options: ProcessFleetOptions,
+    private readonly configFile: string,
+  ) {}
+
+  /** Writes the configuration file. No process runs before `start`. */
+  static async create(options: ProcessFleetOptions, tools: BenchTools): Promise<ProcessFleet> {
+    const directory = await mkdtemp(join(tmpdir(), 'outbox-chaos-'))
+    tools.atEnd(() => rm(directory, { recursive: true, force: true }))
+    const configFile = join(directory, 'outbox.json')
+    await writeFile(configFile, JSON.stringify({ ...options.config, installation: INSTALLATION }))
+    const fleet = new ProcessFleet(options, configFile)
+    tools.atEnd(() => fleet.stop())
+    return fleet
+  }
+
+  start(): void {
+    this.#current = this.options.clockShiftsMs.map((_, relay) => this.#spawn(relay))
+  }
+
+  async stop(): Promise<void> {
+    this.#current = []
+    await this.killAll()
+  }
+
+  deploy(): void {
+    for (const child of this.#current) this.#end(child, 'SIGTERM')
+    this.start()
+  }
+
+  async killAll(): Promise<number> {
+    const children = [...this.#alive]
+    for (const child of children) this.#end(child, 'SIGKILL')
+    await Promise.all(children.map((child) => once(child, 'close')))
+    return children.length
+  }
+
+  kill(relay: number): boolean {
+    const child = this.#current[relay]
+    return child !== undefined && this.#end(child, 'SIGKILL')
+  }
+
+  freeze(relay: number, ms: number | null): boolean {
+    const child = this.#current[relay]
+    if (child === undefined) return false
+    setTimeout(() => (ms === null ? this.#end(child, 'SIGKILL') : child.kill('SIGCONT')), ms ?? livenessMs).unref()
+    return child.kill('SIGSTOP')
+  }
+
+  #end(child: ChildProcess, signal: 'SIGKILL' | 'SIGTERM'): boolean {
+    this.#toldToEnd.add(child)
+    return child.kill(signal)
+  }
+
+  #spawn(relay: number): ChildProcess {
+    const { endpoint, databaseUrl, clockShiftsMs, log } = this.options
+    const name = `process-${relay + 1}`
+    const aws = Object.entries(lambdaEnvironment(name, endpoint)).filter(
+      ([variable]) => !/LAMBDA|EXECUTION|HANDLER/.test(variable),
+    )
+    const env = { ...Object.fromEntries(aws), ...shiftedClock(clockShiftsMs[relay] ?? 0), OUTBOX_DATABASE_URL: databaseUrl }
+    const command = [builtFile('esm', 'bin', 'outbox.js'), 'run', '--config', this.configFile, '--port', '0']
+    const child = spawn(process.execPath, ['--import', exitWithRig, ...command], { env })
+    let lastLine = ''
+    for (const input of [child.stdout, child.stderr]) {
+      createInterface({ input }).on('line', (line) => log(`${name} ${(lastLine = line)}`))
+    }
+    this.#alive.add(child)
+    child.once('close', (code, signal) => {
+      this.#alive.delete(child)
+      if (!this.#toldToEnd.has(child)) this.crashes.push(`${name} ended by itself with ${code ?? signal}: ${lastLine}`)
+      if (this.#current[relay] === child) this.#current[relay] = this.#spawn(relay)
+    })
+    return child
+  }
+}

@@ -1,0 +1,241 @@
+import { setMaxListeners } from 'node:events'
+import { setTimeout as pause } from 'node:timers/promises'
+import type { BenchTools } from '../../../bench/support/run.js'
+import { startBenchStack } from '../../../bench/support/stack.js'
+import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { systemClock } from '../../../src/db/shared/system-clock.js'
+import type { DataApiDatabase } from '../../../src/db/data-api/database.js'
+import type { LocalStack } from '../../../src/local/stack.js'
+import { migrateInbox } from '../../../src/store/migrate/migrator.js'
+import { readAnswers, type EventAnswer } from './answers.js'
+import { Consumers, inboxOf } from './consumers.js'
+import { chaosSql } from './engine/sql.js'
+import type { Evidence, GaugeReading, OperatorAct } from './evidence.js'
+import { Injector } from './injector.js'
+import { openLog } from './log-file.js'
+import { MetricSums } from './metrics.js'
+import { letGo, operate, tidyUp } from './operators.js'
+import type { ChaosOptions } from './options.js'
+import { operationsOf, routes } from './operations.js'
+import { awaitCleanup, runProbes, type ProbeOptions } from './probes.js'
+import { chaosDatabase, readCounts, readDatabase, readGauges, type ChaosDatabase } from './read-evidence.js'
+import { prepareRelays } from './relays.js'
+import { scenarios } from './scenarios.js'
+import { destinations, scheduleOf } from './schedule.js'
+import { runTimeline } from './timeline.js'
+import { runUnrelatedWriters } from './unrelated-writers.js'
+import { runWriters, type Told } from './writers.js'
+
+const maxAttempts = 4
+
+/** Times of the product, scaled down as far as its settings allow: a minute has as much of each as a quarter of an hour. */
+export const config = {
+  relay: { maxAttempts, leaseSeconds: 8, passSeconds: 8, requestTimeoutMs: 3_000, retryBaseMs: 50, retryCapMs: 1_500 },
+  routes,
+} as const
+const retentionSeconds = 60
+
+/** What a run leaves waiting grows with it. */
+const healSecondsOf = (seconds: number) => 180 + seconds
+const progressMs = 15_000
+
+/** Writes, breaks, heals, and collects the evidence of one run. */
+export async function runChaos(options: ChaosOptions, tools: BenchTools): Promise<Evidence> {
+  const { seed, seconds, relays, writers, scenario: name, engine, runtime } = options
+  const scenario = scenarios[name]
+  const schedule = scheduleOf(options)
+  const answers: EventAnswer[] = []
+  const acts: OperatorAct[] = []
+  const metrics = new MetricSums()
+  const note = openLog(options.logFile)
+  const log = (line: string) => {
+    metrics.hear(line)
+    note(line)
+  }
+  tools.say(`seed ${seed}, ${seconds} s, ${relays} relays (${runtime}), ${writers} writers, ${name}, ${engine}: starting a stack`)
+  const bench = await startBenchStack(tools, {
+    relays: 0,
+    engine,
+    config,
+    environment: { OUTBOX_RETENTION_SECONDS: String(retentionSeconds), OUTBOX_CLEANUP_ROWS: '200' },
+    periods: { monitor: 10, cleanup: 4 },
+    onExchange: (exchange) => answers.push(...readAnswers(exchange, Date.now())),
+    onLog: log,
+  })
+  const { stack, database } = bench
+  const sql = chaosSql[engine]
+  const connections = await stack.databaseServer.open(stack.description.database)
+  tools.atEnd(() => connections.close())
+  await sql.install(connections, stack.databaseServer)
+  await createInboxes(database)
+  const plain = chaosDatabase(connections, sql)
+  const { clockShiftsMs } = schedule
+  const { fleet, proxy, crashes } = await prepareRelays({ runtime, stack, plain, config, clockShiftsMs, log }, tools)
+  const injector = new Injector(stack, fleet, proxy)
+  const consumers = new Consumers(stack.description, database)
+  tools.atEnd(() => consumers.stop())
+
+  fleet.start()
+  // On a busy machine, a short run could be over before there is a socket to break.
+  if (runtime !== 'lambda') await until('the start of the relays', 180, () => Promise.resolve(proxy.open() + crashes.length > 0))
+  tools.say('writing and breaking')
+  const operations = Array.from({ length: writers }, (_, writer) => operationsOf({ seed, seconds }, writer))
+  const stop = new AbortController()
+  // every writer waits for it
+  setMaxListeners(0, stop.signal)
+  tools.atEnd(() => {
+    stop.abort()
+    return Promise.resolve()
+  })
+  let deadlocks = 0
+  // a server that crashes begins to count anew
+  const countDeadlocks = async () => {
+    const rows = await plain.query<{ deadlocks: number }>(sql.deadlocks).catch(() => [])
+    deadlocks += rows[0]?.deadlocks ?? 0
+  }
+  const { databaseUrl } = stack.description
+  const told: Told = { committed: new Set(), rolledBack: new Set(), failed: 0, done: 0 }
+  const planned = operations.flat().length
+  // a slow machine writes less of it: nothing is written in peace
+  const tooLate = setTimeout(() => stop.abort(), seconds * 1000)
+  const progress = setInterval(() => {
+    tools.say(`${told.done} of ${planned} transactions, ${consumers.delivered.size} events delivered, ${injector.total} faults`)
+  }, progressMs)
+  const [unrelatedWrites] = await Promise.all([
+    runUnrelatedWriters({ seed, sql, databaseUrl, told, stop: stop.signal, note }),
+    runWriters({ database, databaseUrl, connect: sql.connect, operations, told, stop: stop.signal, note }),
+    runTimeline(
+      [
+        ...schedule.phases.map((phase) => ({ atMs: phase.atMs, act: () => injector.setPhase(phase) })),
+        ...schedule.blows.map((blow) => ({
+          atMs: blow.atMs,
+          act: async () => {
+            note(JSON.stringify(blow))
+            if (blow.kind === 'crash-database') await countDeadlocks()
+            return injector.strike(blow)
+          },
+        })),
+        ...schedule.operators.map((call) => ({
+          atMs: call.atMs,
+          act: async () => acts.push(await operate(database, call)),
+        })),
+        // faults last as long as the run, whatever is written
+        { atMs: seconds * 1000, act: () => undefined },
+      ],
+      stop.signal,
+    ),
+  ]).finally(() => {
+    clearInterval(progress)
+    clearTimeout(tooLate)
+  })
+
+  await injector.heal()
+  await fleet.stop()
+  tools.say(`faults: ${JSON.stringify(injector.counts)}`)
+  const stoppedGauges = await compareGauges(stack, plain)
+  tools.say('healing: the queue')
+  fleet.start()
+  const healSeconds = healSecondsOf(seconds)
+  await drain(database, plain, healSeconds)
+  tools.say('probing')
+  const probing: ProbeOptions = {
+    scenario,
+    faults: stack.faults,
+    database,
+    plain,
+    until: (what, holds) => until(what, healSeconds, holds),
+  }
+  const probes = await runProbes(probing)
+  await drain(database, plain, healSeconds)
+  const expired = await awaitCleanup(probing, retentionSeconds)
+  await fleet.stop()
+  const gauges = [...stoppedGauges, ...(await compareGauges(stack, plain))]
+  tools.say('healing: the consumers')
+  await until('the consumers', healSeconds, async () => (await consumers.waiting()) === 0)
+  await consumers.stop()
+
+  await countDeadlocks()
+
+  return {
+    scenario,
+    seconds,
+    maxAttempts,
+    expired,
+    told,
+    unrelatedWrites,
+    acts,
+    probes,
+    crashes,
+    answers,
+    delivered: consumers.delivered,
+    effects: consumers.effects,
+    ...(await readDatabase(plain)),
+    gauges,
+    counts: await readCounts(plain, (metric) => metrics.get(metric)),
+    faultsInjected: injector.total,
+    deadlocks,
+  }
+}
+
+async function createInboxes(database: DataApiDatabase): Promise<void> {
+  for (const destination of destinations) {
+    const options = { schema: inboxOf(destination), clock: systemClock, deadline: deadlineAfter(systemClock, 180_000) }
+    await migrateInbox(database, options)
+  }
+}
+
+/** Waits until nothing is left to deliver, while operators let blocked keys go on. What is left then is stuck. */
+async function drain(database: DataApiDatabase, { query, sql }: ChaosDatabase, healSeconds: number): Promise<void> {
+  await tidyUp(database)
+  const isEmpty = async () => {
+    await letGo(database)
+    const [row] = await query<{ left: number }>(
+      `SELECT ((SELECT count(*) FROM outbox.queue WHERE failed_at IS NULL)
+             + (SELECT count(*) FROM outbox.leases WHERE ${sql.holds})) AS "left"`,
+    )
+    return row!.left === 0
+  }
+  await until('the queue', healSeconds, isEmpty)
+  await letGo(database) // what failed last
+}
+
+/** The monitor's gauges beside the tables, at a moment when nothing moves. */
+async function compareGauges(stack: LocalStack, plain: ChaosDatabase): Promise<readonly GaugeReading[]> {
+  for (let attempt = 1; ; attempt++) {
+    const before = await readGauges(plain)
+    const { logs, error } = await stack.invoke('monitor')
+    const after = await readGauges(plain)
+    const gauges = new MetricSums()
+    for (const line of logs) gauges.hear(line)
+    const readings = Object.keys(before).map((name): GaugeReading => {
+      const [least, most] = [before[name]!, after[name]!]
+      return {
+        name,
+        gauge: gauges.get(name),
+        least: Math.min(least, most) - slackOf(name),
+        most: Math.max(least, most) + slackOf(name),
+      }
+    })
+    // a lease that ran out, an event that became due meanwhile
+    const moved = readings.some(({ name, least, most }) => slackOf(name) === 0 && least !== most)
+    if ((!moved && error === null) || attempt === 20) return readings
+    await pause(200)
+  }
+}
+
+/** An age is in whole milliseconds, of each destination. */
+function slackOf(name: string): number {
+  return name.endsWith('Age') ? 0.05 : 0
+}
+
+/** Waits until it holds, or so long: then the oracles say what is wrong. */
+async function until(what: string, seconds: number, holds: () => Promise<boolean>): Promise<void> {
+  const giveUpAt = performance.now() + seconds * 1000
+  while (!(await holds())) {
+    if (performance.now() > giveUpAt) {
+      process.emitWarning(`after ${seconds} s there was still something in ${what}`)
+      return
+    }
+    await pause(200)
+  }
+}

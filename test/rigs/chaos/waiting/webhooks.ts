@@ -1,0 +1,61 @@
+import { once } from 'node:events'
+import { createServer, type ServerResponse } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { text } from 'node:stream/consumers'
+import { RETRY_AFTER } from '../../../../src/core/model/outcome.js'
+import type { BenchTools } from '../../../../bench/support/run.js'
+import type { EventAnswer } from '../answers.js'
+import type { OutageKind } from './plan.js'
+
+/** A payload with this text is rejected. */
+export const REJECTED_MARK = 'reject-me'
+
+/** The receivers of the webhooks, on one server. A request's path is the name of its destination. */
+export class Webhooks {
+  /** The time that the destination `slow` takes to respond. */
+  latencyMs = 0
+  /** The outage of the destination `throttling`. */
+  outage: OutageKind | null = null
+  isRejecting = true
+  #throttlingRequests = 0
+
+  constructor(private readonly onAnswer: (answer: EventAnswer) => void) {}
+
+  /** Returns the server's URL. */
+  async listen(tools: BenchTools): Promise<string> {
+    const server = createServer({ keepAliveTimeout: 0 }, (request, response) => {
+      const destination = request.url!.slice(1)
+      const eventId = String(request.headers['webhook-id'])
+      text(request).then(
+        (body) => setTimeout(() => this.#answer(destination, eventId, body, response), this.#latencyMsOf(destination)),
+        () => response.destroy(),
+      )
+    })
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    tools.atEnd(() => {
+      server.close().closeAllConnections()
+      return once(server, 'close')
+    })
+    return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  }
+
+  #latencyMsOf(destination: string): number {
+    return destination === 'slow' ? this.latencyMs : 0
+  }
+
+  #answer(destination: string, eventId: string, body: string, response: ServerResponse): void {
+    const status = this.#statusOf(destination, body)
+    const asksToWait = status === 429 && this.outage === 'retry-after'
+    const seen = { eventId, destination, atMs: Date.now(), besideAccepted: false }
+    if (status === 204) this.onAnswer({ ...seen, kind: 'accepted', code: null })
+    else this.onAnswer({ ...seen, kind: 'refused', code: asksToWait ? RETRY_AFTER : `Webhook${status}` })
+    response.writeHead(status, asksToWait ? { 'retry-after': '1' } : {}).end()
+  }
+
+  #statusOf(destination: string, body: string): number {
+    if (this.isRejecting && body.includes(REJECTED_MARK)) return 500
+    if (destination !== 'throttling' || this.outage === null) return 204
+    if (this.outage === 'every-second-429') return this.#throttlingRequests++ % 2 === 0 ? 429 : 204
+    return this.outage === 'retry-after' ? 429 : Number(this.outage)
+  }
+}

@@ -1,0 +1,139 @@
+import {
+  CreateEventBusCommand,
+  EventBridgeClient,
+  ListEventBusesCommand,
+  PutRuleCommand,
+  PutTargetsCommand,
+} from '@aws-sdk/client-eventbridge'
+import {
+  CreateQueueCommand,
+  DeleteMessageCommand,
+  ListQueuesCommand,
+  ReceiveMessageCommand,
+  SQSClient,
+} from '@aws-sdk/client-sqs'
+import { ACCOUNT, REGION } from '../../../src/local/front/protocol.js'
+import { credentials } from './cdk.js'
+import { must, until } from './steps.js'
+
+/** Ticks come every 60 s, and MiniStack looks every 10 s for what is due; the rest is for a busy machine. */
+export const TICK_SECONDS = 150
+
+export interface Queue {
+  readonly url: string
+  readonly arn: string
+}
+
+/** What an account has before the stack comes, and what can be seen in it, through the services' own API. */
+export interface Account {
+  queue(name: string): Promise<Queue>
+  /** A bus whose rule sends the events of `source` to a queue, which is returned. */
+  bus(name: string, source: string): Promise<{ readonly arn: string; readonly target: Queue }>
+  /** The queue that a stack has made under this name. */
+  queueLike(name: string): Promise<Queue>
+  /** Sends all events of the bus that a stack has made under this name to a new queue. */
+  listenToBusLike(name: string): Promise<Queue>
+  /** Waits until the event has arrived in the queue, takes it off, and answers with the message's body. */
+  received(queue: Queue, eventId: string): Promise<string>
+  /** The reasons in a stack's events, newest first. */
+  stackEvents(stackName: string): Promise<readonly string[]>
+  /** `undefined`: there is no such stack. */
+  stackStatus(stackName: string): Promise<string | undefined>
+  /** Lists the resources that a stack has now. */
+  stackResources(stackName: string): Promise<readonly Record<'type' | 'logicalId' | 'physicalId', string>[]>
+  /** Returns the outputs of a stack by their names. */
+  stackOutputs(stackName: string): Promise<Readonly<Record<string, string | undefined>>>
+}
+
+export function openAccount(endpoint: string, signal: AbortSignal): Account {
+  const options = { endpoint, region: REGION, credentials }
+  const sqs = new SQSClient(options)
+  const events = new EventBridgeClient(options)
+
+  async function queue(name: string): Promise<Queue> {
+    const { QueueUrl = '' } = await sqs.send(new CreateQueueCommand({ QueueName: name }))
+    return { url: QueueUrl, arn: `arn:aws:sqs:${REGION}:${ACCOUNT}:${name}` }
+  }
+
+  async function sendAll(bus: string, target: Queue, pattern: object): Promise<void> {
+    const rule = { EventBusName: bus, Name: 'all' }
+    await events.send(new PutRuleCommand({ ...rule, EventPattern: JSON.stringify(pattern) }))
+    await events.send(new PutTargetsCommand({ EventBusName: bus, Rule: rule.Name, Targets: [{ Id: 'queue', Arn: target.arn }] }))
+  }
+
+  return {
+    queue,
+    async bus(name, source) {
+      const target = await queue(`${name}-target`)
+      const { EventBusArn = '' } = await events.send(new CreateEventBusCommand({ Name: name }))
+      await sendAll(name, target, { source: [source] })
+      return { arn: EventBusArn, target }
+    },
+    async queueLike(name) {
+      const { QueueUrls = [] } = await sqs.send(new ListQueuesCommand({ QueueNamePrefix: name }))
+      const [url] = QueueUrls
+      must(url, `no queue begins with ${name}`)
+      return { url, arn: `arn:aws:sqs:${REGION}:${ACCOUNT}:${url.slice(url.lastIndexOf('/') + 1)}` }
+    },
+    async listenToBusLike(name) {
+      const { EventBuses = [] } = await events.send(new ListEventBusesCommand({ NamePrefix: name }))
+      const bus = EventBuses[0]?.Name
+      must(bus, `no bus begins with ${name}`)
+      const target = await queue(`${name}-target`)
+      await sendAll(bus, target, { 'detail-type': [{ exists: true }] })
+      return target
+    },
+    received: ({ url }, eventId) =>
+      until(`event ${eventId} in ${url}`, TICK_SECONDS, signal, async () => {
+        const { Messages = [] } = await sqs.send(
+          new ReceiveMessageCommand({ QueueUrl: url, MaxNumberOfMessages: 10, WaitTimeSeconds: 1 }),
+        )
+        for (const { ReceiptHandle } of Messages) await sqs.send(new DeleteMessageCommand({ QueueUrl: url, ReceiptHandle }))
+        return Messages.find(({ Body }) => Body?.includes(eventId))?.Body
+      }),
+    async stackEvents(stackName) {
+      const xml = await cloudFormation(endpoint, { Action: 'DescribeStackEvents', StackName: stackName })
+      return textsIn(xml, 'ResourceStatusReason')
+    },
+    async stackResources(stackName) {
+      const xml = await cloudFormation(endpoint, { Action: 'DescribeStackResources', StackName: stackName })
+      return xml
+        .split('<member>')
+        .slice(1)
+        .map((member) => ({
+          type: textsIn(member, 'ResourceType').join(),
+          logicalId: textsIn(member, 'LogicalResourceId').join(),
+          physicalId: textsIn(member, 'PhysicalResourceId').join(),
+        }))
+    },
+    async stackOutputs(stackName) {
+      const xml = await cloudFormation(endpoint, { Action: 'DescribeStacks', StackName: stackName })
+      const values = textsIn(xml, 'OutputValue')
+      return Object.fromEntries(textsIn(xml, 'OutputKey').map((name, index) => [name, values[index]]))
+    },
+    async stackStatus(stackName) {
+      const xml = await cloudFormation(endpoint, { Action: 'DescribeStacks', StackName: stackName })
+      return textsIn(xml, 'StackStatus')[0]
+    },
+  }
+}
+
+/** A few read-only calls, for which a client of its own would be one more dependency; MiniStack asks for no signature. */
+async function cloudFormation(endpoint: string, parameters: Readonly<Record<string, string>>): Promise<string> {
+  const response = await fetch(endpoint, {
+    method: 'POST',
+    headers: {
+      'content-type': 'application/x-www-form-urlencoded',
+      authorization: `AWS4-HMAC-SHA256 Credential=test/20260101/${REGION}/cloudformation/aws4_request, SignedHeaders=host, Signature=0`,
+    },
+    body: new URLSearchParams({ ...parameters, Version: '2010-05-15' }),
+  })
+  return response.text()
+}
+
+const entities: Readonly<Record<string, string>> = { lt: '<', gt: '>', quot: '"', apos: "'", '#39': "'", '#x27': "'", amp: '&' }
+
+const textsIn = (xml: string, element: string): readonly string[] =>
+  [...xml.matchAll(new RegExp(`<${element}>([^<]*)</${element}>`, 'g'))].map(([, text = '']) =>
+    text.replace(/&([^;]+);/g, (whole, name: string) => entities[name] ?? whole),
+  )

@@ -1,0 +1,118 @@
+import path from 'node:path'
+import { relayVersion } from '../../../src/core/model/version.js'
+import { findBrokenFacts, type Facts } from '../releases/baseline/facts.js'
+import { readStatefulResources, STATEFUL_RESOURCES } from '../releases/baseline/resources.js'
+import { buildRelease } from '../releases/build-release.js'
+import { TICK_SECONDS, type Queue } from './account.js'
+import { environmentName } from './cdk.js'
+import { mustSucceed } from './program.js'
+import type { Site } from './site.js'
+import { must, until, type Step } from './steps.js'
+
+const PREVIOUS_RELEASE = '506ee93'
+const STACK = 'outbox-relay-orders'
+
+/** Deploys the previous release, and then this checkout over it. */
+export async function upgradeSteps(site: Site, signal: AbortSignal): Promise<readonly Step[]> {
+  const { account, cluster } = site
+  const previous = site.cdk.inCheckout(await buildRelease(PREVIOUS_RELEASE))
+  const config = await site.configured('upgrade', {
+    installation: 'orders',
+    cluster,
+    destinations: { bus: { type: 'eventbridge', create: {} }, work: { type: 'sqs', create: {} } },
+    routes: [{ eventType: '*', to: ['work', 'bus'] }],
+  })
+  const schemaVersion = async (): Promise<number> =>
+    Number((await site.row('SELECT schema_version FROM outbox.meta'))['schema_version'])
+
+  /** The emulator may update in place what CloudFormation would replace, so the template counts as well as the physical ids. */
+  async function readResources(): Promise<Facts> {
+    const stateful = (await account.stackResources(STACK)).filter(({ type }) => type in STATEFUL_RESOURCES)
+    must(stateful.length, `${STACK} lists no resource that holds data`)
+    const physicalIds = Object.fromEntries(stateful.map(({ logicalId, physicalId }) => [logicalId, physicalId]))
+    return { ...readStatefulResources(path.join(site.directory, 'cdk.out')), ...physicalIds }
+  }
+
+  let before: { readonly resources: Facts; readonly schemaVersion: number; readonly queues: readonly Queue[] }
+  let delivered: string
+  let waiting: string
+  return [
+    {
+      name: `${PREVIOUS_RELEASE} deploys`,
+      onFailure: 'ends-the-run',
+      async show() {
+        mustSucceed(await previous.run('bootstrap', environmentName, ...config))
+        mustSucceed(await previous.deploy(...config))
+        const outputs = await account.stackOutputs(STACK)
+        const nameOf = (output: string): string => outputs[output]?.split(/[:/]/).at(-1) ?? output
+        const queues = [
+          await account.queueLike(nameOf('DestinationWorkArn')),
+          await account.listenToBusLike(nameOf('DestinationBusArn')),
+        ]
+        before = { resources: await readResources(), schemaVersion: await schemaVersion(), queues }
+        return `schema version ${before.schemaVersion}`
+      },
+    },
+    {
+      name: 'it delivers one event, and another one waits in the outbox',
+      onFailure: 'ends-the-run',
+      async show() {
+        delivered = await site.write('OrderPlaced')
+        await until('its delivery', TICK_SECONDS, signal, async () => {
+          const { queued } = await site.row('SELECT count(*)::text AS queued FROM outbox.queue')
+          return queued === '0' ? true : undefined
+        })
+        const { id } = await site.row(`
+          WITH written AS (
+            INSERT INTO outbox.events (event_type, payload, available_at)
+            VALUES ('OrderPaid', '{}', now() + interval '1 day')
+            RETURNING id
+          )
+          SELECT id::text FROM written`)
+        must(id, 'the INSERT returned no id')
+        waiting = id
+        return `${delivered} and ${waiting}`
+      },
+    },
+    {
+      name: 'this release deploys over it, and replaces no resource that holds data',
+      onFailure: 'ends-the-run',
+      async show() {
+        mustSucceed(await site.cdk.deploy(...config))
+        const status = await account.stackStatus(STACK)
+        must(status === 'UPDATE_COMPLETE', `the stack is ${status ?? 'gone'}`)
+        const changes = findBrokenFacts(before.resources, await readResources())
+        must(changes.length === 0, changes.join('; '))
+        const version = await schemaVersion()
+        must(version > before.schemaVersion, `the schema is still at version ${version}`)
+        return `${status}, schema version ${version}`
+      },
+    },
+    {
+      name: 'the message that was delivered before the upgrade is still in its queues',
+      async show() {
+        for (const queue of before.queues) await account.received(queue, delivered)
+        return `event ${delivered}`
+      },
+    },
+    {
+      name: "the schedule starts this release's relay, and the last pass of the previous one is over",
+      async show() {
+        // A pass lasts longer than one tick and less than two.
+        await until(`two passes of ${relayVersion}`, 2 * TICK_SECONDS, signal, async () => {
+          const sql = "SELECT count(*) AS passes FROM outbox.passes WHERE kind = 'relay' AND version = :relayVersion"
+          return Number((await site.row(sql, { relayVersion }))['passes']) >= 2 ? true : undefined
+        })
+        return relayVersion
+      },
+    },
+    {
+      name: "the event that waited arrives in the queue, and through a consumer's rule on the bus",
+      async show() {
+        await site.outbox('send', '--id', waiting, '--reason', 'The upgrade is complete')
+        for (const queue of before.queues) await account.received(queue, waiting)
+        return `event ${waiting}`
+      },
+    },
+  ]
+}

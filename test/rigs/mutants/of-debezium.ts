@@ -1,0 +1,89 @@
+import { mysqlFunction, type Mutant } from './mutant.js'
+
+const file = 'src/store/postgres/functions/hand_over_events.sql'
+const onPostgres = (test: string): Mutant['killers'] => [{ file: 'test/db/postgres/debezium.test.ts', test }]
+const onMysql = (test: string): Mutant['killers'] => [{ file: 'test/external/debezium-feed.test.ts', test }]
+
+/** The rules by which a writer hands its events to Debezium. */
+export const mutantsOfDebezium: readonly Mutant[] = [
+  {
+    name: 'hand-over-past-a-queued-event',
+    breaks: 'an event overtakes one of its key that waits for the relay',
+    file,
+    find: 'AND earlier.seq IS NULL',
+    replace: '',
+    killers: onPostgres('never overtakes a queued event'),
+    mysql: {
+      file: mysqlFunction('hand_over_event'),
+      find: 'IF v_is_ready AND v_is_key_idle THEN',
+      replace: 'IF v_is_ready THEN',
+      killers: onMysql('never overtakes a queued event'),
+    },
+  },
+  {
+    name: 'hand-over-early',
+    breaks: 'a scheduled event reaches Kafka at once',
+    file,
+    find: 'AND queued.due_at <= clock_timestamp()',
+    replace: '',
+    killers: onPostgres('leaves a scheduled event queued'),
+    mysql: {
+      file: mysqlFunction('hand_over_event'),
+      find: 'AND queued.due_at = UTC_TIMESTAMP(3)',
+      replace: '',
+      killers: onMysql('leaves a scheduled event queued'),
+    },
+  },
+  {
+    name: 'hand-over-while-paused',
+    breaks: 'a pause does not stop the trigger, so a switch reorders events',
+    file,
+    find: 'AND destinations.failures = 0',
+    replace: '',
+    killers: onPostgres('hands over nothing while the destination is paused'),
+    mysql: {
+      file: mysqlFunction('hand_over_event'),
+      find: 'destination.failures = 0 AND',
+      replace: '',
+      killers: onMysql('hands over nothing while the destination is paused'),
+    },
+  },
+  {
+    name: 'hand-over-on-an-old-snapshot',
+    breaks: 'a REPEATABLE READ writer overtakes an event that it cannot see',
+    file,
+    find: "<> 'read committed'",
+    replace: "= 'serializable'",
+    killers: onPostgres('never overtakes an event that was committed after its snapshot'),
+    mysql: {
+      file: mysqlFunction('check_key_idle'),
+      find: 'ROW_COUNT() = 0',
+      replace: 'TRUE',
+      killers: onMysql('never overtakes an event that was committed after its snapshot'),
+    },
+  },
+  {
+    name: 'mysql-hand-over-when-serializable',
+    breaks: 'a SERIALIZABLE writer locks gaps in the queue, which blocks unrelated writers',
+    file: 'src/store/mysql/functions/may_hand_over.sql',
+    find: "own.isolation_level IN ('READ COMMITTED', 'REPEATABLE READ')",
+    replace: "@@transaction_isolation IN ('READ-COMMITTED', 'REPEATABLE-READ')",
+    killers: onMysql('makes no unrelated writer or relay wait or fail'),
+  },
+  {
+    name: 'mysql-hand-over-in-xa',
+    breaks: 'Debezium publishes an event at XA PREPARE, although it may be rolled back',
+    file: 'src/store/mysql/functions/may_hand_over.sql',
+    find: 'AND own.xa_state IS NULL',
+    replace: '',
+    killers: [{ file: 'test/db/mysql/binary-log.slow.test.ts', test: 'from the relay, after its commit' }],
+  },
+  {
+    name: 'mysql-feed-any-topic',
+    breaks: "the relay's role can publish to any topic",
+    file: 'src/store/mysql/functions/check_feed_topic.sql',
+    find: 'IF v_is_allowed IS NOT TRUE THEN',
+    replace: 'IF FALSE THEN',
+    killers: [{ file: 'test/db/mysql/binary-log.slow.test.ts', test: 'Debezium' }],
+  },
+]

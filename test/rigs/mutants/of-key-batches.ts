@@ -1,0 +1,49 @@
+import type { Mutant } from './mutant.js'
+
+const DISPATCHER = 'src/core/relay/dispatcher.ts'
+const PROPERTIES = 'test/unit/property/dispatcher.test.ts'
+const IN_ORDER = [{ file: PROPERTIES, test: 'writes each key in order without gaps' }]
+
+/** These mutants break the rules for sending several events of one ordering key in a request. */
+export const mutantsOfKeyBatches: readonly Mutant[] = [
+  {
+    name: 'batch-a-key-for-any-publisher',
+    breaks: 'a destination that may reorder a request gets several events of one key in it',
+    file: DISPATCHER,
+    find: 'publisher.keepsKeyOrder === true && ',
+    replace: '',
+    killers: [{ file: PROPERTIES, test: 'keeps the limits of a request' }],
+  },
+  {
+    name: 'charge-the-events-behind-a-refusal',
+    breaks: 'the events behind a refused one get its error, or count as delivered before it',
+    file: DISPATCHER,
+    find: "if (answer.kind !== 'accepted') stoppedKey = key",
+    replace: '',
+    killers: IN_ORDER,
+  },
+  {
+    name: 'advance-a-key-within-its-run',
+    breaks: 'a later event of a key becomes ready before all of its run is delivered',
+    file: DISPATCHER,
+    find: "outcome.kind === 'delivered' && hasFollower",
+    replace: 'false',
+    killers: IN_ORDER,
+  },
+  {
+    name: 'bisect-past-a-refusal',
+    breaks: 'the second half of a request is written although an event of its key in the first half was refused',
+    file: 'src/core/relay/bisect.ts',
+    find: '!stoppedKeys.has(key)',
+    replace: 'true',
+    killers: IN_ORDER,
+  },
+  {
+    name: 'put-a-follower-back-last',
+    breaks: 'an event that did not fit into a request is overtaken by the rest of its key',
+    file: 'src/core/relay/keyed-buffer.ts',
+    find: 'unshift(follower)',
+    replace: 'push(follower)',
+    killers: IN_ORDER,
+  },
+]

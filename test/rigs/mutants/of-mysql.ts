@@ -1,0 +1,55 @@
+import type { Mutant } from './mutant.js'
+
+/** The locks and settings that are particular to MySQL. */
+export const mutantsOfMysql: readonly Mutant[] = [
+  {
+    name: 'mysql-no-guard-row',
+    breaks: 'an import of used keys locks the gaps at page boundaries',
+    file: 'src/store/mysql/functions/enqueue.sql',
+    find: 'IF v_is_new_key THEN',
+    replace: 'IF FALSE THEN',
+    killers: [{ file: 'test/db/mysql/imports.test.ts', test: 'writes each new ordering key twice' }],
+  },
+  {
+    name: 'mysql-store-a-repeat',
+    breaks: 'a repeated idempotency key is stored and undone, which leaves a gap lock that blocks all writers',
+    file: 'src/store/mysql/functions/prepare_event.sql',
+    find: 'SET NEW.id = v_existing_id;',
+    replace: 'DO 0;',
+    killers: [{ file: 'test/db/mysql/idempotency.test.ts', test: 'returns the first id and blocks nobody' }],
+  },
+  {
+    name: 'mysql-prune-with-gap-locks',
+    breaks: 'cleanup locks gaps among the lock rows, so writers of new keys wait for it',
+    file: 'src/store/mysql/functions/prune_locks.sql',
+    find: 'LEVEL READ COMMITTED;',
+    replace: 'LEVEL REPEATABLE READ;',
+    killers: [{ file: 'test/db/mysql/cleanup.test.ts', test: 'pruning locks no gap' }],
+  },
+  {
+    name: 'mysql-accept-events-early',
+    breaks: 'an event that is written during the first migration is never queued',
+    file: 'src/store/mysql/installation-gate.ts',
+    find: 'DEFAULT (${FAILING_DEFAULT})',
+    replace: '',
+    killers: [{ file: 'test/upgrade/mysql-convergence.slow.test.ts', test: 'accepts no event that it does not queue' }],
+  },
+  {
+    name: 'mysql-write-to-a-replica',
+    breaks: "an administrator's relay delivers from a replica, and stops replication",
+    file: 'src/store/mysql/functions/require_writer.sql',
+    find: 'IF @@read_only THEN',
+    replace: 'IF FALSE THEN',
+    killers: [{ file: 'test/db/mysql/binary-log.slow.test.ts', test: 'is not changed by an administrator' }],
+  },
+  {
+    name: 'mysql-serve-any-database',
+    breaks: "staging delivers production's events",
+    file: 'src/store/mysql/placement.ts',
+    find: 'if (refusesOthers) throw new SchemaError(problem)',
+    replace: '',
+    killers: [
+      { file: 'test/db/mysql/service-database.test.ts', test: 'refuses the migration and the relay of another database' },
+    ],
+  },
+]

@@ -1,0 +1,171 @@
+import type { Mutant } from './mutant.js'
+
+const DISPATCHER = 'src/core/relay/dispatcher.ts'
+const BUFFER = 'src/core/relay/keyed-buffer.ts'
+const RETRY_POLICY = 'src/core/model/retry-policy.ts'
+const DISPATCHER_TESTS = 'test/unit/core/dispatcher.test.ts'
+const BUFFER_TESTS = 'test/unit/core/keyed-buffer.test.ts'
+const POLICY_TESTS = 'test/unit/core/retry-policy.test.ts'
+const WHEN_THINGS_GO_WRONG = 'test/db/postgres/relay-pass-failures.test.ts'
+
+/** What a destination is sent, what its answer is taken for, and what becomes of the event. */
+export const mutantsOfRelays: readonly Mutant[] = [
+  {
+    name: 'ignore-the-stop-signal',
+    breaks: 'a relay keeps claiming and sending after SIGTERM, until it is killed with events in flight',
+    file: 'src/core/relay/relay-pass.ts',
+    find: 'deadline: unlessStopped(options.deadline, options.stop)',
+    replace: 'stop: undefined',
+    killers: [{ file: 'test/unit/core/relay-pass.test.ts', test: 'a stopped relay pass settles the request in flight' }],
+  },
+  {
+    name: 'ignore-failed-entry-count',
+    breaks: 'an answer with status 200 counts as success for every entry, whatever FailedEntryCount says',
+    file: 'src/destinations/eventbridge/answers.ts',
+    find: '(_, index) => entryAnswer(aligned[index])',
+    replace: "(_, index) => ({ kind: 'accepted' as const, messageId: aligned[index]?.EventId ?? '' })",
+    killers: [{ file: 'test/unit/destinations/eventbridge.test.ts', test: 'is read by index, though its status is 200' }],
+  },
+  {
+    name: 'ignore-failed-list',
+    breaks: 'what SQS and SNS refuse in an answer with status 200 counts as success',
+    file: 'src/destinations/shared/batch-answers.ts',
+    find: 'byId.set(Id, refusedEntry(faults, { code: Code, message: Message, senderFault: SenderFault }))',
+    replace: "byId.set(Id, { kind: 'accepted', messageId: '' })",
+    killers: [{ file: 'test/unit/destinations/sqs.test.ts', test: 'is read by Id, whatever its order' }],
+  },
+  {
+    name: 'unknown-entry-is-success',
+    breaks: 'an entry that the answer of SQS or SNS names nowhere counts as delivered',
+    file: 'src/destinations/shared/batch-answers.ts',
+    find: "?? { kind: 'missing' }",
+    replace: "?? { kind: 'accepted', messageId: '' }",
+    killers: [{ file: 'test/unit/destinations/sqs.test.ts', test: 'leaves an entry that neither list names missing' }],
+  },
+  {
+    name: 'unknown-entry-of-a-bus-is-success',
+    breaks: 'an entry to which EventBridge gave neither an id nor an error counts as delivered',
+    file: 'src/destinations/eventbridge/answers.ts',
+    find: "{ kind: 'missing' }",
+    replace: "{ kind: 'accepted', messageId: '' }",
+    killers: [{ file: 'test/unit/destinations/eventbridge.test.ts', test: 'leaves an entry with neither id nor error missing' }],
+  },
+  {
+    name: 'charge-on-throttle',
+    breaks: 'an event pays with an attempt when its destination asks to come back later',
+    file: RETRY_POLICY,
+    find: 'const charge = othersAccepted && isUnclear(answer)',
+    replace: 'const charge = othersAccepted',
+    killers: [{ file: POLICY_TESTS, test: 'is never charged if the destination throttles' }],
+  },
+  {
+    name: 'charge-an-outage',
+    breaks: 'an outage costs an event an attempt for each try',
+    file: RETRY_POLICY,
+    find: 'const charge = othersAccepted && isUnclear(answer)',
+    replace: 'const charge = isUnclear(answer)',
+    killers: [
+      { file: 'test/db/postgres/blame.test.ts', test: 'costs no event an attempt, however long it is, and ends in order' },
+    ],
+  },
+  {
+    name: 'charge-when-an-outage-begins',
+    breaks: 'what is out when an outage begins is charged for it, because the destination accepted others before',
+    file: DISPATCHER,
+    find: 'this.#acceptedMs >= request.startedMs',
+    replace: 'this.#acceptedMs >= Math.min(0, request.startedMs)',
+    killers: [{ file: DISPATCHER_TESTS, test: 'is charged nothing if the destination accepted others only before it was sent' }],
+  },
+  {
+    name: 'never-charge',
+    breaks: 'an event that its destination refuses for ever never fails',
+    file: RETRY_POLICY,
+    find: 'const charge = othersAccepted && isUnclear(answer)',
+    replace: 'const charge = false as boolean',
+    killers: [{ file: POLICY_TESTS, test: 'is a charged retry if others were accepted, and an uncharged one if not' }],
+  },
+  {
+    name: 'two-events-of-a-key-in-one-request',
+    breaks: 'what waits behind an event of its key is ready at once',
+    file: BUFFER,
+    find: 'blocked.push(event)',
+    replace: 'this.#ready.push(event)',
+    killers: [
+      { file: BUFFER_TESTS, test: 'go together, but of each key only the first; the next is ready when that is through' },
+    ],
+  },
+  {
+    name: 'go-on-behind-a-refusal',
+    breaks: 'the next event of a key goes out though the one before has to be sent again',
+    file: DISPATCHER,
+    find: "if (outcome.kind === 'delivered') this.#buffer.advanceKey(event)",
+    replace: "if (outcome.kind !== 'unsent') this.#buffer.advanceKey(event)",
+    killers: [{ file: DISPATCHER_TESTS, test: 'sends a key one after the other, each event when the one before is accepted' }],
+  },
+  {
+    name: 'send-what-was-given-back',
+    breaks: 'a relay sends events of a key that it has given back, and that another relay may send too',
+    file: BUFFER,
+    find: 'blocked.splice(0)',
+    replace: 'blocked',
+    killers: [{ file: BUFFER_TESTS, test: 'are all given back but those that are out' }],
+  },
+  {
+    name: 'no-lease-check-before-a-request',
+    breaks: 'a request goes out although the lease may be over before its answer',
+    file: DISPATCHER,
+    find: 'events.every((event) => event.lease.sendBy.remainingMs() > 0)',
+    replace: 'events.length > 0',
+    killers: [{ file: DISPATCHER_TESTS, test: 'begins no request when the lease could end before its answer' }],
+  },
+  {
+    name: 'no-lease-check-between-parts',
+    breaks: 'the halves of a request that was refused whole go out without a look at the lease',
+    file: 'src/core/relay/bisect.ts',
+    find: 'if (fault === null && !mayStart())',
+    replace: 'if (fault === null && part.length === messages.length && !mayStart())',
+    killers: [
+      { file: 'test/unit/core/bisect.test.ts', test: 'asks before each request, and leaves unsent what it may not send' },
+    ],
+  },
+  {
+    name: 'lease-counted-from-the-answer',
+    breaks: 'a relay counts its lease from the answer to its claim, so it believes in it longer than the database does',
+    file: 'src/core/relay/claimer.ts',
+    find: 'const lease = { token: random.uuid(), sendBy }',
+    replace: 'const lease = { token: random.uuid(), sendBy: { remainingMs: () => Math.max(1, sendBy.remainingMs()) } }',
+    killers: [{ file: WHEN_THINGS_GO_WRONG, test: 'sends nothing of it: the time of the claim itself counts' }],
+  },
+  {
+    name: 'wait-while-a-request-is-out',
+    breaks: 'a relay that holds events lets its claim wait in the database',
+    file: 'src/core/relay/relay-pass.ts',
+    find: "isBusy || settings.profile === 'drain' ? 0",
+    replace: "settings.profile === 'drain' ? 0",
+    killers: [{ file: 'test/unit/core/relay-pass.test.ts', test: 'does not wait while a request is out' }],
+  },
+  {
+    name: 'ignore-lost-events',
+    breaks: 'a relay takes a settlement for recorded, though the database says that others have the events',
+    file: 'src/core/relay/report.ts',
+    find: "if (outcome.kind === 'unsent' || lost.has(event)) continue",
+    replace: "if (outcome.kind === 'unsent') continue",
+    killers: [{ file: WHEN_THINGS_GO_WRONG, test: 'changes nothing that another relay did since, and counts it' }],
+  },
+  {
+    name: 'skip-an-event-whose-row-is-missing',
+    breaks: 'an event whose row was deleted by hand counts as delivered',
+    file: 'src/core/relay/prepare.ts',
+    find: 'if (payload === null) return decideUnsendable(ROW_MISSING)',
+    replace: "if (payload === null) return { kind: 'delivered', messageId: '' }",
+    killers: [{ file: 'test/db/postgres/relay-pass.test.ts', test: 'an event whose row somebody deleted by hand' }],
+  },
+  {
+    name: 'send-a-payload-without-its-last-chunks',
+    breaks: 'a payload of many chunks is sent after the first call for chunks',
+    file: 'src/store/queries/read-payload.ts',
+    find: "if (parts.length >= integer(first, 'chunks')) return",
+    replace: 'return',
+    killers: [{ file: 'test/db/postgres/store.test.ts', test: 'does not come with the claim, and is read whole' }],
+  },
+]

@@ -1,0 +1,22 @@
+import type { Mutant } from './mutant.js'
+
+/** What wakes the relay after a commit. */
+export const mutantsOfTheDoorbell: readonly Mutant[] = [
+  {
+    name: 'share-the-ring-under-way',
+    breaks:
+      'a ring takes part in a call that began before its commit: that relay may have looked already, and the event waits for the next tick',
+    file: 'src/core/model/shared-call.ts',
+    find: '      next = undefined\n      await (last = call())\n',
+    replace: '      await (last = call())\n      next = undefined\n',
+    killers: [{ file: 'test/e2e/doorbell-client.test.ts', test: 'the second begins after the last ring' }],
+  },
+  {
+    name: 'let-a-woken-relay-stay',
+    breaks: 'each ring starts a relay that runs for a minute',
+    file: 'lambdas/relay/index.ts',
+    find: 'drain: isRing(event)',
+    replace: 'drain: isRing(event) && false',
+    killers: [{ file: 'test/e2e/doorbell.test.ts', test: 'ends when nothing is due, with profile continuous too' }],
+  },
+]

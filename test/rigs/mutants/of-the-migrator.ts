@@ -1,0 +1,39 @@
+import type { Killer, Mutant } from './mutant.js'
+
+const killedBy = (test: string): readonly Killer[] => [{ file: 'test/upgrade/postgres-convergence.slow.test.ts', test }]
+
+/** What makes upgrades, rollbacks and restores safe. */
+export const mutantsOfTheMigrator: readonly Mutant[] = [
+  {
+    name: 'trust-the-recorded-grants',
+    breaks: 'a restore without grants is not repaired',
+    file: 'src/store/migrate/converge.ts',
+    find: " || grants.status === 'wrong'",
+    replace: '',
+    killers: killedBy('revoked grants are restored'),
+  },
+  {
+    name: 'trust-the-recorded-functions',
+    breaks: 'a function that was edited or dropped stays so',
+    file: 'src/store/migrate/converge.ts',
+    find: ' || planFile(migration.describe(file), catalogue, true).length > 0',
+    replace: '',
+    killers: killedBy('an edited function and an invalid index are repaired'),
+  },
+  {
+    name: 'leave-sequences-behind',
+    breaks: 'after logical replication, a new event overtakes older ones of its key',
+    file: 'src/store/migrate/converge.ts',
+    find: '...(await findMissingState(target))',
+    replace: '',
+    killers: killedBy('sequences that logical replication left behind'),
+  },
+  {
+    name: 'downgrade-a-newer-schema',
+    breaks: 'a rollback replaces the functions and views of the newer release',
+    file: 'src/store/migrate/migrator.ts',
+    find: 'installedVersion > definition.migrations.length',
+    replace: 'installedVersion < 0',
+    killers: [{ file: 'test/db/postgres/store-migrator.test.ts', test: 'is left as it is, functions included' }],
+  },
+]

@@ -1,0 +1,329 @@
+import { mysqlFunction, type Mutant } from './mutant.js'
+
+const CLAIM = 'src/store/postgres/functions/claim.sql'
+const LOCK_DUE = 'src/store/postgres/functions/lock_due_destinations.sql'
+const TAKE = 'src/store/postgres/functions/take_events.sql'
+const SETTLE = 'src/store/postgres/functions/settle.sql'
+const DESTINATIONS = 'test/db/queue/destinations.test.ts'
+const LEASES = 'test/db/queue/leases.test.ts'
+const ORDER = 'test/db/queue/order.test.ts'
+const RELAYS = 'test/db/races/relays.test.ts'
+const WAITING = 'test/db/queue/waiting.test.ts'
+
+/** What the queues stand on. The race must go wrong without any of them (test/db/postgres/broken-race.slow.test.ts). */
+export const rulesOfTheQueue = [
+  {
+    name: 'pass-an-earlier-event-of-the-key',
+    breaks: 'an event goes though an earlier one of its key is not through',
+    file: TAKE,
+    find: 'ranked.ordering_key IS NULL',
+    replace: 'true',
+    killers: [{ file: ORDER, test: 'behind an event that is sent again later its key waits, and nothing else' }],
+    mysql: { file: mysqlFunction('take'), find: 'WHERE head_seq = seq', replace: '' },
+  },
+  {
+    name: 'seq-without-the-lock-of-its-key',
+    breaks: 'services draw the places of a key side by side, so their order is not that of the commits',
+    file: 'src/store/postgres/functions/enqueue.sql',
+    find: 'PERFORM lock_keys(TG_RELID, array_agg(ordering_key))',
+    replace: 'PERFORM 1',
+    killers: [{ file: 'test/db/races/services.test.ts', test: 'one is told of the deadlock, and the other is whole' }],
+    mysql: { file: mysqlFunction('enqueue'), find: 'IF NEW.ordering_key IS NOT NULL THEN', replace: 'IF FALSE THEN' },
+  },
+  {
+    name: 'claim-without-the-destination-lock',
+    breaks: 'two relays claim from a queue at the same time',
+    file: LOCK_DUE,
+    find: 'ORDER BY name\n      FOR UPDATE',
+    replace: 'ORDER BY name',
+    killers: [{ file: RELAYS, test: 'waits for another one of the same queue, and takes what that one left' }],
+    mysql: {
+      file: mysqlFunction('claim'),
+      find: "CALL lock_destinations(JSON_ARRAY_APPEND(v_destinations, '$', c_unrouted));",
+      replace: '',
+    },
+  },
+  {
+    name: 'settle-without-the-lease',
+    breaks: 'a relay that lost its lease changes what another one holds',
+    file: SETTLE,
+    find: 'WHERE (event_id IN (SELECT unnest(v_lease.events))) IS TRUE;',
+    replace: ';',
+    killers: [{ file: RELAYS, test: 'that comes late waits for the claim that took its events over, and changes nothing' }],
+    mysql: { file: mysqlFunction('settle_report'), find: 'STRAIGHT_JOIN leased', replace: 'LEFT JOIN leased' },
+  },
+  {
+    name: 'claim-what-is-leased',
+    breaks: 'a claim takes what another relay holds',
+    file: TAKE,
+    find: 'WHERE due.event_id NOT IN (SELECT unnest(v_leased))',
+    replace: '',
+    also: { find: 'is_ready AND event_id NOT IN (SELECT unnest(v_leased))', replace: 'is_ready' },
+    killers: [{ file: ORDER, test: 'the first event of a key takes a hundred along' }],
+    mysql: { file: mysqlFunction('take'), find: 'WHERE lease.destination = p_destination;', replace: 'WHERE FALSE;' },
+  },
+  {
+    name: 'wake-nobody',
+    breaks: 'what sleeps behind an event that is through sleeps on',
+    file: SETTLE,
+    find: 'PERFORM wake(v_report.destination, v_keys);',
+    replace: '',
+    killers: [{ file: ORDER, test: 'the first event of a key takes a hundred along' }],
+    mysql: { file: mysqlFunction('settle_report'), find: 'CALL wake(v_keys);', replace: '' },
+  },
+] as const satisfies readonly Mutant[]
+
+/** How events come into the queues, wait there, and are handed out. */
+export const mutantsOfTheQueue: readonly Mutant[] = [
+  ...rulesOfTheQueue,
+  {
+    name: 'keys-share-locks',
+    breaks: 'an import blocks writers of other keys',
+    file: 'src/store/postgres/functions/enqueue.sql',
+    find: 'array_agg(ordering_key)',
+    replace: 'array_agg(CAST(hashtext(ordering_key) & 1023 AS text))',
+    killers: [{ file: 'test/db/races/key-locks.test.ts', test: 'an open import blocks no other key' }],
+    mysql: { file: mysqlFunction('enqueue'), find: 'NEW.ordering_key, NOT LAST_INSERT_ID', replace: "'', NOT LAST_INSERT_ID" },
+  },
+  {
+    name: 'one-destination-of-a-route',
+    breaks: 'an event goes to the first destination of its route alone',
+    file: 'src/store/postgres/functions/destinations_of.sql',
+    find: 'GROUP BY 1',
+    replace: 'GROUP BY 1 ORDER BY 1 LIMIT 1',
+    killers: [{ file: ORDER, test: 'an event goes to each destination of its route, and each goes on by itself' }],
+    mysql: { file: mysqlFunction('enqueue'), find: 'v_index < JSON_LENGTH(v_destinations)', replace: 'v_index < 1' },
+  },
+  {
+    name: 'watermark',
+    breaks: 'a claim takes only events whose id is above that of the last one delivered',
+    file: TAKE,
+    find: 'WHERE is_claimable',
+    replace: 'WHERE is_claimable AND event_id > ALL (SELECT receipts.event_id FROM receipts)',
+    killers: [
+      {
+        file: 'test/db/postgres/relay-pass.test.ts',
+        test: 'never sends what was rolled back, and delivers what commits while it runs',
+      },
+    ],
+    mysql: {
+      file: mysqlFunction('take'),
+      find: 'WHERE run_is_unbroken',
+      replace: 'WHERE run_is_unbroken AND seq > ALL (SELECT receipts.seq FROM receipts)',
+      killers: [{ file: 'test/db/races/services.test.ts', test: 'commits after later ones were delivered' }],
+    },
+  },
+  {
+    name: 'search-the-backlog-for-a-blocked-key',
+    breaks: 'a claim that meets a blocked key reads all pending events',
+    file: TAKE,
+    find: 'v_scan_rows + c_max_sleepers',
+    replace: '1000000',
+    killers: [{ file: 'test/db/plans.test.ts', test: 'a claim behind one in flight reads no more' }],
+    mysql: { file: mysqlFunction('take'), find: 'v_scan_rows + c_max_parked_rows', replace: '1000000' },
+  },
+  {
+    name: 'retry-without-delay',
+    breaks: 'an event that was refused is sent again at once',
+    file: SETTLE,
+    find: `v_now + outcome."delayMs" * interval '1 millisecond'`,
+    replace: `v_now + outcome."delayMs" * interval '0 milliseconds'`,
+    killers: [{ file: 'test/db/postgres/store.test.ts', test: 'a retry comes back with its attempts, and not before its time' }],
+    mysql: {
+      file: mysqlFunction('settle_report'),
+      find: 'refusal.delay_ms * 1000',
+      replace: 'refusal.delay_ms * 0',
+      killers: [{ file: 'test/db/mysql/store.test.ts', test: 'a retry comes back with its attempts, and not before its time' }],
+    },
+  },
+  {
+    name: 'charge-is-not-recorded',
+    breaks: 'a charged attempt is settled as if it were not charged',
+    file: SETTLE,
+    find: 'CASE WHEN outcome.charge THEN 1 ELSE 0 END',
+    replace: '0',
+    killers: [{ file: 'test/db/postgres/store.test.ts', test: 'a retry comes back with its attempts, and not before its time' }],
+    mysql: {
+      file: mysqlFunction('settle_report'),
+      find: 'COALESCE(refusal.charge, 0)',
+      replace: '0',
+      killers: [{ file: 'test/db/mysql/store.test.ts', test: 'a retry comes back with its attempts, and not before its time' }],
+    },
+  },
+  {
+    name: 'claim-beside-its-own-repeat',
+    breaks: 'a claim that is sent again while it still runs fails, or leases more',
+    file: CLAIM,
+    find: 'PERFORM pg_advisory_xact_lock(c_request_locks, hashtext(CAST(p_token AS text)));',
+    replace: '',
+    killers: [{ file: RELAYS, test: 'that is sent again while it still runs brings the same events, for the same lease' }],
+    mysql: {
+      file: mysqlFunction('claim'),
+      find: 'CALL lock_destinations(',
+      replace: 'SELECT COUNT(*) INTO v_is_repeat FROM leases; CALL lock_destinations(',
+    },
+  },
+  {
+    name: 'wait-though-something-is-due',
+    breaks: 'a claim that waits returns what came meanwhile only when its time is over',
+    file: LOCK_DUE,
+    find: "OR v_locked <> '{}'",
+    replace: '',
+    killers: [{ file: WAITING, test: 'an event that is committed while two claims wait is returned at once, by one of them' }],
+    mysql: { file: mysqlFunction('wait'), find: 'v_due_queues > 0 OR', replace: '' },
+  },
+  {
+    name: 'wait-behind-a-destination-lock',
+    breaks: 'a claim that has looked for routes waits, and nobody can deploy meanwhile',
+    file: LOCK_DUE,
+    find: 'EXIT WHEN v_rerouted OR',
+    replace: 'EXIT WHEN',
+    killers: [{ file: WAITING, test: 'a claim does not wait behind a destination lock that it took to look for routes' }],
+    mysql: {
+      breaks: 'a claim waits, although an event needs a route',
+      file: mysqlFunction('wait'),
+      find: 'destination.name = c_unrouted',
+      replace: 'FALSE',
+    },
+  },
+  {
+    name: 'destination-locks-in-another-order',
+    breaks: 'a settlement takes its destination locks from the last to the first, so it may deadlock',
+    file: SETTLE,
+    find: 'ORDER BY report.destination COLLATE "C"',
+    replace: 'ORDER BY report.destination COLLATE "C" DESC',
+    killers: [{ file: RELAYS, test: 'does not deadlock with a' }],
+    mysql: { file: mysqlFunction('lock_destinations'), find: 'ORDER BY given.name', replace: 'ORDER BY given.name DESC' },
+  },
+  {
+    name: 'claim-from-a-paused-destination',
+    breaks: 'a destination that is down gets requests all the time',
+    file: LOCK_DUE,
+    find: 'AND paused_until <= v_now',
+    replace: '',
+    killers: [
+      { file: DESTINATIONS, test: 'a destination that is down is left alone, then tried with one event, then open again' },
+    ],
+    mysql: { file: mysqlFunction('claim'), find: 'AND destination.paused_until <= v_now', replace: '' },
+  },
+  {
+    name: 'try-a-destination-with-everything',
+    breaks: 'when a pause is over everything is sent, and not one event',
+    file: TAKE,
+    find: 'OR NOT v_is_probe',
+    replace: 'OR true',
+    killers: [
+      { file: DESTINATIONS, test: 'a destination that is down is left alone, then tried with one event, then open again' },
+    ],
+    mysql: { file: mysqlFunction('take'), find: 'OR NOT v_is_probe', replace: 'OR TRUE' },
+  },
+  {
+    name: 'pause-counted-twice',
+    breaks: 'each relay that finds a destination down makes its pause longer, though they all mean the same outage',
+    file: SETTLE,
+    find: 'destinations.failures = pause.failures',
+    replace: 'true',
+    killers: [
+      { file: DESTINATIONS, test: 'a destination that is down is left alone, then tried with one event, then open again' },
+    ],
+    mysql: { file: mysqlFunction('settle_report'), find: 'destination.failures = pause.failures', replace: 'TRUE' },
+  },
+  {
+    name: 'suspects-together',
+    breaks: 'what a relay held when it ended comes back all at once, to the next one that ends',
+    file: TAKE,
+    find: 'CASE batch_crashes WHEN 0 THEN v_rows WHEN 1 THEN c_max_suspects ELSE 1 END',
+    replace: 'p_rows',
+    killers: [{ file: LEASES, test: 'after a relay that died its events come twenty at a time, then alone, then ever later' }],
+    mysql: {
+      file: mysqlFunction('take'),
+      find: 'OR most_crashes > 1',
+      replace: '',
+      also: { find: 'THEN c_max_rows_after_one_crash', replace: 'THEN p_rows_left' },
+    },
+  },
+  {
+    name: 'worst-suspects-at-any-time',
+    breaks: 'an event that ends relays stops everybody for a minute, again and again',
+    file: 'src/core/relay/claimer.ts',
+    find: "isLate ? 'welcome' : 'one-crash'",
+    replace: "isLate ? 'welcome' : 'welcome'",
+    killers: [
+      {
+        file: 'test/unit/core/relay-pass.test.ts',
+        test: 'a relay tries events with which two relays ended only at its end, when the next relay has begun',
+      },
+    ],
+  },
+  {
+    name: 'suspects-beside-others',
+    breaks: 'a claim that brings suspects brings innocent events too, and they are blamed with them',
+    file: CLAIM,
+    find: 'EXIT WHEN v_turn.max_crashes > 0 AND v_rows_left < p_rows;',
+    replace: '',
+    also: {
+      find: 'SELECT v_rows_left -',
+      replace:
+        'CONTINUE WHEN EXISTS (SELECT FROM leases WHERE token = p_token AND destination = v_turn.name); SELECT v_rows_left -',
+    },
+    killers: [{ file: LEASES, test: 'a claim that brings suspects brings nothing else, from any destination' }],
+    mysql: {
+      file: mysqlFunction('claim'),
+      find: 'OR (v_max_crashes > 0 AND v_rows_left < p_max_rows)',
+      replace: '',
+      also: {
+        find: 'CALL take(',
+        replace: `IF EXISTS (SELECT 1 FROM leases WHERE token = p_token AND destination = v_destination) THEN
+          ITERATE fill_claim;
+        END IF;
+        CALL take(`,
+      },
+    },
+  },
+  {
+    name: 'crashes-outlive-an-outcome',
+    breaks: 'an event that was refused since keeps the crashes that it was suspected of',
+    file: SETTLE,
+    find: 'crashes = 0,',
+    replace: '',
+    killers: [{ file: LEASES, test: 'any outcome clears an event of suspicion' }],
+    mysql: { file: mysqlFunction('settle_report'), find: 'queued.crashes = 0,', replace: '' },
+  },
+  {
+    name: 'count-a-failover-as-a-crash',
+    breaks: 'an event that a relay held when the database went down counts as having ended that relay',
+    file: 'src/store/postgres/functions/expire_leases.sql',
+    find: 'WHERE taken_at > pg_postmaster_start_time()',
+    replace: '',
+    killers: [
+      {
+        file: 'test/db/postgres/ambiguous/failover.test.ts',
+        test: 'a lease that ended while PostgreSQL was down is held against none of its events',
+      },
+    ],
+    mysql: {
+      file: mysqlFunction('expire_leases'),
+      find: 'AND lease.taken_at > v_server_started_at',
+      replace: '',
+      killers: [{ file: LEASES, test: 'a lease from before the start of the database' }],
+    },
+  },
+  {
+    name: 'backlog-age-from-created-at',
+    breaks: 'the backlog ages by the clocks of the services',
+    file: 'src/store/postgres/functions/backlog.sql',
+    find: 'min(x.due_at) FILTER',
+    replace: 'min((SELECT e.created_at FROM events e WHERE e.id = x.event_id)) FILTER',
+    killers: [
+      {
+        file: 'test/db/queue/backlog.test.ts',
+        test: 'though it is held by a relay, or by one that died',
+      },
+    ],
+    mysql: {
+      file: mysqlFunction('backlog'),
+      find: 'q.due_at, NULL)) AS oldest_due',
+      replace: '(SELECT e.created_at FROM outbox.events e WHERE e.id = q.event_id), NULL)) AS oldest_due',
+    },
+  },
+]

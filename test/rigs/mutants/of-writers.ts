@@ -1,0 +1,89 @@
+import { mysqlFunction, type Mutant } from './mutant.js'
+
+const UNIT_OF_WORK = 'src/db/data-api/unit-of-work.ts'
+const AMBIGUOUS = [{ file: 'test/db/postgres/writer.test.ts', test: 'stays ambiguous if there is no event to look up' }]
+
+/** What a service is told about its transaction. */
+export const mutantsOfWriters: readonly Mutant[] = [
+  {
+    name: 'call-a-lost-direct-commit-rolled-back',
+    breaks: 'a commit whose reply was lost on a direct connection is reported as having had no effect',
+    file: 'src/db/direct/transaction.ts',
+    find: 'query === COMMIT ? error : ',
+    replace: '',
+    killers: [{ file: 'test/db/postgres/database.test.ts', test: 'reports a commit whose reply was lost as ambiguous' }],
+  },
+  {
+    name: 'swallow-an-ambiguous-commit',
+    breaks: 'a commit without an answer is reported as committed, without a look',
+    file: UNIT_OF_WORK,
+    find: 'const outcome = await lookUp(database, clock, tx.proof(), sentAtMs)\n',
+    replace: "const outcome = 'committed' as CommitOutcome\n",
+    killers: AMBIGUOUS,
+  },
+  {
+    name: 'repeat-a-transaction-in-doubt',
+    breaks: 'a transaction whose commit nobody can tell is run again: its events come twice, with new ids',
+    file: UNIT_OF_WORK,
+    find: "outcome === 'aborted' ||",
+    replace: "outcome === 'aborted' || outcome === 'unknown' ||",
+    killers: AMBIGUOUS,
+  },
+  {
+    name: 'retry-an-insert-with-a-new-id',
+    breaks: 'an insert that is sent again after a timeout makes a new id, so the event is there twice',
+    file: 'src/store/postgres/writing.ts',
+    find: 'SELECT e.id, e.event_type',
+    replace: 'SELECT gen_random_uuid(), e.event_type',
+    killers: [{ file: 'test/db/postgres/store.test.ts', test: 'events written twice are there once' }],
+    mysql: {
+      file: mysqlFunction('write_events'),
+      find: 'SELECT\n    e.id,',
+      replace: 'SELECT UUID(),',
+      killers: [{ file: 'test/db/mysql/store.test.ts', test: 'events written twice are there once' }],
+    },
+  },
+  {
+    name: 'skip-the-read-committed-check',
+    breaks: 'functions run in an isolation that hides what was committed meanwhile',
+    file: 'src/store/postgres/functions/require_read_committed.sql',
+    find: "IF v_level NOT IN ('read committed', 'read uncommitted') THEN",
+    replace: 'IF false THEN',
+    killers: [
+      {
+        file: 'test/db/races/relays.test.ts',
+        test: 'any call is refused in an isolation that hides what was committed meanwhile',
+      },
+    ],
+    mysql: {
+      breaks: 'functions run in an isolation that shows what is not committed, or that deadlocks with writers',
+      file: 'src/store/mysql/settings.ts',
+      find: "@@transaction_isolation IN ('READ-UNCOMMITTED', 'SERIALIZABLE')",
+      replace: 'FALSE',
+      killers: [
+        { file: 'test/db/mysql/settings.slow.test.ts', test: 'migration, doctor, relay and cleanup refuse a server whose' },
+      ],
+    },
+  },
+  {
+    name: 'write-without-a-transaction',
+    breaks: 'an event that is written outside a transaction tells of an order that may never be committed',
+    file: 'src/client/drivers/pg.ts',
+    find: "?.() === 'I') throw",
+    replace: "?.() === 'none') throw",
+    killers: [{ file: 'test/db/postgres/drivers.test.ts', test: 'what is no transaction is refused before anything is written' }],
+  },
+  {
+    name: 'believe-an-effect-without-its-transaction',
+    breaks: 'an event counts as handled although the transaction of its effect was ended by an error that the effect ignored',
+    file: 'src/client/inbox/inbox.ts',
+    find: '!(await store.isStillRecorded(run, record))',
+    replace: 'false',
+    killers: [
+      {
+        file: 'test/db/postgres/drivers.test.ts',
+        test: 'an effect that does not notice that its transaction is over does not count',
+      },
+    ],
+  },
+]

@@ -1,0 +1,43 @@
+import path from 'node:path'
+import type pg from 'pg'
+import { withInstalledNames } from '../../../../src/store/mysql/routine-text.js'
+import { checksumOf } from '../../../../src/store/schema-files.js'
+import type { Manifest } from '../../../../src/store/shared/manifest.js'
+import { hashOf, routinesIn } from '../../../../scripts/schema/routines.js'
+import { readFiles } from './built-package.js'
+import type { Facts } from './facts.js'
+
+/** Returns the checksums of the SQL that never changes after its release: migrations, inbox.sql and MySQL's routines. */
+export function readFrozenSql(folder: string): Facts {
+  const handler = path.join(folder, 'dist/lambdas/migrate')
+  // Releases without a manifest have the installed names in their files.
+  const [manifest] = readFiles(handler, 'manifest.json')
+  const names = manifest === undefined ? {} : (JSON.parse(manifest.text) as Manifest).mysqlRoutines
+  const facts: Facts = {}
+  for (const { file, text } of readFiles(handler, '.sql')) {
+    const engine = /\bmysql\b/.test(file) ? 'mysql' : 'postgres'
+    const name = path.basename(file)
+    if (/^(\d{4}-.+|inbox)\.sql$/.test(name)) facts[`${engine} ${name}`] = checksumOf(text)
+    if (engine !== 'mysql') continue
+    const installed = file.includes('functions') ? withInstalledNames(text, names) : text
+    for (const routine of routinesIn([installed])) facts[`mysql routine ${routine.name}`] = hashOf(routine)
+  }
+  return facts
+}
+
+const CATALOG_QUERY = `
+  SELECT format('function %s(%s)', proname, pg_get_function_arguments(oid)) AS name,
+         pg_get_function_result(oid) AS value
+  FROM pg_proc
+  WHERE pronamespace = 'outbox'::regnamespace
+  UNION ALL
+  SELECT format('column %s.%s', table_name, column_name),
+         format('%s at position %s', udt_name, ordinal_position)
+  FROM information_schema.columns
+  WHERE table_schema = 'outbox'`
+
+/** Returns the function signatures and the columns of an installed PostgreSQL outbox. */
+export async function readCatalog(client: pg.Client): Promise<Facts> {
+  const { rows } = await client.query<{ name: string; value: string }>(CATALOG_QUERY)
+  return Object.fromEntries(rows.map(({ name, value }) => [name, value]))
+}

@@ -1,0 +1,59 @@
+import fc from 'fast-check'
+import { describe, expect, it } from 'vitest'
+import { pauseMs, retryDelayMs } from '../../../src/core/model/retry-delays.js'
+import { decide, type Answer } from '../../../src/core/model/retry-policy.js'
+
+const refusal = { code: fc.string(), reason: fc.string() }
+const answers: fc.Arbitrary<Answer> = fc.oneof(
+  fc.record({ kind: fc.constant('refused' as const), fault: fc.constantFrom('event', 'busy', 'unclear'), ...refusal }),
+  fc.record({ kind: fc.constant('destination-fault' as const), fault: fc.constantFrom('busy', 'unclear'), ...refusal }),
+  fc.record({ kind: fc.constant('accepted' as const), messageId: fc.string() }),
+  fc.constant({ kind: 'missing' as const }),
+)
+const events = fc.record({ attempts: fc.nat(200), tries: fc.nat(5000) })
+const policies = fc.record({
+  maxAttempts: fc.integer({ min: 1, max: 100 }),
+  baseMs: fc.integer({ min: 10, max: 60_000 }),
+  capMs: fc.integer({ min: 100, max: 3_600_000 }),
+})
+const randoms = fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }).map((value) => ({ next: () => value }))
+
+describe('decisions', () => {
+  it('deliver what was accepted and nothing else; charge and fail an event only for what it causes', () => {
+    fc.assert(
+      fc.property(answers, events, fc.boolean(), policies, randoms, (answer, event, othersAccepted, policy, random) => {
+        const outcome = decide(answer, event, othersAccepted, policy, random)
+        expect(outcome.kind === 'delivered').toBe(answer.kind === 'accepted')
+        if (outcome.kind === 'delivered') return
+        const fault = answer.kind === 'missing' ? 'unclear' : answer.kind === 'accepted' ? null : answer.fault
+        const isCharged = fault === 'event' || (fault === 'unclear' && othersAccepted)
+        expect(outcome.charge).toBe(isCharged)
+        expect(outcome.kind === 'failed').toBe(fault === 'event' || (isCharged && event.attempts + 1 >= policy.maxAttempts))
+      }),
+    )
+  })
+
+  it('wait whole milliseconds, between 1 and the cap', () => {
+    fc.assert(
+      fc.property(answers, events, fc.boolean(), policies, randoms, (answer, event, othersAccepted, policy, random) => {
+        const outcome = decide(answer, event, othersAccepted, policy, random)
+        if (outcome.kind !== 'retry') return
+        expect(Number.isInteger(outcome.delayMs)).toBe(true)
+        expect(outcome.delayMs).toBeGreaterThanOrEqual(1)
+        expect(outcome.delayMs).toBeLessThanOrEqual(policy.capMs)
+      }),
+    )
+  })
+})
+
+describe('delays', () => {
+  it('grow with every attempt and every failure; a destination is paused for a minute at most', () => {
+    fc.assert(
+      fc.property(fc.integer({ min: 1, max: 2000 }), policies, randoms, (n, policy, random) => {
+        expect(retryDelayMs(n + 1, policy, random)).toBeGreaterThanOrEqual(retryDelayMs(n, policy, random))
+        expect(pauseMs(n + 1, policy, random)).toBeGreaterThanOrEqual(pauseMs(n, policy, random))
+        expect(pauseMs(n, policy, random)).toBeLessThanOrEqual(60_000)
+      }),
+    )
+  })
+})

@@ -1,0 +1,55 @@
+import { readFile } from 'node:fs/promises'
+import { describe, expect, it } from 'vitest'
+import { operate } from '../../rigs/chaos/operators.js'
+import { chaosSql } from '../../rigs/chaos/engine/sql.js'
+import { readCounts, readGauges, type ChaosDatabase } from '../../rigs/chaos/read-evidence.js'
+import { SqlError, type SqlFailureKind } from '../../../src/core/model/errors.js'
+import { measureBacklog } from '../../../src/core/relay/measure-backlog.js'
+import { metricCatalogue } from '../../../src/telemetry/metrics.js'
+
+/** A database in which nothing happened: each column that a statement names is 0. */
+const nothing: ChaosDatabase = {
+  sql: chaosSql.postgres,
+  query: <Row>(sql: string) =>
+    Promise.resolve([Object.fromEntries([...sql.matchAll(/AS "(\w+)"/g)].map(([, name]) => [name!, 0])) as Row]),
+}
+
+describe('the evidence', () => {
+  it('has each gauge that the monitor emits', async () => {
+    const emitted: string[] = []
+    await measureBacklog({
+      store: { backlog: () => Promise.resolve([]) },
+      telemetry: { metric: (name) => emitted.push(name), log: () => undefined },
+      deadline: { remainingMs: () => 1 },
+    })
+    emitted.push('BacklogAge', 'BacklogDepth') // of destinations, and of events
+    expect(Object.keys(await readGauges(nothing)).sort()).toEqual(emitted.sort())
+  })
+
+  it('has each counter that the document says is held to what happened', async () => {
+    const document = await readFile(new URL('../../../docs/contributing/chaos.md', import.meta.url), 'utf8')
+    const [row = ''] = document.split('\n').filter((line) => line.includes('never count more than happened'))
+    const named = [...row.matchAll(/`([A-Z]\w+)`/g)].map(([, name]) => name!)
+    const counts = await readCounts(nothing, () => 1)
+    expect(counts.map(({ name }) => name).sort()).toEqual(named.sort())
+    expect(counts).toEqual(counts.map(({ name }) => ({ name, counted: 1, happened: 0 })))
+    expect(named.filter((name) => !(name in metricCatalogue))).toEqual([])
+  })
+})
+
+describe('an act of an operator', () => {
+  const call = { action: 'redrive', maxRows: 1, filter: {} } as const
+  const serverVersion = () => Promise.resolve('PostgreSQL')
+  const failing = (error: Error) => operate({ serverVersion, execute: () => Promise.reject(error) }, call)
+  const sqlError = (kind: SqlFailureKind) => new SqlError(kind, 'no', { errorName: 'DatabaseErrorException' })
+
+  it('may fail as anything does while the database is down', async () => {
+    for (const kind of ['not-executed', 'rolled-back', 'ambiguous', 'transaction-lost'] as const)
+      expect(await failing(sqlError(kind))).toEqual({ action: 'redrive', events: null, failure: null })
+  })
+
+  it('keeps why it failed otherwise', async () => {
+    expect(await failing(sqlError('permanent'))).toMatchObject({ events: null, failure: 'SqlError: no' })
+    expect(await failing(new TypeError('bug'))).toMatchObject({ failure: 'TypeError: bug' })
+  })
+})

@@ -1,0 +1,103 @@
+import type { EventAnswer } from '../../rigs/chaos/answers.js'
+import type { CommittedEvent, Delivery, Evidence, SettledEvent } from '../../rigs/chaos/evidence.js'
+import { scenarios } from '../../rigs/chaos/scenarios.js'
+
+export const committed = (id: string, nr: number, options: Partial<CommittedEvent> = {}): CommittedEvent => ({
+  id,
+  destination: 'queue',
+  key: 'k',
+  committedUs: nr * 1000,
+  nr,
+  scheduled: false,
+  skips: false,
+  rerouted: false,
+  ...options,
+})
+export const settled = (id: string, options: Partial<SettledEvent> = {}): SettledEvent => ({
+  id,
+  destination: 'queue',
+  atMs: 1000,
+  failed: false,
+  charged: 0,
+  attempts: 0,
+  code: 'InternalError',
+  claimedMs: 800,
+  triedMs: null,
+  ...options,
+})
+export const answer = (eventId: string, options: Partial<EventAnswer> = {}): EventAnswer => ({
+  eventId,
+  destination: 'queue',
+  atMs: 900,
+  kind: 'refused',
+  code: 'InternalError',
+  besideAccepted: true,
+  ...options,
+})
+export const accepted = (eventId: string, options: Partial<EventAnswer> = {}) =>
+  answer(eventId, { kind: 'accepted', code: null, ...options })
+export const delivery = (id: string, options: Partial<Delivery> = {}): Delivery => ({
+  id,
+  destination: 'queue',
+  atMs: 2000,
+  claimedMs: 1500,
+  ...options,
+})
+
+/**
+ * A good run: a and b of one key, c without, which went to a topic too. a was refused beside c, charged for it, then accepted, and
+ * delivered twice. d failed.
+ */
+export const good: Evidence = {
+  scenario: scenarios.mixed,
+  seconds: 60,
+  maxAttempts: 4,
+  expired: 0,
+  committed: [
+    committed('a', 1),
+    committed('b', 2),
+    committed('c', 3, { key: null }),
+    committed('c', 3, { key: null, destination: 'topic' }),
+    committed('d', 4, { key: null }),
+  ],
+  told: { committed: new Set(['a', 'b', 'c', 'd']), rolledBack: new Set(['x']), failed: 0, done: 4 },
+  unrelatedWrites: [{ workload: 'bulk import', error: null, exemptRetries: 1 }],
+  delivered: new Map([
+    ['a at queue', { firstSentMs: 2000, messages: 2 }],
+    ['b at queue', { firstSentMs: 2000, messages: 1 }],
+    ['c at queue', { firstSentMs: 900, messages: 1 }],
+    ['c at topic', { firstSentMs: 1500, messages: 1 }],
+  ]),
+  effects: new Set(['a at queue ', 'a at queue r1', 'b at queue ', 'c at queue ', 'c at topic ']),
+  applied: new Map([
+    ['a at queue ', 1],
+    ['a at queue r1', 1],
+    ['b at queue ', 1],
+    ['c at queue ', 1],
+    ['c at topic ', 1],
+  ]),
+  recorded: new Map([
+    ['a at queue', 2],
+    ['b at queue', 1],
+    ['c at queue', 1],
+    ['c at topic', 1],
+  ]),
+  deliveries: [delivery('c', { atMs: 1000, claimedMs: 800 }), delivery('a'), delivery('b')],
+  failed: new Set(['d at queue']),
+  abandoned: new Set(),
+  released: new Set(),
+  acts: [],
+  crashes: [],
+  probes: [{ action: 'redrive', events: 1, failure: null }],
+  settled: [
+    settled('a', { charged: 1, attempts: 1 }),
+    settled('d', { failed: true, charged: 1, attempts: 1, code: 'InvalidMessageContents' }),
+  ],
+  deleted: 0,
+  answers: [answer('a'), accepted('c'), answer('d', { code: 'InvalidMessageContents', besideAccepted: false })],
+  left: { ready: 0, waiting: 0, sleeping: 0, blocking: 0, leased: 0, inNoState: 0, inTwoStates: 0 },
+  gauges: [{ name: 'FailedEvents', gauge: 1, least: 1, most: 1 }],
+  counts: [{ name: 'DeliveryLatency', counted: 3, happened: 3 }],
+  faultsInjected: 2,
+  deadlocks: 0,
+}

@@ -1,0 +1,261 @@
+import { describe, expect, it } from 'vitest'
+import type { EventAnswer } from '../../rigs/chaos/answers.js'
+import type { Evidence, OperatorAct, SettledEvent } from '../../rigs/chaos/evidence.js'
+import { judge } from '../../rigs/chaos/oracles.js'
+import { answer, committed, good, settled } from './good-run.js'
+
+const act = (action: OperatorAct['action'], options: Partial<OperatorAct> = {}): OperatorAct => ({
+  action,
+  events: 0,
+  failure: null,
+  ...options,
+})
+const judged = (changes: Partial<Evidence>) => judge({ ...good, ...changes })
+const without = <Value>(map: ReadonlyMap<string, Value>, id: string) => new Map([...map].filter(([one]) => one !== id))
+
+/** The settlement of a, others as they were. */
+const settledA = (changes: Partial<SettledEvent>) => [settled('a', changes), good.settled[1]!]
+const [ofA, ofC, ofD] = good.answers as [EventAnswer, EventAnswer, EventAnswer]
+
+describe('the oracles of the chaos rig', () => {
+  it('find nothing in a good run, and add it up', () => {
+    expect(judge(good)).toEqual({
+      violations: [],
+      figures: {
+        committed: 5,
+        delivered: 4,
+        duplicates: 1,
+        lost: 0,
+        orderViolations: 0,
+        stuck: 0,
+        charged: 2,
+        wronglyCharged: 0,
+        failed: 1,
+        faultsInjected: 2,
+        deadlocks: 0,
+        unrelatedWrites: 1,
+        unrelatedFailed: 0,
+        exemptRetries: 1,
+      },
+    })
+  })
+
+  it('report a write that failed beside an unrelated transaction, and a run that checked none', () => {
+    expect(judge({ ...good, unrelatedWrites: [{ workload: 'bulk import', error: '55P03', exemptRetries: 0 }] })).toMatchObject({
+      figures: { unrelatedFailed: 1 },
+      violations: ['unrelated write failed beside a bulk import: 55P03'],
+    })
+    expect(judge({ ...good, unrelatedWrites: [] }).violations).toEqual(['no unrelated write was checked'])
+  })
+
+  it.each<[string, Partial<Evidence>, Record<string, number>, RegExp]>([
+    ['a run that committed nothing', { committed: [] }, { committed: 0 }, /nothing was committed/],
+    [
+      'an event that reached one of its destinations, and not the other',
+      {
+        delivered: without(good.delivered, 'c at topic'),
+        recorded: without(good.recorded, 'c at topic'),
+        effects: new Set([...good.effects].filter((effect) => effect !== 'c at topic ')),
+        applied: without(good.applied, 'c at topic '),
+      },
+      { lost: 1 },
+      /lost: event c at topic was neither delivered/,
+    ],
+    [
+      'an event that is in no queue',
+      { committed: [...good.committed, committed('e', 5, { destination: 'nowhere' })] },
+      { lost: 1 },
+      /lost: event e at nowhere/,
+    ],
+    [
+      'an event that is recorded as delivered and never came, though it failed later',
+      { recorded: new Map([...good.recorded, ['d at queue', 1]]) },
+      { lost: 1 },
+      /lost: event d at queue is recorded as delivered 1 times/,
+    ],
+    [
+      'a replay that is recorded as delivered and never came',
+      { recorded: new Map([...good.recorded, ['b at queue', 2]]) },
+      { lost: 1 },
+      /lost: event b at queue is recorded as delivered 2 times/,
+    ],
+    [
+      'a first delivery before that of an event of its key committed earlier',
+      { delivered: new Map([...good.delivered, ['b at queue', { firstSentMs: 1999, messages: 1 }]]) },
+      { orderViolations: 1 },
+      /order: event b of key k at queue came 1 ms before the earlier a/,
+    ],
+    [
+      'an order that was lost within a transaction',
+      {
+        committed: [
+          committed('a', 2, { committedUs: 1000 }),
+          committed('b', 1, { committedUs: 1000 }),
+          ...good.committed.slice(2),
+        ],
+        delivered: new Map([...good.delivered, ['a at queue', { firstSentMs: 1999, messages: 2 }]]),
+      },
+      { orderViolations: 1 },
+      /order: event a of key k/,
+    ],
+    ...(['ready', 'waiting', 'sleeping', 'blocking', 'leased', 'inNoState', 'inTwoStates'] as const).map(
+      (what): [string, Partial<Evidence>, Record<string, number>, RegExp] => [
+        `what is left ${what}`,
+        { left: { ...good.left, [what]: 3 } },
+        { stuck: 3 },
+        new RegExp(`stuck: 3 ${what}`),
+      ],
+    ),
+    [
+      'a run in which nothing was charged',
+      { settled: [], answers: [], failed: new Set(), abandoned: new Set(['d at queue']) },
+      { charged: 0 },
+      /no attempt was charged/,
+    ],
+    [
+      'a delivery of what was rolled back',
+      {
+        delivered: new Map([...good.delivered, ['x at queue', { firstSentMs: 1, messages: 1 }]]),
+        effects: new Set([...good.effects, 'x at queue ']),
+        applied: new Map([...good.applied, ['x at queue ', 1]]),
+      },
+      {},
+      /rolled back, but seen: event x/,
+    ],
+    [
+      'a commit that the writer was told of and that is not there',
+      { told: { ...good.told, committed: new Set(['a', 'y']) } },
+      {},
+      /told that event y is committed; it is not/,
+    ],
+    [
+      'a commit that the writer was told did not happen',
+      { told: { ...good.told, rolledBack: new Set(['a']) } },
+      {},
+      /told that event a is not committed; it is/,
+    ],
+    [
+      'an effect that happened twice',
+      { applied: new Map([...good.applied, ['a at queue ', 2]]) },
+      {},
+      /event a at queue {2}took effect 2 times/,
+    ],
+    [
+      'an effect that did not happen',
+      { applied: without(good.applied, 'c at topic ') },
+      {},
+      /event c at topic {2}took effect 0 times/,
+    ],
+    [
+      'a replay that did not have its effect again',
+      { applied: without(good.applied, 'a at queue r1') },
+      {},
+      /event a at queue r1 took effect 0 times/,
+    ],
+    [
+      'an effect without a delivery',
+      { applied: new Map([...good.applied, ['d at queue ', 1]]) },
+      {},
+      /event d at queue {2}took effect without a delivery/,
+    ],
+    [
+      'an event that gave up too early',
+      { settled: settledA({ failed: true, charged: 1, attempts: 3 }) },
+      {},
+      /failed without a reason: event a at queue, InternalError, 3 attempts/,
+    ],
+    [
+      'an event that failed because relays ended with it',
+      { settled: settledA({ failed: true, code: 'CrashedRelays' }), answers: [ofC, ofD] },
+      {},
+      /failed without a reason: event a at queue, CrashedRelays, 0 attempts/,
+    ],
+    [
+      'an event that failed, and nobody settled it so',
+      { settled: [good.settled[0]!] },
+      {},
+      /failed, and nobody failed it: event d at queue/,
+    ],
+    [
+      'a gauge that differs from the tables',
+      { gauges: [{ name: 'FailedEvents', gauge: 2, least: 1, most: 1 }] },
+      {},
+      /gauge FailedEvents is 2, the tables say 1/,
+    ],
+    [
+      'a metric above what happened',
+      { counts: [{ name: 'DeliveryLatency', counted: 4, happened: 3 }] },
+      {},
+      /metric DeliveryLatency adds up to 4, but it happened 3 times/,
+    ],
+    [
+      'an act of an operator that failed for no reason of the database',
+      { acts: [act('release', { events: null, failure: 'SqlError: syntax error' })] },
+      {},
+      /operator: release failed: SqlError: syntax error/,
+    ],
+    ['an action that leaves its prepared event alone', { probes: [act('send')] }, {}, /send changed 0 events, not 1/],
+    ['an action that changes more than its event', { probes: [act('discard', { events: 2 })] }, {}, /discard changed 2 events/],
+    ['a relay process that crashes', { crashes: ['process-1 ended by itself'] }, {}, /ended by itself/],
+    ['a cleanup that deletes nothing', { expired: 20, deleted: 0 }, {}, /deleted none of 20 events/],
+  ])('see %s', (_, changes, figures, violation) => {
+    const verdict = judged(changes)
+    expect(verdict.violations.filter((line) => violation.test(line))).toHaveLength(1)
+    expect(verdict.figures).toMatchObject(figures)
+  })
+
+  it.each<[string, Partial<Evidence>]>([
+    [
+      'of a scheduled event',
+      { committed: [committed('a', 1), committed('b', 2, { scheduled: true }), ...good.committed.slice(2)] },
+    ],
+    ['of an event without a key', { committed: good.committed.map((one) => ({ ...one, key: null })) }],
+    [
+      'of an event that an operator sent there',
+      { committed: [committed('a', 1, { rerouted: true }), ...good.committed.slice(1)] },
+    ],
+    ['after an operator took the earlier one out', { abandoned: new Set(['a at queue']) }],
+    ['after an operator released the earlier one', { released: new Set(['a']) }],
+    [
+      'after one failed whose route lets its key go on',
+      {
+        committed: [committed('a', 1, { skips: true }), ...good.committed.slice(1)],
+        settled: settledA({ failed: true, charged: 1, attempts: 4 }),
+      },
+    ],
+  ])('hold nobody to an order %s', (_, changes) => {
+    const early = new Map([...good.delivered, ['b at queue', { firstSentMs: 1000, messages: 1 }]])
+    expect(judged({ ...changes, delivered: early }).violations).toEqual([])
+  })
+
+  it('hold nobody to an order between destinations', () => {
+    const other = [committed('a', 1), committed('b', 2, { destination: 'topic' }), ...good.committed.slice(2)]
+    const delivered = new Map([...without(good.delivered, 'b at queue'), ['b at topic', { firstSentMs: 1, messages: 1 }]])
+    const renamed = (place: string) => place.replace('b at queue', 'b at topic')
+    const effects = new Set([...good.effects].map(renamed))
+    const applied = new Map([...good.applied].map(([effect, times]) => [renamed(effect), times]))
+    const recorded = new Map([...good.recorded].map(([place, times]) => [renamed(place), times]))
+    expect(judged({ committed: other, delivered, effects, applied, recorded }).violations).toEqual([])
+  })
+
+  it('accept that an operator took an event out', () => {
+    const committedToo = [...good.committed, committed('e', 5, { key: null })]
+    expect(judged({ committed: committedToo, abandoned: new Set(['e at queue']) }).violations).toEqual([])
+  })
+
+  it.each<[string, Partial<Evidence>]>([
+    ['random actions find nothing to change', { acts: [act('replay'), act('replay', { events: null }), act('replay')] }],
+    ['cleanup deleted something', { expired: 20, deleted: 1 }],
+  ])('ask nothing of operators and cleanup when %s', (_, changes) => {
+    expect(judged(changes).violations).toEqual([])
+  })
+
+  it.each<[string, Partial<SettledEvent>, Partial<EventAnswer>]>([
+    ['it can never be sent', { code: 'PayloadTooLarge' }, {}],
+    ['it was refused for itself', { code: 'MalformedDetail', charged: 1, attempts: 1 }, { code: 'MalformedDetail' }],
+    ['its attempts are used up', { charged: 1, attempts: 4 }, {}],
+  ])('accept that an event failed because %s', (_, failure, refusal) => {
+    const failing = settled('d', { failed: true, ...failure })
+    expect(judged({ settled: [good.settled[0]!, failing], answers: [ofA, ofC, answer('d', refusal)] }).violations).toEqual([])
+  })
+})
