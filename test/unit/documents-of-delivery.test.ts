@@ -10,7 +10,7 @@ import { expect, it } from 'vitest'
 const root = fileURLToPath(new URL('../..', import.meta.url))
 const read = (file: string): string => readFileSync(path.join(root, file), 'utf8')
 
-const citation = /`((?:unit|property|contract|integration|infra|e2e|chaos|mysql|upgrade)\/[\w./-]+\.ts)` ("[^"]+"(?:, "[^"]+")*)/
+const citation = /`((?:unit|db|infra|e2e|upgrade)\/[\w./-]+\.ts)` ("[^"]+"(?:, "[^"]+")*)/
 const onlyCitations = new RegExp(`^${citation.source}(?:; ${citation.source})*$`)
 
 /** The cells of each row of the table below a heading, without its head. */
