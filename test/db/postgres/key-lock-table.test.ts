@@ -45,7 +45,12 @@ describe('the pages that an INSERT reads', async () => {
   // EXPLAIN counts the pages of a trigger only if the INSERT runs inside a function.
   await observer.query(`CREATE FUNCTION write(k text) RETURNS void LANGUAGE plpgsql AS
     $$ BEGIN INSERT INTO outbox.events (event_type, ordering_key, payload) VALUES ('A', k, '{}'); END $$`)
-  const pages = (key: string): Promise<number> => pagesOf(first, `SELECT write('${key}')`)
+  // Other test files can make this session reload its catalogue at any time, so the least of several calls counts.
+  const pages = async (key: string): Promise<number> => {
+    const counts: number[] = []
+    for (let call = 0; call < 5; call++) counts.push(await pagesOf(first, `SELECT write('${key}')`))
+    return Math.min(...counts)
+  }
 
   test('do not grow while a transaction writes the same keys again and again', async () => {
     await first.query(`BEGIN; SELECT write('k' || i % 3) FROM generate_series(1, 900) i`)
