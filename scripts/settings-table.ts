@@ -11,7 +11,7 @@ import { logsAndMetrics } from './logs-and-metrics.js'
 import { destinationTables, stackTable } from './stack-table.js'
 
 /** What docs/reference/configuration.md should say. */
-export function settingsTable(): string {
+function settingsTable(): string {
   return [
     '# Configuration',
     '',
@@ -59,12 +59,14 @@ export function settingsTable(): string {
   ].join('\n')
 }
 
+/** Returns the text of each generated page by its path. */
+export const generatedPages = (): Readonly<Record<string, string>> => ({
+  'docs/reference/configuration.md': settingsTable(),
+  'docs/reference/logs-and-metrics.md': logsAndMetrics(),
+})
+
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  const files = {
-    'docs/reference/configuration.md': settingsTable(),
-    'docs/reference/logs-and-metrics.md': logsAndMetrics(),
-  }
-  for (const [name, text] of Object.entries(files)) {
+  for (const [name, text] of Object.entries(generatedPages())) {
     const file = fileURLToPath(new URL(`../${name}`, import.meta.url))
     const changed = !existsSync(file) || readFileSync(file, 'utf8') !== text
     if (changed) writeFileSync(file, text)

@@ -1,4 +1,4 @@
-/** The description of an alarm. A test compares the sections and commands with docs/reference/runbook.md. */
+/** The description of an alarm. The linter compares the sections and commands with docs/reference/runbook.md. */
 export interface AlarmText {
   /** Heading of its section in docs/reference/runbook.md: the alarm's name in words, so that its anchor is the name with hyphens. */
   readonly section: string

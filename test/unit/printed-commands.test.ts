@@ -1,4 +1,4 @@
-import { execFile, execFileSync } from 'node:child_process'
+import { execFile } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -9,18 +9,6 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import { alarmCatalogue } from '../../lib/monitoring/alarm-catalogue.js'
 
 const root = path.resolve(import.meta.dirname, '../..')
-
-it('no message, document or example lets npx download a package', () => {
-  const published = ['*.md', 'bin', 'deploy', 'docs', 'examples', 'lambdas', 'lib', 'src']
-  const lines = execFileSync('git', ['grep', '-InE', 'npx|npm exec|dlx|bunx', '--', ...published], {
-    cwd: root,
-    encoding: 'utf8',
-  })
-  const runners = /\b(?:npx|npm exec|dlx|bunx) +(?:-|(?:outbox|aurora-outbox-relay|cdk)\b)[^`'\n]*/g
-  const commands = [...lines.matchAll(runners)].map(([command]) => command)
-  expect(commands.length).toBeGreaterThan(0)
-  expect(commands.filter((command) => !/^npx --no-install (aurora-outbox-relay|cdk)\b/.test(command))).toEqual([])
-})
 
 describe("an alarm's first command", () => {
   const [program = '', ...words] = alarmCatalogue.failedEvents.firstCommand.split(' ')

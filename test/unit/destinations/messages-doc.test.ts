@@ -1,12 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { MESSAGE_LIMITS } from '../../../src/destinations/shared/message-limits.js'
 import type { Publisher } from '../../../src/core/ports/index.js'
-import { MAX_ENTRIES as EVENTBRIDGE_ENTRIES } from '../../../src/destinations/eventbridge/limits.js'
 import { createEventBridgePublisher } from '../../../src/destinations/eventbridge/publisher.js'
-import { MAX_ENTRIES as SNS_ENTRIES } from '../../../src/destinations/sns/limits.js'
 import { createSnsPublisher } from '../../../src/destinations/sns/publisher.js'
-import { MAX_ENTRIES as SQS_ENTRIES } from '../../../src/destinations/sqs/limits.js'
 import { createSqsPublisher } from '../../../src/destinations/sqs/publisher.js'
 import { outboundEvent } from '../../support/outbound-event.js'
 
@@ -101,13 +97,4 @@ describe('docs/reference/messages.md', () => {
       time: entry.Time!.toISOString().replace('.123', ''),
     })
   })
-})
-
-it('docs/reference/limits.md gives the limits that the code keeps', () => {
-  const limits = readFileSync(new URL('../../../docs/reference/limits.md', import.meta.url), 'utf8')
-  const row = (what: string, ...numbers: readonly number[]) =>
-    `| ${[what, ...numbers.map((number) => number.toLocaleString('en-US'))].join(' | ')} |`
-  const bytes = [MESSAGE_LIMITS.sqs, MESSAGE_LIMITS.sns, MESSAGE_LIMITS.eventbridge].map(({ defaultBytes }) => defaultBytes)
-  expect(limits).toContain(row('bytes of a message', ...bytes))
-  expect(limits).toContain(row('entries of a request', SQS_ENTRIES, SNS_ENTRIES, EVENTBRIDGE_ENTRIES))
 })

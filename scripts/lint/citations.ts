@@ -1,0 +1,94 @@
+// Rules for the two lists that name tests by their titles: the promises and the mutants.
+import { existsSync } from 'node:fs'
+import path from 'node:path/posix'
+import { mutants } from '../../test/rigs/mutants/list.js'
+import { mutated, type Mutant } from '../../test/rigs/mutants/mutant.js'
+import { mutantsOfPostgres } from '../../test/rigs/mutants/of-postgres.js'
+import { files, find, lineAt, read, requireSequence, sectionOf, type Excerpt, type Problem, type Rule } from './repository.js'
+
+const PROMISES = 'docs/reference/promises.md'
+
+/** For example: `unit/core/bisect.test.ts` "part of a title", "part of another". */
+const citation = /`([\w./-]+\.ts)` ("[^"]+"(?:, "[^"]+")*)/g
+const onlyCitations = new RegExp(`^${citation.source}(?:; ${citation.source})*$`)
+
+/** Matches the title after `it(`, `describe.each(cases)(` and the like, wherever the formatter has broken the line. */
+const title = /(?:\b(?:it|test|describe)(?:\.(?!skip\b|todo\b|fails\b)\w+)*|\))\(\s*(['"`])((?:\\.|(?!\1).)*)\1/g
+
+/** Returns the titles in a test file, and in the shared suites that it imports. */
+function titlesOf(file: string): string[] {
+  if (!existsSync(file)) return []
+  const source = read(file)
+  const suites = find(source, /from '(\.[^']*-(?:contract|suite))\.js'/g).map(({ text }) =>
+    path.join(path.dirname(file), `${text}.ts`),
+  )
+  return [...[...source.matchAll(title)].map(([, , text = '']) => text.replace(/\\(.)/g, '$1')), ...suites.flatMap(titlesOf)]
+}
+
+const hasTest = (file: string, part: string): boolean => titlesOf(file).some((text) => text.includes(part))
+
+/** Returns one cell of each row of the tables in a text, without their heads. */
+function columnOf(text: string, index: number): Excerpt[] {
+  const rows = find(text, /^\| (?!---)(.+) \|$(?!\n\| ---)/gm)
+  return rows.map((row) => ({ ...row, text: row.text.split(' | ').at(index) ?? '' }))
+}
+
+function* promisesCiteTests(): Iterable<Problem> {
+  for (const { text, line } of columnOf(read(PROMISES), -1)) {
+    if (!onlyCitations.test(text))
+      yield { file: PROMISES, line, message: 'the last cell must list tests, as in: `unit/a.test.ts` "part of a title"; ...' }
+    for (const [, name = '', parts = ''] of text.matchAll(citation)) {
+      for (const part of parts.slice(1, -1).split('", "')) {
+        if (!hasTest(`test/${name}`, part)) yield { file: PROMISES, line, message: `test/${name} has no title with "${part}"` }
+      }
+    }
+  }
+}
+
+function* promisesAreComplete(): Iterable<Problem> {
+  const numbers = columnOf(sectionOf(PROMISES, 'The promises'), 0)
+  yield* requireSequence(
+    PROMISES,
+    numbers,
+    numbers.map((_, index) => String(index + 1)),
+  )
+  // Every failure that the manual describes needs a test.
+  const failuresIn = (file: string): Excerpt[] => columnOf(sectionOf(file, 'When something breaks'), 0)
+  const described = failuresIn('docs/reference/delivery.md').map(({ text }) => text)
+  yield* requireSequence(PROMISES, failuresIn(PROMISES), described)
+}
+
+/** Reports a problem at the line that names the mutant. */
+function problemOf({ name }: Mutant, message: string): Problem {
+  const quoted = `'${name.replace(/-on-mysql$/, '')}'`
+  const lists = files.filter((file) => file.startsWith('test/rigs/mutants/'))
+  const file = lists.find((list) => read(list).includes(quoted)) ?? 'test/rigs/mutants/list.ts'
+  return { file, line: lineAt(read(file), read(file).indexOf(quoted)), message }
+}
+
+function* mutantsApply(): Iterable<Problem> {
+  for (const mutant of mutants) {
+    try {
+      const source = read(mutant.file)
+      if (mutated(mutant, source) === source) yield problemOf(mutant, `mutant ${mutant.name} changes nothing`)
+    } catch (error) {
+      yield problemOf(mutant, (error as Error).message)
+    }
+  }
+}
+
+function* mutantsAreComplete(): Iterable<Problem> {
+  for (const mutant of mutants) {
+    const problem = (message: string): Problem => problemOf(mutant, `mutant ${mutant.name}: ${message}`)
+    if (mutants.find(({ name }) => name === mutant.name) !== mutant) yield problem('another mutant has this name')
+    if (mutant.killers.length === 0) yield problem('it names no test that must fail')
+    for (const { file, test } of mutant.killers) {
+      if (!hasTest(file, test)) yield problem(`${file} has no title with "${test}"`)
+    }
+    const needsTwin = mutant.file.startsWith('src/store/postgres/') && !mutantsOfPostgres.includes(mutant)
+    if (needsTwin && mutant.mysql?.file.startsWith('src/store/mysql/') !== true)
+      yield problem('it needs the same change for MySQL in its field "mysql", or belongs in of-postgres.ts')
+  }
+}
+
+export const citationRules: readonly Rule[] = [promisesCiteTests, promisesAreComplete, mutantsApply, mutantsAreComplete]

@@ -1,0 +1,150 @@
+// Rules for all Markdown pages: their links and names lead somewhere, and the indexes are complete.
+import { existsSync } from 'node:fs'
+import path from 'node:path/posix'
+import {
+  codeSpansOf,
+  documents,
+  files,
+  find,
+  headingsOf,
+  proseOf,
+  read,
+  requireSequence,
+  requireTexts,
+  type Problem,
+  type Rule,
+} from './repository.js'
+
+const manifest = JSON.parse(read('package.json')) as { readonly scripts: object; readonly files: readonly string[] }
+
+/** The entries of `files` in package.json, with the wildcards that they use. `npm pack` would take seconds to list them. */
+const packed = ['README.md', 'LICENSE', 'package.json', ...manifest.files].map((entry) => {
+  const pattern = entry
+    .replaceAll('.', '\\.')
+    .replace(/\*\*\/|\*/g, (wildcard) => (wildcard === '*' ? '[^/]*' : '(.+/)?'))
+    .replace(/\{(.+?)\}/g, (_, choices: string) => `(${choices.replaceAll(',', '|')})`)
+  return new RegExp(`^${pattern}(/|$)`)
+})
+const packageFiles = files.filter((file) => packed.some((pattern) => pattern.test(file)))
+const isInPackage = (name: string): boolean => packageFiles.some((file) => file === name || file.startsWith(path.join(name, '/')))
+
+/** Derives the anchors from the headings, as GitHub does. */
+function anchorsOf(document: string): string[] {
+  const seen = new Map<string, number>()
+  return find(proseOf(document), /^#{1,6} +(.+?) *$/gm).map(({ text }) => {
+    const slug = text
+      .replace(/\[([^\]]*)\]\([^)]*\)/g, '$1')
+      .toLowerCase()
+      .replace(/[^\p{L}\p{N}\s_-]/gu, '')
+      .replace(/\s/g, '-')
+    const before = seen.get(slug) ?? 0
+    seen.set(slug, before + 1)
+    return before === 0 ? slug : `${slug}-${before}`
+  })
+}
+
+function* linksResolve(): Iterable<Problem> {
+  for (const file of documents) {
+    for (const { text, line } of find(proseOf(file), /\]\((?![a-z]+:)([^)\s]+)\)/g)) {
+      const [name = '', anchor] = text.split('#')
+      const target = name === '' ? file : path.join(path.dirname(file), name)
+      if (!existsSync(target)) yield { file, line, message: `the link's target ${target} does not exist` }
+      else if (anchor !== undefined && !anchorsOf(target).includes(anchor))
+        yield { file, line, message: `${target} has no heading for #${anchor}` }
+      else if (isInPackage(file) && !isInPackage(target))
+        yield { file, line, message: `this page is in the npm package, but the link's target ${target} is not` }
+    }
+  }
+}
+
+function* commandsExist(): Iterable<Problem> {
+  const vitestConfig = read('vitest.config.ts')
+  for (const file of documents) {
+    for (const { text, line } of find(read(file), /npm run (?:--silent )?([a-z:-]+)/g)) {
+      if (!Object.hasOwn(manifest.scripts, text)) yield { file, line, message: `package.json has no script "${text}"` }
+    }
+    for (const { text, line } of find(read(file), /--project ([a-z0-9-]+)/g)) {
+      if (!vitestConfig.includes(`'${text}'`)) yield { file, line, message: `vitest.config.ts has no project "${text}"` }
+    }
+  }
+}
+
+function* identifiersExist(): Iterable<Problem> {
+  const sources = files.filter((file) => /\.(ts|mjs|cjs|js|sql|json|py|sh)$|^\.ci\//.test(file) && !file.includes('package-lock'))
+  // The upgrade from format 1 says what replaces this variable.
+  const known = [...sources.map(read), 'OUTBOX_DEFAULT_DESTINATION'].join('\n')
+  for (const file of documents) {
+    for (const { text, line } of find(read(file), /\b(?:OUTBOX_[A-Z_]+[A-Z]|outbox_[a-z_]+[a-z])\b/g)) {
+      // PostgreSQL derives the name of a primary key from its table.
+      if (!known.includes(text.replace(/_pkey$/, ''))) yield { file, line, message: `no source file has the name ${text}` }
+    }
+  }
+}
+
+/** Users' pages are left out, because their paths may be those of the reader's project. */
+function* pathsExist(): Iterable<Problem> {
+  const ofRepository = /^(src|lib|lambdas|bin|test|bench|deploy|docs|scripts|examples|\.ci)\/[\w./-]*$/
+  const ofContributors = /^(README|ARCHITECTURE|CONTRIBUTING|SECURITY)\.md$|^docs\/adr\/|add-a-migration/
+  for (const file of documents.filter((name) => ofContributors.test(name))) {
+    for (const { text, line } of codeSpansOf(file)) {
+      if (ofRepository.test(text) && !existsSync(text)) yield { file, line, message: `${text} does not exist` }
+    }
+  }
+}
+
+/** Without `--no-install`, npx would download and run whichever package has the name. */
+function* npxDownloadsNothing(): Iterable<Problem> {
+  const runners = /\b(?:npx|npm exec|dlx|bunx) +(?:-|(?:outbox|aurora-outbox-relay|cdk)\b)[^`'\n]*/g
+  for (const file of files.filter((name) => /\.md$|^(bin|deploy|docs|examples|lambdas|lib|src)\//.test(name))) {
+    for (const { text, line } of find(read(file), runners)) {
+      if (!/^npx --no-install (aurora-outbox-relay|cdk)\b/.test(text))
+        yield { file, line, message: `"${text}" may download a package: use "npx --no-install aurora-outbox-relay"` }
+    }
+  }
+}
+
+function* manualIsIndexedAndPublished(): Iterable<Problem> {
+  const pages = documents.filter((file) => /^docs\/\w+\//.test(file))
+  yield* requireTexts(
+    'docs/README.md',
+    pages.map((page) => `](${path.relative('docs', page)}`),
+  )
+  for (const file of pages.filter((page) => /^docs\/(guide|reference)\//.test(page) && !isInPackage(page))) {
+    yield { file, line: 1, message: '"files" in package.json leaves this page out of the npm package' }
+  }
+}
+
+function* readmeStartsWithDemoAndTests(): Iterable<Problem> {
+  const firstScreen = read('README.md').split('\n').slice(0, 40).join('\n')
+  const commands = find(firstScreen, /^```sh\n([^]*?)\n```$/gm).flatMap(({ text, line }) =>
+    text.split('\n').map((command, index) => ({ text: command.replace(/ +#.*$/, ''), line: line + 1 + index })),
+  )
+  yield* requireSequence('README.md', commands, ['npm ci && npm run demo', 'npm ci && npm test'])
+}
+
+function* architectureNamesEveryFolder(): Iterable<Problem> {
+  const layers = [...new Set(files.flatMap((file) => /^src\/[^/]+(?=\/)/.exec(file)?.[0] ?? []))]
+  const topLevel = [...new Set(files.flatMap((file) => /^(?!src\/)\w+(?=\/)/.exec(file)?.[0] ?? []))]
+  const inCodeMap = [...layers, ...topLevel].map((folder) => `\`${folder}/`)
+  const inImportRule = layers.map((folder) => `\`${folder}\``)
+  yield* requireTexts('ARCHITECTURE.md', inCodeMap, 'Code map')
+  yield* requireTexts('ARCHITECTURE.md', inImportRule, 'Import rule')
+}
+
+function* decisionsHaveTheirSections(): Iterable<Problem> {
+  for (const file of documents.filter((name) => name.startsWith('docs/adr/'))) {
+    yield* requireSequence(file, headingsOf(file), ['Context', 'Decision', 'Consequences', 'Rejected'])
+  }
+}
+
+export const documentRules: readonly Rule[] = [
+  linksResolve,
+  commandsExist,
+  identifiersExist,
+  pathsExist,
+  npxDownloadsNothing,
+  manualIsIndexedAndPublished,
+  readmeStartsWithDemoAndTests,
+  architectureNamesEveryFolder,
+  decisionsHaveTheirSections,
+]

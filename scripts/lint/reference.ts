@@ -1,0 +1,98 @@
+// Rules for the pages that repeat what the code defines: commands, settings, alarms, limits and examples.
+import { alarmCatalogue, runbook } from '../../lib/monitoring/alarm-catalogue.js'
+import { createProgram } from '../../src/cli/main.js'
+import { filterFlags } from '../../src/cli/options/filter.js'
+import { exitCodeLines } from '../../src/cli/output/exit-code.js'
+import { MAX_ENTRIES as EVENTBRIDGE_ENTRIES } from '../../src/destinations/eventbridge/limits.js'
+import { MESSAGE_LIMITS } from '../../src/destinations/shared/message-limits.js'
+import { MAX_ENTRIES as SNS_ENTRIES } from '../../src/destinations/sns/limits.js'
+import { MAX_ENTRIES as SQS_ENTRIES } from '../../src/destinations/sqs/limits.js'
+import { logCatalogue } from '../../src/telemetry/logs.js'
+import { metricCatalogue } from '../../src/telemetry/metrics.js'
+import { fakeTerminal } from '../../test/support/fake-terminal.js'
+import { generatedPages } from '../settings-table.js'
+import {
+  codeSpansOf,
+  documents,
+  files,
+  find,
+  headingsOf,
+  read,
+  requireSequence,
+  requireTexts,
+  type Problem,
+  type Rule,
+} from './repository.js'
+
+function* generatedPagesAreCurrent(): Iterable<Problem> {
+  for (const [file, expected] of Object.entries(generatedPages())) {
+    const lines = read(file)
+      .split('\n')
+      .map((text, index) => ({ text, line: index + 1 }))
+    for (const problem of requireSequence(file, lines, expected.split('\n'))) {
+      yield { ...problem, message: 'the page differs from the code: run "npx tsx scripts/settings-table.ts"' }
+    }
+  }
+}
+
+function* commandLineMatchesHelp(): Iterable<Problem> {
+  const file = 'docs/reference/cli.md'
+  const { commands } = createProgram({ terminal: fakeTerminal(), finish: () => undefined })
+  const rows = commands.map((command) => `| \`outbox ${command.name()}\` | ${command.description()} |`)
+  yield* requireSequence(file, find(read(file), /^\| `outbox \w+` \|.*$/gm), rows)
+
+  const flags = ['--help', '--no-install', ...commands.flatMap(({ options }) => options.map((option) => option.long))]
+  for (const { text, line } of find(read(file), /--[a-z][a-z-]+/g)) {
+    if (!flags.includes(text)) yield { file, line, message: `no command has the flag ${text}` }
+  }
+  const exitCodes = exitCodeLines.map((line) => line.replace(/^(\d+)\s+(.*)$/, '| $1 | $2 |'))
+  yield* requireTexts(file, [...filterFlags.map((flag) => `--${flag}`), ...exitCodes])
+}
+
+function* runbookMatchesAlarms(): Iterable<Problem> {
+  const alarms = Object.values(alarmCatalogue)
+  yield* requireSequence(runbook, headingsOf(runbook), [...alarms.map(({ section }) => section), 'Before the first alarm'])
+  for (const { section, firstCommand } of alarms) {
+    const parts = [`\`\`\`sh\n${firstCommand}\n\`\`\``, '**Heals by itself?**', '**The cause.**', '**What helps.**']
+    yield* requireTexts(runbook, parts, section)
+  }
+
+  const messages: readonly string[] = Object.values(logCatalogue).map(({ text }) => text)
+  for (const { text, line } of codeSpansOf(runbook)) {
+    if (/^[A-Z][A-Za-z]* [A-Za-z ]+$/.test(text) && !messages.includes(text))
+      yield { file: runbook, line, message: `there is no log message "${text}"` }
+    if (/^([A-Z][a-z]+)+$/.test(text) && !Object.hasOwn(metricCatalogue, text))
+      yield { file: runbook, line, message: `there is no metric ${text}` }
+  }
+}
+
+function* limitsMatchPublishers(): Iterable<Problem> {
+  const row = (name: string, numbers: readonly number[]): string =>
+    `| ${[name, ...numbers.map((number) => number.toLocaleString('en-US'))].join(' | ')} |`
+  const bytes = [MESSAGE_LIMITS.sqs, MESSAGE_LIMITS.sns, MESSAGE_LIMITS.eventbridge].map(({ defaultBytes }) => defaultBytes)
+  yield* requireTexts('docs/reference/limits.md', [
+    row('bytes of a message', bytes),
+    row('entries of a request', [SQS_ENTRIES, SNS_ENTRIES, EVENTBRIDGE_ENTRIES]),
+  ])
+}
+
+/** The tests run the examples, so PHP that is copied from them is known to work. */
+function* phpComesFromExamples(): Iterable<Problem> {
+  const examples = files.filter((file) => /^examples\/.*\.php$/.test(file)).map(read)
+  for (const file of documents.filter((name) => name.startsWith('docs/guide/'))) {
+    for (const block of find(read(file), /^```php\n([^]*?)^```$/gm)) {
+      for (const [index, code] of block.text.split('\n').entries()) {
+        if (!examples.some((example) => example.includes(code.trim())))
+          yield { file, line: block.line + 1 + index, message: 'no PHP file in examples/ has this line' }
+      }
+    }
+  }
+}
+
+export const referenceRules: readonly Rule[] = [
+  generatedPagesAreCurrent,
+  commandLineMatchesHelp,
+  runbookMatchesAlarms,
+  limitsMatchPublishers,
+  phpComesFromExamples,
+]
