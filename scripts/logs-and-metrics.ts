@@ -39,7 +39,7 @@ export function logsAndMetrics(): string {
     '| --- | --- |',
     ...prometheusMetrics.map((name) => `| \`${prometheusName(name)}\` | \`${name}\` |`),
     '',
-    'All are gauges with the label `installation`; the age of the backlog has `destination` too. Results are cached for 15 s, however many servers scrape. If the database is unavailable, the scrape fails, and `up` is 0. A cluster that is scraped does not pause.',
+    'All are gauges with the label `installation`; the age of the backlog has `destination` too. Results are cached for 15 s, however many servers scrape. If the database is unavailable, the scrape fails, and `up` is 0. A cluster that is scraped does not auto-pause.',
     '',
     '[A relay process](process.md) serves the same gauges, `outbox_destinations_missing`, and these metrics about itself.',
     '',

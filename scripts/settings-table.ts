@@ -28,7 +28,7 @@ function settingsTable(): string {
     '- You get a warning for a repeated key, for a route pattern that is repeated or begins or ends with whitespace, and for a `source`',
     '  that is not a URI reference.',
     `- The limits are ${MAX_FILE_MEBIBYTES} MiB, ${MAX_VALUES.toLocaleString('en')} values and ${MAX_DEPTH} levels of nesting. A stack takes`,
-    '  [100 destinations and 1,000 routes](deploy.md#many-destinations-and-routes).',
+    '  [100 destinations and 1,000 routes](aws-resources.md#many-destinations-and-routes).',
     '',
     '## Properties',
     '',

@@ -18,9 +18,18 @@ export function destinationTables(): readonly string[] {
   const types = `| \`type\` | ${shown(kinds.map(({ type }) => type))} | required | The kind of destination |`
   return [
     ...table([types, ...(kinds[0]?.rows ?? []).filter(isCommon)]),
-    ...kinds.flatMap((kind) => ['', `**\`${kind.type}\`** also has:`, '', ...table(kind.rows.filter((row) => !isCommon(row)))]),
+    ...kinds.flatMap((kind, index) => {
+      const own = kind.rows.filter((row) => !isCommon(row))
+      // Rows that an earlier kind has too, such as those of the credentials, stand only in its table.
+      const earlier = kinds.slice(0, index).find((other) => own.some((row) => other.rows.includes(row)))
+      const repeated = own.filter((row) => earlier?.rows.includes(row))
+      const asEarlier = earlier === undefined ? '' : ` ${repeated.map(propertyOf).join(', ')} as \`${earlier.type}\` does, and`
+      return ['', `**\`${kind.type}\`** also has${asEarlier}:`, '', ...table(own.filter((row) => !repeated.includes(row)))]
+    }),
   ]
 }
+
+const propertyOf = (row: string): string => row.slice('| '.length, row.indexOf(' | '))
 
 const table = (rows: readonly string[]): readonly string[] => [
   '| property | value | default | meaning |',

@@ -6,7 +6,7 @@ import { mutated, type Mutant } from '../../test/rigs/mutants/mutant.js'
 import { mutantsOfPostgres } from '../../test/rigs/mutants/of-postgres.js'
 import { files, find, lineAt, read, requireSequence, sectionOf, type Excerpt, type Problem, type Rule } from './repository.js'
 
-const PROMISES = 'docs/reference/promises.md'
+const PROMISES = 'docs/contributing/promises.md'
 
 /** For example: `unit/core/bisect.test.ts` "part of a title", "part of another". */
 const citation = /`([\w./-]+\.ts)` ("[^"]+"(?:, "[^"]+")*)/g

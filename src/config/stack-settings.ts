@@ -43,7 +43,7 @@ export const stackSettings = {
   takeOverFrom: {
     schema: databaseSettings.installation.parse,
     defaultDoc: 'none',
-    doc: '[Take the outbox over](deploy.md#two-stacks-on-one-outbox) from this installation. Remove it afterwards',
+    doc: '[Take the outbox over](migrations.md#two-stacks-on-one-outbox) from this installation. Remove it afterwards',
   },
   /**
    * The database schema that is reserved for this outbox.
@@ -65,7 +65,7 @@ export const stackSettings = {
   schemaManagement: {
     schema: z.enum(['at-deployment', 'managed-elsewhere']),
     default: 'at-deployment',
-    doc: '`at-deployment`: each deployment migrates the schema. `managed-elsewhere`: [your own tools](deploy.md#a-schema-that-is-managed-elsewhere) do',
+    doc: '`at-deployment`: each deployment migrates the schema. `managed-elsewhere`: [your own tools](migrations.md#a-schema-that-is-managed-elsewhere) do',
   },
   /**
    * How the functions reach the database. `direct` connects over TCP from a VPC, and works with any PostgreSQL or MySQL. With
@@ -96,7 +96,7 @@ export const stackSettings = {
   profile: {
     schema: z.enum(['continuous', 'drain']),
     default: 'continuous',
-    doc: '`continuous` delivers events immediately. `drain` delivers them at each tick, so that the cluster can pause in between',
+    doc: '`continuous` delivers events immediately. `drain` delivers them at each tick, so that the cluster can auto-pause in between',
   },
   /**
    * The interval at which relay passes start, from 1 to 60 whole minutes.
@@ -286,7 +286,7 @@ export const alarmSettings = {
     propType: 'topic',
     schema: topicArn,
     defaultDoc: 'a new, unencrypted topic',
-    doc: 'An existing topic for alarms. Its policy and its key [must allow CloudWatch](deploy.md#your-own-alarm-topic)',
+    doc: 'An existing topic for alarms. Its policy and its key [must allow CloudWatch](aws-resources.md#your-own-alarm-topic)',
   },
   /**
    * An email address to subscribe to the new topic. Its owner must confirm the subscription.

@@ -110,7 +110,7 @@ describe('outbox local, from outside', () => {
 
   it('delivers the event of the program that the documents show', async () => {
     const program = 'examples/javascript/first-event.mjs'
-    expect(readFileSync('docs/reference/local.md', 'utf8')).toContain(`\`\`\`js\n${readFileSync(program, 'utf8')}\`\`\``)
+    expect(readFileSync('docs/guide/get-started.md', 'utf8')).toContain(`\nnode ${program}\n`)
     const { endpoint, region, resourceArn, secretArn, database, queues } = local.description
     const { stdout } = await promisify(execFile)(process.execPath, [program], {
       env: {

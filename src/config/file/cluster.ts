@@ -17,7 +17,7 @@ const capacity = (min: number) =>
 const createdCluster = z.strictObject({
   minCapacity: property(
     capacity(0),
-    'The minimum capacity, in ACUs. With 0 and the profile `drain`, the cluster pauses when idle',
+    'The minimum capacity, in ACUs. With 0 and the profile `drain`, the cluster auto-pauses when idle',
     String(clusterDefaults.minCapacity),
     '0 to 256, in steps of 0.5',
   ),
@@ -30,7 +30,7 @@ const createdCluster = z.strictObject({
   engine: property(z.enum(clusterEngines), 'The engine of the cluster. It cannot be changed later', clusterDefaults.engine),
   engineVersion: property(
     z.string(),
-    'The version of the engine. A higher one [upgrades the cluster](deploy.md#upgrade-the-cluster)',
+    'The version of the engine. A higher one [upgrades the cluster](aws-resources.md#upgrade-the-cluster)',
     clusterEngines.map((engine) => defaultVersions[engine]).join(' or '),
     `${clusterEngines.map((engine) => oldestVersions[engine].join(', ')).join('; ')}; or a later minor version`,
   ),

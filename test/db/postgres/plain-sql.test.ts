@@ -36,8 +36,8 @@ const left = async () => ({
 })
 
 describe('A service that writes plain SQL', () => {
-  test('writes the minimal insert of README, which docs/reference/writing.md and the examples show too', async () => {
-    for (const file of ['docs/reference/writing.md', 'docs/reference/local.md'])
+  test('writes the minimal insert of README, which the guide shows too', async () => {
+    for (const file of ['docs/guide/write-events.md', 'docs/guide/run-as-a-process.md'])
       expect(readFileSync(file, 'utf8')).toContain(minimalInsert)
     await service.query(minimalInsert)
     const [row] = await database.query('SELECT * FROM outbox.events')
