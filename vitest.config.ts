@@ -16,6 +16,7 @@ const mysql: Options = { globalSetup: ['test/support/mysql-setup.ts'] }
 const sharedModules: Options = { isolate: false }
 /** The files run one at a time, after those of the other projects. */
 const serial: Options = { maxWorkers: 1, sequence: { groupOrder: 1 } }
+const seeded: Options = { setupFiles: ['test/support/property-seed.ts'] }
 const long: Options = { testTimeout: 300_000 }
 
 const onBothEngines = ['test/db/*.test.ts', 'test/db/!(postgres|mysql)/**/*.test.ts']
@@ -59,8 +60,8 @@ export default defineConfig({
         : ['default', ['json', { outputFile: process.env.OUTBOX_TEST_RESULTS }]],
     coverage: { provider: 'v8', include: ['src/core/**/*.ts', 'src/store/**/*.ts'], reporter: ['text', 'json-summary'] },
     projects: [
-      project('unit', ['test/unit/**/*.test.ts'], sharedModules),
-      project('postgres', [...onBothEngines, 'test/db/postgres/**/*.test.ts'], { ...postgres, ...sharedModules }),
+      project('unit', ['test/unit/**/*.test.ts'], { ...sharedModules, ...seeded }),
+      project('postgres', [...onBothEngines, 'test/db/postgres/**/*.test.ts'], { ...postgres, ...sharedModules, ...seeded }),
       project('infra', ['test/infra/**/*.test.ts'], {
         ...postgres,
         ...sharedModules,

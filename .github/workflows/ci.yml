@@ -10,9 +10,26 @@ permissions:
   contents: read
 
 jobs:
-  check:
+  stages:
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - id: list
+        run: echo "names=$(.ci/run --list | jq --raw-input --null-input --compact-output '[inputs]')" >> "$GITHUB_OUTPUT"
+
+  check:
+    name: ${{ matrix.stage }}
+    needs: stages
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: ${{ fromJSON(needs.stages.outputs.names) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
     # .ci/run installs Debian packages. The tests kill processes, which an init process has to reap.
     container:
       image: node:20-bookworm
@@ -32,4 +49,6 @@ jobs:
           apt-get update -qq
           apt-get install -y -qq python3-venv
           npm install --global npm@11
-      - run: .ci/run
+      - run: .ci/run "$STAGE"
+        env:
+          STAGE: ${{ matrix.stage }}

@@ -35,8 +35,7 @@ jobs:
             exit 1
           fi
       - run: npm ci --ignore-scripts
-      - run: npx vitest run test/e2e/{package,public-types}.slow.test.ts
-      - run: npm run install-check
+      - run: .ci/run package
       - name: Name the repository, as provenance requires
         run: npm pkg set repository.type=git "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
       - run: npm publish --access public --tag ${{ contains(github.ref_name, '-') && 'next' || 'latest' }}

@@ -152,11 +152,11 @@ describe("a service's security group", () => {
   function templateWith(count: number, allowAllOutbound: boolean): Template {
     const stack = otherStack()
     const imported = (id: string) => SecurityGroup.fromSecurityGroupId(stack, id, id, { allowAllOutbound })
-    const { connections } = imported('sg-database')
+    const { connections } = imported('sg-0000000d')
     outboxIn(stack, {
       cluster: { endpoint: { ...endpoint, connections }, secret: new Secret(stack, 'Master'), database: 'shop' },
       vpc: isolatedVpc(stack),
-      securityGroups: Array.from({ length: count }, (_, index) => imported(`sg-service${index}`)),
+      securityGroups: Array.from({ length: count }, (_, index) => imported(`sg-0000000${index}`)),
     })
     return lintedTemplate(stack, `shared-group-${count}`)
   }
@@ -166,7 +166,7 @@ describe("a service's security group", () => {
   it('keeps its rules when the stack is deleted, and the functions get a group that depends on none of them', () => {
     const template = templateWith(1, false)
     const own = { 'Fn::GetAtt': [expect.stringMatching(/^OutboxNetworkSecurityGroup/), 'GroupId'] }
-    expect(groupsOf(template)).toEqual(['sg-service0', own])
+    expect(groupsOf(template)).toEqual(['sg-00000000', own])
     const rules = (type: string, end: string): unknown =>
       Object.values(template.findResources(`AWS::EC2::SecurityGroup${type}`)).map((rule) => [
         (rule['Properties'] as Record<string, unknown>)[end],
@@ -174,7 +174,7 @@ describe("a service's security group", () => {
         rule['UpdateReplacePolicy'] as unknown,
       ])
     const expected = [
-      ['sg-service0', 'Retain', 'Retain'],
+      ['sg-00000000', 'Retain', 'Retain'],
       [own, undefined, undefined],
     ]
     expect(rules('Ingress', 'SourceSecurityGroupId')).toEqual(expected)

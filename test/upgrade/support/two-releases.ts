@@ -35,9 +35,9 @@ const changesOfTheSchema = {
     ) || createHash('sha256').update(step).digest().readUInt8() < 16,
 }
 
-/** 9c13445 differs from 095ff58 in three SQL files, so only `npm run check:full` spends minutes on it. */
-const upgradedCommits = (Object.keys(schemaVersions) as ReleasedCommit[]).filter(
-  (commit) => commit !== '9c13445' || process.env['OUTBOX_TEST_ALL_RELEASES'] === '1',
+/** Each interrupted upgrade takes minutes, so only `npm run check:full` starts from other releases than the latest. */
+const upgradedCommits = (Object.keys(schemaVersions) as ReleasedCommit[]).slice(
+  process.env['OUTBOX_TEST_ALL_RELEASES'] === '1' ? 0 : -1,
 )
 
 /** Runs each release together with this one: during an upgrade and its rollback, and on a new installation. */

@@ -1,0 +1,74 @@
+# The stages of `npm run check:full`, which take too long for each commit. They run one after another, with random seeds.
+FULL_STAGES=(versions old-releases package deploy-more external examples mutants long-chaos soak benchmarks)
+
+random_seed() { echo $((RANDOM << 15 | RANDOM)); }
+node_24() { npx -y node@24 --import tsx "$@"; }
+
+stage_versions() {
+  need php
+  for version in postgres-13 postgres-18; do
+    (need "$version" && OUTBOX_POSTGRES_BIN="$tools/$version/bin" check npx vitest run --project postgres)
+  done
+  (need mysql-8.0 && check npx vitest run --project mysql --project upgrade-mysql)
+  (need mysql-8.4 && OUTBOX_MYSQL_SQL_MODE='' check npx vitest run --project mysql)
+  need postgres-18
+  for node in 22 24; do check npx -y "node@$node" node_modules/vitest/vitest.mjs run --project unit --project postgres; done
+}
+
+stage_old_releases() {
+  need mysql-8.4 postgres-18
+  OUTBOX_TEST_ALL_RELEASES=1 check npx vitest run two-releases
+}
+
+stage_package() {
+  check npx vitest run test/e2e/{package,public-types}.slow.test.ts
+  for manager in npm pnpm; do check npm run --silent install-check -- --manager "$manager"; done
+}
+
+stage_deploy_more() {
+  need ministack
+  check npm run --silent deploy-check -- --only iam --only example --only upgrade
+}
+
+stage_external() {
+  need mysql-8.4 postgres-18 kafka rabbitmq php php-clients pgbouncer
+  check npx -y node@24 node_modules/vitest/vitest.mjs run --project external
+  # This is a project of its own, because Prisma is larger than all other dependencies together.
+  check npm install --prefix test/external/orm --no-package-lock --ignore-scripts --no-audit --no-fund
+  check npm test --prefix test/external/orm
+}
+
+stage_examples() {
+  need mysql-8.4 postgres-18 kafka rabbitmq php php-clients golang
+  check node_24 test/rigs/examples/run.ts
+}
+
+stage_mutants() {
+  need mysql-8.4 postgres-18 chromium
+  check npm run --silent mutants
+}
+
+stage_long_chaos() {
+  need mysql-8.4 kafka rabbitmq
+  chaos() { check npm run --silent chaos -- --seed "$(random_seed)" --json "$@"; }
+  check npx vitest run test/e2e/chaos
+  for engine in postgres mysql; do
+    for _ in 1 2 3 4 5; do chaos --engine "$engine" --seconds 120 --relays 8; done
+    for runtime in process process process both; do chaos --engine "$engine" --seconds 60 --runtime "$runtime"; done
+    for runtime in lambda process; do
+      # A single relay has no other to cover for it.
+      for relays in 1 2 2; do chaos --engine "$engine" --scenario waiting --seconds 90 --relays "$relays" --runtime "$runtime"; done
+    done
+  done
+  check node_24 test/rigs/chaos/fan-out.ts
+}
+
+stage_soak() {
+  need mysql-8.4
+  check npx tsx test/rigs/soak/run.ts
+}
+
+stage_benchmarks() {
+  need kafka rabbitmq
+  check node_24 bench/run.ts kafka-hot-key import rejected pace
+}

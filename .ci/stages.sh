@@ -1,0 +1,77 @@
+# The stages of .ci/run. Each names the tools that it needs, and uses nothing that another stage has made.
+# $scratch is an empty folder for the stage. Seeds are fixed here, and random in full-stages.sh.
+
+# After the first, the longest stages come first.
+STAGES=(quick mysql upgrade deploy slow templates upgrade-mysql static chaos clients)
+
+vitest() { OUTBOX_SEED="${OUTBOX_SEED-1}" npx vitest run "$@"; }
+# The functions run on Node.js 24 in an account, and Kafka's client needs it.
+vitest_on_node_24() { OUTBOX_SEED="${OUTBOX_SEED-1}" npx -y node@24 node_modules/vitest/vitest.mjs run "$@"; }
+
+stage_quick() {
+  need postgres-18
+  OUTBOX_SEED="${OUTBOX_SEED-1}" check npm test
+}
+
+stage_static() {
+  need mysql-8.4 actionlint
+  for script in lint types imports unused; do check npm run --silent "$script"; done
+  check npm run --silent schema -- --check
+  check actionlint .github/workflows/*.yml
+}
+
+stage_slow() {
+  need postgres-18 python chromium
+  # The stage "templates" runs local-stack, and the stage "package" runs the other two.
+  check vitest .slow.test.ts --project postgres --project e2e --project browser --maxWorkers 2 \
+    --exclude 'test/e2e/{local-stack,package,public-types}.slow.test.ts'
+}
+
+stage_mysql() {
+  need mysql-8.4 php
+  check vitest --project mysql
+  OUTBOX_MYSQL_SQL_MODE='' check vitest --project mysql test/db/mysql/{plain-sql,store,idempotency}.test.ts
+  check npm run --silent demo -- --engine mysql
+}
+
+stage_upgrade() {
+  need postgres-18
+  check vitest .slow.test.ts --project upgrade --maxWorkers 2
+}
+
+stage_upgrade_mysql() {
+  need mysql-8.4
+  check vitest --project upgrade-mysql
+}
+
+stage_templates() {
+  need python
+  mkdir "$scratch/templates"
+  OUTBOX_SYNTH="$scratch/templates" check vitest .slow.test.ts --project infra --maxWorkers 2
+  # W3005: the CDK names dependencies that a reference already implies.
+  check "$tools/python/bin/cfn-lint" --ignore-checks W3005 -- "$scratch"/templates/*.json/*.template.json
+
+  # The handlers run as they would be uploaded. With the canary, the stack has all of them.
+  node -p 'JSON.stringify({ ...require("./examples/config/existing-cluster.json"), canary: "on" })' > "$scratch/config.json"
+  check npm run --silent synth -- -c config="$scratch/config.json" --output "$scratch/assembly"
+  check node scripts/handlers-from-cdk-out.mjs "$scratch/assembly" "$scratch/handlers"
+  OUTBOX_HANDLERS="$scratch/handlers" check vitest_on_node_24 --project e2e test/e2e/{local-stack.slow,sdk-clients,sns}.test.ts
+}
+
+stage_deploy() {
+  need ministack
+  check npm run --silent deploy-check -- --only deploy
+  check npx tsx test/rigs/deploy-check/with-ministack.ts npx vitest run --no-file-parallelism --project e2e test/e2e/publishers
+}
+
+stage_chaos() {
+  need mysql-8.4
+  local size=(--seconds 6 --relays 3 --writers 8 --json)
+  check npm run --silent chaos -- --seed 1 --scenario mixed --engine postgres --runtime both "${size[@]}"
+  check npm run --silent chaos -- --seed 3 --scenario mixed --engine mysql --runtime both "${size[@]}"
+}
+
+stage_clients() {
+  need kafka rabbitmq
+  check vitest_on_node_24 --project brokers
+}

@@ -1,0 +1,39 @@
+# Installs what the stages need. Tools are kept between runs, in the folder where the tests of the brokers look for them.
+tools="${TMPDIR:-/tmp}/outbox-tools"
+
+# The tools of the stages in stages.sh.
+TOOLS=(mysql-8.4 postgres-18 actionlint rabbitmq kafka php chromium python ministack)
+
+# Installs each tool unless it is there, and makes it available to the current stage. The stage ends if that fails.
+need() {
+  mkdir -p "$tools" && chmod 755 "$tools"
+  for tool in "$@"; do
+    case $tool in
+      php) debian_packages php-cli php-mysql php-illuminate-database ;;
+      php-clients) debian_packages php-pgsql php-amqplib ;;
+      chromium | pgbouncer | golang) debian_packages "$tool" ;;
+      java) { command -v mvn && command -v java && command -v openssl; } > /dev/null || debian_packages maven default-jdk-headless openssl ;;
+      kafka) need java && fetch kafka > /dev/null ;;
+      rabbitmq) fetch rabbitmq > /dev/null ;;
+      # MiniStack needs another version of botocore than boto3 does.
+      python) python_packages python boto3==1.44.8 cfn-lint==1.58.0 && export OUTBOX_PYTHON="$tools/python/bin/python" ;;
+      ministack) python_packages ministack ministack==1.5.33 && export OUTBOX_MINISTACK="$tools/ministack/bin/ministack" ;;
+      # These come first on the PATH, because an older pg_dump refuses the tests' server.
+      *) bin=$(fetch "$tool") && export PATH="$bin:$PATH" ;;
+    esac || exit 1
+  done
+}
+
+# The locks are for stages that run at the same time.
+fetch() { flock "$tools/$1.lock" scripts/fetch-tool.sh "$1" "$tools"; }
+
+debian_packages() (
+  flock 9
+  dpkg -s "$@" > /dev/null 2>&1 || apt-get install -y -qq "$@" || { apt-get update -qq && apt-get install -y -qq "$@"; }
+) 9> "$tools/debian.lock"
+
+python_packages() (
+  flock 9
+  [ -x "$tools/$1/bin/pip" ] || python3 -m venv "$tools/$1"
+  "$tools/$1/bin/pip" install --quiet --disable-pip-version-check "${@:2}"
+) 9> "$tools/$1.lock"
