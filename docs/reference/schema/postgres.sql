@@ -424,6 +424,10 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- choose_out_of_turn(p_destination text, p_rows integer, p_retries integer, p_leased uuid[]) RETURNS uuid[]
 --   Source: functions/choose_out_of_turn.sql.
 --
+-- choose_unkeyed(p_destination text, p_now timestamp with time zone, p_rows integer, p_bytes integer, p_leased uuid[], OUT
+--     event_ids uuid[], OUT total_bytes integer) RETURNS record
+--   Source: functions/choose_unkeyed.sql.
+--
 -- claim(p_token uuid, p_relay text, p_destinations text, p_crashes integer, p_rows integer, p_bytes integer, p_lease_ms
 --     integer, p_wait_ms integer) RETURNS TABLE(id text, destination text, seq bigint, event_type text, event_version integer,
 --     aggregate_type text, aggregate_id text, ordering_key text, headers text, attempts integer, tries integer, crashes
@@ -563,6 +567,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- wake(p_destination text, p_keys text[]) RETURNS void
 --   Source: functions/wake.sql.
+--
+-- wake_successors(p_destination text, p_keys text[], p_seqs bigint[]) RETURNS void
+--   Source: functions/wake_successors.sql.
 --
 -- write_feed(p_topic text, p_key text, p_value text, p_content_type text, p_event_id text, p_event_type text, p_traceparent
 --     text) RETURNS void

@@ -47,7 +47,7 @@ export const rulesOfTheQueue = [
     name: 'settle-without-the-lease',
     breaks: 'a relay that lost its lease changes what another one holds',
     file: SETTLE,
-    find: 'WHERE (event_id IN (SELECT unnest(v_lease.events))) IS TRUE;',
+    find: 'WHERE (reported.id IN (SELECT unnest(v_lease.events))) IS TRUE;',
     replace: ';',
     killers: [{ file: RELAYS, test: 'that comes late waits for the claim that took its events over, and changes nothing' }],
     mysql: { file: mysqlFunction('settle_report'), find: 'STRAIGHT_JOIN leased', replace: 'LEFT JOIN leased' },
@@ -66,7 +66,7 @@ export const rulesOfTheQueue = [
     name: 'wake-nobody',
     breaks: 'what sleeps behind an event that is through sleeps on',
     file: SETTLE,
-    find: 'PERFORM wake(v_report.destination, v_keys);',
+    find: 'PERFORM wake_successors(v_report.destination, v_keys, v_seqs);',
     replace: '',
     killers: [{ file: ORDER, test: 'the first event of a key takes a hundred along' }],
     mysql: { file: mysqlFunction('settle_report'), find: 'CALL wake(v_keys);', replace: '' },
@@ -97,9 +97,9 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
   {
     name: 'watermark',
     breaks: 'a claim takes only events whose id is above that of the last one delivered',
-    file: TAKE,
-    find: 'WHERE is_claimable',
-    replace: 'WHERE is_claimable AND event_id > ALL (SELECT receipts.event_id FROM receipts)',
+    file: 'src/store/postgres/functions/queue_front.sql',
+    find: 'AND q.priority = 0',
+    replace: 'AND q.priority = 0 AND q.event_id > ALL (SELECT receipts.event_id FROM receipts)',
     killers: [
       {
         file: 'test/db/postgres/relay-pass.test.ts',

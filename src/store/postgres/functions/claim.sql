@@ -81,6 +81,7 @@ DECLARE
   v_has_limits       boolean := jsonb_typeof(v_limits) = 'object';
   v_destinations     text[];
   v_turn             record;
+  v_lease            record;
   v_rows_left        integer := p_rows;
   v_bytes_left       integer := p_bytes;
 BEGIN
@@ -143,55 +144,60 @@ BEGIN
     END LOOP;
   END IF;
 
-  RETURN QUERY
-  WITH lease AS MATERIALIZED (
-    SELECT leases.destination, leases.events, destinations.accepted_at, destinations.recovered_at, destinations.failures
-    FROM leases
-    JOIN destinations ON destinations.name = leases.destination
-    WHERE leases.token = p_token
-  )
-  SELECT
-    CAST(queued.event_id AS text),
-    queued.destination,
-    queued.seq,
-    event.event_type,
-    event.event_version,
-    event.aggregate_type,
-    event.aggregate_id,
-    event.ordering_key,
-    event.headers,
-    queued.attempts,
-    queued.tries,
-    queued.crashes,
-    CASE
-      WHEN queued.tries > 0 THEN COALESCE(lease.accepted_at > queued.tried_at, false)
-      -- An untried event is marked if it is older than the last recovery. An earlier relay would charge it for that.
-      ELSE v_has_limits AND COALESCE(queued.next_at, queued.due_at) <= lease.recovered_at
-    END,
-    queued.skips,
-    CAST(queued.replay_id AS text),
-    queued.again,
-    CAST(extract(epoch FROM event.created_at) * 1000 AS bigint),
-    CAST(extract(epoch FROM queued.due_at) * 1000 AS bigint),
-    octet_length(event.payload),
-    CASE WHEN octet_length(event.payload) <= c_max_inline_bytes THEN event.payload END,
-    lease.failures
-  FROM lease
-  CROSS JOIN unnest(lease.events) AS leased (id)
-  -- OFFSET 0 forces one lookup for each event. A plain join may scan a whole table that the statistics call empty.
-  CROSS JOIN LATERAL (
-    SELECT *
-    FROM queue
-    WHERE queue.event_id = leased.id
-      AND queue.destination = lease.destination
-    OFFSET 0
-  ) AS queued
-  -- An event whose row was deleted by hand is returned without a type, and the relay settles it as failed.
-  LEFT JOIN LATERAL (
-    SELECT *
-    FROM events
-    WHERE events.id = leased.id
-    OFFSET 0
-  ) AS event ON true
-  ORDER BY queued.destination, queued.seq;
+  FOR v_lease IN
+    -- MATERIALIZED keeps the join and the order from selecting the index leases_taken, which would read every lease.
+    WITH lease AS MATERIALIZED (
+      SELECT destination, events
+      FROM leases
+      WHERE token = p_token
+    )
+    SELECT lease.destination, lease.events, destinations.accepted_at, destinations.recovered_at, destinations.failures
+    FROM lease
+    JOIN destinations ON destinations.name = lease.destination
+    ORDER BY lease.destination
+  LOOP
+    RETURN QUERY
+    SELECT
+      CAST(queued.event_id AS text),
+      queued.destination,
+      queued.seq,
+      event.event_type,
+      event.event_version,
+      event.aggregate_type,
+      event.aggregate_id,
+      event.ordering_key,
+      event.headers,
+      queued.attempts,
+      queued.tries,
+      queued.crashes,
+      CASE
+        WHEN queued.tries > 0 THEN COALESCE(v_lease.accepted_at > queued.tried_at, false)
+        -- An untried event is marked if it is older than the last recovery. An earlier relay would charge it for that.
+        ELSE v_has_limits AND COALESCE(queued.next_at, queued.due_at) <= v_lease.recovered_at
+      END,
+      queued.skips,
+      CAST(queued.replay_id AS text),
+      queued.again,
+      CAST(extract(epoch FROM event.created_at) * 1000 AS bigint),
+      CAST(extract(epoch FROM queued.due_at) * 1000 AS bigint),
+      octet_length(event.payload),
+      CASE WHEN octet_length(event.payload) <= c_max_inline_bytes THEN event.payload END,
+      v_lease.failures
+    FROM (
+      SELECT *
+      FROM queue
+      WHERE event_id = ANY (v_lease.events)
+        AND destination = v_lease.destination
+    ) AS queued
+    -- Each side is one index scan in the order of the ids. A FULL JOIN is never a nested loop, whatever the statistics say.
+    -- An event whose row was deleted by hand is returned without a type, and the relay settles it as failed.
+    FULL JOIN (
+      SELECT *
+      FROM events
+      WHERE id = ANY (v_lease.events)
+    ) AS event ON event.id = queued.event_id
+    -- The planner would take IS NOT NULL as a reason to make it a LEFT JOIN.
+    WHERE num_nonnulls(queued.seq) = 1
+    ORDER BY queued.seq;
+  END LOOP;
 END $$;

@@ -1,8 +1,9 @@
 -- Hands records to Debezium in the given order, all or none. The relay calls it, and so does the connector's heartbeat.
 -- p_records is a JSON array of {"key", "value", "contentType", "eventId", "eventType", "traceparent"}.
 --
--- The connector publishes to whatever topic a record names, so only the topics of configured destinations are accepted. The name of
--- the heartbeat's topic ends with that of the connector, which the database does not know. Such a record must therefore be empty.
+-- The connector publishes to whatever topic a record names, so only the topics of configured destinations are accepted. The name
+-- of the heartbeat's topic ends with that of the connector, which the database does not know. Such a record must therefore be
+-- empty.
 CREATE OR REPLACE FUNCTION hand_over_records(p_topic text, p_records text)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -36,7 +36,8 @@ BEGIN
   inserted AS (
     INSERT INTO queue (event_id, destination, seq, next_at, due_at, event_type, ordering_key, skips, bytes, replay_id, again)
     SELECT
-      r.event_id, r.target, r.seq, r.next_at, r.due_at, r.event_type, r.ordering_key, r.target_skips, r.bytes, r.replay_id, r.again
+      r.event_id, r.target, r.seq, r.next_at, r.due_at, r.event_type, r.ordering_key, r.target_skips, r.bytes,
+      r.replay_id, r.again
     FROM routed r
     WHERE r.target <> ''
     ON CONFLICT DO NOTHING

@@ -32,12 +32,16 @@ DECLARE
   v_report          record;
   v_now             timestamptz;
   v_lease           leases%ROWTYPE;
-  -- This maps event ids to outcomes. Unlike a join, a lookup in it cannot become quadratic under stale statistics.
+  -- This maps the ids of rejected events to outcomes. Unlike a join, a lookup in it cannot become quadratic.
   v_outcomes        jsonb;
   v_ids             uuid[];
   v_delivered_ids   uuid[];
+  v_message_ids     text[];
   v_rejected_ids    uuid[];
+  -- The events that leave an ordering key in this settlement have these keys and this seq.
   v_keys            text[];
+  v_seqs            bigint[];
+  v_delivered       bigint;
   v_retry_after     timestamptz;
   v_paused_until    timestamptz;
 BEGIN
@@ -61,22 +65,22 @@ BEGIN
     INTO v_lease
     FROM leases
     WHERE token = v_report.lease
-      AND destination = v_report.destination;
+      -- IS TRUE keeps the planner from using the index leases_taken, which would read every lease of the destination.
+      AND (destination = v_report.destination) IS TRUE;
 
     -- A probe holds the destination until its lease ends, which is not a pause that the destination asked for.
     v_retry_after := CASE WHEN v_retry_after > v_now THEN nullif(v_retry_after, v_lease.until) END;
 
     -- Step 1: keep the outcomes of the events that the lease still holds, and release those events.
     SELECT
-      jsonb_object_agg(event_id, outcome),
-      array_agg(event_id),
-      array_agg(event_id) FILTER (WHERE outcome ->> 'messageId' IS NOT NULL),
-      array_agg(event_id) FILTER (WHERE outcome ->> 'errorCode' IS NOT NULL)
-    INTO v_outcomes, v_ids, v_delivered_ids, v_rejected_ids
-    FROM jsonb_array_elements(v_report.outcomes) AS outcome
-    CROSS JOIN CAST(outcome ->> 'id' AS uuid) AS event_id
+      array_agg(reported.id),
+      array_agg(reported.id) FILTER (WHERE reported."messageId" IS NOT NULL),
+      array_agg(reported."messageId") FILTER (WHERE reported."messageId" IS NOT NULL),
+      array_agg(reported.id) FILTER (WHERE reported."errorCode" IS NOT NULL)
+    INTO v_ids, v_delivered_ids, v_message_ids, v_rejected_ids
+    FROM jsonb_to_recordset(v_report.outcomes) AS reported (id uuid, "messageId" text, "errorCode" text)
     -- IS TRUE makes this a hash lookup instead of a join.
-    WHERE (event_id IN (SELECT unnest(v_lease.events))) IS TRUE;
+    WHERE (reported.id IN (SELECT unnest(v_lease.events))) IS TRUE;
 
     UPDATE leases
     SET events = ARRAY(
@@ -85,39 +89,49 @@ BEGIN
       WHERE event_id NOT IN (SELECT unnest(v_ids))
     )
     WHERE token = v_report.lease
-      AND destination = v_report.destination;
-
-    v_keys := ARRAY(
-      SELECT DISTINCT ordering_key
-      FROM queue
-      WHERE event_id = ANY (v_ids)
-        AND destination = v_report.destination
-    );
+      AND (destination = v_report.destination) IS TRUE;
 
     -- Step 2: schedule the retry of each rejected event, or mark it as failed.
-    UPDATE queue
-    SET
-      tries = tries + 1,
-      tried_at = v_now,
-      crashes = 0,
-      (next_at, failed_at, priority, ordering_key, acknowledged, attempts, last_error_code, last_error) = (
-        SELECT
-          v_now + outcome."delayMs" * interval '1 millisecond',
-          CASE WHEN outcome."delayMs" IS NULL THEN v_now END,
-          -- An event keeps its place among the untried ones only after one failure that may not have been about it.
-          CASE WHEN outcome.rejected OR queue.tries > 0 THEN -1 ELSE 0 END,
-          -- If its route says so, a failed event leaves its key, which continues without it.
-          CASE WHEN outcome."delayMs" IS NULL AND queue.skips THEN NULL ELSE queue.ordering_key END,
-          -- A failure raises an alarm even if the delay was acknowledged.
-          queue.acknowledged AND outcome."delayMs" IS NOT NULL,
-          queue.attempts + CASE WHEN outcome.charge THEN 1 ELSE 0 END,
-          outcome."errorCode",
-          left(outcome.error, c_max_error_chars)
-        FROM jsonb_to_record(v_outcomes -> CAST(queue.event_id AS text))
-          AS outcome ("delayMs" bigint, charge boolean, rejected boolean, "errorCode" text, error text)
-      )
-    WHERE event_id = ANY (v_rejected_ids)
-      AND destination = v_report.destination;
+    v_keys := '{}';
+    v_seqs := '{}';
+
+    IF v_rejected_ids IS NOT NULL THEN
+      SELECT jsonb_object_agg(CAST(outcome ->> 'id' AS uuid), outcome)
+      INTO v_outcomes
+      FROM jsonb_array_elements(v_report.outcomes) AS outcome
+      WHERE outcome ->> 'errorCode' IS NOT NULL;
+
+      SELECT array_agg(ordering_key), array_agg(seq)
+      INTO v_keys, v_seqs
+      FROM queue
+      WHERE event_id = ANY (v_rejected_ids)
+        AND destination = v_report.destination
+        AND skips;
+
+      UPDATE queue
+      SET
+        tries = tries + 1,
+        tried_at = v_now,
+        crashes = 0,
+        (next_at, failed_at, priority, ordering_key, acknowledged, attempts, last_error_code, last_error) = (
+          SELECT
+            v_now + outcome."delayMs" * interval '1 millisecond',
+            CASE WHEN outcome."delayMs" IS NULL THEN v_now END,
+            -- An event keeps its place among the untried ones only after one failure that may not have been about it.
+            CASE WHEN outcome.rejected OR queue.tries > 0 THEN -1 ELSE 0 END,
+            -- If its route says so, a failed event leaves its key, which continues without it.
+            CASE WHEN outcome."delayMs" IS NULL AND queue.skips THEN NULL ELSE queue.ordering_key END,
+            -- A failure raises an alarm even if the delay was acknowledged.
+            queue.acknowledged AND outcome."delayMs" IS NOT NULL,
+            queue.attempts + CASE WHEN outcome.charge THEN 1 ELSE 0 END,
+            outcome."errorCode",
+            left(outcome.error, c_max_error_chars)
+          FROM jsonb_to_record(v_outcomes -> CAST(queue.event_id AS text))
+            AS outcome ("delayMs" bigint, charge boolean, rejected boolean, "errorCode" text, error text)
+        )
+      WHERE event_id = ANY (v_rejected_ids)
+        AND destination = v_report.destination;
+    END IF;
 
     -- Step 3: replace each delivered event with a receipt. A delivery shows that the destination is up, and that of a probe
     -- that it has recovered.
@@ -125,28 +139,41 @@ BEGIN
       DELETE FROM queue
       WHERE event_id = ANY (v_delivered_ids)
         AND destination = v_report.destination
-      RETURNING *
-    )
-    INSERT INTO receipts (
-      event_id, destination, at, outcome, attempts, replay_id, error_code, error, broker_message_id, seq, event_type, ordering_key
+      RETURNING event_id, destination, seq, tries, replay_id, last_error_code, last_error, event_type, ordering_key
+    ),
+    recorded AS (
+      INSERT INTO receipts (
+        event_id, destination, at, outcome, attempts, replay_id, error_code, error, broker_message_id, seq, event_type,
+        ordering_key
+      )
+      -- An event that a report names twice gets one receipt.
+      SELECT DISTINCT ON (seq, event_id)
+        event_id,
+        destination,
+        -- Distinct times let a replay keep the order of a key.
+        v_now + row_number() OVER (ORDER BY seq, event_id) * interval '1 microsecond',
+        'delivered',
+        tries + 1,
+        replay_id,
+        last_error_code,
+        last_error,
+        reported.message_id,
+        seq,
+        event_type,
+        ordering_key
+      FROM delivered
+      -- claim.sql explains this join and its condition.
+      FULL JOIN unnest(v_delivered_ids, v_message_ids) AS reported (id, message_id) ON reported.id = delivered.event_id
+      WHERE num_nonnulls(delivered.seq) = 1
     )
     SELECT
-      event_id,
-      destination,
-      -- Distinct times let a replay keep the order of a key.
-      v_now + row_number() OVER (ORDER BY seq) * interval '1 microsecond',
-      'delivered',
-      tries + 1,
-      replay_id,
-      last_error_code,
-      last_error,
-      v_outcomes -> CAST(event_id AS text) ->> 'messageId',
-      seq,
-      event_type,
-      ordering_key
+      count(*),
+      v_keys || array_agg(ordering_key) FILTER (WHERE ordering_key IS NOT NULL),
+      v_seqs || array_agg(seq) FILTER (WHERE ordering_key IS NOT NULL)
+    INTO v_delivered, v_keys, v_seqs
     FROM delivered;
 
-    IF FOUND THEN
+    IF v_delivered > 0 THEN
       UPDATE destinations
       SET
         accepted_at = greatest(accepted_at, v_lease.taken_at),
@@ -168,12 +195,15 @@ BEGIN
     END IF;
 
     -- Step 4: let the next event of each key be claimed.
-    PERFORM wake(v_report.destination, v_keys);
+    IF v_keys <> '{}' THEN
+      PERFORM wake_successors(v_report.destination, v_keys, v_seqs);
+    END IF;
 
     -- Step 5: end the wait for probes once all are settled, and pause the destination if the relay found it down.
     UPDATE destinations
     SET paused_until = '-infinity'
     WHERE name = v_report.destination
+      AND v_paused_until = v_lease.until
       AND paused_until = v_lease.until
       AND cardinality(v_ids) = cardinality(v_lease.events);
 
@@ -186,6 +216,7 @@ BEGIN
       error = pause.reason
     FROM jsonb_to_record(v_report.pause) AS pause (failures integer, "pauseMs" bigint, code text, reason text, rejecting boolean)
     WHERE destinations.name = v_report.destination
+      AND v_report.pause IS NOT NULL
       -- Rejections from before the last recovery must not interrupt the first tries that it has allowed.
       AND (pause.rejecting AND v_lease.taken_at < destinations.recovered_at) IS NOT TRUE
       -- An outage that several relays report counts once. RetryAfter always counts, except in a repeated call.

@@ -2,8 +2,8 @@
 -- the destination lock and provides the planner settings. claim.sql describes p_limits.
 --
 -- Order: a key is claimed only from its first event, the head, together with a run of the events behind it. A due event whose
--- head cannot be claimed is put to sleep (next_at is null) until wake() finds that it is the head. A blocked key therefore
--- costs later claims nothing.
+-- head cannot be claimed is parked (next_at is null) until the event before it has left. A blocked key therefore costs later
+-- claims nothing.
 --
 -- Rejections: the scan of the queue sees neither events that were rejected nor those that an operator has sent. They are chosen
 -- by choose_out_of_turn(), and so are the probes after a pause.
@@ -89,7 +89,15 @@ BEGIN
   -- Leased events are still due, so a scan has to read past them.
   v_scan_rows := v_rows + cardinality(v_leased);
 
+  IF NOT v_wants_suspects AND NOT v_is_probe AND cardinality(v_out_of_turn) = 0 THEN
+    SELECT unkeyed.event_ids, unkeyed.total_bytes
+    INTO v_taken, bytes
+    FROM choose_unkeyed(p_destination, v_now, v_rows, p_bytes, v_leased) AS unkeyed;
+  END IF;
+
   FOR round IN 1 .. c_max_rounds LOOP
+    EXIT WHEN v_taken IS NOT NULL;
+
     WITH due AS (
       SELECT event_id, seq, next_at, ordering_key, bytes, crashes, true AS is_out_of_turn
       FROM queue
@@ -203,7 +211,7 @@ BEGIN
 
     -- If this round found only blocked keys, the next one looks past them.
     v_blocked_keys := v_blocked_keys || v_newly_blocked;
-    EXIT WHEN v_taken IS NOT NULL OR v_newly_blocked = '{}';
+    EXIT WHEN v_newly_blocked = '{}';
   END LOOP;
 
   IF v_blocked_keys <> '{}' THEN
@@ -221,7 +229,7 @@ BEGIN
       AND destination = p_destination;
   END IF;
 
-  IF v_taken IS NOT NULL THEN
+  IF v_taken <> '{}' THEN
     INSERT INTO leases (token, destination, relay, taken_at, until, events)
     VALUES (p_token, p_destination, p_relay, v_now, v_lease_until, v_taken);
 
@@ -236,7 +244,7 @@ BEGIN
       max_per_second = v_max_per_second,
       rate_used_until = COALESCE(v_rate_from + cardinality(v_taken) * interval '1 second' / v_max_per_second, '-infinity')
     WHERE name = p_destination
-      AND COALESCE(v_max_per_second, max_per_second) IS NOT NULL;
+      AND COALESCE(v_max_per_second, v_state.max_per_second) IS NOT NULL;
   END IF;
 
   events := COALESCE(cardinality(v_taken), 0);
