@@ -9,8 +9,8 @@ import { systemClock, systemRandom } from '../db/shared/system-clock.js'
 import { createPublishers } from '../destinations/publishers.js'
 import type { JobContext, JobRun } from './job.js'
 
-/** This much time is reserved for settling after the last request has timed out. */
-const SETTLE_MS = 5_000
+/** A pass reserves this much time at its end, to settle after its last request has timed out. */
+export const END_OF_PASS_MS = 5_000
 
 /** The relay's settings do not include how the database is reached, or how its host scales out. */
 export type RelaySettings = Omit<
@@ -35,7 +35,10 @@ export function createRelay(context: JobContext<RelaySettings>): (run: RelayRun)
 
   return async ({ id, deadline: hardDeadline, drain, account, stop, store = context.store }) => {
     const endOfPass = deadlineAfter(systemClock, settings.passSeconds * 1000)
-    const lastRequest = deadlineAfter(systemClock, hardDeadline.remainingMs() - longestRequestTimeoutMs(settings) - SETTLE_MS)
+    const lastRequest = deadlineAfter(
+      systemClock,
+      hardDeadline.remainingMs() - longestRequestTimeoutMs(settings) - END_OF_PASS_MS,
+    )
     const totals = await relayPass({
       store,
       publishers: await publishers.open(telemetry, account),

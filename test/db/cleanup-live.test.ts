@@ -42,7 +42,7 @@ it(`of ${events} events cleanup deletes each that is through everywhere, in boun
       const taken = await claim(destination, { maxRows: 100 })
       // A claim returns no type for an event that was deleted while it was queued.
       expect(taken.filter(({ eventType }) => eventType === null)).toEqual([])
-      const putOff = taken.filter(({ tries, seq, orderingKey }) => orderingKey === null && tries === 0 && seq % 10n === 0n)
+      const putOff = taken.filter(({ attempts, seq, orderingKey }) => orderingKey === null && attempts === 0 && seq % 10n === 0n)
       await settle(destination, putOff, again(1))
       await settle(
         destination,

@@ -36,7 +36,7 @@ async function deliver({ claim, settle, measure }: MeasuredSession) {
   await query(`INSERT INTO outbox.events (event_type, payload, ordering_key)
     SELECT 'A', '{}', CASE WHEN i % 2 = 0 THEN CONCAT('k', i % 20) END
     FROM ${series(200)}`)
-  const claimed = await measure(() => claim('q', { maxRows: 200, suspects: 'welcome' }))
+  const claimed = await measure(() => claim('q', { maxRows: 200, suspects: 'all' }))
   expect(claimed.result).toHaveLength(200)
   const retried = claimed.result.filter(({ orderingKey }) => orderingKey === null).slice(0, 20)
   const others = claimed.result.filter((event) => !retried.includes(event))

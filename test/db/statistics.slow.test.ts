@@ -65,7 +65,7 @@ test.each(Object.entries(histories))('no hot statement scans a table when the st
   await bounded('insert', () => write('A', 'new', BATCH))
   expect(await bounded('claim at an idle destination', () => claim('other'))).toEqual([])
 
-  const events = await bounded('claim', () => claim('q', { maxRows: BATCH, suspects: 'welcome' }))
+  const events = await bounded('claim', () => claim('q', { maxRows: BATCH, suspects: 'all' }))
   expect(events).toHaveLength(BATCH)
   await bounded('settle deliveries', () => settle('q', events.slice(0, 51), delivered))
   await bounded('settle failures', () => settle('q', events.slice(51, 61), failed))
@@ -98,7 +98,7 @@ async function measureLifecycle(): Promise<Map<string, number>> {
     await query(`UPDATE outbox.queue SET next_at = ${nextAt} WHERE seq = $1`, [head?.seq])
   }
   const events = Array.from({ length: 40 }, (_, n) => ({ orderingKey: `k${n % 10}`, idempotencyKey: `i${n}` }))
-  await measure('idle claim', () => session.claim('q', { waitMs: 1, suspects: 'welcome' }))
+  await measure('idle claim', () => session.claim('q', { waitMs: 1, suspects: 'all' }))
   await measure('write', () => writeEvents(session, events))
   await measure('repeated write', () => writeEvents(session, events))
   const claimed = await measure('claim', () => session.claim('q'))

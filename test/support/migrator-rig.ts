@@ -62,8 +62,8 @@ export async function migratorRig() {
     await database.execute(insertEventsStatement([{ id: randomUUID(), eventType: 'A', payload: '{}' }], schema))
     const store = createOutboxStore(database, { schema })
     const lease = { token: randomUUID(), sendBy: deadlineAfter(systemClock, 20_000) }
-    const request = { lease, leaseMs: 30_000, relay: 'test', destinations: ['queue'], maxRows: 10, maxBytes: 1_000_000 }
-    const [claim] = await store.claim({ ...request, suspects: 'welcome', waitMs: 0 })
+    const request = { lease, leaseMs: 30_000, relay: 'test', limits: new Map([['queue', {}]]), maxRows: 10, maxBytes: 1_000_000 }
+    const [claim] = await store.claim({ ...request, suspects: 'all', waitMs: 0 })
     const outcomes = claim!.events.map((event) => [event, { kind: 'delivered', messageId: 'm' }] as const)
     await store.settle([{ destination: 'queue', outcomes, pause: null }])
     return { claimed: outcomes.length, left: (await store.backlog()).reduce((sum, { due }) => sum + due, 0) }

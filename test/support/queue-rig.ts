@@ -166,15 +166,13 @@ function callsOn(connection: TestConnection): QueueCalls {
     },
     claim: async (
       destinations,
-      { token = randomUUID(), leaseMs = 30_000, maxRows = 500, suspects = 'left-out', waitMs = 0, limits = {} } = {},
+      { token = randomUUID(), leaseMs = 30_000, maxRows = 500, suspects = 'none', waitMs = 0, limits = {} } = {},
     ) => {
       const lease = { token, sendBy: deadlineAfter(systemClock, leaseMs) }
       const names = typeof destinations === 'string' ? [destinations] : destinations
-      const limited = limits.only === undefined ? names : [limits.only]
-      const request = { lease, leaseMs, relay: 'test', destinations: names, suspects, maxRows, maxBytes: 700_000, waitMs }
-      return (await store.claim({ ...request, limits: new Map(limited.map((name) => [name, limits])) })).flatMap(
-        ({ events }) => events,
-      )
+      const byDestination = new Map(names.map((name) => [name, (limits.only ?? name) === name ? limits : {}]))
+      const request = { lease, leaseMs, relay: 'test', limits: byDestination, suspects, maxRows, maxBytes: 700_000, waitMs }
+      return (await store.claim(request)).flatMap(({ events }) => events)
     },
     settle: async (destination, events, outcome, pause = null) =>
       ids([...(await store.settle([{ destination, outcomes: events.map((event) => [event, outcome] as const), pause }]))]),

@@ -153,8 +153,8 @@ export class Format1Rig {
     const names: (string | null)[] = []
     for (;;) {
       const lease = { token: randomUUID(), sendBy: deadlineAfter(systemClock, 60_000) }
-      const request = { lease, leaseMs: 90_000, relay: 'new', destinations: ['queue'], maxRows: 500, maxBytes: 500_000 }
-      const [claim] = await store.claim({ ...request, suspects: 'welcome', waitMs: 0 })
+      const request = { lease, leaseMs: 90_000, relay: 'new', limits: new Map([['queue', {}]]), maxRows: 500, maxBytes: 500_000 }
+      const [claim] = await store.claim({ ...request, suspects: 'all', waitMs: 0 })
       if (claim === undefined) return names
       names.push(...claim.events.map(({ eventType }) => eventType))
       const outcomes = claim.events.map((event) => [event, { kind: 'delivered', messageId: 'new' }] as const)

@@ -23,10 +23,10 @@ export interface ClaimedEvent {
   readonly orderingKey: string | null
   /** Holds the verbatim text of a JSON object, or null if there are no headers. */
   readonly headers: string | null
-  /** Counts the attempts that were charged against `maxAttempts`. */
+  /** Counts the attempts that were charged against `maxAttempts`. It is the column `queue.attempts`. */
+  readonly chargedAttempts: number
+  /** Counts all attempts, including those during outages. It is the column `queue.tries`. */
   readonly attempts: number
-  /** Counts all attempts, including those during outages. */
-  readonly tries: number
   /** Counts the consecutive relays that crashed while they held this event. */
   readonly crashes: number
   /**
@@ -48,8 +48,8 @@ export interface ClaimedEvent {
 }
 
 /** Returns true for an untried event that is older than its destination's last recovery. Its rejection starts no backoff. */
-export function predatesRecovery({ tries, othersAccepted }: ClaimedEvent): boolean {
-  return tries === 0 && othersAccepted
+export function predatesRecovery({ attempts, othersAccepted }: ClaimedEvent): boolean {
+  return attempts === 0 && othersAccepted
 }
 
 /** Publishers encode this form of an event, whose row exists and whose payload is loaded. */

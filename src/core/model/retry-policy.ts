@@ -55,7 +55,7 @@ export function refusalOf(answer: Failure): Refusal {
  */
 export function decide(
   answer: Answer,
-  event: Pick<ClaimedEvent, 'attempts' | 'tries'>,
+  event: Pick<ClaimedEvent, 'chargedAttempts' | 'attempts'>,
   othersAccepted: boolean,
   policy: RetryPolicy,
   random: Pick<Random, 'next'>,
@@ -64,15 +64,15 @@ export function decide(
   const refusal = refusalOf(answer)
   if (answer.kind === 'refused' && answer.fault === 'event') return fail(refusal, true)
   const charge = othersAccepted && isUnclear(answer)
-  const attempts = event.attempts + 1
-  if (charge && attempts >= policy.maxAttempts) {
-    const reason = `gave up after ${attempts} charged attempts (allowed: ${policy.maxAttempts}); the last one: ${refusal.reason}`
+  const chargedAttempts = event.chargedAttempts + 1
+  if (charge && chargedAttempts >= policy.maxAttempts) {
+    const reason = `gave up after ${chargedAttempts} charged attempts (allowed: ${policy.maxAttempts}); the last one: ${refusal.reason}`
     return fail({ code: refusal.code, reason }, true)
   }
   const delayMs =
     answer.kind === 'refused' && answer.partlyDelivered === true
-      ? pauseMs(event.tries + SKIPPED_DOUBLINGS, policy, random)
-      : retryDelayMs(event.tries + 1, policy, random)
+      ? pauseMs(event.attempts + SKIPPED_DOUBLINGS, policy, random)
+      : retryDelayMs(event.attempts + 1, policy, random)
   return { kind: 'retry', delayMs, charge, errorCode: refusal.code, error: refusal.reason }
 }
 

@@ -10,7 +10,7 @@ import type { SqlCallOptions } from './database.js'
  * A suspect is a possible poison event: it was in flight when a relay crashed. A claim admits no suspects, only those with one
  * crash, or all of them.
  */
-export type Suspects = 'left-out' | 'one-crash' | 'welcome'
+export type Suspects = 'none' | 'first-crash' | 'all'
 
 /** Limits what a claim takes from one destination. */
 export interface ClaimLimits {
@@ -30,10 +30,8 @@ export interface ClaimRequest {
   readonly leaseMs: number
   /** Identifies the relay to operators. */
   readonly relay: string
-  /** The relay has capacity for these destinations. */
-  readonly destinations: readonly string[]
-  /** Maps the names of destinations to their limits. One that is left out has none. */
-  readonly limits?: ReadonlyMap<string, ClaimLimits> | undefined
+  /** Maps each destination for which the relay has capacity to its limits. The claim takes nothing from any other. */
+  readonly limits: ReadonlyMap<string, ClaimLimits>
   /** A claim that returns suspects returns no other events. */
   readonly suspects: Suspects
   readonly maxRows: number

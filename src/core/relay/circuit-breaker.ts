@@ -98,7 +98,7 @@ export class CircuitBreaker {
   #recordUnavailable(events: readonly ClaimedEvent[], failure: Failure): boolean {
     const isCertain = retryAfterMsOf(failure) !== undefined || this.#failures > 0
     // An event that has failed twice may be one that makes the destination hang. The database limits such retries.
-    if (!isCertain && events.every(({ tries }) => tries > 1)) return false
+    if (!isCertain && events.every(({ attempts }) => attempts > 1)) return false
     this.#faults += 1
     this.#log(failure, this.#faults)
     return isCertain || this.#faults >= FAULTS_THAT_PAUSE
@@ -117,7 +117,7 @@ export class CircuitBreaker {
       return false
     }
     // Another rejection of the same event is no evidence of an outage.
-    if (events.every(({ tries }) => tries > 0)) return false
+    if (events.every(({ attempts }) => attempts > 0)) return false
     if (this.#rejectsOnlySome || (failure.kind === 'refused' && failure.destinationUp === true)) {
       const nowMs = this.context.clock.nowMs()
       this.#rejectedAtMs = [...this.#rejectedAtMs.filter((atMs) => nowMs - atMs < REJECTION_WINDOW_MS), nowMs]

@@ -17,7 +17,7 @@ export interface ClaimResult {
 /** Makes the claims of one relay pass. It decides their lease, their size, and whether they admit suspected poison events. */
 export class Claimer {
   #maxRows: number
-  #suspects: Suspects = 'left-out'
+  #suspects: Suspects = 'none'
 
   constructor(
     private readonly options: RelayPassOptions,
@@ -42,15 +42,15 @@ export class Claimer {
     const sendBy = unlessStopped(deadlineAfter(clock, leaseMs - settings.requestTimeoutMs - SETTLE_MS), stop)
     const lease = { token: random.uuid(), sendBy }
     this.#suspects = this.#nextSuspects(isLate)
-    const request = { lease, leaseMs, relay, destinations: [...limits.keys()], limits, suspects: this.#suspects, waitMs }
+    const request = { lease, leaseMs, relay, limits, suspects: this.#suspects, waitMs }
     return this.#claimWithinSizeLimit({ ...request, maxBytes: settings.claimBytes }, expiry)
   }
 
   /** Every second claim admits suspects, so that neither they nor the other events starve. */
   #nextSuspects(isLate: boolean): Suspects {
     const isNothingElseDue = isLate && this.options.settings.profile === 'drain'
-    if (this.#suspects !== 'left-out' && !isNothingElseDue) return 'left-out'
-    return isLate ? 'welcome' : 'one-crash'
+    if (this.#suspects !== 'none' && !isNothingElseDue) return 'none'
+    return isLate ? 'all' : 'first-crash'
   }
 
   /** Halves the claim until its response fits. A claim that is repeated with the same lease keeps `maxRows` of its events. */
@@ -63,7 +63,7 @@ export class Claimer {
         const eventCount = claims.reduce((sum, { events }) => sum + events.length, 0)
         this.totals.claimed += eventCount
         this.#maxRows = Math.min(2 * this.#maxRows, settings.claimRows)
-        return { claims, eventCount, isExhaustive: request.suspects === 'welcome' }
+        return { claims, eventCount, isExhaustive: request.suspects === 'all' }
       } catch (error) {
         if (!(error instanceof SqlError && error.kind === 'oversize' && this.#maxRows > 1)) throw error
         telemetry.log('claim-oversize', { rows: this.#maxRows })

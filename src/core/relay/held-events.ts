@@ -62,8 +62,8 @@ export class HeldEvents {
 
   record(event: ClaimedEvent, outcome: Outcome): void {
     this.#count(event, -1)
-    if (event.tries > 0 && outcome.kind === 'retry') this.#failedRetries += 1
-    if (event.tries > 0 && outcome.kind !== 'unsent') this.#retriesSucceed = outcome.kind === 'delivered'
+    if (event.attempts > 0 && outcome.kind === 'retry') this.#failedRetries += 1
+    if (event.attempts > 0 && outcome.kind !== 'unsent') this.#retriesSucceed = outcome.kind === 'delivered'
     if (this.#outcomes.length === 0) this.#flushAtMs = this.clock.nowMs() + FLUSH_AFTER_MS
     // A group of suspects is cleared in the database before the next one is claimed.
     if (event.crashes > 0 && !this.hasPendingSuspects) this.#flushAtMs = -Infinity
@@ -78,10 +78,10 @@ export class HeldEvents {
     return outcomes
   }
 
-  #count({ payload, crashes, tries }: ClaimedEvent, change: 1 | -1): void {
+  #count({ payload, crashes, attempts }: ClaimedEvent, change: 1 | -1): void {
     this.#pending += change
     this.#pendingBytes += change * (payload?.length ?? 0)
     if (crashes > 0) this.#pendingSuspects += change
-    if (tries > 0) this.#pendingRetries += change
+    if (attempts > 0) this.#pendingRetries += change
   }
 }

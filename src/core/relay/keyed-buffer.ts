@@ -81,6 +81,6 @@ export class KeyedBuffer {
  * A retried event goes alone, because it could fail the request for others. So does an event whose payload must be fetched,
  * which keeps large payloads in memory only while they are in flight.
  */
-function goesAlone({ tries, payload }: ClaimedEvent): boolean {
-  return tries > 0 || payload === null
+function goesAlone({ attempts, payload }: ClaimedEvent): boolean {
+  return attempts > 0 || payload === null
 }

@@ -38,7 +38,7 @@ export class LoadWatch {
         const claims = await store.claim(request, options)
         const behind = claims.filter((claim) => this.#showsBacklog(claim, request))
         // A destination that fills the claim leaves no room for the others, so such a claim says nothing about them.
-        if (behind.length === 0) this.#forgetBacklogs(request.destinations)
+        if (behind.length === 0) this.#forgetBacklogs(request.limits)
         onClaim(Math.max(0, ...behind.map(({ destination }) => this.#recordBacklog(destination))))
         return claims
       },
@@ -51,7 +51,7 @@ export class LoadWatch {
 
   #showsBacklog({ destination, events }: Claim, { maxRows, maxBytes, limits }: ClaimRequest): boolean {
     // All relays share a destination's rate, so more of them would not shrink its backlog.
-    if (limits?.get(destination)?.maxPerSecond !== undefined) return false
+    if (limits.get(destination)?.maxPerSecond !== undefined) return false
     const bytes = events.reduce((sum, { payloadBytes }) => sum + payloadBytes, 0)
     if (events.length < maxRows / 2 && bytes < maxBytes / 2) return false
     const lateBeforeMs = this.clock.epochMs() - LATE_MS
@@ -68,9 +68,9 @@ export class LoadWatch {
     return this.#isHealthy(destination) ? latestMs - firstMs : 0
   }
 
-  #forgetBacklogs(destinations: readonly string[]): void {
+  #forgetBacklogs(destinations: ClaimRequest['limits']): void {
     for (const [destination, { latestMs }] of this.#backlogs) {
-      if (destinations.includes(destination) && this.clock.nowMs() - latestMs >= FORGET_MS) this.#backlogs.delete(destination)
+      if (destinations.has(destination) && this.clock.nowMs() - latestMs >= FORGET_MS) this.#backlogs.delete(destination)
     }
   }
 

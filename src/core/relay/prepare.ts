@@ -47,7 +47,7 @@ export async function prepare(
     // A bug or a corrupt row must not stop other events.
     const text = error instanceof Error ? `${error.name}: ${error.message}` : 'unknown'
     telemetry.log('event-fault', { eventId: event.id, eventType, destination, error: text })
-    const delayMs = retryDelayMs(event.tries + 1, settings.policy, random)
+    const delayMs = retryDelayMs(event.attempts + 1, settings.policy, random)
     return { kind: 'retry', delayMs, charge: false, errorCode: 'EventFault', error: text }
   }
   if (!preparation.ok) return decideUnsendable(preparation)

@@ -14,7 +14,7 @@ import { createCleanup } from '../cleanup.js'
 import type { JobRun } from '../job.js'
 import { createMonitor } from '../monitor.js'
 import { openOutbox, type OutboxHandle } from '../outbox.js'
-import { createRelay } from '../relay.js'
+import { createRelay, END_OF_PASS_MS } from '../relay.js'
 import { findDrift, findRoutingDrift } from './drift.js'
 import { Health } from './health.js'
 import { countWaiting, isWorthWaiting, type Leftovers } from './leftovers.js'
@@ -23,7 +23,6 @@ import type { ProcessTelemetry } from './telemetry.js'
 const CLEANUP_TIMEOUT_MS = 300_000
 /** A relay that keeps running reports an unreachable database after this time, and then tries again. */
 const CONNECT_TIMEOUT_MS = 10_000
-const SETTLE_MS = 5000
 /** A single run looks this often for events that another relay held. */
 const RECHECK_MS = 1000
 
@@ -165,7 +164,7 @@ export class ProcessJobs {
   async #pass({ drain }: { readonly drain: boolean }): Promise<void> {
     const { passSeconds, leaseSeconds } = this.settings
     const lastRequestMs = Math.max(leaseSeconds * 1000, longestRequestTimeoutMs(this.settings))
-    const run = this.#newRun(passSeconds * 1000 + lastRequestMs + SETTLE_MS)
+    const run = this.#newRun(passSeconds * 1000 + lastRequestMs + END_OF_PASS_MS)
     // A pass reports missing destinations only if there are some.
     this.telemetry.metric('DestinationsMissing', 0)
     this.health.passDeadline = run.deadline

@@ -29,9 +29,9 @@ const checkedCall = (schema: string, name: RoutineName, parameters: string): str
   withSettingsCheck(schema, `${routine(schema, name)}(${parameters})`)
 
 export const queue: Engine['queue'] = {
-  wait: (schema, { destinations, waitMs }) => ({
+  wait: (schema, { limits, waitMs }) => ({
     sql: `CALL ${routine(schema, 'wait')}(:destinations, :wait_ms)`,
-    parameters: { destinations: JSON.stringify(destinations), wait_ms: waitMs },
+    parameters: { destinations: JSON.stringify([...limits.keys()]), wait_ms: waitMs },
     repeatable: true,
   }),
 

@@ -11,7 +11,7 @@ import { createDebeziumStore } from './debezium-store.js'
 import { encodeReports } from './settlement.js'
 import { boolean, integer, integerOrNull, single, text, textOrNull } from '../shared/row.js'
 
-const MAX_CRASHES = { 'left-out': 0, 'one-crash': 1, welcome: 1_000_000 }
+const MAX_CRASHES = { none: 0, 'first-crash': 1, all: 1_000_000 }
 
 /** Each search for lost events examines this many of the newest events, and as many of the others. */
 const SCAN_PAGE_EVENTS = 2000
@@ -34,11 +34,10 @@ export function createOutboxStore(executor: SqlExecutor, { schema }: { readonly 
       const { queue } = await engineOf(executor, options)
       const waiting = request.waitMs === 0 ? null : queue.wait(schema, request)
       if (waiting !== null) await executor.execute(waiting, options)
-      const limits = Object.fromEntries(request.destinations.map((name) => [name, request.limits?.get(name) ?? {}]))
       const claim = queue.claim(schema, {
         ...request,
         maxCrashes: MAX_CRASHES[request.suspects],
-        limitsJson: JSON.stringify(limits),
+        limitsJson: JSON.stringify(Object.fromEntries(request.limits)),
       })
       return decodeClaims((await executor.execute(claim, options)).rows, request.lease)
     },

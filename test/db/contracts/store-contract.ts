@@ -20,8 +20,8 @@ export const claimRequest = (request: Partial<ClaimRequest> = {}): ClaimRequest 
   lease: { token: randomUUID(), sendBy: { remainingMs: () => Infinity } },
   leaseMs: 30_000,
   relay: 'relay-1',
-  destinations: ['queue'],
-  suspects: 'left-out',
+  limits: new Map([['queue', {}]]),
+  suspects: 'none',
   maxRows: 500,
   maxBytes: 700_000,
   waitMs: 0,
@@ -77,8 +77,8 @@ export function describeOutboxStore(name: string, { store, write, letTimePass, e
               aggregateId: 'order-42',
               orderingKey: 'customer-7',
               headers: whole.headers,
+              chargedAttempts: 0,
               attempts: 0,
-              tries: 0,
               crashes: 0,
               othersAccepted: false,
               skips: false,
@@ -119,7 +119,7 @@ export function describeOutboxStore(name: string, { store, write, letTimePass, e
 
     test('a claim asks for several destinations, and says which event is for which', async () => {
       await write([newEvent({ destination: 'bus' }), newEvent({ destination: 'queue' }), newEvent({ destination: 'bus' })])
-      const claims = await store.claim(claimRequest({ destinations: ['queue', 'bus'] }))
+      const claims = await store.claim(claimRequest({ limits: new Map(['queue', 'bus'].map((name) => [name, {}])) }))
       expect(Object.fromEntries(claims.map(({ destination, events }) => [destination, events.length]))).toEqual({
         queue: 1,
         bus: 2,
@@ -139,14 +139,14 @@ export function describeOutboxStore(name: string, { store, write, letTimePass, e
         expect(await settle(outcomes)).toEqual(new Set())
         expect(await backlog()).toMatchObject({ due: 2, retrying: 1, failed: 1 })
       }
-      expect(await claim()).toMatchObject([{ id: d!.id, tries: 0 }])
+      expect(await claim()).toMatchObject([{ id: d!.id, attempts: 0 }])
     })
 
     test('a settlement after the lease was lost changes nothing, and says of which events', async () => {
       await write([newEvent()])
       const [event] = await claim()
       await letTimePass()
-      expect(await claim({ suspects: 'welcome' })).toMatchObject([{ id: event!.id, crashes: 1 }])
+      expect(await claim({ suspects: 'all' })).toMatchObject([{ id: event!.id, crashes: 1 }])
       expect(await settle([[event!, retried(0)]])).toEqual(new Set([event]))
       expect(await backlog()).toMatchObject({ due: 1, retrying: 0 })
     })
@@ -162,7 +162,7 @@ export function describeOutboxStore(name: string, { store, write, letTimePass, e
       await write([newEvent()])
       await settle([[(await claim())[0]!, retried(0)]])
       const [again] = await claim()
-      expect(again).toMatchObject({ attempts: 1, tries: 1 })
+      expect(again).toMatchObject({ chargedAttempts: 1, attempts: 1 })
       await settle([[again!, retried(60_000)]])
       expect(await claim()).toEqual([])
     })

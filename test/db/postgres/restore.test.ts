@@ -46,7 +46,7 @@ test('what waited is delivered by the copy, in order, and new events behind it, 
   }
   const arrived = new Map<string, string[]>()
   const deliver = async (rig: QueueCalls, maxRows = 500) => {
-    const events = await rig.claim('q', { maxRows, suspects: 'welcome' })
+    const events = await rig.claim('q', { maxRows, suspects: 'all' })
     for (const { id, orderingKey } of events) arrived.set(orderingKey!, [...(arrived.get(orderingKey!) ?? []), id])
     await rig.settle('q', events, delivered)
   }

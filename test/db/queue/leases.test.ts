@@ -20,7 +20,7 @@ beforeEach(() =>
 
 /** A relay that claims, and ends without a word. Its events are suspects, and put off; the test brings them forward. */
 const dies = async (destination = 'a') => {
-  const events = await claim(destination, { leaseMs: 1, suspects: 'welcome' })
+  const events = await claim(destination, { leaseMs: 1, suspects: 'all' })
   await systemClock.sleep(5)
   await claim([], {})
   return events
@@ -62,10 +62,10 @@ test('a late settlement changes nothing that another relay holds, and says so', 
   const old = await dies()
   await claim('a') // ends the lease
   await bringForward()
-  const now = await claim('a', { suspects: 'welcome' })
+  const now = await claim('a', { suspects: 'all' })
   expect(ids(now)).toEqual(ids(old))
   expect((await settle('a', old, again(0))).sort()).toEqual(ids(old).sort())
-  expect(await claim('a', { suspects: 'welcome' })).toEqual([])
+  expect(await claim('a', { suspects: 'all' })).toEqual([])
   expect(await settle('a', now, delivered)).toEqual([])
 })
 
@@ -74,7 +74,7 @@ test('what was not sent can be claimed by others at once, and nothing is counted
   await settle('a', await claim('a'), unsent)
   const taken = await claim('a')
   expect(ids(taken)).toEqual(all)
-  expect(taken.map(({ tries, attempts, crashes }) => tries + attempts + crashes)).toEqual([0, 0])
+  expect(taken.map(({ attempts, chargedAttempts, crashes }) => attempts + chargedAttempts + crashes)).toEqual([0, 0])
 })
 
 test('after a relay that died its events come twenty at a time, then alone, then ever later; others go on', async () => {
@@ -118,7 +118,7 @@ test('a claim that brings suspects brings nothing else, from any destination; ev
   await claim('a') // ends the lease
   await bringForward()
   const innocent = [...(await write('A2')), ...(await write('B1'))]
-  expect(ids(await claim(['a', 'b'], { suspects: 'welcome' }))).toEqual(suspects)
+  expect(ids(await claim(['a', 'b'], { suspects: 'all' }))).toEqual(suspects)
   expect(ids(await claim(['a', 'b']))).toEqual(innocent)
 })
 
@@ -134,7 +134,7 @@ test('any outcome clears an event of suspicion', async () => {
   await dies()
   await claim('a')
   await bringForward()
-  const suspects = await claim('a', { suspects: 'welcome' })
+  const suspects = await claim('a', { suspects: 'all' })
   expect(suspects.map(({ crashes }) => crashes)).toEqual([1])
   await settle('a', suspects, again(0))
   expect((await claim('a')).map(({ crashes }) => crashes)).toEqual([0])

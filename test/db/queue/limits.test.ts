@@ -47,7 +47,7 @@ describe('maxPerSecond', () => {
     await write('A', null, 50)
     await query('UPDATE outbox.queue SET tries = 1, priority = -1')
     await write('A', null, 50)
-    expect((await claim('a', { limits })).map(({ tries }) => tries)).toEqual([1, 0, 0, 0])
+    expect((await claim('a', { limits })).map(({ attempts }) => attempts)).toEqual([1, 0, 0, 0])
   })
 
   test('does not reduce the number of probes', async () => {
@@ -77,5 +77,5 @@ test('noSuspects leaves out the suspects of its own destination', async () => {
   await write('A')
   const suspects = await write('B')
   await query('UPDATE outbox.queue SET crashes = 1')
-  expect(ids(await claim(['a', 'b'], { suspects: 'one-crash', limits: { noSuspects: true, only: 'a' } }))).toEqual(suspects)
+  expect(ids(await claim(['a', 'b'], { suspects: 'first-crash', limits: { noSuspects: true, only: 'a' } }))).toEqual(suspects)
 })

@@ -30,7 +30,7 @@ describe('the probes of a destination that rejects what it gets', () => {
     const probes = await claim('a')
     expect(probes).toHaveLength(10)
     expect(new Set(probes.map(({ orderingKey }) => orderingKey)).size).toBe(10)
-    expect(probes.filter(({ tries }) => tries === 0)).toHaveLength(9)
+    expect(probes.filter(({ attempts }) => attempts === 0)).toHaveLength(9)
     await settle('a', probes.slice(1), rejected())
     expect(await claim('a')).toEqual([])
     await settle('a', probes.slice(0, 1), rejected())

@@ -127,10 +127,10 @@ function watched(race: Race, store: OutboxStore): OutboxStore {
       const untilMs = performance.now() + request.leaseMs
       const claims = await store.claim(request, options)
       for (const { destination, events } of claims) {
-        for (const { id, tries } of events) {
+        for (const { id, attempts } of events) {
           const holder = holders.get(placeOf(id, destination))
           if (holder !== undefined && performance.now() < holder.untilMs) wrong.add(`claimed while another relay held it: ${id}`)
-          holders.set(placeOf(id, destination), { token, untilMs, tries })
+          holders.set(placeOf(id, destination), { token, untilMs, tries: attempts })
           race.claims.emit(placeOf(id, destination))
         }
       }

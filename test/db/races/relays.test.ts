@@ -87,7 +87,7 @@ describe('a settlement', () => {
     await b.query('BEGIN')
     await b.claim('a') // ends the lease
     await b.query(`UPDATE outbox.queue SET next_at = ${rig.words.now}`)
-    const taken = await b.claim('a', { suspects: 'welcome' })
+    const taken = await b.claim('a', { suspects: 'all' })
     const settling = a.settle('a', late, failed)
     await waitsForLock(rig, a)
     await b.query('COMMIT')

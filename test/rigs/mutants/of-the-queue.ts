@@ -246,8 +246,8 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     name: 'worst-suspects-at-any-time',
     breaks: 'an event that ends relays stops everybody for a minute, again and again',
     file: 'src/core/relay/claimer.ts',
-    find: "isLate ? 'welcome' : 'one-crash'",
-    replace: "isLate ? 'welcome' : 'welcome'",
+    find: "isLate ? 'all' : 'first-crash'",
+    replace: "isLate ? 'all' : 'all'",
     killers: [
       {
         file: 'test/unit/core/relay-pass.test.ts',

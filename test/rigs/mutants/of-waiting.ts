@@ -53,7 +53,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     name: 'try-everything-while-unavailable',
     breaks: 'a destination that is unavailable again gets its whole backlog',
     file: BREAKER,
-    find: 'events.every(({ tries }) => tries > 1)',
+    find: 'events.every(({ attempts }) => attempts > 1)',
     replace: 'events.every(predatesRecovery)',
     killers: [{ file: REJECTIONS, test: 'are paused for if the destination is unavailable' }],
   },

@@ -12,7 +12,7 @@ describe('an event that is refused for an unclear reason (promise 6)', () => {
     for (const slow of ['1', '2']) {
       const { script, open } = gate()
       const { dispatcher, claim, reported } = rig((...sent) => (sent[0][0]?.id === slow ? script : refuses('1'))(...sent))
-      claim([{ tries: 1 }, { tries: 1 }])
+      claim([{ attempts: 1 }, { attempts: 1 }])
       await Promise.resolve()
       open(refuses('1'))
       await dispatcher.waitForRequests()
@@ -22,7 +22,7 @@ describe('an event that is refused for an unclear reason (promise 6)', () => {
 
   it('is charged if the destination accepted another one between its last attempt and this one', async () => {
     const { dispatcher, claim, reported } = rig(refuses('1'))
-    claim([{ tries: 1, othersAccepted: true }])
+    claim([{ attempts: 1, othersAccepted: true }])
     await dispatcher.waitForRequests()
     expect(reported().outcomes).toEqual(['1 retry charged'])
   })
@@ -42,7 +42,7 @@ describe('an event that is refused for an unclear reason (promise 6)', () => {
 
   it('is charged nothing if there is nothing to compare it with, however often it was tried', async () => {
     const { dispatcher, claim, reported } = rig(refuses('1'))
-    claim([{ tries: 99, attempts: 2 }])
+    claim([{ attempts: 99, chargedAttempts: 2 }])
     await dispatcher.waitForRequests()
     expect(reported().outcomes).toEqual(['1 retry'])
   })
@@ -53,7 +53,7 @@ describe('an event that is refused for an unclear reason (promise 6)', () => {
         id === '3' ? undefined : { kind: 'refused', fault: id === '1' ? 'unclear' : 'busy', code: 'X', reason: 'x' },
       ),
     )
-    claim([{ attempts: 2 }, { attempts: 2 }, {}])
+    claim([{ chargedAttempts: 2 }, { chargedAttempts: 2 }, {}])
     await dispatcher.waitForRequests()
     expect(reported().outcomes).toEqual(['1 failed charged', '2 retry', '3 delivered'])
   })
@@ -61,10 +61,10 @@ describe('an event that is refused for an unclear reason (promise 6)', () => {
   it('has its verdict before its lease ends, though ever more events come that were refused before', async () => {
     const { dispatcher, claim, clock, reported } = rig(async (events) => {
       clock.advance(1000)
-      if (clock.nowMs() < 20_000 && events[0]?.id !== 'more') claim([{ id: 'more', tries: 1 }, { tries: 1 }])
+      if (clock.nowMs() < 20_000 && events[0]?.id !== 'more') claim([{ id: 'more', attempts: 1 }, { attempts: 1 }])
       return Promise.resolve(fault('TimeoutError'))
     })
-    claim([{ tries: 1 }], { sendMs: 5000 })
+    claim([{ attempts: 1 }], { sendMs: 5000 })
     let toldAtMs = Infinity
     const watch = dispatcher.context.answered
     for (let turn = 0; turn < 200 && toldAtMs === Infinity; turn++) {
@@ -91,17 +91,17 @@ describe('a destination that accepts nothing', () => {
 
   it('is paused anew as soon as the one event fails that tries it', async () => {
     const { dispatcher, claim, reported } = rig(() => fault())
-    claim([{ tries: 5 }], { failures: 4 })
+    claim([{ attempts: 5 }], { failures: 4 })
     await dispatcher.waitForRequests()
     expect(reported().pause).toMatchObject({ failures: 4 })
   })
 
   it('is not paused for an event that was refused before, nor for one that can never be sent', async () => {
     const { dispatcher, claim, reported } = rig(
-      perEntry(({ tries }) => ({ kind: 'refused', fault: tries > 0 ? 'unclear' : 'event', code: 'X', reason: 'x' })),
+      perEntry(({ attempts }) => ({ kind: 'refused', fault: attempts > 0 ? 'unclear' : 'event', code: 'X', reason: 'x' })),
     )
     for (let round = 0; round < 5; round++) {
-      claim([{ tries: 1 }, {}])
+      claim([{ attempts: 1 }, {}])
       await dispatcher.waitForRequests()
     }
     expect(reported().pause).toBeNull()

@@ -37,7 +37,7 @@ describe('the events that wait for one destination', () => {
   })
 
   it('go alone if they were refused before, or if their payload has to be fetched', () => {
-    const buffer = bufferOf(event('1'), event('2'), event('refused', null, { tries: 1 }), event('3'), event('4'))
+    const buffer = bufferOf(event('1'), event('2'), event('refused', null, { attempts: 1 }), event('3'), event('4'))
     expect([ids(buffer.next(10)), ids(buffer.next(10)), ids(buffer.next(10))]).toEqual(['1 2', 'refused', '3 4'])
     const large = { ...event('large'), payload: null } as unknown as OutboundEvent
     const other = bufferOf(large, event('5'))

@@ -11,7 +11,7 @@ import { SteadyClock } from '../../support/test-clock.js'
 // Promise 21: a slow destination and its suspects hold up no other, and a healthy relay keeps its leases.
 
 const PASS_MS = 30_000
-const MAX_CRASHES = { 'left-out': 0, 'one-crash': 1, welcome: Infinity }
+const MAX_CRASHES = { none: 0, 'first-crash': 1, all: Infinity }
 
 interface Row {
   readonly destination: string
@@ -37,25 +37,25 @@ class Queue {
     }
   }
 
-  claim({ destinations, limits, suspects, lease, leaseMs, maxRows }: ClaimRequest): Claim[] {
+  claim({ limits, suspects, lease, leaseMs, maxRows }: ClaimRequest): Claim[] {
     const busyKeys = new Set(this.held.flatMap(({ event }) => event.orderingKey ?? []))
     const due = this.rows.filter(
       ({ destination, event, leasedUntilMs }) =>
-        destinations.includes(destination) &&
+        limits.has(destination) &&
         leasedUntilMs === undefined &&
         event.dueAtMs <= this.clock.nowMs() &&
         !busyKeys.has(event.orderingKey ?? ''),
     )
     const admitted = due.filter(
       ({ destination, event: { crashes } }) =>
-        crashes > 0 && crashes <= MAX_CRASHES[suspects] && limits?.get(destination)?.noSuspects !== true,
+        crashes > 0 && crashes <= MAX_CRASHES[suspects] && limits.get(destination)?.noSuspects !== true,
     )
     const taken =
       admitted[0] === undefined
         ? due.filter(({ event }) => event.crashes === 0).slice(0, maxRows)
         : admitted.slice(0, admitted[0].event.crashes > 1 ? 1 : 20)
-    for (const row of taken) row.leasedUntilMs = this.clock.nowMs() + leaseMs + (limits?.get(row.destination)?.extraLeaseMs ?? 0)
-    return destinations
+    for (const row of taken) row.leasedUntilMs = this.clock.nowMs() + leaseMs + (limits.get(row.destination)?.extraLeaseMs ?? 0)
+    return [...limits.keys()]
       .map((destination) => {
         const events = taken.filter((row) => row.destination === destination).map(({ event }) => ({ ...event, lease }))
         return { destination, failures: 0, events }

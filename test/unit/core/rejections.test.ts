@@ -166,7 +166,7 @@ describe('a retry', () => {
   it('leaves half of the requests to first tries until one succeeds', async () => {
     const { dispatcher, claim } = rig()
     const allowed = [dispatcher.claimLimits.maxRetries]
-    claim(times(2, { tries: 1 }))
+    claim(times(2, { attempts: 1 }))
     allowed.push(dispatcher.claimLimits.maxRetries)
     await dispatcher.waitForRequests()
     expect([...allowed, dispatcher.claimLimits.maxRetries]).toEqual([2, 0, 8])
@@ -174,7 +174,7 @@ describe('a retry', () => {
 
   it('counts against the next claim until the database has heard of its rejection', async () => {
     const { dispatcher, claim } = rig(rejectsAll)
-    claim(times(7, { tries: 1 }))
+    claim(times(7, { attempts: 1 }))
     await dispatcher.waitForRequests()
     const before = dispatcher.claimLimits.maxRetries
     dispatcher.flush()

@@ -75,7 +75,7 @@ it('a relay pass settles what is answered within 300 ms, though another request 
   const store: Partial<OutboxStore> = {
     // refused before, so each goes alone
     claim: ({ lease }) => {
-      const events = ['stuck', 'slow'].map((id) => outboundEvent({ id, lease, tries: 1 }))
+      const events = ['stuck', 'slow'].map((id) => outboundEvent({ id, lease, attempts: 1 }))
       return Promise.resolve(++claims === 1 ? [{ destination: 'q', failures: 0, events }] : [])
     },
     settle: () => {
@@ -104,8 +104,8 @@ it('a relay tries events with which two relays ended only at its end, when the n
   const pass = start({ claim }, new ScriptedPublisher(), clock)
   await clock.passUntil(20_100)
   await pass
-  expect(Math.min(...(claimed.get('one-crash') ?? []))).toBe(0)
-  expect(Math.min(...(claimed.get('welcome') ?? []))).toBeGreaterThan(5_000)
+  expect(Math.min(...(claimed.get('first-crash') ?? []))).toBe(0)
+  expect(Math.min(...(claimed.get('all') ?? []))).toBeGreaterThan(5_000)
 })
 
 it('a relay pass that ends because a settlement fails gives back what a claim still brings', async () => {

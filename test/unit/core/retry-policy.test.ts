@@ -14,7 +14,7 @@ const unclear: readonly Answer[] = [refused('unclear'), { kind: 'missing' }, dow
 
 /** The outcome for an event after so many attempts, all of them charged. */
 const after = (attempts: number, answer: Answer, othersAccepted: boolean) =>
-  decide(answer, { attempts, tries: attempts }, othersAccepted, policy, longest)
+  decide(answer, { chargedAttempts: attempts, attempts }, othersAccepted, policy, longest)
 
 describe('back-off (promise 7)', () => {
   it('doubles its window with each attempt up to the cap, and uses all of it', () => {
@@ -24,7 +24,7 @@ describe('back-off (promise 7)', () => {
   })
 
   it('counts attempts that were not charged too', () => {
-    expect(decide(down, { attempts: 0, tries: 3 }, false, policy, longest)).toMatchObject({ delayMs: 4000 })
+    expect(decide(down, { chargedAttempts: 0, attempts: 3 }, false, policy, longest)).toMatchObject({ delayMs: 4000 })
   })
 })
 

@@ -57,7 +57,7 @@ describe('a request', () => {
 
   it('keeps the webhook-id, except in a replay that should take effect again', async () => {
     const { endpoint, publisher } = await open()
-    for (const event of [{ tries: 3 }, { replayId: 'r1' }, { replayId: 'r2', again: true }]) await send(publisher, [event])
+    for (const event of [{ attempts: 3 }, { replayId: 'r1' }, { replayId: 'r2', again: true }]) await send(publisher, [event])
     expect(endpoint.requests.map(({ headers }) => headers['webhook-id'])).toEqual([id, id, `${id}-r2`])
     const { body, headers } = endpoint.requests[2]!
     expect(fromVerifiedWebhook(body, headers)).toMatchObject({ id, replayid: 'r2' })

@@ -86,7 +86,7 @@ async function dispatch({ plans, limits, requestsInFlight, keepsKeyOrder, releas
     answered: new Signal(clock),
   })
   const events = plans.map(({ key, fate }, id): ClaimedEvent => ({
-    ...outboundEvent({ id: String(id), orderingKey: key, tries: fate === 'retried' ? 1 : 0 }),
+    ...outboundEvent({ id: String(id), orderingKey: key, attempts: fate === 'retried' ? 1 : 0 }),
     payload: fate === 'fetched' ? null : '{}',
   }))
   dispatcher.enqueue({ destination: 'q', failures: 0, events })

@@ -10,7 +10,7 @@ const answers: fc.Arbitrary<Answer> = fc.oneof(
   fc.record({ kind: fc.constant('accepted' as const), messageId: fc.string() }),
   fc.constant({ kind: 'missing' as const }),
 )
-const events = fc.record({ attempts: fc.nat(200), tries: fc.nat(5000) })
+const events = fc.record({ chargedAttempts: fc.nat(200), attempts: fc.nat(5000) })
 const policies = fc.record({
   maxAttempts: fc.integer({ min: 1, max: 100 }),
   baseMs: fc.integer({ min: 10, max: 60_000 }),
@@ -28,7 +28,9 @@ describe('decisions', () => {
         const fault = answer.kind === 'missing' ? 'unclear' : answer.kind === 'accepted' ? null : answer.fault
         const isCharged = fault === 'event' || (fault === 'unclear' && othersAccepted)
         expect(outcome.charge).toBe(isCharged)
-        expect(outcome.kind === 'failed').toBe(fault === 'event' || (isCharged && event.attempts + 1 >= policy.maxAttempts))
+        expect(outcome.kind === 'failed').toBe(
+          fault === 'event' || (isCharged && event.chargedAttempts + 1 >= policy.maxAttempts),
+        )
       }),
     )
   })

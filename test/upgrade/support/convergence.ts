@@ -209,12 +209,12 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
       lease,
       leaseMs: 60_000,
       relay: 'test',
-      destinations: ['queue'],
+      limits: new Map([['queue', {}]]),
       maxRows: 1000,
       maxBytes: 700_000,
       waitMs: 0,
     }
-    const claims = await createOutboxStore(database, { schema }).claim({ ...request, suspects: 'left-out' })
+    const claims = await createOutboxStore(database, { schema }).claim({ ...request, suspects: 'none' })
     expect(claims.flatMap(({ events }) => events.map(({ id }) => id)).toSorted()).toEqual(committed.toSorted())
     expect(await doctor(schema)).toMatchObject({ ok: true })
   })

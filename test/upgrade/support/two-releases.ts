@@ -202,10 +202,18 @@ async function startSite(engine: EngineName, released: Release, start: typeof st
   return { stack, database, query, oldCli, startRelay }
 }
 
-async function claim(store: ReturnType<typeof createOutboxStore>, maxRows: number) {
+async function claim(store: ReturnType<typeof createOutboxStore>, maxRows: number, releasedFields: object = {}) {
   const lease = { token: randomUUID(), sendBy: deadlineAfter(systemClock, 60_000) }
-  const request = { lease, leaseMs: 900_000, relay: 'test', destinations: ['queue'], maxRows, maxBytes: 100_000, waitMs: 0 }
-  return (await store.claim({ ...request, suspects: 'welcome' })).flatMap(({ events }) => events)
+  const request = {
+    lease,
+    leaseMs: 900_000,
+    relay: 'test',
+    limits: new Map([['queue', {}]]),
+    maxRows,
+    maxBytes: 100_000,
+    waitMs: 0,
+  }
+  return (await store.claim({ ...request, suspects: 'all', ...releasedFields })).flatMap(({ events }) => events)
 }
 
 /** Uses the destination `queue`, which no relay of this test serves, so these rows must come through unchanged. */
@@ -224,7 +232,8 @@ async function storeEventsInEveryState({ database, query, oldCli }: Awaited<Retu
   }
   for (const [type, outcome] of Object.entries(outcomes)) {
     await write(type)
-    const [event] = await claim(store, 1)
+    // The released stores have other names for these fields.
+    const [event] = await claim(store, 1, { destinations: ['queue'], suspects: 'welcome' })
     if (outcome !== null) await store.settle([{ destination: 'queue', outcomes: [[event!, outcome]], pause: null }])
   }
   await write('Blocked', 'Failed')

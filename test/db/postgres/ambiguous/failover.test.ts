@@ -72,7 +72,7 @@ it('a lease that ended while PostgreSQL was down is held against none of its eve
   const queue = new ScriptedPublisher()
   await rig.write(`SELECT 'Made', '{}', NULL, NULL FROM generate_series(1, 20)`)
   const lease = { token: randomUUID(), sendBy: { remainingMs: () => 0 } }
-  const request = { lease, leaseMs: 1, relay: 'killed', destinations: ['queue'], suspects: 'left-out' } as const
+  const request = { lease, leaseMs: 1, relay: 'killed', limits: new Map([['queue', {}]]), suspects: 'none' } as const
   await rig.store.claim({ ...request, maxRows: 20, maxBytes: 700_000, waitMs: 0 })
   await failOver()
   await restarted
