@@ -76,7 +76,7 @@ module.exports = {
       severity: 'error',
       comment: 'deprecated adapters wrap current code, which must not depend on them',
       from: {
-        pathNot: ['^bin/', '^lambdas/[^/]+/index\\.ts$', '^lib/index\\.ts$', '^src/(cli|compat)/', '^src/local/stack(/|\\.ts$)'],
+        pathNot: ['^bin/', '^lib/index\\.ts$', '^src/(cli|compat)/'],
       },
       to: { path: '^src/compat/' },
     },

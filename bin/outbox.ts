@@ -20,13 +20,13 @@ const stopSignal: Terminal['stopSignal'] = ({ detached = false, service = false 
   // `on`, not `once`: a second Ctrl-C must not cut off the tidying up that the first one began
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => controller.abort(signal))
   process.on('SIGHUP', () => goesOnAlone || controller.abort('SIGHUP'))
-  if (!detached && !service) void stopWithStarter(controller)
+  if (!detached && !service) void stopWithParent(controller)
   return controller.signal
 }
 
-async function stopWithStarter(controller: AbortController): Promise<void> {
-  const { starterGone } = await import('../src/local/starter.js')
-  await starterGone()
+async function stopWithParent(controller: AbortController): Promise<void> {
+  const { parentExited } = await import('../src/local/parent-process.js')
+  await parentExited()
   const advice = process.argv[2] === 'local' ? '. Use --detach to keep it running' : ''
   if (!controller.signal.aborted) process.stderr.write(`outbox: stopping, because its parent process has exited${advice}\n`)
   controller.abort()

@@ -1,15 +1,14 @@
 import type { Context } from 'aws-lambda'
-import { databaseSettings } from '../src/config/settings.js'
-import type { Settings } from '../src/config/setting.js'
+import { parseSettings } from '../src/config/parse.js'
+import { databaseSettings, type Settings, directSettings, type SettingValues } from '../src/config/settings.js'
 import { deadlineAfter } from '../src/core/model/deadline.js'
 import { OutboxError } from '../src/core/model/errors.js'
 import type { SqlDatabase } from '../src/core/ports/index.js'
+import type { DatabaseOptions } from '../src/db/open-database.js'
 import { systemClock } from '../src/db/shared/system-clock.js'
-import type { JobContext, JobRun } from '../src/runtime/job.js'
-import { createStallLogger, logFailure, type JobName } from '../src/runtime/log-failure.js'
+import { type JobContext, type JobRun, createStallLogger, logFailure, type JobName } from '../src/runtime/job.js'
 import { openOutbox, type OutboxHandle } from '../src/runtime/outbox.js'
 import { createPowertoolsTelemetry } from '../src/telemetry/powertools-telemetry.js'
-import { type JobSettings, readDatabaseOptions, readJobSettings } from './handler-settings.js'
 import { createEnvironmentLoader, type Environment } from './stored-settings.js'
 
 /** This much of the invocation's time is reserved for flushing metrics and returning. */
@@ -56,7 +55,7 @@ export function createHandler<S extends Settings & typeof databaseSettings, Resu
     environment: process.env,
     revision: handler === 'migrate' ? 'deployed' : 'latest',
     // Most installations have no stored settings, and never load this client.
-    readSecret: async (arn) => (await import('../src/secrets/read-secret.js')).readSecret(arn),
+    readSecret: async (arn) => (await import('../src/secrets/client.js')).readSecret(arn),
     clock: systemClock,
     onStale: ({ setting, message }) => {
       telemetry.log('configuration-error', { setting, reason: `${message}. The previous settings stay in use` })
@@ -95,4 +94,26 @@ export function createHandler<S extends Settings & typeof databaseSettings, Resu
       await wiring?.outbox.database.disconnect?.()
     }
   }
+}
+
+/** The settings of a job, without those that only the Data API needs. */
+export type JobSettings<S extends Settings> = SettingValues<Omit<S, 'resourceArn' | 'database'>>
+
+/** @throws ConfigurationError naming the first variable that is missing or wrong. */
+function readJobSettings<S extends Settings & typeof databaseSettings>(settings: S, environment: Environment): JobSettings<S> {
+  const { resourceArn: _cluster, database: _database, ...others } = settings
+  return parseSettings(others as Settings, environment) as JobSettings<S>
+}
+
+/**
+ * Reads how a function reaches its database: directly if it has a URL, and otherwise through the Data API.
+ *
+ * @throws ConfigurationError naming the first variable that is missing or wrong.
+ */
+function readDatabaseOptions(environment: Environment): DatabaseOptions {
+  const { resourceArn, secretArn, database } = databaseSettings
+  const { databaseUrl: url } = parseSettings(directSettings, environment)
+  return url === null
+    ? { kind: 'data-api', ...parseSettings({ resourceArn, secretArn, database }, environment) }
+    : { kind: 'direct', url, ...parseSettings({ secretArn }, environment) }
 }

@@ -29,7 +29,7 @@ async function writeCommonJs() {
   )
   await replaceFile('dist/cjs/package.json', '{ "type": "commonjs" }\n')
   await removeOthers('dist/cjs', '.js', written)
-  await copySql(['src'], 'dist/cjs/src')
+  await copySql('src', 'dist/cjs/src')
 }
 
 async function writeTypes() {

@@ -22,8 +22,6 @@ export const entryPoints = Object.fromEntries(
     .filter(([, conditions]) => conditions.import !== undefined)
     .map(([name, conditions]) => [name.slice(2), conditions.import.default.replace(/^\.\/dist\/esm\/(.+)\.js$/, '$1.ts')]),
 )
-/** The migration function reads the SQL of these folders relative to its bundle. */
-const migrationSqlFolders = ['src/store', 'src/compat/takeover']
 /** What `npx --no-install aurora-outbox-relay` runs. */
 const command = 'bin/outbox.ts'
 
@@ -43,7 +41,7 @@ export async function build() {
   await rm(path.join(root, stampFile), { force: true })
   const [bundles, ...copies] = await Promise.all([
     Promise.all([bundleHandlers(), bundleLocal(), bundlePage()]),
-    copySql(migrationSqlFolders, 'dist/lambdas/migrate'),
+    copySql('src/store', 'dist/lambdas/migrate'),
     transpileTree(),
   ])
   const built = bundles.flat()
@@ -235,7 +233,7 @@ async function transpileTree() {
       return file
     }),
   )
-  const copied = await copySql(['src'], 'dist/esm/src')
+  const copied = await copySql('src', 'dist/esm/src')
   await removeOthers('dist/esm', '.js', written)
   return [...written, ...copied]
 }
@@ -272,12 +270,10 @@ export async function reachedFrom(sources) {
 const isSchemaFile = (file) => file.endsWith('.sql') || path.basename(file) === 'manifest.json'
 
 /** A migration that was renamed must not be applied under its old name too: what is not in the source goes. */
-export async function copySql(folders, to) {
-  const sources = await Promise.all(
-    folders.map(async (from) => (await filesIn(from, '')).filter(isSchemaFile).map((source) => ({ from, source }))),
-  )
+export async function copySql(from, to) {
+  const sources = (await filesIn(from, '')).filter(isSchemaFile)
   const copied = await Promise.all(
-    sources.flat().map(async ({ from, source }) => {
+    sources.map(async (source) => {
       const file = path.join(to, path.relative(from, source))
       await replaceFile(file, await readFile(path.join(root, source)))
       return file

@@ -5,8 +5,7 @@ import { z } from 'zod'
 import type { PropertyDoc } from '../src/destinations/shared/config-property.js'
 import { partialConfigSchema, stackConfigSchema } from '../src/config/file/schema.js'
 import { tuningNames } from '../src/config/relay-tuning.js'
-import type { Setting } from '../src/config/setting.js'
-import { relaySettings } from '../src/config/settings.js'
+import { type Setting, relaySettings } from '../src/config/settings.js'
 
 /** Returns the contents of config.schema.json, with which editors complete and check a configuration file. */
 export function configSchema(): string {

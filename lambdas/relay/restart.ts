@@ -1,7 +1,6 @@
 import { z } from 'zod'
 import { ConfigurationError, SchemaError, SqlError } from '../../src/core/model/errors.js'
-import { MAX_RESTARTS, RESTART_WINDOW_MS } from '../../src/core/model/restarts.js'
-import { isRing, ringEvent } from '../../src/core/model/ring.js'
+import { MAX_RESTARTS, RESTART_WINDOW_MS, isRing, ringEvent } from '../../src/core/model/invocation.js'
 import type { JobContext, JobRun } from '../../src/runtime/job.js'
 import type { Invoke } from '../invoke.js'
 

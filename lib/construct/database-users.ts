@@ -5,7 +5,7 @@ import type { Function as LambdaFunction } from 'aws-cdk-lib/aws-lambda'
 import { CfnRotationSchedule, type ISecret, Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Construct, type IDependable } from 'constructs'
 import { userName, type UserRole } from '../../src/core/model/database-user.js'
-import { secretPermissions } from './database-permissions.js'
+import { secretPermissions } from './permissions.js'
 
 export interface DatabaseUsersProps {
   readonly installation: string

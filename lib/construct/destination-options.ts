@@ -3,7 +3,7 @@ import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager'
 import { z } from 'zod'
 import { checked } from '../../src/config/checked.js'
 import { refuse, show } from '../../src/config/problem.js'
-import type { MessageFormat } from '../../src/core/model/destination.js'
+import type { MessageFormat } from '../../src/core/model/event.js'
 import { commonProperties } from '../../src/destinations/shared/kind.js'
 
 /** The options that every kind of destination has. */

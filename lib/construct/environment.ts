@@ -1,9 +1,14 @@
 import { Aws, Token } from 'aws-cdk-lib'
-import { directSettings } from '../../src/config/direct-settings.js'
+import {
+  directSettings,
+  type Settings,
+  type SettingValues,
+  databaseSettings,
+  migrateSettings,
+  relaySettings,
+} from '../../src/config/settings.js'
 import { toEnvironment } from '../../src/config/parse.js'
 import { refuse } from '../../src/config/problem.js'
-import type { Settings, SettingValues } from '../../src/config/setting.js'
-import { databaseSettings, migrateSettings, relaySettings } from '../../src/config/settings.js'
 import { type Destination, type Destinations, kindOf } from '../../src/destinations/kinds.js'
 
 /** An environment variable of a function. */

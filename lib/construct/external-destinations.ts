@@ -7,7 +7,7 @@ import { checked } from '../../src/config/checked.js'
 import { refuse } from '../../src/config/problem.js'
 import { ConfigurationError } from '../../src/core/model/errors.js'
 import { type Destination, kindOf } from '../../src/destinations/kinds.js'
-import { secretPermissions } from './database-permissions.js'
+import { secretPermissions } from './permissions.js'
 import { estimateDestination } from './environment.js'
 import { connectionsOfCdk, secretOfCdk } from './setting-props.js'
 

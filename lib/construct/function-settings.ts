@@ -5,7 +5,7 @@ import type { Function as LambdaFunction } from 'aws-cdk-lib/aws-lambda'
 import { Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Construct } from 'constructs'
 import { splitSettings, storedSettingsVariables } from '../../src/config/stored-settings.js'
-import { secretPermissions } from './database-permissions.js'
+import { secretPermissions } from './permissions.js'
 import { MAX_TOKEN_BYTES, type Variable } from './environment.js'
 
 /** Lambda allows an environment of 4,096 bytes, measured as JSON. The rest is for NODE_OPTIONS. */

@@ -11,7 +11,7 @@ import type { IQueue } from 'aws-cdk-lib/aws-sqs'
 import { Construct } from 'constructs'
 import { relaySettings } from '../../src/config/settings.js'
 import type { Variable } from './environment.js'
-import { createInvokePolicy } from './invoke-policy.js'
+import { createInvokePolicy } from './permissions.js'
 import { mirrorFunction } from './mirror-function.js'
 import { handlerFolder, type RelayFunction } from './relay-function.js'
 

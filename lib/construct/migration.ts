@@ -1,7 +1,6 @@
 import { CustomResource, Duration, FileSystem, Lazy } from 'aws-cdk-lib'
 import type { Construct, IConstruct, IDependable } from 'constructs'
-import { refuse } from '../../src/config/problem.js'
-import { inSchema } from '../../src/config/schema-flag.js'
+import { refuse, inSchema } from '../../src/config/problem.js'
 import type { OutboxRelayProps } from './outbox-relay-props.js'
 import { handlerFolder, type RelayFunction } from './relay-function.js'
 

@@ -1,27 +1,24 @@
-import { Duration, Size } from 'aws-cdk-lib'
+import { Duration, Size, Validations } from 'aws-cdk-lib'
 import type { PolicyStatement } from 'aws-cdk-lib/aws-iam'
 import type { CfnFunction } from 'aws-cdk-lib/aws-lambda'
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager'
-import type { IQueue } from 'aws-cdk-lib/aws-sqs'
+import { type IQueue, Queue, QueueEncryption } from 'aws-cdk-lib/aws-sqs'
 import type { Construct } from 'constructs'
-import { stackSettings } from '../../src/config/stack-settings.js'
 import { cleanupSettings, migrateSettings, monitorSettings, relaySettings } from '../../src/config/settings.js'
+import { stackSettings } from '../../src/config/stack-settings.js'
 import { userName, type UserRole } from '../../src/core/model/database-user.js'
 import type { Destinations } from '../../src/destinations/kinds.js'
 import type { OutboxPlace } from './cluster.js'
 import { CreatedBus } from './created-destinations.js'
-import { functionAddress, migrationAddress } from './database-address.js'
-import { databasePermissions, transactionCalls } from './database-permissions.js'
-import { defaultPorts } from './database-server.js'
+import { defaultPorts, type DatabaseServer, databaseUrlOf } from './database-server.js'
 import { capitalized, DatabaseUsers } from './database-users.js'
 import type { OutboxDestination } from './destination.js'
 import { handlerEnvironment, type Variable } from './environment.js'
-import { createFailedInvocations } from './failed-invocations.js'
 import { HelperFunction } from './helper-function.js'
-import { createInvokePolicy } from './invoke-policy.js'
 import { createNetwork, type OutboxNetwork } from './network.js'
 import type { OutboxRelayProps } from './outbox-relay-props.js'
-import { proxyPermissions, registerSecrets } from './proxy.js'
+import { databasePermissions, transactionCalls, createInvokePolicy } from './permissions.js'
+import { proxyPermissions, registerSecrets, requiresIam } from './proxy.js'
 import { type HandlerName, RelayFunction, type RelayFunctionProps } from './relay-function.js'
 import { keepActive } from './schedules.js'
 import { resolveTiming, type Timing } from './timing.js'
@@ -186,4 +183,44 @@ export class OutboxFunctions {
       onFailure: this.#failedInvocations,
     })
   }
+}
+
+/** The settings with which a function finds its database. It has either a URL or the other two. */
+export interface DatabaseAddress {
+  readonly databaseUrl?: string
+  readonly resourceArn?: string | undefined
+  readonly database?: string
+}
+
+/** Returns the address for the migration. It bypasses a proxy, which then need not know the master's secret. */
+function migrationAddress({ server, clusterArn, database }: OutboxPlace): DatabaseAddress {
+  return server === undefined ? { resourceArn: clusterArn, database } : { databaseUrl: databaseUrlOf(server, database) }
+}
+
+/** Returns the address for all other functions. */
+function functionAddress(
+  { server, clusterArn, database }: OutboxPlace,
+  { connection, proxy }: OutboxRelayProps,
+): DatabaseAddress {
+  if (server === undefined || connection !== 'direct') return { resourceArn: clusterArn, database }
+  // A proxy listens on the engine's default port, whichever port the database has.
+  const target: DatabaseServer =
+    proxy === undefined ? server : { ...server, host: proxy.endpoint, port: defaultPorts[server.engine] }
+  return { databaseUrl: databaseUrlOf(target, database) + (requiresIam(proxy) ? '&auth=iam' : '') }
+}
+
+/**
+ * Creates the dead-letter queue for failed invocations. Its messages contain no outbox events.
+ */
+function createFailedInvocations(scope: Construct, id: string): Queue {
+  const queue = new Queue(scope, id, {
+    encryption: QueueEncryption.SQS_MANAGED,
+    enforceSSL: true,
+    retentionPeriod: Duration.days(14),
+  })
+  Validations.of(queue).acknowledge({
+    id: 'AwsSolutions-SQS3',
+    reason: 'It is a dead-letter queue itself: nothing consumes it, so no message of it ever fails.',
+  })
+  return queue
 }

@@ -6,7 +6,7 @@ import { Construct } from 'constructs'
 import { refuse } from '../../src/config/problem.js'
 import { alternateName } from '../../src/core/model/database-user.js'
 import { warn } from '../shared/warnings.js'
-import { secretPermissions } from './database-permissions.js'
+import { secretPermissions } from './permissions.js'
 import type { OutboxProxy } from './outbox-relay-props.js'
 
 /**

@@ -11,7 +11,7 @@ import { Construct, type IConstruct, type IDependable } from 'constructs'
 import { ConfigurationError } from '../../src/core/model/errors.js'
 import { FunctionSettings } from './function-settings.js'
 import type { Variable } from './environment.js'
-import { networkPermissions } from './network-permissions.js'
+import { networkPermissions } from './permissions.js'
 
 /** The CDK splits large policies on the assumption that an ARN has 150 characters. That of a created bus or topic can be longer. */
 const ARN_SIZE_KEY = '@aws-cdk/aws-iam.arnSizeEstimate'

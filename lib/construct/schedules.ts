@@ -4,7 +4,7 @@ import type { IFunction } from 'aws-cdk-lib/aws-lambda'
 import { Schedule, ScheduleExpression, ScheduleTargetInput, TimeWindow } from 'aws-cdk-lib/aws-scheduler'
 import { LambdaInvoke } from 'aws-cdk-lib/aws-scheduler-targets'
 import type { Construct } from 'constructs'
-import { keepActiveEvent } from '../../src/core/model/keep-active.js'
+import { keepActiveEvent } from '../../src/core/model/invocation.js'
 
 export interface TickProps {
   readonly description: string

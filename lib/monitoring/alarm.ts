@@ -2,7 +2,7 @@ import { Alarm, ComparisonOperator, type Metric, TreatMissingData } from 'aws-cd
 import { SnsAction } from 'aws-cdk-lib/aws-cloudwatch-actions'
 import type { ITopic } from 'aws-cdk-lib/aws-sns'
 import type { Construct, IDependable } from 'constructs'
-import { inSchema } from '../../src/config/schema-flag.js'
+import { inSchema } from '../../src/config/problem.js'
 import { type AlarmName, alarmCatalogue, runbook } from './alarm-catalogue.js'
 
 /** The options that all alarms of an installation share. */

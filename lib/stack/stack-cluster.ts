@@ -5,7 +5,7 @@ import type { Construct } from 'constructs'
 import { OutboxDatabase } from './database.js'
 import { connectionsOf } from './stack-network.js'
 import type { OutboxRelayProps } from '../construct/outbox-relay-props.js'
-import { clusterDefaults } from '../../src/config/file/defaults.js'
+import { clusterDefaults } from '../../src/config/file/cluster.js'
 import { defaultVersions } from '../../src/config/file/engine.js'
 import type { StackConfig } from '../../src/config/file/schema.js'
 

@@ -1,5 +1,5 @@
 import { createConnection } from 'mysql2/promise'
-import { startMysql } from '../../src/local/mysql/launcher.js'
+import { startMysql } from '../../src/local/mysql/server.js'
 import { openSession } from '../../src/store/mysql/script.js'
 import type { ColumnDefinition, IndexDefinition } from '../../src/store/schema/statements.js'
 import { withoutNulls, type ScratchSchema } from './catalogue.js'

@@ -1,5 +1,5 @@
 import pg from 'pg'
-import { startPostgres } from '../../src/local/postgres/launcher.js'
+import { startPostgres } from '../../src/local/postgres/server.js'
 import { sharedRoleNames } from '../../src/store/schema/grants.js'
 import { withoutNulls, type ScratchSchema } from './catalogue.js'
 

@@ -5,8 +5,7 @@ import type { DataApiTransaction } from '../db/data-api/transaction.js'
 import { quotedSchema } from '../store/postgres/sql-name.js'
 import { requireSchema } from '../store/shared/schema-name.js'
 import type { DataApiDatabase } from './client/database.js'
-import { relationExists } from './client/relation-exists.js'
-import { currentSchemaOf, LEGACY_DEFAULT_SCHEMA } from './client/schema-name.js'
+import { relationExists, currentSchemaOf, LEGACY_DEFAULT_SCHEMA } from './client/schema.js'
 
 export * from './client/exports.js'
 

@@ -1,7 +1,7 @@
 import { checked } from '../config/checked.js'
 import { tuningNames } from '../config/relay-tuning.js'
 import { cleanupSettings, migrateSettings } from '../config/settings.js'
-import { ACCOUNT, REGION, nameOf } from '../local/front/protocol.js'
+import { ACCOUNT, REGION, nameOf } from '../local/protocol/service-call.js'
 import { upgradeConfig } from './config.js'
 import { isSettings, REMOVED_TUNING, SettingsUpgrade, type Upgraded } from './settings.js'
 

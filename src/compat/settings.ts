@@ -2,7 +2,7 @@ import { checked } from '../config/checked.js'
 import { destinationName } from '../config/destinations.js'
 import { refuse, show } from '../config/problem.js'
 import { databaseSettings } from '../config/settings.js'
-import { currentSchemaOf } from './client/schema-name.js'
+import { currentSchemaOf } from './client/schema.js'
 
 /** Settings that have not been validated yet. The current parsers do that after the translation. */
 export type Settings = Readonly<Record<string, unknown>>

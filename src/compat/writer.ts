@@ -9,9 +9,9 @@ import { BufferedTransaction, type OutboxTransaction } from './client/buffered-t
 import type { DataApiDatabase } from './client/database.js'
 import { createDeliveryCheck, type DeliveryOptions } from './client/delivery-check.js'
 import { createInsertEvents } from './client/insert-events.js'
-import { LEGACY_DEFAULT_SCHEMA } from './client/schema-name.js'
+import { LEGACY_DEFAULT_SCHEMA } from './client/schema.js'
 
-export type { Destination, Destinations } from './client/destination.js'
+export type { Destination, Destinations } from './client/delivery-check.js'
 export type { Route } from './client/delivery-check.js'
 export * from './client/exports.js'
 export { KeyBusyError } from './client/insert-events.js'

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { ConfigurationError } from '../core/model/errors.js'
 import { redactJson } from './problem.js'
-import type { Setting, Settings, SettingValues } from './setting.js'
+import type { Setting, Settings, SettingValues } from './settings.js'
 
 /**
  * Reads settings from environment variables into a frozen object.

@@ -1,5 +1,6 @@
 import type { z } from 'zod'
 import { ConfigurationError } from '../core/model/errors.js'
+import { databaseSettings } from './settings.js'
 
 /** @throws ConfigurationError saying, after the property's name, what is wrong with it and what to write. */
 export function refuse(property: string, problem: string): never {
@@ -62,3 +63,7 @@ function withArticle(type: string): string {
   const word = type === 'record' ? 'object' : type === 'int' ? 'whole number' : type
   return `${/^[aeiou]/.test(word) ? 'an' : 'a'} ${word}`
 }
+
+/** Adds `--schema` to a suggested command, unless the schema is the default one. */
+export const inSchema = (command: string, schema: string): string =>
+  schema === databaseSettings.schema.default ? command : `${command} --schema ${schema}`

@@ -1,7 +1,6 @@
-import { openDataApi, type DataApiOptions } from './data-api/open.js'
-import { openDirect } from './direct/database.js'
+import { openDataApi, type DataApiOptions } from './data-api/database.js'
+import { openDirect, type DirectOptions } from './direct/database.js'
 import type { DriverLoaders } from './direct/driver.js'
-import type { DirectOptions } from './direct/options.js'
 import type { DatabaseHandle } from './shared/handle.js'
 
 /** Says how to reach a database. Each kind of connection is a folder beside this file and a member of this union. */

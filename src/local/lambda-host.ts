@@ -1,9 +1,7 @@
 // The process that runs one handler's invocations, one after another, as Lambda's runtime does. Its argument is the path of
 // the bundle; invocations arrive, and results leave, over the channel to the process that started it.
 import { pathToFileURL } from 'node:url'
-import { joinLongVariables } from './lambda/long-variables.js'
-import { endLine } from './lambda/messages.js'
-import type { HostMessage, InvokeMessage } from './lambda/messages.js'
+import { joinLongVariables, endLine, type HostMessage, type InvokeMessage } from './lambda/host-protocol.js'
 
 type Handler = (event: unknown, context: unknown) => Promise<unknown>
 

@@ -1,5 +1,4 @@
-import type { SettingValues } from '../config/setting.js'
-import type { cleanupSettings } from '../config/settings.js'
+import type { SettingValues, cleanupSettings } from '../config/settings.js'
 import { deadlineAfter, unlessStopped } from '../core/model/deadline.js'
 import { cleanupPass, type CleanupTotals } from '../core/relay/cleanup-pass.js'
 import { systemClock } from '../db/shared/system-clock.js'

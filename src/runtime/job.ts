@@ -1,4 +1,6 @@
+import type { Clock } from '../core/model/clock.js'
 import type { Deadline } from '../core/model/deadline.js'
+import { ConfigurationError, SchemaError, type OutboxError } from '../core/model/errors.js'
 import type { OutboxStore, Telemetry } from '../core/ports/index.js'
 
 /** A job is created once from these dependencies. Its host decides when it runs, and several jobs may share a store. */
@@ -16,4 +18,30 @@ export interface JobRun {
   readonly deadline: Deadline
   /** Asks the run to start no new work, and to return as soon as its current work is done. */
   readonly stop?: AbortSignal | undefined
+}
+
+export type JobName = 'relay' | 'cleanup' | 'monitor' | 'migrate' | 'canary'
+
+/** Writes the one log line that says why a run failed. */
+export function logFailure(telemetry: Pick<Telemetry, 'log'>, job: JobName, error: OutboxError): void {
+  const reason = error.message
+  if (error instanceof ConfigurationError) telemetry.log('configuration-error', { setting: error.setting, reason })
+  else if (job === 'migrate') telemetry.log('migration-failed', { reason })
+  else telemetry.log(error instanceof SchemaError ? 'schema-refused' : 'database-error', { reason })
+}
+
+const STALL_LOG_INTERVAL_MS = 10_000
+
+/** Returns a function that logs why database calls do not get through, without repeating a reason for every attempt. */
+export function createStallLogger(telemetry: Pick<Telemetry, 'log'>, clock: Pick<Clock, 'nowMs'>): (reason: string) => void {
+  const logged = new Set<string>()
+  let sinceMs = -Infinity
+  return (reason) => {
+    if (clock.nowMs() - sinceMs >= STALL_LOG_INTERVAL_MS) {
+      logged.clear()
+      sinceMs = clock.nowMs()
+    }
+    if (!logged.has(reason)) telemetry.log('database-stalled', { reason })
+    logged.add(reason)
+  }
 }

@@ -1,9 +1,12 @@
 import type { Backlog } from '../core/model/backlog.js'
 import type { MetricName, Telemetry } from '../core/ports/index.js'
-import { checkDebeziumLog, checkReplicationSlot } from '../core/relay/check-debezium.js'
-import { checkHorizon } from '../core/relay/check-horizon.js'
-import { checkLostEvents } from '../core/relay/check-lost-events.js'
-import { measureBacklog } from '../core/relay/measure-backlog.js'
+import {
+  checkDebeziumLog,
+  checkReplicationSlot,
+  checkHorizon,
+  checkLostEvents,
+  measureBacklog,
+} from '../core/relay/monitor-checks.js'
 import type { JobContext, JobRun } from './job.js'
 
 interface MonitorSettings {

@@ -1,6 +1,5 @@
 import { longestRequestTimeoutMs } from '../config/destinations.js'
-import type { SettingValues } from '../config/setting.js'
-import type { relaySettings } from '../config/settings.js'
+import type { SettingValues, relaySettings } from '../config/settings.js'
 import { deadlineAfter, earlier } from '../core/model/deadline.js'
 import type { OutboxStore } from '../core/ports/index.js'
 import { relayPass } from '../core/relay/relay-pass.js'

@@ -1,4 +1,4 @@
-import { SecretsManagerClient, type SecretsManagerClientConfig } from '@aws-sdk/client-secrets-manager'
+import { SecretsManagerClient, type SecretsManagerClientConfig, GetSecretValueCommand } from '@aws-sdk/client-secrets-manager'
 
 /**
  * Creates a client with a request timeout of 5 s. The endpoint, region and credentials default to the AWS SDK's configuration.
@@ -10,4 +10,20 @@ export function createSecretsManagerClient(
     ...options,
     requestHandler: { connectionTimeout: 3_000, requestTimeout: 5_000, throwOnRequestTimeout: true },
   })
+}
+
+/** Bounds a read including the SDK's retries, because an invocation waits for it before it starts to work. */
+const TIMEOUT_MS = 5_000
+
+const clients = new Map<string | undefined, SecretsManagerClient>()
+
+/** Returns the current text of a secret, from the region that its ARN names. */
+export async function readSecret(arn: string): Promise<string> {
+  const region = /^arn:[^:]+:secretsmanager:([a-z\d-]+):/.exec(arn)?.[1]
+  const client = clients.get(region) ?? createSecretsManagerClient(region === undefined ? {} : { region })
+  clients.set(region, client)
+  const response = await client.send(new GetSecretValueCommand({ SecretId: arn }), {
+    abortSignal: AbortSignal.timeout(TIMEOUT_MS),
+  })
+  return response.SecretString ?? ''
 }

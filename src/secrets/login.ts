@@ -1,3 +1,5 @@
+import { randomInt } from 'node:crypto'
+
 /** A database user's secret is a JSON object with at least these fields. */
 export interface Login {
   readonly username: string
@@ -12,4 +14,25 @@ export function parseLogin(text: string): Login | undefined {
   } catch {
     return undefined
   }
+}
+
+/** MySQL's password validation asks for each of these classes. None of the characters needs escaping in SQL, a URL or a shell. */
+const CLASSES = ['ABCDEFGHIJKLMNOPQRSTUVWXYZ', 'abcdefghijklmnopqrstuvwxyz', '0123456789', '_.']
+const ALPHABET = CLASSES.join('')
+const MIN_OF_EACH_CLASS = 2
+/** This length gives more than 230 bits of entropy. */
+const PASSWORD_CHARACTERS = 40
+
+/** Generates a password of 40 characters, with at least two capitals, small letters, digits and special characters. */
+export function newPassword(): string {
+  for (;;) {
+    const characters = Array.from({ length: PASSWORD_CHARACTERS }, () => ALPHABET.charAt(randomInt(ALPHABET.length)))
+    const countOf = (members: string): number => characters.filter((character) => members.includes(character)).length
+    if (CLASSES.every((members) => countOf(members) >= MIN_OF_EACH_CLASS)) return characters.join('')
+  }
+}
+
+/** Returns true for printable ASCII, whose SCRAM verifier can be computed without SASLprep. */
+export function isPlainPassword(password: string): boolean {
+  return /^[\x20-\x7e]+$/.test(password)
 }

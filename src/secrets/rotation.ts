@@ -6,8 +6,7 @@ import {
 import type { Clock } from '../core/model/clock.js'
 import { alternateName, type DatabaseUser, PasswordRefusedError, type UserRole } from '../core/model/database-user.js'
 import { ConfigurationError, OutboxError } from '../core/model/errors.js'
-import type { Login } from './login.js'
-import { newPassword } from './password.js'
+import { type Login, newPassword } from './login.js'
 import { readLogin, userOf, type SecretVersion, type UserSecrets } from './user-secrets.js'
 
 const steps = ['createSecret', 'setSecret', 'testSecret', 'finishSecret'] as const

@@ -1,8 +1,7 @@
 import { GetSecretValueCommand, type SecretsManagerClient } from '@aws-sdk/client-secrets-manager'
 import type { DatabaseUser, UserRole } from '../core/model/database-user.js'
 import { OutboxError } from '../core/model/errors.js'
-import { parseLogin, type Login } from './login.js'
-import { isPlainPassword } from './password.js'
+import { parseLogin, type Login, isPlainPassword } from './login.js'
 
 /** Maps each function to the ARN of its database user's secret. */
 export type UserSecrets = Readonly<Partial<Record<UserRole, string>>>

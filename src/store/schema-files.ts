@@ -23,6 +23,9 @@ const locate = (path: string): URL => new URL(`./${path}`, import.meta.url)
 
 export const readManifest = (): Manifest => JSON.parse(readFileSync(locate('manifest.json'), 'utf8')) as Manifest
 
+/** Reads a step of the takeover of format 1, which exists only on PostgreSQL. */
+export const readTakeoverSql = (name: string): string => readFileSync(locate(`postgres/takeover/${name}.sql`), 'utf8')
+
 export function readSqlSources(engine: EngineName, routineNames: RoutineNames): SqlSources {
   const read = (path: string): SqlSource => {
     // A checkout with CRLF line endings gives the same checksum.

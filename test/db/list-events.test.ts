@@ -1,5 +1,5 @@
 import { beforeAll, expect, test } from 'vitest'
-import { listEvents } from '../../src/store/queries/list-events.js'
+import { listEvents } from '../../src/store/queries/events.js'
 import type { EventFilter } from '../../src/store/shared/engine-port.js'
 import { startPlanRig } from '../support/plan-rig.js'
 

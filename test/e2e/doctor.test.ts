@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from 'vitest'
-import { withDatabase } from '../../src/cli/commands/database.js'
+import { withDatabase } from '../../src/cli/commands/command.js'
 import { checkHealth } from '../../src/operations/diagnostics/health.js'
 import type { Check } from '../../src/operations/format/checks.js'
 import { ann, operatorRig } from '../support/operator-rig.js'

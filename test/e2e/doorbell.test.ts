@@ -1,6 +1,6 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
 import { stackEnvironment } from '../../src/cli/output/local-text.js'
-import { ringEvent } from '../../src/core/model/ring.js'
+import { ringEvent } from '../../src/core/model/invocation.js'
 import { createDoorbell } from '../../src/client/doorbell/doorbell.js'
 import { startLocalStack, type LocalStack } from '../../src/local/stack.js'
 import { handlerProcess } from '../support/handler-process.js'

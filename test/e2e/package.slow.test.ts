@@ -81,7 +81,7 @@ describe('The tarball', () => {
     const copies = sql.flatMap((file) => [
       `dist/esm/src/${file}`,
       `dist/cjs/src/${file}`,
-      `dist/lambdas/migrate/${file.replace(/^(store|compat\/takeover)\//, '')}`,
+      `dist/lambdas/migrate/${file.replace(/^store\//, '')}`,
     ])
     expect(packed.files.filter((file) => /^dist\/.+\.sql$/.test(file)).sort()).toEqual(copies.sort())
     console.log(`the tarball has ${Math.round(packed.bytes / 1000)} kB in ${packed.files.length} files`)

@@ -1,7 +1,7 @@
 import pg from 'pg'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { LocalFunction } from '../../src/local/lambda/local-function.js'
-import { loginSecretArn, RESOURCE_ARN } from '../../src/local/stack/database.js'
+import { loginSecretArn, RESOURCE_ARN } from '../../src/local/setup/database.js'
 import { startLocalStack, type LocalStack } from '../../src/local/stack.js'
 import { handlerProcess, repeat, type HandlerProcessOptions } from '../support/handler-process.js'
 import { runOutbox } from '../support/outbox-command.js'

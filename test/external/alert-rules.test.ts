@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import type { OutboxStore } from '../../src/core/ports/index.js'
-import { measureBacklog } from '../../src/core/relay/measure-backlog.js'
+import { measureBacklog } from '../../src/core/relay/monitor-checks.js'
 import { ProcessTelemetry } from '../../src/runtime/process/telemetry.js'
 import { prometheusMetrics } from '../../src/telemetry/prometheus.js'
 

@@ -1,5 +1,5 @@
 import { afterAll, describe, expect, it } from 'vitest'
-import { startMysql } from '../../src/local/mysql/launcher.js'
+import { startMysql } from '../../src/local/mysql/server.js'
 import { feedPublisherContract, handOverContract } from '../db/contracts/debezium-contract.js'
 import { startDebeziumRig } from '../support/debezium-rig.js'
 import { MYSQL_FOR_DEBEZIUM } from '../support/kafka-connect.js'

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { appendFile } from 'node:fs/promises'
 import pg from 'pg'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
-import { startPostgres } from '../../src/local/postgres/launcher.js'
+import { startPostgres } from '../../src/local/postgres/server.js'
 import { queueRig } from '../support/queue-rig.js'
 
 // These holders would stop vacuum for all tests on a shared server.

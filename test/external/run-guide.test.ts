@@ -4,8 +4,8 @@ import { readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, expect, it, onTestFinished } from 'vitest'
 import manifest from '../../package.json' with { type: 'json' }
-import { startMysql } from '../../src/local/mysql/launcher.js'
-import { startPostgres } from '../../src/local/postgres/launcher.js'
+import { startMysql } from '../../src/local/mysql/server.js'
+import { startPostgres } from '../../src/local/postgres/server.js'
 import { createProject, packPackage } from '../support/packed-package.js'
 import { ownTemporary } from '../support/remains.js'
 

@@ -6,7 +6,7 @@ import { Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Topic } from 'aws-cdk-lib/aws-sns'
 import { Queue } from 'aws-cdk-lib/aws-sqs'
 import { describe, expect, it } from 'vitest'
-import { databasePermissions } from '../../lib/construct/database-permissions.js'
+import { databasePermissions } from '../../lib/construct/permissions.js'
 import { OutboxDestination, OutboxRelay } from '../../lib/index.js'
 import { otherStack, policyStatements, propsOf, resource, userSecretArn, warningIdsOf } from './synthesis.js'
 

@@ -29,7 +29,7 @@ import {
   type OutboxRelayProps,
   type StackConfig,
 } from '../../lib/index.js'
-import { keepActiveEvent } from '../../src/core/model/keep-active.js'
+import { keepActiveEvent } from '../../src/core/model/invocation.js'
 import { ingressOf, isolatedVpc, lintedTemplate, natMessageOf, statementsWith } from './network-support.js'
 import { environmentOf, exampleStack, otherStack, propsOf, resource, resourcesOf, warningIdsOf } from './synthesis.js'
 

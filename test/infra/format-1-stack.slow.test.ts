@@ -3,7 +3,7 @@ import { Template } from 'aws-cdk-lib/assertions'
 import { beforeAll, expect, it } from 'vitest'
 import * as current from '../../lib/index.js'
 import { buildRelease } from '../rigs/releases/build-release.js'
-import { undecidedBuses } from '../../src/config/file/bus-naming.js'
+import { undecidedBuses } from '../../src/config/file/parse.js'
 import { environmentOf, resource, resourcesOf, temporaryApp } from './synthesis.js'
 
 const configWith = (naming?: string): object => ({

@@ -3,7 +3,7 @@ import { CreateTopicCommand, SNSClient, SubscribeCommand } from '@aws-sdk/client
 import { CreateQueueCommand, SQSClient } from '@aws-sdk/client-sqs'
 import { startEndpoint } from '../../src/local/endpoint/endpoint.js'
 import { Faults } from '../../src/local/faults/faults.js'
-import { createFront } from '../../src/local/endpoint/front.js'
+import { createGateway } from '../../src/local/endpoint/gateway.js'
 import type { LocalService } from '../../src/local/shared/service.js'
 import { sdkOptions, startTestServices, type TestServices } from './local-services.js'
 
@@ -41,7 +41,7 @@ export async function findProvider(): Promise<Provider> {
   return { name, endpoint, settleSeconds: 1 }
 }
 
-/** Starts the services; those of another endpoint stand behind our front, so that faults can be injected there too. */
+/** Starts the services; those of another endpoint stand behind our gateway, so that faults can be injected there too. */
 export async function startDestinationServices({ name, endpoint }: Provider): Promise<DestinationServices> {
   if (endpoint === undefined) return startTestServices()
   // every suite makes queues of the same names
@@ -49,7 +49,7 @@ export async function startDestinationServices({ name, endpoint }: Provider): Pr
 
   const upstream = forwardTo(endpoint)
   const faults = new Faults((destination) => destination)
-  const front = createFront(
+  const gateway = createGateway(
     {
       sqs: upstream,
       sns: upstream,
@@ -61,7 +61,7 @@ export async function startDestinationServices({ name, endpoint }: Provider): Pr
     },
     faults,
   )
-  const server = await startEndpoint(0, (request) => front.handle(request))
+  const server = await startEndpoint(0, (request) => gateway.handle(request))
   const direct = sdkOptions(endpoint)
   const admin = [new SQSClient(direct), new SNSClient(direct), new EventBridgeClient(direct)] as const
   const [sqs, sns, events] = admin

@@ -1,7 +1,7 @@
 import { Dispatcher } from '../../src/core/relay/dispatcher.js'
 import { deadlineAfter } from '../../src/core/model/deadline.js'
 import type { Lease, OutboundEvent } from '../../src/core/model/event.js'
-import { Signal } from '../../src/core/model/signal.js'
+import { Signal } from '../../src/core/model/concurrency.js'
 import type { Pace } from '../../src/core/ports/index.js'
 import { outboundEvent } from './outbound-event.js'
 import { RecordingTelemetry } from './recording-telemetry.js'

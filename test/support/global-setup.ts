@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { fileURLToPath } from 'node:url'
 import type { TestProject } from 'vitest/node'
-import { startPostgres, type LocalPostgres } from '../../src/local/postgres/launcher.js'
+import { startPostgres, type LocalPostgres } from '../../src/local/postgres/server.js'
 
 declare module 'vitest' {
   interface ProvidedContext {

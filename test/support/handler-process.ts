@@ -5,7 +5,7 @@ import { lambdaEnvironment } from '../../src/local/lambda/environment.js'
 import type { InvocationResult } from '../../src/local/lambda/execution-environment.js'
 import { LocalFunction } from '../../src/local/lambda/local-function.js'
 import { builtFile } from '../../src/local/lambda/package-root.js'
-import { loginSecretArn, RESOURCE_ARN } from '../../src/local/stack/database.js'
+import { loginSecretArn, RESOURCE_ARN } from '../../src/local/setup/database.js'
 
 const settingsOf = { relay: relaySettings, cleanup: cleanupSettings, monitor: monitorSettings, migrate: migrateSettings } as const
 

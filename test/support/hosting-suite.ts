@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises'
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
 import { runCli } from '../../src/cli/main.js'
-import { startDatabaseServer } from '../../src/local/stack/database-server.js'
+import { startDatabaseServer } from '../../src/local/setup/database-server.js'
 import { type RelayLogEntry, runRelay } from '../../src/runtime/process/index.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'
 import { changeUrl, openForTest, run } from './direct.js'

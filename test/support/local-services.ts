@@ -3,7 +3,7 @@ import { SNSClient } from '@aws-sdk/client-sns'
 import { GetQueueUrlCommand, ReceiveMessageCommand, SQSClient, type Message } from '@aws-sdk/client-sqs'
 import { createSecretsManager } from '../../src/local/secrets/secrets-manager.js'
 import type { LocalService } from '../../src/local/shared/service.js'
-import { startServices, type Services } from '../../src/local/stack/services.js'
+import { startServices, type Services } from '../../src/local/setup/services.js'
 
 /** SQS, SNS and EventBridge behind an endpoint, and plain SDK clients that know nothing of it but its URL. */
 export interface TestServices extends Services {

@@ -1,6 +1,6 @@
 import { createConnection, type RowDataPacket } from 'mysql2/promise'
 import type { TestProject } from 'vitest/node'
-import { startMysql, type LocalMysql } from '../../src/local/mysql/launcher.js'
+import { startMysql, type LocalMysql } from '../../src/local/mysql/server.js'
 import { buildHandlers } from './global-setup.js'
 
 declare module 'vitest' {

@@ -1,5 +1,5 @@
 import { afterAll, inject } from 'vitest'
-import { startPostgres } from '../../src/local/postgres/launcher.js'
+import { startPostgres } from '../../src/local/postgres/server.js'
 import { outboxDatabase } from './outbox-sql.js'
 import { mysqlQueueRig, queueCalls, type QueueCalls, type QueueRig } from './queue-rig.js'
 

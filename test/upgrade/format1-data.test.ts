@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { findFormat1 } from '../../src/compat/takeover/index.js'
+import { findFormat1 } from '../../src/store/migrate/takeover/find.js'
 import { schemaSql } from '../../src/store/migrate/schema-sql.js'
 import { deliverable, Format1Rig } from './format1-rig.js'
 

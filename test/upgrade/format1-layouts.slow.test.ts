@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { upgradeConfig } from '../../src/compat/config.js'
-import { findFormat1, migrateInboxWithTakeover } from '../../src/compat/takeover/index.js'
+import { migrateInboxWithTakeover } from '../../src/operations/install/takeover.js'
+import { findFormat1 } from '../../src/store/migrate/takeover/find.js'
 import { deliverable, format1, Format1Rig, format2 } from './format1-rig.js'
 
 test('an outbox in a schema of its own is taken over in place, and the one in public stays', async () => {

@@ -2,14 +2,13 @@ import { Command, Option } from 'commander'
 import { ConfigurationError } from '../../core/model/errors.js'
 import type { ActionDescription } from '../../operations/actions/catalogue.js'
 import { runRetry } from '../../operations/actions/retry.js'
-import { type ActionReport, runAction } from '../../operations/actions/run-action.js'
+import { type ActionReport, executeOrPreview } from '../../operations/actions/execute.js'
 import { resolveFilter } from '../../operations/input/event-ids.js'
 import type { QueuedEvents } from '../../store/queue/actions.js'
 import type { OperatorAction, ActionFilter } from '../../store/shared/engine-port.js'
 import { readActor } from './actor.js'
-import { examples, jsonFlag, type CommandContext } from './command.js'
+import { examples, jsonFlag, type CommandContext, withDatabase } from './command.js'
 import { addConnectionOptions, readConnection, type ConnectionOptions } from '../options/connection.js'
-import { withDatabase } from './database.js'
 import { exitCode } from '../output/exit-code.js'
 import {
   addFilterOptions,
@@ -78,7 +77,7 @@ export function actionCommand(definition: ActionCommand, { terminal, finish }: C
           const resolved = await resolveFilter(database, connection.schema, filter, '--id')
           return action === 'retry'
             ? runRetry(database, connection.schema, resolved, execution)
-            : runAction(database, connection.schema, { action, filter: resolved }, execution)
+            : executeOrPreview(database, connection.schema, { action, filter: resolved }, execution)
         }),
       )
       const { events, sample = [] } = report.result

@@ -1,4 +1,9 @@
+import type { SqlDatabase } from '../../core/ports/index.js'
+import { usingDatabase } from '../../db/open-database.js'
+import { explainMissingRoles } from '../../store/queries/privilege-advice.js'
+import type { Connection } from '../options/connection.js'
 import type { Terminal } from '../output/terminal.js'
+import { requireListener } from './listener.js'
 
 /** Gives a command its terminal and a way to set the exit code. */
 export interface CommandContext {
@@ -14,3 +19,19 @@ export function examples(lines: readonly (readonly [command: string, meaning: st
 }
 
 export const jsonFlag = ['--json', 'print one JSON object, for scripts'] as const
+
+/**
+ * Runs `work` on the database that the connection names, and closes the connection's sockets.
+ *
+ * @param roles - the roles that `work` needs. If it is refused, the error says how to grant them.
+ */
+export async function withDatabase<Result>(
+  { databaseOptions, schema }: Connection,
+  work: (database: SqlDatabase) => Promise<Result>,
+  roles: readonly string[] = ['outbox_operator'],
+): Promise<Result> {
+  await requireListener(databaseOptions, process.env)
+  return usingDatabase(databaseOptions, (database) =>
+    work(database).catch((error: unknown) => explainMissingRoles(error, { database, schema }, roles)),
+  )
+}

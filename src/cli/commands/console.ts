@@ -2,9 +2,8 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { readActor } from './actor.js'
-import { examples, type CommandContext } from './command.js'
+import { examples, type CommandContext, withDatabase } from './command.js'
 import { addConnectionOptions, readConnection, type ConnectionOptions } from '../options/connection.js'
-import { withDatabase } from './database.js'
 import { integerBetween } from '../options/option.js'
 
 interface ConsoleOptions extends ConnectionOptions {

@@ -2,8 +2,7 @@ import { Command } from 'commander'
 import { connectorFor, connectorSetup } from '../../destinations/debezium/connector.js'
 import { readConnectorOptions } from '../../operations/install/connector-options.js'
 import { addConnectionOptions, readConnection, type ConnectionOptions } from '../options/connection.js'
-import { examples, type CommandContext } from './command.js'
-import { withDatabase } from './database.js'
+import { examples, type CommandContext, withDatabase } from './command.js'
 
 interface DebeziumOptions extends ConnectionOptions {
   readonly sql?: true

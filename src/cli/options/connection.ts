@@ -1,7 +1,6 @@
 import { Option, type Command } from 'commander'
 import { parseSettings } from '../../config/parse.js'
-import type { Setting } from '../../config/setting.js'
-import { databaseSettings } from '../../config/settings.js'
+import { type Setting, databaseSettings } from '../../config/settings.js'
 import { ConfigurationError } from '../../core/model/errors.js'
 import { parseDatabaseUrl } from '../../db/direct/url.js'
 import type { DatabaseOptions } from '../../db/open-database.js'

@@ -1,8 +1,8 @@
-import { Option, type Command } from 'commander'
+import { Option, type Command, InvalidArgumentError } from 'commander'
 import { ConfigurationError } from '../../core/model/errors.js'
 import { printable } from '../../operations/format/escape.js'
+import { allowedTimes, parseTime } from '../../operations/input/time.js'
 import type { EventFilter, StatusName } from '../../store/shared/engine-port.js'
-import { parseTimeOption } from './time.js'
 import { choiceOption, eventId } from './option.js'
 
 /** Holds the parsed values of the flags that `addFilterOptions` adds. */
@@ -90,4 +90,11 @@ export const describeDestination = (destination: string) =>
 
 function addId(given: string, before: readonly string[] = []): readonly string[] {
   return [...before, eventId(given)]
+}
+
+/** Reads an option that must be a time, and returns milliseconds since 1970. */
+export function parseTimeOption(text: string): number {
+  const epochMs = parseTime(text, Date.now())
+  if (epochMs === null) throw new InvalidArgumentError(allowedTimes)
+  return epochMs
 }

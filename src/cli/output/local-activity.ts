@@ -1,5 +1,5 @@
 import type { Exchange } from '../../local/stack.js'
-import { entriesOf } from '../../local/front/entries.js'
+import { entriesOf } from '../../local/protocol/entries.js'
 import { printable } from '../../operations/format/escape.js'
 import { countOf } from './text.js'
 

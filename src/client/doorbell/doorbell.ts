@@ -1,6 +1,6 @@
 import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda'
-import { ringEvent } from '../../core/model/ring.js'
-import { sharedCall } from '../../core/model/shared-call.js'
+import { ringEvent } from '../../core/model/invocation.js'
+import { sharedCall } from '../../core/model/concurrency.js'
 
 /** Lambda accepts an asynchronous invocation in far less time than this. */
 const TIMEOUT_MS = 500

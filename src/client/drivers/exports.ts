@@ -2,7 +2,7 @@
 export { ConfigurationError, InvalidEventError, OutboxError } from '../../core/model/errors.js'
 export type { DefinedEventHandler, EventHandler, ReceivedEvent } from '../../core/model/received-event.js'
 export { eventHandler } from '../inbox/event-handler.js'
-export type { FailedMessage } from '../inbox/failed-message.js'
+export type { FailedMessage } from '../inbox/sqs-handler.js'
 export type { EventHandlerList, EventHandlers } from '../inbox/handler-lookup.js'
 export type { Handled, HandledEvent, HandleOptions, Inbox, InboxOptions, PrunableInbox } from '../inbox/inbox.js'
 export { fromAmqp, fromKafka, fromVerifiedWebhook, type AmqpMessage, type KafkaRecord } from '../inbox/messages.js'

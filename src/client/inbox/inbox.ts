@@ -1,13 +1,10 @@
-import { ConfigurationError, OutboxError } from '../../core/model/errors.js'
+import { ConfigurationError, OutboxError, InvalidEventError } from '../../core/model/errors.js'
 import type { InboxCapabilities, InboxRecord, InboxScope } from '../../store/shared/inbox-port.js'
 import { requireSchema } from '../../store/shared/schema-name.js'
 import type { Driver } from '../../store/shared/writing-port.js'
-import { keyOf, type HandledEvent } from './event-key.js'
 import { pruneInbox, type PruneOptions, type PruneResult } from './prune.js'
 import { explainMissingTable, sessionOf, type InboxSession, type InNewSession } from './session.js'
 import { SharedInboxDetector } from './shared-inbox-detector.js'
-
-export type { HandledEvent }
 
 export type Handled<Value> = { readonly handled: true; readonly value: Value } | { readonly handled: false }
 
@@ -143,4 +140,28 @@ function requireConsumer(consumer: unknown, ownsUnnamedInbox: unknown): void {
   if (typeof consumer === 'string' && /^[\w.:/-]{1,100}$/.test(consumer)) return
   const allowed = 'a name of 1 to 100 letters, digits or the characters _ . : / -'
   throw new ConfigurationError('consumer', `consumer must be ${allowed}, not ${JSON.stringify(consumer)}`)
+}
+
+/** A CloudEvent as it was received, or only its id. The id alone does not identify a replay that should take effect again. */
+export type HandledEvent = string | { readonly id: string; readonly replayid?: string | undefined }
+
+/** MySQL would truncate a longer id, so that two events could share a record. */
+const maxIdBytes = 255
+
+function keyOf(event: HandledEvent): Pick<InboxRecord, 'eventId' | 'replayId'> {
+  const { id, replayid = '', ...others } = typeof event === 'string' ? { id: event } : event
+  // The envelope's own id is different for each duplicate.
+  if ('detail-type' in others) throw new InvalidEventError('event', 'event is an EventBridge envelope: pass its detail')
+  if (typeof id === 'string' && id.startsWith('{'))
+    throw new InvalidEventError('event', 'event is JSON text: give JSON.parse(event)')
+  requireText('id', id, 1)
+  requireText('replayid', replayid, 0)
+  return { eventId: id, replayId: replayid }
+}
+
+function requireText(field: string, value: unknown, minBytes: number): void {
+  if (typeof value !== 'string') throw new InvalidEventError(field, `${field} must be a string, not of type ${typeof value}`)
+  const bytes = Buffer.byteLength(value)
+  if (bytes < minBytes || bytes > maxIdBytes)
+    throw new InvalidEventError(field, `${field} must have ${minBytes} to ${maxIdBytes} bytes, not ${bytes}`)
 }

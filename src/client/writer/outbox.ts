@@ -1,7 +1,6 @@
 import type { Driver } from '../../store/shared/writing-port.js'
-import { plainInsert } from '../../store/shared/plain-insert.js'
+import { plainInsert, writingOn } from '../../store/writing.js'
 import { requireSchema } from '../../store/shared/schema-name.js'
-import { writingOn } from '../../store/writing.js'
 import { nextEventId } from './event-id.js'
 import type { NewEvent } from './new-event.js'
 import { requireEvents, rowOf } from './validate-event.js'

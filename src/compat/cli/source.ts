@@ -1,11 +1,10 @@
 import type { Command } from 'commander'
 import { readConnection, type ConnectionOptions } from '../../cli/options/connection.js'
-import { withDatabase } from '../../cli/commands/database.js'
+import { withDatabase } from '../../cli/commands/command.js'
 import type { Terminal } from '../../cli/output/terminal.js'
 import { databaseSettings } from '../../config/settings.js'
 import { nameOfEngine } from '../../store/shared/engine-name.js'
-import { relationExists } from '../client/relation-exists.js'
-import { currentSchemaOf, LEGACY_DEFAULT_SCHEMA } from '../client/schema-name.js'
+import { relationExists, currentSchemaOf, LEGACY_DEFAULT_SCHEMA } from '../client/schema.js'
 import type { Source } from './queries.js'
 
 /** Runs `read` on the outbox that a command names. Returns undefined on MySQL, which 6b76a10 did not support. */

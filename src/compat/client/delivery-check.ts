@@ -1,13 +1,28 @@
-import type { Destination, Destinations } from './destination.js'
 import { ConfigurationError, InvalidEventError } from '../../core/model/errors.js'
-import type { OutboundEvent } from '../../core/model/event.js'
-import type { Preparation } from '../../core/ports/index.js'
+import type { MessageFormat, OutboundEvent } from '../../core/model/event.js'
 import type { OnFailure } from '../../core/model/route.js'
+import type { Preparation } from '../../core/ports/index.js'
 import { encodeEntry as encodeForEventBridge } from '../../destinations/eventbridge/entry.js'
 import { MESSAGE_LIMITS } from '../../destinations/shared/message-limits.js'
 import { encodeEntry as encodeForSns } from '../../destinations/sns/entry.js'
 import { encodeEntry as encodeForSqs } from '../../destinations/sqs/entry.js'
 import type { NewEventRow } from '../../store/shared/writing-port.js'
+
+interface MessageOptions {
+  readonly format?: MessageFormat | undefined
+  /** The maximum size of a message, in bytes. */
+  readonly maxBytes?: number | undefined
+}
+
+/** A destination that the deprecated writer validates events against. New kinds are not added here. */
+export type Destination = MessageOptions &
+  (
+    | { readonly type: 'eventbridge'; readonly eventBusName: string }
+    | { readonly type: 'sqs'; readonly queueUrl: string }
+    | { readonly type: 'sns'; readonly topicArn: string }
+  )
+
+export type Destinations = Readonly<Record<string, Destination>>
 
 /** A route of 6b76a10, which leads to one destination. */
 export interface Route {

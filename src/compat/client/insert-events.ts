@@ -4,8 +4,7 @@ import type { DataApiTransaction } from '../../db/data-api/transaction.js'
 import { quotedSchema } from '../../store/postgres/sql-name.js'
 import { writing } from '../../store/postgres/writing.js'
 import type { NewEventRow } from '../../store/shared/writing-port.js'
-import { currentSchemaOf } from './schema-name.js'
-import { relationExists } from './relation-exists.js'
+import { currentSchemaOf, relationExists } from './schema.js'
 
 const LOCK_NOT_AVAILABLE = '55P03'
 /** The Data API accepts 4 MiB in a request, which must also hold the ARNs and the SQL. */

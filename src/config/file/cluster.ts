@@ -1,10 +1,19 @@
 import { z } from 'zod'
+import { arn, keyArn, property, subnetId, vpcId } from '../../destinations/shared/config-property.js'
 import { databaseSettings } from '../settings.js'
-import { arn, keyArn, property } from '../../destinations/shared/config-property.js'
-import { subnetId, vpcId } from '../../destinations/shared/network-properties.js'
-import { clusterDefaults } from './defaults.js'
 import { clusterEngines, defaultVersions, oldestVersions } from './engine.js'
 import { endpointSchema, proxySchema } from './network.js'
+
+/** The defaults of a new cluster. */
+export const clusterDefaults = {
+  minCapacity: 0.5,
+  /** 8 GiB of memory. */
+  maxCapacity: 4,
+  engine: 'aurora-postgresql',
+  deletionProtection: 'on',
+  logicalReplication: 'off',
+  backupRetentionDays: 7,
+} as const
 
 /** Aurora counts capacity in halves. */
 const capacity = (min: number) =>

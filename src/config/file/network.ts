@@ -1,6 +1,5 @@
 import { z } from 'zod'
-import { property } from '../../destinations/shared/config-property.js'
-import { securityGroupId, subnetId, vpcId } from '../../destinations/shared/network-properties.js'
+import { property, securityGroupId, subnetId, vpcId } from '../../destinations/shared/config-property.js'
 
 const host = z.string().regex(/^[A-Za-z0-9][A-Za-z0-9.-]{0,252}$/, 'must be a host name, without a scheme or port')
 const openedGroup = property(securityGroupId, 'Its security group, which the stack opens for the functions', 'none')

@@ -2,7 +2,7 @@ import { type DestinationConfig, kindOf } from '../../destinations/kinds.js'
 import { requireArnOrCreate } from '../../destinations/shared/config-property.js'
 import { checked } from '../checked.js'
 import { refuse, show } from '../problem.js'
-import { clusterDefaults } from './defaults.js'
+import { clusterDefaults } from './cluster.js'
 import { checkEngineVersion } from './engine.js'
 import { partialConfigSchema, type PartialConfig, type StackConfig, stackConfigSchema } from './schema.js'
 
@@ -148,3 +148,15 @@ function checkRegion(cluster: StackConfig['cluster'], { destinations = {}, userS
 }
 
 const regionOf = (arn: string | undefined): string | undefined => arn?.split(':')[3]
+
+/**
+ * Returns the destinations whose bus the stack creates without an explicit `create.naming`.
+ *
+ * A format 1 stack gave its buses other names, so the default would replace them and leave consumers' rules behind. The takeover
+ * of a format 1 outbox is refused while this list is not empty.
+ */
+export function undecidedBuses({ destinations = {} }: Pick<PartialConfig, 'destinations'>): readonly string[] {
+  return Object.entries(destinations)
+    .filter(([, one]) => one.type === 'eventbridge' && one.create !== undefined && one.create.naming === undefined)
+    .map(([name]) => name)
+}

@@ -1,12 +1,11 @@
-import { handedToDebezium, usesDebezium } from '../../core/model/debezium.js'
 import type { Backlog } from '../../core/model/backlog.js'
+import { handedToDebezium, usesDebezium } from '../../core/model/debezium.js'
 import { throughputOf } from '../../operations/diagnostics/throughput.js'
 import { shortTarget } from '../../operations/format/text.js'
 import type { Overview } from '../contract.js'
 import { eventsAddress } from './shared/address.js'
-import { Sparkline } from './sparkline.js'
-import { useOutbox } from './shared/outbox.js'
 import { numberText, destinationLabel, shortAge } from './shared/format.js'
+import { useOutbox } from './shared/outbox.js'
 
 /** Shows each destination with its state, its backlog and its deliveries in the last hour. */
 export function Destinations({ now: { destinations, pauses, paces, traffic } }: { readonly now: Overview }) {
@@ -114,5 +113,27 @@ function Condition({ backlog, isPaused, rejectsAll }: ConditionProps) {
       <span class={`state ${tone}`}>{text}</span>
       {notes.length > 0 && <small>{notes.join(', ')}</small>}
     </>
+  )
+}
+
+const width = 180
+const height = 28
+
+/** Draws the deliveries of each minute, oldest first. */
+function Sparkline({ byMinute, name }: { readonly byMinute: readonly number[]; readonly name: string }) {
+  const most = Math.max(...byMinute, 0)
+  const last = byMinute.at(-1) ?? 0
+  const points = byMinute.map((value, minute) => {
+    const x = (minute / Math.max(1, byMinute.length - 1)) * width
+    const y = height - 2 - (most === 0 ? 0 : (value / most) * (height - 4))
+    return `${x.toFixed(1)},${y.toFixed(1)}`
+  })
+  const text = `Delivered by ${name} in each of the last ${byMinute.length} minutes: ${numberText(last)} in the last one, ${numberText(most)} at most`
+  return (
+    <svg class="line" viewBox={`0 0 ${width} ${height}`} width={width} height={height} role="img" aria-label={text}>
+      <title>{text}</title>
+      <polygon points={`0,${height} ${points.join(' ')} ${width},${height}`} />
+      <polyline points={points.join(' ')} />
+    </svg>
   )
 }

@@ -2,10 +2,9 @@ import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { indentJson } from '../../operations/format/indent-json.js'
 import type { WrittenEvent } from '../../store/queries/event-history.js'
-import { CommandLine } from './action/command.js'
+import { CommandLine, ErrorBanner } from './shared/components.js'
 import { call, messageOf } from './shared/call.js'
 import { useSchemaFlag } from './shared/outbox.js'
-import { ErrorBanner } from './shared/components.js'
 import { numberText } from './shared/format.js'
 
 const maxBytes = 256 * 1024

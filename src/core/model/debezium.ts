@@ -1,6 +1,6 @@
 // Debezium reads records from the database's log, so the outbox knows that it handed one over, but not that Kafka has it.
 
-import type { MessageFormat } from './destination.js'
+import type { MessageFormat } from './event.js'
 
 const TARGET_PREFIX = 'debezium:'
 

@@ -57,3 +57,6 @@ export interface OutboundEvent extends ClaimedEvent {
   readonly eventType: string
   readonly payload: string
 }
+
+/** `cloudevents` wraps the payload in a CloudEvents 1.0 envelope. `raw` sends the payload alone. */
+export type MessageFormat = 'cloudevents' | 'raw'

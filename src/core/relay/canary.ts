@@ -1,4 +1,4 @@
-import type { MessageFormat } from '../model/destination.js'
+import type { MessageFormat } from '../model/event.js'
 import type { Clock } from '../model/clock.js'
 import type { Telemetry } from '../ports/index.js'
 

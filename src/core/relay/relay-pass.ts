@@ -1,13 +1,12 @@
 import { deadlineAfter, unlessStopped } from '../model/deadline.js'
-import { Signal } from '../model/signal.js'
+import { Signal } from '../model/concurrency.js'
 import type { Claim } from '../ports/index.js'
 import { Claimer, type ClaimResult } from './claimer.js'
 import { Dispatcher } from './dispatcher.js'
 import type { RelayPassOptions } from './pass-options.js'
 import { sendDeadline } from './send-deadline.js'
 import { PollSchedule } from './poll-schedule.js'
-import { reportSettled, type RelayPassTotals } from './report.js'
-import { requestLatencyPrefix } from './request-latency.js'
+import { reportSettled, type RelayPassTotals, requestLatencyPrefix } from './report.js'
 
 export type { RelayPassSettings } from './pass-options.js'
 

@@ -6,10 +6,9 @@ import type { SqlCallOptions, SqlResult, SqlStatement } from '../../core/ports/i
 import { requireSingleAttempt } from './client.js'
 import type { Target } from './advice.js'
 import { classifyFailure } from './classify.js'
-import { encodeParameters } from './parameters.js'
+import { encodeParameters, decodeRows } from './codec.js'
 import { type CommonDatabaseOptions, deadlineOfCall } from '../shared/handle.js'
 import { callWithRetries, transientFailures, type Sent } from '../shared/retry.js'
-import { decodeRows } from './rows.js'
 
 /** This exceeds the SDK's request timeout of 50 s, which does not cover a response whose body stalls. */
 const attemptTimeoutMs = 55_000

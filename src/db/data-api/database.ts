@@ -2,11 +2,12 @@ import { BeginTransactionCommand, type RDSDataClient } from '@aws-sdk/client-rds
 import type { Clock, Random } from '../../core/model/clock.js'
 import { SqlError } from '../../core/model/errors.js'
 import type { SqlCallOptions, SqlDatabase } from '../../core/ports/index.js'
-import { createRdsDataClient } from './client.js'
-import { connect } from './connection.js'
-import type { CommonDatabaseOptions } from '../shared/handle.js'
+import type { CommonDatabaseOptions, DatabaseHandle } from '../shared/handle.js'
 import { failuresWithoutEffect, transientFailures } from '../shared/retry.js'
 import { systemClock, systemRandom } from '../shared/system-clock.js'
+import type { Target } from './advice.js'
+import { createRdsDataClient, type RdsDataClientOptions } from './client.js'
+import { connect } from './connection.js'
 import { joinTransaction, type DataApiTransaction } from './transaction.js'
 import { runUnitOfWork, type UnitOfWorkOptions } from './unit-of-work.js'
 
@@ -92,4 +93,22 @@ export function createDataApiDatabase(options: DataApiDatabaseOptions): DataApiD
     transaction: (work, workOptions) => runUnitOfWork(it, connection, work, workOptions),
   }
   return it
+}
+
+export interface DataApiOptions extends CommonDatabaseOptions, Target {
+  readonly kind: 'data-api'
+  /** Overrides the AWS SDK's default endpoint, region or credentials. */
+  readonly clientOptions?: RdsDataClientOptions | undefined
+}
+
+/** Opens a database through the RDS Data API, with an SDK client that the handle owns. */
+export function openDataApi(options: DataApiOptions): DatabaseHandle {
+  const client = createRdsDataClient(options.clientOptions)
+  return {
+    ...createDataApiDatabase({ ...options, client }),
+    close() {
+      client.destroy()
+      return Promise.resolve()
+    },
+  }
 }

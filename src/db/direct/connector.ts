@@ -1,5 +1,5 @@
 import type { SqlStatement } from '../../core/ports/index.js'
-import { checkParameter } from '../shared/parameters.js'
+import { checkParameter } from '../shared/values.js'
 import type { Failure } from '../shared/retry.js'
 import { classifyConnectFailure, classifyStatementFailure, isReadOnly, type Target } from './classify.js'
 import { plainQuery, type Driver, type Query, type QueryResult, type Session } from './driver.js'

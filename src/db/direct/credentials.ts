@@ -49,7 +49,7 @@ function loginOf(url: DatabaseUrl): Login {
 }
 
 async function readSecretLogin(arn: string): Promise<Login> {
-  const { readSecret } = await import('../../secrets/read-secret.js')
+  const { readSecret } = await import('../../secrets/client.js')
   const login = parseLogin(await readSecret(arn).catch((error: unknown) => unavailable(`secret ${arn} cannot be read`, error)))
   if (login !== undefined) return login
   throw new SqlError('permanent', `secret ${arn} is not JSON with "username" and "password"`, { errorName: 'SecretInvalid' })

@@ -1,15 +1,26 @@
 import type { Deadline } from '../../core/model/deadline.js'
 import type { SqlFailureKind } from '../../core/model/errors.js'
 import type { SqlCallOptions } from '../../core/ports/index.js'
-import { type DatabaseHandle, deadlineOfCall } from '../shared/handle.js'
+import { type CommonDatabaseOptions, type DatabaseHandle, deadlineOfCall } from '../shared/handle.js'
 import { callWithRetries, failuresWithoutEffect, transientFailures, type RetryOptions } from '../shared/retry.js'
 import { systemClock, systemRandom } from '../shared/system-clock.js'
 import { ATTEMPT_TIMEOUT_MS, createConnector, failureOf } from './connector.js'
 import { createCredentials } from './credentials.js'
 import { plainQuery, type DriverLoaders } from './driver.js'
-import type { DirectOptions } from './options.js'
 import { createTransaction } from './transaction.js'
 import { parseDatabaseUrl } from './url.js'
+
+/** Opens TCP connections to PostgreSQL or MySQL. */
+export interface DirectOptions extends CommonDatabaseOptions {
+  readonly kind: 'direct'
+  /**
+   * A `postgres://` or `mysql://` URL. Its parameters `sslmode` and `sslrootcert` configure TLS, and `auth=iam` selects IAM
+   * database authentication. It may contain a password, so it must never be printed.
+   */
+  readonly url: string
+  /** A secret with `username` and `password`, which replace those of the URL. It is read again when a login fails. */
+  readonly secretArn?: string | undefined
+}
 
 /** Opens a database over a pool of connections. The first call loads the driver. */
 export function openDirect(options: DirectOptions, drivers: DriverLoaders): DatabaseHandle {

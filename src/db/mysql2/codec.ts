@@ -1,7 +1,7 @@
 import type { FieldPacket, ResultSetHeader } from 'mysql2'
 import type { SqlRow, SqlValue } from '../../core/ports/index.js'
 import type { Query, QueryResult } from '../direct/driver.js'
-import { decodeText } from '../shared/decode.js'
+import { decodeText } from '../shared/values.js'
 import { stringLiteral } from './sql-text.js'
 
 const TINYINT = 1

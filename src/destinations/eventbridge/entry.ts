@@ -1,13 +1,15 @@
 import type { PutEventsRequestEntry } from '@aws-sdk/client-eventbridge'
-import { rfc3339 } from '../shared/cloud-event.js'
-import type { EventBridgeDestination } from './kind.js'
-import { DETAIL_TYPE_CHARACTERS, TIME_BYTES } from '../shared/message-limits.js'
 import type { OutboundEvent } from '../../core/model/event.js'
 import type { Preparation } from '../../core/ports/index.js'
 import { tooLarge, type ByteLimit } from '../shared/byte-limit.js'
+import { rfc3339 } from '../shared/cloud-event.js'
+import { DETAIL_TYPE_CHARACTERS, TIME_BYTES } from '../shared/message-limits.js'
 import { messageText, unmarkedReplay } from '../shared/message-text.js'
 import { TRACE_HEADER, withoutLineage } from '../shared/trace-header.js'
-import { MAX_TRACE_HEADER_CHARACTERS } from './limits.js'
+import type { EventBridgeDestination } from './kind.js'
+
+/** Characters of a TraceHeader (API reference of PutEventsRequestEntry). */
+const MAX_TRACE_HEADER_CHARACTERS = 500
 
 export type EventBridgeEntry = PutEventsRequestEntry
 

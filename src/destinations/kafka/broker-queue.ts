@@ -1,6 +1,6 @@
 import type { Clock } from '../../core/model/clock.js'
 import type { Deadline } from '../../core/model/deadline.js'
-import { Signal } from '../../core/model/signal.js'
+import { Signal } from '../../core/model/concurrency.js'
 
 /** Requests are pipelined up to this size in total, which hides the network's latency and risks few duplicates. */
 const MAX_PIPELINED_BYTES = 65_536

@@ -1,11 +1,10 @@
 import { z } from 'zod'
 import { ConfigurationError } from '../../core/model/errors.js'
 import { RETRY_AFTER } from '../../core/model/outcome.js'
-import { arn, kafkaTopic, property } from '../shared/config-property.js'
+import { arn, kafkaTopic, property, networkProperties } from '../shared/config-property.js'
 import { checkCredentials, credentialPlaceholders, credentialProperties } from '../shared/credentials.js'
 import { isLoopback } from '../shared/endpoint-url.js'
 import { commonProperties, defineKind, type ErrorAdvice } from '../shared/kind.js'
-import { networkProperties } from '../shared/network-properties.js'
 
 const schema = z.strictObject({
   type: property(z.literal('kafka'), 'A Kafka topic', 'required'),

@@ -1,10 +1,9 @@
 import { z } from 'zod'
 import { ConfigurationError } from '../../core/model/errors.js'
-import { property } from '../shared/config-property.js'
+import { property, networkProperties } from '../shared/config-property.js'
 import { checkCredentials, credentialPlaceholders, credentialProperties, showName } from '../shared/credentials.js'
 import { endpointUrl, isLoopback } from '../shared/endpoint-url.js'
 import { commonProperties, defineKind, type ErrorAdvice } from '../shared/kind.js'
-import { networkProperties } from '../shared/network-properties.js'
 
 /** AMQP 0-9-1 encodes names, routing keys and most properties as short strings. */
 export const SHORT_STRING_BYTES = 255

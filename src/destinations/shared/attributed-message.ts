@@ -1,6 +1,5 @@
-import type { MessageFormat } from '../../core/model/destination.js'
+import type { MessageFormat, OutboundEvent } from '../../core/model/event.js'
 import { OUTSIDE_XML } from './message-limits.js'
-import type { OutboundEvent } from '../../core/model/event.js'
 import type { Preparation } from '../../core/ports/index.js'
 import { tooLarge, type ByteLimit } from './byte-limit.js'
 import { messageText, unmarkedReplay } from './message-text.js'

@@ -1,6 +1,5 @@
-import { reduceHeaders, type ReducedHeaders } from './cloud-event-headers.js'
 import type { OutboundEvent } from '../../core/model/event.js'
-import { escapeForbidden } from '../../core/model/json-text.js'
+import { reduceHeaders, type ReducedHeaders } from './cloud-event-headers.js'
 
 /** An event as JSON text, and how many of its headers could not come along. */
 export interface EncodedEvent {
@@ -79,4 +78,17 @@ export function rfc3339(epochMs: number): string | null {
   if (Number.isNaN(date.getTime())) return null
   const text = date.toISOString()
   return text.length === '2026-11-29T10:00:00.123Z'.length ? text : null
+}
+
+/** Matches U+FFFE and U+FFFF, which SQS and SNS reject, and lone surrogates, which UTF-8 cannot encode. */
+const FORBIDDEN = /[\uFFFE\uFFFF\p{Surrogate}]/gu
+
+/**
+ * Escapes every character that a destination forbids, for example as `\ufffe`. Such a character can occur only inside a JSON
+ * string, so the value does not change.
+ *
+ * @param json - valid JSON text
+ */
+export function escapeForbidden(json: string): string {
+  return json.replace(FORBIDDEN, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`)
 }

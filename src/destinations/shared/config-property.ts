@@ -43,3 +43,27 @@ export function requireArnOrCreate<Key extends string>(
 export const kafkaTopic = z
   .string()
   .regex(/^(?!\.\.?$)[\w.-]{1,249}$/, 'must be 1 to 249 letters, digits, periods, underscores or hyphens')
+
+export const order = property(z.enum(['standard', 'fifo']), '`fifo` keeps the events of each ordering key in order', 'standard')
+export const destinationKeyArn = property(keyArn, 'The customer managed KMS key that encrypts it', 'none')
+
+/** @throws ConfigurationError if a KMS key is set for a queue or topic that the stack creates. */
+export function checkKeyArn(path: string, config: { readonly keyArn?: unknown; readonly create?: unknown }): void {
+  if (config.keyArn === undefined || config.create === undefined) return
+  throw new ConfigurationError(
+    `${path}.keyArn`,
+    `${path}.keyArn applies only to an existing resource, but ${path}.create makes a new one. Remove it`,
+  )
+}
+
+const resourceId = (prefix: string, what: string): z.ZodString =>
+  z.string().regex(new RegExp(`^${prefix}-[0-9a-f]{8,17}$`), `must be the id of a ${what} (${prefix}-...)`)
+
+export const vpcId = resourceId('vpc', 'VPC')
+export const subnetId = resourceId('subnet', 'subnet')
+export const securityGroupId = resourceId('sg', 'security group')
+
+/** The properties of a broker that may be in a VPC. Only the stack reads them. */
+export const networkProperties = {
+  securityGroupId: property(securityGroupId, "The broker's security group, which the stack opens for the relay", 'none'),
+}

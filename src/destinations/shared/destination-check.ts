@@ -1,6 +1,6 @@
 import type { Clock } from '../../core/model/clock.js'
 import type { Telemetry } from '../../core/ports/index.js'
-import { accountIn } from './account.js'
+import { accountIn } from './arn.js'
 import { describeFailure } from './classify.js'
 import { isAccessDenied, isMissing, plainCode } from './fault-codes.js'
 

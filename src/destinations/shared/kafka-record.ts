@@ -1,5 +1,4 @@
-import type { MessageFormat } from '../../core/model/destination.js'
-import type { OutboundEvent } from '../../core/model/event.js'
+import type { MessageFormat, OutboundEvent } from '../../core/model/event.js'
 import type { Preparation } from '../../core/ports/index.js'
 import { type ByteLimit, tooLarge } from './byte-limit.js'
 import { reduceHeaders } from './cloud-event-headers.js'

@@ -1,8 +1,7 @@
 import { cloudEvent, rawEvent, type EncodedEvent } from './cloud-event.js'
 import { reduceHeaders, reduceName } from './cloud-event-headers.js'
-import type { MessageFormat } from '../../core/model/destination.js'
+import type { MessageFormat, OutboundEvent } from '../../core/model/event.js'
 import { PRINTABLE_ASCII } from './message-limits.js'
-import type { OutboundEvent } from '../../core/model/event.js'
 import type { Preparation } from '../../core/ports/index.js'
 
 type Refused = Extract<Preparation, { readonly ok: false }>

@@ -108,7 +108,7 @@ async function readText({ secretArn, secretEnv }: CredentialSource): Promise<str
   }
   if (secretArn === undefined) return undefined
   try {
-    const { readSecret } = await import('../../secrets/read-secret.js')
+    const { readSecret } = await import('../../secrets/client.js')
     return await readSecret(secretArn)
   } catch (error) {
     const { code, reason } = describeFailure(error)

@@ -1,8 +1,14 @@
 import { z } from 'zod'
-import { property, requireArnOrCreate, topicArn as topicArnSchema } from '../shared/config-property.js'
+import {
+  property,
+  requireArnOrCreate,
+  topicArn as topicArnSchema,
+  checkKeyArn,
+  destinationKeyArn,
+  order,
+} from '../shared/config-property.js'
 import { isAccessDenied, plainCode } from '../shared/fault-codes.js'
 import { commonOptionsOf, commonProperties, defineKind } from '../shared/kind.js'
-import { checkKeyArn, destinationKeyArn, order } from '../shared/queue-or-topic.js'
 
 const configSchema = z.strictObject({
   type: property(z.literal('sns'), 'A topic', 'required'),

@@ -1,8 +1,7 @@
 import { z } from 'zod'
-import { arn, property, requireArnOrCreate } from '../shared/config-property.js'
+import { arn, property, requireArnOrCreate, checkKeyArn, destinationKeyArn, order } from '../shared/config-property.js'
 import { isAccessDenied, plainCode } from '../shared/fault-codes.js'
 import { commonOptionsOf, commonProperties, defineKind } from '../shared/kind.js'
-import { checkKeyArn, destinationKeyArn, order } from '../shared/queue-or-topic.js'
 
 /** The defaults of a new queue. With 60 receives 30 seconds apart, a message outlasts a consumer's outage of half an hour. */
 export const queueDefaults = { maxReceiveCount: 60, visibilityTimeoutSeconds: 30, retentionDays: 4 } as const

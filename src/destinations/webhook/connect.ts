@@ -1,13 +1,13 @@
+import type { OutboundEvent } from '../../core/model/event.js'
 import type { PublishAnswer } from '../../core/model/outcome.js'
-import type { Publisher } from '../../core/ports/index.js'
+import type { Publisher, Preparation } from '../../core/ports/index.js'
 import { systemClock } from '../../db/shared/system-clock.js'
 import { requestLimits, settingLimit, smallestLimit } from '../shared/byte-limit.js'
 import type { Connect } from '../shared/connection.js'
 import { checkSecretEnv, createSecretReader, SecretError } from '../shared/secret-reader.js'
 import { withinTimeout } from '../shared/timeout.js'
-import { RELAY_LIMIT } from '../shared/verbatim-message.js'
+import { RELAY_LIMIT, prepareVerbatim, type VerbatimOptions } from '../shared/verbatim-message.js'
 import { NO_CREDENTIALS, parseCredentials, signedHeaders, type WebhookCredentials } from './credentials.js'
-import { encodeEntry, type WebhookEntry } from './entry.js'
 import { classifyFailure, classifyReply, GONE, goneFault } from './faults.js'
 import { createHttpClient } from './http-client.js'
 import { webhook, type WebhookDestination } from './kind.js'
@@ -69,4 +69,26 @@ export const connect: Connect<WebhookDestination> = (destination, options) => {
       return Promise.resolve()
     },
   }
+}
+
+export interface WebhookEntry {
+  /** Receivers drop a request whose `webhook-id` they have seen. */
+  readonly webhookId: string
+  readonly body: Buffer
+  readonly headers: Readonly<Record<string, string>>
+}
+
+/** Encodes an event. The names of the HTTP headers are fixed, and the event's own headers stay in the body. */
+export function encodeEntry(event: OutboundEvent, options: VerbatimOptions): Preparation<WebhookEntry> {
+  return prepareVerbatim(event, options, ({ body, contentType, traceHeaders }) => ({
+    // Only a replay that should take effect again gets a new id, as in the inbox.
+    webhookId: event.again ? `${event.id}-${event.replayId}` : event.id,
+    body,
+    headers: {
+      'content-type': contentType,
+      'user-agent': 'outbox-relay',
+      'outbox-event-type': encodeURIComponent(event.eventType),
+      ...traceHeaders,
+    },
+  }))
 }

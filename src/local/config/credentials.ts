@@ -1,6 +1,6 @@
 import { refuse } from '../../config/problem.js'
 import type { Destination, Destinations } from '../../destinations/kinds.js'
-import { ACCOUNT } from '../front/protocol.js'
+import { ACCOUNT } from '../protocol/service-call.js'
 
 const PROXY_VARIABLE = /^(NODE_USE_ENV|HTTPS?|NO)_PROXY$/i
 

@@ -2,7 +2,7 @@ import type { StackConfig } from '../../config/file/parse.js'
 import { refuse } from '../../config/problem.js'
 import { type Destination, type Destinations, kindOf } from '../../destinations/kinds.js'
 import type { LocalResources } from '../../destinations/shared/kind.js'
-import { ACCOUNT, REGION, nameOf } from '../front/protocol.js'
+import { ACCOUNT, REGION, nameOf } from '../protocol/service-call.js'
 import { withLocalSecret } from './credentials.js'
 
 /** The queues, topics and buses that a set of destinations needs, by the names that people use for them. */

@@ -3,7 +3,7 @@ import { serveConsole } from '../../console/router.js'
 import { openDatabase } from '../../db/open-database.js'
 import { databaseOptionsOf } from '../shared/database-options.js'
 import type { ServiceRequest, ServiceResponse } from '../shared/service.js'
-import type { LocalStackDescription } from '../stack/contract.js'
+import type { LocalStackDescription } from '../setup/contract.js'
 import { consolePath } from './place.js'
 
 export interface LocalConsole {

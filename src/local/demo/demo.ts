@@ -1,14 +1,13 @@
 import { OutboxError } from '../../core/model/errors.js'
 import { systemClock } from '../../db/shared/system-clock.js'
 import { consoleAddress } from '../console/place.js'
-import type { DatabaseServerOptions } from '../stack/database-server.js'
 import type { PlainSql } from '../server/contract.js'
+import type { DatabaseServerOptions } from '../setup/database-server.js'
 import { startLocalStack, type LocalStack } from '../stack.js'
 import { startConsumer, type Consumer } from './consumer.js'
 import { brokenPromises, countOrders, ledgerText, readLedger, type Ledger } from './ledger.js'
 import { createShop, type Shop } from './shop.js'
 import { killRelay, loseMessages, takeQueueDown } from './trouble.js'
-import { readWaits, type Waits } from './waits.js'
 
 export interface DemoOptions extends Pick<DatabaseServerOptions, 'engine'> {
   /** `lost-messages`: the queue confirms some messages and drops them, which the ledger must show. */
@@ -211,3 +210,26 @@ async function confirmation({ database, stop }: Scene): Promise<void> {
 }
 
 const indented = (text: string): string => text.replace(/^/gm, '  ')
+
+export interface Waits {
+  /** Orders that are not received yet. */
+  readonly missing: number
+  /** Orders that were received more than two seconds after they were written. */
+  readonly late: number
+  /** The latency of the slowest order. */
+  readonly seconds: number
+}
+
+/** How long the orders waited that were written between two moments (`performance.now()`). */
+function readWaits(shop: Shop, consumer: Consumer, sinceMs: number, untilMs: number): Waits {
+  const written = [...shop.written].filter(([, atMs]) => atMs >= sinceMs && atMs <= untilMs)
+  const seconds = written.flatMap(([order, atMs]) => {
+    const receivedMs = consumer.received.get(order)
+    return receivedMs === undefined ? [] : [(receivedMs - atMs) / 1000]
+  })
+  return {
+    missing: written.length - seconds.length,
+    late: seconds.filter((one) => one > 2).length,
+    seconds: seconds.reduce((most, one) => Math.max(most, one), 0),
+  }
+}

@@ -1,6 +1,6 @@
 import { systemClock } from '../../db/shared/system-clock.js'
 import { countQueued } from '../../store/queue/actions.js'
-import { withDataApi } from '../stack/database.js'
+import { withDataApi } from '../setup/database.js'
 import type { LocalStack } from '../stack.js'
 
 const operation = { service: 'sqs', operation: 'SendMessageBatch', rate: 1 } as const

@@ -1,9 +1,8 @@
-import { createServer } from 'node:http'
-import type { IncomingMessage, ServerResponse } from 'node:http'
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { ConfigurationError } from '../../core/model/errors.js'
 import { isConsole } from '../console/place.js'
-import type { Reply } from './front.js'
+import type { Reply } from './gateway.js'
 import type { ServiceRequest } from '../shared/service.js'
 
 /** 8 MiB is twice what any service behind the endpoint accepts, so that the service itself can reject a request. */

@@ -1,4 +1,4 @@
-import { ACCOUNT, REGION } from '../front/protocol.js'
+import { ACCOUNT, REGION } from '../protocol/service-call.js'
 
 export interface Target {
   readonly Id: string

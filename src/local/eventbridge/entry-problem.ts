@@ -1,4 +1,4 @@
-import { isObject, text } from '../front/protocol.js'
+import { isObject, text } from '../protocol/service-call.js'
 
 /** This is the strictest reading of "1 MB": 1,000,000 bytes. */
 export const MAX_REQUEST_BYTES = 1_000_000

@@ -1,13 +1,11 @@
-import { errorAnswer, jsonAnswer, jsonOf, nameOf } from '../front/protocol.js'
+import { errorAnswer, jsonAnswer, jsonOf, nameOf } from '../protocol/service-call.js'
 import type { InvokeFunction } from '../lambda/lambda-service.js'
 import type { LocalService } from '../shared/service.js'
 import type { Sqs } from '../sqs/sqs.js'
-import type { Bus } from './buses.js'
-import { isFunctionArn, newBus } from './buses.js'
+import { type Bus, isFunctionArn, newBus } from './buses.js'
 import { OPERATIONS } from './operations.js'
-import type { Deliver } from './put-events.js'
-import { putEvents } from './put-events.js'
-import { ServiceError } from './service-error.js'
+import { type Deliver, putEvents } from './put-events.js'
+import { ServiceError } from './errors.js'
 
 /** EventBridge ("Classic") as far as an outbox needs it: buses, rules, targets, and every check of `PutEvents`. */
 export interface EventBridge extends LocalService {

@@ -1,6 +1,6 @@
 import { BlockList, isIPv6 } from 'node:net'
-import { isObject } from '../front/protocol.js'
-import { PatternError } from './pattern-error.js'
+import { isObject } from '../protocol/service-call.js'
+import { PatternError } from './errors.js'
 
 /** Whether a value of the event fits; undefined stands for a field that is not there. */
 export type Matcher = (value: unknown) => boolean

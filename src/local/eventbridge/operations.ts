@@ -1,9 +1,7 @@
-import { isObject, nameOf, text } from '../front/protocol.js'
-import type { Bus, Rule, Target } from './buses.js'
-import { isFunctionArn, newBus, ruleArn } from './buses.js'
-import { PatternError } from './pattern-error.js'
+import { isObject, nameOf, text } from '../protocol/service-call.js'
+import { type Bus, type Rule, type Target, isFunctionArn, newBus, ruleArn } from './buses.js'
+import { PatternError, ServiceError, notFound, validation } from './errors.js'
 import { compilePattern } from './pattern.js'
-import { ServiceError, notFound, validation } from './service-error.js'
 
 type Body = Readonly<Record<string, unknown>>
 type Operation = (buses: Map<string, Bus>, body: Body) => unknown

@@ -1,7 +1,6 @@
-import { isObject } from '../front/protocol.js'
-import type { Matcher } from './matchers.js'
-import { compileMatcher } from './matchers.js'
-import { PatternError } from './pattern-error.js'
+import { isObject } from '../protocol/service-call.js'
+import { type Matcher, compileMatcher } from './matchers.js'
+import { PatternError } from './errors.js'
 
 /**
  * Compiles an EventBridge event pattern: exact values, prefix, suffix, equals-ignore-case, wildcard, anything-but, numeric,

@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto'
-import type { PutEventsAnswer } from '../front/events-entries.js'
-import { ACCOUNT, REGION, isObject, nameOf, text } from '../front/protocol.js'
+import type { PutEventsAnswer } from '../protocol/events-entries.js'
+import { ACCOUNT, REGION, isObject, nameOf, text } from '../protocol/service-call.js'
 import type { Bus, Target } from './buses.js'
 import { MAX_REQUEST_BYTES, entryBytes, entryProblem } from './entry-problem.js'
-import { validation } from './service-error.js'
+import { validation } from './errors.js'
 
 type EventEntry = Readonly<Record<string, unknown>>
 

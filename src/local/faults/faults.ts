@@ -1,8 +1,6 @@
-import type { Decision, Decisions, Entry } from '../front/entry-codec.js'
-import type { ServiceFault, ServiceName } from '../front/protocol.js'
-import { seededRandom } from './random.js'
-import type { Fault, FaultReport, FaultRule, FaultSetting } from './rules.js'
-import { ENTRY_FAULTS, faultsSchema } from './rules.js'
+import type { Decision, Decisions, Entry } from '../protocol/entry-codec.js'
+import type { ServiceFault, ServiceName } from '../protocol/service-call.js'
+import { type Fault, type FaultReport, type FaultRule, type FaultSetting, ENTRY_FAULTS, faultsSchema } from './rules.js'
 
 /** What the rules look at. */
 export interface FaultSubject {
@@ -155,4 +153,22 @@ function decisionOf(fault: Fault): Decision | undefined {
   }
   if (fault.kind === 'entry-missing') return { kind: 'missing' }
   return fault.kind === 'swallow' ? { kind: 'swallow' } : undefined
+}
+
+/**
+ * Generates numbers in [0, 1), and the same seed gives the same numbers. It uses mulberry32, whose 32 bits of state are enough
+ * here.
+ *
+ * @example
+ * const dice = seededRandom(7)
+ * dice() < 0.3
+ */
+export function seededRandom(seed: number): () => number {
+  let state = seed >>> 0
+  return () => {
+    state = (state + 0x6d2b79f5) >>> 0
+    let mixed = Math.imul(state ^ (state >>> 15), state | 1)
+    mixed ^= mixed + Math.imul(mixed ^ (mixed >>> 7), mixed | 61)
+    return ((mixed ^ (mixed >>> 14)) >>> 0) / 4_294_967_296
+  }
 }

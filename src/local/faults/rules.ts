@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { SERVICES } from '../front/protocol.js'
+import { SERVICES } from '../protocol/service-call.js'
 
 const fault = z.discriminatedUnion('kind', [
   z.strictObject({

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { devNull } from 'node:os'
-import { REGION } from '../front/protocol.js'
+import { REGION } from '../protocol/service-call.js'
 
 /** The memory in megabytes that the stack gives its functions. */
 const MEMORY_MB = 256

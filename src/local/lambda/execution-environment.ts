@@ -1,10 +1,7 @@
-import { fork } from 'node:child_process'
-import type { ChildProcess } from 'node:child_process'
+import { fork, type ChildProcess } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { createInterface } from 'node:readline'
-import { splitLongVariables } from './long-variables.js'
-import { endLine } from './messages.js'
-import type { FunctionError, HostMessage, InvokeMessage } from './messages.js'
+import { splitLongVariables, endLine, type FunctionError, type HostMessage, type InvokeMessage } from './host-protocol.js'
 
 export interface FunctionDefinition {
   readonly name: string

@@ -1,4 +1,4 @@
-import { errorAnswer, jsonAnswer, jsonOf, nameOf } from '../front/protocol.js'
+import { errorAnswer, jsonAnswer, jsonOf, nameOf } from '../protocol/service-call.js'
 import type { LocalService } from '../shared/service.js'
 
 /** Begins an invocation of a function, if there is one of this name. Nobody waits for it, and it never throws. */

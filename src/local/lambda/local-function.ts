@@ -1,6 +1,6 @@
-import { ExecutionEnvironment } from './execution-environment.js'
-import type { FunctionDefinition, InvocationResult } from './execution-environment.js'
-import { failureRecord } from './failure-record.js'
+import { ACCOUNT, REGION } from '../protocol/service-call.js'
+import { ExecutionEnvironment, type FunctionDefinition, type InvocationResult } from './execution-environment.js'
+import type { FunctionError } from './host-protocol.js'
 
 /** A function as Lambda runs it: an invocation gets an idle process if there is one, else a new one. */
 export class LocalFunction {
@@ -65,5 +65,22 @@ export class LocalFunction {
     const environment = new ExecutionEnvironment(this.#definition, (line) => this.#log(`${this.name} ${line}`))
     this.#environments.add(environment)
     return environment
+  }
+}
+
+/** Builds the record that Lambda sends to the on-failure destination of an asynchronous invocation. */
+function failureRecord(functionName: string, requestId: string, event: unknown, error: FunctionError): object {
+  return {
+    version: '1.0',
+    timestamp: new Date().toISOString(),
+    requestContext: {
+      requestId,
+      functionArn: `arn:aws:lambda:${REGION}:${ACCOUNT}:function:${functionName}:$LATEST`,
+      condition: 'RetriesExhausted',
+      approximateInvokeCount: 1,
+    },
+    requestPayload: event,
+    responseContext: { statusCode: 200, executedVersion: '$LATEST', functionError: 'Unhandled' },
+    responsePayload: { errorType: error.name, errorMessage: error.message },
   }
 }

@@ -5,7 +5,7 @@ import { pathToFileURL } from 'node:url'
 import { OutboxError } from '../../core/model/errors.js'
 import { missingPackage } from '../shared/missing-package.js'
 import { isOpenToOthers } from '../server/identity.js'
-import { packages } from './pg.js'
+import { packages } from './client.js'
 
 export interface PostgresBinaries {
   readonly initdb: string

@@ -1,7 +1,7 @@
 import { GetSecretValueCommand } from '@aws-sdk/client-secrets-manager'
 import { ConfigurationError } from '../../core/model/errors.js'
 import { createSecretsManagerClient } from '../../secrets/client.js'
-import { REGION } from '../front/protocol.js'
+import { REGION } from '../protocol/service-call.js'
 
 /** Secrets that another Secrets Manager holds: a real one's emulator, for functions that are deployed there. */
 export interface RemoteSecrets {

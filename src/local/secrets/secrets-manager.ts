@@ -1,7 +1,6 @@
 import { randomUUID } from 'node:crypto'
-import { ACCOUNT, REGION, errorAnswer, isObject, jsonAnswer, jsonOf, text } from '../front/protocol.js'
-import { ServiceError } from '../shared/service-error.js'
-import type { LocalService } from '../shared/service.js'
+import { ACCOUNT, REGION, errorAnswer, isObject, jsonAnswer, jsonOf, text } from '../protocol/service-call.js'
+import { ServiceError, type LocalService } from '../shared/service.js'
 import { SecretVersions } from './version-stages.js'
 
 /** What Secrets Manager invokes a rotation function with, once for each step. */

@@ -1,4 +1,4 @@
-import { ServiceError } from '../shared/service-error.js'
+import { ServiceError } from '../shared/service.js'
 
 /** One version of a secret: its text, and the labels that say which one it is to a reader. */
 export interface SecretVersion {

@@ -11,7 +11,7 @@ export interface Site {
   readonly identity: Identity | undefined
 }
 
-/** What a launcher must know of a database server. */
+/** What `startServer` must know of a database server. */
 export interface ServerProgram {
   /** The name that messages show. */
   readonly name: string

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import type { LocalDatabaseServer } from './contract.js'
 import { identityFor, temporaryRoot } from './identity.js'
-import { launchOnFreePort, launchServer } from './launch.js'
+import { spawnOnFreePort, spawnServer } from './server-process.js'
 import { endLeftOverServer, ownedBy } from './left-over.js'
 import { ENVIRONMENT, failed, lastLine, type ServerCommands, type ServerProgram, type Site } from './program.js'
 import { startWatchdog } from './watchdog.js'
@@ -44,9 +44,9 @@ export async function startServer(program: ServerProgram, options: ServerOptions
     const commands = await program.prepare(site)
     await endLeftOverServer(dataDirectory, program)
     await prepareDataDirectory(site, program, commands)
-    const launch = (port: number) => launchServer(program, site, commands.serve(port), port)
+    const spawnOn = (port: number) => spawnServer(program, site, commands.serve(port), port)
     const fixed = options.port !== undefined && options.port !== 0 ? options.port : undefined
-    let server = await (fixed === undefined ? launchOnFreePort(launch) : launch(fixed))
+    let server = await (fixed === undefined ? spawnOnFreePort(spawnOn) : spawnOn(fixed))
     const { port } = server
     let stopping: Promise<void> | undefined
     return {
@@ -60,7 +60,7 @@ export async function startServer(program: ServerProgram, options: ServerOptions
       crash: () => server.kill(),
       restart: async () => {
         await server.end()
-        server = await launch(port)
+        server = await spawnOn(port)
       },
     }
   } catch (error) {

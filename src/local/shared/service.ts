@@ -19,3 +19,14 @@ export interface LocalService {
   handle(request: ServiceRequest): Promise<ServiceResponse>
   stop(): Promise<void>
 }
+
+/** An error that a service answers a whole request with. */
+export class ServiceError extends Error {
+  readonly status: number
+
+  constructor(name: string, message: string, status = 400) {
+    super(message)
+    this.name = name
+    this.status = status
+  }
+}

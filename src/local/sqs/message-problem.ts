@@ -1,4 +1,4 @@
-import { isObject, text } from '../front/protocol.js'
+import { isObject, text } from '../protocol/service-call.js'
 
 export const ENTRY_ID = /^[A-Za-z0-9_-]{1,80}$/
 

@@ -1,4 +1,4 @@
-import { ACCOUNT, errorAnswer, escapeXml, formOf, xmlAnswer } from '../front/protocol.js'
+import { ACCOUNT, errorAnswer, escapeXml, formOf, xmlAnswer } from '../protocol/service-call.js'
 import type { LocalService } from '../shared/service.js'
 
 /**

@@ -1,6 +1,6 @@
 import type { SqlDatabase } from '../../core/ports/index.js'
 import type { EventFilter } from '../../store/shared/engine-port.js'
-import { type ActionReport, type Execution, runAction } from './run-action.js'
+import { type ActionReport, type Execution, executeOrPreview } from './execute.js'
 
 type Result = ActionReport['result']
 
@@ -15,11 +15,16 @@ export async function runRetry(
   execution: Execution | null,
 ): Promise<ActionReport> {
   const retryFailed = (given: Execution | null): Promise<ActionReport> =>
-    runAction(database, schema, { action: 'redrive', filter }, given)
+    executeOrPreview(database, schema, { action: 'redrive', filter }, given)
   if (filter.status === 'failed') return retryFailed(execution)
 
   // Pending events come first, because a failed event is pending after its retry and would be counted twice.
-  const pending = await runAction(database, schema, { action: 'send', filter: { ...filter, status: 'pending' } }, execution)
+  const pending = await executeOrPreview(
+    database,
+    schema,
+    { action: 'send', filter: { ...filter, status: 'pending' } },
+    execution,
+  )
   const rest = execution && { ...execution, maxRows: execution.maxRows - pending.result.events }
   if (filter.status === 'pending' || rest?.maxRows === 0) return pending
 

@@ -1,20 +1,19 @@
 import { type Backlog, pausedByOperator } from '../../core/model/backlog.js'
 import { type ReplicationSlot, usesDebezium } from '../../core/model/debezium.js'
+import { SqlError } from '../../core/model/errors.js'
 import { type HorizonHolder, reportedHorizonAge } from '../../core/model/horizon.js'
 import type { Pass, SqlDatabase } from '../../core/ports/index.js'
 import { type Cause, readCauses } from '../../store/queries/causes.js'
 import { type DestinationPace, readPaces } from '../../store/queries/destinations.js'
 import { databaseNowMs } from '../../store/queries/doctor.js'
+import { readHeartbeats, type Heartbeats, readSlotUse, type SlotUse } from '../../store/queries/heartbeats.js'
+import { readGroups } from '../../store/queries/queued-groups.js'
+import { isServerReadOnly } from '../../store/queries/server.js'
+import { readTraffic, type Traffic } from '../../store/queries/traffic.js'
 import { readAlarmAge } from '../../store/queue/alarm-age.js'
 import { createOutboxStore } from '../../store/queue/outbox-store.js'
 import { type OperatorPause, readOperatorPauses } from '../../store/queue/pause.js'
-import { readGroups } from '../../store/queries/queued-groups.js'
-import { readHeartbeats, type Heartbeats } from '../../store/queries/heartbeats.js'
-import { isServerReadOnly } from '../../store/queries/read-only.js'
-import { readSlotUse, type SlotUse } from '../../store/queries/slots.js'
-import { readTraffic, type Traffic } from '../../store/queries/traffic.js'
 import { isSchemaCurrent } from './schema-version.js'
-import { nullIfUnreadable } from './unreadable.js'
 
 /** Holds everything that the delivery diagnostics read from the database. */
 export interface DeliveryState {
@@ -75,4 +74,10 @@ export async function readDeliveryState(database: SqlDatabase, schema: string): 
 async function readTypes(database: SqlDatabase, schema: string, destination: string): Promise<readonly string[]> {
   const groups = await readGroups(database, schema, { destination })
   return [...new Set(groups.flatMap(({ eventType }) => (eventType === null ? [] : [eventType])))]
+}
+
+/** Lets a report go on without an optional part. SQLSTATE class 42 covers missing objects and missing privileges. */
+export function nullIfUnreadable(error: unknown): null {
+  if (error instanceof SqlError && error.sqlState?.startsWith('42') === true) return null
+  throw error
 }

@@ -1,14 +1,16 @@
 import { nearest } from '../../config/nearest.js'
 import type { Backlog } from '../../core/model/backlog.js'
+import { gaveUp } from '../../core/model/retry-policy.js'
+import { requestLatencyPrefix } from '../../core/relay/report.js'
+import { adviseOnError } from '../../destinations/kinds.js'
+import { isAccessDenied, isConfiguration, isMissing, isThrottling, plainCode } from '../../destinations/shared/fault-codes.js'
 import type { Cause } from '../../store/queries/causes.js'
 import type { ActionName, EventFilter } from '../../store/shared/engine-port.js'
 import type { ActionIntent } from '../actions/catalogue.js'
-import { findBottleneck } from './bottleneck.js'
-import { classifyError, isUnsendable } from './delivery-error.js'
 import type { DeliveryState } from './delivery-state.js'
-import type { AffectedEvents, BlockingEvents, DeliveryError, Diagnostic } from './diagnostic.js'
+import type { AffectedEvents, BlockingEvents, DeliveryError, Diagnostic, Bottleneck } from './diagnostic.js'
 import { sharedTraitsOf } from './shared-traits.js'
-import { isGrowing, throughputOf } from './throughput.js'
+import { isGrowing, throughputOf, hotKey, type Throughput } from './throughput.js'
 
 /** Lists what is wrong at one destination. */
 export function diagnoseDestination(backlog: Backlog, state: DeliveryState): readonly Diagnostic[] {
@@ -151,4 +153,45 @@ function blockingEvents(cause: Cause): BlockingEvents & Pick<Diagnostic, 'affect
 
 function actionsOn(filter: EventFilter, names: readonly ActionName[]): readonly ActionIntent[] {
   return names.map((action) => ({ action, filter }))
+}
+
+/** From this request latency on, the destination limits the rate, and not the relay's CPU. */
+const slowRequestMs = 500
+/** The gaps between relay passes keep the rate below `maxPerSecond`, so this share of it counts as reaching it. */
+const shareOfRateLimit = 0.5
+
+/** Finds out what limits the rate at which the events of a cause are delivered. */
+function findBottleneck(cause: Cause, throughput: Throughput, { traffic, life, paces }: DeliveryState): Bottleneck {
+  const { destination, oldestMs, events, behind } = cause
+  const maxPerSecond = paces.find((one) => one.destination === destination)?.maxPerSecond ?? null
+  const rateLimit = maxPerSecond === null ? null : ({ kind: 'rate-limit', maxPerSecond } as const)
+  const maxPerMinute = 60 * (maxPerSecond ?? Infinity)
+  const isAtLimit = throughput.delivered >= shareOfRateLimit * maxPerMinute || throughput.written > maxPerMinute
+  if (rateLimit !== null && isAtLimit) return rateLimit
+
+  // Recent traffic counts all destinations, so it can hide a backlog that waits behind a single event.
+  const orderingKey = events === 1 && behind > 0 ? cause.orderingKey : hotKey(traffic)
+  if (orderingKey !== null) return { kind: 'hot-key', orderingKey }
+
+  const { ended } = life.relay
+  // A pass that ended before the backlog began says nothing about its cause.
+  const requestMs = ended !== null && ended.atMs > oldestMs ? ended.totals[requestLatencyPrefix + destination] : undefined
+  if (typeof requestMs !== 'number') return rateLimit ?? { kind: 'unknown' }
+  return { kind: requestMs >= slowRequestMs ? 'destination' : 'relay', requestMs }
+}
+
+/** Finds out what kind of error a destination has returned, and what its kind of destination advises. */
+function classifyError(code: string, message: string | null, target: string | null): DeliveryError {
+  const advice = adviseOnError(code, target)
+  if (advice !== undefined) return { code, message, ...advice }
+  const plain = plainCode(code)
+  if (isAccessDenied(plain)) return { code, message, kind: 'permission' }
+  if (isMissing(plain) || plain === 'DestinationMissing') return { code, message, kind: 'not-found' }
+  if (isConfiguration(plain)) return { code, message, kind: 'configuration' }
+  return { code, message, kind: isThrottling(plain) ? 'throttling' : 'other' }
+}
+
+/** Tells whether an event failed because it is invalid for its destination, so that a retry would fail in the same way. */
+function isUnsendable({ kind, message }: DeliveryError): boolean {
+  return (kind === 'other' || kind === 'configuration') && !gaveUp(message ?? '')
 }

@@ -1,11 +1,11 @@
-import { MAX_RESTARTS } from '../../core/model/restarts.js'
+// These diagnostics are about events that no backlog shows, because they are in no queue.
+
+import { maxSlotLagBytes, type ReplicationSlot } from '../../core/model/debezium.js'
+import { MAX_RESTARTS } from '../../core/model/invocation.js'
+import type { Heartbeats } from '../../store/queries/heartbeats.js'
 import type { DeliveryState } from './delivery-state.js'
 import { affectedBy, diagnoseDestination, isWaiting } from './destination.js'
 import type { Diagnostic } from './diagnostic.js'
-import { diagnoseCleanup, diagnoseRelay } from './heartbeats.js'
-import { diagnoseReplicationSlot } from './replication-slot.js'
-import { explainStall } from './stalled.js'
-import { diagnoseDebeziumLog, diagnoseLostEvents } from './undelivered.js'
 
 /** Lists what is wrong with deliveries: one diagnostic for each cause, however many events it holds up. */
 export function diagnose(state: DeliveryState): readonly Diagnostic[] {
@@ -43,4 +43,67 @@ function withWaitingEvents(relay: Diagnostic, { destinations, causes }: Delivery
   const up = destinations.flatMap(({ destination, configured, paused }) => (configured && paused === null ? [destination] : []))
   const affected = affectedBy(causes.filter((one) => up.includes(one.destination) && isWaiting(one) && one.errorCode === null))
   return affected === null ? relay : { ...relay, affected, filter: { status: 'pending' } }
+}
+
+const dayMs = 86_400_000
+
+/** Finds out from the relay's heartbeats whether its passes start and finish. Returns null if they do. */
+function diagnoseRelay({ ended, firstBeganMs, lastBeganMs, everySeconds }: Heartbeats, nowMs: number): Diagnostic | null {
+  const everyMs = (everySeconds ?? 0) * 1000
+  // A pass lasts as long as the schedule's interval or a little longer, and one lost pass is no problem yet.
+  const finishTimeoutMs = Math.max(150_000, 2 * everyMs + 45_000)
+  const startTimeoutMs = Math.max(300_000, 3 * everyMs + 120_000)
+  const isOverdue = (atMs: number | null): boolean => atMs === null || nowMs - atMs > startTimeoutMs
+  const isKilled = ended !== null && (lastBeganMs ?? 0) > ended.atMs && nowMs - ended.atMs > finishTimeoutMs
+  if (!isKilled && !isOverdue(ended?.atMs ?? firstBeganMs)) return null
+
+  const cause = isOverdue(lastBeganMs) ? 'relay-not-running' : 'relay-failing'
+  return { cause, lastEndedMs: ended?.atMs ?? null, heals: false, affected: null, actions: [] }
+}
+
+/** Finds out whether events past their retention are being deleted. Returns null if they are. */
+function diagnoseCleanup({ relay, cleanup: { ended } }: DeliveryState['life'], nowMs: number): Diagnostic | null {
+  if (nowMs - (ended?.atMs ?? relay.firstBeganMs ?? nowMs) >= dayMs) {
+    return { cause: 'cleanup-not-running', lastEndedMs: ended?.atMs ?? null, heals: false, affected: null, actions: [] }
+  }
+  if (ended?.totals['behind'] !== true) return null
+  return { cause: 'cleanup-behind', pass: ended, heals: true, affected: null, actions: [] }
+}
+
+/**
+ * Corrects the diagnostics of an outbox whose relays cannot work at all, because more capacity does not help it. A read-only
+ * server alone is no problem, because an operator may inspect a replica on purpose.
+ */
+function explainStall(diagnostics: readonly Diagnostic[], state: DeliveryState): readonly Diagnostic[] {
+  const symptoms = diagnostics.filter(({ cause }) =>
+    ['relay-not-running', 'relay-failing', 'backlog-late', 'backlog-growing'].includes(cause),
+  )
+  const [first] = symptoms
+  if (state.readOnly !== true || first === undefined) return diagnostics.map((diagnostic) => markIfStalled(diagnostic, state))
+  const others = diagnostics.filter((diagnostic) => !symptoms.includes(diagnostic))
+  return [{ cause: 'database-read-only', heals: false, affected: first.affected, filter: first.filter, actions: [] }, ...others]
+}
+
+function markIfStalled(diagnostic: Diagnostic, { traffic }: DeliveryState): Diagnostic {
+  if (diagnostic.cause !== 'backlog-growing') return diagnostic
+  const isDelivering = traffic.destinations.some(({ deliveredByMinute }) => (deliveredByMinute.at(-1) ?? 0) > 0)
+  return isDelivering ? diagnostic : { ...diagnostic, bottleneck: { kind: 'stalled' } }
+}
+
+/** Reports events that are in no queue and have no receipt. No filter selects them, because they have no status. */
+function diagnoseLostEvents({ lostEvents = 0 }: DeliveryState): Diagnostic | null {
+  if (lostEvents === 0) return null
+  return { cause: 'events-lost', count: lostEvents, heals: false, affected: null, actions: [] }
+}
+
+/** Reports the settings that keep records for Debezium out of the database's log. */
+function diagnoseDebeziumLog({ logProblems = [] }: DeliveryState): Diagnostic | null {
+  if (logProblems.length === 0) return null
+  return { cause: 'debezium-log', problems: logProblems, heals: false, affected: null, actions: [] }
+}
+
+/** Reports that Debezium is not reading what it is handed. Those events have left the queue, so none counts as affected. */
+function diagnoseReplicationSlot(slot: ReplicationSlot | undefined): Diagnostic | null {
+  if (slot === undefined || (slot.state === 'active' && slot.lagBytes <= maxSlotLagBytes)) return null
+  return { cause: 'replication-slot', slot, heals: false, affected: null, actions: [] }
 }

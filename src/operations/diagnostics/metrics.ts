@@ -1,14 +1,12 @@
 import { deadlineAfter } from '../../core/model/deadline.js'
-import { checkDebeziumLog, checkReplicationSlot } from '../../core/relay/check-debezium.js'
-import { checkHorizon } from '../../core/relay/check-horizon.js'
-import { measureBacklog } from '../../core/relay/measure-backlog.js'
+import { checkDebeziumLog, checkReplicationSlot, checkHorizon, measureBacklog } from '../../core/relay/monitor-checks.js'
 import type { SqlDatabase } from '../../core/ports/index.js'
 import { systemClock } from '../../db/shared/system-clock.js'
 import { createOutboxStore } from '../../store/queue/outbox-store.js'
 import { readHeartbeats } from '../../store/queries/heartbeats.js'
 import { type Sample, prometheusText, withZeros } from '../../telemetry/prometheus.js'
 import { isSchemaCurrent } from './schema-version.js'
-import { nullIfUnreadable } from './unreadable.js'
+import { nullIfUnreadable } from './delivery-state.js'
 
 /** A paused cluster takes 30 s to resume. */
 const limitMs = 60_000

@@ -1,4 +1,4 @@
-import { inSchema } from '../../config/schema-flag.js'
+import { inSchema } from '../../config/problem.js'
 import type { Backlog } from '../../core/model/backlog.js'
 import type { ActionName, EventFilter } from '../../store/shared/engine-port.js'
 import { type ActionIntent, type EventIntent, isPauseIntent } from '../actions/catalogue.js'

@@ -1,9 +1,9 @@
 import type { ReplicationSlot } from '../../core/model/debezium.js'
-import { requestLatencyPrefix } from '../../core/relay/request-latency.js'
+import type { HorizonHolder } from '../../core/model/horizon.js'
+import { requestLatencyPrefix } from '../../core/relay/report.js'
 import type { Heartbeats } from '../../store/queries/heartbeats.js'
 import type { BlockingEvents, Bottleneck, Diagnostic } from '../diagnostics/diagnostic.js'
 import type { Throughput } from '../diagnostics/throughput.js'
-import { describeHolder, horizonAdvice } from './horizon-text.js'
 import { adviseOnFailures, adviseOnOutage, adviseOnRejections, describeShared, withShared } from './rejection-text.js'
 import { formatAge, countOf, quotedUnlessPlain } from './text.js'
 
@@ -220,4 +220,23 @@ function describeReplicationSlot({ name, state, lagBytes }: ReplicationSlot): Di
     detail: `${Math.ceil(lagBytes / 2 ** 20)} MiB of WAL wait for the connector`,
     advice: "check the connector's state and log in Kafka Connect",
   }
+}
+
+/** Says how to make each kind of holder let go. */
+const horizonAdvice: Readonly<Record<HorizonHolder['kind'], string>> = {
+  session: 'end its transaction, or end the session with pg_terminate_backend (PostgreSQL) or KILL (MySQL)',
+  'prepared-transaction': 'have its transaction manager commit it or roll it back',
+  'replication-slot': 'end the long query on its standby, or drop the slot if the standby is gone',
+  standby: 'end the long query on that standby',
+}
+
+/** Names a holder. Whatever its owner chose is quoted, so that it cannot pass for a part of the sentence. */
+function describeHolder({ kind, name, user, application, seconds, transactions }: HorizonHolder): string {
+  const facts = [
+    user === null ? null : `user ${JSON.stringify(user)}`,
+    application === null ? null : `application ${JSON.stringify(application)}`,
+    seconds === null ? `${countOf(transactions ?? 0, 'transaction')} old` : `open for ${formatAge(seconds)}`,
+  ]
+  const label = /^\d+$/.test(name) ? name : JSON.stringify(name)
+  return `${kind.replace('-', ' ')} ${label} (${facts.filter((fact) => fact !== null).join(', ')})`
 }

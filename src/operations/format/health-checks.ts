@@ -1,4 +1,4 @@
-import { inSchema } from '../../config/schema-flag.js'
+import { inSchema } from '../../config/problem.js'
 import { databaseSettings } from '../../config/settings.js'
 import type { HealthReport, HealthResult } from '../diagnostics/health.js'
 import { type Check, checkDeliveries } from './checks.js'

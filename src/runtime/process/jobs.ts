@@ -17,7 +17,6 @@ import { openOutbox, type OutboxHandle } from '../outbox.js'
 import { createRelay, END_OF_PASS_MS } from '../relay.js'
 import { findDrift, findRoutingDrift } from './drift.js'
 import { Health } from './health.js'
-import { countWaiting, isWorthWaiting, type Leftovers } from './leftovers.js'
 import type { ProcessTelemetry } from './telemetry.js'
 
 const CLEANUP_TIMEOUT_MS = 300_000
@@ -187,4 +186,27 @@ export class ProcessJobs {
     const { stop, closed } = this.signals
     return { id: systemRandom.uuid(), deadline: unlessStopped(deadlineAfter(systemClock, timeoutMs), closed), stop }
   }
+}
+
+/** The backlogs that a process is responsible for, at one moment. */
+export interface Leftovers {
+  readonly backlogs: readonly Backlog[]
+  /** A single run should have delivered the events that are older than this. For a process that keeps running it is infinite. */
+  readonly runSeconds: number
+}
+
+/** Counts the events that were left undelivered. Those that became due during the run are left to the next one. */
+function countWaiting({ backlogs, runSeconds }: Leftovers): number {
+  return backlogs.reduce((sum, { configured, paused, due, retrying, ageSeconds }) => {
+    if (!configured || paused !== null) return sum + due
+    return sum + (ageSeconds > runSeconds ? Math.max(due, retrying) : retrying)
+  }, 0)
+}
+
+/** Tells whether overdue events wait for nothing but another relay's lease, or for the short delay after a crash. */
+function isWorthWaiting({ backlogs, runSeconds }: Leftovers): boolean {
+  return backlogs.some(
+    ({ configured, paused, ageSeconds, retrying, suspected, blockedKeys }) =>
+      configured && paused === null && ageSeconds > runSeconds && retrying + suspected + blockedKeys === 0,
+  )
 }

@@ -4,7 +4,7 @@ import type { LogFields, LogMessage, MetricName, Telemetry } from '../../core/po
 import { logCatalogue } from '../../telemetry/logs.js'
 import { ProcessMetrics } from '../../telemetry/process-metrics.js'
 import { prometheusText, type Sample, withZeros } from '../../telemetry/prometheus.js'
-import { type JobName, logFailure } from '../log-failure.js'
+import { type JobName, logFailure } from '../job.js'
 import type { RelayLogEntry } from './contract.js'
 
 /** Writes JSON logs with the same fields as in Lambda, and keeps metrics in memory for Prometheus. */

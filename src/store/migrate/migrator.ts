@@ -7,7 +7,7 @@ import { isOlder } from '../shared/check-schema.js'
 import { nameOfEngine } from '../shared/engine-name.js'
 import { engines } from '../engine.js'
 import { readMeta } from '../queries/meta.js'
-import { checkPlacement } from '../queries/placement.js'
+import { checkPlacement } from '../queries/server.js'
 import { findAlteredTables, type SchemaProblem } from './altered-tables.js'
 import { buildIndexes, converge, type Convergence } from './converge.js'
 import {

@@ -4,7 +4,7 @@ import { SqlError } from '../../core/model/errors.js'
 import type { SqlCallOptions, SqlExecutor, SqlRow } from '../../core/ports/index.js'
 import type { MigrationContext } from '../schema/port.js'
 import { isOlder } from '../shared/check-schema.js'
-import type { LogSettings } from '../shared/debezium-port.js'
+import type { LogSettings } from '../shared/engine-port.js'
 import { single, text } from '../shared/row.js'
 import { routine } from './sql-name.js'
 

@@ -1,5 +1,5 @@
 import { mysqlRoutines } from '../shared/generated.js'
-import type { DebeziumStatements } from '../shared/debezium-port.js'
+import type { DebeziumStatements } from '../shared/engine-port.js'
 import { inspectLog, monitorLog } from './binary-log.js'
 import { onWriter } from './settings.js'
 import { quotedSchema, routine } from './sql-name.js'

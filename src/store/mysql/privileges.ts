@@ -1,5 +1,5 @@
 import { ownRole } from '../schema/grants.js'
-import type { PrivilegeAdvisor, PrivilegeContext } from '../shared/privilege-port.js'
+import type { PrivilegeAdvisor, PrivilegeContext } from '../shared/engine-port.js'
 import { single, text } from '../shared/row.js'
 import { roleScope } from './grants.js'
 import { quotedSchema } from './sql-name.js'

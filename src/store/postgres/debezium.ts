@@ -1,5 +1,5 @@
 import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
-import type { DebeziumStatements } from '../shared/debezium-port.js'
+import type { DebeziumStatements } from '../shared/engine-port.js'
 import { boolean, single, text } from '../shared/row.js'
 import { quotedSchema } from './sql-name.js'
 

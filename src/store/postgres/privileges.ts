@@ -1,6 +1,6 @@
 import type { SqlRow } from '../../core/ports/index.js'
 import { sharedRoleNames } from '../schema/grants.js'
-import type { PrivilegeAdvisor, PrivilegeContext } from '../shared/privilege-port.js'
+import type { PrivilegeAdvisor, PrivilegeContext } from '../shared/engine-port.js'
 import { boolean, single, text, textOrNull } from '../shared/row.js'
 import { roleScope } from './grants.js'
 import { quotedSchema } from './sql-name.js'

@@ -1,5 +1,5 @@
 import { ownRole, sharedRoleNames } from '../schema/grants.js'
-import type { Removal } from '../schema/removal-port.js'
+import type { Removal } from '../schema/port.js'
 import { text } from '../shared/row.js'
 import { roleScope } from './grants.js'
 import { quotedIdentifier, quotedSchema } from './sql-name.js'

@@ -1,7 +1,7 @@
 import { OutboxError, SqlError } from '../../core/model/errors.js'
 import { engineOf } from '../engine.js'
 import { isPermissionDenied } from '../shared/check-schema.js'
-import type { PrivilegeAdvisor, PrivilegeContext } from '../shared/privilege-port.js'
+import type { PrivilegeAdvisor, PrivilegeContext } from '../shared/engine-port.js'
 
 /** MySQL's error for a statement that needs a global privilege, which no role of the outbox has. */
 const GLOBAL_PRIVILEGE_DENIED = 1227

@@ -9,9 +9,7 @@ import type {
   SqlStatement,
 } from '../../core/ports/index.js'
 import type { MigrationContext, MigrationEngine } from '../schema/port.js'
-import type { DebeziumStatements } from './debezium-port.js'
 import type { SqlDialect } from './dialect.js'
-import type { PrivilegeAdvisor } from './privilege-port.js'
 
 export const statusNames = ['scheduled', 'pending', 'failed', 'delivered', 'discarded'] as const
 export type StatusName = (typeof statusNames)[number]
@@ -173,4 +171,44 @@ export interface Engine {
   readonly placement?: Placement
   readonly debezium: DebeziumStatements
   readonly migration: MigrationEngine
+}
+
+/** Each message names a setting, its value and how to correct it. */
+export interface LogSettings {
+  /** These keep records out of the log, and are reason to refuse an outbox's first Debezium destination. */
+  readonly problems: readonly string[]
+  readonly warnings: readonly string[]
+}
+
+/** Holds what differs between the databases for destinations of type `debezium`. */
+export interface DebeziumStatements {
+  /** Selects the `definition` of the trigger `hand_over`, if it exists. The text is empty if the trigger cannot work. */
+  trigger(schema: string): SqlStatement
+  createTrigger(schema: string, generation: string): string
+  dropTrigger(schema: string): string
+  /** Returns the expression that hands over `:records` for `:topic`. */
+  handOverCall(schema: string): string
+  /** `settings` is a JSON array of objects with the other columns of `debezium_destinations`. */
+  insertSettings(schema: string, generation: string, settings: string): SqlStatement
+  /** Checks the log's settings as the user who migrates. The outbox need not exist yet. */
+  inspectLog(context: MigrationContext): Promise<LogSettings>
+  /** Describes the settings that keep records out of the log now, with the privileges of a monitor or an operator. */
+  monitorLog(executor: SqlExecutor, schema: string, options?: SqlCallOptions): Promise<readonly string[]>
+  /** Selects the `name`, `state` and `lag_bytes` of the connector's slot, on an engine that has replication slots. */
+  replicationSlot?(schema: string): SqlStatement
+}
+
+export interface PrivilegeContext extends SqlCallOptions {
+  readonly database: SqlExecutor
+  readonly schema: string
+}
+
+/** Finds out what the current database user lacks. Any user may ask, even before there is an outbox. */
+export interface PrivilegeAdvisor {
+  /** Says how to let this user migrate. Returns undefined if it finds nothing missing. */
+  forMigration(context: PrivilegeContext, subject: 'outbox' | 'inbox'): Promise<string | undefined>
+  /** Says how to give this user those of the roles, such as `outbox_relay`, that it lacks. */
+  forRoles(context: PrivilegeContext, sharedRoles: readonly string[]): Promise<string | undefined>
+  /** Says what an outbox that this user has migrated cannot do. */
+  readLimitations(context: PrivilegeContext): Promise<readonly string[]>
 }

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { runCli } from '../../../src/cli/main.js'
-import type { MessageFormat } from '../../../src/core/model/destination.js'
+import type { MessageFormat } from '../../../src/core/model/event.js'
 import { openDatabase } from '../../../src/db/open-database.js'
 import { connect } from '../../../src/destinations/debezium/connect.js'
 import { createDebeziumStore } from '../../../src/store/queue/debezium-store.js'

@@ -4,7 +4,7 @@ import { userRoles, type UserRole } from '../../../src/core/model/database-user.
 import { openDatabase } from '../../../src/db/open-database.js'
 import type { DatabaseHandle } from '../../../src/db/shared/handle.js'
 import { type LocalStack, startLocalStack } from '../../../src/local/stack.js'
-import { loginSecretArn } from '../../../src/local/stack/database.js'
+import { loginSecretArn } from '../../../src/local/setup/database.js'
 import type { Login } from '../../../src/secrets/login.js'
 import { sdkOptions } from '../../support/local-services.js'
 

@@ -1,7 +1,7 @@
 import { RDSDataClient, ExecuteStatementCommand, ExecuteSqlCommand } from '@aws-sdk/client-rds-data'
 import { afterAll, describe, expect, it } from 'vitest'
 import { createDataApi } from '../../../src/local/data-api/data-api.js'
-import { startPostgres } from '../../../src/local/postgres/launcher.js'
+import { startPostgres } from '../../../src/local/postgres/server.js'
 import { startTestDataApi } from '../../support/data-api.js'
 import { dataApiClient, failure } from '../../support/data-api-client.js'
 

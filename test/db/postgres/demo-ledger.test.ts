@@ -1,7 +1,7 @@
 import { afterAll, expect, it } from 'vitest'
 import { brokenPromises, ledgerText, readLedger } from '../../../src/local/demo/ledger.js'
 import { createShop } from '../../../src/local/demo/shop.js'
-import { openPostgres } from '../../../src/local/postgres/plain-sql.js'
+import { openPostgres } from '../../../src/local/postgres/client.js'
 import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
 import { freshDatabase } from '../../support/postgres.js'
 

@@ -10,7 +10,7 @@ import pg from 'pg'
 import { afterAll, afterEach, describe, expect, it } from 'vitest'
 import { installedBinaries, prepareBinaries } from '../../../src/local/postgres/binaries.js'
 import { isAlive } from '../../../src/local/server/processes.js'
-import { startPostgres, type LocalPostgres } from '../../../src/local/postgres/launcher.js'
+import { startPostgres, type LocalPostgres } from '../../../src/local/postgres/server.js'
 
 const run = promisify(execFile)
 const isRoot = process.getuid?.() === 0
@@ -166,7 +166,7 @@ describe('a server with a data directory', () => {
 
 describe('a server ends with the process that started it', () => {
   const SCRIPT = `
-    import { startPostgres } from './src/local/postgres/launcher.ts'
+    import { startPostgres } from './src/local/postgres/server.ts'
     const { dataDirectory, port, pid } = await startPostgres()
     console.log(JSON.stringify({ dataDirectory, port, pid }))
     setInterval(() => {}, 1e6)`

@@ -1,5 +1,5 @@
 import { afterAll, expect, test } from 'vitest'
-import { startPostgres } from '../../../src/local/postgres/launcher.js'
+import { startPostgres } from '../../../src/local/postgres/server.js'
 import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
 import { outboxDatabase } from '../../support/outbox-sql.js'
 import { freshDatabase } from '../../support/postgres.js'

@@ -1,5 +1,5 @@
 import { afterAll, expect, it } from 'vitest'
-import { startPostgres } from '../../../src/local/postgres/launcher.js'
+import { startPostgres } from '../../../src/local/postgres/server.js'
 import { eventually } from '../../support/outbox-sql.js'
 import { delivered, queueRig } from '../../support/queue-rig.js'
 

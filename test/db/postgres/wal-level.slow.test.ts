@@ -1,5 +1,5 @@
 import { afterAll, expect, test } from 'vitest'
-import { startPostgres } from '../../../src/local/postgres/launcher.js'
+import { startPostgres } from '../../../src/local/postgres/server.js'
 import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
 import { readMetrics } from '../../../src/operations/diagnostics/metrics.js'
 import { checkDeliveries, checkLine } from '../../../src/operations/format/checks.js'

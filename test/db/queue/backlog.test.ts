@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
-import { measureBacklog } from '../../../src/core/relay/measure-backlog.js'
+import { measureBacklog } from '../../../src/core/relay/monitor-checks.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { again, delivered, failed, startQueueRig, unsent } from '../../support/queue-rig.js'
 import { RecordingTelemetry } from '../../support/recording-telemetry.js'

@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from 'vitest'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import type { SqlDatabase } from '../../../src/core/ports/index.js'
-import { checkLostEvents } from '../../../src/core/relay/check-lost-events.js'
+import { checkLostEvents } from '../../../src/core/relay/monitor-checks.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { queueLostEvents } from '../../../src/operations/actions/lost-events.js'
 import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { listEvents } from '../../../src/store/queries/list-events.js'
+import { listEvents } from '../../../src/store/queries/events.js'
 import { previewAction } from '../../../src/store/queue/actions.js'
 import { searchAuditLog, readAuditedEventIds } from '../../../src/store/queries/audit-log.js'
 import { readOperatorPauses, setPaused } from '../../../src/store/queue/pause.js'

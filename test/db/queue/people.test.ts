@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { readEventDetails } from '../../../src/store/queries/event-history.js'
-import { listEvents } from '../../../src/store/queries/list-events.js'
+import { listEvents } from '../../../src/store/queries/events.js'
 import { searchAuditLog, type AuditSearch } from '../../../src/store/queries/audit-log.js'
 import type { EventSearch } from '../../../src/store/shared/engine-port.js'
 import { openPayload } from '../../../src/store/queries/read-payload.js'

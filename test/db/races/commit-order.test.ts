@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { beforeEach, expect, test } from 'vitest'
-import { seededRandom } from '../../../src/local/faults/random.js'
+import { seededRandom } from '../../../src/local/faults/faults.js'
 import { startQueueRig, type Session } from '../../support/queue-rig.js'
 import { drain, sqlStateOf } from './sessions.js'
 

@@ -1,5 +1,5 @@
 import { inject } from 'vitest'
-import { startPostgres } from '../../../src/local/postgres/launcher.js'
+import { startPostgres } from '../../../src/local/postgres/server.js'
 import { queueRig, startQueueRig } from '../../support/queue-rig.js'
 
 /** A server of its own, because the race kills it; on MySQL that of the run, which lives. */

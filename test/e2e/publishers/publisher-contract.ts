@@ -1,6 +1,5 @@
 import { describe, expect, it as vitestIt } from 'vitest'
-import type { MessageFormat } from '../../../src/core/model/destination.js'
-import type { OutboundEvent } from '../../../src/core/model/event.js'
+import type { MessageFormat, OutboundEvent } from '../../../src/core/model/event.js'
 import type { Message, Publisher } from '../../../src/core/ports/index.js'
 import { Batch } from '../../../src/core/relay/batching.js'
 import { publishBisecting, type MessageAnswer } from '../../../src/core/relay/bisect.js'

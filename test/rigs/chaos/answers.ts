@@ -1,7 +1,7 @@
-import { entriesOf } from '../../../src/local/front/entries.js'
-import { text } from '../../../src/local/front/protocol.js'
-import { snsBatchOf } from '../../../src/local/front/sns-entries.js'
-import { batchOf } from '../../../src/local/front/sqs-entries.js'
+import { entriesOf } from '../../../src/local/protocol/entries.js'
+import { text } from '../../../src/local/protocol/service-call.js'
+import { snsBatchOf } from '../../../src/local/protocol/sns-entries.js'
+import { batchOf } from '../../../src/local/protocol/sqs-entries.js'
 import type { Exchange } from '../../../src/local/stack.js'
 
 /** What a destination answered for one event, as the injector saw it leave, or get lost. */

@@ -6,7 +6,7 @@ import { planResources } from '../../../src/local/config/resources.js'
 import { lambdaEnvironment } from '../../../src/local/lambda/environment.js'
 import { LocalFunction } from '../../../src/local/lambda/local-function.js'
 import { builtFile, handlerBundle } from '../../../src/local/lambda/package-root.js'
-import { INSTALLATION, loginSecretArn } from '../../../src/local/stack/database.js'
+import { INSTALLATION, loginSecretArn } from '../../../src/local/setup/database.js'
 import type { LocalStackDescription } from '../../../src/local/stack.js'
 import { shiftedClock, type Fleet } from './fleet.js'
 

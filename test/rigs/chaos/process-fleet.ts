@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline'
 import type { PartialConfig } from '../../../src/config/file/parse.js'
 import { lambdaEnvironment } from '../../../src/local/lambda/environment.js'
 import { builtFile } from '../../../src/local/lambda/package-root.js'
-import { INSTALLATION } from '../../../src/local/stack/database.js'
+import { INSTALLATION } from '../../../src/local/setup/database.js'
 import type { BenchTools } from '../../../bench/support/run.js'
 import { shiftedClock, type Fleet } from './fleet.js'
 

@@ -1,4 +1,4 @@
-import { seededRandom } from '../../../src/local/faults/random.js'
+import { seededRandom } from '../../../src/local/faults/faults.js'
 
 /** Choices from a seed. */
 export interface Dice {

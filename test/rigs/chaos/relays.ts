@@ -1,6 +1,6 @@
 import type { PartialConfig } from '../../../src/config/file/parse.js'
 import { queueArn } from '../../../src/local/config/resources.js'
-import { ACCOUNT, REGION } from '../../../src/local/front/protocol.js'
+import { ACCOUNT, REGION } from '../../../src/local/protocol/service-call.js'
 import type { LocalStack } from '../../../src/local/stack.js'
 import { startTcpProxy, type TcpProxy } from '../../support/tcp-proxy.js'
 import type { BenchTools } from '../../../bench/support/run.js'

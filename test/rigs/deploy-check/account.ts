@@ -12,7 +12,7 @@ import {
   ReceiveMessageCommand,
   SQSClient,
 } from '@aws-sdk/client-sqs'
-import { ACCOUNT, REGION } from '../../../src/local/front/protocol.js'
+import { ACCOUNT, REGION } from '../../../src/local/protocol/service-call.js'
 import { credentials } from './cdk.js'
 import { must, until } from './steps.js'
 

@@ -1,6 +1,6 @@
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { ACCOUNT, REGION } from '../../../src/local/front/protocol.js'
+import { ACCOUNT, REGION } from '../../../src/local/protocol/service-call.js'
 import { ownEnvironment, runProgram } from './program.js'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url))

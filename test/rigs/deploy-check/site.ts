@@ -2,7 +2,7 @@ import { ExecuteStatementCommand, RDSDataClient, type SqlParameter } from '@aws-
 import { CreateSecretCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager'
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { ACCOUNT, REGION } from '../../../src/local/front/protocol.js'
+import { ACCOUNT, REGION } from '../../../src/local/protocol/service-call.js'
 import { builtFile } from '../../../src/local/lambda/package-root.js'
 import { startLocalStack, type LocalStackDescription } from '../../../src/local/stack.js'
 import { openAccount, type Account } from './account.js'

@@ -6,7 +6,7 @@ export const mutantsOfTheDoorbell: readonly Mutant[] = [
     name: 'share-the-ring-under-way',
     breaks:
       'a ring takes part in a call that began before its commit: that relay may have looked already, and the event waits for the next tick',
-    file: 'src/core/model/shared-call.ts',
+    file: 'src/core/model/concurrency.ts',
     find: '      next = undefined\n      await (last = call())\n',
     replace: '      await (last = call())\n      next = undefined\n',
     killers: [{ file: 'test/e2e/doorbell-client.test.ts', test: 'the second begins after the last ring' }],

@@ -4,7 +4,7 @@ export const mutantsOfTheTakeover: readonly Mutant[] = [
   {
     name: 'take-over-without-waiting-for-leases',
     breaks: 'an event that an old relay has in flight is sent again',
-    file: 'src/compat/takeover/sql/await-leases.sql',
+    file: 'src/store/postgres/takeover/await-leases.sql',
     find: 'lease_until > clock_timestamp()',
     replace: 'false',
     killers: [{ file: 'test/upgrade/format1-live.slow.test.ts', test: 'their leases are waited for' }],
@@ -12,7 +12,7 @@ export const mutantsOfTheTakeover: readonly Mutant[] = [
   {
     name: 'switch-without-the-last-copy',
     breaks: 'an event that commits while the switch waits for its lock is never delivered',
-    file: 'src/compat/takeover/outbox.ts',
+    file: 'src/store/migrate/takeover/outbox.ts',
     find: "'lock-writers', 'copy-queue', 'move-table'",
     replace: "'lock-writers', 'move-table'",
     killers: [{ file: 'test/upgrade/format1-live.slow.test.ts', test: 'the switch waits for an open transaction' }],
@@ -20,7 +20,7 @@ export const mutantsOfTheTakeover: readonly Mutant[] = [
   {
     name: 'take-over-in-another-order',
     breaks: 'events of one key change places in the takeover',
-    file: 'src/compat/takeover/sql/copy-queue.sql',
+    file: 'src/store/postgres/takeover/copy-queue.sql',
     find: 'FROM removed ORDER BY seq',
     replace: 'FROM removed ORDER BY seq DESC',
     killers: [{ file: 'test/upgrade/format1-data.test.ts', test: 'every event keeps its state' }],
@@ -28,7 +28,7 @@ export const mutantsOfTheTakeover: readonly Mutant[] = [
   {
     name: 'claim-before-the-table-has-moved',
     breaks: 'a relay fails copied events because it cannot read them yet',
-    file: 'src/compat/takeover/sql/copy-queue.sql',
+    file: 'src/store/postgres/takeover/copy-queue.sql',
     find: 'THEN {{parked}} END',
     replace: 'THEN delivery.due_at END',
     killers: [{ file: 'test/upgrade/format1-live.slow.test.ts', test: 'large tables are copied in batches' }],
@@ -36,7 +36,7 @@ export const mutantsOfTheTakeover: readonly Mutant[] = [
   {
     name: 'lose-events-written-beside-a-takeover',
     breaks: 'events written to the new table during the takeover are dropped with it',
-    file: 'src/compat/takeover/sql/mirror.sql',
+    file: 'src/store/postgres/takeover/mirror.sql',
     find: 'AFTER INSERT OR DELETE ON events',
     replace: 'AFTER DELETE ON events',
     killers: [{ file: 'test/upgrade/format1-layouts.slow.test.ts', test: 'beside it are merged' }],
@@ -44,7 +44,7 @@ export const mutantsOfTheTakeover: readonly Mutant[] = [
   {
     name: 'old-consumer-ignores-the-new-inbox',
     breaks: 'an old consumer handles an event that a new one has handled',
-    file: 'src/compat/takeover/sql/link-inbox.sql',
+    file: 'src/store/postgres/takeover/link-inbox.sql',
     find: 'IF NOT FOUND THEN',
     replace: 'IF false THEN',
     killers: [{ file: 'test/upgrade/format1-inbox.slow.test.ts', test: 'never both handle an event' }],

@@ -71,7 +71,7 @@ export const mutantsOfWebhooks: readonly Mutant[] = [
   {
     name: 'reuse-the-webhook-id-for-again',
     breaks: 'the receiver drops a replay that should take effect again',
-    file: 'src/destinations/webhook/entry.ts',
+    file: 'src/destinations/webhook/connect.ts',
     find: 'event.again ?',
     replace: 'false ?',
     killers: [{ file: WEBHOOK, test: 'keeps the webhook-id' }],

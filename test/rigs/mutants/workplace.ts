@@ -1,7 +1,7 @@
 // Building the handlers and starting MySQL take longer than most killers do. So a build happens only for the killers that run
 // it, and one MySQL server serves all mutants of a copy of the checkout.
 import { createConnection, type RowDataPacket } from 'mysql2/promise'
-import { startMysql } from '../../../src/local/mysql/launcher.js'
+import { startMysql } from '../../../src/local/mysql/server.js'
 import type { CleanUp } from '../deploy-check/clean-up.js'
 import { copyCheckout, type Checkout } from './checkout.js'
 import { projectOf, tierOf, type Mutant } from './mutant.js'

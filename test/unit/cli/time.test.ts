@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import { parseTimeOption } from '../../../src/cli/options/time.js'
+import { parseTimeOption } from '../../../src/cli/options/filter.js'
 
 beforeAll(() => void vi.useFakeTimers({ now: Date.parse('2026-12-17T15:30:00Z'), toFake: ['Date'] }))
 afterAll(() => void vi.useRealTimers())

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { parseSettings, toEnvironment } from '../../../src/config/parse.js'
-import { checkRelaySettings } from '../../../src/config/relay-checks.js'
+import { checkRelaySettings } from '../../../src/config/relay-tuning.js'
 import { routing } from '../../../src/config/routing.js'
 import { migrateSettings, relaySettings } from '../../../src/config/settings.js'
 import { relayVersion } from '../../../src/core/model/version.js'

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { Signal } from '../../../src/core/model/signal.js'
+import { Signal } from '../../../src/core/model/concurrency.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 
 describe('a signal', () => {

@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { SqlParameter } from '../../../src/core/ports/index.js'
-import { encodeParameters } from '../../../src/db/data-api/parameters.js'
-import { decodeRows } from '../../../src/db/data-api/rows.js'
+import { encodeParameters, decodeRows } from '../../../src/db/data-api/codec.js'
 
 describe('Parameters travel in the wire form of their type', () => {
   test.each<[SqlParameter, object]>([

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import { SqlError } from '../../../src/core/model/errors.js'
 import { callWithRetries, transientFailures } from '../../../src/db/shared/retry.js'
-import { createStallLogger } from '../../../src/runtime/log-failure.js'
+import { createStallLogger } from '../../../src/runtime/job.js'
 import { TestClock } from '../../support/test-clock.js'
 
 function start(call: (signal: AbortSignal) => Promise<unknown>, jitter = 0) {

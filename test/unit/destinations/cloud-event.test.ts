@@ -1,8 +1,7 @@
 import { CloudEvent, HTTP } from 'cloudevents'
 import { describe, expect, it } from 'vitest'
-import { cloudEvent, rawEvent, rfc3339 } from '../../../src/destinations/shared/cloud-event.js'
+import { cloudEvent, rawEvent, rfc3339, escapeForbidden } from '../../../src/destinations/shared/cloud-event.js'
 import { reduceHeaders } from '../../../src/destinations/shared/cloud-event-headers.js'
-import { escapeForbidden } from '../../../src/core/model/json-text.js'
 import { outboundEvent } from '../../support/outbound-event.js'
 
 const source = 'orders'

@@ -1,19 +1,15 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import { accountIn } from '../../../src/destinations/shared/account.js'
+import { accountIn } from '../../../src/destinations/shared/arn.js'
 import {
   DestinationCheck,
   REFRESH_MS,
   type Described,
   type Description,
 } from '../../../src/destinations/shared/destination-check.js'
-import { createEventBridgeClient } from '../../../src/destinations/eventbridge/client.js'
-import { describeBus } from '../../../src/destinations/eventbridge/describe.js'
-import { parseBytes } from '../../../src/destinations/shared/size-attribute.js'
-import { createSnsClient } from '../../../src/destinations/sns/client.js'
-import { describeTopic } from '../../../src/destinations/sns/describe.js'
-import { createSqsClient } from '../../../src/destinations/sqs/client.js'
-import { describeQueue } from '../../../src/destinations/sqs/describe.js'
-import { withheld } from '../../../src/destinations/shared/withheld.js'
+import { createEventBridgeClient, describeBus, withheld } from '../../../src/destinations/eventbridge/connect.js'
+import { parseBytes } from '../../../src/destinations/shared/byte-limit.js'
+import { createSnsClient, describeTopic } from '../../../src/destinations/sns/connect.js'
+import { createSqsClient, describeQueue } from '../../../src/destinations/sqs/connect.js'
 import { outboundEvent } from '../../support/outbound-event.js'
 import { RecordingTelemetry } from '../../support/recording-telemetry.js'
 import { ScriptedPublisher } from '../../support/scripted-publisher.js'

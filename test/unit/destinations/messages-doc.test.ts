@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import type { Publisher } from '../../../src/core/ports/index.js'
-import { createEventBridgePublisher } from '../../../src/destinations/eventbridge/publisher.js'
-import { createSnsPublisher } from '../../../src/destinations/sns/publisher.js'
-import { createSqsPublisher } from '../../../src/destinations/sqs/publisher.js'
+import { createEventBridgePublisher } from '../../../src/destinations/eventbridge/connect.js'
+import { createSnsPublisher } from '../../../src/destinations/sns/connect.js'
+import { createSqsPublisher } from '../../../src/destinations/sqs/connect.js'
 import { outboundEvent } from '../../support/outbound-event.js'
 
 const document = readFileSync(new URL('../../../docs/reference/messages.md', import.meta.url), 'utf8')

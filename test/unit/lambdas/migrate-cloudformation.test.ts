@@ -1,7 +1,6 @@
 import type { Context } from 'aws-lambda'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
-import { answeringCloudFormation } from '../../../lambdas/migrate/cloudformation.js'
-import { hasOtherRouting } from '../../../lambdas/migrate/routing-change.js'
+import { answeringCloudFormation, hasOtherRouting } from '../../../lambdas/migrate/cloudformation.js'
 import type { Environment } from '../../../lambdas/stored-settings.js'
 import { SchemaError } from '../../../src/core/model/errors.js'
 import { deploymentRequest, startDeploymentAnswers, type DeploymentAnswers } from '../../support/deployment-answers.js'

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest'
 import { readAnswers } from '../../rigs/chaos/answers.js'
 import { MetricSums } from '../../rigs/chaos/metrics.js'
 import { Faults } from '../../../src/local/faults/faults.js'
-import { createFront, type Exchange } from '../../../src/local/endpoint/front.js'
-import { jsonAnswer, SERVICES, xmlAnswer } from '../../../src/local/front/protocol.js'
+import { createGateway, type Exchange } from '../../../src/local/endpoint/gateway.js'
+import { jsonAnswer, SERVICES, xmlAnswer } from '../../../src/local/protocol/service-call.js'
 import type { FaultSetting } from '../../../src/local/stack.js'
 import type { LocalService, ServiceRequest } from '../../../src/local/shared/service.js'
 
@@ -70,7 +70,7 @@ describe.each(['sqs', 'sns', 'events'] as const)('answers of %s, as the injector
     faults.set({ rules })
     const exchanges: Exchange[] = []
     const services = Object.fromEntries(SERVICES.map((one) => [one, service])) as Record<(typeof SERVICES)[number], LocalService>
-    await createFront(services, faults, (exchange) => exchanges.push(exchange)).handle(requests[name])
+    await createGateway(services, faults, (exchange) => exchanges.push(exchange)).handle(requests[name])
     expect(exchanges).toHaveLength(1)
     return readAnswers(exchanges[0]!, 1)
   }

@@ -4,7 +4,7 @@ import { operate } from '../../rigs/chaos/operators.js'
 import { chaosSql } from '../../rigs/chaos/engine/sql.js'
 import { readCounts, readGauges, type ChaosDatabase } from '../../rigs/chaos/read-evidence.js'
 import { SqlError, type SqlFailureKind } from '../../../src/core/model/errors.js'
-import { measureBacklog } from '../../../src/core/relay/measure-backlog.js'
+import { measureBacklog } from '../../../src/core/relay/monitor-checks.js'
 import { metricCatalogue } from '../../../src/telemetry/metrics.js'
 
 /** A database in which nothing happened: each column that a statement names is 0. */

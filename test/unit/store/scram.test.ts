@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { alternateName, MAX_INSTALLATION_CHARACTERS, userName, userRoles } from '../../../src/core/model/database-user.js'
-import { isPlainPassword, newPassword } from '../../../src/secrets/password.js'
+import { isPlainPassword, newPassword } from '../../../src/secrets/login.js'
 import { scramVerifier } from '../../../src/store/postgres/scram.js'
 
 describe('a SCRAM verifier', () => {

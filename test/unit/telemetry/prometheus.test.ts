@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { serveMetrics } from '../../../src/cli/commands/metrics-server.js'
+import { serveMetrics } from '../../../src/cli/commands/metrics.js'
 import { metricCatalogue } from '../../../src/telemetry/metrics.js'
 import { prometheusText } from '../../../src/telemetry/prometheus.js'
 import type { MetricName } from '../../../src/core/ports/index.js'

@@ -4,8 +4,8 @@ import { statusLabel } from '../../../core/model/debezium.js'
 import { printable } from '../../../operations/format/escape.js'
 import type { EventStatus } from '../../../store/queries/status.js'
 import { eventAddress } from './address.js'
-import { useNowMs } from './outbox.js'
 import { clockText, shortAge, utcText } from './format.js'
+import { useNowMs } from './outbox.js'
 
 /** Shows why data is missing or stale. */
 export function ErrorBanner({ error, isStale }: { readonly error: string | null; readonly isStale: boolean }) {
@@ -70,5 +70,15 @@ export function WaitsFor({ event: { waitsFor, blockedBy } }: { readonly event: E
       </a>
       {after.join(blockedBy)}
     </>
+  )
+}
+
+/** Shows a whole shell command with a button that copies it. A line never breaks inside a flag. */
+export function CommandLine({ command }: { readonly command: string }): JSX.Element {
+  return (
+    <div class="command">
+      <code>{command.split(/(--[a-z-]+)/).map((part, index) => (index % 2 === 0 ? part : <span key={index}>{part}</span>))}</code>
+      <Copy text={command}>Copy</Copy>
+    </div>
   )
 }

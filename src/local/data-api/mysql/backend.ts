@@ -1,6 +1,6 @@
 import type { Connection as Client, FieldPacket, Pool, PoolConnection, ResultSetHeader, TypeCastField } from 'mysql2'
 import { endsWithSemicolon } from '../../../db/mysql2/sql-text.js'
-import { loadMysql } from '../../mysql/mysql2.js'
+import { loadMysql } from '../../mysql/client.js'
 import type { Backend, Connection, DatabaseServer, StatementResult } from '../shared/backend.js'
 import type { DatabaseLogin } from '../../server/contract.js'
 import type { ResultType, TextRow } from '../shared/result.js'

@@ -1,5 +1,5 @@
 import type { FieldDef, Pool, PoolClient, QueryResult } from 'pg'
-import { loadPg } from '../../postgres/pg.js'
+import { loadPg } from '../../postgres/client.js'
 import type { Backend, BoundStatement, Connection, DatabaseServer, StatementResult } from '../shared/backend.js'
 import type { DatabaseLogin } from '../../server/contract.js'
 import { bindParameters } from './bind.js'

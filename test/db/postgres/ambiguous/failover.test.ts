@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { afterAll, beforeEach, describe, expect, it, vi } from 'vitest'
-import { startPostgres } from '../../../../src/local/postgres/launcher.js'
+import { startPostgres } from '../../../../src/local/postgres/server.js'
 import { createOutbox, createDataApiDatabase } from '../../../../src/client/drivers/data-api.js'
 import { createRdsDataClient } from '../../../../src/db/data-api/client.js'
 import { systemClock } from '../../../../src/db/shared/system-clock.js'

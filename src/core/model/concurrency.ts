@@ -1,0 +1,40 @@
+import type { Clock } from './clock.js'
+
+/**
+ * Wakes one waiter, who also resumes after a timeout. Even a wait of 0 ms yields to the event loop, so polling cannot starve it.
+ * A signal that is raised while nobody waits ends the next wait immediately.
+ */
+export class Signal {
+  #raised = false
+  #waiting: AbortController | undefined
+
+  constructor(private readonly clock: Clock) {}
+
+  raise(): void {
+    this.#raised = true
+    this.#waiting?.abort()
+  }
+
+  async wait(ms: number): Promise<void> {
+    if (!this.#raised) {
+      this.#waiting = new AbortController()
+      await this.clock.sleep(Math.max(0, ms), this.#waiting.signal)
+      this.#waiting = undefined
+    }
+    this.#raised = false
+  }
+}
+
+/**
+ * Serializes and coalesces calls. All callers that arrive while a call is in flight share the next one, because the current one
+ * may have started too early to see their work. `call` must not reject.
+ */
+export function sharedCall(call: () => Promise<unknown>): () => Promise<void> {
+  let last: Promise<unknown> = Promise.resolve()
+  let next: Promise<void> | undefined
+  return () =>
+    (next ??= last.then(async () => {
+      next = undefined
+      await (last = call())
+    }))
+}

@@ -1,0 +1,97 @@
+// Events that were handed to Debezium have left the queue, so no backlog shows that they do not arrive. These checks ask and emit
+// nothing unless a destination has the type `debezium`.
+
+import type { Backlog } from '../model/backlog.js'
+import type { Deadline } from '../model/deadline.js'
+import { usesDebezium } from '../model/debezium.js'
+import { reportedHorizonAge } from '../model/horizon.js'
+import type { OutboxStore, Telemetry, DebeziumStore } from '../ports/index.js'
+
+/**
+ * Measures the backlog of each destination and emits its metrics. A metric that has an alarm is emitted even when it is 0,
+ * because missing data means that the monitor is down.
+ *
+ * @throws SqlError if the database is unavailable. Nothing is emitted then, which the alarms treat as breaching.
+ *
+ * @example
+ * await measureBacklog({ store, telemetry, deadline })
+ */
+export async function measureBacklog(options: {
+  readonly store: Pick<OutboxStore, 'backlog'>
+  readonly telemetry: Telemetry
+  readonly deadline: Deadline
+  /** The destinations that have a relay and a backlog alarm. By default these are all that the database has. */
+  readonly deployedDestinations?: readonly string[] | null | undefined
+}): Promise<readonly Backlog[]> {
+  const { store, telemetry, deadline } = options
+  const backlogs = await store.backlog({ deadline })
+  for (const { destination, ageSeconds } of backlogs.filter(({ configured }) => configured)) {
+    telemetry.metric('BacklogAge', ageSeconds, { destination })
+  }
+  // These events wait until they get a route or their destination is configured again.
+  const unrouted = backlogs.filter(({ configured }) => !configured)
+  // After a rollback, or a migration without its deployment, the database can route to a destination that has no alarm.
+  for (const backlog of backlogs) {
+    const { configured, destination } = backlog
+    if (!configured || options.deployedDestinations?.includes(destination) !== false) continue
+    unrouted.push(backlog)
+    const problem = 'the deployed relay does not have it, so its events wait. Deploy it, or run the migration without it'
+    telemetry.log('configuration-drift', { destination, problem })
+  }
+  telemetry.metric('UnroutedAge', Math.max(0, ...unrouted.map(({ ageSeconds }) => ageSeconds)))
+  const total = (what: 'due' | 'failed' | 'suspected') => backlogs.reduce((sum, backlog) => sum + backlog[what], 0)
+  telemetry.metric('FailedEvents', total('failed'))
+  telemetry.metric('SuspectedEvents', total('suspected'))
+  if (total('due') > 0) telemetry.metric('BacklogDepth', total('due'))
+  return backlogs
+}
+
+/** Reports the oldest of whatever keeps dead rows in the queue. It emits nothing while all is well. */
+export async function checkHorizon(
+  store: Pick<OutboxStore, 'horizonHolders'>,
+  telemetry: Telemetry,
+  deadline: Deadline,
+): Promise<void> {
+  const holders = await store.horizonHolders(reportedHorizonAge, { deadline })
+  const [oldest] = holders
+  if (oldest === undefined) return
+  telemetry.metric('HorizonHolders', holders.length)
+  telemetry.log('horizon-held', { ...oldest })
+}
+
+/**
+ * Reports events that are in no queue and have no receipt, which nothing else would notice. Each call examines the newest events
+ * and the next page of a scan through all others.
+ */
+export async function checkLostEvents(
+  store: Pick<OutboxStore, 'findLostEvents' | 'moveEventScan'>,
+  telemetry: Telemetry,
+  deadline: Deadline,
+): Promise<void> {
+  const { events, scan } = await store.findLostEvents({ deadline })
+  telemetry.metric('LostEvents', events)
+  if (scan.nextId !== scan.startId) await store.moveEventScan(scan, { deadline })
+}
+
+interface DebeziumCheck {
+  readonly store: DebeziumStore
+  readonly backlogs: readonly Backlog[]
+  readonly telemetry: Telemetry
+  readonly deadline: Deadline
+}
+
+/** Reports whether the server's settings let records reach its log. */
+export async function checkDebeziumLog({ store, backlogs, telemetry, deadline }: DebeziumCheck): Promise<void> {
+  if (!backlogs.some(usesDebezium)) return
+  const problems = await store.logProblems({ deadline })
+  telemetry.metric('DebeziumLogDown', problems.length === 0 ? 0 : 1)
+  for (const problem of problems) telemetry.log('debezium-log-down', { problem })
+}
+
+/** Reports whether the connector reads the log, which only PostgreSQL knows. */
+export async function checkReplicationSlot({ store, backlogs, telemetry, deadline }: DebeziumCheck): Promise<void> {
+  const slot = backlogs.some(usesDebezium) ? await store.replicationSlot({ deadline }) : null
+  if (slot === null) return
+  telemetry.metric('ReplicationSlotDown', slot.state === 'active' ? 0 : 1)
+  telemetry.metric('ReplicationSlotLag', slot.lagBytes)
+}

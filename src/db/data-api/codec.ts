@@ -1,0 +1,58 @@
+import type { Field, SqlParameter as DataApiParameter, ExecuteStatementCommandOutput } from '@aws-sdk/client-rds-data'
+import type { SqlParameter, SqlRow, SqlValue } from '../../core/ports/index.js'
+import { checkParameter, decodeText, undecodable } from '../shared/values.js'
+
+/** Encodes named parameters. Throws `SqlError` (permanent) that names the parameter, never its value. */
+export function encodeParameters(parameters: Readonly<Record<string, SqlParameter>> = {}): DataApiParameter[] {
+  return Object.entries(parameters).map(([name, value]) => ({ name, value: encodeParameter(checkParameter(name, value)) }))
+}
+
+function encodeParameter(value: SqlParameter): Field {
+  if (value === null) return { isNull: true }
+  if (typeof value === 'string') return { stringValue: value }
+  if (typeof value === 'boolean') return { booleanValue: value }
+  // The SDK types longValue as a number, but writes a bigint digit by digit.
+  return { longValue: value as number }
+}
+
+/** Names as the JDBC driver behind the service reports them: a column with a sequence is called by its pseudo type. */
+const bigintTypes = new Set(['int8', 'bigserial', 'bigint', 'bigint unsigned'])
+const numberTypes = new Set(['int2', 'int4', 'smallserial', 'serial', 'int', 'integer', 'mediumint', 'smallint', 'tinyint'])
+
+/** Decodes an answer that was asked for with its metadata and `longReturnType: 'STRING'`. */
+export function decodeRows(answer: Pick<ExecuteStatementCommandOutput, 'records' | 'columnMetadata'>): SqlRow[] {
+  const columns = (answer.columnMetadata ?? []).map((column) => ({
+    name: column.label ?? column.name ?? '',
+    type: (column.typeName ?? '').toLowerCase(),
+  }))
+  return (answer.records ?? []).map((record) =>
+    Object.fromEntries(
+      record.map((field, index) => {
+        const column = columns[index]
+        if (column === undefined) throw undecodable(`column ${index + 1}`, 'came without metadata')
+        return [column.name, decodeField(field, column)]
+      }),
+    ),
+  )
+}
+
+function decodeField(field: Field, column: { readonly name: string; readonly type: string }): SqlValue {
+  if (field.isNull === true) return null
+  if (field.booleanValue !== undefined) return field.booleanValue
+  if (field.doubleValue !== undefined) return field.doubleValue
+
+  const isBigint = bigintTypes.has(column.type)
+  if (field.stringValue !== undefined) {
+    if (isBigint) return BigInt(field.stringValue)
+    return numberTypes.has(column.type) ? Number(field.stringValue) : field.stringValue
+  }
+  if (field.longValue !== undefined) {
+    // a larger one has lost digits in the SDK's JSON parser already
+    if (!Number.isSafeInteger(field.longValue))
+      throw undecodable(`column "${column.name}"`, 'is an integer beyond 2^53 sent as a number')
+    return isBigint ? BigInt(field.longValue) : field.longValue
+  }
+  // MySQL flags text with a `_bin` collation as binary, so it may arrive as a blob. PostgreSQL's bytea is never text.
+  if (field.blobValue !== undefined && column.type !== 'bytea') return decodeText(field.blobValue, column.name)
+  throw undecodable(`column "${column.name}"`, `has type ${column.type}, which is not supported`)
+}

@@ -1,5 +1,0 @@
-/** Returns the client option for the region in an ARN or a queue's URL. Without one, the AWS SDK's default region applies. */
-export function regionOptionOf(resource: string): { readonly region?: string } {
-  const region = /^(?:arn:[^:]*:[^:]*:|https:\/\/sqs\.)([a-z]+(?:-[a-z]+)+-\d+)[:.]/.exec(resource)?.[1]
-  return region === undefined ? {} : { region }
-}

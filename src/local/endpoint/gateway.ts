@@ -1,0 +1,71 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Faults } from '../faults/faults.js'
+import type { LocalService, ServiceRequest, ServiceResponse } from '../shared/service.js'
+import { codecOf, entriesOf } from '../protocol/entries.js'
+import { type ServiceCall, type ServiceName, errorAnswer, identify } from '../protocol/service-call.js'
+
+/** A connection either gets a response or is cut. */
+export type Reply = ServiceResponse | 'cut'
+
+/** The entry point to all services. It identifies the service of each request, counts the calls and injects faults. */
+export interface Gateway {
+  handle(request: ServiceRequest): Promise<Reply>
+  /** Calls so far by `service.Operation`, refused ones included. */
+  calls(): Readonly<Record<string, number>>
+}
+
+/** A request that carried messages, and how it was answered. */
+export interface Exchange {
+  readonly call: ServiceCall
+  /** The response of the service or of an injected fault. It is null if the request had no effect and no response. */
+  readonly answer: ServiceResponse | null
+  /** Whether the response was sent. A fault may have cut the connection. */
+  readonly answered: boolean
+}
+
+/** @param onExchange - is called for each request that carried messages, just before its response is sent. It is optional. */
+export function createGateway(
+  services: Readonly<Record<ServiceName, LocalService>>,
+  faults: Faults,
+  onExchange: (exchange: Exchange) => void = () => undefined,
+): Gateway {
+  const calls = new Map<string, number>()
+
+  async function withFaults(call: ServiceCall): Promise<Reply> {
+    const codec = codecOf(call)
+    const takes = codec === undefined ? 'none' : codec.batch ? 'batch' : 'single'
+    const plan = faults.plan({ ...call, entries: entriesOf(call), takes })
+    const reply = (answer: ServiceResponse | null, answered: boolean): Reply => {
+      if (codec !== undefined) onExchange({ call, answer, answered })
+      return answered && answer !== null ? answer : 'cut'
+    }
+
+    if (plan.latencyMs > 0) await sleep(plan.latencyMs)
+    if (plan.refusal === 'reset') return reply(null, false)
+    if (plan.refusal !== undefined) return reply(errorAnswer(call.service, plan.refusal), true)
+
+    const service = services[call.service]
+    let answer: ServiceResponse
+    if (codec === undefined || plan.decisions.size === 0) {
+      answer = await service.handle(call.request)
+    } else {
+      const rest = codec.without(call.request, new Set(plan.decisions.keys()))
+      answer = codec.answer(call.request, rest === undefined ? undefined : await service.handle(rest), plan.decisions)
+    }
+    return reply(answer, !plan.dropReply)
+  }
+
+  return {
+    async handle(request) {
+      const call = identify(request)
+      if (call === undefined) {
+        const message = `nothing here serves ${request.method} ${request.path}: only RDS Data API, SQS (JSON protocol), SNS, EventBridge, Secrets Manager, STS, invocations of Lambda and /_local/`
+        return { status: 404, headers: { 'content-type': 'application/json' }, body: JSON.stringify({ message }) }
+      }
+      const name = `${call.service}.${call.operation}`
+      calls.set(name, (calls.get(name) ?? 0) + 1)
+      return withFaults(call)
+    },
+    calls: () => Object.fromEntries([...calls].sort(([a], [b]) => (a < b ? -1 : 1))),
+  }
+}

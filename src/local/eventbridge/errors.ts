@@ -1,0 +1,14 @@
+import { ServiceError } from '../shared/service.js'
+
+/** An event pattern that EventBridge would not take. */
+export class PatternError extends Error {}
+
+export { ServiceError }
+
+export function validation(message: string): ServiceError {
+  return new ServiceError('ValidationException', message)
+}
+
+export function notFound(what: string, name: string): ServiceError {
+  return new ServiceError('ResourceNotFoundException', `${what} ${name} does not exist.`)
+}

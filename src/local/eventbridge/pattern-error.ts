@@ -1,2 +1,0 @@
-/** An event pattern that EventBridge would not take. */
-export class PatternError extends Error {}

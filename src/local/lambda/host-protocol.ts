@@ -1,0 +1,44 @@
+/** The stack sends this message to a handler's process to start one invocation. */
+export interface InvokeMessage {
+  readonly requestId: string
+  readonly event: unknown
+  /** Epoch milliseconds at which the process is killed. */
+  readonly deadlineMs: number
+}
+
+export interface FunctionError {
+  readonly name: string
+  readonly message: string
+}
+
+/** The process sends these messages to the stack. `value` is the result as JSON. */
+export type HostMessage =
+  | { readonly kind: 'ready' }
+  | { readonly kind: 'returned'; readonly requestId: string; readonly value: string }
+  | { readonly kind: 'failed'; readonly requestId: string | null; readonly error: FunctionError }
+
+/** The last line that an invocation writes to stdout: by then all its lines have been read. */
+export const endLine = (requestId: string) => `END RequestId: ${requestId}`
+
+// Operating systems limit the length of one environment variable, and a long list of routes exceeds that. Such a value reaches a
+// function's process in pieces: NAME, NAME__1, NAME__2 and so on.
+
+/** 16,000 characters stay below Linux's limit of 128 KiB. */
+const PIECE = /.{1,16000}/gsu
+
+const pieceName = (name: string, index: number): string => (index === 0 ? name : `${name}__${index}`)
+
+export function splitLongVariables(environment: Readonly<Record<string, string>>): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(environment).flatMap(([name, value]) =>
+      (value.match(PIECE) ?? ['']).map((piece, index) => [pieceName(name, index), piece]),
+    ),
+  )
+}
+
+/** Restores the values that `splitLongVariables` split, in place. */
+export function joinLongVariables(environment: Record<string, string | undefined>): void {
+  for (const name of Object.keys(environment))
+    for (let index = 1; pieceName(name, index) in environment; index++)
+      environment[name] = `${environment[name]}${environment[pieceName(name, index)]}`
+}

@@ -1,0 +1,109 @@
+import { spawn, type ChildProcess } from 'node:child_process'
+import { open, readFile, rm } from 'node:fs/promises'
+import { createServer } from 'node:net'
+import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { childrenOf, isAlive } from './processes.js'
+import { ENVIRONMENT, failed, lastLine, type ServerProgram, type Site } from './program.js'
+
+const START_TIMEOUT_MS = 60_000
+const STOP_TIMEOUT_MS = 10_000
+
+/** The processes of one server. */
+export interface Server {
+  readonly port: number
+  readonly pid: number
+  end(): Promise<void>
+  kill(): Promise<void>
+}
+
+/** Starts a server, and waits until it takes connections. */
+export async function spawnServer(
+  program: ServerProgram,
+  site: Site,
+  [file = '', ...args]: readonly string[],
+  port: number,
+): Promise<Server> {
+  const logFile = join(site.temporary, 'server.log')
+  const log = await open(logFile, 'a')
+  const child = spawn(file, args, {
+    ...site.identity,
+    cwd: site.temporary,
+    env: ENVIRONMENT,
+    stdio: ['ignore', log.fd, log.fd],
+    // The server gets its own session, because Ctrl-C in a terminal must not stop it before its clients.
+    detached: true,
+  })
+  child.unref()
+  const exited = new Promise<void>((done) => {
+    child.once('exit', () => done())
+    child.once('error', () => done())
+  })
+  await log.close()
+  const pid = child.pid ?? 0
+  const isDown = () => child.pid === undefined || child.exitCode !== null || child.signalCode !== null
+  const end = async () => {
+    if (isDown()) return
+    child.ref()
+    child.kill(program.signals[0])
+    const force = setTimeout(() => child.kill(program.signals[1]), STOP_TIMEOUT_MS)
+    await exited
+    clearTimeout(force)
+  }
+  try {
+    await untilReady(program, site, port, isDown)
+  } catch (cause) {
+    await end()
+    const reason = lastLine(await readFile(logFile, 'utf8').catch(() => ''))
+    throw failed(`${program.name} did not start on port ${port}: ${reason}`, cause)
+  }
+  return { port, pid, end, kill: () => killAll(child, exited, join(site.dataDirectory, program.pidFile)) }
+}
+
+/** Between finding a free port and binding it, another process may take it. */
+export async function spawnOnFreePort(spawnOn: (port: number) => Promise<Server>): Promise<Server> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await spawnOn(await freePort())
+    } catch (error) {
+      if (attempt === 3 || !/in use|could not (bind|create any TCP)/i.test((error as Error).message)) throw error
+    }
+  }
+}
+
+async function freePort(): Promise<number> {
+  const probe = createServer()
+  await new Promise<void>((done, fail) => {
+    probe.once('error', fail)
+    probe.listen(0, '127.0.0.1', done)
+  })
+  const { port } = probe.address() as { readonly port: number }
+  await new Promise((done) => probe.close(done))
+  return port
+}
+
+async function untilReady(program: ServerProgram, site: Site, port: number, isDown: () => boolean): Promise<void> {
+  const giveUpAt = performance.now() + START_TIMEOUT_MS
+  for (;;) {
+    try {
+      if ((await program.dataDirectoryAt(port)) === site.dataDirectory) return
+      throw new Error('another server answers there')
+    } catch (error) {
+      if (isDown() || performance.now() > giveUpAt) throw error
+      await delay(20)
+    }
+  }
+}
+
+async function killAll(child: ChildProcess, exited: Promise<void>, pidFile: string): Promise<void> {
+  if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return
+  child.ref()
+  // The server is suspended first, so that it starts no new process while its children are listed.
+  child.kill('SIGSTOP')
+  const children = await childrenOf(child.pid)
+  for (const pid of [...children, child.pid]) process.kill(pid, 'SIGKILL')
+  await exited
+  for (const pid of children) while (await isAlive(pid)) await delay(5)
+  // The process id may soon belong to another process.
+  await rm(pidFile, { force: true })
+}

@@ -1,0 +1,82 @@
+import type { PartialConfig } from '../../config/file/parse.js'
+import type { HandlerName, LocalState } from '../control/control.js'
+import type { Faults } from '../faults/faults.js'
+import type { Exchange } from '../endpoint/gateway.js'
+import type { InvocationResult } from '../lambda/execution-environment.js'
+import type { DatabaseServerOptions } from './database-server.js'
+import type { LocalDatabaseServer } from '../server/contract.js'
+
+export interface LocalStackOptions extends DatabaseServerOptions {
+  /** The port of the endpoint on 127.0.0.1. The default is 4566, and 0 picks a free one. */
+  readonly port?: number | undefined
+  /**
+   * The number of relays, each of which is a separate process that is invoked once a minute. The default is 1. With 0, events
+   * wait until `invoke('relay')`.
+   */
+  readonly relays?: number | undefined
+  /**
+   * The configuration file of `cdk deploy -c config=FILE`, by its path, or what it holds. Default: the destinations bus, queue,
+   * fifo and topic.
+   */
+  readonly config?: string | PartialConfig | undefined
+  /** Environment variables of the functions, for settings that no file has (docs/reference/configuration.md). Default: none. */
+  readonly environment?: Readonly<Record<string, string>> | undefined
+  /** Receives every line that the stack and its functions log. By default they are discarded. */
+  readonly log?: ((line: string) => void) | undefined
+  /** Seconds between invocations. Defaults: 60 for relays and monitor, 3600 for cleanup. */
+  readonly periods?: { readonly relay?: number; readonly monitor?: number; readonly cleanup?: number } | undefined
+  /** Each invocation of a relay but its first comes up to so many seconds late, at random, as a scheduler's do. Default 0. */
+  readonly relayJitterSeconds?: number | undefined
+  /**
+   * The cluster that the Data API answers for. Default `arn:aws:rds:us-east-1:000000000000:cluster:local`; another one for
+   * functions that are deployed to an emulator with the ARN of a cluster of their own.
+   */
+  readonly resourceArn?: string | undefined
+  /**
+   * Another Secrets Manager, by its URL, where the Data API looks for secrets that this stack does not have: that of an emulator
+   * on which functions are deployed. Default: none.
+   */
+  readonly secretsEndpoint?: string | undefined
+  /** Is called for each request that carried messages to SQS, SNS or EventBridge, just before its response is sent. */
+  readonly onExchange?: ((exchange: Exchange) => void) | undefined
+}
+
+/** The line that `outbox local --json` prints. */
+export interface LocalStackDescription {
+  readonly ready: true
+  /** The id of the process to terminate in order to stop the stack. */
+  readonly pid: number
+  readonly endpoint: string
+  readonly region: string
+  readonly resourceArn: string
+  readonly secretArn: string
+  readonly database: string
+  /** The schema that holds the outbox, and the inbox of a consumer. */
+  readonly schema: string
+  /** The connection string for plain SQL clients. */
+  readonly databaseUrl: string
+  /** The name of the function that the doorbell invokes. */
+  readonly relayFunctionName: string
+  readonly eventBusName: string
+  readonly queues: Readonly<Record<string, string>>
+  readonly topics: Readonly<Record<string, string>>
+}
+
+export interface LocalStack {
+  readonly description: LocalStackDescription
+  readonly faults: Pick<Faults, 'set' | 'get' | 'clear'>
+  /** Runs one invocation, and returns when it has ended. `relay` drains the backlog and returns. Never throws. */
+  invoke(handler: HandlerName, event?: unknown): Promise<InvocationResult>
+  state(): Promise<LocalState>
+  /** `crash` kills every process of it, `restart` starts it again on the same port and files. */
+  readonly databaseServer: Omit<LocalDatabaseServer, 'stop'>
+  /**
+   * Kills (SIGKILL), freezes (SIGSTOP) or thaws (SIGCONT) a relay process that `state()` names. Returns whether it was there.
+   * A relay that is killed this way is not restarted before its next tick.
+   */
+  signalRelay(pid: number, signal: 'SIGKILL' | 'SIGSTOP' | 'SIGCONT'): 'sent' | 'gone'
+  /** Invokes a relay beside its schedule, e.g. after a kill. Returns when that invocation has ended. */
+  invokeRelay(name: string): Promise<InvocationResult>
+  /** Stops every process that the stack started and removes its temporary files. A second call has no effect. */
+  stop(): Promise<void>
+}

@@ -1,0 +1,61 @@
+import type { Backlog } from '../../core/model/backlog.js'
+import { userName, userRoles, type UserRole } from '../../core/model/database-user.js'
+import type { SqlDatabase, SqlExecutor, SqlRow } from '../../core/ports/index.js'
+import { usingDatabase } from '../../db/open-database.js'
+import { databaseOptionsOf } from '../shared/database-options.js'
+import { newPassword } from '../../secrets/login.js'
+import type { UserSecrets } from '../../secrets/user-secrets.js'
+import { createOutboxStore } from '../../store/queue/outbox-store.js'
+import { ACCOUNT, REGION } from '../protocol/service-call.js'
+import { secretArn, type SecretsManager } from '../secrets/secrets-manager.js'
+import type { DatabaseLogin, LocalDatabaseServer } from '../server/contract.js'
+import type { LocalStackDescription } from './contract.js'
+
+export const RESOURCE_ARN = `arn:aws:rds:${REGION}:${ACCOUNT}:cluster:local`
+export const INSTALLATION = 'local'
+
+export type LoginName = 'owner' | UserRole
+
+/** The secret of a function's user, or of the database's owner. */
+export const loginSecretArn = (login: LoginName): string => secretArn(`outbox/${login}`)
+
+/** The secrets of the users that the migration creates. The functions have no more privileges here than in an account. */
+export const USER_SECRETS: UserSecrets = Object.fromEntries(userRoles.map((role) => [role, loginSecretArn(role)]))
+
+/** Makes the secrets as the stack in an account does. */
+export function createSecrets(secrets: SecretsManager, { user, password }: DatabaseLogin): void {
+  secrets.create('outbox/owner', JSON.stringify({ username: user, password }))
+  for (const role of userRoles)
+    secrets.create(`outbox/${role}`, JSON.stringify({ username: userName(INSTALLATION, role), password: newPassword() }))
+}
+
+/** The stack's own connection to its database. It does not go through the Data API, because people count the calls there. */
+export interface OutboxDatabase {
+  backlog(): Promise<readonly Backlog[]>
+  run(sql: string): Promise<unknown>
+  close(): Promise<void>
+}
+
+/** Creates the databases unless they are there. */
+export async function prepareDatabase(server: LocalDatabaseServer, schema: string): Promise<OutboxDatabase> {
+  const { service, functions } = server.databases(schema)
+  await (await server.open(functions)).close()
+  const database = await server.open(service)
+  const executor: SqlExecutor = {
+    serverVersion: async () => {
+      const [row] = await database.query<{ readonly version: string }>('SELECT version() AS version')
+      return row?.version ?? ''
+    },
+    execute: async ({ sql }) => ({ rows: await database.query<SqlRow>(sql), updatedRows: 0, repeated: false }),
+  }
+  const store = createOutboxStore(executor, { schema })
+  return { backlog: () => store.backlog(), run: (sql) => database.query(sql), close: () => database.close() }
+}
+
+/** Runs `work` on the database of a stack, through its Data API. */
+export function withDataApi<Result>(
+  stack: LocalStackDescription,
+  work: (database: SqlDatabase) => Promise<Result>,
+): Promise<Result> {
+  return usingDatabase(databaseOptionsOf(stack), work)
+}

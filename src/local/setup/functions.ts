@@ -1,0 +1,133 @@
+import { toEnvironment } from '../../config/parse.js'
+import { relayTimeoutSeconds } from '../../config/relay-tuning.js'
+import { canarySettings, cleanupSettings, migrateSettings, monitorSettings, relaySettings } from '../../config/settings.js'
+import { ringEvent } from '../../core/model/invocation.js'
+import { sharedCall } from '../../core/model/concurrency.js'
+import type { Destinations } from '../../destinations/kinds.js'
+import { credentialEnvironment } from '../config/credentials.js'
+import type { LocalConfig } from '../config/local-config.js'
+import type { HandlerName } from '../control/control.js'
+import { lambdaEnvironment } from '../lambda/environment.js'
+import type { InvokeFunction } from '../lambda/lambda-service.js'
+import { LocalFunction } from '../lambda/local-function.js'
+import { builtFile, handlerBundle } from '../lambda/package-root.js'
+import { INSTALLATION, loginSecretArn, USER_SECRETS, type LoginName } from './database.js'
+import { RELAY_FUNCTION } from './resources.js'
+
+/** Seconds after which an invocation is killed, as the stack in an account sets them; that of the relay follows its settings. */
+const TIMEOUT_SECONDS = { cleanup: 300, monitor: 55, migrate: 330, canary: 55 } as const
+
+export interface FunctionsOptions {
+  readonly endpointUrl: string
+  readonly resourceArn: string
+  /** The database that the functions log in to. */
+  readonly database: string
+  readonly config: LocalConfig
+  /** The destinations, in the local stack. */
+  readonly destinations: Destinations
+  readonly relays: number
+  readonly environment: Readonly<Record<string, string>>
+  readonly log: (line: string) => void
+}
+
+export interface LocalFunctions {
+  /** The scheduled relays, which are named `relay-1` and so on. */
+  readonly relays: readonly LocalFunction[]
+  /** By handler; `relay` is one that drains and returns, for single invocations. It starts no helpers, which could outlast it. */
+  readonly byHandler: Readonly<Record<HandlerName, LocalFunction>>
+  /** Starts an asynchronous invocation by name, as a schedule, a doorbell or another function does. */
+  readonly start: InvokeFunction
+  stop(): Promise<void>
+}
+
+/** @throws OutboxError `NotBuilt`. */
+export function createFunctions({
+  endpointUrl,
+  resourceArn,
+  database,
+  config,
+  destinations,
+  relays,
+  environment,
+  log,
+}: FunctionsOptions): LocalFunctions {
+  const hostPath = builtFile('local', 'lambda-host.mjs')
+  const credentials = credentialEnvironment(destinations, { ...process.env, ...environment })
+  const place = (login: LoginName) => ({
+    resourceArn,
+    secretArn: loginSecretArn(login),
+    database,
+    installation: INSTALLATION,
+    schema: config.schema,
+  })
+  const create = (name: string, handler: HandlerName, settings: Readonly<Record<string, string>>) =>
+    new LocalFunction(
+      {
+        name,
+        hostPath,
+        modulePath: handlerBundle(handler),
+        timeoutSeconds: timeouts[handler],
+        environment: {
+          ...lambdaEnvironment(name, endpointUrl),
+          ...(handler === 'relay' && credentials),
+          ...settings,
+          ...environment,
+        },
+      },
+      log,
+    )
+  const timeouts = { ...TIMEOUT_SECONDS, relay: relayTimeoutSeconds(config.relay, destinations) }
+  const buses = Object.keys(destinations).filter((name) => destinations[name]?.type === 'eventbridge')
+  const relay = { ...config.relay, ...place('relay'), source: config.source ?? null, destinations }
+  const byHandler = {
+    relay: create('relay', 'relay', toEnvironment(relaySettings, { ...relay, profile: 'drain' })),
+    cleanup: create(
+      'cleanup',
+      'cleanup',
+      toEnvironment(cleanupSettings, {
+        ...place('cleanup'),
+        ...(config.retentionSeconds === undefined ? {} : { retentionSeconds: config.retentionSeconds }),
+      }),
+    ),
+    monitor: create('monitor', 'monitor', toEnvironment(monitorSettings, place('monitor'))),
+    canary: create('canary', 'canary', toEnvironment(canarySettings, { ...place('canary'), destinations: buses })),
+    migrate: create(
+      'migrate',
+      'migrate',
+      toEnvironment(migrateSettings, {
+        ...place('owner'),
+        source: config.source ?? null,
+        destinations,
+        routes: config.routing.routes,
+        userSecrets: USER_SECRETS,
+      }),
+    ),
+  }
+  const helper = create(
+    'helper',
+    'relay',
+    toEnvironment(relaySettings, { ...relay, profile: relays > 0 ? 'continuous' : 'drain' }),
+  )
+  const withHelpers = toEnvironment(relaySettings, { ...relay, helperFunction: helper.name })
+  const rung = create(RELAY_FUNCTION, 'relay', withHelpers)
+  const scheduled = Array.from({ length: relays }, (_, index) => create(`relay-${index + 1}`, 'relay', withHelpers))
+  const starters = new Map<string, (event: unknown) => Promise<void>>()
+  // In an account each ring starts a relay. Here they share one process.
+  starters.set(
+    rung.name,
+    sharedCall(() => rung.invokeAsync(ringEvent, helper)),
+  )
+  for (const one of scheduled) starters.set(one.name, (event) => one.invokeAsync(event, helper))
+  for (const one of [helper, byHandler.cleanup, byHandler.canary]) starters.set(one.name, (event) => one.invokeAsync(event))
+  return {
+    relays: scheduled,
+    byHandler,
+    start(name, event) {
+      void starters.get(name)?.(event)
+      return starters.has(name) ? 'begun' : 'missing'
+    },
+    async stop() {
+      await Promise.all([...scheduled, rung, helper, ...Object.values(byHandler)].map((one) => one.stop()))
+    },
+  }
+}

@@ -1,0 +1,58 @@
+import { canaryPattern } from '../../core/relay/canary.js'
+import type { Destinations } from '../../destinations/kinds.js'
+import { localQueueUrl, queueArn, type ResourcePlan } from '../config/resources.js'
+import { ACCOUNT, REGION } from '../protocol/service-call.js'
+import type { LocalStackDescription } from './contract.js'
+import { INSTALLATION, loginSecretArn } from './database.js'
+import type { Services } from './services.js'
+
+/** What a service invokes to wake the relay. */
+export const RELAY_FUNCTION = 'relay'
+
+export async function createResources({ sqs, sns, eventBridge }: Services, plan: ResourcePlan): Promise<void> {
+  for (const queue of Object.values(plan.queues)) await sqs.createQueue(queue)
+  for (const [name, topic] of Object.entries(plan.topics)) {
+    await sns.subscribe(await sns.createTopic(topic), queueArn(plan.resourceOf(`${name}-subscriber`)))
+  }
+  for (const [name, bus] of Object.entries(plan.buses)) eventBridge.createBus(bus, queueArn(plan.resourceOf(`${name}-target`)))
+}
+
+/** Brings the canaries of each bus back to their function, by the rules that the stack in an account has. */
+export function watchBuses({ eventBridge }: Services, destinations: Destinations, source: string): void {
+  const functionArn = `arn:aws:lambda:${REGION}:${ACCOUNT}:function:canary`
+  for (const [index, [name, destination]] of Object.entries(destinations).entries()) {
+    if (destination.type !== 'eventbridge') continue
+    const pattern = canaryPattern({ source, installation: INSTALLATION, destination: name, format: destination.format })
+    eventBridge.createRule(destination.eventBusName, `canary-${index}`, pattern, functionArn)
+  }
+}
+
+export function describeStack(
+  { endpoint }: Services,
+  plan: ResourcePlan,
+  {
+    resourceArn,
+    database,
+    schema,
+    databaseUrl,
+  }: Pick<LocalStackDescription, 'resourceArn' | 'database' | 'schema' | 'databaseUrl'>,
+): LocalStackDescription {
+  const topics = Object.entries(plan.destinations).flatMap(([name, one]) =>
+    one.type === 'sns' ? [[name, one.topicArn] as const] : [],
+  )
+  return {
+    ready: true,
+    pid: process.pid,
+    endpoint: endpoint.url,
+    region: REGION,
+    resourceArn,
+    secretArn: loginSecretArn('owner'),
+    database,
+    schema,
+    databaseUrl,
+    relayFunctionName: RELAY_FUNCTION,
+    eventBusName: Object.values(plan.buses)[0] ?? 'default',
+    queues: Object.fromEntries(Object.entries(plan.queues).map(([name, queue]) => [name, localQueueUrl(endpoint.url, queue)])),
+    topics: Object.fromEntries(topics),
+  }
+}

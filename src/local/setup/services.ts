@@ -1,0 +1,70 @@
+import { type Endpoint, startEndpoint } from '../endpoint/endpoint.js'
+import { type EventBridge, createEventBridge } from '../eventbridge/eventbridge.js'
+import { Faults } from '../faults/faults.js'
+import { createGateway, type Exchange, type Reply } from '../endpoint/gateway.js'
+import { createLambda, type InvokeFunction } from '../lambda/lambda-service.js'
+import type { LocalService, ServiceRequest } from '../shared/service.js'
+import { type Sns, createSns } from '../sns/sns.js'
+import { createFauxqs } from '../sqs/fauxqs.js'
+import { type Sqs, createSqs } from '../sqs/sqs.js'
+import { sts } from '../sts/sts.js'
+
+export interface ServicesOptions {
+  /** The port to listen on, or 0 for any free one. */
+  readonly port: number
+  readonly dataApi: LocalService
+  readonly secretsManager: LocalService
+  /** Answers what lies under `/_local/`. */
+  readonly control: (request: ServiceRequest) => Promise<Reply>
+  /** The queue, topic or bus behind a destination's name. */
+  readonly resourceOf: (destination: string) => string
+  /** Invokes a function for Lambda clients, and for EventBridge rules whose target is a function. */
+  readonly invokeFunction: InvokeFunction
+  /** Is called for each request that carried messages, just before its response is sent. */
+  readonly onExchange?: ((exchange: Exchange) => void) | undefined
+  readonly log: (line: string) => void
+}
+
+/** All services behind one endpoint, without database or relays. */
+export interface Services {
+  readonly endpoint: Endpoint
+  readonly faults: Faults
+  readonly sqs: Sqs
+  readonly sns: Sns
+  readonly eventBridge: EventBridge
+  /** Calls so far by `service.Operation`. */
+  calls(): Readonly<Record<string, number>>
+  stop(): Promise<void>
+}
+
+/** @throws ConfigurationError if the port is taken. */
+export async function startServices(options: ServicesOptions): Promise<Services> {
+  const faults = new Faults(options.resourceOf)
+  const fauxqs = await createFauxqs()
+  const sqs = createSqs(fauxqs)
+  const sns = createSns(fauxqs)
+  const eventBridge = createEventBridge(sqs, options.invokeFunction, options.log)
+  const gateway = createGateway(
+    {
+      ...{ sqs, sns, events: eventBridge, 'rds-data': options.dataApi, secretsmanager: options.secretsManager, sts },
+      lambda: createLambda(options.invokeFunction),
+    },
+    faults,
+    options.onExchange,
+  )
+  const endpoint = await startEndpoint(options.port, (request) =>
+    request.path.startsWith('/_local/') ? options.control(request) : gateway.handle(request),
+  )
+  return {
+    endpoint,
+    faults,
+    sqs,
+    sns,
+    eventBridge,
+    calls: () => gateway.calls(),
+    async stop() {
+      await endpoint.stop()
+      await fauxqs.stop()
+    },
+  }
+}

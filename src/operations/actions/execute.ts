@@ -1,0 +1,137 @@
+import { randomUUID } from 'node:crypto'
+import { OutboxError, SchemaError, SqlError } from '../../core/model/errors.js'
+import type { SqlDatabase, SqlExecutor } from '../../core/ports/index.js'
+import { databaseNowMs } from '../../store/queries/doctor.js'
+import { readMeta } from '../../store/queries/meta.js'
+import { type ActionPreview, countQueued, previewAction, type QueuedEvents, applyAction } from '../../store/queue/actions.js'
+import { setPaused } from '../../store/queue/pause.js'
+import { schemaVersion as currentVersion } from '../../store/shared/check-schema.js'
+import { nameOfEngine } from '../../store/shared/engine-name.js'
+import type { ActionName, OperatorAction, PauseChange } from '../../store/shared/engine-port.js'
+import { eventActions, type EventIntent } from './catalogue.js'
+import { requireKnown, requireTarget, requireDestination } from './destination-name.js'
+
+/** Says who executes an action, why, and on how many events at most. */
+export type Execution = Pick<OperatorAction, 'actor' | 'reason' | 'maxRows'>
+
+/** Describes what an action changed or would change, and the state of the affected queues. */
+export interface ActionReport {
+  readonly result: {
+    readonly events: number
+    readonly sample?: readonly string[]
+    readonly destinations?: ActionPreview['destinations']
+    readonly overtaking?: number
+    readonly actor?: string
+    readonly reason?: string
+    readonly request?: string
+  }
+  /** True if a reroute or discard left matching events that are not in flight, such as one that a relay has just given back. */
+  readonly hasLeftovers: boolean
+  /** True if the action ended below its limit, and left events unchanged because they were in flight. */
+  readonly isUnfinished: boolean
+  readonly queues: {
+    readonly nowMs: number
+    /** Counts the queued events that match the filter, or all queued events if none does. */
+    readonly queued: readonly QueuedEvents[]
+    /** The number of events that were skipped because they are in flight, or for a reroute behind an event in flight. */
+    readonly held: number
+    readonly heldUntilMs: number | null
+  }
+}
+
+/** Executes an action and finds out which events it skipped. If `execution` is null, it is a dry run. */
+export async function executeOrPreview(
+  database: SqlDatabase,
+  schema: string,
+  { action, filter }: EventIntent,
+  execution: Execution | null,
+): Promise<ActionReport> {
+  await requireTarget(database, schema, filter.to)
+  const nowMs = await databaseNowMs(database)
+  const queued = await countQueued(database, schema, filter)
+  const result =
+    execution === null
+      ? await previewAction(database, schema, { action, filter })
+      : await executeForReport(database, schema, { action, filter, ...execution, request: randomUUID() })
+  // Moved events no longer match, so a second count finds those that a relay claimed in the meantime.
+  const isMoved = execution !== null && (action === 'reroute' || action === 'discard')
+  // The action has been committed, so a failure of this count must not fail the command.
+  const after = isMoved ? await countQueued(database, schema, filter).catch(() => null) : null
+  const left = (after ?? queued).filter((one) => one.destination !== filter.to)
+  const held = eventActions[action].statuses.includes('pending') ? left.filter((one) => one.held > 0) : []
+  const isNothing = result.events === 0 && queued.length === 0
+  if (isNothing) await requireKnown(database, schema, filter.destination)
+  const isBelowLimit = execution !== null && result.events < execution.maxRows
+  return {
+    result,
+    isUnfinished: isBelowLimit && left.some((one) => wasSkipped(action, one, after === null ? null : nowMs)),
+    hasLeftovers: after !== null && left.some((one) => one.pending + one.failed > one.held),
+    queues: {
+      nowMs,
+      queued: isNothing ? await countQueued(database, schema, {}) : queued,
+      held: held.reduce((sum, one) => sum + one.held, 0),
+      heldUntilMs: held.length === 0 ? null : Math.max(...held.map((one) => one.heldUntilMs ?? 0)),
+    },
+  }
+}
+
+/**
+ * Tells whether a count has events that the action should have changed.
+ *
+ * @param beganMs the start of the action if the count was taken after it, and otherwise null
+ */
+function wasSkipped(action: ActionName, count: QueuedEvents, beganMs: number | null): boolean {
+  if (action === 'acknowledge') return count.heldUnacknowledged > 0
+  // An event in flight needs no retry, and a failed one is never in flight.
+  if (action !== 'reroute' && action !== 'discard') return false
+  // Events that were written since the start are not part of the job.
+  return beganMs === null ? count.held > 0 : count.oldestMs !== null && count.oldestMs < beganMs
+}
+
+async function executeForReport(database: SqlDatabase, schema: string, action: OperatorAction): Promise<ActionReport['result']> {
+  const { actor, reason, request } = action
+  return { events: await executeAction(database, schema, action), actor, reason, request }
+}
+
+const firstSchemaWithPause = 5
+
+/**
+ * Executes an action on events, with its entry in the audit log, and returns how many it changed.
+ *
+ * @throws SchemaError if a MySQL outbox lacks this release's routines
+ * @throws OutboxError with the code `Unresolved` if no reply arrived before the timeout
+ */
+export async function executeAction(executor: SqlExecutor, schema: string, action: OperatorAction): Promise<number> {
+  if ((await nameOfEngine(executor)) === 'mysql') await requireVersion(executor, schema, action.action, currentVersion)
+  return explainLostReply(action.request, applyAction(executor, schema, action))
+}
+
+/**
+ * Pauses or resumes a destination, with an entry in the audit log. Returns false if it was in that state already.
+ *
+ * @throws ConfigurationError if there is no such destination
+ * @throws SchemaError if the outbox has not been migrated to a version that can pause
+ */
+export async function executePause(executor: SqlExecutor, schema: string, change: PauseChange): Promise<boolean> {
+  const isMysql = (await nameOfEngine(executor)) === 'mysql'
+  await requireVersion(executor, schema, change.action, isMysql ? currentVersion : firstSchemaWithPause)
+  await requireDestination(executor, schema, change.destination)
+  return explainLostReply(change.request, setPaused(executor, schema, change))
+}
+
+/** MySQL's routines get new names when they change, and the call of a missing one would be retried until its deadline. */
+async function requireVersion(executor: SqlExecutor, schema: string, action: string, needed: number): Promise<void> {
+  const { schemaVersion } = await readMeta(executor, schema)
+  if (schemaVersion >= needed) return
+  throw new SchemaError(`${action} needs schema version ${needed}, and "${schema}" has ${schemaVersion}: run "outbox migrate"`)
+}
+
+async function explainLostReply<Result>(request: string, call: Promise<Result>): Promise<Result> {
+  try {
+    return await call
+  } catch (error) {
+    if (!(error instanceof SqlError && error.kind === 'ambiguous')) throw error
+    const advice = `it is unknown whether the action took effect; if it did, the audit log has an entry with request ${request}`
+    throw new OutboxError('Unresolved', `${advice}: ${error.message}`, { cause: error })
+  }
+}

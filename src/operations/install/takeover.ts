@@ -1,0 +1,105 @@
+import type { SqlDatabase } from '../../core/ports/index.js'
+import { installOutbox, type InstallReport, type InstallRequest } from './install-outbox.js'
+import { configure } from '../../store/queue/configure.js'
+import { readMeta } from '../../store/queries/meta.js'
+import type { MigrationContext } from '../../store/schema/port.js'
+import { migrateInbox, type InboxMigrationReport } from '../../store/migrate/migrator.js'
+import { chooseOutbox } from '../../store/migrate/takeover/choose-outbox.js'
+import { listFormat1, pickByName, type Format1Table } from '../../store/migrate/takeover/find.js'
+import { linkInbox, nothingTakenOver, type TakeoverReport } from '../../store/migrate/takeover/inbox.js'
+import {
+  adoptSchema,
+  buildSearchIndexes,
+  moveOutbox,
+  refuseObstacles,
+  refuseSharedSchema,
+  refuseUndecidedBuses,
+  syncViewGrants,
+} from '../../store/migrate/takeover/outbox.js'
+import type { Takeover } from '../../store/migrate/takeover/sql-files.js'
+
+/** Only the relay is told the source, so every takeover gives this warning. */
+const SOURCE_WARNING =
+  'the default source of messages is now the name of the installation. If source is not set, and consumers or EventBridge ' +
+  'rules match on it, set source to "outbox-relay" and replay the events that they have missed'
+
+export interface TakeoverRequest extends InstallRequest {
+  /** The destinations whose bus the deployment would replace although nobody chose that. If there are any, it refuses. */
+  readonly undecidedBuses?: readonly string[] | undefined
+}
+
+/**
+ * Installs the outbox as `installOutbox` does, and takes over an outbox of format 1 with its inbox, if the database has one.
+ * It is safe to repeat after a failure at any point. Decision 0018 describes the steps.
+ */
+export async function installWithTakeover(
+  context: MigrationContext,
+  request: TakeoverRequest,
+): Promise<InstallReport & TakeoverReport> {
+  const { database, schema } = context
+  const tables = await listFormat1(database, context)
+  const outboxes = tables.filter(({ table }) => table === 'outbox')
+  const outbox = await chooseOutbox(context, request, outboxes)
+  const warnings = outboxes
+    .filter((other) => other.schema !== outbox?.schema && other.state !== 'finished')
+    .map(describeLeftAlone)
+  const install = async (): Promise<InstallReport> => {
+    const installed = await installOutbox(context, request)
+    warnings.push(...installed.warnings)
+    return installed
+  }
+  if (outbox === undefined) return { ...(await install()), takenOver: [], warnings }
+
+  const takeover: Takeover = { context, oldSchema: outbox.schema, table: 'outbox' }
+  if (outbox.movedTo === null) {
+    if (outbox.schema === schema) await refuseSharedSchema(context)
+    await refuseObstacles(takeover, request.undecidedBuses ?? [])
+    if (outbox.schema === schema) await adoptSchema(context)
+  } else {
+    await refuseUndecidedBuses(takeover, request.undecidedBuses ?? [])
+  }
+  const report = await install()
+  if (outbox.state === 'finished') {
+    await syncViewGrants(takeover)
+    return { ...report, takenOver: [], warnings }
+  }
+
+  const inbox = tables.find((found) => found.table === 'outbox_inbox' && found.schema === outbox.schema)
+  if (inbox?.isOwned === true) await migrateInbox(database, context)
+  const linked = inbox === undefined ? nothingTakenOver : await linkInbox(context, inbox)
+  await moveOutbox(takeover)
+  await syncViewGrants(takeover)
+
+  const { installation } = await readMeta(database, schema, context)
+  // Recording the routes again finds moved events whose destination is not configured.
+  const stranded = request.routing === undefined ? [] : await configure(database, schema, request.routing, context)
+  const problems = [...(report.problems ?? []), ...(await buildSearchIndexes(context))]
+  return {
+    ...report,
+    installation,
+    stranded,
+    problems: problems.length === 0 ? undefined : problems,
+    takenOver: [`${outbox.schema}.outbox`, ...linked.takenOver],
+    warnings: [...warnings, ...linked.warnings, SOURCE_WARNING],
+  }
+}
+
+/** Installs the inbox as `migrateInbox` does, and links it with the `outbox_inbox` of format 1, if the database has one. */
+export async function migrateInboxWithTakeover(
+  database: SqlDatabase,
+  options: Omit<MigrationContext, 'database'>,
+): Promise<InboxMigrationReport & TakeoverReport> {
+  const report = await migrateInbox(database, options)
+  const inboxes = (await listFormat1(database, options)).filter(({ table }) => table === 'outbox_inbox')
+  const inbox = pickByName(inboxes, options.schema)
+  if (inbox !== undefined) return { ...report, ...(await linkInbox({ ...options, database }, inbox)) }
+  return { ...report, takenOver: [], warnings: inboxes.filter(({ state }) => state !== 'finished').map(describeLeftAlone) }
+}
+
+function describeLeftAlone({ schema, table }: Format1Table): string {
+  const cure =
+    table === 'outbox'
+      ? `This release does not deliver its events. To take it over, migrate with the installation in ${schema}.outbox_meta`
+      : `To take it over, run outbox migrate --inbox --schema ${schema === 'public' ? 'outbox' : schema}`
+  return `${schema}.${table} is of format 1 and belongs to another schema or installation, so it was left alone. ${cure}`
+}

@@ -1,0 +1,63 @@
+import { SchemaError, SqlError } from '../../../core/model/errors.js'
+import type { MigrationContext } from '../../schema/port.js'
+import { quotedSchema } from '../../postgres/sql-name.js'
+import { textOrNull } from '../../shared/row.js'
+import type { MigrateOptions } from '../migrator.js'
+import { pickByName, type Format1Table } from './find.js'
+import { readProgress } from './steps.js'
+
+/** The SQLSTATEs of a missing table, a missing column and a missing permission. */
+const UNREADABLE = ['42P01', '42703', '42501']
+
+/**
+ * Chooses the format 1 outbox that this migration takes over, or has taken over. The outbox of another installation is never
+ * chosen, because its events would go to the wrong destinations. Throws `SchemaError` if a first installation would
+ * take the place of such an outbox.
+ */
+export async function chooseOutbox(
+  context: MigrationContext,
+  request: Pick<MigrateOptions, 'installation' | 'takeOverFrom'>,
+  outboxes: readonly Format1Table[],
+): Promise<Format1Table | undefined> {
+  const untouched: (Format1Table & { readonly installation: string | null })[] = []
+  for (const outbox of outboxes) {
+    if (outbox.movedTo === context.schema) return outbox
+    if (outbox.state === 'unfinished' && outbox.isOwned) {
+      const progress = await readProgress({ context, oldSchema: outbox.schema, table: 'outbox' })
+      if (progress?.newSchema === context.schema) return outbox
+    }
+    // An outbox that this user cannot even read is somebody else's.
+    const installation = outbox.state === 'untouched' ? await readInstallation(context, outbox.schema, 'outbox_meta') : undefined
+    if (installation !== undefined) untouched.push({ ...outbox, installation })
+  }
+  if (untouched.length === 0) return undefined
+
+  const recorded = await readInstallation(context, context.schema, 'meta')
+  const own = request.installation ?? recorded ?? undefined
+  const ofInstallation = untouched.filter(({ installation }) => installation === own || installation === request.takeOverFrom)
+  const named = pickByName(untouched, context.schema)
+  if (named !== undefined && (own === undefined || ofInstallation.includes(named))) return named
+  const isInPlace = named?.schema === context.schema
+  if (!isInPlace && ofInstallation.length === 1) return ofInstallation[0]
+  if (named === undefined || named.installation === null) return named
+  if (!isInPlace && recorded !== undefined) return undefined
+  // The construct's default installation has changed. Its deployment would replace the old relay with one for an empty outbox.
+  throw new SchemaError(
+    `the format 1 outbox in schema "${named.schema}" is served by installation "${named.installation}", not by "${own}". ` +
+      `To upgrade it, set installation to "${named.installation}", which no longer defaults to the stack's name. ` +
+      `To rename it too, set takeOverFrom (--take-over-from) to "${named.installation}". ` +
+      'For a separate outbox, choose another schema',
+  )
+}
+
+/** Returns null if no installation is recorded, and undefined if the table cannot be read. */
+async function readInstallation(context: MigrationContext, schema: string, table: string): Promise<string | null | undefined> {
+  try {
+    const sql = `SELECT installation FROM ${quotedSchema(schema)}.${table}`
+    const [row] = (await context.database.execute({ sql, repeatable: true }, context)).rows
+    return row === undefined ? null : textOrNull(row, 'installation')
+  } catch (error) {
+    if (error instanceof SqlError && UNREADABLE.includes(error.sqlState ?? '')) return undefined
+    throw error
+  }
+}

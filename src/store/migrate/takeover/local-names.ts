@@ -1,0 +1,25 @@
+import type { MigrationContext } from '../../schema/port.js'
+import { executeFile, runBlock, type Takeover } from './sql-files.js'
+
+/** The schema in which a local database has the names of format 1. */
+export const LOCAL_NAMES_SCHEMA = 'outbox_format1'
+
+/**
+ * Adds that schema to the database's search path, for sessions that begin afterwards. It comes last, so a service can still
+ * create and use a table `outbox` of its own.
+ */
+export const extendSearchPathSql = `DO $$
+  BEGIN
+    IF strpos(current_setting('search_path'), '${LOCAL_NAMES_SCHEMA}') = 0 THEN
+      EXECUTE format(
+        'ALTER DATABASE %I SET search_path = %s, ${LOCAL_NAMES_SCHEMA}', current_database(), current_setting('search_path')
+      );
+    END IF;
+  END $$`
+
+/** Creates `outbox`, `outbox_status` and `outbox_inbox` in a local PostgreSQL database. */
+export async function createLocalNames(context: MigrationContext): Promise<void> {
+  const takeover: Takeover = { context, oldSchema: LOCAL_NAMES_SCHEMA, table: 'outbox' }
+  const files = ['local-names', 'status-view', 'view-grants']
+  await runBlock(takeover, 'local names', files.map((file) => executeFile(takeover, file)).join('\n'))
+}

@@ -1,0 +1,127 @@
+import { deadlineAfter } from '../../../core/model/deadline.js'
+import { OutboxError, SchemaError } from '../../../core/model/errors.js'
+import { engines } from '../../engine.js'
+import type { SchemaProblem } from '../altered-tables.js'
+import { buildIndexes } from '../converge.js'
+import { migrationTarget, readCatalogue, type MigrationTarget } from '../installed-schema.js'
+import type { MigrationContext } from '../../schema/port.js'
+import { migration } from '../../postgres/migration.js'
+import { quotedSchema } from '../../postgres/sql-name.js'
+import { text } from '../../shared/row.js'
+import { readMigrations } from '../../schema-files.js'
+import { executeFile, renderStatements, runBlock, type Takeover } from './sql-files.js'
+import { runSteps } from './steps.js'
+
+const LEASE_POLL_MS = 200
+
+/** Old relays are only shut out while this share of the time is left, so that the deployment does not fail without any relay. */
+const SHARE_OF_TIME_FOR_SWITCH = 1 / 3
+
+const targetOf = (context: MigrationContext): MigrationTarget =>
+  migrationTarget(context, engines.postgres, readMigrations('postgres'))
+
+/** Throws `SchemaError` with everything that a person must decide or change first. It changes nothing. */
+export async function refuseObstacles(takeover: Takeover, undecidedBuses: readonly string[]): Promise<void> {
+  const { context, oldSchema } = takeover
+  const indexes = targetOf(context).statements.flatMap((statement) => statement.indexes ?? [])
+  const parameters = { own_indexes: indexes.map(({ name }) => name).join() }
+  const sql = renderStatements(takeover, 'obstacles').join()
+  const { rows } = await context.database.execute({ sql, parameters, repeatable: true }, context)
+  const obstacles = [...undecidedBuses.map(describeUndecidedBus), ...rows.map((row) => text(row, 'obstacle'))]
+  if (obstacles.length > 0) {
+    throw new SchemaError(`the format 1 outbox in schema "${oldSchema}" cannot be taken over yet. ${obstacles.join('; ')}`)
+  }
+}
+
+/**
+ * Throws `SchemaError` if this is the first deployment since the takeover, and it would replace a bus. `outbox migrate` without
+ * a configuration takes the outbox over without knowing the stack's buses.
+ */
+export async function refuseUndecidedBuses({ context, oldSchema }: Takeover, undecidedBuses: readonly string[]): Promise<void> {
+  if (undecidedBuses.length === 0) return
+  const sql = `SELECT name FROM ${quotedSchema(context.schema)}.destinations WHERE configured LIMIT 1`
+  const { rows } = await context.database.execute({ sql, repeatable: true }, context)
+  if (rows.length > 0) return
+  const decisions = undecidedBuses.map(describeUndecidedBus).join('; ')
+  throw new SchemaError(`the outbox comes from format 1 in schema "${oldSchema}", and its stack may have a bus. ${decisions}`)
+}
+
+function describeUndecidedBus(name: string): string {
+  return (
+    `destinations.${name}.create.naming is missing: set it to "legacy" to keep the existing bus and its rules, ` +
+    'or to "unique" to move to a new bus without rules. If source is not set, set it to its former default "outbox-relay"'
+  )
+}
+
+/** Throws `SchemaError` if the schema of the old outbox also holds tables of the service. */
+export async function refuseSharedSchema(context: MigrationContext): Promise<void> {
+  const { database, schema } = context
+  // The tables are listed first, so that those of a concurrent installation are recognised by the catalogue.
+  const { rows } = await database.execute(migration.tables(schema), context)
+  const catalogue = await readCatalogue(targetOf(context))
+  const foreign = rows
+    .map((row) => text(row, 'name'))
+    .filter((name) => !/^(outbox|inbox)(_|$)/.test(name))
+    .find((name) => name !== 'migrations' || !catalogue.has('column migrations.checksum'))
+  if (foreign === undefined || catalogue.has('column meta.min_relay_version')) return
+  throw new SchemaError(
+    `schema "${schema}" holds a format 1 outbox and other tables, such as ${foreign}, but the outbox now needs a schema of its ` +
+      `own: set schema to a new name${schema === 'outbox' ? '' : ', such as "outbox"'}. The migration finds the old outbox by ` +
+      `the installation in ${schema}.outbox_meta, and INSERT INTO ${schema}.outbox goes on working`,
+  )
+}
+
+/** Creates the record of migrations beside the old outbox. The migrator then accepts that schema although it is not empty. */
+export function adoptSchema(context: MigrationContext): Promise<void> {
+  return migration.run(context, 'migrations', () => Promise.resolve(migration.bootstrap(context.schema, new Map())))
+}
+
+/** Moves the events and their state into the installed schema. Everything that takes long happens before old relays stop. */
+export async function moveOutbox(takeover: Takeover): Promise<void> {
+  const { clock, deadline } = takeover.context
+  const reservedMs = deadline.remainingMs() * SHARE_OF_TIME_FOR_SWITCH
+  const requireTime = (): void => {
+    if (deadline.remainingMs() < reservedMs)
+      throw new SchemaError('too little time is left to switch, so the old relays still run')
+  }
+  try {
+    await runSteps(takeover, [
+      { name: 'mirror', files: ['mirror'] },
+      { name: 'copy-audit', files: ['copy-audit'] },
+      { name: 'copy-events', files: ['copy-events'] },
+      { name: 'copy-receipts', files: ['copy-receipts'] },
+      // The locks are a trial. A long transaction that would block the switch stops the takeover while old relays still run.
+      { name: 'stop-relays', files: ['lock-writers', 'stop-relays'], before: requireTime },
+      { name: 'await-leases', files: ['await-leases'], before: () => clock.sleep(LEASE_POLL_MS) },
+      {
+        name: 'switch',
+        // Writers are locked out only when the copy has caught up. The second copy takes what they wrote since the first.
+        files: ['copy-audit', 'copy-queue', 'lock-writers', 'copy-queue', 'move-table', 'status-view', 'history-views'],
+      },
+      { name: 'unpark', files: ['unpark'] },
+    ])
+  } catch (error) {
+    if (!(error instanceof OutboxError)) throw error
+    throw new SchemaError(
+      `the takeover of ${takeover.oldSchema}.outbox is unfinished. Services can write, but events may wait until you deploy or ` +
+        `migrate again, which resumes it. Cause: ${error.message}`,
+      { cause: error },
+    )
+  }
+}
+
+/** Keeps the permissions on the views of format 1 in step with those on the tables. */
+export function syncViewGrants(takeover: Takeover): Promise<void> {
+  return runBlock(takeover, 'grants', executeFile(takeover, 'view-grants'))
+}
+
+/** Builds the search indexes of the moved table. Delivery does not need them, so a failure must not roll the deployment back. */
+export async function buildSearchIndexes(context: MigrationContext): Promise<readonly SchemaProblem[]> {
+  const target = targetOf({ ...context, deadline: deadlineAfter(context.clock, context.deadline.remainingMs() / 2) })
+  try {
+    return (await buildIndexes(target, await readCatalogue(target))).problems
+  } catch (error) {
+    if (!(error instanceof OutboxError)) throw error
+    return [{ problem: `the search indexes of events were not built (${error.message})`, cure: 'outbox migrate' }]
+  }
+}

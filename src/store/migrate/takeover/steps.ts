@@ -1,0 +1,85 @@
+import { SchemaError, SqlError } from '../../../core/model/errors.js'
+import { single, text } from '../../shared/row.js'
+import { executeFile, progressTable, readStatements, runBlock, type Takeover } from './sql-files.js'
+
+/**
+ * One transaction of a takeover, which also records the progress. A file that leaves `resume_at` set has more to do: the
+ * transaction commits there, and the step runs again.
+ */
+export interface Step {
+  readonly name: string
+  readonly files: readonly string[]
+  /** Runs before each transaction of this step. */
+  readonly before?: () => Promise<void> | void
+}
+
+export interface Progress {
+  readonly newSchema: string
+  readonly step: string
+}
+
+const UNDEFINED_TABLE = '42P01'
+
+/** Returns null if the takeover has not begun, or is finished. */
+export async function readProgress(takeover: Takeover): Promise<Progress | null> {
+  const { context } = takeover
+  try {
+    const sql = `SELECT new_schema, step FROM ${progressTable(takeover)}`
+    const row = single((await context.database.execute({ sql, repeatable: true }, context)).rows)
+    return { newSchema: text(row, 'new_schema'), step: text(row, 'step') }
+  } catch (error) {
+    if (error instanceof SqlError && error.sqlState === UNDEFINED_TABLE) return null
+    throw error
+  }
+}
+
+/**
+ * Begins or resumes a takeover, and runs it to its end. Each transaction checks that its step is still the current one, so
+ * a lost reply or a second migrator repeats nothing.
+ */
+export async function runSteps(takeover: Takeover, steps: readonly [Step, ...Step[]]): Promise<void> {
+  const { context, oldSchema, table } = takeover
+  await runBlock(takeover, 'begin', beginSql(takeover, steps[0]))
+  for (;;) {
+    const progress = await readProgress(takeover)
+    if (progress === null) return
+    const index = steps.findIndex(({ name }) => name === progress.step)
+    const step = steps[index]
+    if (step === undefined || progress.newSchema !== context.schema) {
+      throw new SchemaError(
+        `another migration began to take ${oldSchema}.${table} over into schema "${progress.newSchema}", ` +
+          `and is at step "${progress.step}": run that one again`,
+      )
+    }
+    await step.before?.()
+    await runBlock(takeover, step.name, stepSql(takeover, step, steps[index + 1]))
+  }
+}
+
+function beginSql(takeover: Takeover, first: Step): string {
+  const progress = progressTable(takeover)
+  return `
+    EXIT work WHEN NOT EXISTS (
+      SELECT
+      FROM (${readStatements('find').join()}) AS format1
+      WHERE schema_name = '${takeover.oldSchema}'
+        AND name = '${takeover.table}'
+        AND NOT is_switched
+        AND NOT is_unfinished
+    );
+    CREATE TABLE ${progress} (new_schema text PRIMARY KEY, step text NOT NULL, resume_at text);
+    INSERT INTO ${progress} VALUES ('${takeover.context.schema}', '${first.name}');`
+}
+
+function stepSql(takeover: Takeover, step: Step, next: Step | undefined): string {
+  const progress = progressTable(takeover)
+  return [
+    `EXIT work WHEN to_regclass('${progress}') IS NULL;`,
+    `EXIT work WHEN (SELECT step FROM ${progress}) <> '${step.name}';`,
+    ...step.files.flatMap((file) => [
+      executeFile(takeover, file),
+      `EXIT work WHEN (SELECT resume_at FROM ${progress}) IS NOT NULL;`,
+    ]),
+    next === undefined ? `DROP TABLE ${progress};` : `UPDATE ${progress} SET step = '${next.name}';`,
+  ].join('\n')
+}

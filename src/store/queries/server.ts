@@ -1,0 +1,44 @@
+import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
+import { engineOf } from '../engine.js'
+import { nameOfEngine, type EngineName } from '../shared/engine-name.js'
+import { boolean, single, text } from '../shared/row.js'
+
+/**
+ * Checks that a connection has reached the outbox that it is meant for, and returns warnings. The schema must be up to date.
+ *
+ * @throws SchemaError if the outbox belongs to another service's database.
+ */
+export async function checkPlacement(
+  executor: SqlExecutor,
+  schema: string,
+  options?: SqlCallOptions,
+): Promise<readonly string[]> {
+  const { placement } = await engineOf(executor, options)
+  if (placement === undefined) return []
+  const warnings = await placement.checkServiceDatabase(executor, schema, options)
+  return [...warnings, ...(await placement.checkReplica(executor, schema, options))]
+}
+
+const readOnlySql = {
+  postgres: 'SELECT pg_is_in_recovery() AS read_only',
+  // Aurora's readers have only innodb_read_only.
+  mysql: 'SELECT @@GLOBAL.read_only OR @@GLOBAL.innodb_read_only AS read_only',
+}
+
+/** Tells whether the whole server refuses writes, as a replica does. */
+export async function isServerReadOnly(executor: SqlExecutor): Promise<boolean> {
+  const sql = readOnlySql[await nameOfEngine(executor)]
+  return boolean(single((await executor.execute({ sql, repeatable: true })).rows), 'read_only')
+}
+
+const sessionUserSql: Readonly<Record<EngineName, string>> = {
+  postgres: 'SELECT CAST(session_user AS text) AS name',
+  // The host follows the last "@". The user's name may have one too.
+  mysql: `SELECT REGEXP_REPLACE(USER(), '@[^@]*$', '') AS name`,
+}
+
+/** Reads the name of the user who logged in, whatever role the session has switched to. */
+export async function readSessionUser(executor: SqlExecutor): Promise<string> {
+  const sql = sessionUserSql[await nameOfEngine(executor)]
+  return text(single((await executor.execute({ sql, repeatable: true })).rows), 'name')
+}
