@@ -76,7 +76,13 @@ module.exports = {
       severity: 'error',
       comment: 'deprecated adapters wrap current code, which must not depend on them',
       from: {
-        pathNot: ['^bin/', '^lib/index\\.ts$', '^src/(cli|compat)/'],
+        pathNot: [
+          '^bin/',
+          '^lib/construct/deprecated-props\\.ts$',
+          '^lib/stack/',
+          '^src/(cli|compat)/',
+          '^src/local/index\\.ts$',
+        ],
       },
       to: { path: '^src/compat/' },
     },
@@ -114,7 +120,7 @@ module.exports = {
       name: 'cdk-only-in-lib',
       severity: 'error',
       comment: 'writer, inbox and handlers must not pull in the CDK',
-      from: { pathNot: ['^lib/', '^src/compat/(cdk|construct)', '^bin/app\\.ts$', '^test/infra/'] },
+      from: { pathNot: ['^lib/', '^bin/app\\.ts$', '^test/infra/'] },
       to: { path: '^node_modules/(aws-cdk-lib|constructs|cdk-nag)/' },
     },
     only(

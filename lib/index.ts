@@ -1,3 +1,15 @@
+// The entry point aurora-outbox-relay/cdk.
+export { OutboxRelay } from './construct/outbox-relay.js'
+export type {
+  DirectOutboxRelayProps,
+  OutboxAlarmProps,
+  OutboxCluster,
+  OutboxEndpoint,
+  OutboxProxy,
+  OutboxRelayProps,
+  OutboxServer,
+  RelayTuning,
+} from './construct/outbox-relay-props.js'
 export { OutboxDestination, type OutboxTarget } from './construct/destination.js'
 export type {
   DebeziumDestinationProps,
@@ -6,21 +18,6 @@ export type {
   RabbitmqDestinationProps,
   WebhookDestinationProps,
 } from './construct/destination-options.js'
-export type { OutboxEndpoint, OutboxProxy, OutboxServer } from './construct/outbox-relay-props.js'
-// These extend the classes and types of this folder with their deprecated props and members.
-export type { OutboxAlarms } from '../src/compat/cdk/alarms.js'
-export { OutboxRelay } from '../src/compat/cdk/outbox-relay.js'
-export {
-  OutboxRelayStack,
-  parseStackConfig,
-  readStackConfig,
-  type OutboxRelayStackProps,
-  type StackConfig,
-} from '../src/compat/cdk/outbox-relay-stack.js'
-export type {
-  DirectOutboxRelayProps,
-  OutboxAlarmProps,
-  OutboxCluster,
-  OutboxRelayProps,
-  RelayTuning,
-} from '../src/compat/cdk/props.js'
+export type { OutboxAlarms } from './monitoring/deprecated.js'
+export { OutboxRelayStack, type OutboxRelayStackProps } from './stack/outbox-relay-stack.js'
+export { parseStackConfig, readStackConfig, type StackConfig } from './stack/stack-config.js'

@@ -5,7 +5,7 @@ import { Construct, type IDependable } from 'constructs'
 import { refuse } from '../../src/config/problem.js'
 import { checkDataApiSupport, directAdvice } from './data-api-support.js'
 import { type DatabaseServer, defaultPorts, engineOf, type RdsDatabase, serverOf } from './database-server.js'
-import type { OutboxCluster, OutboxRelayProps, OutboxServer } from './outbox-relay-props.js'
+import type { OutboxCluster, OutboxRelayBaseProps, OutboxServer } from './outbox-relay-props.js'
 import { checkClusterProps, checkSecret } from './props-schema.js'
 
 /** The cluster, database and schema of an outbox. */
@@ -27,10 +27,10 @@ interface ClusterMembers {
   readonly enableDataApi?: boolean
 }
 
-type Connection = NonNullable<OutboxRelayProps['connection']>
+type Connection = NonNullable<OutboxRelayBaseProps['connection']>
 
 /** @throws ConfigurationError if the cluster cannot hold an outbox, or cannot be reached with the chosen connection. */
-export function placeOf(scope: Construct, props: OutboxRelayProps): OutboxPlace {
+export function placeOf(scope: Construct, props: OutboxRelayBaseProps): OutboxPlace {
   const { cluster, databaseName, schema = 'outbox', connection = 'data-api' } = props
   if (props.proxy !== undefined && connection !== 'direct')
     refuse('proxy', `is set, but connection is "${connection}". Remove it, or ${directAdvice}`)
@@ -80,7 +80,7 @@ function placeByAttributes(
 }
 
 /** Reports a disabled Data API. This runs at synthesis, because the app may enable it until then. */
-export function dataApiProblems({ cluster, connection }: OutboxRelayProps): readonly string[] {
+export function dataApiProblems({ cluster, connection }: OutboxRelayBaseProps): readonly string[] {
   if (connection === 'direct') return []
   if (!isConstruct(cluster) || !('enableDataApi' in cluster) || (cluster as ClusterMembers).enableDataApi === true) return []
   const what = `cluster is ${cluster.node.path}, whose Data API is disabled, but the relay requires it.`
@@ -92,7 +92,7 @@ export function dataApiProblems({ cluster, connection }: OutboxRelayProps): read
 }
 
 /** Returns the cluster's minimum capacity in ACU, if it is serverless and the CDK knows the value. */
-export function minCapacityOf({ cluster }: OutboxRelayProps): number | undefined {
+export function minCapacityOf({ cluster }: OutboxRelayBaseProps): number | undefined {
   if (!isConstruct(cluster)) return undefined
   const scaling = Stack.of(cluster).resolve(resourceOf(cluster)?.serverlessV2ScalingConfiguration) as
     CfnDBCluster.ServerlessV2ScalingConfigurationProperty | undefined
@@ -100,9 +100,9 @@ export function minCapacityOf({ cluster }: OutboxRelayProps): number | undefined
 }
 
 /** Returns the constructs that must be deployed before the database is reachable. */
-export const instancesOf = ({ cluster }: OutboxRelayProps): readonly IDependable[] => (isConstruct(cluster) ? [cluster] : [])
+export const instancesOf = ({ cluster }: OutboxRelayBaseProps): readonly IDependable[] => (isConstruct(cluster) ? [cluster] : [])
 
-const isConstruct = (cluster: OutboxRelayProps['cluster']): cluster is RdsDatabase =>
+const isConstruct = (cluster: OutboxRelayBaseProps['cluster']): cluster is RdsDatabase =>
   Construct.isConstruct(cluster) && ('clusterArn' in cluster || 'instanceEndpoint' in cluster)
 
 /** Returns the CloudFormation resource, or undefined for an instance or an imported cluster. */

@@ -1,7 +1,7 @@
 import { CustomResource, Duration, FileSystem, Lazy } from 'aws-cdk-lib'
 import type { Construct, IConstruct, IDependable } from 'constructs'
 import { refuse, inSchema } from '../../src/config/problem.js'
-import type { OutboxRelayProps } from './outbox-relay-props.js'
+import type { OutboxRelayBaseProps } from './outbox-relay-props.js'
 import { handlerFolder, type RelayFunction } from './relay-function.js'
 
 export interface MigrationProps {
@@ -40,7 +40,7 @@ export function migrateAtDeploy(scope: Construct, id: string, props: MigrationPr
 }
 
 /** @throws ConfigurationError if a property asks for something that only the migrate function does, and there is none. */
-export function refuseMigrationProps(props: OutboxRelayProps, installation: string, schema: string): void {
+export function refuseMigrationProps(props: OutboxRelayBaseProps, installation: string, schema: string): void {
   const { takeOverFrom, passwordRotation, connection } = props
   if (connection === 'direct-migration')
     refuse('connection', 'is "direct-migration", but the schema is managed elsewhere, so there is no migration. Remove it')

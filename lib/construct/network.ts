@@ -14,14 +14,14 @@ import { refuse } from '../../src/config/problem.js'
 import { warn } from '../shared/warnings.js'
 import type { OutboxPlace } from './cluster.js'
 import type { OutboxDestination } from './destination.js'
-import type { OutboxRelayProps } from './outbox-relay-props.js'
+import type { OutboxRelayBaseProps } from './outbox-relay-props.js'
 import type { HandlerName } from './relay-function.js'
 
 const DESCRIPTION = 'The functions of an outbox'
 /** Lambda allows no more for one function. */
 const MAX_SECURITY_GROUPS = 5
 
-type NetworkProps = Pick<OutboxRelayProps, 'connection' | 'vpcSubnets' | 'securityGroups'>
+type NetworkProps = Pick<OutboxRelayBaseProps, 'connection' | 'vpcSubnets' | 'securityGroups'>
 
 /** The VPC, subnets and security groups in which the functions run. */
 export class OutboxNetwork extends Construct {
@@ -109,7 +109,7 @@ export class OutboxNetwork extends Construct {
  *
  * @throws ConfigurationError if a prop needs a VPC and there is none.
  */
-export function createNetwork(scope: Construct, props: OutboxRelayProps, { server }: OutboxPlace): OutboxNetwork | undefined {
+export function createNetwork(scope: Construct, props: OutboxRelayBaseProps, { server }: OutboxPlace): OutboxNetwork | undefined {
   const vpc = props.vpc ?? server?.vpc
   if (vpc !== undefined) {
     const network = new OutboxNetwork(scope, 'Network', vpc, props)

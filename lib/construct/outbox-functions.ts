@@ -16,7 +16,7 @@ import type { OutboxDestination } from './destination.js'
 import { handlerEnvironment, type Variable } from './environment.js'
 import { HelperFunction } from './helper-function.js'
 import { createNetwork, type OutboxNetwork } from './network.js'
-import type { OutboxRelayProps } from './outbox-relay-props.js'
+import type { OutboxRelayBaseProps } from './outbox-relay-props.js'
 import { databasePermissions, transactionCalls, createInvokePolicy } from './permissions.js'
 import { proxyPermissions, registerSecrets, requiresIam } from './proxy.js'
 import { type HandlerName, RelayFunction, type RelayFunctionProps } from './relay-function.js'
@@ -46,7 +46,7 @@ export class OutboxFunctions {
 
   constructor(
     private readonly scope: Construct,
-    private readonly props: OutboxRelayProps,
+    private readonly props: OutboxRelayBaseProps,
     private readonly place: OutboxPlace,
     private readonly installation: string,
     private timing: Timing,
@@ -200,7 +200,7 @@ function migrationAddress({ server, clusterArn, database }: OutboxPlace): Databa
 /** Returns the address for all other functions. */
 function functionAddress(
   { server, clusterArn, database }: OutboxPlace,
-  { connection, proxy }: OutboxRelayProps,
+  { connection, proxy }: OutboxRelayBaseProps,
 ): DatabaseAddress {
   if (server === undefined || connection !== 'direct') return { resourceArn: clusterArn, database }
   // A proxy listens on the engine's default port, whichever port the database has.

@@ -1,6 +1,9 @@
+import type { Duration } from 'aws-cdk-lib'
 import type { Connections, ISecurityGroup, IVpc, SubnetSelection } from 'aws-cdk-lib/aws-ec2'
 import type { IDatabaseCluster, IDatabaseInstance } from 'aws-cdk-lib/aws-rds'
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager'
+import type { IDependable } from 'constructs'
+import type { RelayTuning as CurrentTuning } from '../../src/config/relay-tuning.js'
 import type { alarmSettings, stackSettings } from '../../src/config/stack-settings.js'
 import type { Route } from '../../src/core/model/route.js'
 import type { OutboxTarget } from './destination.js'
@@ -20,6 +23,12 @@ export interface OutboxCluster {
    * @default - the `databaseName` prop
    */
   readonly database?: string
+  /** @deprecated Use `schema`, beside `cluster`. */
+  readonly schema?: string
+  /** @deprecated Pass the `DatabaseCluster` itself as `cluster`. */
+  readonly waitFor?: IDependable
+  /** @deprecated It has no effect. */
+  readonly minCapacity?: number
 }
 
 /** The address of a database. */
@@ -38,7 +47,7 @@ export interface OutboxEndpoint {
 }
 
 /** Any PostgreSQL or MySQL, identified by its address. */
-export interface OutboxServer extends Omit<OutboxCluster, 'clusterArn'> {
+export interface OutboxServer extends Pick<OutboxCluster, 'secret' | 'database'> {
   readonly endpoint: OutboxEndpoint
   /** The Aurora cluster. It is required with `connection: 'direct-migration'`. */
   readonly clusterArn?: string
@@ -56,10 +65,28 @@ export interface OutboxProxy {
   readonly connections?: Connections
 }
 
-export type OutboxAlarmProps = SettingProps<typeof alarmSettings>
+/** The alarms' thresholds, and who is notified. */
+export interface OutboxAlarmProps extends SettingProps<typeof alarmSettings> {
+  /** @deprecated It has no effect. */
+  readonly leaseLost?: number
+  /** @deprecated It has no effect. */
+  readonly dataApiErrors?: number
+}
 
-/** The props that say what to connect. All others are defined in src/config/stack-settings.ts. */
-export interface OutboxRelayProps extends SettingProps<typeof stackSettings> {
+/** Batch sizes, retries and timeouts. The defaults suit most workloads. */
+export interface RelayTuning extends CurrentTuning {
+  /** @deprecated It has no effect. */
+  readonly keyRows?: number
+  /** @deprecated It has no effect. */
+  readonly maxShards?: number
+  /** @deprecated It has no effect. */
+  readonly idleWaitMs?: number
+  /** @deprecated It has no effect. */
+  readonly releasePerSecond?: number
+}
+
+/** The props for every kind of database. Those that are not listed here are defined in src/config/stack-settings.ts. */
+export interface OutboxRelayBaseProps extends SettingProps<typeof stackSettings> {
   /**
    * The name of the installation, which is the `service` of its metrics and logs and the prefix of its database users. Each outbox
    * belongs to one installation. Set it before you move the construct to another path.
@@ -118,4 +145,33 @@ export interface OutboxRelayProps extends SettingProps<typeof stackSettings> {
    * @default - the functions connect to the database itself
    */
   readonly proxy?: OutboxProxy
+}
+
+/**
+ * The props of an `OutboxRelay` on an Aurora cluster. Only `cluster` is required.
+ *
+ * @example
+ * const props: OutboxRelayProps = { cluster, destinations: { orders: queue }, alarms: { email: 'on-call@example.com' } }
+ */
+export interface OutboxRelayProps extends OutboxRelayBaseProps {
+  /** The Aurora cluster that holds the outbox. For any other database, see `DirectOutboxRelayProps`. */
+  readonly cluster: IDatabaseCluster | OutboxCluster
+  /** Tunes batch sizes, retries and timeouts. */
+  readonly relay?: RelayTuning
+  /** @deprecated End `routes` with `{ eventType: '*', to: name }`. */
+  readonly defaultDestination?: string
+  /** @deprecated It has no effect. Failed events are kept until an operator discards them. */
+  readonly failedRetention?: Duration
+}
+
+// This is a separate type because programs read `clusterArn` from the `cluster` of `OutboxRelayProps`.
+/**
+ * The props of an `OutboxRelay` that connects from a VPC, to any PostgreSQL or MySQL.
+ *
+ * @example
+ * const props: DirectOutboxRelayProps = { cluster: instance, connection: 'direct', destinations: { orders: queue } }
+ */
+export interface DirectOutboxRelayProps extends OutboxRelayBaseProps {
+  /** With `direct`, every function connects over TCP. With `direct-migration`, the others use the Data API. */
+  readonly connection: 'direct' | 'direct-migration'
 }

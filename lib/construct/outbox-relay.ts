@@ -17,6 +17,7 @@ import { checkDestinationName, checkDestinationRegion, checkRouting, refuseSecre
 import { dataApiProblems, instancesOf, minCapacityOf, type OutboxPlace, placeOf } from './cluster.js'
 import { admitRelay } from './cross-account.js'
 import { databasePermissions, transactionCalls } from './permissions.js'
+import { upgradeProps } from './deprecated-props.js'
 import { OutboxDestination, type OutboxTarget } from './destination.js'
 import { checkInstallationName, installationNameOf } from './installation.js'
 import { migrateAtDeploy, refuseMigrationProps } from './migration.js'
@@ -28,20 +29,27 @@ import {
   createBacklogAlarm,
   createDeadLetterAlarm,
   createDebeziumAlarms,
-  type OutboxAlarms,
 } from '../monitoring/alarms.js'
 import { OutboxDashboard } from '../monitoring/dashboard.js'
+import { addDeprecatedAlarms, type OutboxAlarms } from '../monitoring/deprecated.js'
 import { MeasuredOutbox } from '../monitoring/measured-outbox.js'
 import { joinNeighbours } from './neighbours.js'
 import { openDestination } from './network.js'
 import { OutboxFunctions } from './outbox-functions.js'
-import type { OutboxRelayProps } from './outbox-relay-props.js'
+import type { DirectOutboxRelayProps, OutboxRelayBaseProps, OutboxRelayProps } from './outbox-relay-props.js'
 import { checkProps, checkSecret } from './props-schema.js'
 import { tick, tickExpression } from './schedules.js'
 import { resolveTiming, type Timing } from './timing.js'
 import { checkEndpoints } from './vpc-endpoints.js'
 import { atSynthesis } from '../shared/resource-policy.js'
-import { tellSource, warn, warnOfSleeplessCluster, warnOfUnmatchedEvents, warnOfUnorderedFifo } from '../shared/warnings.js'
+import {
+  tellSource,
+  warn,
+  warnOfDeprecated,
+  warnOfSleeplessCluster,
+  warnOfUnmatchedEvents,
+  warnOfUnorderedFifo,
+} from '../shared/warnings.js'
 
 /**
  * Relays the events of one outbox: its functions, their schedules, the migration at deployment, and the alarms.
@@ -69,7 +77,7 @@ export class OutboxRelay extends MeasuredOutbox {
   readonly alarms: OutboxAlarms
   /** The secret of each function's database user. */
   readonly userSecrets: Readonly<Partial<Record<UserRole, ISecret>>>
-  readonly #props: OutboxRelayProps
+  readonly #props: OutboxRelayBaseProps
   readonly #place: OutboxPlace
   readonly #destinations = new Map<string, OutboxDestination>()
   readonly #functions: OutboxFunctions
@@ -81,8 +89,9 @@ export class OutboxRelay extends MeasuredOutbox {
   #debeziumAlarms: readonly Alarm[] | undefined
 
   /** @throws ConfigurationError naming the property, the value seen and the value allowed. */
-  constructor(scope: Construct, id: string, props: OutboxRelayProps) {
+  constructor(scope: Construct, id: string, givenProps: OutboxRelayProps | DirectOutboxRelayProps) {
     super(scope, id)
+    const { value: props, warnings, waitFor } = upgradeProps(givenProps, Stack.of(scope).stackName)
     checkProps(props)
     this.#props = props
     const place = (this.#place = placeOf(this, props))
@@ -125,7 +134,7 @@ export class OutboxRelay extends MeasuredOutbox {
     const { runbookUrl, relayErrors } = props.alarms ?? {}
     this.#alarmProps = { installation, schema: place.schema, topic: this.alarmTopic, runbookUrl, tick: period, backlogAge }
     this.#alarmScopes = new AlarmScopes(this, Object.keys(props.destinations ?? {}).length)
-    this.alarms = createAlarms(this, {
+    const alarms = createAlarms(this, {
       ...this.#alarmProps,
       relay,
       monitor,
@@ -134,6 +143,7 @@ export class OutboxRelay extends MeasuredOutbox {
       pass: Duration.seconds(tuning.passSeconds),
       after: schedules,
     })
+    this.alarms = addDeprecatedAlarms(this, alarms, this.#alarmProps)
     if (props.dashboard === 'on') {
       this.#dashboard = new OutboxDashboard(this, 'Dashboard', {
         installation,
@@ -148,6 +158,8 @@ export class OutboxRelay extends MeasuredOutbox {
       this.#canary = new Canary(this, { ...this.#alarmProps, source, functions, timing, after: schedules })
     }
     for (const [name, target] of Object.entries(props.destinations ?? {})) this.addDestination(name, target)
+    warnOfDeprecated(this, ...warnings)
+    if (waitFor !== undefined) this.node.tryFindChild('Migration')?.node.addDependency(waitFor)
   }
 
   /**

@@ -7,7 +7,7 @@ import { endpointSchema } from '../../src/config/file/network.js'
 import { refuse, whatItMustBe } from '../../src/config/problem.js'
 import { alarmSettings, stackSettings } from '../../src/config/stack-settings.js'
 import { databaseSettings } from '../../src/config/settings.js'
-import type { OutboxCluster, OutboxEndpoint, OutboxRelayProps } from './outbox-relay-props.js'
+import type { OutboxEndpoint, OutboxRelayBaseProps, OutboxServer } from './outbox-relay-props.js'
 import { connectionsOfCdk, propSchemas, secretOfCdk, withMember } from './setting-props.js'
 
 // These schemas catch for JavaScript users what the compiler catches in TypeScript.
@@ -36,7 +36,7 @@ const outboxProps = z.strictObject({
     .min(1, 'must have at least 1 security group')
     .optional(),
   proxy: z.object({ endpoint: nowOrLater(endpointSchema.shape.host), connections: connectionsOfCdk.optional() }).optional(),
-} satisfies Record<keyof OutboxRelayProps, z.ZodType>)
+} satisfies Record<keyof OutboxRelayBaseProps, z.ZodType>)
 
 const plainObject = z.custom(
   (value) => typeof value === 'object' && value !== null && !Construct.isConstruct(value),
@@ -47,7 +47,7 @@ const clusterProps = z.strictObject({
   clusterArn: nowOrLater(databaseSettings.resourceArn.parse),
   secret: secretOfCdk,
   database: databaseSettings.database.parse.optional(),
-} satisfies Record<keyof OutboxCluster, z.ZodType>)
+} satisfies Record<Exclude<keyof OutboxServer, 'endpoint'>, z.ZodType>)
 
 const serverProps = clusterProps.partial({ clusterArn: true }).extend({
   endpoint: z.strictObject({

@@ -3,7 +3,7 @@ import { MAX_RELAYS, MAX_RETENTION_DAYS, MAX_ROTATION_DAYS, stackSettings } from
 import { refuse, show } from '../../src/config/problem.js'
 import { relayTimeoutSeconds, type ResolvedTuning, resolveTuning } from '../../src/config/relay-tuning.js'
 import type { Destinations } from '../../src/destinations/kinds.js'
-import type { OutboxRelayProps } from './outbox-relay-props.js'
+import type { OutboxRelayBaseProps } from './outbox-relay-props.js'
 
 /** How often things happen, and how long they may take. */
 export interface Timing {
@@ -24,7 +24,7 @@ export interface Timing {
 const DRAIN_TICKS = [10, 12, 15, 20, 30, 60]
 
 /** @throws ConfigurationError naming the property, its value and the fix. */
-export function resolveTiming(props: OutboxRelayProps, destinations: Destinations = {}): Timing {
+export function resolveTiming(props: OutboxRelayBaseProps, destinations: Destinations = {}): Timing {
   const { profile = stackSettings.profile.default, relays = stackSettings.relays.default } = props
   const tick = props.tick ?? Duration.minutes(profile === 'drain' ? 10 : 1)
   const tuning = resolveTuning(props.relay ?? {})
@@ -48,7 +48,7 @@ export function resolveTiming(props: OutboxRelayProps, destinations: Destination
 }
 
 /** An app may reserve concurrency to limit the load of its relays, so by default helpers get only what the schedules leave of it. */
-function maxHelpersOf(timing: Timing, { relay, reservedConcurrency = Infinity }: OutboxRelayProps): number {
+function maxHelpersOf(timing: Timing, { relay, reservedConcurrency = Infinity }: OutboxRelayBaseProps): number {
   return relay?.maxHelpers ?? Math.min(timing.tuning.maxHelpers, reservedConcurrency - overlappingPasses(timing))
 }
 
@@ -102,7 +102,7 @@ function checkConcurrency(timing: Timing, reservedConcurrency: number | undefine
     )
 }
 
-function checkCanary({ profile, tick }: Timing, { canary, canaryInterval }: OutboxRelayProps): void {
+function checkCanary({ profile, tick }: Timing, { canary, canaryInterval }: OutboxRelayBaseProps): void {
   if (canaryInterval === undefined) return
   const minutes = canaryInterval.toMinutes({ integral: false })
   if (canary !== 'on')

@@ -12,7 +12,7 @@ import type { AlarmName } from './alarm-catalogue.js'
 import { destinationMetric, outboxMetric } from './metrics.js'
 
 /** The alarms that an installation has once, by name. */
-export type OutboxAlarms = Readonly<
+export type InstallationAlarms = Readonly<
   Record<
     Exclude<AlarmName, 'backlogAge' | 'canaryMissing' | 'deadLetters' | 'debeziumLogDown' | `replicationSlot${string}`>,
     Alarm
@@ -61,18 +61,18 @@ const lasting = { is: 'above', threshold: 0, periods: [3, 5] } as const
 const HOURS_OF_CLEANUP = 24
 
 /** Makes the alarms that do not belong to a single destination. */
-export function createAlarms(scope: Construct, props: AlarmsProps): OutboxAlarms {
+export function createAlarms(scope: Construct, props: AlarmsProps): InstallationAlarms {
   const { relay, monitor, after } = props
   const said = {
     'log group of the relay': relay.logGroup.logGroupName,
     'log group of the monitor': monitor.logGroup.logGroupName,
   }
-  const conditions = Object.entries(conditionsOf(props)) as [keyof OutboxAlarms, Condition][]
+  const conditions = Object.entries(conditionsOf(props)) as [keyof InstallationAlarms, Condition][]
   const alarms = conditions.map(([name, condition]) => {
     const needs = condition.silence === 'fault' ? { after } : {}
     return [name, createAlarm(scope, { name, said, ...condition, ...needs }, props)] as const
   })
-  return Object.fromEntries(alarms) as OutboxAlarms
+  return Object.fromEntries(alarms) as InstallationAlarms
 }
 
 /** Creates one destination's backlog alarm. A shared alarm would let one incident hide another. */
@@ -121,7 +121,7 @@ export function createDebeziumAlarms(
   ]
 }
 
-function conditionsOf(props: AlarmsProps): Readonly<Record<keyof OutboxAlarms, Condition>> {
+function conditionsOf(props: AlarmsProps): Readonly<Record<keyof InstallationAlarms, Condition>> {
   const { installation, tick, pass, relay } = props
   const outbox = (name: MetricName, statistic: string, period = tick) => outboxMetric(name, installation, { statistic, period })
   const lambda = (name: string) => relay.function.metric(name, { statistic: Stats.SUM, period: tick })

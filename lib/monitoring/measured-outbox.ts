@@ -3,8 +3,10 @@ import { Construct } from 'constructs'
 import type { MetricName } from '../../src/core/ports/index.js'
 import { ConfigurationError } from '../../src/core/model/errors.js'
 import { metricCatalogue } from '../../src/telemetry/metrics.js'
+import { isRemovedMetric, OverallBacklogAge, removedMetric, type RemovedMetricName } from './deprecated.js'
 import { destinationMetric, outboxMetric } from './metrics.js'
 
+/** The options of `OutboxRelay.metric`. */
 export interface OutboxMetricOptions extends MetricOptions {
   /**
    * The destination's name, for a metric that is split by destination: CloudWatch adds nothing up by itself.
@@ -26,8 +28,17 @@ export abstract class MeasuredOutbox extends Construct {
    * @example
    * outbox.metric('Retried', { destination: 'bus', period: Duration.minutes(1) })
    */
-  metric(name: MetricName, options: OutboxMetricOptions = {}): Metric {
+  metric(name: MetricName | RemovedMetricName | 'Published', options: OutboxMetricOptions = {}): Metric {
     const { destination, ...others } = options
+    if (name === 'BacklogAge' && destination === undefined) return new OverallBacklogAge(this.installation, others)
+    if (name === 'Published') return this.metric('DeliveryLatency', { ...options, statistic: 'SampleCount' })
+    if (isRemovedMetric(name))
+      return removedMetric(
+        this,
+        name,
+        { service: this.installation, ...(destination === undefined ? {} : { destination }) },
+        others,
+      )
     const all = { statistic: 'Sum', ...others }
     const { byDestination } = metricCatalogue[name]
     if (byDestination && destination === undefined)
@@ -48,8 +59,14 @@ export abstract class MeasuredOutbox extends Construct {
    *
    * @default - maximum over 5 minutes
    */
-  metricBacklogAge(destination: string, options: MetricOptions = {}): Metric {
-    return this.metric('BacklogAge', { destination, statistic: 'Maximum', ...options })
+  metricBacklogAge(destination: string, options?: MetricOptions): Metric
+  /** @deprecated Name a destination. Without one, this is the maximum of all destinations. */
+  metricBacklogAge(options?: MetricOptions): Metric
+  metricBacklogAge(destination?: string | MetricOptions, options: MetricOptions = {}): Metric {
+    return this.metric(
+      'BacklogAge',
+      typeof destination === 'string' ? { destination, statistic: 'Maximum', ...options } : destination,
+    )
   }
 
   /**
@@ -86,5 +103,10 @@ export abstract class MeasuredOutbox extends Construct {
    */
   metricDeliveryLatency(destination: string, options: MetricOptions = {}): Metric {
     return this.metric('DeliveryLatency', { destination, statistic: 'p99', ...options })
+  }
+
+  /** @deprecated Use `metricDelivered`. */
+  metricPublished(destination: string, options: MetricOptions = {}): Metric {
+    return this.metric('Published', { ...options, destination })
   }
 }

@@ -11,6 +11,11 @@ export function warn(scope: Construct, name: string, message: string): void {
   Annotations.of(scope).addWarningV2(id(name), message)
 }
 
+/** Adds a warning for each use of a deprecated prop or member. */
+export function warnOfDeprecated(scope: Construct, ...messages: readonly string[]): void {
+  for (const message of messages) warn(scope, 'deprecated', message)
+}
+
 /** FIFO orders the messages of one group, and the group is the ordering key: an event without one is a group of its own. */
 export function warnOfUnorderedFifo(
   scope: Construct,

@@ -6,17 +6,21 @@ import type { Construct } from 'constructs'
 import { checkRouting } from '../construct/checks.js'
 import { DESTINATIONS_PER_STACK } from '../monitoring/alarm-scopes.js'
 import { OutboxRelay } from '../construct/outbox-relay.js'
-import type { OutboxRelayProps } from '../construct/outbox-relay-props.js'
+import type { OutboxRelayBaseProps, OutboxRelayProps } from '../construct/outbox-relay-props.js'
 import { propsFromFile } from '../construct/setting-props.js'
 import { alarmSettings, type StackSettings, stackSettings } from '../../src/config/stack-settings.js'
+import type { StackConfig } from './stack-config.js'
 import { clusterOf } from './stack-cluster.js'
 import { completeCreatedVpc, networkProps } from './stack-network.js'
-import { destinationOutput, isCreatedByStack, type StackConfig } from '../../src/config/file/parse.js'
+import { destinationOutput, isCreatedByStack, type StackConfig as CurrentConfig } from '../../src/config/file/parse.js'
+import { upgradeConfig } from '../../src/compat/config.js'
 import { ConfigurationError } from '../../src/core/model/errors.js'
 import { bindDestination } from './destination-bindings.js'
-import { warnOfMissingRoutes } from '../shared/warnings.js'
+import { warnOfDeprecated, warnOfMissingRoutes } from '../shared/warnings.js'
 
+/** The props of an `OutboxRelayStack`. */
 export interface OutboxRelayStackProps extends StackProps {
+  /** The result of `readStackConfig` or `parseStackConfig`. */
   readonly config: StackConfig
 }
 
@@ -25,16 +29,19 @@ export interface OutboxRelayStackProps extends StackProps {
  * as the Data API requires. For a database that is given by its address, it is in those of the master's secret.
  *
  * @example
- * new OutboxRelayStack(app, 'orders-outbox', { config: parseStackConfig(json) })
+ * new OutboxRelayStack(app, 'orders-outbox', { config: readStackConfig('config.json') })
  */
 export class OutboxRelayStack extends Stack {
+  /** The construct, with its functions, alarms and metrics. */
   readonly outbox: OutboxRelay
   /** The cluster, if the stack makes it. */
   readonly database?: DatabaseCluster
 
   /** @throws ConfigurationError naming the property, the value seen and the value allowed. */
   constructor(scope: Construct, id: string, props: OutboxRelayStackProps) {
-    const { config, ...stackProps } = props
+    const { config: givenConfig, ...stackProps } = props
+    const { value, warnings } = upgradeConfig(givenConfig)
+    const config = value as CurrentConfig
     const existingArn = config.cluster.clusterArn ?? config.cluster.secretArn
     super(scope, id, {
       description: `Outbox Relay ${config.installation}: publishes the events of an Aurora outbox`,
@@ -51,7 +58,7 @@ export class OutboxRelayStack extends Stack {
       Object.entries(config.destinations).map(([name, destination]) => [name, bindDestination(this, name, destination)]),
     )
 
-    const outboxProps: OutboxRelayProps = {
+    const outboxProps: OutboxRelayBaseProps = {
       installation: config.installation,
       cluster,
       destinations,
@@ -60,7 +67,7 @@ export class OutboxRelayStack extends Stack {
       ...propsFromFile(this, stackSettings, config),
       alarms: propsFromFile(this, alarmSettings, config.alarms ?? {}, 'Alarm'),
     }
-    this.outbox = withFileKeys(() => this.createOutbox(outboxProps))
+    this.outbox = withFileKeys(() => this.createOutbox(outboxProps as OutboxRelayProps))
     completeCreatedVpc(this.outbox)
     for (const [name, { resource }] of Object.entries(destinations)) {
       if (resource instanceof Queue && resource.deadLetterQueue !== undefined)
@@ -91,9 +98,10 @@ export class OutboxRelayStack extends Stack {
       const configured = config.destinations[name]
       if (configured !== undefined && isCreatedByStack(configured)) new CfnOutput(this, destinationOutput(name), { value: arn })
     }
+    warnOfDeprecated(this, ...warnings)
   }
 
-  /** Creates the construct. The package's entry point overrides this to add the deprecated members. */
+  /** Creates the construct. A subclass can override this to change its props. */
   protected createOutbox(props: OutboxRelayProps): OutboxRelay {
     return new OutboxRelay(this, 'Outbox', props)
   }

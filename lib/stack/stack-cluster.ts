@@ -4,7 +4,7 @@ import { Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import type { Construct } from 'constructs'
 import { OutboxDatabase } from './database.js'
 import { connectionsOf } from './stack-network.js'
-import type { OutboxRelayProps } from '../construct/outbox-relay-props.js'
+import type { OutboxRelayBaseProps } from '../construct/outbox-relay-props.js'
 import { clusterDefaults } from '../../src/config/file/cluster.js'
 import { defaultVersions } from '../../src/config/file/engine.js'
 import type { StackConfig } from '../../src/config/file/schema.js'
@@ -13,7 +13,7 @@ import type { StackConfig } from '../../src/config/file/schema.js'
 export function clusterOf(
   scope: Construct,
   { clusterArn, endpoint, secretArn, secretKeyArn, create, database }: StackConfig['cluster'],
-): { readonly cluster: OutboxRelayProps['cluster']; readonly created?: OutboxDatabase } {
+): { readonly cluster: OutboxRelayBaseProps['cluster']; readonly created?: OutboxDatabase } {
   const imported = (id: string, keyArn: string | undefined) =>
     keyArn === undefined ? undefined : Key.fromKeyArn(scope, id, keyArn)
   if (secretArn !== undefined) {

@@ -3,14 +3,14 @@ import { type Connections, type ISecurityGroup, type IVpc, SecurityGroup, Vpc } 
 import type { Construct } from 'constructs'
 import type { StackConfig } from '../../src/config/file/schema.js'
 import { OutboxNetwork } from '../construct/network.js'
-import type { OutboxRelayProps } from '../construct/outbox-relay-props.js'
+import type { OutboxRelayBaseProps } from '../construct/outbox-relay-props.js'
 import { createEndpoints } from '../construct/vpc-endpoints.js'
 
 /** Imports the functions' network and the proxy. */
 export function networkProps(
   scope: Construct,
   { network, cluster: { proxy } }: StackConfig,
-): Pick<OutboxRelayProps, 'vpc' | 'securityGroups' | 'proxy'> {
+): Pick<OutboxRelayBaseProps, 'vpc' | 'securityGroups' | 'proxy'> {
   return {
     vpc: network && importVpc(scope, network),
     securityGroups: network?.securityGroupIds?.map((id) => importSecurityGroup(scope, id)),

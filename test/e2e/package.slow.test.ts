@@ -122,7 +122,7 @@ describe('What the package imports', () => {
       [`${kind}/src/client/drivers/kysely.js`, ['kysely']] as const,
       [`${kind}/src/client/doorbell/doorbell.js`, ['@aws-sdk/client-lambda']] as const,
       [`${kind}/lib/index.js`, ['aws-cdk-lib', 'constructs', 'fastest-levenshtein', 'jsonc-parser', 'zod']] as const,
-      [`${kind}/src/compat/local.js`, [dataApi, secrets, ...local]] as const,
+      [`${kind}/src/local/index.js`, [dataApi, secrets, ...local]] as const,
       [`${kind}/src/runtime/process/index.js`, [dataApi, secrets, ...local, ...clients]] as const,
     ]),
     ['esm/bin/outbox.js', [dataApi, secrets, '@aws-sdk/client-sts', 'commander', ...local, ...clients]],

@@ -5,7 +5,7 @@ import path from 'node:path'
 import pg from 'pg'
 import { afterAll } from 'vitest'
 import { buildRelease } from '../rigs/releases/build-release.js'
-import type { LocalStack } from '../../src/compat/local.js'
+import type { LocalStack } from '../../src/local/index.js'
 
 /** The folder with the sources and the build of 6b76a10. */
 export const firstRelease = await buildRelease('6b76a10')

@@ -66,7 +66,7 @@ async function runLocal(command: readonly string[], options: LocalOptions, termi
     throw new ConfigurationError('--json', '--json cannot be used with a command, which has stdout for itself')
   const interrupted = hasCommand ? exitCode.interrupted : exitCode.ok
   const stop = terminal.stopSignal({ detached: options.detach === true })
-  const { startLocalStack } = await import('../../compat/local.js')
+  const { startLocalStack } = await import('../../local/index.js')
   const { createActivityReporter } = await import('../output/local-activity.js')
   const print = (line: string) => terminal.err(`${line}\n`)
   const { log, exchange } = options.verbose === true ? { log: print, exchange: undefined } : createActivityReporter(print)

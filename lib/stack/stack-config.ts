@@ -1,11 +1,7 @@
-import type { Construct } from 'constructs'
-import * as current from '../../../lib/stack/outbox-relay-stack.js'
-import { parseStackConfig as parseCurrentConfig, type StackConfig as CurrentConfig } from '../../config/file/parse.js'
-import { useConfigFile } from '../../config/file/read.js'
-import { upgradeConfig } from '../config.js'
-import { OutboxRelay } from './outbox-relay.js'
-import type { OutboxAlarmProps, OutboxCluster, OutboxRelayProps, RelayTuning } from './props.js'
-import { warnOfDeprecated } from './warn.js'
+import { upgradeConfig } from '../../src/compat/config.js'
+import { parseStackConfig as parseCurrentConfig, type StackConfig as CurrentConfig } from '../../src/config/file/parse.js'
+import { useConfigFile } from '../../src/config/file/read.js'
+import type { OutboxAlarmProps, OutboxCluster, RelayTuning } from '../construct/outbox-relay-props.js'
 
 /** Programs read `create` without checking the type, because at first every kind of destination had it. */
 type WithCreate<Config> = Config extends unknown
@@ -14,6 +10,7 @@ type WithCreate<Config> = Config extends unknown
     : Config & { create?: undefined }
   : never
 
+/** A validated configuration file. docs/reference/configuration.md describes its properties. */
 export type StackConfig = Omit<CurrentConfig, 'destinations'> & {
   destinations: Record<string, WithCreate<CurrentConfig['destinations'][string]>>
   cluster: Pick<OutboxCluster, 'schema'>
@@ -25,15 +22,13 @@ export type StackConfig = Omit<CurrentConfig, 'destinations'> & {
   failedRetentionDays?: number | undefined
 }
 
-export interface OutboxRelayStackProps extends current.OutboxRelayStackProps {
-  readonly config: StackConfig
-}
-
 /**
  * Validates a configuration. Deprecated keys stay in the result, and the stack warns about them.
  * For a file, use {@link readStackConfig}, which accepts a BOM and comments.
  *
  * @throws ConfigurationError naming the first property that is wrong, the value seen and the value allowed.
+ * @example
+ * const config = parseStackConfig({ installation: 'orders', cluster, destinations: { orders: { type: 'sqs', create: {} } } })
  */
 export function parseStackConfig(config: unknown): StackConfig {
   const { value, warnings } = upgradeConfig(config)
@@ -50,25 +45,4 @@ export function parseStackConfig(config: unknown): StackConfig {
  */
 export function readStackConfig(file: string): StackConfig {
   return useConfigFile(file, parseStackConfig)
-}
-
-/**
- * Deploys one installation from its configuration. With an existing cluster, the stack is in the cluster's account and region.
- *
- * @example
- * new OutboxRelayStack(app, 'orders-outbox', { config: parseStackConfig(json) })
- */
-export class OutboxRelayStack extends current.OutboxRelayStack {
-  declare readonly outbox: OutboxRelay
-
-  /** @throws ConfigurationError naming the property, the value seen and the value allowed. */
-  constructor(scope: Construct, id: string, props: OutboxRelayStackProps) {
-    const { value, warnings } = upgradeConfig(props.config)
-    super(scope, id, { ...props, config: value as CurrentConfig })
-    warnOfDeprecated(this, ...warnings)
-  }
-
-  protected override createOutbox(props: OutboxRelayProps): OutboxRelay {
-    return new OutboxRelay(this, 'Outbox', props)
-  }
 }

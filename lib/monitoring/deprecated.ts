@@ -1,0 +1,145 @@
+// The alarms and metrics of the first release.
+import {
+  Alarm,
+  ComparisonOperator,
+  MathExpression,
+  Metric,
+  type MetricConfig,
+  type MetricOptions,
+  TreatMissingData,
+} from 'aws-cdk-lib/aws-cloudwatch'
+import type { Construct } from 'constructs'
+import { metricNamespace } from '../../src/telemetry/metrics.js'
+import { warnOfDeprecated } from '../shared/warnings.js'
+import type { BacklogAlarmProps, InstallationAlarms } from './alarms.js'
+
+interface DeprecatedAlarms {
+  /** @deprecated Use `outbox.backlogAlarms`. */
+  readonly backlogAge: Alarm
+  /** @deprecated Use `outbox.backlogAlarms`. */
+  readonly circuitOpen: Alarm
+  /** @deprecated Use `outbox.backlogAlarms`. */
+  readonly destinationMisconfigured: Alarm
+  /** @deprecated Use `outbox.backlogAlarms`. */
+  readonly leaseLost: Alarm
+  /** @deprecated Use `relaySilent`. */
+  readonly relayThrottled: Alarm
+  /** @deprecated Use `relaySilent`. */
+  readonly ticksDropped: Alarm
+  /** @deprecated Use `unroutedAge`. */
+  readonly unroutedEvents: Alarm
+  /** @deprecated Use `relayErrors`. */
+  readonly dataApiErrors: Alarm
+}
+
+// A mapped type, unlike an interface, lets Object.values() infer Alarm.
+/** The alarms that do not belong to a single destination, by name. docs/reference/runbook.md explains each. */
+export type OutboxAlarms = InstallationAlarms & Readonly<DeprecatedAlarms>
+
+/** The alarm that reports each trouble today. */
+const SUCCESSORS: Readonly<Record<keyof DeprecatedAlarms, keyof InstallationAlarms | 'backlogAlarms'>> = {
+  backlogAge: 'backlogAlarms',
+  circuitOpen: 'backlogAlarms',
+  destinationMisconfigured: 'backlogAlarms',
+  leaseLost: 'backlogAlarms',
+  relayThrottled: 'relaySilent',
+  ticksDropped: 'relaySilent',
+  unroutedEvents: 'unroutedAge',
+  dataApiErrors: 'relayErrors',
+}
+
+/** Adds the old names as non-enumerable getters, so that the template of an app that never reads them does not change. */
+export function addDeprecatedAlarms(scope: Construct, alarms: InstallationAlarms, props: BacklogAlarmProps): OutboxAlarms {
+  let overallBacklog: Alarm | undefined
+  for (const [name, successor] of Object.entries(SUCCESSORS)) {
+    Object.defineProperty(alarms, name, {
+      get: (): Alarm => {
+        warnOfDeprecated(scope, `alarms.${name} is deprecated. Use ${successor}.`)
+        if (successor !== 'backlogAlarms') return alarms[successor]
+        return (overallBacklog ??= createOverallBacklogAlarm(scope, props))
+      },
+    })
+  }
+  return alarms as OutboxAlarms
+}
+
+/** This alarm has only the actions that the app adds, because each destination's own alarm already notifies the topic. */
+function createOverallBacklogAlarm(scope: Construct, { installation, tick, backlogAge }: BacklogAlarmProps): Alarm {
+  const threshold = backlogAge.toSeconds()
+  return new Alarm(scope, 'BacklogAgeAlarm', {
+    alarmDescription: `Outbox ${installation}: an event has been waiting for more than ${threshold} s. Run outbox status`,
+    metric: new OverallBacklogAge(installation, { period: tick }),
+    threshold,
+    comparisonOperator: ComparisonOperator.GREATER_THAN_THRESHOLD,
+    datapointsToAlarm: 3,
+    evaluationPeriods: 5,
+    treatMissingData: TreatMissingData.IGNORE,
+  })
+}
+
+/** The metrics of 6b76a10 that no function emits any more. */
+const REMOVED_METRICS = [
+  'BackingOffEvents',
+  'BlockedKeys',
+  'CrashedRelays',
+  'DataApiCalls',
+  'DataApiErrors',
+  'DestinationFaults',
+  'EventsDeleted',
+  'Failed',
+  'FailedEventsExpired',
+  'HeldEvents',
+  'LeasedShards',
+  'LeaseLost',
+  'MisconfiguredDestinations',
+  'OpenCircuits',
+  'OversizeClaims',
+  'PassCompleted',
+  'PublishRequests',
+  'ScheduledEvents',
+  'UnknownEntries',
+  'Unrouted',
+] as const
+
+export type RemovedMetricName = (typeof REMOVED_METRICS)[number]
+
+export function isRemovedMetric(name: string): name is RemovedMetricName {
+  return REMOVED_METRICS.some((removed) => removed === name)
+}
+
+/**
+ * The greatest backlog age of all destinations. It is a Metrics Insights query, which covers destinations that are added later
+ * and is not bound by the limit of ten metrics in an alarm. It extends `Metric` because that is the type that 6b76a10 returned.
+ */
+export class OverallBacklogAge extends Metric {
+  readonly #installation: string
+
+  constructor(installation: string, options: MetricOptions) {
+    super({ namespace: metricNamespace, metricName: 'BacklogAge', statistic: 'Maximum', ...options })
+    this.#installation = installation
+  }
+
+  override with({ period = this.period, label = this.label, color = this.color }: MetricOptions): Metric {
+    return new OverallBacklogAge(this.#installation, { period, label, color })
+  }
+
+  override toMetricConfig(): MetricConfig {
+    return new MathExpression({
+      expression: `SELECT MAX(BacklogAge) FROM "${metricNamespace}" WHERE "service" = '${this.#installation}'`,
+      period: this.period,
+      label: this.label ?? this.metricName,
+      color: this.color,
+    }).toMetricConfig()
+  }
+}
+
+/** Returns a metric that has no data, so that an app which graphs it still synthesises. */
+export function removedMetric(
+  scope: Construct,
+  name: RemovedMetricName,
+  dimensionsMap: Record<string, string>,
+  options: MetricOptions,
+): Metric {
+  warnOfDeprecated(scope, `The metric ${name} is no longer emitted, so graphs and alarms on it get no data.`)
+  return new Metric({ namespace: metricNamespace, metricName: name, statistic: 'Sum', ...options, dimensionsMap })
+}
