@@ -22,6 +22,7 @@ export const entryPoints = Object.fromEntries(
     .filter(([, conditions]) => conditions.import !== undefined)
     .map(([name, conditions]) => [name.slice(2), conditions.import.default.replace(/^\.\/dist\/esm\/(.+)\.js$/, '$1.ts')]),
 )
+const versionModule = 'src/core/model/version.ts'
 /** What `npx --no-install aurora-outbox-relay` runs. */
 const command = 'bin/outbox.ts'
 
@@ -69,6 +70,7 @@ function packagesOf(inputs) {
 
 /**
  * Bundles all handlers in one run, so that each package is compiled once, and copies to each the chunks that it can reach.
+ * Each folder is a function's whole zip file, so it needs its own copies (decision 8).
  * Chunks lie beside index.mjs, because the SQL is found relative to whichever file reads it.
  */
 async function bundleHandlers() {
@@ -121,7 +123,7 @@ async function bundleForNode(options) {
     sourcesContent: false,
     legalComments: 'none',
     banner: { js: requireBanner },
-    plugins: [withVersionInlined, withNamedExports, withoutUnusedData, withoutPackagesInMaps],
+    plugins: [withVersionInlined, withoutUnusedData, withoutPackagesInMaps],
     metafile: true,
     write: false,
     logLevel: 'silent',
@@ -166,30 +168,16 @@ async function bundlePage() {
   return Object.entries(metafile.outputs).map(([file, { bytes, inputs }]) => ({ file, bytes, inputs: Object.keys(inputs) }))
 }
 
-/** Reads a source file, with its import of package.json replaced by the version. */
+/** Reads a source file. The module that imports package.json is replaced, so that nothing reads that file at run time. */
 async function readSource(file) {
-  const text = await readFile(file, 'utf8')
-  return text.replace(/^import (\w+) from '[./]+package\.json'.*$/m, `const $1 = { version: '${manifest.version}' }`)
+  const isVersion = file === path.join(root, versionModule)
+  return isVersion ? `export const relayVersion = ${JSON.stringify(manifest.version)}` : readFile(file, 'utf8')
 }
 
 const withVersionInlined = {
   name: 'with-version-inlined',
   setup({ onLoad }) {
     onLoad({ filter: /[\\/]version\.ts$/ }, async ({ path: file }) => ({ contents: await readSource(file), loader: 'ts' }))
-  },
-}
-
-/** The chunk of a CommonJS package has only a default export. This gives `import()` the named exports that Node.js would. */
-const withNamedExports = {
-  name: 'with-named-exports',
-  setup({ onLoad }) {
-    onLoad({ filter: /\.ts$/ }, async ({ path: file }) => ({
-      contents: (await readFile(file, 'utf8')).replace(
-        /(?:=>|await|return)\s+import\('(?!\.|node:)[^']+'\)/g,
-        '$&.then((loaded) => ({ ...loaded.default, ...loaded }))',
-      ),
-      loader: 'ts',
-    }))
   },
 }
 
@@ -243,8 +231,7 @@ async function transpileTree() {
  * @param {import('esbuild').TransformOptions} options
  */
 export async function transpile(source, options) {
-  // An import with a variable in its path names a .ts file, because that is what the bundler has to find.
-  const text = (await readSource(path.join(root, source))).replace(/(import\(`[^`]+)\.ts`/g, '$1.js`')
+  const text = await readSource(path.join(root, source))
   // With this platform, a CommonJS file declares its named exports to `import()`.
   return (await transform(text, { loader: 'ts', platform: 'node', target, sourcefile: source, ...options })).code
 }

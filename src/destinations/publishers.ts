@@ -42,12 +42,21 @@ export async function preflightDestinations(settings: PublisherSettings): Promis
 }
 
 /**
- * Loads the client code of one kind. The bundler expands this import to the connect.ts of every folder. An import in the registry,
- * even a dynamic one, would pull every client into the other functions' bundles and make the CDK entry point depend on them.
+ * Each kind's client code is loaded on first use. These imports are not in the registry, where they would pull every client into the
+ * other functions' bundles and make the CDK entry point depend on them.
  */
+const clients = {
+  debezium: () => import('./debezium/connect.js'),
+  eventbridge: () => import('./eventbridge/connect.js'),
+  kafka: () => import('./kafka/connect.js'),
+  rabbitmq: () => import('./rabbitmq/connect.js'),
+  sns: () => import('./sns/connect.js'),
+  sqs: () => import('./sqs/connect.js'),
+  webhook: () => import('./webhook/connect.js'),
+} satisfies Record<DestinationType, unknown>
+
 export async function loadConnect(type: DestinationType): Promise<Connect<Destination>> {
-  const { connect } = (await import(`./${type}/connect.ts`)) as { readonly connect: Connect<Destination> }
-  return connect
+  return (await clients[type]()).connect as Connect<Destination>
 }
 
 /** Connects a destination of any kind, with its own timeout, and tells the relay its pace. */

@@ -1,4 +1,4 @@
-// Each kind of destination has one line here. Its export, its folder and its `type` have the same name.
+// Each kind of destination has one line here, and one in publishers.ts. Its export, its folder and its `type` have the same name.
 export { debezium } from './debezium/kind.js'
 export { eventbridge } from './eventbridge/kind.js'
 export { kafka } from './kafka/kind.js'
