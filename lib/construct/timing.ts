@@ -59,19 +59,16 @@ function overlappingPasses({ relays, relayTimeout, tick }: Timing): number {
 function checkBacklogAge({ backlogAge }: Timing): void {
   const seconds = secondsOf(backlogAge)
   if (!Number.isInteger(seconds) || seconds < 1)
-    refuse('alarms.backlogAge', `is ${seconds} s, but it is measured in whole seconds, 1 or more. Set it to one of them`)
+    refuse('alarms.backlogAge', `is ${seconds} s, but must be a whole number of seconds, at least 1`)
 }
 
 function checkTick({ profile, tick, tuning, backlogAge }: Timing): void {
   const seconds = secondsOf(tick)
   const minutes = seconds / 60
   if (!Number.isInteger(minutes) || minutes < 1 || minutes > 60)
-    refuse('tick', `is ${inMinutes(tick)}, but schedules tick in whole minutes, 1 to 60. Set it to one of them`)
+    refuse('tick', `is ${inMinutes(tick)}, but must be a whole number of minutes from 1 to 60`)
   if (profile === 'drain' && !DRAIN_TICKS.includes(minutes))
-    refuse(
-      'tick',
-      `is ${inMinutes(tick)}, but profile "drain" takes one of ${DRAIN_TICKS.join(', ')} minutes. Set it to one of them`,
-    )
+    refuse('tick', `is ${inMinutes(tick)}, but in profile "drain" it must be one of ${DRAIN_TICKS.join(', ')} minutes`)
   if (profile === 'continuous' && tuning.passSeconds <= seconds)
     refuse(
       'relay.passSeconds',
@@ -90,7 +87,7 @@ function checkTick({ profile, tick, tuning, backlogAge }: Timing): void {
 function checkConcurrency(timing: Timing, reservedConcurrency: number | undefined): void {
   const { relays, relayTimeout, tick } = timing
   if (!Number.isInteger(relays) || relays < 1 || relays > MAX_RELAYS)
-    refuse('relays', `is ${show(relays)}, but there can be 1 to ${MAX_RELAYS}. Set it to one of them`)
+    refuse('relays', `is ${show(relays)}, but must be a whole number from 1 to ${MAX_RELAYS}`)
   if (reservedConcurrency === undefined) return
   const [longest, every] = [relayTimeout.toSeconds(), tick.toSeconds()]
   const atOnce = overlappingPasses(timing)
@@ -114,19 +111,13 @@ function checkCanary({ profile, tick }: Timing, { canary, canaryInterval }: Outb
         'pause. Leave it out',
     )
   if (!Number.isInteger(minutes) || minutes < 1 || minutes > 60)
-    refuse(
-      'canaryInterval',
-      `is ${inMinutes(canaryInterval)}, but canaries are written every 1 to 60 whole minutes. Set it to one of them`,
-    )
+    refuse('canaryInterval', `is ${inMinutes(canaryInterval)}, but must be a whole number of minutes from 1 to 60`)
 }
 
 function checkRetention(retention: Duration | undefined): void {
   const seconds = retention === undefined ? 60 : secondsOf(retention)
   if (!Number.isInteger(seconds) || seconds < 60 || seconds > Duration.days(MAX_RETENTION_DAYS).toSeconds())
-    refuse(
-      'retention',
-      `is ${seconds} s, but events are kept for 1 minute to ${MAX_RETENTION_DAYS} days. Set it to whole seconds between them`,
-    )
+    refuse('retention', `is ${seconds} s, but must be a whole number of seconds from 1 minute to ${MAX_RETENTION_DAYS} days`)
 }
 
 function checkRotation(passwordRotation: Duration | undefined): void {
@@ -134,8 +125,7 @@ function checkRotation(passwordRotation: Duration | undefined): void {
   if (!Number.isInteger(days) || days > MAX_ROTATION_DAYS)
     refuse(
       'passwordRotation',
-      `is ${rounded(days)} days, but passwords are rotated every 1 to ${MAX_ROTATION_DAYS} whole days. Set it to one of them, or to 0 to ` +
-        'rotate only on demand',
+      `is ${rounded(days)} days, but must be a whole number of days from 1 to ${MAX_ROTATION_DAYS}, or 0 to rotate only on demand`,
     )
 }
 

@@ -66,6 +66,8 @@ export interface Overview {
   readonly mayWrite: boolean
   /** How far the database's clock is ahead of this machine's. */
   readonly aheadMs: number
+  /** When the last relay pass ended, by the database's clock. It is null if none has. */
+  readonly lastPassAtMs: number | null
   readonly destinations: readonly Backlog[]
   readonly pauses: readonly OperatorPause[]
   readonly paces: readonly DestinationPace[]

@@ -109,6 +109,7 @@ async function readOverview({ database, databaseName, schema, actor, mayWrite }:
     actor,
     mayWrite,
     aheadMs: state.nowMs - Date.now(),
+    lastPassAtMs: state.life.relay.ended?.atMs ?? null,
     destinations: state.destinations,
     pauses: state.pauses,
     paces: state.paces,

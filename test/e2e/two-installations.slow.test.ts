@@ -113,7 +113,7 @@ describe('a second installation on an outbox', () => {
     expect(refusedBack).toMatchObject({ out: '', code: 4 })
     expect(refusedBack.err).toContain(refused('shop', 'local'))
     const unnamed = await migrate('--take-over-from', 'shop')
-    expect(unnamed.err).toContain('--take-over-from is "shop", but --installation is not set')
+    expect(unnamed.err).toContain('--take-over-from requires --installation')
 
     const { code, out } = await migrate('--installation', 'local', '--take-over-from', 'shop')
     expect([code, JSON.parse(out)]).toMatchObject([0, { installation: 'local' }])

@@ -163,7 +163,7 @@ describe('the interval of the canary', () => {
   }
 
   it('is whole minutes, 1 to 60, and that of the tick in profile drain', () => {
-    const allowed = 'but canaries are written every 1 to 60 whole minutes. Set it to one of them'
+    const allowed = 'but must be a whole number of minutes from 1 to 60'
     expect(refusal({ canaryInterval: Duration.seconds(90) })).toBe(`canaryInterval is 1.5 minutes, ${allowed}`)
     expect(refusal({ canaryInterval: Duration.hours(2) })).toBe(`canaryInterval is 120 minutes, ${allowed}`)
     expect(refusal({ profile: 'drain', canaryInterval: Duration.minutes(5) })).toBe(

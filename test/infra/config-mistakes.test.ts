@@ -62,7 +62,7 @@ const mistakes: readonly Mistake[] = [
   [
     'a drain that never lets the cluster pause',
     { profile: 'drain', tickMinutes: 1 },
-    'tickMinutes is 1 minute, but profile "drain" takes one of 10, 12, 15, 20, 30, 60 minutes. Set it to one of them',
+    'tickMinutes is 1 minute, but in profile "drain" it must be one of 10, 12, 15, 20, 30, 60 minutes',
   ],
   [
     'an alarm that a drain sets off when all is well',

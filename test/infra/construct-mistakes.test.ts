@@ -13,29 +13,29 @@ describe('a mistake in properties', () => {
     [
       'a tick that no schedule keeps',
       { tick: Duration.seconds(90) },
-      'tick is 1.5 minutes, but schedules tick in whole minutes, 1 to 60. Set it to one of them',
+      'tick is 1.5 minutes, but must be a whole number of minutes from 1 to 60',
     ],
     [
       'a tick of half a second',
       { tick: Duration.millis(500) },
-      'tick is 0.008 minutes, but schedules tick in whole minutes, 1 to 60. Set it to one of them',
+      'tick is 0.008 minutes, but must be a whole number of minutes from 1 to 60',
     ],
     [
       'a tick of a tenth of a second, in profile drain',
       { profile: 'drain', tick: Duration.millis(100) },
-      'tick is 0.002 minutes, but schedules tick in whole minutes, 1 to 60. Set it to one of them',
+      'tick is 0.002 minutes, but must be a whole number of minutes from 1 to 60',
     ],
     [
       'an alarm after half a second',
       { alarms: { backlogAge: Duration.millis(500) } },
-      'alarms.backlogAge is 0.5 s, but it is measured in whole seconds, 1 or more. Set it to one of them',
+      'alarms.backlogAge is 0.5 s, but must be a whole number of seconds, at least 1',
     ],
     ...([Duration.days(1001), Duration.hours(36)] as const).map(
       (passwordRotation) =>
         [
           `passwords that are rotated every ${passwordRotation.toHours()} hours`,
           { passwordRotation },
-          `passwordRotation is ${passwordRotation.toDays({ integral: false })} days, but passwords are rotated every 1 to 1000 whole days. Set it to one of them, or to 0 to rotate only on demand`,
+          `passwordRotation is ${passwordRotation.toDays({ integral: false })} days, but must be a whole number of days from 1 to 1000, or 0 to rotate only on demand`,
         ] as const,
     ),
     [
@@ -56,16 +56,16 @@ describe('a mistake in properties', () => {
     [
       'events that are gone before a writer can ask for them',
       { retention: Duration.seconds(10) },
-      'retention is 10 s, but events are kept for 1 minute to 3650 days. Set it to whole seconds between them',
+      'retention is 10 s, but must be a whole number of seconds from 1 minute to 3650 days',
     ],
     [
       'events that are kept for half a second more',
       { retention: Duration.millis(90_500) },
-      'retention is 90.5 s, but events are kept for 1 minute to 3650 days. Set it to whole seconds between them',
+      'retention is 90.5 s, but must be a whole number of seconds from 1 minute to 3650 days',
     ],
-    ['no relay', { relays: 0 }, 'relays is 0, but there can be 1 to 8. Set it to one of them'],
-    ['half a relay', { relays: 1.5 }, 'relays is 1.5, but there can be 1 to 8. Set it to one of them'],
-    ['too many relays', { relays: 9 }, 'relays is 9, but there can be 1 to 8. Set it to one of them'],
+    ['no relay', { relays: 0 }, 'relays is 0, but must be a whole number from 1 to 8'],
+    ['half a relay', { relays: 1.5 }, 'relays is 1.5, but must be a whole number from 1 to 8'],
+    ['too many relays', { relays: 9 }, 'relays is 9, but must be a whole number from 1 to 8'],
     [
       'too little concurrency for two overlapping passes',
       { reservedConcurrency: 1 },

@@ -118,7 +118,7 @@ async function run(given: MigrateOptions, terminal: Terminal): Promise<ExitCode>
   if (takeOverFrom !== undefined && installation === undefined)
     throw new ConfigurationError(
       '--take-over-from',
-      `--take-over-from is "${takeOverFrom}", but --installation is not set. It must be: the one that is to serve the outbox`,
+      '--take-over-from requires --installation, the name of the installation that takes the outbox over',
     )
   const routing = file?.routing
   const advice = routing === undefined ? undefined : withoutRoutes(routing)

@@ -1,6 +1,5 @@
-import type { Check } from '../../operations/format/checks.js'
 import type { Overview } from '../contract.js'
-import { countText } from './shared/format.js'
+import { countText, shortAge } from './shared/format.js'
 
 export interface Headline {
   readonly tone: 'bad' | 'warn' | 'good' | 'unknown'
@@ -15,7 +14,7 @@ export function headlineOf(now: Overview | null, error: string | null): Headline
   const problems = now.checks.filter(({ ok }) => !ok)
   const needing = problems.filter(({ heals }) => heals !== true).length
   const healing = problems.length - needing
-  const heartbeat = heartbeatText(now.checks)
+  const heartbeat = heartbeatText(now)
   const heal = `${healing === 1 ? '1 problem recovers' : `${healing} problems recover`} automatically`
   if (needing > 0)
     return {
@@ -33,8 +32,9 @@ export function headlineOf(now: Overview | null, error: string | null): Headline
     : { tone: 'warn', text: `${text} but ${countText(known, 'acknowledged event')}`, more: heartbeat }
 }
 
-/** Describes the relay's last heartbeat. */
-function heartbeatText(checks: readonly Check[]): string {
-  const relay = checks.find(({ name, ok }) => name === 'relay' && ok)
-  return relay === undefined ? '' : `Relay: ${relay.text}.`
+/** Says when the last relay pass ended. A relay that has a problem gets a card instead. */
+function heartbeatText({ checks, lastPassAtMs, aheadMs }: Overview): string {
+  if (!checks.some(({ name, ok }) => name === 'relay' && ok)) return ''
+  if (lastPassAtMs === null) return 'The first relay pass is running.'
+  return `Last relay pass: ${shortAge((Date.now() + aheadMs - lastPassAtMs) / 1000)} ago.`
 }

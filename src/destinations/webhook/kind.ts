@@ -44,7 +44,7 @@ const ADVICE: readonly (readonly [RegExp, ErrorAdvice['kind'], string])[] = [
     "wait for the time that the endpoint asked for. If this recurs, set the destination's maxPerSecond",
   ],
   [/^Webhook3\d\d$/, 'configuration', "set the destination's url to the final address, because redirects are not followed"],
-  [/^Webhook400$/, 'other', "check that the endpoint has the same signing secret, and search its logs for the event's id"],
+  [/^Webhook400$/, 'other', "give the endpoint the relay's signing secret, or fix the error that it logs for the event's id"],
   [/^Webhook40[13]$/, 'permission', 'check that the relay and the endpoint have the same secret, and that their clocks agree'],
   [/^Webhook410$/, 'not-found', 'remove the destination, or correct its url and end the backoff with outbox retry'],
   [/^Webhook(407|ProxyFailed)$/, 'other', 'check the address and the login of the proxy, and that it allows the endpoint'],

@@ -36,7 +36,7 @@ export function withShared(text: string, { shared, error }: RejectedEvents): str
 export function adviseOnOutage({ error, retryInSeconds, rejectsAll, heals }: DiagnosticOf<'destination-down'>): string {
   const fix = error.advice ?? fixes[error.kind]
   const isPassing = error.kind === 'other' || error.kind === 'throttling'
-  if (fix !== undefined && !isPassing) return `${fix}. Then its events go out within a minute`
+  if (fix !== undefined && !isPassing) return `${fix}; delivery then resumes within a minute`
   const nextProbe = `the next probe is ${retryInSeconds < 1 ? 'now' : `in ${formatAge(retryInSeconds)}`}`
   if (heals) return nextProbe
   if (fix !== undefined) return `${fix}; ${nextProbe}`

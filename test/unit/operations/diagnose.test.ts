@@ -59,8 +59,8 @@ test('an outage is one problem, with its cause, how many wait, since when, the l
   ]
   expect(problems({ destinations: [{ ...up, paused: accessDenied }], causes })).toEqual([
     'destinations problem: AccessDenied at "orders" (queue/orders): 1204 events wait, the oldest for 3 hours. The last error: it says so. ' +
-      "Action required: grant the permission that the error names, in the relay's role or in the destination's policy. " +
-      'Then its events go out within a minute; to retry: outbox retry --destination orders --status pending --reason "..."',
+      "Action required: grant the permission that the error names, in the relay's role or in the destination's policy; " +
+      'delivery then resumes within a minute; to retry: outbox retry --destination orders --status pending --reason "..."',
   ])
   const busy = { seconds: 0, errorCode: 'ServiceUnavailable', error: 'try later' }
   expect(problems({ destinations: [{ ...up, paused: busy }] })).toEqual([
