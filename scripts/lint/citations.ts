@@ -85,7 +85,8 @@ function* mutantsAreComplete(): Iterable<Problem> {
     for (const { file, test } of mutant.killers) {
       if (!hasTest(file, test)) yield problem(`${file} has no title with "${test}"`)
     }
-    const needsTwin = mutant.file.startsWith('src/store/postgres/') && !mutantsOfPostgres.includes(mutant)
+    // Format 1 never ran on MySQL, so its takeover has no twin.
+    const needsTwin = /^src\/store\/postgres\/(?!takeover\/)/.test(mutant.file) && !mutantsOfPostgres.includes(mutant)
     if (needsTwin && mutant.mysql?.file.startsWith('src/store/mysql/') !== true)
       yield problem('it needs the same change for MySQL in its field "mysql", or belongs in of-postgres.ts')
   }

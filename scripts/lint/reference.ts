@@ -3,7 +3,7 @@ import { alarmCatalogue, runbook } from '../../lib/monitoring/alarm-catalogue.js
 import { createProgram } from '../../src/cli/main.js'
 import { filterFlags } from '../../src/cli/options/filter.js'
 import { exitCodeLines } from '../../src/cli/output/exit-code.js'
-import { MAX_ENTRIES as EVENTBRIDGE_ENTRIES } from '../../src/destinations/eventbridge/entry.js'
+import { MAX_ENTRIES as EVENTBRIDGE_ENTRIES } from '../../src/destinations/eventbridge/connect.js'
 import { MESSAGE_LIMITS } from '../../src/destinations/shared/message-limits.js'
 import { MAX_ENTRIES as SNS_ENTRIES } from '../../src/destinations/sns/connect.js'
 import { MAX_ENTRIES as SQS_ENTRIES } from '../../src/destinations/sqs/connect.js'

@@ -115,7 +115,7 @@ export const mutantsOfActions: readonly Mutant[] = [
   {
     name: 'more-relays-for-a-rate-limit',
     breaks: 'status advises more relays for a backlog behind maxPerSecond',
-    file: `${DIAGNOSTICS}/bottleneck.ts`,
+    file: `${DIAGNOSTICS}/destination.ts`,
     find: 'rateLimit !== null && isAtLimit',
     replace: 'false && isAtLimit',
     killers: [{ file: DIAGNOSE, test: 'a backlog behind maxPerSecond is not advised more relays' }],

@@ -213,7 +213,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     name: 'helpers-for-a-rate-limit',
     breaks: 'a backlog that maxPerSecond causes starts helpers',
     file: 'src/core/relay/load-watch.ts',
-    find: 'limits?.get(destination)?.maxPerSecond !== undefined',
+    find: 'limits.get(destination)?.maxPerSecond !== undefined',
     replace: 'false',
     killers: [{ file: 'test/unit/core/scale-out.test.ts', test: 'with maxPerSecond starts no helper' }],
   },
