@@ -62,7 +62,7 @@ describe('a relay process that is frozen', () => {
   const hits = () => stack.faults.get().rules.reduce((sum, rule) => sum + rule.hits, 0)
   const emitted = (logs: readonly string[]) => {
     const metrics = new MetricSums()
-    for (const line of logs) metrics.hear(line)
+    for (const line of logs) metrics.add(line)
     return metrics.get('DeliveryLatency')
   }
 

@@ -1,4 +1,4 @@
-import { MISSING_CODE, placeOf, type EventAnswer } from './answers.js'
+import { MISSING_CODE, placeOf, type EventResponse } from './responses.js'
 import type { Delivery, SettledEvent } from './evidence.js'
 import { faultOf } from './faults.js'
 
@@ -8,33 +8,33 @@ const slackMs = 5
 export const UNSENDABLE = /^(TooLarge|PayloadTooLarge|MessageTooLarge)/
 
 /** What the SDK calls it: a time-out, or a connection that broke. */
-const NO_ANSWER = /^(TimeoutError|E[A-Z]+)$/
+const NO_RESPONSE = /^(TimeoutError|E[A-Z]+)$/
 
-interface Witnesses {
-  /** All answers by place. */
-  readonly answers: ReadonlyMap<string, readonly EventAnswer[]>
+interface Observations {
+  /** All responses by place. */
+  readonly responses: ReadonlyMap<string, readonly EventResponse[]>
   /** Acceptances by destination. */
-  readonly accepted: ReadonlyMap<string, readonly EventAnswer[]>
+  readonly accepted: ReadonlyMap<string, readonly EventResponse[]>
   /** The responses in which nothing was accepted, by destination. Any of them may have led to a pause. */
-  readonly failures: ReadonlyMap<string, readonly EventAnswer[]>
+  readonly failures: ReadonlyMap<string, readonly EventResponse[]>
   /** By destination. */
   readonly deliveries: ReadonlyMap<string, readonly Delivery[]>
 }
 
 /**
  * Settlements whose charge promise 6 does not allow. An attempt may be charged only if the event itself caused it: it was refused for what
- * it is, or its destination accepted another event since this event's last attempt. Throttling is never charged, and neither is a request without an answer. And it must be charged
- * where the relay knew so: beside an accepted entry of the same answer, or if another event was claimed, delivered and settled since.
+ * it is, or its destination accepted another event since this event's last attempt. Throttling is never charged, and neither is a request without a response. And it must be charged
+ * where the relay knew so: beside an accepted entry of the same response, or if another event was claimed, delivered and settled since.
  */
 export function wronglyCharged(
   settled: readonly SettledEvent[],
-  answers: readonly EventAnswer[],
+  responses: readonly EventResponse[],
   deliveries: readonly Delivery[],
 ): readonly string[] {
-  const accepted = answers.filter(({ kind }) => kind === 'accepted')
-  const failures = answers.filter(({ kind, besideAccepted }) => kind !== 'accepted' && !besideAccepted)
-  const witnesses: Witnesses = {
-    answers: grouped(answers, ({ eventId, destination }) => placeOf(eventId, destination)),
+  const accepted = responses.filter(({ kind }) => kind === 'accepted')
+  const failures = responses.filter(({ kind, besideAccepted }) => kind !== 'accepted' && !besideAccepted)
+  const observations: Observations = {
+    responses: grouped(responses, ({ eventId, destination }) => placeOf(eventId, destination)),
     accepted: grouped(accepted, ({ destination }) => destination),
     failures: grouped(failures, ({ destination }) => destination),
     deliveries: grouped(deliveries, ({ destination }) => destination),
@@ -42,7 +42,7 @@ export function wronglyCharged(
   const lastMs = new Map<string, number>()
   return settled.flatMap((one) => {
     const place = placeOf(one.id, one.destination)
-    const { may, must } = chargeOf(one, lastMs.get(place), witnesses)
+    const { may, must } = chargeOf(one, lastMs.get(place), observations)
     lastMs.set(place, one.atMs)
     const reason = one.code ?? 'no code'
     if (one.charged > 1 || (one.charged > 0 && !may))
@@ -55,15 +55,15 @@ export function wronglyCharged(
 function chargeOf(
   { id, destination, atMs, code, claimedMs, triedMs }: SettledEvent,
   lastMs: number | undefined,
-  { answers, accepted, failures, deliveries }: Witnesses,
+  { responses, accepted, failures, deliveries }: Observations,
 ): { readonly may: boolean; readonly must: boolean } {
   const never = { may: false, must: false }
   if (UNSENDABLE.test(code ?? '')) return never
-  const own = (answers.get(placeOf(id, destination)) ?? []).filter(
-    (answer) => answer.atMs > (lastMs ?? -Infinity) - slackMs && answer.atMs <= atMs + slackMs,
+  const own = (responses.get(placeOf(id, destination)) ?? []).filter(
+    (response) => response.atMs > (lastMs ?? -Infinity) - slackMs && response.atMs <= atMs + slackMs,
   )
-  const named = own.filter((answer) => answer.code === code)
-  const fault = faultOf[code ?? ''] ?? (NO_ANSWER.test(code ?? '') ? 'busy' : 'unclear')
+  const named = own.filter((response) => response.code === code)
+  const fault = faultOf[code ?? ''] ?? (NO_RESPONSE.test(code ?? '') ? 'busy' : 'unclear')
   if (fault === 'busy') return never
   if (fault === 'event') return { may: named.length > 0, must: named.length > 0 }
   // (if this was its first attempt, what counts is what was accepted since a relay has claimed it)
@@ -71,7 +71,7 @@ function chargeOf(
   const may = (accepted.get(destination) ?? []).some(
     (other) => other.eventId !== id && other.atMs >= sinceMs - slackMs && other.atMs <= atMs + slackMs,
   )
-  const isBesideAccepted = named.length > 0 && own.every((answer) => answer.code === code && answer.besideAccepted)
+  const isBesideAccepted = named.length > 0 && own.every((response) => response.code === code && response.besideAccepted)
   const isKnown =
     triedMs !== null &&
     claimedMs !== null &&
@@ -91,5 +91,5 @@ function grouped<Value>(values: readonly Value[], keyOf: (value: Value) => strin
   return groups
 }
 
-/** Whether an answer refuses the event for what it is. */
-export const isItsOwnFault = ({ code }: EventAnswer): boolean => code !== MISSING_CODE && faultOf[code ?? ''] === 'event'
+/** Whether a response refuses the event for what it is. */
+export const isEventFault = ({ code }: EventResponse): boolean => code !== MISSING_CODE && faultOf[code ?? ''] === 'event'

@@ -8,7 +8,7 @@ import {
 import { setMaxListeners } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
 import { createInbox, type DataApiDatabase, type DataApiTransaction, type Inbox } from '../../../src/client/drivers/data-api.js'
-import { placeOf } from './answers.js'
+import { placeOf } from './responses.js'
 import type { LocalStackDescription } from '../../../src/local/stack.js'
 
 /** How often, and when first, an event was delivered to a destination. */

@@ -1,9 +1,9 @@
 import type { ActionName } from '../../../src/store/shared/engine-port.js'
-import type { EventAnswer } from './answers.js'
+import type { EventResponse } from './responses.js'
 import type { Delivered } from './consumers.js'
 import type { Scenario } from './scenarios.js'
 import type { UnrelatedWrite } from './unrelated-writers.js'
-import type { Told } from './writers.js'
+import type { WriteResults } from './writers.js'
 
 /** An event of a committed transaction, at one of its destinations. */
 export interface CommittedEvent {
@@ -49,7 +49,7 @@ export interface Delivery {
 }
 
 /** What an operator did. */
-export interface OperatorAct {
+export interface ActionResult {
   readonly action: ActionName
   /** That it changed; null: it failed. */
   readonly events: number | null
@@ -74,17 +74,17 @@ export interface CountReading {
 
 /** Rows that should not be there any more, by what they are. `blocking`: failed, and its key waits for an operator. */
 export type Left = Readonly<
-  Record<'ready' | 'waiting' | 'sleeping' | 'blocking' | 'leased' | 'inNoState' | 'inTwoStates', number>
+  Record<'ready' | 'waiting' | 'parked' | 'blocking' | 'leased' | 'inNoState' | 'inTwoStates', number>
 >
 
-/** All that the oracles look at: rows, answers and deliveries of one run, after it healed. A place is an event at a destination. */
+/** All that the oracles look at: rows, responses and deliveries of one run, after it healed. A place is an event at a destination. */
 export interface Evidence {
   readonly scenario: Scenario
   /** Of writing and faults. */
   readonly seconds: number
   readonly maxAttempts: number
   readonly committed: readonly CommittedEvent[]
-  readonly told: Told
+  readonly results: WriteResults
   readonly unrelatedWrites: readonly UnrelatedWrite[]
   /** By place. */
   readonly delivered: ReadonlyMap<string, Delivered>
@@ -102,9 +102,9 @@ export interface Evidence {
   /** Ids of events whose key an operator let go on. */
   readonly released: ReadonlySet<string>
   /** Random actions while everything broke. Any of them may find nothing to change. */
-  readonly acts: readonly OperatorAct[]
+  readonly acts: readonly ActionResult[]
   /** Actions after the healing, each on one event that was prepared for it. */
-  readonly probes: readonly OperatorAct[]
+  readonly probes: readonly ActionResult[]
   /** Relay processes that ended although nobody told them to. */
   readonly crashes: readonly string[]
   readonly settled: readonly SettledEvent[]
@@ -112,7 +112,7 @@ export interface Evidence {
   readonly expired: number
   /** Events that cleanup deleted. */
   readonly deleted: number
-  readonly answers: readonly EventAnswer[]
+  readonly responses: readonly EventResponse[]
   readonly left: Left
   readonly gauges: readonly GaugeReading[]
   readonly counts: readonly CountReading[]

@@ -1,6 +1,6 @@
-import type { Fault } from '../../../src/core/model/outcome.js'
+import type { Fault as FaultClass } from '../../../src/core/model/outcome.js'
 import type { FaultSetting } from '../../../src/local/stack.js'
-import type { Dice } from './random.js'
+import type { Random } from './random.js'
 import type { Scenario } from './scenarios.js'
 
 type Rule = FaultSetting['rules'][number]
@@ -14,7 +14,7 @@ export interface FaultPhase {
 }
 
 /** Every code that the rig injects for an entry, or for throttling a request, and what it must be taken for. */
-export const faultOf: Readonly<Record<string, Fault>> = {
+export const faultOf: Readonly<Record<string, FaultClass>> = {
   InternalError: 'unclear',
   InternalFailure: 'unclear',
   InvalidMessageContents: 'event',
@@ -30,18 +30,18 @@ export const faultOf: Readonly<Record<string, Fault>> = {
   Webhook503: 'busy',
 }
 
-interface Sink {
+interface Target {
   readonly service: 'sqs' | 'sns' | 'events'
   readonly operation: string
   readonly destinations: readonly string[]
-  readonly codes: Readonly<Record<Fault, string>>
+  readonly codes: Readonly<Record<FaultClass, string>>
   readonly unavailable: Injected
   readonly configuration: readonly Injected[]
 }
 
 const error = (name: string, status: number): Injected => ({ kind: 'error', name, status })
 
-const sinks: readonly Sink[] = [
+const targets: readonly Target[] = [
   {
     service: 'sqs',
     operation: 'SendMessageBatch',
@@ -72,51 +72,51 @@ const sinks: readonly Sink[] = [
   },
 ]
 
-/** Longer than the relays of the rig wait for an answer. */
+/** Longer than the relays of the rig wait for a response. */
 const hangingMs = 4_000
 
 /** Phases of 2 to 5 s, each with faults of its own, from the start to the end of a run. */
-export function faultPhases(dice: Dice, seconds: number, { faults }: Scenario): readonly FaultPhase[] {
+export function faultPhases(random: Random, seconds: number, { faults }: Scenario): readonly FaultPhase[] {
   const phases: FaultPhase[] = []
-  for (let atMs = 0; atMs < seconds * 1000; atMs += dice.between(2_000, 5_000)) {
+  for (let atMs = 0; atMs < seconds * 1000; atMs += random.between(2_000, 5_000)) {
     // thrown in any case: a scenario leaves parts out, and the others stay as they are
     const rules = {
-      destinations: [...outage(dice), ...sinks.flatMap((sink) => sinkRules(sink, dice))],
-      database: databaseRules(dice),
+      destinations: [...outage(random), ...targets.flatMap((target) => targetRules(target, random))],
+      database: databaseRules(random),
     }
-    phases.push({ atMs, seed: dice.integer(0, 4_294_967_295), rules: faults.flatMap((part) => rules[part]) })
+    phases.push({ atMs, seed: random.integer(0, 4_294_967_295), rules: faults.flatMap((part) => rules[part]) })
   }
   return phases
 }
 
 /** In every third phase one destination is down, in one of the ways in which they are. */
-function outage(dice: Dice): readonly Rule[] {
-  const sink = dice.pick(sinks)
-  const destination = dice.pick(sink.destinations)
-  const { unavailable, configuration, codes } = sink
-  const whole = dice.pick<Injected>([
+function outage(random: Random): readonly Rule[] {
+  const target = random.pick(targets)
+  const destination = random.pick(target.destinations)
+  const { unavailable, configuration, codes } = target
+  const whole = random.pick<Injected>([
     unavailable,
-    dice.pick(configuration),
+    random.pick(configuration),
     { kind: 'throttle' },
     { kind: 'reset' },
     { kind: 'drop-reply' },
     { kind: 'latency', ms: hangingMs },
     { kind: 'entry-error', code: codes.unclear },
   ])
-  const isDown = dice.chance(0.35)
-  return isDown ? [{ service: sink.service, operation: sink.operation, destination, fault: whole }] : []
+  const isDown = random.chance(0.35)
+  return isDown ? [{ service: target.service, operation: target.operation, destination, fault: whole }] : []
 }
 
-function sinkRules({ service, operation, codes, unavailable, configuration }: Sink, dice: Dice): readonly Rule[] {
-  const on = (rate: number, fault: Injected): Rule => ({ service, operation, rate: rate * dice.between(0.5, 1.5), fault })
+function targetRules({ service, operation, codes, unavailable, configuration }: Target, random: Random): readonly Rule[] {
+  const on = (rate: number, fault: Injected): Rule => ({ service, operation, rate: rate * random.between(0.5, 1.5), fault })
   return [
-    on(0.03, { kind: 'latency', ms: dice.integer(20, 400) }),
+    on(0.03, { kind: 'latency', ms: random.integer(20, 400) }),
     on(0.004, { kind: 'latency', ms: hangingMs }),
     on(0.01, { kind: 'drop-reply' }),
     on(0.01, { kind: 'reset' }),
     on(0.01, { kind: 'throttle' }),
     on(0.01, unavailable),
-    on(0.002, dice.pick(configuration)),
+    on(0.002, random.pick(configuration)),
     on(0.04, { kind: 'entry-error', code: codes.unclear }),
     on(0.003, { kind: 'entry-error', code: codes.event, senderFault: true }),
     on(0.005, { kind: 'entry-error', code: codes.busy }),
@@ -124,17 +124,17 @@ function sinkRules({ service, operation, codes, unavailable, configuration }: Si
   ]
 }
 
-function databaseRules(dice: Dice): readonly Rule[] {
+function databaseRules(random: Random): readonly Rule[] {
   const on = (rate: number, fault: Injected, where: Pick<Rule, 'match' | 'operation'> = {}): Rule => ({
     service: 'rds-data',
-    rate: rate * dice.between(0.5, 1.5),
+    rate: rate * random.between(0.5, 1.5),
     fault,
     ...where,
   })
-  const sleeps = dice.chance(0.2)
-  const sleepSeconds = dice.between(0.3, 1.5)
+  const sleeps = random.chance(0.2)
+  const sleepSeconds = random.between(0.3, 1.5)
   return [
-    on(0.02, { kind: 'latency', ms: dice.integer(20, 500) }),
+    on(0.02, { kind: 'latency', ms: random.integer(20, 500) }),
     on(0.01, { kind: 'drop-reply' }),
     on(0.01, { kind: 'reset' }),
     on(0.01, { kind: 'throttle' }),

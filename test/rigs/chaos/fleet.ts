@@ -1,4 +1,4 @@
-/** A group of relays that the rig can hurt. `relay` is the number of one of them, from 0. */
+/** A group of relays that the rig can kill and freeze. `relay` is the number of one of them, from 0. */
 export interface Fleet {
   start(): void
   /** Kills every process, and starts none until `start`. */

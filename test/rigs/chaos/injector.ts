@@ -3,7 +3,7 @@ import type { LocalStack } from '../../../src/local/stack.js'
 import type { TcpProxy } from '../../support/tcp-proxy.js'
 import type { FaultPhase } from './faults.js'
 import type { Fleet } from './fleet.js'
-import type { Blow } from './schedule.js'
+import type { Fault } from './schedule.js'
 
 /** Lets faults happen, and counts them. */
 export class Injector {
@@ -16,7 +16,7 @@ export class Injector {
     private readonly proxy: TcpProxy,
   ) {}
 
-  /** By kind: of requests by service and kind, of processes by blow. */
+  /** By kind: of requests by service and kind, of processes by fault. */
   get counts(): Readonly<Record<string, number>> {
     return Object.fromEntries([...this.#counts].sort(([a], [b]) => (a < b ? -1 : 1)))
   }
@@ -26,20 +26,20 @@ export class Injector {
   }
 
   setPhase({ seed, rules }: FaultPhase): void {
-    this.#harvest()
+    this.#collectHits()
     this.stack.faults.set({ seed, rules: [...rules] })
   }
 
-  async strike(blow: Blow): Promise<void> {
-    switch (blow.kind) {
+  async inject(fault: Fault): Promise<void> {
+    switch (fault.kind) {
       case 'kill':
-        if (this.fleet.kill(blow.relay)) this.#count('relay kill')
+        if (this.fleet.kill(fault.relay)) this.#count('relay kill')
         return
       case 'freeze':
-        if (this.fleet.freeze(blow.relay, blow.ms)) this.#count('relay freeze')
+        if (this.fleet.freeze(fault.relay, fault.ms)) this.#count('relay freeze')
         return
       case 'timeout':
-        if (this.fleet.freeze(blow.relay, null)) this.#count('relay timeout')
+        if (this.fleet.freeze(fault.relay, null)) this.#count('relay timeout')
         return
       case 'deploy':
         this.fleet.deploy()
@@ -54,17 +54,17 @@ export class Injector {
         return
       case 'hang-sockets':
         this.#count('socket hang', this.proxy.open())
-        this.proxy.hang(blow.which)
-        await pause(blow.ms)
+        this.proxy.hang(fault.which)
+        await pause(fault.ms)
         this.proxy.restore()
         return
       case 'drop-reply':
-        this.proxy.dropReply(blow.match)
+        this.proxy.dropReply(fault.match)
         this.#count('socket drop-reply')
         return
       case 'crash-database':
         // one after the other: a server that is down can not crash
-        this.#database = this.#database.then(() => this.#crashDatabase(blow.ms))
+        this.#database = this.#database.then(() => this.#crashDatabase(fault.ms))
         return this.#database
     }
   }
@@ -72,7 +72,7 @@ export class Injector {
   /** No fault happens any more; the database is up. */
   async heal(): Promise<void> {
     await this.#database
-    this.#harvest()
+    this.#collectHits()
     this.stack.faults.clear()
     this.proxy.restore()
   }
@@ -93,7 +93,7 @@ export class Injector {
     }
   }
 
-  #harvest(): void {
+  #collectHits(): void {
     for (const { service, fault, hits } of this.stack.faults.get().rules) this.#count(`${service} ${fault.kind}`, hits)
   }
 

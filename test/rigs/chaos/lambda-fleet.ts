@@ -27,7 +27,7 @@ const overrunSeconds = 12
 /** Invocations of one relay at a time, as a function's reserved concurrency: a slow machine must not drown in processes. */
 const concurrency = 2
 
-/** Relays as processes of their own, invoked on a schedule like Lambda functions, that can be hurt. */
+/** Runs relays as separate processes, which are invoked on a schedule like Lambda functions. */
 export class LambdaFleet implements Fleet {
   readonly #options: LambdaFleetOptions
   readonly #periodMs: number

@@ -7,7 +7,7 @@ export class MetricSums {
   }
 
   /** A line of a function's log, its name before it. Anything but a metric is ignored, a line cut off by a kill too. */
-  hear(line: string): void {
+  add(line: string): void {
     const start = line.indexOf('{"_aws"')
     if (start < 0) return
     const metric = parse(line.slice(start))

@@ -1,5 +1,5 @@
 import type { ChaosOptions } from './options.js'
-import { diceOf, type Dice } from './random.js'
+import { randomOf, type Random } from './random.js'
 import { destinations } from './schedule.js'
 
 export interface PlannedEvent {
@@ -46,59 +46,59 @@ export const unsendableBytes = 1_060_000
 
 /** What one writer writes in a run, from the seed alone. */
 export function operationsOf({ seed, seconds }: Pick<ChaosOptions, 'seed' | 'seconds'>, writer: number): readonly Operation[] {
-  const dice = diceOf(seed, 'writer', writer)
+  const random = randomOf(seed, 'writer', writer)
   const operations: Operation[] = []
   for (let atMs = 0; ;) {
-    atMs += -Math.log(1 - dice.next()) * gapMs
+    atMs += -Math.log(1 - random.next()) * gapMs
     if (atMs >= seconds * 1000) return operations
-    operations.push(operation(dice, atMs, operations.length))
+    operations.push(operation(random, atMs, operations.length))
   }
 }
 
-function operation(dice: Dice, atMs: number, number: number): Operation {
-  const by = dice.pick(['writer', 'sql'] as const)
-  const isLong = dice.chance(0.008)
-  const length = dice.between(1_000, 7_000)
-  const count = dice.chance(0.05) ? dice.integer(5, 20) : dice.integer(1, 3)
+function operation(random: Random, atMs: number, number: number): Operation {
+  const by = random.pick(['writer', 'sql'] as const)
+  const isLong = random.chance(0.008)
+  const length = random.between(1_000, 7_000)
+  const count = random.chance(0.05) ? random.integer(5, 20) : random.integer(1, 3)
   return {
     atMs,
     number,
     by,
-    end: dice.chance(0.15) ? 'rollback' : 'commit',
-    events: Array.from({ length: count }, () => event(dice, by)),
-    holdMs: isLong ? length : dice.chance(0.3) ? dice.between(0, 60) : 0,
-    idempotent: dice.chance(0.2) && by === 'writer',
+    end: random.chance(0.15) ? 'rollback' : 'commit',
+    events: Array.from({ length: count }, () => event(random, by)),
+    holdMs: isLong ? length : random.chance(0.3) ? random.between(0, 60) : 0,
+    idempotent: random.chance(0.2) && by === 'writer',
   }
 }
 
-function event(dice: Dice, by: Operation['by']): PlannedEvent {
-  const isKeyed = dice.chance(0.6)
-  const key = dice.chance(0.05) ? `hot-${dice.integer(1, hotKeys)}` : `key-${dice.integer(1, keys)}`
-  const isScheduled = dice.chance(0.03)
-  const availableInMs = Math.round(dice.chance(0.3) ? dice.between(-9, 0) * hourMs : dice.between(200, 5_000))
-  const isOff = dice.chance(0.3)
-  const createdOffMs = Math.round(dice.between(-12, 12) * hourMs)
-  const eventType = dice.weighted({ Moved: 6, SkippedOnFailure: 1, FannedOut: 2 })
-  const isRouted = dice.chance(0.1) || eventType === 'FannedOut'
-  const destination = dice.pick(destinations)
+function event(random: Random, by: Operation['by']): PlannedEvent {
+  const isKeyed = random.chance(0.6)
+  const key = random.chance(0.05) ? `hot-${random.integer(1, hotKeys)}` : `key-${random.integer(1, keys)}`
+  const isScheduled = random.chance(0.03)
+  const availableInMs = Math.round(random.chance(0.3) ? random.between(-9, 0) * hourMs : random.between(200, 5_000))
+  const isOff = random.chance(0.3)
+  const createdOffMs = Math.round(random.between(-12, 12) * hourMs)
+  const eventType = random.weighted({ Moved: 6, SkippedOnFailure: 1, FannedOut: 2 })
+  const isRouted = random.chance(0.1) || eventType === 'FannedOut'
+  const destination = random.pick(destinations)
   return {
     eventType,
     key: isKeyed ? key : null,
     destination: isRouted ? null : destination,
-    payloadBytes: payloadBytes(dice, by),
+    payloadBytes: payloadBytes(random, by),
     availableInMs: isScheduled ? availableInMs : null,
     createdOffMs: isOff && by === 'sql' ? createdOffMs : null,
   }
 }
 
-function payloadBytes(dice: Dice, by: Operation['by']): number {
-  const size = dice.weighted({ bytes: 900, kilobytes: 80, chunked: 16, megabyte: 3, unsendable: 1 })
+function payloadBytes(random: Random, by: Operation['by']): number {
+  const size = random.weighted({ bytes: 900, kilobytes: 80, chunked: 16, megabyte: 3, unsendable: 1 })
   const sizes = {
-    bytes: dice.integer(40, 600),
-    kilobytes: dice.integer(600, 48_000),
+    bytes: random.integer(40, 600),
+    kilobytes: random.integer(600, 48_000),
     // above 48,000 bytes a payload is fetched in chunks
-    chunked: dice.integer(48_000, 250_000),
-    megabyte: dice.integer(250_000, 990_000),
+    chunked: random.integer(48_000, 250_000),
+    megabyte: random.integer(250_000, 990_000),
     unsendable: by === 'sql' ? unsendableBytes : 40,
   }
   return sizes[size]

@@ -1,7 +1,7 @@
 import { nextEventId } from '../../../src/client/writer/event-id.js'
 import type { SqlExecutor } from '../../../src/core/ports/index.js'
 import type { LocalStack } from '../../../src/local/stack.js'
-import type { OperatorAct } from './evidence.js'
+import type { ActionResult } from './evidence.js'
 import { payloadOf, unsendableBytes, type PlannedEvent } from './operations.js'
 import { operate } from './operators.js'
 import type { ChaosDatabase } from './read-evidence.js'
@@ -20,7 +20,7 @@ export interface ProbeOptions {
  * Makes certain what random faults make only likely: that events are committed, that an attempt is charged, and that each
  * operator action has one event to change. It needs a healed stack with running relays, and leaves events to be drained.
  */
-export async function runProbes({ scenario, faults, database, plain, until }: ProbeOptions): Promise<readonly OperatorAct[]> {
+export async function runProbes({ scenario, faults, database, plain, until }: ProbeOptions): Promise<readonly ActionResult[]> {
   const write = async (changes: Partial<PlannedEvent> = {}): Promise<string> => {
     const id = nextEventId()
     const event = {
@@ -53,7 +53,7 @@ export async function runProbes({ scenario, faults, database, plain, until }: Pr
 
   const [discarded, redriven, rerouted] = ids
   const scheduled = await write({ availableInMs: 3_600_000 })
-  const acts: OperatorAct[] = []
+  const acts: ActionResult[] = []
   // An action that makes an event due is the last one on that event, so no relay can take it from a later action.
   for (const [action, filter] of [
     ['acknowledge', { ids: [discarded] }],

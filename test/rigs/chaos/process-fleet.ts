@@ -31,7 +31,7 @@ export class ProcessFleet implements Fleet {
   /** Describes each process that ended although the rig had not told it to. */
   readonly crashes: string[] = []
   readonly #alive = new Set<ChildProcess>()
-  readonly #toldToEnd = new WeakSet<ChildProcess>()
+  readonly #signalled = new WeakSet<ChildProcess>()
   #current: ChildProcess[] = []
 
   private constructor(
@@ -84,7 +84,7 @@ export class ProcessFleet implements Fleet {
   }
 
   #end(child: ChildProcess, signal: 'SIGKILL' | 'SIGTERM'): boolean {
-    this.#toldToEnd.add(child)
+    this.#signalled.add(child)
     return child.kill(signal)
   }
 
@@ -104,7 +104,7 @@ export class ProcessFleet implements Fleet {
     this.#alive.add(child)
     child.once('close', (code, signal) => {
       this.#alive.delete(child)
-      if (!this.#toldToEnd.has(child)) this.crashes.push(`${name} ended by itself with ${code ?? signal}: ${lastLine}`)
+      if (!this.#signalled.has(child)) this.crashes.push(`${name} ended by itself with ${code ?? signal}: ${lastLine}`)
       if (this.#current[relay] === child) this.#current[relay] = this.#spawn(relay)
     })
     return child

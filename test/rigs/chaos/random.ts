@@ -1,7 +1,7 @@
 import { seededRandom } from '../../../src/local/faults/faults.js'
 
-/** Choices from a seed. */
-export interface Dice {
+/** Makes random choices from a seed. */
+export interface Random {
   /** In [0, 1). */
   next(): number
   /** Anywhere from `min` to below `max`. */
@@ -15,13 +15,13 @@ export interface Dice {
 }
 
 /**
- * Dice of their own for each part of a run: what one part does moves no other, so that a part can be changed, or left out by
- * a scenario, and all others stay as the seed had them.
+ * Returns a generator for one part of a run. Each part has its own, so a part can be changed, or left out by a scenario, and all
+ * others stay as the seed had them.
  *
  * @example
- * diceOf(7, 'writer', 3).chance(0.2)
+ * randomOf(7, 'writer', 3).chance(0.2)
  */
-export function diceOf(seed: number, ...part: readonly (string | number)[]): Dice {
+export function randomOf(seed: number, ...part: readonly (string | number)[]): Random {
   const next = seededRandom(hash(`${seed}/${part.join('/')}`))
   const between = (min: number, max: number) => min + next() * (max - min)
   const integer = (min: number, max: number) => Math.floor(between(min, max + 1))

@@ -1,9 +1,9 @@
 import type { PlainSql } from '../../../src/local/server/contract.js'
-import { placeOf } from './answers.js'
+import { placeOf } from './responses.js'
 import type { ChaosSql } from './engine/sql.js'
 import type { CommittedEvent, CountReading, Delivery, Evidence, Left, SettledEvent } from './evidence.js'
 
-/** The database by plain SQL, which meets no fault, and its words. */
+/** A plain connection to the database, into which no fault is injected, and its SQL dialect. */
 export interface ChaosDatabase {
   readonly sql: ChaosSql
   /** Rows of one statement; counts are numbers. */
@@ -62,7 +62,7 @@ export async function readDatabase({ query, sql }: ChaosDatabase): Promise<FromD
   const [left] = await query<Left>(
     `SELECT (SELECT count(*) FROM outbox.queue WHERE next_at <= CURRENT_TIMESTAMP(3)) AS ready,
             (SELECT count(*) FROM outbox.queue WHERE next_at > CURRENT_TIMESTAMP(3)) AS waiting,
-            (SELECT count(*) FROM outbox.queue WHERE next_at IS NULL AND failed_at IS NULL) AS sleeping,
+            (SELECT count(*) FROM outbox.queue WHERE next_at IS NULL AND failed_at IS NULL) AS parked,
             (SELECT count(*) FROM outbox.queue WHERE failed_at IS NOT NULL AND ordering_key IS NOT NULL AND NOT skips) AS blocking,
             (SELECT count(*) FROM outbox.leases WHERE ${sql.holds}) AS leased,
             (SELECT count(*) FROM outbox.events e WHERE NOT EXISTS (SELECT 1 FROM outbox.queue q WHERE q.event_id = e.id)

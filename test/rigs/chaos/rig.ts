@@ -7,14 +7,14 @@ import { systemClock } from '../../../src/db/shared/system-clock.js'
 import type { DataApiDatabase } from '../../../src/db/data-api/database.js'
 import type { LocalStack } from '../../../src/local/stack.js'
 import { migrateInbox } from '../../../src/store/migrate/migrator.js'
-import { readAnswers, type EventAnswer } from './answers.js'
+import { readResponses, type EventResponse } from './responses.js'
 import { Consumers, inboxOf } from './consumers.js'
 import { chaosSql } from './engine/sql.js'
-import type { Evidence, GaugeReading, OperatorAct } from './evidence.js'
+import type { Evidence, GaugeReading, ActionResult } from './evidence.js'
 import { Injector } from './injector.js'
 import { openLog } from './log-file.js'
 import { MetricSums } from './metrics.js'
-import { letGo, operate, tidyUp } from './operators.js'
+import { unblockKeys, operate, redriveTransientFailures } from './operators.js'
 import type { ChaosOptions } from './options.js'
 import { operationsOf, routes } from './operations.js'
 import { awaitCleanup, runProbes, type ProbeOptions } from './probes.js'
@@ -24,7 +24,7 @@ import { scenarios } from './scenarios.js'
 import { destinations, scheduleOf } from './schedule.js'
 import { runTimeline } from './timeline.js'
 import { runUnrelatedWriters } from './unrelated-writers.js'
-import { runWriters, type Told } from './writers.js'
+import { runWriters, type WriteResults } from './writers.js'
 
 const maxAttempts = 4
 
@@ -44,12 +44,12 @@ export async function runChaos(options: ChaosOptions, tools: BenchTools): Promis
   const { seed, seconds, relays, writers, scenario: name, engine, runtime } = options
   const scenario = scenarios[name]
   const schedule = scheduleOf(options)
-  const answers: EventAnswer[] = []
-  const acts: OperatorAct[] = []
+  const responses: EventResponse[] = []
+  const acts: ActionResult[] = []
   const metrics = new MetricSums()
   const note = openLog(options.logFile)
   const log = (line: string) => {
-    metrics.hear(line)
+    metrics.add(line)
     note(line)
   }
   tools.say(`seed ${seed}, ${seconds} s, ${relays} relays (${runtime}), ${writers} writers, ${name}, ${engine}: starting a stack`)
@@ -59,7 +59,7 @@ export async function runChaos(options: ChaosOptions, tools: BenchTools): Promis
     config,
     environment: { OUTBOX_RETENTION_SECONDS: String(retentionSeconds), OUTBOX_CLEANUP_ROWS: '200' },
     periods: { monitor: 10, cleanup: 4 },
-    onExchange: (exchange) => answers.push(...readAnswers(exchange, Date.now())),
+    onExchange: (exchange) => responses.push(...readResponses(exchange, Date.now())),
     onLog: log,
   })
   const { stack, database } = bench
@@ -94,25 +94,25 @@ export async function runChaos(options: ChaosOptions, tools: BenchTools): Promis
     deadlocks += rows[0]?.deadlocks ?? 0
   }
   const { databaseUrl } = stack.description
-  const told: Told = { committed: new Set(), rolledBack: new Set(), failed: 0, done: 0 }
+  const results: WriteResults = { committed: new Set(), rolledBack: new Set(), failed: 0, done: 0 }
   const planned = operations.flat().length
   // a slow machine writes less of it: nothing is written in peace
   const tooLate = setTimeout(() => stop.abort(), seconds * 1000)
   const progress = setInterval(() => {
-    tools.say(`${told.done} of ${planned} transactions, ${consumers.delivered.size} events delivered, ${injector.total} faults`)
+    tools.say(`${results.done} of ${planned} transactions, ${consumers.delivered.size} events delivered, ${injector.total} faults`)
   }, progressMs)
   const [unrelatedWrites] = await Promise.all([
-    runUnrelatedWriters({ seed, sql, databaseUrl, told, stop: stop.signal, note }),
-    runWriters({ database, databaseUrl, connect: sql.connect, operations, told, stop: stop.signal, note }),
+    runUnrelatedWriters({ seed, sql, databaseUrl, results, stop: stop.signal, note }),
+    runWriters({ database, databaseUrl, connect: sql.connect, operations, results, stop: stop.signal, note }),
     runTimeline(
       [
         ...schedule.phases.map((phase) => ({ atMs: phase.atMs, act: () => injector.setPhase(phase) })),
-        ...schedule.blows.map((blow) => ({
-          atMs: blow.atMs,
+        ...schedule.faults.map((fault) => ({
+          atMs: fault.atMs,
           act: async () => {
-            note(JSON.stringify(blow))
-            if (blow.kind === 'crash-database') await countDeadlocks()
-            return injector.strike(blow)
+            note(JSON.stringify(fault))
+            if (fault.kind === 'crash-database') await countDeadlocks()
+            return injector.inject(fault)
           },
         })),
         ...schedule.operators.map((call) => ({
@@ -161,12 +161,12 @@ export async function runChaos(options: ChaosOptions, tools: BenchTools): Promis
     seconds,
     maxAttempts,
     expired,
-    told,
+    results,
     unrelatedWrites,
     acts,
     probes,
     crashes,
-    answers,
+    responses,
     delivered: consumers.delivered,
     effects: consumers.effects,
     ...(await readDatabase(plain)),
@@ -186,9 +186,9 @@ async function createInboxes(database: DataApiDatabase): Promise<void> {
 
 /** Waits until nothing is left to deliver, while operators let blocked keys go on. What is left then is stuck. */
 async function drain(database: DataApiDatabase, { query, sql }: ChaosDatabase, healSeconds: number): Promise<void> {
-  await tidyUp(database)
+  await redriveTransientFailures(database)
   const isEmpty = async () => {
-    await letGo(database)
+    await unblockKeys(database)
     const [row] = await query<{ left: number }>(
       `SELECT ((SELECT count(*) FROM outbox.queue WHERE failed_at IS NULL)
              + (SELECT count(*) FROM outbox.leases WHERE ${sql.holds})) AS "left"`,
@@ -196,7 +196,7 @@ async function drain(database: DataApiDatabase, { query, sql }: ChaosDatabase, h
     return row!.left === 0
   }
   await until('the queue', healSeconds, isEmpty)
-  await letGo(database) // what failed last
+  await unblockKeys(database) // what failed last
 }
 
 /** The monitor's gauges beside the tables, at a moment when nothing moves. */
@@ -206,7 +206,7 @@ async function compareGauges(stack: LocalStack, plain: ChaosDatabase): Promise<r
     const { logs, error } = await stack.invoke('monitor')
     const after = await readGauges(plain)
     const gauges = new MetricSums()
-    for (const line of logs) gauges.hear(line)
+    for (const line of logs) gauges.add(line)
     const readings = Object.keys(before).map((name): GaugeReading => {
       const [least, most] = [before[name]!, after[name]!]
       return {

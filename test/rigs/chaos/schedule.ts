@@ -1,11 +1,11 @@
 import type { OperatorAction } from '../../../src/store/shared/engine-port.js'
 import { faultPhases, type FaultPhase } from './faults.js'
 import type { ChaosOptions } from './options.js'
-import { diceOf, type Dice } from './random.js'
+import { randomOf, type Random } from './random.js'
 import { scenarios, type Scenario } from './scenarios.js'
 
-/** Something that happens to a process. `relay` is the number of a relay, from 0. */
-export type Blow =
+/** A fault of a process or a connection. `relay` is the number of a relay, from 0. */
+export type Fault =
   /** SIGKILL. */
   | { readonly kind: 'kill'; readonly atMs: number; readonly relay: number }
   /** SIGSTOP, and SIGCONT so much later: mostly past the lease. */
@@ -20,7 +20,7 @@ export type Blow =
   | { readonly kind: 'crash-database'; readonly atMs: number; readonly ms: number }
   /** All direct connections are reset. */
   | { readonly kind: 'cut-sockets'; readonly atMs: number }
-  /** The open direct connections, or new ones too, carry nothing for so long. What they held back then arrives late. */
+  /** The open direct connections, or new ones too, apply nothing for so long. What they held back then arrives late. */
   | { readonly kind: 'hang-sockets'; readonly atMs: number; readonly which: 'open' | 'all'; readonly ms: number }
   /** The next request with this text reaches the database, and its connection is reset in place of the reply. */
   | { readonly kind: 'drop-reply'; readonly atMs: number; readonly match: string }
@@ -32,7 +32,7 @@ export interface OperatorCall extends Pick<OperatorAction, 'action' | 'filter' |
 /** All that happens from outside, but what is written. */
 export interface Schedule {
   readonly phases: readonly FaultPhase[]
-  readonly blows: readonly Blow[]
+  readonly faults: readonly Fault[]
   readonly operators: readonly OperatorCall[]
   /** Milliseconds by which each relay's clock is wrong; 0: it is right. */
   readonly clockShiftsMs: readonly number[]
@@ -70,61 +70,61 @@ export function scheduleOf({
   scenario: name,
 }: Omit<ChaosOptions, 'engine' | 'output' | 'logFile'>): Schedule {
   const scenario: Scenario = scenarios[name]
-  const times = (kind: keyof typeof every, dice: Dice): readonly number[] => {
+  const times = (kind: keyof typeof every, random: Random): readonly number[] => {
     const count = Math.max(1, Math.round(seconds / every[kind]))
     // one in each of as many equal parts: never all in the last second
-    return Array.from({ length: count }, (_, index) => ((index + dice.next()) / count) * seconds * 1000)
+    return Array.from({ length: count }, (_, index) => ((index + random.next()) / count) * seconds * 1000)
   }
-  const blowsOf = (kind: Blow['kind'], make: (atMs: number, dice: Dice) => Blow): readonly Blow[] => {
-    const dice = diceOf(seed, kind)
-    return times(kind, dice).map((atMs) => make(atMs, dice))
+  const faultsOf = (kind: Fault['kind'], make: (atMs: number, random: Random) => Fault): readonly Fault[] => {
+    const random = randomOf(seed, kind)
+    return times(kind, random).map((atMs) => make(atMs, random))
   }
-  const relayOf = (dice: Dice) => dice.integer(0, relays - 1)
+  const relayOf = (random: Random) => random.integer(0, relays - 1)
   const processes = [
-    ...blowsOf('kill', (atMs, dice) => ({ kind: 'kill', atMs, relay: relayOf(dice) })),
-    ...blowsOf('freeze', (atMs, dice) => ({ kind: 'freeze', atMs, relay: relayOf(dice), ms: dice.between(3_000, 14_000) })),
-    ...blowsOf('timeout', (atMs, dice) => ({ kind: 'timeout', atMs, relay: relayOf(dice) })),
-    ...blowsOf('deploy', (atMs) => ({ kind: 'deploy', atMs })),
-    ...blowsOf('kill-all', (atMs) => ({ kind: 'kill-all', atMs })),
+    ...faultsOf('kill', (atMs, random) => ({ kind: 'kill', atMs, relay: relayOf(random) })),
+    ...faultsOf('freeze', (atMs, random) => ({ kind: 'freeze', atMs, relay: relayOf(random), ms: random.between(3_000, 14_000) })),
+    ...faultsOf('timeout', (atMs, random) => ({ kind: 'timeout', atMs, relay: relayOf(random) })),
+    ...faultsOf('deploy', (atMs) => ({ kind: 'deploy', atMs })),
+    ...faultsOf('kill-all', (atMs) => ({ kind: 'kill-all', atMs })),
   ]
-  const crashes = blowsOf('crash-database', (atMs, dice) => ({ kind: 'crash-database', atMs, ms: dice.between(100, 1_500) }))
+  const crashes = faultsOf('crash-database', (atMs, random) => ({ kind: 'crash-database', atMs, ms: random.between(100, 1_500) }))
   const sockets = [
-    ...blowsOf('cut-sockets', (atMs) => ({ kind: 'cut-sockets', atMs })),
-    ...blowsOf('hang-sockets', (atMs, dice) => ({
+    ...faultsOf('cut-sockets', (atMs) => ({ kind: 'cut-sockets', atMs })),
+    ...faultsOf('hang-sockets', (atMs, random) => ({
       kind: 'hang-sockets',
       atMs,
-      which: dice.pick(['open', 'all'] as const),
-      ms: dice.between(2_000, 14_000),
+      which: random.pick(['open', 'all'] as const),
+      ms: random.between(2_000, 14_000),
     })),
-    ...blowsOf('drop-reply', (atMs, dice) => ({ kind: 'drop-reply', atMs, match: dice.pick(['.claim', '.settle', '']) })),
+    ...faultsOf('drop-reply', (atMs, random) => ({ kind: 'drop-reply', atMs, match: random.pick(['.claim', '.settle', '']) })),
   ]
   const hasSockets = runtime !== 'lambda' && scenario.faults.includes('database')
-  const operatorDice = diceOf(seed, 'operator')
-  const operators = times('operator', operatorDice).map((atMs) => operatorCall(atMs, operatorDice))
-  const clockDice = diceOf(seed, 'clocks')
+  const operatorRandom = randomOf(seed, 'operator')
+  const operators = times('operator', operatorRandom).map((atMs) => operatorCall(atMs, operatorRandom))
+  const clockRandom = randomOf(seed, 'clocks')
   return {
-    phases: scenario.faults.length > 0 ? faultPhases(diceOf(seed, 'faults'), seconds, scenario) : [],
-    blows: [
+    phases: scenario.faults.length > 0 ? faultPhases(randomOf(seed, 'faults'), seconds, scenario) : [],
+    faults: [
       ...(scenario.processes ? processes : []),
       ...(scenario.databaseCrashes ? crashes : []),
       ...(hasSockets ? sockets : []),
     ].sort((a, b) => a.atMs - b.atMs),
     operators: scenario.operators ? operators : [],
     clockShiftsMs: Array.from({ length: relays }, () => {
-      const shiftMs = Math.round(clockDice.between(-9, 9) * hourMs)
-      return clockDice.chance(0.4) ? shiftMs : 0
+      const shiftMs = Math.round(clockRandom.between(-9, 9) * hourMs)
+      return clockRandom.chance(0.4) ? shiftMs : 0
     }),
   }
 }
 
 /** Mostly of failed events; some of those that are waiting, or that were delivered. */
-function operatorCall(atMs: number, dice: Dice): OperatorCall {
-  const action = dice.weighted({ send: 3, redrive: 4, release: 1, reroute: 2, discard: 1, acknowledge: 1, replay: 4 })
-  const [from, to] = [dice.integer(0, 3), dice.integer(1, 3)]
-  const isAnywhere = dice.chance(0.2)
-  const isPending = dice.chance(0.3)
-  const again = dice.chance(0.5)
-  const [few, many] = [dice.integer(1, 3), dice.integer(1, 50)]
+function operatorCall(atMs: number, random: Random): OperatorCall {
+  const action = random.weighted({ send: 3, redrive: 4, release: 1, reroute: 2, discard: 1, acknowledge: 1, replay: 4 })
+  const [from, to] = [random.integer(0, 3), random.integer(1, 3)]
+  const isAnywhere = random.chance(0.2)
+  const isPending = random.chance(0.3)
+  const again = random.chance(0.5)
+  const [few, many] = [random.integer(1, 3), random.integer(1, 50)]
   const destination = isAnywhere ? undefined : destinations[from]
   switch (action) {
     case 'replay':

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
 
-export interface Moment {
+export interface TimedAction {
   readonly atMs: number
   /** What takes longer than an instant goes on beside what comes after it. */
   readonly act: () => unknown
@@ -11,7 +11,7 @@ export interface Moment {
  *
  * @throws what an act threw, once all are done.
  */
-export async function runTimeline(moments: readonly Moment[], signal: AbortSignal): Promise<void> {
+export async function runTimeline(moments: readonly TimedAction[], signal: AbortSignal): Promise<void> {
   const beganAt = performance.now()
   const acting: Promise<unknown>[] = []
   for (const { atMs, act } of [...moments].sort((a, b) => a.atMs - b.atMs)) {

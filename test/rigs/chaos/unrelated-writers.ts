@@ -1,8 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { nextEventId } from '../../../src/client/writer/event-id.js'
 import type { ChaosSql, ServiceConnection } from './engine/sql.js'
-import { diceOf, type Dice } from './random.js'
-import type { Told } from './writers.js'
+import { randomOf, type Random } from './random.js'
+import type { WriteResults } from './writers.js'
 
 /** What an open transaction has done while an unrelated one writes beside it. */
 const workloads = ['bulk import', 'savepoint rollback', 'repeated idempotency key'] as const
@@ -21,7 +21,7 @@ export interface UnrelatedWritersOptions {
   readonly seed: number
   readonly sql: ChaosSql
   readonly databaseUrl: string
-  readonly told: Told
+  readonly results: WriteResults
   readonly stop: AbortSignal
   readonly note: (line: string) => void
 }
@@ -54,8 +54,8 @@ export async function runUnrelatedWriters(options: UnrelatedWritersOptions): Pro
   const needsResult = (number: number): boolean => results.length === 0 && number < MAX_VOID_ROUNDS
   for (let number = 0; !options.stop.aborted || needsResult(number); number++) {
     const workload = workloads[number % workloads.length]!
-    const dice = diceOf(options.seed, 'unrelated', number)
-    const round = new Round(options, dice)
+    const random = randomOf(options.seed, 'unrelated', number)
+    const round = new Round(options, random)
     // The first round is a large import, so that even a short run has one.
     const end = number % 2 === 0 ? 'ROLLBACK' : 'COMMIT'
     const error = await round.run(workload, end).then(() => null, describe)
@@ -63,7 +63,7 @@ export async function runUnrelatedWriters(options: UnrelatedWritersOptions): Pro
     if (error !== null) options.note(`unrelated writers: ${workload}: ${error}`)
     if (error === null || !CONNECTION_ERROR.test(error)) results.push({ workload, error, exemptRetries: round.exemptRetries })
     const signal = needsResult(number) ? undefined : options.stop
-    await pause(dice.between(500, 2000), undefined, { signal }).catch(() => undefined)
+    await pause(random.between(500, 2000), undefined, { signal }).catch(() => undefined)
   }
   return results
 }
@@ -74,7 +74,7 @@ class Round {
 
   constructor(
     private readonly options: UnrelatedWritersOptions,
-    private readonly dice: Dice,
+    private readonly random: Random,
   ) {}
 
   async run(workload: Workload, end: 'COMMIT' | 'ROLLBACK'): Promise<void> {
@@ -155,13 +155,13 @@ class Round {
   }
 
   #pickLevel(): string {
-    return this.dice.pick(['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE'])
+    return this.random.pick(['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE'])
   }
 
   /** The random prefix mixes the keys of both transactions in every index. */
   #newEvent(): Event {
     const id = nextEventId()
-    const key = `own-${this.dice.integer(0, 999_999)}-${id}`
+    const key = `own-${this.random.integer(0, 999_999)}-${id}`
     return { id, orderingKey: key, idempotencyKey: key }
   }
 
@@ -174,7 +174,7 @@ class Round {
   }
 
   #record(outcome: 'committed' | 'rolledBack', events: readonly Event[]): void {
-    for (const { id } of events) this.options.told[outcome].add(id)
+    for (const { id } of events) this.options.results[outcome].add(id)
   }
 }
 

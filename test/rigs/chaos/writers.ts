@@ -6,8 +6,8 @@ import { createOutbox, type NewEvent } from '../../../src/client/drivers/data-ap
 import type { ChaosSql, ServiceConnection } from './engine/sql.js'
 import { payloadOf, type Operation, type PlannedEvent } from './operations.js'
 
-/** What the writers were told, which the database must bear out. */
-export interface Told {
+/** The outcomes that were confirmed to the writers. The database must agree with them. */
+export interface WriteResults {
   readonly committed: Set<string>
   readonly rolledBack: Set<string>
   /** Transactions that failed, or whose outcome the writer never heard. */
@@ -21,7 +21,7 @@ export interface WritersOptions {
   readonly databaseUrl: string
   readonly connect: ChaosSql['connect']
   readonly operations: readonly (readonly Operation[])[]
-  readonly told: Told
+  readonly results: WriteResults
   readonly stop: AbortSignal
   /** Of transactions that failed, so that a broken promise can be traced. */
   readonly note: (line: string) => void
@@ -35,15 +35,15 @@ export async function runWriters({
   databaseUrl,
   connect,
   operations,
-  told,
+  results,
   stop,
   note,
 }: WritersOptions): Promise<void> {
   const beganAt = performance.now()
   await Promise.all(
     operations.map(async (own, writer) => {
-      const sql = new SqlWriter(() => connect(databaseUrl), told, note)
-      const library = libraryWriter(database, told, note)
+      const sql = new SqlWriter(() => connect(databaseUrl), results, note)
+      const library = libraryWriter(database, results, note)
       for (const operation of own) {
         await pause(Math.max(0, beganAt + operation.atMs - performance.now()), undefined, { signal: stop }).catch(() => undefined)
         if (stop.aborted) break
@@ -52,14 +52,14 @@ export async function runWriters({
         while (written === 'deadlock') written = await write()
         // Every second one is repeated after a success too, as a client does that has missed the response.
         if (operation.idempotent && (written === 'failed' || operation.number % 2 === 0)) await write()
-        told.done += 1
+        results.done += 1
       }
       await sql.end()
     }),
   )
 }
 
-type Written = 'told' | 'failed' | 'deadlock'
+type Written = 'confirmed' | 'failed' | 'deadlock'
 
 /** The database gave up the transaction for another one: it is run again, as a service must do. */
 function isDeadlock(error: unknown): boolean {
@@ -68,7 +68,7 @@ function isDeadlock(error: unknown): boolean {
 }
 
 /** By the writer of the package, through the Data API. */
-function libraryWriter(database: DataApiDatabase, told: Told, note: WritersOptions['note']) {
+function libraryWriter(database: DataApiDatabase, results: WriteResults, note: WritersOptions['note']) {
   const outbox = createOutbox()
   return async (operation: Operation, writer: number): Promise<Written> => {
     const { events, end, holdMs, idempotent } = operation
@@ -91,17 +91,17 @@ function libraryWriter(database: DataApiDatabase, told: Told, note: WritersOptio
         if (holdMs > 0) await pause(holdMs)
         if (end === 'rollback') throw new RolledBack()
       })
-      for (const id of ids) told.committed.add(id)
-      if (!idempotent) for (const id of earlier) told.rolledBack.add(id)
-      return 'told'
+      for (const id of ids) results.committed.add(id)
+      if (!idempotent) for (const id of earlier) results.rolledBack.add(id)
+      return 'confirmed'
     } catch (error) {
       // with an idempotency key the id may be that of another transaction's event
       const isUndone = !idempotent && !(error instanceof SqlError && error.kind === 'ambiguous')
-      if (isUndone) for (const id of [...earlier, ...ids]) told.rolledBack.add(id)
-      if (error instanceof RolledBack) return 'told'
+      if (isUndone) for (const id of [...earlier, ...ids]) results.rolledBack.add(id)
+      if (error instanceof RolledBack) return 'confirmed'
       if (!(error instanceof SqlError)) throw error
       note(`writer: ${error.kind} ${error.errorName} ${error.message}: ${[...earlier, ...ids].join(' ')}`)
-      told.failed += 1
+      results.failed += 1
       return 'failed'
     }
   }
@@ -113,7 +113,7 @@ class SqlWriter {
 
   constructor(
     private readonly connect: () => Promise<ServiceConnection>,
-    private readonly told: Told,
+    private readonly results: WriteResults,
     private readonly note: WritersOptions['note'],
   ) {}
 
@@ -131,12 +131,12 @@ class SqlWriter {
       if (holdMs > 0) await pause(holdMs)
       isCommitting = end === 'commit'
       await client.query(end)
-      for (const id of ids) (isCommitting ? this.told.committed : this.told.rolledBack).add(id)
-      return 'told'
+      for (const id of ids) (isCommitting ? this.results.committed : this.results.rolledBack).add(id)
+      return 'confirmed'
     } catch (error) {
-      if (!isDeadlock(error)) this.told.failed += 1
+      if (!isDeadlock(error)) this.results.failed += 1
       this.note(`plain SQL: ${error instanceof Error ? error.message : 'unknown'}: ${ids.join(' ')}`)
-      if (!isCommitting) for (const id of ids) this.told.rolledBack.add(id)
+      if (!isCommitting) for (const id of ids) this.results.rolledBack.add(id)
       await this.end()
       return isDeadlock(error) ? 'deadlock' : 'failed'
     }

@@ -1,20 +1,20 @@
 import { describe, expect, it } from 'vitest'
-import type { EventAnswer } from '../../rigs/chaos/answers.js'
+import type { EventResponse } from '../../rigs/chaos/responses.js'
 import type { Evidence, SettledEvent } from '../../rigs/chaos/evidence.js'
 import { judge } from '../../rigs/chaos/oracles.js'
-import { accepted, answer, good, settled } from './good-run.js'
+import { accepted, response, good, settled } from './good-run.js'
 
 const judged = (changes: Partial<Evidence>) => judge({ ...good, ...changes })
 
 /** The settlement of a, others as they were. */
 const settledA = (changes: Partial<SettledEvent>) => [settled('a', changes), good.settled[1]!]
-const [ofA, ofC, ofD] = good.answers as [EventAnswer, EventAnswer, EventAnswer]
+const [ofA, ofC, ofD] = good.responses as [EventResponse, EventResponse, EventResponse]
 
 describe('the oracle of charges (promise 6)', () => {
   it('lets a first try go uncharged beside an accepted event, if its destination may have been paused before', () => {
     const afterFailure = (destination: string, triedMs: number | null): number => {
-      const failure = answer('c', { destination, atMs: 1, kind: 'whole', code: null, besideAccepted: false })
-      return judged({ answers: [failure, ...good.answers], settled: settledA({ triedMs }) }).figures.wronglyCharged
+      const failure = response('c', { destination, atMs: 1, kind: 'whole', code: null, besideAccepted: false })
+      return judged({ responses: [failure, ...good.responses], settled: settledA({ triedMs }) }).figures.wronglyCharged
     }
     expect(afterFailure('queue', null)).toBe(0)
     expect(afterFailure('topic', null)).toBe(1)
@@ -24,14 +24,14 @@ describe('the oracle of charges (promise 6)', () => {
   it.each<[string, Partial<Evidence>, Record<string, number>, RegExp]>([
     [
       'an attempt that was charged though its destination accepted nothing else',
-      { answers: [answer('a', { besideAccepted: false }), ofD] },
+      { responses: [response('a', { besideAccepted: false }), ofD] },
       { wronglyCharged: 1 },
       /event a at queue was charged 1 for InternalError, and did not cause it/,
     ],
     [
       'an attempt that was charged though others were accepted only before a relay claimed it',
       {
-        answers: [answer('a', { atMs: 2500, kind: 'whole', code: null }), accepted('c'), ofD],
+        responses: [response('a', { atMs: 2500, kind: 'whole', code: null }), accepted('c'), ofD],
         settled: settledA({ atMs: 2600, claimedMs: 2400, charged: 1, attempts: 1 }),
       },
       { wronglyCharged: 1 },
@@ -45,7 +45,7 @@ describe('the oracle of charges (promise 6)', () => {
     ],
     [
       'an attempt that was charged though only another destination accepted something',
-      { answers: [ofA, accepted('c', { destination: 'topic' }), ofD] },
+      { responses: [ofA, accepted('c', { destination: 'topic' }), ofD] },
       { wronglyCharged: 1 },
       /event a at queue was charged/,
     ],
@@ -53,7 +53,7 @@ describe('the oracle of charges (promise 6)', () => {
       'an attempt that was charged for throttling',
       {
         settled: settledA({ charged: 1, attempts: 1, code: 'RequestThrottled' }),
-        answers: [answer('a', { code: 'RequestThrottled' }), ofC, ofD],
+        responses: [response('a', { code: 'RequestThrottled' }), ofC, ofD],
       },
       { wronglyCharged: 1 },
       /event a at queue was charged/,
@@ -65,7 +65,7 @@ describe('the oracle of charges (promise 6)', () => {
       /event a at queue was charged/,
     ],
     [
-      'a charge for a request that had no answer',
+      'a charge for a request that had no response',
       {
         settled: [
           ...good.settled,
@@ -85,13 +85,13 @@ describe('the oracle of charges (promise 6)', () => {
       'an entry missing beside an accepted one that was not charged',
       {
         settled: settledA({ code: 'UnknownEntry' }),
-        answers: [answer('a', { kind: 'missing', code: 'UnknownEntry' }), ofC, ofD],
+        responses: [response('a', { kind: 'missing', code: 'UnknownEntry' }), ofC, ofD],
       },
       { wronglyCharged: 1 },
       /event a at queue was not charged/,
     ],
     [
-      'a charge for a request that had no answer',
+      'a charge for a request that had no response',
       {
         settled: [
           ...good.settled,
@@ -105,7 +105,7 @@ describe('the oracle of charges (promise 6)', () => {
       'an attempt that was not charged although another event was claimed and delivered since the last one',
       {
         settled: [...good.settled, settled('a', { atMs: 3000, claimedMs: 2900, triedMs: 1000, code: 'ServiceUnavailable' })],
-        answers: [...good.answers, accepted('b', { atMs: 1995 })],
+        responses: [...good.responses, accepted('b', { atMs: 1995 })],
       },
       { wronglyCharged: 1 },
       /event a at queue was not charged for ServiceUnavailable/,
@@ -128,14 +128,14 @@ describe('the oracle of charges (promise 6)', () => {
     expect(verdict.figures).toMatchObject(figures)
   })
 
-  it('takes no side when it is not known which of two answers was settled', () => {
-    const answers = [...good.answers, answer('a', { atMs: 950, besideAccepted: false })]
-    expect(judged({ answers }).figures.wronglyCharged).toBe(0)
-    expect(judged({ answers, settled: settledA({}) }).figures.wronglyCharged).toBe(0)
+  it('takes no side when it is not known which of two responses was settled', () => {
+    const responses = [...good.responses, response('a', { atMs: 950, besideAccepted: false })]
+    expect(judged({ responses }).figures.wronglyCharged).toBe(0)
+    expect(judged({ responses, settled: settledA({}) }).figures.wronglyCharged).toBe(0)
   })
 
   it('takes no side when others were accepted meanwhile, and the relay may not have known it', () => {
-    const answers = [answer('a', { besideAccepted: false }), accepted('c', { atMs: 950 }), ofD]
-    for (const charged of [0, 1]) expect(judged({ answers, settled: settledA({ charged }) }).figures.wronglyCharged).toBe(0)
+    const responses = [response('a', { besideAccepted: false }), accepted('c', { atMs: 950 }), ofD]
+    for (const charged of [0, 1]) expect(judged({ responses, settled: settledA({ charged }) }).figures.wronglyCharged).toBe(0)
   })
 })

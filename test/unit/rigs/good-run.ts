@@ -1,4 +1,4 @@
-import type { EventAnswer } from '../../rigs/chaos/answers.js'
+import type { EventResponse } from '../../rigs/chaos/responses.js'
 import type { CommittedEvent, Delivery, Evidence, SettledEvent } from '../../rigs/chaos/evidence.js'
 import { scenarios } from '../../rigs/chaos/scenarios.js'
 
@@ -25,7 +25,7 @@ export const settled = (id: string, options: Partial<SettledEvent> = {}): Settle
   triedMs: null,
   ...options,
 })
-export const answer = (eventId: string, options: Partial<EventAnswer> = {}): EventAnswer => ({
+export const response = (eventId: string, options: Partial<EventResponse> = {}): EventResponse => ({
   eventId,
   destination: 'queue',
   atMs: 900,
@@ -34,8 +34,8 @@ export const answer = (eventId: string, options: Partial<EventAnswer> = {}): Eve
   besideAccepted: true,
   ...options,
 })
-export const accepted = (eventId: string, options: Partial<EventAnswer> = {}) =>
-  answer(eventId, { kind: 'accepted', code: null, ...options })
+export const accepted = (eventId: string, options: Partial<EventResponse> = {}) =>
+  response(eventId, { kind: 'accepted', code: null, ...options })
 export const delivery = (id: string, options: Partial<Delivery> = {}): Delivery => ({
   id,
   destination: 'queue',
@@ -60,7 +60,7 @@ export const good: Evidence = {
     committed('c', 3, { key: null, destination: 'topic' }),
     committed('d', 4, { key: null }),
   ],
-  told: { committed: new Set(['a', 'b', 'c', 'd']), rolledBack: new Set(['x']), failed: 0, done: 4 },
+  results: { committed: new Set(['a', 'b', 'c', 'd']), rolledBack: new Set(['x']), failed: 0, done: 4 },
   unrelatedWrites: [{ workload: 'bulk import', error: null, exemptRetries: 1 }],
   delivered: new Map([
     ['a at queue', { firstSentMs: 2000, messages: 2 }],
@@ -94,8 +94,8 @@ export const good: Evidence = {
     settled('d', { failed: true, charged: 1, attempts: 1, code: 'InvalidMessageContents' }),
   ],
   deleted: 0,
-  answers: [answer('a'), accepted('c'), answer('d', { code: 'InvalidMessageContents', besideAccepted: false })],
-  left: { ready: 0, waiting: 0, sleeping: 0, blocking: 0, leased: 0, inNoState: 0, inTwoStates: 0 },
+  responses: [response('a'), accepted('c'), response('d', { code: 'InvalidMessageContents', besideAccepted: false })],
+  left: { ready: 0, waiting: 0, parked: 0, blocking: 0, leased: 0, inNoState: 0, inTwoStates: 0 },
   gauges: [{ name: 'FailedEvents', gauge: 1, least: 1, most: 1 }],
   counts: [{ name: 'DeliveryLatency', counted: 3, happened: 3 }],
   faultsInjected: 2,

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest'
-import type { EventAnswer } from '../../rigs/chaos/answers.js'
-import type { Evidence, OperatorAct, SettledEvent } from '../../rigs/chaos/evidence.js'
+import type { EventResponse } from '../../rigs/chaos/responses.js'
+import type { Evidence, ActionResult, SettledEvent } from '../../rigs/chaos/evidence.js'
 import { judge } from '../../rigs/chaos/oracles.js'
-import { answer, committed, good, settled } from './good-run.js'
+import { response, committed, good, settled } from './good-run.js'
 
-const act = (action: OperatorAct['action'], options: Partial<OperatorAct> = {}): OperatorAct => ({
+const act = (action: ActionResult['action'], options: Partial<ActionResult> = {}): ActionResult => ({
   action,
   events: 0,
   failure: null,
@@ -15,7 +15,7 @@ const without = <Value>(map: ReadonlyMap<string, Value>, id: string) => new Map(
 
 /** The settlement of a, others as they were. */
 const settledA = (changes: Partial<SettledEvent>) => [settled('a', changes), good.settled[1]!]
-const [ofA, ofC, ofD] = good.answers as [EventAnswer, EventAnswer, EventAnswer]
+const [ofA, ofC, ofD] = good.responses as [EventResponse, EventResponse, EventResponse]
 
 describe('the oracles of the chaos rig', () => {
   it('find nothing in a good run, and add it up', () => {
@@ -26,7 +26,7 @@ describe('the oracles of the chaos rig', () => {
         delivered: 4,
         duplicates: 1,
         lost: 0,
-        orderViolations: 0,
+        outOfOrder: 0,
         stuck: 0,
         charged: 2,
         wronglyCharged: 0,
@@ -82,7 +82,7 @@ describe('the oracles of the chaos rig', () => {
     [
       'a first delivery before that of an event of its key committed earlier',
       { delivered: new Map([...good.delivered, ['b at queue', { firstSentMs: 1999, messages: 1 }]]) },
-      { orderViolations: 1 },
+      { outOfOrder: 1 },
       /order: event b of key k at queue came 1 ms before the earlier a/,
     ],
     [
@@ -95,10 +95,10 @@ describe('the oracles of the chaos rig', () => {
         ],
         delivered: new Map([...good.delivered, ['a at queue', { firstSentMs: 1999, messages: 2 }]]),
       },
-      { orderViolations: 1 },
+      { outOfOrder: 1 },
       /order: event a of key k/,
     ],
-    ...(['ready', 'waiting', 'sleeping', 'blocking', 'leased', 'inNoState', 'inTwoStates'] as const).map(
+    ...(['ready', 'waiting', 'parked', 'blocking', 'leased', 'inNoState', 'inTwoStates'] as const).map(
       (what): [string, Partial<Evidence>, Record<string, number>, RegExp] => [
         `what is left ${what}`,
         { left: { ...good.left, [what]: 3 } },
@@ -108,7 +108,7 @@ describe('the oracles of the chaos rig', () => {
     ),
     [
       'a run in which nothing was charged',
-      { settled: [], answers: [], failed: new Set(), abandoned: new Set(['d at queue']) },
+      { settled: [], responses: [], failed: new Set(), abandoned: new Set(['d at queue']) },
       { charged: 0 },
       /no attempt was charged/,
     ],
@@ -124,13 +124,13 @@ describe('the oracles of the chaos rig', () => {
     ],
     [
       'a commit that the writer was told of and that is not there',
-      { told: { ...good.told, committed: new Set(['a', 'y']) } },
+      { results: { ...good.results, committed: new Set(['a', 'y']) } },
       {},
       /told that event y is committed; it is not/,
     ],
     [
       'a commit that the writer was told did not happen',
-      { told: { ...good.told, rolledBack: new Set(['a']) } },
+      { results: { ...good.results, rolledBack: new Set(['a']) } },
       {},
       /told that event a is not committed; it is/,
     ],
@@ -166,7 +166,7 @@ describe('the oracles of the chaos rig', () => {
     ],
     [
       'an event that failed because relays ended with it',
-      { settled: settledA({ failed: true, code: 'CrashedRelays' }), answers: [ofC, ofD] },
+      { settled: settledA({ failed: true, code: 'CrashedRelays' }), responses: [ofC, ofD] },
       {},
       /failed without a reason: event a at queue, CrashedRelays, 0 attempts/,
     ],
@@ -250,12 +250,12 @@ describe('the oracles of the chaos rig', () => {
     expect(judged(changes).violations).toEqual([])
   })
 
-  it.each<[string, Partial<SettledEvent>, Partial<EventAnswer>]>([
+  it.each<[string, Partial<SettledEvent>, Partial<EventResponse>]>([
     ['it can never be sent', { code: 'PayloadTooLarge' }, {}],
     ['it was refused for itself', { code: 'MalformedDetail', charged: 1, attempts: 1 }, { code: 'MalformedDetail' }],
     ['its attempts are used up', { charged: 1, attempts: 4 }, {}],
   ])('accept that an event failed because %s', (_, failure, refusal) => {
     const failing = settled('d', { failed: true, ...failure })
-    expect(judged({ settled: [good.settled[0]!, failing], answers: [ofA, ofC, answer('d', refusal)] }).violations).toEqual([])
+    expect(judged({ settled: [good.settled[0]!, failing], responses: [ofA, ofC, response('d', refusal)] }).violations).toEqual([])
   })
 })

@@ -19,8 +19,8 @@ describe('a seed', () => {
   it('gives each scenario a part of the same schedule', () => {
     const mixed = scheduleOf(options)
     for (const scenario of scenarioNames) {
-      const { phases, blows, operators } = scheduleOf({ ...options, scenario })
-      expect(mixed.blows).toEqual(expect.arrayContaining([...blows]))
+      const { phases, faults, operators } = scheduleOf({ ...options, scenario })
+      expect(mixed.faults).toEqual(expect.arrayContaining([...faults]))
       expect([mixed.operators, []]).toContainEqual(operators)
       phases.forEach((phase, index) => {
         expect(mixed.phases[index]?.atMs).toBe(phase.atMs)
@@ -31,8 +31,8 @@ describe('a seed', () => {
 })
 
 describe('a schedule', () => {
-  it('has every fault but swallow, on all four services, and every blow', () => {
-    const { phases, blows, operators, clockShiftsMs } = scheduleOf({ ...options, seconds: 600, relays: 16 })
+  it('has every fault but swallow, on all four services, and every fault', () => {
+    const { phases, faults, operators, clockShiftsMs } = scheduleOf({ ...options, seconds: 600, relays: 16 })
     const kinds = (service: string) =>
       new Set(phases.flatMap(({ rules }) => rules.filter((rule) => rule.service === service).map(({ fault }) => fault.kind)))
     const ofRequests = ['drop-reply', 'error', 'latency', 'reset', 'throttle']
@@ -40,7 +40,7 @@ describe('a schedule', () => {
     for (const service of ['sqs', 'sns', 'events'])
       expect([...kinds(service)].sort()).toEqual([...ofRequests, ...ofEntries].sort())
     expect([...kinds('rds-data')].sort()).toEqual([...ofRequests, 'resuming'].sort())
-    expect(new Set(blows.map(({ kind }) => kind))).toEqual(
+    expect(new Set(faults.map(({ kind }) => kind))).toEqual(
       new Set(['kill', 'freeze', 'timeout', 'deploy', 'kill-all', 'crash-database']),
     )
     expect(new Set(operators.map(({ action }) => action))).toEqual(
@@ -50,18 +50,18 @@ describe('a schedule', () => {
     expect(clockShiftsMs).toContain(0)
   })
 
-  it.each(['mixed', 'database', 'processes'] as const)('has each kind of its blows in a run of 10 s too: %s', (scenario) => {
-    const { blows } = scheduleOf({ ...options, seconds: 10, scenario })
+  it.each(['mixed', 'database', 'processes'] as const)('has each kind of its faults in a run of 10 s too: %s', (scenario) => {
+    const { faults } = scheduleOf({ ...options, seconds: 10, scenario })
     const { processes, databaseCrashes } = scenarios[scenario]
     const expected = [
       ...(processes ? ['kill', 'freeze', 'timeout', 'deploy', 'kill-all'] : []),
       ...(databaseCrashes ? ['crash-database'] : []),
     ]
-    expect(new Set(blows.map(({ kind }) => kind))).toEqual(new Set(expected))
+    expect(new Set(faults.map(({ kind }) => kind))).toEqual(new Set(expected))
   })
 
   it.each(['process', 'both'] as const)('adds the faults of sockets for the runtime %s, even in 6 s', (runtime) => {
-    const kinds = scheduleOf({ ...options, seconds: 6, scenario: 'database', runtime }).blows.map(({ kind }) => kind)
+    const kinds = scheduleOf({ ...options, seconds: 6, scenario: 'database', runtime }).faults.map(({ kind }) => kind)
     expect(new Set(kinds)).toEqual(new Set(['crash-database', 'cut-sockets', 'hang-sockets', 'drop-reply']))
   })
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { EventAnswer } from '../../rigs/chaos/answers.js'
+import type { EventResponse } from '../../rigs/chaos/responses.js'
 import type { WaitingRun, WrittenEvent } from '../../rigs/chaos/waiting/evidence.js'
 import { planWaiting } from '../../rigs/chaos/waiting/plan.js'
 import { judgeWaiting } from '../../rigs/chaos/waiting/verdict.js'
@@ -14,8 +14,8 @@ type Story = Partial<WrittenEvent> & { readonly id: string; readonly acceptedMs:
 function runOf(stories: readonly Story[], more: Partial<WaitingRun> = {}): WaitingRun {
   const defaults = { destination: 'healthy', type: 'OrderCreated', key: null, isRejected: false, committedMs: 0 } as const
   const events = stories.map((story) => ({ ...defaults, ...story }))
-  const answers = events.flatMap(({ id, destination, acceptedMs }) =>
-    acceptedMs.map((atMs): EventAnswer => ({
+  const responses = events.flatMap(({ id, destination, acceptedMs }) =>
+    acceptedMs.map((atMs): EventResponse => ({
       eventId: id,
       destination,
       atMs,
@@ -26,10 +26,10 @@ function runOf(stories: readonly Story[], more: Partial<WaitingRun> = {}): Waiti
   )
   return {
     ...{ leaseMs: 12_000, pauseMs: 1500, healedMs: HEALED_MS, kills: [{ atMs: 1000, probed: [] }], stuck: 0 },
-    ...{ suspects: [], outages: [], stalls: [], standstills: [], settled: [], deliveries: [], leasesLostMs: [], crashes: [] },
+    ...{ suspects: [], outages: [], stalls: [], downtimes: [], settled: [], deliveries: [], leasesLostMs: [], crashes: [] },
     ...more,
     events,
-    answers: [...answers, ...(more.answers ?? [])].sort((a, b) => a.atMs - b.atMs),
+    responses: [...responses, ...(more.responses ?? [])].sort((a, b) => a.atMs - b.atMs),
   }
 }
 
@@ -132,7 +132,7 @@ describe('the oracle for waiting', () => {
   })
 
   it('does not count the time in which the machine stalled or no relay ran', () => {
-    const more = { stalls: [{ fromMs: 500, toMs: 3500 }], standstills: [{ fromMs: 3000, toMs: 4500 }] }
+    const more = { stalls: [{ fromMs: 500, toMs: 3500 }], downtimes: [{ fromMs: 3000, toMs: 4500 }] }
     expect(lateIds(aroundLimit(6000), more)).toEqual(['late'])
   })
 
@@ -171,7 +171,7 @@ describe('the verdict on a run of the scenario waiting', () => {
   it.each<readonly [string, WaitingRun, string]>([
     ['waitedTooLong', runOf(aroundLimit(2000)), '1 waited too long at healthy: event late'],
     ['lost', runOf([...good, ...rejected(1, { acceptedMs: [] })]), 'at rejecting was lost'],
-    ['orderViolations', runOf([...good, { id: 'c', key: 'k', acceptedMs: [150] }]), 'event c at healthy overtook'],
+    ['outOfOrder', runOf([...good, { id: 'c', key: 'k', acceptedMs: [150] }]), 'event c at healthy overtook'],
     ['wronglyCharged', runOf(good, { settled: [{ ...charge, code: 'Webhook429' }] }), 'was charged 1 for Webhook429'],
     ['leasesLost', runOf(good, { leasesLostMs: [20_000] }), 'a healthy relay lost a lease'],
     ['stuck', runOf(good, { stuck: 1 }), 'stuck: 1'],

@@ -1,4 +1,4 @@
-import type { EventAnswer } from '../answers.js'
+import type { EventResponse } from '../responses.js'
 import type { Delivery, SettledEvent } from '../evidence.js'
 import type { PlannedEvent } from './plan.js'
 
@@ -33,7 +33,7 @@ export interface WaitEvidence {
   /** In the order of their commits. */
   readonly events: readonly WrittenEvent[]
   /** In the order in which they were given. */
-  readonly answers: readonly EventAnswer[]
+  readonly responses: readonly EventResponse[]
   readonly kills: readonly Kill[]
   readonly suspects: readonly Suspect[]
   /** When a destination refused events that it would otherwise accept. */
@@ -41,7 +41,7 @@ export interface WaitEvidence {
   /** When the machine was too busy to run the rig's own control task in time. */
   readonly stalls: readonly Interval[]
   /** When every destination may wait: no relay was running, or an event that was in two crashes was tried. */
-  readonly standstills: readonly Interval[]
+  readonly downtimes: readonly Interval[]
   /** The faults ended at this time, and no wait counts beyond it. */
   readonly healedMs: number
 }

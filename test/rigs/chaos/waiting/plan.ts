@@ -1,4 +1,4 @@
-import { diceOf, type Dice } from '../random.js'
+import { randomOf, type Random } from '../random.js'
 
 /** `rejecting-queue` is an SQS queue, and the others are webhooks. */
 export const destinationNames = ['healthy', 'rejecting', 'rejecting-queue', 'slow', 'throttling'] as const
@@ -40,7 +40,7 @@ const rejectingDestinations = ['rejecting', 'rejecting-queue'] as const
 /** Plans a run. The same options give the same plan. */
 export function planWaiting({ seed, seconds, relays }: Readonly<Record<'seed' | 'seconds' | 'relays', number>>): WaitingPlan {
   const endMs = seconds * 1000
-  const [latency, outage, kill] = [diceOf(seed, 'latency'), diceOf(seed, 'outage'), diceOf(seed, 'kill')]
+  const [latency, outage, kill] = [randomOf(seed, 'latency'), randomOf(seed, 'outage'), randomOf(seed, 'kill')]
   return {
     writes: planWrites(seed, endMs),
     latencies: moments(latency, [0, 0], [4000, 8000], endMs).map((atMs) => ({ atMs, latencyMs: latency.pick(LATENCIES_MS) })),
@@ -59,24 +59,24 @@ export function planWaiting({ seed, seconds, relays }: Readonly<Record<'seed' | 
 
 type Range = readonly [min: number, max: number]
 
-function moments(dice: Dice, firstMs: Range, gapMs: Range, endMs: number): number[] {
+function moments(random: Random, firstMs: Range, gapMs: Range, endMs: number): number[] {
   const times: number[] = []
-  for (let atMs = dice.between(...firstMs); atMs < endMs; atMs += dice.between(...gapMs)) times.push(atMs)
+  for (let atMs = random.between(...firstMs); atMs < endMs; atMs += random.between(...gapMs)) times.push(atMs)
   return times
 }
 
 function planWrites(seed: number, endMs: number): WaitingPlan['writes'] {
-  const dice = diceOf(seed, 'writes')
+  const random = randomOf(seed, 'writes')
   const backlog = Array.from({ length: SLOW_BACKLOG }, () => acceptable('slow', null))
   const writes: { readonly atMs: number; readonly drafts: readonly Draft[] }[] = [{ atMs: 0, drafts: backlog }]
-  for (let atMs = 0; atMs < endMs; atMs += WRITE_INTERVAL_MS) writes.push({ atMs, drafts: steadyTraffic(dice, atMs) })
+  for (let atMs = 0; atMs < endMs; atMs += WRITE_INTERVAL_MS) writes.push({ atMs, drafts: steadyTraffic(random, atMs) })
   for (const destination of rejectingDestinations) {
-    const burstTimes = moments(dice, [1000, 3000], [9000, 14_000], endMs)
-    const firstKind = dice.integer(0, 1)
+    const burstTimes = moments(random, [1000, 3000], [9000, 14_000], endMs)
+    const firstKind = random.integer(0, 1)
     burstTimes.forEach((atMs, index) => {
       // The rejected events of every second burst differ from the acceptable ones only by their payload.
       const type = (firstKind + index) % 2 === 0 ? 'InvoiceImported' : 'OrderCreated'
-      writes.push({ atMs, drafts: burst(dice, destination, type, `burst-${index}`) })
+      writes.push({ atMs, drafts: burst(random, destination, type, `burst-${index}`) })
     })
     writes.push({ atMs: endMs, drafts: [acceptable(destination, null)] })
   }
@@ -88,8 +88,8 @@ function planWrites(seed: number, endMs: number): WaitingPlan['writes'] {
   return writes.sort((a, b) => a.atMs - b.atMs).map(({ atMs, drafts }) => ({ atMs, events: drafts.map(identified) }))
 }
 
-function steadyTraffic(dice: Dice, atMs: number): Draft[] {
-  const someKey = (): string | null => (dice.chance(0.5) ? null : `customer-${dice.integer(1, 10)}`)
+function steadyTraffic(random: Random, atMs: number): Draft[] {
+  const someKey = (): string | null => (random.chance(0.5) ? null : `customer-${random.integer(1, 10)}`)
   return [
     acceptable('healthy', null),
     acceptable('healthy', someKey()),
@@ -97,16 +97,16 @@ function steadyTraffic(dice: Dice, atMs: number): Draft[] {
     // The second event of a key has to wait in the relay, while its lease runs.
     acceptable('slow', `order-${atMs}`),
     acceptable('slow', `order-${atMs}`),
-    ...rejectingDestinations.filter(() => dice.chance(0.2)).map((destination) => acceptable(destination, someKey())),
+    ...rejectingDestinations.filter(() => random.chance(0.2)).map((destination) => acceptable(destination, someKey())),
   ]
 }
 
 /** A few acceptable events are among the rejected ones, and a few are behind one of them in its key. */
-function burst(dice: Dice, destination: DestinationName, type: string, name: string): Draft[] {
-  return Array.from({ length: dice.integer(30, 150) }, (_, index) => {
-    const key = dice.chance(0.5) ? null : `${name}-${index}`
+function burst(random: Random, destination: DestinationName, type: string, name: string): Draft[] {
+  return Array.from({ length: random.integer(30, 150) }, (_, index) => {
+    const key = random.chance(0.5) ? null : `${name}-${index}`
     const rejected: Draft = { destination, type, key, isRejected: true }
-    return dice.chance(0.05) ? [rejected, acceptable(destination, dice.chance(0.5) ? key : null)] : [rejected]
+    return random.chance(0.05) ? [rejected, acceptable(destination, random.chance(0.5) ? key : null)] : [rejected]
   }).flat()
 }
 

@@ -6,14 +6,14 @@ import type { PlainSql } from '../../../../src/local/server/contract.js'
 import type { LocalStack } from '../../../../src/local/stack.js'
 import type { BenchTools } from '../../../../bench/support/run.js'
 import { startBenchStack, type BenchStack } from '../../../../bench/support/stack.js'
-import { readAnswers, type EventAnswer } from '../answers.js'
+import { readResponses, type EventResponse } from '../responses.js'
 import { chaosSql } from '../engine/sql.js'
 import { openLog } from '../log-file.js'
 import { operate } from '../operators.js'
 import type { ChaosOptions } from '../options.js'
 import { chaosDatabase, readDatabase, type ChaosDatabase } from '../read-evidence.js'
 import { prepareRelays } from '../relays.js'
-import { Director } from './director.js'
+import { PlanRunner } from './runner.js'
 import type { Interval, WaitingRun } from './evidence.js'
 import { Observer } from './observer.js'
 import { destinationNames, LONGEST_LATENCY_MS, planWaiting } from './plan.js'
@@ -31,12 +31,12 @@ const PATIENCE_SECONDS = 180
 export async function runWaiting(options: Omit<ChaosOptions, 'scenario'>, tools: BenchTools): Promise<WaitingRun> {
   const { seed, seconds, relays, engine, runtime } = options
   const note = openLog(options.logFile)
-  const answers: EventAnswer[] = []
+  const responses: EventResponse[] = []
   const leasesLostMs: number[] = []
   const trials: Interval[] = []
-  const hear = (answer: EventAnswer): void => {
-    answers.push(answer)
-    note(`${answer.destination} ${answer.kind} ${answer.eventId} ${answer.code ?? ''}`)
+  const record = (response: EventResponse): void => {
+    responses.push(response)
+    note(`${response.destination} ${response.kind} ${response.eventId} ${response.code ?? ''}`)
   }
   const log = (line: string): void => {
     note(line)
@@ -47,13 +47,13 @@ export async function runWaiting(options: Omit<ChaosOptions, 'scenario'>, tools:
   }
 
   tools.say(`seed ${seed}, ${seconds} s, ${relays} relays (${runtime}), waiting, ${engine}: starting a stack`)
-  const webhooks = new Webhooks(hear)
+  const webhooks = new Webhooks(record)
   const config = configOf(await webhooks.listen(tools))
   const bench = await startBenchStack(tools, {
     relays: 0,
     engine,
     config,
-    onExchange: (exchange) => readAnswers(exchange, Date.now()).forEach(hear),
+    onExchange: (exchange) => readResponses(exchange, Date.now()).forEach(record),
   })
   const { stack } = bench
   await chaosSql[engine].install(await connect(stack, tools), stack.databaseServer)
@@ -61,16 +61,16 @@ export async function runWaiting(options: Omit<ChaosOptions, 'scenario'>, tools:
   const observer = new Observer(chaosDatabase(await connect(stack, tools), chaosSql[engine]))
   const clockShiftsMs = Array.from({ length: relays }, () => 0)
   const { fleet, crashes } = await prepareRelays({ runtime, stack, plain, config, clockShiftsMs, log }, tools)
-  const director = new Director({ webhooks, fleet, relays, plain, answers, note })
-  await director.startRelays()
+  const runner = new PlanRunner({ webhooks, fleet, relays, plain, responses, note })
+  await runner.startRelays()
 
   tools.say('writing and breaking')
   stack.faults.set({ rules: [{ service: 'sqs', match: REJECTED_MARK, fault: { kind: 'entry-error', code: 'InternalError' } }] })
   const stop = new AbortController()
-  const playing = director.play(planWaiting(options)).then(async () => {
+  const playing = runner.play(planWaiting(options)).then(async () => {
     const endMs = Date.now()
     // What a dead relay held is known only when its lease has expired.
-    await pause(Math.max(0, (director.kills.at(-1)?.atMs ?? 0) + relay.leaseSeconds * 1000 + EXPIRY_MARGIN_MS - endMs))
+    await pause(Math.max(0, (runner.kills.at(-1)?.atMs ?? 0) + relay.leaseSeconds * 1000 + EXPIRY_MARGIN_MS - endMs))
     return endMs
   })
   const [healedMs] = await Promise.all([playing.finally(() => stop.abort()), observer.run(stop.signal)])
@@ -86,13 +86,13 @@ export async function runWaiting(options: Omit<ChaosOptions, 'scenario'>, tools:
   return {
     leaseMs: relay.leaseSeconds * 1000,
     pauseMs: relay.retryCapMs,
-    events: director.events,
-    answers,
-    kills: director.kills,
-    outages: director.outages,
+    events: runner.events,
+    responses,
+    kills: runner.kills,
+    outages: runner.outages,
     suspects: observer.suspects,
     stalls: observer.stalls,
-    standstills: [...director.standstills, ...trials],
+    downtimes: [...runner.downtimes, ...trials],
     healedMs,
     settled,
     deliveries,

@@ -10,7 +10,7 @@ export interface WaitingFigures {
   /** Events that their destination never accepted. */
   readonly lost: number
   /** Events that were first accepted before an earlier event of their key. */
-  readonly orderViolations: number
+  readonly outOfOrder: number
   readonly stuck: number
   readonly wronglyCharged: number
   /** The number of events whose wait was judged. */
@@ -29,11 +29,11 @@ export interface WaitingFigures {
 
 /** Judges a run of the scenario `waiting`. The same evidence always has the same verdict. */
 export function judgeWaiting(run: WaitingRun): { readonly figures: WaitingFigures; readonly violations: readonly string[] } {
-  const accepted = run.answers.filter(({ kind }) => kind === 'accepted').map(({ eventId }) => eventId)
+  const accepted = run.responses.filter(({ kind }) => kind === 'accepted').map(({ eventId }) => eventId)
   const arrivalRanks = new Map([...new Set(accepted)].map((id, rank) => [id, rank]))
   const lost = run.events.filter(({ id }) => !arrivalRanks.has(id))
   const overtakers = findOvertakers(run.events, arrivalRanks)
-  const wrongCharges = wronglyCharged(run.settled, run.answers, run.deliveries)
+  const wrongCharges = wronglyCharged(run.settled, run.responses, run.deliveries)
   const waits = measureWaits(run)
   const late = waits.filter(({ waitedMs, allowedMs }) => waitedMs > allowedMs)
   const leasesLost = run.leasesLostMs.filter(
@@ -43,7 +43,7 @@ export function judgeWaiting(run: WaitingRun): { readonly figures: WaitingFigure
   const figures: WaitingFigures = {
     committed: run.events.length,
     lost: lost.length,
-    orderViolations: overtakers.length,
+    outOfOrder: overtakers.length,
     stuck: run.stuck,
     wronglyCharged: wrongCharges.length,
     judged: waits.length,

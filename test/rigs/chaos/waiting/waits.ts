@@ -19,12 +19,12 @@ export interface Wait {
 
 /** The times of the responses for one event. Each is Infinity if there was no such response. */
 interface History {
-  firstAnswerMs: number
+  firstResponseMs: number
   firstAcceptedMs: number
   lastAcceptedMs: number
 }
 
-const UNANSWERED: Readonly<History> = { firstAnswerMs: Infinity, firstAcceptedMs: Infinity, lastAcceptedMs: Infinity }
+const NO_RESPONSES: Readonly<History> = { firstResponseMs: Infinity, firstAcceptedMs: Infinity, lastAcceptedMs: Infinity }
 
 /**
  * Measures the wait of every acceptable event, from when it was the head of its key until its destination accepted it. Events of
@@ -32,7 +32,7 @@ const UNANSWERED: Readonly<History> = { firstAnswerMs: Infinity, firstAcceptedMs
  */
 export function measureWaits(evidence: WaitEvidence): readonly Wait[] {
   const histories = historiesOf(evidence)
-  const historyOf = ({ id }: WrittenEvent): Readonly<History> => histories.get(id) ?? UNANSWERED
+  const historyOf = ({ id }: WrittenEvent): Readonly<History> => histories.get(id) ?? NO_RESPONSES
   const destinations = new Set(evidence.events.map(({ destination }) => destination).filter((name) => name !== 'slow'))
   return [...destinations].flatMap((name) => {
     const queue = evidence.events.filter(({ destination }) => destination === name)
@@ -46,21 +46,21 @@ function measureQueue(
   evidence: WaitEvidence,
 ): Wait[] {
   const headTimesMs = headTimes(queue, historyOf)
-  const uncounted = [...evidence.stalls, ...evidence.standstills]
+  const uncounted = [...evidence.stalls, ...evidence.downtimes]
   const countedMs = (fromMs: number, toMs: number): number => toMs - fromMs - coveredMs({ fromMs, toMs }, uncounted)
   return queue.flatMap((event, index) => {
-    const { firstAnswerMs, firstAcceptedMs } = historyOf(event)
+    const { firstResponseMs, firstAcceptedMs } = historyOf(event)
     const headMs = headTimesMs[index]!
     if (event.isRejected || headMs >= evidence.healedMs) return []
 
     const ahead = queue.slice(0, index).filter((other) => historyOf(other).firstAcceptedMs > headMs).length
-    const backoffMs = firstAnswerMs < firstAcceptedMs ? evidence.pauseMs : 0
+    const backoffMs = firstResponseMs < firstAcceptedMs ? evidence.pauseMs : 0
     const ownDestinationMs = event.destination === 'healthy' ? 0 : ahead * DELIVERY_MS + evidence.pauseMs + backoffMs
     const allowedMs = OTHERS_MS + ownDestinationMs
 
     // The wait begins anew after each excuse, unless the event was already late when the excuse began.
     const endMs = Math.min(firstAcceptedMs, evidence.healedMs)
-    const excuses = [...faultExcuses(event, evidence), ...burials(queue, index, headTimesMs)]
+    const excuses = [...faultExcuses(event, evidence), ...timesAmongRejected(queue, index, headTimesMs)]
     let startMs = headMs
     for (const { fromMs, toMs } of excuses.sort((a, b) => a.fromMs - b.fromMs)) {
       if (fromMs < endMs && countedMs(startMs, fromMs) <= allowedMs) startMs = Math.max(startMs, toMs)
@@ -97,7 +97,7 @@ function faultExcuses({ id, destination }: WrittenEvent, { outages, kills, suspe
 }
 
 /** While the queue ends in rejected events of its own type, an event cannot be told from them. That lasts until an acceptable one follows. */
-function burials(queue: readonly WrittenEvent[], index: number, headTimesMs: readonly number[]): Interval[] {
+function timesAmongRejected(queue: readonly WrittenEvent[], index: number, headTimesMs: readonly number[]): Interval[] {
   const intervals: Interval[] = []
   let fromMs: number | undefined
   for (let later = index + 1; later < queue.length; later++) {
@@ -111,10 +111,10 @@ function burials(queue: readonly WrittenEvent[], index: number, headTimesMs: rea
   return fromMs === undefined ? intervals : [...intervals, { fromMs, toMs: Infinity }]
 }
 
-function historiesOf({ answers }: WaitEvidence): ReadonlyMap<string, Readonly<History>> {
+function historiesOf({ responses }: WaitEvidence): ReadonlyMap<string, Readonly<History>> {
   const histories = new Map<string, History>()
-  for (const { eventId, kind, atMs } of answers) {
-    const history = histories.get(eventId) ?? { ...UNANSWERED, firstAnswerMs: atMs }
+  for (const { eventId, kind, atMs } of responses) {
+    const history = histories.get(eventId) ?? { ...NO_RESPONSES, firstResponseMs: atMs }
     histories.set(eventId, history)
     if (kind !== 'accepted') continue
     history.firstAcceptedMs = Math.min(history.firstAcceptedMs, atMs)

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { RETRY_AFTER } from '../../../../src/core/model/outcome.js'
 import type { BenchTools } from '../../../../bench/support/run.js'
-import type { EventAnswer } from '../answers.js'
+import type { EventResponse } from '../responses.js'
 import type { OutageKind } from './plan.js'
 
 /** A payload with this text is rejected. */
@@ -19,7 +19,7 @@ export class Webhooks {
   isRejecting = true
   #throttlingRequests = 0
 
-  constructor(private readonly onAnswer: (answer: EventAnswer) => void) {}
+  constructor(private readonly onResponse: (response: EventResponse) => void) {}
 
   /** Returns the server's URL. */
   async listen(tools: BenchTools): Promise<string> {
@@ -27,7 +27,7 @@ export class Webhooks {
       const destination = request.url!.slice(1)
       const eventId = String(request.headers['webhook-id'])
       text(request).then(
-        (body) => setTimeout(() => this.#answer(destination, eventId, body, response), this.#latencyMsOf(destination)),
+        (body) => setTimeout(() => this.#respond(destination, eventId, body, response), this.#latencyMsOf(destination)),
         () => response.destroy(),
       )
     })
@@ -43,12 +43,12 @@ export class Webhooks {
     return destination === 'slow' ? this.latencyMs : 0
   }
 
-  #answer(destination: string, eventId: string, body: string, response: ServerResponse): void {
+  #respond(destination: string, eventId: string, body: string, response: ServerResponse): void {
     const status = this.#statusOf(destination, body)
     const asksToWait = status === 429 && this.outage === 'retry-after'
     const seen = { eventId, destination, atMs: Date.now(), besideAccepted: false }
-    if (status === 204) this.onAnswer({ ...seen, kind: 'accepted', code: null })
-    else this.onAnswer({ ...seen, kind: 'refused', code: asksToWait ? RETRY_AFTER : `Webhook${status}` })
+    if (status === 204) this.onResponse({ ...seen, kind: 'accepted', code: null })
+    else this.onResponse({ ...seen, kind: 'refused', code: asksToWait ? RETRY_AFTER : `Webhook${status}` })
     response.writeHead(status, asksToWait ? { 'retry-after': '1' } : {}).end()
   }
 

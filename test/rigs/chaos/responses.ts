@@ -4,21 +4,21 @@ import { snsBatchOf } from '../../../src/local/protocol/sns-entries.js'
 import { batchOf } from '../../../src/local/protocol/sqs-entries.js'
 import type { Exchange } from '../../../src/local/stack.js'
 
-/** What a destination answered for one event, as the injector saw it leave, or get lost. */
-export interface EventAnswer {
+/** What a destination responseed for one event, as the injector saw it leave, or get lost. */
+export interface EventResponse {
   readonly eventId: string
   readonly destination: string
-  /** When the answer left, or got lost. */
+  /** When the response left, or got lost. */
   readonly atMs: number
-  /** `whole`: the request failed, or its answer was lost, and with it what it said of the entry. */
+  /** `whole`: the request failed, or its response was lost, and with it what it said of the entry. */
   readonly kind: 'accepted' | 'refused' | 'missing' | 'whole'
-  /** Of a refused entry; of an answer that names no entry at all what the relay calls it. */
+  /** Of a refused entry; of a response that names no entry at all what the relay calls it. */
   readonly code: string | null
-  /** Another entry of the same request was accepted, and the answer left. */
+  /** Another entry of the same request was accepted, and the response left. */
   readonly besideAccepted: boolean
 }
 
-/** What the relay writes down for an entry that an answer does not name. */
+/** What the relay writes down for an entry that a response does not name. */
 export const MISSING_CODE = 'UnknownEntry'
 
 const EVENT_ID = /"id":"([0-9a-f]{8}-[0-9a-f-]{27})"/
@@ -26,12 +26,12 @@ const EVENT_ID = /"id":"([0-9a-f]{8}-[0-9a-f-]{27})"/
 /** An event at a destination, as the ledger knows it. */
 export const placeOf = (eventId: string, destination: string): string => `${eventId} at ${destination}`
 
-/** Reads the answer for each event of one request. */
-export function readAnswers(exchange: Exchange, atMs: number): readonly EventAnswer[] {
+/** Reads the response for each event of one request. */
+export function readResponses(exchange: Exchange, atMs: number): readonly EventResponse[] {
   const { call, answer, answered } = exchange
   const verdicts = answered && answer?.status === 200 ? verdictsOf(exchange) : undefined
   const accepted = verdicts?.filter((verdict) => verdict === 'accepted').length ?? 0
-  return entriesOf(call).flatMap(({ text: message, resource }, index): EventAnswer[] => {
+  return entriesOf(call).flatMap(({ text: message, resource }, index): EventResponse[] => {
     const eventId = EVENT_ID.exec(message)?.[1]
     if (eventId === undefined) return []
     // the destination "fifo" is the queue "fifo.fifo"

@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { until } from '../../../../bench/support/stack.js'
-import type { EventAnswer } from '../answers.js'
+import type { EventResponse } from '../responses.js'
 import type { Fleet } from '../fleet.js'
 import type { ChaosDatabase } from '../read-evidence.js'
-import type { Moment } from '../timeline.js'
+import type { TimedAction } from '../timeline.js'
 import type { Interval, Kill, WaitEvidence, WrittenEvent } from './evidence.js'
 import type { OutageKind, PlannedEvent, WaitingPlan } from './plan.js'
 import { REJECTED_MARK, type Webhooks } from './webhooks.js'
@@ -13,26 +13,26 @@ import { REJECTED_MARK, type Webhooks } from './webhooks.js'
 const TAIL_MS = 6000
 const START_SECONDS = 180
 
-export interface DirectorOptions {
+export interface PlanRunnerOptions {
   readonly webhooks: Webhooks
   readonly fleet: Fleet
   readonly relays: number
   readonly plain: ChaosDatabase
   /** This list grows as the destinations respond. */
-  readonly answers: readonly EventAnswer[]
+  readonly responses: readonly EventResponse[]
   readonly note: (line: string) => void
 }
 
 /** Carries out a plan one step after the other, and records when each write and each fault really happened. */
-export class Director {
+export class PlanRunner {
   readonly events: WrittenEvent[] = []
   readonly kills: Kill[] = []
   readonly outages: WaitEvidence['outages'][number][] = []
   /** No relay was running at these times. The plan waits meanwhile, so a slow start takes no fault out of the run. */
-  readonly standstills: Interval[] = []
+  readonly downtimes: Interval[] = []
   #outageFromMs = 0
 
-  constructor(private readonly options: DirectorOptions) {}
+  constructor(private readonly options: PlanRunnerOptions) {}
 
   async startRelays(): Promise<void> {
     this.options.fleet.start()
@@ -40,7 +40,7 @@ export class Director {
   }
 
   async play({ writes, latencies, outages, kills }: WaitingPlan): Promise<void> {
-    const moments: Moment[] = [
+    const moments: TimedAction[] = [
       ...writes.map(({ atMs, events }) => ({ atMs, act: () => this.#write(events) })),
       ...latencies.map(({ atMs, latencyMs }) => ({ atMs, act: () => this.#setLatency(latencyMs) })),
       ...outages.flatMap(({ atMs, forMs, kind }) => [
@@ -51,7 +51,7 @@ export class Director {
     ]
     const startMs = Date.now()
     for (const { atMs, act } of moments.sort((a, b) => a.atMs - b.atMs)) {
-      const shiftMs = this.standstills.reduce((sum, { fromMs, toMs }) => sum + toMs - fromMs, 0)
+      const shiftMs = this.downtimes.reduce((sum, { fromMs, toMs }) => sum + toMs - fromMs, 0)
       await pause(Math.max(0, startMs + shiftMs + atMs - Date.now()))
       await act()
     }
@@ -96,16 +96,16 @@ export class Director {
     this.kills.push({ atMs, probed: probed.map(({ name }) => name) })
     if (!isAll) return
     await this.#awaitRelays(passes)
-    this.standstills.push({ fromMs: atMs, toMs: Date.now() })
+    this.downtimes.push({ fromMs: atMs, toMs: Date.now() })
   }
 
   /** Waits until each relay has begun a pass, and one of them has delivered an event. */
   async #awaitRelays(earlierPasses: number): Promise<void> {
-    const { relays, answers, plain } = this.options
+    const { relays, responses, plain } = this.options
     await until('the start of the relays', START_SECONDS, async () => (await this.#countPasses()) >= earlierPasses + relays)
     const id = randomUUID()
     await plain.query(`INSERT INTO outbox.events (id, event_type, payload) VALUES ('${id}', 'RelaysStarted', '{}')`)
-    await until('the first delivery of the relays', START_SECONDS, () => answers.some(({ eventId }) => eventId === id))
+    await until('the first delivery of the relays', START_SECONDS, () => responses.some(({ eventId }) => eventId === id))
   }
 
   async #countPasses(): Promise<number> {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { readAnswers } from '../../rigs/chaos/answers.js'
+import { readResponses } from '../../rigs/chaos/responses.js'
 import { MetricSums } from '../../rigs/chaos/metrics.js'
 import { Faults } from '../../../src/local/faults/faults.js'
 import { createGateway, type Exchange } from '../../../src/local/endpoint/gateway.js'
@@ -64,7 +64,7 @@ const service: LocalService = {
   stop: () => Promise.resolve(),
 }
 
-describe.each(['sqs', 'sns', 'events'] as const)('answers of %s, as the injector sees them', (name) => {
+describe.each(['sqs', 'sns', 'events'] as const)('responses of %s, as the injector sees them', (name) => {
   async function seen(...rules: FaultSetting['rules']) {
     const faults = new Faults()
     faults.set({ rules })
@@ -72,7 +72,7 @@ describe.each(['sqs', 'sns', 'events'] as const)('answers of %s, as the injector
     const services = Object.fromEntries(SERVICES.map((one) => [one, service])) as Record<(typeof SERVICES)[number], LocalService>
     await createGateway(services, faults, (exchange) => exchanges.push(exchange)).handle(requests[name])
     expect(exchanges).toHaveLength(1)
-    return readAnswers(exchanges[0]!, 1)
+    return readResponses(exchanges[0]!, 1)
   }
   const seenAs = { destination: { sqs: 'queue', sns: 'topic', events: 'bus' }[name], atMs: 1 }
   const all = (answer: object) => ids.map((eventId) => ({ eventId, ...seenAs, ...answer }))
@@ -82,11 +82,11 @@ describe.each(['sqs', 'sns', 'events'] as const)('answers of %s, as the injector
   })
 
   it('are refused, and missing, beside an accepted one', async () => {
-    const answers = await seen(
+    const responses = await seen(
       { service: name, match: ids[0], fault: { kind: 'entry-error', code: 'InternalError' } },
       { service: name, match: ids[2], fault: { kind: 'entry-missing' } },
     )
-    expect(answers).toEqual([
+    expect(responses).toEqual([
       { eventId: ids[0], ...seenAs, kind: 'refused', code: 'InternalError', besideAccepted: true },
       { eventId: ids[1], ...seenAs, kind: 'accepted', code: null, besideAccepted: false },
       { eventId: ids[2], ...seenAs, kind: 'missing', code: 'UnknownEntry', besideAccepted: true },
@@ -94,16 +94,16 @@ describe.each(['sqs', 'sns', 'events'] as const)('answers of %s, as the injector
   })
 
   it('are refused alone if nothing was accepted', async () => {
-    const answers = await seen({ service: name, fault: { kind: 'entry-error', code: 'InternalError' } })
-    expect(answers).toEqual(all({ kind: 'refused', code: 'InternalError', besideAccepted: false }))
+    const responses = await seen({ service: name, fault: { kind: 'entry-error', code: 'InternalError' } })
+    expect(responses).toEqual(all({ kind: 'refused', code: 'InternalError', besideAccepted: false }))
   })
 
   it.each(['drop-reply', 'reset', 'throttle'] as const)('say nothing of an entry after %s', async (kind) => {
-    const answers = await seen(
+    const responses = await seen(
       { service: name, fault: { kind } },
       { service: name, match: ids[0], fault: { kind: 'entry-error', code: 'InternalError' } },
     )
-    expect(answers).toEqual(all({ kind: 'whole', code: null, besideAccepted: false }))
+    expect(responses).toEqual(all({ kind: 'whole', code: null, besideAccepted: false }))
   })
 })
 
@@ -112,7 +112,7 @@ describe('metrics', () => {
     const metrics = new MetricSums()
     const line = (value: number) =>
       `relay-1 {"_aws":{"Timestamp":1,"CloudWatchMetrics":[{"Namespace":"OutboxRelay","Dimensions":[["service"]],"Metrics":[{"Name":"Retried","Unit":"Count"},{"Name":"DeliveryLatency","Unit":"Milliseconds"}]}]},"service":"local","Retried":${value},"DeliveryLatency":[5,80]}`
-    for (const one of [line(2), line(3), line(4).slice(0, -9), 'relay-1 {"level":"INFO","Retried":7}', '']) metrics.hear(one)
+    for (const one of [line(2), line(3), line(4).slice(0, -9), 'relay-1 {"level":"INFO","Retried":7}', '']) metrics.add(one)
     expect(metrics.get('Retried')).toBe(5)
     expect(metrics.get('DeliveryLatency')).toBe(4)
     expect(metrics.get('BacklogDepth')).toBe(0)
