@@ -49,23 +49,27 @@ stage_mutants() {
 }
 
 stage_long_chaos() {
-  need mysql-8.4 kafka rabbitmq
+  need mysql-8.4 postgres-18 kafka rabbitmq
   chaos() { check npm run --silent chaos -- --seed "$(random_seed)" --json "$@"; }
   check npx vitest run test/e2e/chaos
   for engine in postgres mysql; do
     for _ in 1 2 3 4 5; do chaos --engine "$engine" --seconds 120 --relays 8; done
     for runtime in process process process both; do chaos --engine "$engine" --seconds 60 --runtime "$runtime"; done
     for runtime in lambda process; do
+      chaos --engine "$engine" --scenario snapshot --relays 2 --runtime "$runtime"
       # A single relay has no other to cover for it.
       for relays in 1 2 2; do chaos --engine "$engine" --scenario waiting --seconds 90 --relays "$relays" --runtime "$runtime"; done
     done
   done
-  check node_24 test/rigs/chaos/fan-out.ts
+  check node_24 test/rigs/chaos/fan-out/run.ts
 }
 
 stage_soak() {
   need mysql-8.4
-  check npx tsx test/rigs/soak/run.ts
+  for engine in postgres mysql; do
+    check npm run --silent soak -- --engine "$engine" --rate 200 --minutes 15 --snapshot half
+    check npm run --silent soak -- --engine "$engine" --rate 1000 --minutes 2 --runtime lambda
+  done
 }
 
 stage_benchmarks() {

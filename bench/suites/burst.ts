@@ -2,7 +2,7 @@
 import { holdToCpuShare } from '../support/cpu-share.js'
 import { startDeployment } from '../support/deployment.js'
 import { startHandlers } from '../support/handlers.js'
-import { LedgerSink } from '../support/ledger-sink.js'
+import { LedgerSink } from '../../test/rigs/ledger/sink.js'
 import { RELEASE } from '../support/outboxes.js'
 import { formatNumber } from '../support/report.js'
 import { withTools, type BenchTools } from '../support/run.js'
@@ -29,7 +29,7 @@ async function measureBurst(events: number, tools: BenchTools): Promise<number> 
   await write(0, events)
   await database.query('UPDATE outbox.destinations SET paused_until = now()')
   const rate = await ratePerSecond(events, () => until('the end of the burst', 1800, () => sink.arrived === events))
-  tools.say(`${events} events, ${logged('helper-started')} helpers started, ${sink.outOfOrder} out of order`)
+  tools.say(`${events} events, ${logged('helper-started')} helpers started, ${sink.judge().figures.outOfOrder} out of order`)
   return rate
 }
 

@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { resolveTuning } from '../../src/config/relay-tuning.js'
 import { startDeployment } from '../support/deployment.js'
 import { percentile } from '../support/figures.js'
-import { LedgerSink } from '../support/ledger-sink.js'
+import { LedgerSink } from '../../test/rigs/ledger/sink.js'
 import { until } from '../support/stack.js'
 import type { Result, Suite, SuiteContext } from '../support/suite.js'
 

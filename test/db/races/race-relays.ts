@@ -9,7 +9,8 @@ import type { Message, OutboxStore, Publisher, SqlExecutor } from '../../../src/
 import { relayPass, type RelayPassSettings } from '../../../src/core/relay/relay-pass.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { createOutboxStore } from '../../../src/store/queue/outbox-store.js'
-import { DESTINATIONS, placeOf } from './race-ledger.js'
+import { entryName } from '../../rigs/ledger/ledger.js'
+import { DESTINATIONS } from './race-ledger.js'
 import type { Race } from './race.js'
 
 /** The shortest that leaves a relay time to send. */
@@ -74,10 +75,10 @@ function publisher(race: Race, destination: string, life: Life): Publisher<Outbo
       if (race.strikes(0.001)) race.downUntilMs.set(destination, performance.now() + 1000)
       if (performance.now() < (race.downUntilMs.get(destination) ?? 0) || race.strikes(0.01)) return down
       if (messages.length > 1 && race.strikes(0.01)) return { kind: 'request-fault', code: 'Invalid', reason: 'one of them' }
-      const entries = messages.map(({ entry: { id, orderingKey } }): EntryAnswer => {
+      const entries = messages.map(({ entry: { id } }): EntryAnswer => {
         if (race.strikes(0.002)) return { kind: 'refused', fault: 'event', code: 'Malformed', reason: 'never' }
         if (race.strikes(0.02)) return { kind: 'refused', fault: 'unclear', code: 'InternalFailure', reason: 'not now' }
-        const messageId = race.ledger.accept(id, destination, orderingKey)
+        const messageId = race.ledger.accept(id, destination)
         return race.strikes(0.005) ? { kind: 'missing' } : { kind: 'accepted', messageId }
       })
       return race.strikes(0.01) ? down : { kind: 'answered', entries } // or the answer is lost
@@ -128,17 +129,17 @@ function watched(race: Race, store: OutboxStore): OutboxStore {
       const claims = await store.claim(request, options)
       for (const { destination, events } of claims) {
         for (const { id, attempts } of events) {
-          const holder = holders.get(placeOf(id, destination))
+          const holder = holders.get(entryName(id, destination))
           if (holder !== undefined && performance.now() < holder.untilMs) wrong.add(`claimed while another relay held it: ${id}`)
-          holders.set(placeOf(id, destination), { token, untilMs, tries: attempts })
-          race.claims.emit(placeOf(id, destination))
+          holders.set(entryName(id, destination), { token, untilMs, tries: attempts })
+          race.claims.emit(entryName(id, destination))
         }
       }
       return claims
     },
     async settle(reports, options) {
       // some come when another relay holds the event already; the first of all settlements is one of them
-      const [first] = reports.flatMap(({ destination, outcomes }) => outcomes.map(([{ id }]) => placeOf(id, destination)))
+      const [first] = reports.flatMap(({ destination, outcomes }) => outcomes.map(([{ id }]) => entryName(id, destination)))
       if (first !== undefined && race.strikes(race.counts['late settlements'] === undefined ? 1 : 0.02)) {
         race.count('late settlements')
         const signal = AbortSignal.any([race.end.signal, AbortSignal.timeout(2 * LEASE_MS)])
@@ -146,7 +147,7 @@ function watched(race: Race, store: OutboxStore): OutboxStore {
       }
       const lost = reports.flatMap(({ destination, outcomes }) =>
         outcomes.flatMap(([event, { kind }]) => {
-          const place = placeOf(event.id, destination)
+          const place = entryName(event.id, destination)
           if (kind === 'failed') race.ledger.failed.add(place)
           const holder = holders.get(place)
           if (holder?.token === event.lease.token) holders.delete(place)

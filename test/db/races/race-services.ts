@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { ServiceConnection } from '../../support/connection.js'
 import { nextEventId } from '../../../src/client/writer/event-id.js'
-import type { Commit, EventType } from './race-ledger.js'
+import type { EventType } from './race-ledger.js'
 import type { Race } from './race.js'
 
 const KEYS = 1000
@@ -42,9 +42,7 @@ async function transaction(race: Race, client: ServiceConnection): Promise<undef
     await client.query('ROLLBACK')
     return
   }
-  const commit: Commit = { sentMs: performance.now(), doneMs: Infinity }
-  for (const id of ids) ledger.commits.set(id, commit)
+  ledger.commits.push(...ids)
   await client.query('COMMIT')
-  commit.doneMs = performance.now()
   for (const id of ids) ledger.committed.add(id)
 }

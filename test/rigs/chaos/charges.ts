@@ -1,4 +1,5 @@
-import { MISSING_CODE, placeOf, type EventResponse } from './responses.js'
+import { entryName } from '../ledger/ledger.js'
+import { MISSING_CODE, type EventResponse } from './responses.js'
 import type { Delivery, SettledEvent } from './evidence.js'
 import { faultOf } from './faults.js'
 
@@ -34,14 +35,14 @@ export function wronglyCharged(
   const accepted = responses.filter(({ kind }) => kind === 'accepted')
   const failures = responses.filter(({ kind, besideAccepted }) => kind !== 'accepted' && !besideAccepted)
   const observations: Observations = {
-    responses: grouped(responses, ({ eventId, destination }) => placeOf(eventId, destination)),
+    responses: grouped(responses, ({ eventId, destination }) => entryName(eventId, destination)),
     accepted: grouped(accepted, ({ destination }) => destination),
     failures: grouped(failures, ({ destination }) => destination),
     deliveries: grouped(deliveries, ({ destination }) => destination),
   }
   const lastMs = new Map<string, number>()
   return settled.flatMap((one) => {
-    const place = placeOf(one.id, one.destination)
+    const place = entryName(one.id, one.destination)
     const { may, must } = chargeOf(one, lastMs.get(place), observations)
     lastMs.set(place, one.atMs)
     const reason = one.code ?? 'no code'
@@ -59,7 +60,7 @@ function chargeOf(
 ): { readonly may: boolean; readonly must: boolean } {
   const never = { may: false, must: false }
   if (UNSENDABLE.test(code ?? '')) return never
-  const own = (responses.get(placeOf(id, destination)) ?? []).filter(
+  const own = (responses.get(entryName(id, destination)) ?? []).filter(
     (response) => response.atMs > (lastMs ?? -Infinity) - slackMs && response.atMs <= atMs + slackMs,
   )
   const named = own.filter((response) => response.code === code)

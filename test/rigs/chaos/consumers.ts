@@ -8,7 +8,7 @@ import {
 import { setMaxListeners } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
 import { createInbox, type DataApiDatabase, type DataApiTransaction, type Inbox } from '../../../src/client/drivers/data-api.js'
-import { placeOf } from './responses.js'
+import { entryName } from '../ledger/ledger.js'
 import type { LocalStackDescription } from '../../../src/local/stack.js'
 
 /** How often, and when first, an event was delivered to a destination. */
@@ -104,7 +104,7 @@ export class Consumers {
   async #handle(message: Message, destination: string, inbox: Inbox<DataApiTransaction>): Promise<string | undefined> {
     const event = this.#note(message, destination)
     const sql = 'INSERT INTO chaos.applied (place, replay_id) VALUES (:place, :replay_id)'
-    const parameters = { place: placeOf(event.id, destination), replay_id: event.replayid ?? '' }
+    const parameters = { place: entryName(event.id, destination), replay_id: event.replayid ?? '' }
     try {
       await inbox.handle(event, (tx) => tx.execute({ sql, parameters, repeatable: false }))
       return message.ReceiptHandle
@@ -119,7 +119,7 @@ export class Consumers {
     const event = received.detail ?? received
     if (this.#seen.has(messageId)) return event
     this.#seen.add(messageId)
-    const place = placeOf(event.id, destination)
+    const place = entryName(event.id, destination)
     const sentMs = Number(attributes.SentTimestamp)
     const { firstSentMs, messages } = this.delivered.get(place) ?? { firstSentMs: sentMs, messages: 0 }
     this.delivered.set(place, { firstSentMs: Math.min(firstSentMs, sentMs), messages: messages + 1 })

@@ -73,9 +73,7 @@ export interface CountReading {
 }
 
 /** Rows that should not be there any more, by what they are. `blocking`: failed, and its key waits for an operator. */
-export type Left = Readonly<
-  Record<'ready' | 'waiting' | 'parked' | 'blocking' | 'leased' | 'inNoState' | 'inTwoStates', number>
->
+export type Left = Readonly<Record<'ready' | 'waiting' | 'parked' | 'blocking' | 'leased' | 'inNoState' | 'inTwoStates', number>>
 
 /** All that the oracles look at: rows, responses and deliveries of one run, after it healed. A place is an event at a destination. */
 export interface Evidence {

@@ -1,12 +1,17 @@
 import { parseArgs } from 'node:util'
 import type { EngineName } from '../../../src/store/shared/engine-name.js'
-import { engines } from '../../../src/store/engine.js'
-import { scenarioNames, scenarios, type ScenarioName } from './scenarios.js'
+import { engineNames } from './engine/sql.js'
+import { scenarios, type ScenarioName } from './scenarios.js'
 
 const runtimes = ['lambda', 'process', 'both'] as const
 
-/** This scenario has its own destinations, faults and oracles, which are in waiting/. */
-const WAITING_DOC = 'rejected bursts, slow and throttling destinations, and kills: no healthy event may wait for them'
+/** Each of these scenarios has its own destinations, faults and verdict, in a folder of its name. */
+const separateScenarios = {
+  waiting: { doc: 'rejected bursts, slow and throttling destinations, and kills: no healthy event may wait for them' },
+  snapshot: { doc: 'late commits, replays, reroutes, a restore and a clock that steps back, under a held snapshot' },
+} as const
+
+type AnyScenario = ScenarioName | keyof typeof separateScenarios
 
 export interface ChaosOptions<Scenario = ScenarioName> {
   /** 0 to 4,294,967,295. Writers and faults follow from it. */
@@ -42,7 +47,7 @@ const numbers = {
  * @example
  * readChaosOptions(['--seed', '7', '--seconds', '20'], 1)
  */
-export function readChaosOptions(args: readonly string[], newSeed: number): ChaosOptions<ScenarioName | 'waiting'> | undefined {
+export function readChaosOptions(args: readonly string[], newSeed: number): ChaosOptions<AnyScenario> | undefined {
   const string = { type: 'string' } as const
   const flag = { type: 'boolean' } as const
   const { values } = parseArgs({
@@ -64,14 +69,9 @@ export function readChaosOptions(args: readonly string[], newSeed: number): Chao
   const number = (name: keyof typeof numbers): number => {
     return wholeNumber(name, values[name], numbers[name]) ?? numbers[name].default ?? newSeed
   }
-  const allScenarios = [...scenarioNames, 'waiting'] as const
-  const scenario = allScenarios.find((name) => name === (values.scenario ?? 'mixed'))
-  if (scenario === undefined) throw new Error(`--scenario is "${values.scenario}"; allowed: ${allScenarios.join(', ')}`)
-  const engineNames = Object.keys(engines) as EngineName[]
-  const engine = engineNames.find((name) => name === (values.engine ?? 'postgres'))
-  if (engine === undefined) throw new Error(`--engine is "${values.engine}"; allowed: ${engineNames.join(', ')}`)
-  const runtime = runtimes.find((name) => name === (values.runtime ?? 'lambda'))
-  if (runtime === undefined) throw new Error(`--runtime is "${values.runtime}"; allowed: ${runtimes.join(', ')}`)
+  const scenario = oneOf('scenario', values.scenario, Object.keys({ ...scenarios, ...separateScenarios }) as AnyScenario[])
+  const engine = oneOf('engine', values.engine, engineNames)
+  const runtime = oneOf('runtime', values.runtime, runtimes)
   if (runtime === 'both' && number('relays') === 1) throw new Error('--relays is "1"; allowed with --runtime both: 2 or more')
   return {
     seed: number('seed'),
@@ -84,6 +84,13 @@ export function readChaosOptions(args: readonly string[], newSeed: number): Chao
     output: values.json === true ? 'json' : 'text',
     logFile: values.log,
   }
+}
+
+/** Reads the value of an option whose default is the first of the allowed ones. */
+export function oneOf<const Name extends string>(name: string, given: string | undefined, allowed: readonly Name[]): Name {
+  const value = allowed.find((one) => one === (given ?? allowed[0]))
+  if (value === undefined) throw new Error(`--${name} is "${given}"; allowed: ${allowed.join(', ')}`)
+  return value
 }
 
 /** Reads the value of a numeric option, if it was given. */
@@ -106,9 +113,7 @@ export function usage(): string {
       line(name, one.default === undefined ? one.doc : `${one.doc} (default ${one.default})`),
     ),
     line('scenario', 'one of:'),
-    ...Object.entries({ ...scenarios, waiting: { doc: WAITING_DOC } }).map(
-      ([name, { doc }]) => `      ${name.padEnd(13)} ${doc}`,
-    ),
+    ...Object.entries({ ...scenarios, ...separateScenarios }).map(([name, { doc }]) => `      ${name.padEnd(13)} ${doc}`),
     line('engine', 'postgres (default) or mysql, which runs the mysqld on the PATH'),
     line('runtime', 'lambda (default), process (outbox run on direct connections) or both'),
     line('log', 'a file for every line that the functions log, for what happened to them, and for failures of writers'),

@@ -1,9 +1,10 @@
-import { spawn, type ChildProcess } from 'node:child_process'
+import { execFile, spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
+import { promisify } from 'node:util'
 import type { PartialConfig } from '../../../src/config/file/parse.js'
 import { lambdaEnvironment } from '../../../src/local/lambda/environment.js'
 import { builtFile } from '../../../src/local/lambda/package-root.js'
@@ -48,6 +49,14 @@ export class ProcessFleet implements Fleet {
     const fleet = new ProcessFleet(options, configFile)
     tools.atEnd(() => fleet.stop())
     return fleet
+  }
+
+  /** Installs the outbox with the fleet's configuration. A local stack has done that already. */
+  async migrate(ownerUrl: string): Promise<void> {
+    const env = { ...lambdaEnvironment('migrate', this.options.endpoint), OUTBOX_DATABASE_URL: ownerUrl }
+    await promisify(execFile)(process.execPath, [builtFile('esm', 'bin', 'outbox.js'), 'migrate', '--config', this.configFile], {
+      env,
+    })
   }
 
   start(): void {

@@ -1,5 +1,5 @@
 import type { PlainSql } from '../../../src/local/server/contract.js'
-import { placeOf } from './responses.js'
+import { entryName } from '../ledger/ledger.js'
 import type { ChaosSql } from './engine/sql.js'
 import type { CommittedEvent, CountReading, Delivery, Evidence, Left, SettledEvent } from './evidence.js'
 
@@ -55,7 +55,7 @@ export async function readDatabase({ query, sql }: ChaosDatabase): Promise<FromD
   )
   const places = async (text: string) => {
     const rows = await query<{ id: string; destination: string }>(text)
-    return new Set(rows.map(({ id, destination }) => placeOf(id, destination)))
+    return new Set(rows.map(({ id, destination }) => entryName(id, destination)))
   }
   const [cleanup] = await query<{ deleted: number }>('SELECT count(*) AS deleted FROM chaos.deleted')
   const released = await query<{ id: string }>(sql.released)
@@ -76,7 +76,7 @@ export async function readDatabase({ query, sql }: ChaosDatabase): Promise<FromD
     settled,
     deliveries,
     applied: new Map(applied.map(({ place, replay_id: replayId, times }) => [`${place} ${replayId}`, times])),
-    recorded: new Map(recorded.map(({ id, destination, times }) => [placeOf(id, destination), times])),
+    recorded: new Map(recorded.map(({ id, destination, times }) => [entryName(id, destination), times])),
     failed: await places('SELECT event_id AS id, destination FROM outbox.queue WHERE failed_at IS NOT NULL'),
     abandoned: await places(`SELECT event_id AS id, destination FROM chaos.receipts WHERE outcome IN ('discarded', 'rerouted')`),
     released: new Set(released.map(({ id }) => id)),

@@ -8,6 +8,8 @@ import type { Exchange } from '../../../src/local/stack.js'
 export interface EventResponse {
   readonly eventId: string
   readonly destination: string
+  /** It is set for the message of a replay with `again`. */
+  readonly isReplay?: true
   /** When the response left, or got lost. */
   readonly atMs: number
   /** `whole`: the request failed, or its response was lost, and with it what it said of the entry. */
@@ -23,9 +25,6 @@ export const MISSING_CODE = 'UnknownEntry'
 
 const EVENT_ID = /"id":"([0-9a-f]{8}-[0-9a-f-]{27})"/
 
-/** An event at a destination, as the ledger knows it. */
-export const placeOf = (eventId: string, destination: string): string => `${eventId} at ${destination}`
-
 /** Reads the response for each event of one request. */
 export function readResponses(exchange: Exchange, atMs: number): readonly EventResponse[] {
   const { call, answer, answered } = exchange
@@ -34,8 +33,9 @@ export function readResponses(exchange: Exchange, atMs: number): readonly EventR
   return entriesOf(call).flatMap(({ text: message, resource }, index): EventResponse[] => {
     const eventId = EVENT_ID.exec(message)?.[1]
     if (eventId === undefined) return []
+    const replay = message.includes('"replayid"') ? ({ isReplay: true } as const) : {}
     // the destination "fifo" is the queue "fifo.fifo"
-    const seen = { eventId, destination: resource.replace(/\.fifo$/, ''), atMs }
+    const seen = { eventId, destination: resource.replace(/\.fifo$/, ''), atMs, ...replay }
     if (verdicts === undefined) return [{ ...seen, kind: 'whole', code: null, besideAccepted: false }]
     const verdict = verdicts[index] ?? 'missing'
     if (verdict === 'accepted') return [{ ...seen, kind: 'accepted', code: null, besideAccepted: accepted > 1 }]

@@ -12,7 +12,6 @@ import { Consumers, inboxOf } from './consumers.js'
 import { chaosSql } from './engine/sql.js'
 import type { Evidence, GaugeReading, ActionResult } from './evidence.js'
 import { Injector } from './injector.js'
-import { openLog } from './log-file.js'
 import { MetricSums } from './metrics.js'
 import { unblockKeys, operate, redriveTransientFailures } from './operators.js'
 import type { ChaosOptions } from './options.js'
@@ -21,8 +20,8 @@ import { awaitCleanup, runProbes, type ProbeOptions } from './probes.js'
 import { chaosDatabase, readCounts, readDatabase, readGauges, type ChaosDatabase } from './read-evidence.js'
 import { prepareRelays } from './relays.js'
 import { scenarios } from './scenarios.js'
-import { destinations, scheduleOf } from './schedule.js'
-import { runTimeline } from './timeline.js'
+import { destinations, runTimeline, scheduleOf } from './schedule.js'
+import { openLog, waitFor } from './script.js'
 import { runUnrelatedWriters } from './unrelated-writers.js'
 import { runWriters, type WriteResults } from './writers.js'
 
@@ -77,7 +76,8 @@ export async function runChaos(options: ChaosOptions, tools: BenchTools): Promis
 
   fleet.start()
   // On a busy machine, a short run could be over before there is a socket to break.
-  if (runtime !== 'lambda') await until('the start of the relays', 180, () => Promise.resolve(proxy.open() + crashes.length > 0))
+  if (runtime !== 'lambda')
+    await waitFor('the start of the relays', 180, () => Promise.resolve(proxy.open() + crashes.length > 0))
   tools.say('writing and breaking')
   const operations = Array.from({ length: writers }, (_, writer) => operationsOf({ seed, seconds }, writer))
   const stop = new AbortController()
@@ -99,7 +99,9 @@ export async function runChaos(options: ChaosOptions, tools: BenchTools): Promis
   // a slow machine writes less of it: nothing is written in peace
   const tooLate = setTimeout(() => stop.abort(), seconds * 1000)
   const progress = setInterval(() => {
-    tools.say(`${results.done} of ${planned} transactions, ${consumers.delivered.size} events delivered, ${injector.total} faults`)
+    tools.say(
+      `${results.done} of ${planned} transactions, ${consumers.delivered.size} events delivered, ${injector.total} faults`,
+    )
   }, progressMs)
   const [unrelatedWrites] = await Promise.all([
     runUnrelatedWriters({ seed, sql, databaseUrl, results, stop: stop.signal, note }),
@@ -143,7 +145,7 @@ export async function runChaos(options: ChaosOptions, tools: BenchTools): Promis
     faults: stack.faults,
     database,
     plain,
-    until: (what, holds) => until(what, healSeconds, holds),
+    until: (what, holds) => waitFor(what, healSeconds, holds),
   }
   const probes = await runProbes(probing)
   await drain(database, plain, healSeconds)
@@ -151,7 +153,7 @@ export async function runChaos(options: ChaosOptions, tools: BenchTools): Promis
   await fleet.stop()
   const gauges = [...stoppedGauges, ...(await compareGauges(stack, plain))]
   tools.say('healing: the consumers')
-  await until('the consumers', healSeconds, async () => (await consumers.waiting()) === 0)
+  await waitFor('the consumers', healSeconds, async () => (await consumers.waiting()) === 0)
   await consumers.stop()
 
   await countDeadlocks()
@@ -195,7 +197,7 @@ async function drain(database: DataApiDatabase, { query, sql }: ChaosDatabase, h
     )
     return row!.left === 0
   }
-  await until('the queue', healSeconds, isEmpty)
+  await waitFor('an empty queue', healSeconds, isEmpty)
   await unblockKeys(database) // what failed last
 }
 
@@ -226,16 +228,4 @@ async function compareGauges(stack: LocalStack, plain: ChaosDatabase): Promise<r
 /** An age is in whole milliseconds, of each destination. */
 function slackOf(name: string): number {
   return name.endsWith('Age') ? 0.05 : 0
-}
-
-/** Waits until it holds, or so long: then the oracles say what is wrong. */
-async function until(what: string, seconds: number, holds: () => Promise<boolean>): Promise<void> {
-  const giveUpAt = performance.now() + seconds * 1000
-  while (!(await holds())) {
-    if (performance.now() > giveUpAt) {
-      process.emitWarning(`after ${seconds} s there was still something in ${what}`)
-      return
-    }
-    await pause(200)
-  }
 }

@@ -1,22 +1,27 @@
-// Relays as separate processes on a local stack, with everything that may break breaking, and a ledger: docs/contributing/chaos.md.
-//
-//   npm run chaos -- [--seed S] [--seconds N] [--relays R] [--writers W] [--scenario name] [--runtime name] [--json]
+// Runs relays on a local stack, injects faults, and judges what arrives: docs/contributing/chaos.md.
 import { randomInt } from 'node:crypto'
+import type { BenchTools } from '../../../bench/support/run.js'
 import { judge } from './oracles.js'
 import { readChaosOptions, usage } from './options.js'
 import { runChaos } from './rig.js'
-import { runScript } from './script.js'
+import { runScript, type Verdict } from './script.js'
+import { runSnapshot } from './snapshot/rig.js'
 import { runWaiting } from './waiting/rig.js'
 import { judgeWaiting } from './waiting/verdict.js'
+
+async function run(
+  { scenario, ...options }: NonNullable<ReturnType<typeof readChaosOptions>>,
+  tools: BenchTools,
+): Promise<Verdict> {
+  if (scenario === 'snapshot') return runSnapshot(options, tools)
+  if (scenario === 'waiting') return judgeWaiting(await runWaiting(options, tools))
+  return judge(await runChaos({ ...options, scenario }, tools))
+}
 
 await runScript('chaos', async (tools) => {
   const options = readChaosOptions(process.argv.slice(2), randomInt(1_000_000))
   if (options === undefined) return { lines: [usage()], violations: [] }
-  const { scenario } = options
-  const { figures, violations } =
-    scenario === 'waiting'
-      ? judgeWaiting(await runWaiting(options, tools))
-      : judge(await runChaos({ ...options, scenario }, tools))
+  const { figures, violations } = await run(options, tools)
   const result = { seed: options.seed, seconds: options.seconds, ...figures }
   const table =
     options.output === 'text' ? Object.entries(result).map(([name, value]) => `${name.padEnd(16)} ${JSON.stringify(value)}`) : []

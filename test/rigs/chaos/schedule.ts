@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises'
 import type { OperatorAction } from '../../../src/store/shared/engine-port.js'
 import { faultPhases, type FaultPhase } from './faults.js'
 import type { ChaosOptions } from './options.js'
@@ -82,7 +83,12 @@ export function scheduleOf({
   const relayOf = (random: Random) => random.integer(0, relays - 1)
   const processes = [
     ...faultsOf('kill', (atMs, random) => ({ kind: 'kill', atMs, relay: relayOf(random) })),
-    ...faultsOf('freeze', (atMs, random) => ({ kind: 'freeze', atMs, relay: relayOf(random), ms: random.between(3_000, 14_000) })),
+    ...faultsOf('freeze', (atMs, random) => ({
+      kind: 'freeze',
+      atMs,
+      relay: relayOf(random),
+      ms: random.between(3_000, 14_000),
+    })),
     ...faultsOf('timeout', (atMs, random) => ({ kind: 'timeout', atMs, relay: relayOf(random) })),
     ...faultsOf('deploy', (atMs) => ({ kind: 'deploy', atMs })),
     ...faultsOf('kill-all', (atMs) => ({ kind: 'kill-all', atMs })),
@@ -139,4 +145,27 @@ function operatorCall(atMs: number, random: Random): OperatorCall {
     case 'acknowledge':
       return { atMs, action, filter: { destination }, maxRows: many }
   }
+}
+
+export interface TimedAction {
+  readonly atMs: number
+  /** What takes longer than an instant goes on beside what comes after it. */
+  readonly act: () => unknown
+}
+
+/**
+ * Starts actions at their times, counted from now, and ends when all are done.
+ *
+ * @throws what an action threw, once all are done.
+ */
+export async function runTimeline(actions: readonly TimedAction[], signal: AbortSignal): Promise<void> {
+  const beganAt = performance.now()
+  const acting: Promise<unknown>[] = []
+  for (const { atMs, act } of [...actions].sort((a, b) => a.atMs - b.atMs)) {
+    await pause(Math.max(0, beganAt + atMs - performance.now()), undefined, { signal }).catch(() => undefined)
+    if (signal.aborted) break
+    acting.push(Promise.resolve(act()))
+  }
+  const failed = (await Promise.allSettled(acting)).find((one) => one.status === 'rejected')
+  if (failed !== undefined) throw failed.reason
 }

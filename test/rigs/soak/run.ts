@@ -1,110 +1,155 @@
-// Runs `outbox run` under a light, steady load on both engines at once, and reports its memory and connections.
-//   npx tsx test/rigs/soak/run.ts [--minutes 30] [--rate 20] [--engine postgres]
-// MySQL needs mysqld on the PATH. The exit code is 1 if a check is missed.
-import { setTimeout as sleep } from 'node:timers/promises'
-import { Command } from 'commander'
-import { engineOption, integerBetween } from '../../../src/cli/options/option.js'
-import { startMysql } from '../../../src/local/mysql/server.js'
-import { startPostgres } from '../../../src/local/postgres/server.js'
-import type { PlainSql } from '../../../src/local/server/contract.js'
-import type { EngineName } from '../../../src/store/shared/engine-name.js'
-import { startOutbox } from '../../support/outbox-command.js'
-import { insertEvents, startProcessRig } from '../../support/relay-process.js'
-import { build } from '../../../scripts/build.mjs'
+// Writes events at a steady rate for a long time, and judges what arrives: docs/contributing/chaos.md.
+import { loadavg } from 'node:os'
+import { setTimeout as pause } from 'node:timers/promises'
+import { parseArgs } from 'node:util'
+import { percentile } from '../../../bench/support/figures.js'
+import type { BenchTools } from '../../../bench/support/run.js'
+import { engineNames, holdSnapshot } from '../chaos/engine/sql.js'
+import { oneOf, wholeNumber } from '../chaos/options.js'
+import { runScript, waitFor, type ScriptResult } from '../chaos/script.js'
+import { judgeLedger, type LedgerEntry } from '../ledger/ledger.js'
+import { LedgerSink } from '../ledger/sink.js'
+import { runtimes, type Usage } from './runtimes.js'
 
+const USAGE = `npm run soak -- [--engine postgres|mysql] [--rate 20] [--minutes 30] [--snapshot none|half|all]
+                [--keys 1000] [--max-wait-seconds 5] [--runtime process|lambda]`
+
+/** The service commits what is due this often, in one INSERT. */
+const WRITE_INTERVAL_MS = 50
+const MAX_ROWS_PER_INSERT = 1000
+const SAMPLE_INTERVAL_MS = 5000
+const DRAIN_SECONDS = 600
+/** The shares of the run at which the snapshot is taken and released. After `half`, the run also shows the recovery. */
+const SNAPSHOTS = { none: [Infinity, Infinity], half: [0.25, 0.75], all: [0, Infinity] } as const
 const MAX_MEGABYTES = 200
 /** Memory is flat if the median of the last third exceeds that of the second third by less than this factor. */
 const MAX_GROWTH = 1.1
+/** In a shorter run, the heap and the pool may not have reached their working size after the first third. */
+const MIN_MINUTES_FOR_GROWTH = 15
 
-const engines = {
-  postgres: {
-    start: startPostgres,
-    createUser: "CREATE USER soak PASSWORD 'soak' IN ROLE outbox_relay, outbox_cleanup, outbox_monitor",
-    sessions: "SELECT pid AS id FROM pg_stat_activity WHERE usename = 'soak'",
-  },
-  mysql: {
-    start: startMysql,
-    createUser: "CREATE USER soak IDENTIFIED BY 'soak' DEFAULT ROLE outbox_relay, outbox_cleanup, outbox_monitor",
-    // While a session runs a routine, the process list shows the routine's definer as its user.
-    sessions: "SELECT id AS id FROM information_schema.processlist WHERE db = 'outbox' AND id <> CONNECTION_ID()",
-  },
-}
+type SoakOptions = NonNullable<ReturnType<typeof readOptions>>
 
-interface Sample {
-  readonly megabytes: number
-  readonly sessions: readonly number[]
-}
-
-const options = new Command('soak')
-  .option('--minutes <number>', 'duration', integerBetween(1, 1440), 30)
-  .option('--rate <number>', 'events a second', integerBetween(1, 1000), 20)
-  .addOption(engineOption('only this engine'))
-  .parse()
-  .opts<{ minutes: number; rate: number; engine?: EngineName }>()
-
-/** Writes events every second, and takes a sample every five. */
-async function applyLoad(engine: EngineName, sql: PlainSql, url: string): Promise<{ written: number; samples: Sample[] }> {
-  const samples: Sample[] = []
-  const startedMs = performance.now()
-  let written = 0
-  for (let second = 1; second <= options.minutes * 60; second++) {
-    const numbers = Array.from({ length: options.rate }, () => written++)
-    await sql.query(insertEvents(numbers, second % 2 === 0 ? `key-${second}` : undefined))
-    await sleep(Math.max(0, startedMs + second * 1000 - performance.now()))
-    if (second % 5 !== 0) continue
-    const metrics = await (await fetch(`${url}/metrics`, { headers: { connection: 'close' } })).text()
-    const megabytes = Math.round(Number(/^process_resident_memory_bytes\S+ (\d+)/m.exec(metrics)?.[1]) / 1e6)
-    const sessions = (await sql.query<{ id: number }>(engines[engine].sessions)).map(({ id }) => id)
-    samples.push({ megabytes, sessions })
-    if (second % 60 === 0) console.log(`${engine}: minute ${second / 60}, ${megabytes} MB, ${sessions.length} connections`)
+/** Returns undefined for `--help`. */
+function readOptions() {
+  const string = { type: 'string' } as const
+  const texts = { engine: string, rate: string, minutes: string, snapshot: string, keys: string, runtime: string }
+  const { values } = parseArgs({ options: { ...texts, 'max-wait-seconds': string, help: { type: 'boolean' } } })
+  if (values.help === true) return undefined
+  const runtime = oneOf('runtime', values.runtime, ['process', 'lambda'])
+  return {
+    engine: oneOf('engine', values.engine, engineNames),
+    runtime,
+    rate: wholeNumber('rate', values.rate, { min: 1, max: 10_000 }) ?? 20,
+    minutes: wholeNumber('minutes', values.minutes, { min: 1, max: 1440 }) ?? 30,
+    snapshot: oneOf('snapshot', values.snapshot, ['none', 'half', 'all']),
+    keys: wholeNumber('keys', values.keys, { min: 1, max: 1_000_000 }) ?? 1000,
+    maxWaitSeconds:
+      wholeNumber('max-wait-seconds', values['max-wait-seconds'], { min: 0, max: 86_400 }) ?? runtimes[runtime].maxWaitSeconds,
   }
-  return { written, samples }
 }
 
-function report(engine: EngineName, isMet: boolean, text: string): void {
-  console.log(`${engine}: ${isMet ? 'ok' : 'MISSED'}, ${text}`)
-  if (!isMet) process.exitCode = 1
+async function soak(options: SoakOptions, tools: BenchTools): Promise<ScriptResult> {
+  const { engine, rate, minutes, keys, maxWaitSeconds } = options
+  const events = rate * minutes * 60
+  const sink = new LedgerSink(events, keys)
+  const relays = await runtimes[options.runtime].start(engine, sink, tools)
+  // Every fifth event has no key.
+  const keyOf = (number: number): string | null => (number % 5 === 4 ? null : `key-${number % keys}`)
+  const committedAtMs = new Float64Array(events)
+  const samples: Usage[] = []
+  const [takeAt, releaseAt] = SNAPSHOTS[options.snapshot]
+  let releaseSnapshot: (() => Promise<void>) | undefined
+  let written = 0
+
+  /** Returns the longest time from a commit to the arrival, or to now, among the events from this number on. */
+  const oldestBacklogMs = (first: number): number => {
+    const nowMs = performance.now()
+    const ageMs = (atMs: number, index: number): number => (sink.arrivalOf(first + index)?.firstMs ?? nowMs) - atMs
+    return Math.round(committedAtMs.subarray(first, written).reduce((most, atMs, index) => Math.max(most, ageMs(atMs, index)), 0))
+  }
+
+  const write = async (): Promise<number> => {
+    const startMs = performance.now()
+    while (written < events) {
+      const isHeld = written >= takeAt * events && written < releaseAt * events
+      if (isHeld) releaseSnapshot ??= await holdSnapshot(engine, relays.databaseUrl, tools)
+      else releaseSnapshot = await releaseSnapshot?.().then(() => undefined)
+
+      await pause(WRITE_INTERVAL_MS)
+      const due = Math.min(events, written + MAX_ROWS_PER_INSERT, Math.floor(((performance.now() - startMs) * rate) / 1000))
+      const rows: string[] = []
+      for (let number = written; number < due; number++) {
+        const key = keyOf(number)
+        rows.push(`('OrderCreated', ${key === null ? 'NULL' : `'${key}'`}, '["event#${number}"]')`)
+      }
+      if (rows.length === 0) continue
+      await relays.database.query(`INSERT INTO outbox.events (event_type, ordering_key, payload) VALUES ${rows.join()}`)
+      committedAtMs.fill(performance.now(), written, due)
+      written = due
+    }
+    return Math.round((1000 * events) / (performance.now() - startMs))
+  }
+
+  const watch = async (): Promise<void> => {
+    let reported = 0
+    let reportedMs = performance.now()
+    while (written < events) {
+      await pause(SAMPLE_INTERVAL_MS)
+      const usage = await relays.readUsage?.()
+      if (usage !== undefined) samples.push(usage)
+      if (performance.now() < reportedMs + 60_000) continue
+      reportedMs += 60_000
+      const backlog = `backlog ${Math.max(0, written - sink.arrived)}, oldest ${oldestBacklogMs(reported)} ms`
+      const held = releaseSnapshot === undefined ? '' : ', snapshot held'
+      tools.say(
+        `${engine}: ${written} written, ${backlog}, load ${loadavg()[0]?.toFixed(1)}${usage === undefined ? '' : `, ${usage.megabytes} MB`}${held}`,
+      )
+      reported = written
+    }
+  }
+
+  function* entries(): Generator<LedgerEntry> {
+    for (const [number, committedMs] of committedAtMs.entries()) {
+      const limit = { committedMs, allowedMs: maxWaitSeconds * 1000 }
+      yield { id: String(number), destination: 'queue', key: keyOf(number), arrival: sink.arrivalOf(number), limit }
+    }
+  }
+
+  const [writtenPerSecond] = await Promise.all([write(), watch()])
+  await waitFor('the last events', DRAIN_SECONDS, () => sink.arrived === events)
+  await releaseSnapshot?.()
+
+  const ledger = judgeLedger(entries(), { untilMs: performance.now() })
+  const backlogMs = oldestBacklogMs(0)
+  const usage = judgeUsage(samples, minutes)
+  const figures = { ...ledger.figures, waitedTooLong: ledger.waits.waitedTooLong, oldestBacklogMs: backlogMs, ...usage.figures }
+  const violations = [
+    ...(writtenPerSecond < 0.95 * rate ? [`the service could write only ${writtenPerSecond} events a second`] : []),
+    ...(backlogMs > maxWaitSeconds * 1000 ? [`the backlog was ${backlogMs} ms old (allowed: ${maxWaitSeconds * 1000})`] : []),
+    ...usage.violations,
+    ...relays.violations(),
+    ...ledger.violations,
+  ]
+  return { lines: [JSON.stringify({ ...options, writtenPerSecond, ...figures })], violations }
 }
 
-/** The first third is the warm-up, in which the heap and the pool grow to their working size. */
-function reportSamples(engine: EngineName, samples: readonly Sample[]): void {
+function judgeUsage(samples: readonly Usage[], minutes: number): { figures: object; violations: string[] } {
+  if (samples.length === 0) return { figures: {}, violations: [] }
   const third = samples.length / 3
   const memory = samples.map(({ megabytes }) => megabytes)
-  const median = (values: readonly number[]): number => values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? NaN
-  const [before, after] = [median(memory.slice(third, -third)), median(memory.slice(-third))]
-  report(engine, Math.max(...memory) < MAX_MEGABYTES, `peak RSS ${Math.max(...memory)} MB`)
-  report(engine, after < before * MAX_GROWTH, `median RSS ${before} MB in the second third, ${after} MB in the last`)
-  const counts = new Set(samples.slice(third).map(({ sessions }) => sessions.length))
-  const seen = new Set(samples.flatMap(({ sessions }) => sessions)).size
-  report(engine, counts.size === 1, `${[...counts].join(' or ')} connections after the warm-up, ${seen} different ones in all`)
-}
-
-async function soak(engine: EngineName): Promise<void> {
-  const server = await engines[engine].start()
-  const sql = await server.open('shop')
-  const rig = await startProcessRig(server.url('shop'), {})
-  await sql.query(engines[engine].createUser)
-  const login = Object.assign(new URL(server.url(engine === 'mysql' ? 'outbox' : 'shop')), { username: 'soak', password: 'soak' })
-  const relay = startOutbox(['run', '--config', rig.file, '--port', '0'], { OUTBOX_DATABASE_URL: login.href })
-  process.on('exit', () => relay.signal('SIGKILL'))
-  try {
-    const { url } = JSON.parse(await relay.firstLine) as { url: string }
-    const { written, samples } = await applyLoad(engine, sql, url)
-    const arrived = (): number => new Set(rig.received).size
-    for (let second = 0; second < 60 && arrived() < written; second++) await sleep(1000)
-    relay.signal('SIGTERM')
-    const { code, out, err } = await relay.ended
-    const errors = [...(out.match(/^.*"level":"ERROR".*$/gm) ?? []), ...(err.match(/.+/g) ?? [])]
-    reportSamples(engine, samples)
-    report(engine, arrived() === written, `${arrived()} of ${written} events arrived, ${rig.received.length - arrived()} twice`)
-    report(engine, code === 0 && errors.length === 0, `exit code ${code}, ${errors.length} errors ${errors[0] ?? ''}`)
-  } finally {
-    await Promise.all([rig.stop(), sql.close()])
-    await server.stop()
+  const connections = samples.map((sample) => sample.connections)
+  const [before, after] = [percentile(memory.slice(third, -third), 0.5), percentile(memory.slice(-third), 0.5)]
+  const figures = { peakMegabytes: Math.max(...memory), medianMegabytes: [before, after], connections: Math.max(...connections) }
+  const violations = figures.peakMegabytes < MAX_MEGABYTES ? [] : [`the relay used ${figures.peakMegabytes} MB`]
+  if (minutes >= MIN_MINUTES_FOR_GROWTH) {
+    if (after >= before * MAX_GROWTH) violations.push(`the relay grew from ${before} MB in the second third to ${after} MB`)
+    const isLeaking = Math.min(...connections.slice(-third)) > Math.max(...connections.slice(0, third))
+    if (isLeaking) violations.push(`the relay's connections grew to ${figures.connections}`)
   }
+  return { figures, violations }
 }
 
-// The relays have their own process groups, so the exit handlers must run to stop them.
-for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(130))
-await build()
-await Promise.all((options.engine === undefined ? (['postgres', 'mysql'] as const) : [options.engine]).map(soak))
+await runScript('soak', async (tools) => {
+  const options = readOptions()
+  return options === undefined ? { lines: [USAGE], violations: [] } : soak(options, tools)
+})

@@ -59,7 +59,7 @@ describe('the oracles of the chaos rig', () => {
         applied: without(good.applied, 'c at topic '),
       },
       { lost: 1 },
-      /lost: event c at topic was neither delivered/,
+      /lost: event c at topic never arrived/,
     ],
     [
       'an event that is in no queue',
@@ -70,20 +70,20 @@ describe('the oracles of the chaos rig', () => {
     [
       'an event that is recorded as delivered and never came, though it failed later',
       { recorded: new Map([...good.recorded, ['d at queue', 1]]) },
-      { lost: 1 },
-      /lost: event d at queue is recorded as delivered 1 times/,
+      {},
+      /event d at queue is recorded as delivered 1 times/,
     ],
     [
       'a replay that is recorded as delivered and never came',
       { recorded: new Map([...good.recorded, ['b at queue', 2]]) },
-      { lost: 1 },
-      /lost: event b at queue is recorded as delivered 2 times/,
+      {},
+      /event b at queue is recorded as delivered 2 times/,
     ],
     [
       'a first delivery before that of an event of its key committed earlier',
       { delivered: new Map([...good.delivered, ['b at queue', { firstSentMs: 1999, messages: 1 }]]) },
       { outOfOrder: 1 },
-      /order: event b of key k at queue came 1 ms before the earlier a/,
+      /order: event b of key k at queue arrived before the earlier event a/,
     ],
     [
       'an order that was lost within a transaction',

@@ -1,9 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { EventResponse } from '../../rigs/chaos/responses.js'
-import type { WaitingRun, WrittenEvent } from '../../rigs/chaos/waiting/evidence.js'
 import { planWaiting } from '../../rigs/chaos/waiting/plan.js'
-import { judgeWaiting } from '../../rigs/chaos/waiting/verdict.js'
-import { coveredMs, measureWaits } from '../../rigs/chaos/waiting/waits.js'
+import { judgeEvents, judgeWaiting, type WaitingRun, type WrittenEvent } from '../../rigs/chaos/waiting/verdict.js'
 
 const HEALED_MS = 100_000
 
@@ -25,7 +23,7 @@ function runOf(stories: readonly Story[], more: Partial<WaitingRun> = {}): Waiti
     })),
   )
   return {
-    ...{ leaseMs: 12_000, pauseMs: 1500, healedMs: HEALED_MS, kills: [{ atMs: 1000, probed: [] }], stuck: 0 },
+    ...{ leaseMs: 12_000, backoffMs: 1500, healedMs: HEALED_MS, kills: [{ atMs: 1000, probed: [] }], stuck: 0 },
     ...{ suspects: [], outages: [], stalls: [], downtimes: [], settled: [], deliveries: [], leasesLostMs: [], crashes: [] },
     ...more,
     events,
@@ -34,8 +32,7 @@ function runOf(stories: readonly Story[], more: Partial<WaitingRun> = {}): Waiti
 }
 
 function lateIds(stories: readonly Story[], more: Partial<WaitingRun> = {}): string[] {
-  const late = measureWaits(runOf(stories, more)).filter(({ waitedMs, allowedMs }) => waitedMs > allowedMs)
-  return late.map(({ event }) => event.id)
+  return judgeEvents(runOf(stories, more)).late.map(({ id }) => id)
 }
 
 /** Two like events, of which one arrives at the limit and the other a millisecond later. */
@@ -66,7 +63,7 @@ describe('the oracle for waiting', () => {
     expect(lateIds(stories)).toEqual(['early'])
   })
 
-  it('allows one pause and the time to deliver the events ahead behind rejected ones', () => {
+  it('allows one backoff and the time to deliver the events ahead behind rejected ones', () => {
     const behind = (acceptedMs: number): Story[] => [
       ...rejected(100),
       { id: 'a', destination: 'rejecting', acceptedMs: [acceptedMs] },
@@ -81,7 +78,7 @@ describe('the oracle for waiting', () => {
       { id: 'follower', destination: 'rejecting', key: 'k', acceptedMs: [HEALED_MS + 2] },
       { id: 'slow', destination: 'slow', acceptedMs: [50_000] },
     ]
-    expect(measureWaits(runOf(stories))).toEqual([])
+    expect(judgeEvents(runOf(stories)).waits.judged).toBe(0)
   })
 
   it('counts from the last acceptance of the previous event of the key', () => {
@@ -135,17 +132,6 @@ describe('the oracle for waiting', () => {
     const more = { stalls: [{ fromMs: 500, toMs: 3500 }], downtimes: [{ fromMs: 3000, toMs: 4500 }] }
     expect(lateIds(aroundLimit(6000), more)).toEqual(['late'])
   })
-
-  it('counts overlapping intervals once, and only within the whole', () => {
-    const parts = [
-      [50, 500],
-      [0, 20],
-      [12, 15],
-      [18, 30],
-      [600, 700],
-    ].map(([fromMs = 0, toMs = 0]) => ({ fromMs, toMs }))
-    expect(coveredMs({ fromMs: 10, toMs: 100 }, parts)).toBe(70)
-  })
 })
 
 describe('the verdict on a run of the scenario waiting', () => {
@@ -170,8 +156,8 @@ describe('the verdict on a run of the scenario waiting', () => {
 
   it.each<readonly [string, WaitingRun, string]>([
     ['waitedTooLong', runOf(aroundLimit(2000)), '1 waited too long at healthy: event late'],
-    ['lost', runOf([...good, ...rejected(1, { acceptedMs: [] })]), 'at rejecting was lost'],
-    ['outOfOrder', runOf([...good, { id: 'c', key: 'k', acceptedMs: [150] }]), 'event c at healthy overtook'],
+    ['lost', runOf([...good, ...rejected(1, { acceptedMs: [] })]), 'at rejecting never arrived'],
+    ['outOfOrder', runOf([...good, { id: 'c', key: 'k', acceptedMs: [150] }]), 'event c of key k at healthy arrived before'],
     ['wronglyCharged', runOf(good, { settled: [{ ...charge, code: 'Webhook429' }] }), 'was charged 1 for Webhook429'],
     ['leasesLost', runOf(good, { leasesLostMs: [20_000] }), 'a healthy relay lost a lease'],
     ['stuck', runOf(good, { stuck: 1 }), 'stuck: 1'],

@@ -27,7 +27,7 @@ export const mysql: ChaosSql = {
     const connection = await createConnection({ uri: url, connectTimeout: 10_000 })
     connection.on('error', () => undefined)
     await connection.query('SET SESSION innodb_lock_wait_timeout = 5')
-    return connection
+    return { query: async <Row>(sql: string) => (await connection.query(sql))[0] as Row[], end: () => connection.end() }
   },
 }
 

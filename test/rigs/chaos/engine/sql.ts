@@ -1,3 +1,4 @@
+import type { BenchTools } from '../../../../bench/support/run.js'
 import type { LocalDatabaseServer, PlainSql } from '../../../../src/local/server/contract.js'
 import type { EngineName } from '../../../../src/store/shared/engine-name.js'
 import { mysql } from './mysql.js'
@@ -33,8 +34,23 @@ export interface ChaosSql {
 }
 
 export interface ServiceConnection {
-  query(sql: string): Promise<unknown>
+  readonly query: <Row extends object>(sql: string) => Promise<readonly Row[]>
   end(): Promise<unknown>
 }
 
 export const chaosSql: Readonly<Record<EngineName, ChaosSql>> = { postgres, mysql }
+
+export const engineNames = Object.keys(chaosSql) as EngineName[]
+
+/** Holds a snapshot, as a report or a dump does. Returns its release, which throws unless the snapshot has lasted. */
+export async function holdSnapshot(engine: EngineName, url: string, tools: BenchTools): Promise<() => Promise<void>> {
+  const connection = await chaosSql[engine].connect(url)
+  tools.atEnd(() => connection.end())
+  for (const statement of chaosSql[engine].begin('REPEATABLE READ')) await connection.query(statement)
+  const countPasses = async (): Promise<number> => (await connection.query('SELECT 1 FROM outbox.passes')).length
+  const passes = await countPasses()
+  return async () => {
+    if ((await countPasses()) !== passes) throw new Error('the snapshot was not held: it sees later relay passes')
+    await connection.query('COMMIT')
+  }
+}

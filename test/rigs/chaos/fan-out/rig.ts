@@ -2,8 +2,8 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { configure } from '../../../../src/store/queue/configure.js'
 import type { BenchTools } from '../../../../bench/support/run.js'
 import { startBenchStack, type BenchStack } from '../../../../bench/support/stack.js'
+import { Arrivals, judgeLedger, type LedgerFigures } from '../../ledger/ledger.js'
 import { ProcessFleet } from '../process-fleet.js'
-import { numberOf, payloadOf, tally, type Tally } from './ledger.js'
 import { kafkaTarget, rabbitmqTarget, sqsTarget, webhookTarget, type Target } from './targets.js'
 
 export interface FanOutOptions {
@@ -12,7 +12,7 @@ export interface FanOutOptions {
   readonly relays: number
 }
 
-interface DestinationResult extends Tally {
+interface DestinationResult extends LedgerFigures {
   /** No event is at fault in this run, so every attempt that was charged counts. */
   readonly wronglyCharged: number
   readonly stuck: number
@@ -32,7 +32,7 @@ const outages = [
   ['freeze', 'thaw'],
 ] as const
 const rowsPerInsert = 250
-/** A wait ends when the queues have not shrunk for this long. A destination's longest pause is a minute. */
+/** A wait ends when the queues have not shrunk for this long. A destination's longest backoff is a minute. */
 const stalledMs = 180_000
 
 /** A receipt does not say which attempts were charged, so a trigger records them. */
@@ -94,13 +94,33 @@ export async function runFanOut(options: FanOutOptions, tools: BenchTools): Prom
   const destinations: Record<string, DestinationResult> = {}
   for (const [name, target] of targets) {
     destinations[name] = {
-      ...tally((await target.read()).map(numberOf), options),
+      ...judgeMessages(name, await target.read(), options),
       wronglyCharged: await countCharged(bench, name),
       stuck: await countQueued(bench, [name]),
       othersWentOn: !stalledBy.has(name),
     }
   }
   return { destinations, relaysKilled, crashes: fleet.crashes }
+}
+
+/** Lists what makes a run fail. A run that killed no relay fails too, because it has not shown what it claims. */
+export function violationsOf({ destinations, relaysKilled, crashes }: FanOutResult): string[] {
+  const violations = Object.entries(destinations).flatMap(([name, figures]) => [
+    ...(['lost', 'outOfOrder', 'wronglyCharged', 'stuck'] as const)
+      .filter((figure) => figures[figure] !== 0)
+      .map((figure) => `${name}: ${figure} is ${figures[figure]}`),
+    ...(figures.othersWentOn ? [] : [`the other destinations stalled during an outage of ${name}`]),
+  ])
+  return [...violations, ...(relaysKilled === 0 ? ['no relay was killed'] : []), ...crashes]
+}
+
+/** Events are committed in the order of their numbers, and the key of one is `n % keys`. */
+function judgeMessages(destination: string, bodies: readonly string[], { events, keys }: FanOutOptions): LedgerFigures {
+  const arrivals = new Arrivals()
+  for (const body of bodies) arrivals.record(String((JSON.parse(body) as { data: { n: number } }).data.n), destination)
+  const ids = Array.from({ length: events }, (_, n) => String(n))
+  return judgeLedger(ids.map((id, n) => ({ id, destination, key: `key-${n % keys}`, arrival: arrivals.of(id, destination) })))
+    .figures
 }
 
 /** Returns a function that writes the next of `parts` equal parts of the events, and returns its size. */
@@ -111,7 +131,7 @@ function partWriter({ query }: BenchStack, { events, keys }: FanOutOptions, part
     const until = Math.round((events * ++part) / parts)
     for (let first = from; first < until; first += rowsPerInsert) {
       const numbers = Array.from({ length: Math.min(rowsPerInsert, until - first) }, (_, index) => first + index)
-      const rows = numbers.map((n) => `('FannedOut', 'key-${n % keys}', '${payloadOf(n)}')`)
+      const rows = numbers.map((n) => `('FannedOut', 'key-${n % keys}', '{"n": ${n}}')`)
       await query(`INSERT INTO outbox.events (event_type, ordering_key, payload) VALUES ${rows.join(', ')}`)
     }
     return until - from

@@ -6,20 +6,20 @@ import type { PlainSql } from '../../../../src/local/server/contract.js'
 import type { LocalStack } from '../../../../src/local/stack.js'
 import type { BenchTools } from '../../../../bench/support/run.js'
 import { startBenchStack, type BenchStack } from '../../../../bench/support/stack.js'
+import type { Interval } from '../../ledger/ledger.js'
 import { readResponses, type EventResponse } from '../responses.js'
 import { chaosSql } from '../engine/sql.js'
-import { openLog } from '../log-file.js'
 import { operate } from '../operators.js'
 import type { ChaosOptions } from '../options.js'
 import { chaosDatabase, readDatabase, type ChaosDatabase } from '../read-evidence.js'
 import { prepareRelays } from '../relays.js'
+import { openLog, watchStalls } from '../script.js'
 import { PlanRunner } from './runner.js'
-import type { Interval, WaitingRun } from './evidence.js'
-import { Observer } from './observer.js'
 import { destinationNames, LONGEST_LATENCY_MS, planWaiting } from './plan.js'
+import type { Suspect, WaitingRun } from './verdict.js'
 import { REJECTED_MARK, Webhooks } from './webhooks.js'
 
-/** Pauses and passes are much shorter than by default, so that a short run has several of each. */
+/** Backoffs and passes are much shorter than by default, so that a short run has several of each. */
 const relay = { maxAttempts: 4, leaseSeconds: 12, passSeconds: 20, retryBaseMs: 200, retryCapMs: 1500 } as const
 /** Before it tries an event that was in two crashes, a relay waits this long for its requests in flight. */
 const TRIAL_WAIT_MS = 1000
@@ -58,7 +58,15 @@ export async function runWaiting(options: Omit<ChaosOptions, 'scenario'>, tools:
   const { stack } = bench
   await chaosSql[engine].install(await connect(stack, tools), stack.databaseServer)
   const plain = chaosDatabase(await connect(stack, tools), chaosSql[engine])
-  const observer = new Observer(chaosDatabase(await connect(stack, tools), chaosSql[engine]))
+  const observer = await connect(stack, tools)
+  /** An event is listed once for each of its crashes. */
+  const suspects = new Map<string, Suspect>()
+  const noteSuspects = async (): Promise<void> => {
+    const sql = 'SELECT event_id AS id, crashes FROM outbox.queue WHERE crashes > 0'
+    for (const { id, crashes } of await observer.query<Omit<Suspect, 'seenMs'>>(sql)) {
+      if (!suspects.has(`${id} ${crashes}`)) suspects.set(`${id} ${crashes}`, { id, crashes, seenMs: Date.now() })
+    }
+  }
   const clockShiftsMs = Array.from({ length: relays }, () => 0)
   const { fleet, crashes } = await prepareRelays({ runtime, stack, plain, config, clockShiftsMs, log }, tools)
   const runner = new PlanRunner({ webhooks, fleet, relays, plain, responses, note })
@@ -73,7 +81,7 @@ export async function runWaiting(options: Omit<ChaosOptions, 'scenario'>, tools:
     await pause(Math.max(0, (runner.kills.at(-1)?.atMs ?? 0) + relay.leaseSeconds * 1000 + EXPIRY_MARGIN_MS - endMs))
     return endMs
   })
-  const [healedMs] = await Promise.all([playing.finally(() => stop.abort()), observer.run(stop.signal)])
+  const [healedMs, stalls] = await Promise.all([playing.finally(() => stop.abort()), watchStalls(stop.signal, noteSuspects)])
 
   tools.say('healing')
   note('healing')
@@ -85,13 +93,13 @@ export async function runWaiting(options: Omit<ChaosOptions, 'scenario'>, tools:
   const { settled, deliveries } = await readDatabase(plain)
   return {
     leaseMs: relay.leaseSeconds * 1000,
-    pauseMs: relay.retryCapMs,
+    backoffMs: relay.retryCapMs,
     events: runner.events,
     responses,
     kills: runner.kills,
     outages: runner.outages,
-    suspects: observer.suspects,
-    stalls: observer.stalls,
+    suspects: [...suspects.values()],
+    stalls,
     downtimes: [...runner.downtimes, ...trials],
     healedMs,
     settled,

@@ -1,11 +1,12 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { until } from '../../../../bench/support/stack.js'
+import type { Interval } from '../../ledger/ledger.js'
 import type { EventResponse } from '../responses.js'
 import type { Fleet } from '../fleet.js'
 import type { ChaosDatabase } from '../read-evidence.js'
-import type { TimedAction } from '../timeline.js'
-import type { Interval, Kill, WaitEvidence, WrittenEvent } from './evidence.js'
+import type { TimedAction } from '../schedule.js'
+import type { Kill, WaitEvidence, WrittenEvent } from './verdict.js'
 import type { OutageKind, PlannedEvent, WaitingPlan } from './plan.js'
 import { REJECTED_MARK, type Webhooks } from './webhooks.js'
 
@@ -40,7 +41,7 @@ export class PlanRunner {
   }
 
   async play({ writes, latencies, outages, kills }: WaitingPlan): Promise<void> {
-    const moments: TimedAction[] = [
+    const actions: TimedAction[] = [
       ...writes.map(({ atMs, events }) => ({ atMs, act: () => this.#write(events) })),
       ...latencies.map(({ atMs, latencyMs }) => ({ atMs, act: () => this.#setLatency(latencyMs) })),
       ...outages.flatMap(({ atMs, forMs, kind }) => [
@@ -50,7 +51,7 @@ export class PlanRunner {
       ...kills.map(({ atMs, relay }) => ({ atMs, act: () => this.#kill(relay) })),
     ]
     const startMs = Date.now()
-    for (const { atMs, act } of moments.sort((a, b) => a.atMs - b.atMs)) {
+    for (const { atMs, act } of actions.sort((a, b) => a.atMs - b.atMs)) {
       const shiftMs = this.downtimes.reduce((sum, { fromMs, toMs }) => sum + toMs - fromMs, 0)
       await pause(Math.max(0, startMs + shiftMs + atMs - Date.now()))
       await act()

@@ -1,17 +1,20 @@
 import { once } from 'node:events'
 import { createServer, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { REQUEST_MS } from './handlers.js'
-import type { BenchTools } from './run.js'
+import { REQUEST_MS } from '../../../bench/support/handlers.js'
+import type { BenchTools } from '../../../bench/support/run.js'
+import { judgeLedger, type Arrival, type LedgerVerdict } from './ledger.js'
 
 /** `crash` kills the relay that sent the request. `drop-reply` accepts the messages, and then cuts the connection. */
 export type Reaction = 'accept' | 'throttle' | 'drop-reply' | 'crash'
 
-/** An SQS endpoint that keeps only the time of each numbered event's first arrival. Event `n` has the key `n % keys`. */
+/** An SQS endpoint for events whose payload has `event#<number>`. It keeps 20 bytes of each, so it can take millions. */
 export class LedgerSink {
+  /** The time of each event's first arrival, by `performance.now()`. */
   readonly arrivedAtMs: Float64Array
+  readonly #lastMs: Float64Array
+  readonly #counts: Uint32Array
   arrived = 0
-  outOfOrder = 0
   react: (request: string) => Reaction = () => 'accept'
 
   constructor(
@@ -19,6 +22,25 @@ export class LedgerSink {
     readonly keys: number,
   ) {
     this.arrivedAtMs = new Float64Array(events)
+    this.#lastMs = new Float64Array(events)
+    this.#counts = new Uint32Array(events)
+  }
+
+  arrivalOf(number: number): Arrival | undefined {
+    const [firstMs, count] = [this.arrivedAtMs[number]!, this.#counts[number]!]
+    return count === 0 ? undefined : { rank: firstMs, firstMs, lastMs: this.#lastMs[number]!, count }
+  }
+
+  /** Judges loss and order, given that events were committed in the order of their numbers, each with the key `n % keys`. */
+  judge(): LedgerVerdict {
+    return judgeLedger(
+      Array.from(this.#counts, (_, n) => ({
+        id: `${n}`,
+        destination: 'queue',
+        key: `${n % this.keys}`,
+        arrival: this.arrivalOf(n),
+      })),
+    )
   }
 
   /** Returns its URL. */
@@ -26,8 +48,8 @@ export class LedgerSink {
     const server = createServer({ keepAliveTimeout: 0 }, (request, response) => {
       let body = ''
       request.setEncoding('latin1').on('data', (chunk: string) => (body += chunk))
-      const answer = (): void => this.#answer(body, response)
-      request.on('end', () => setTimeout(answer, REQUEST_MS))
+      const respond = (): void => this.#respond(body, response)
+      request.on('end', () => setTimeout(respond, REQUEST_MS))
     })
     await once(server.listen(0, '127.0.0.1'), 'listening')
     tools.atEnd(() => {
@@ -38,7 +60,7 @@ export class LedgerSink {
   }
 
   /** Searches the request instead of parsing it, because the sink shares its cores with the relays. */
-  #answer(body: string, response: ServerResponse): void {
+  #respond(body: string, response: ServerResponse): void {
     const reaction = this.react(body)
     response.setHeader('content-type', 'application/x-amz-json-1.0')
     if (reaction === 'crash') response.setHeader('x-crash', 'now')
@@ -53,9 +75,9 @@ export class LedgerSink {
   }
 
   #record(number: number): void {
-    if (this.arrivedAtMs[number] !== 0) return
-    if (this.arrivedAtMs[number - this.keys] === 0) this.outOfOrder += 1
-    this.arrivedAtMs[number] = performance.now()
+    this.#lastMs[number] = performance.now()
+    if (++this.#counts[number]! > 1) return
+    this.arrivedAtMs[number] = this.#lastMs[number]
     this.arrived += 1
   }
 }

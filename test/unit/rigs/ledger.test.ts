@@ -1,0 +1,49 @@
+import { expect, it } from 'vitest'
+import { withTools } from '../../../bench/support/run.js'
+import { violationsOf } from '../../rigs/chaos/fan-out/rig.js'
+import { Arrivals, coveredMs, judgeLedger } from '../../rigs/ledger/ledger.js'
+import { LedgerSink } from '../../rigs/ledger/sink.js'
+
+// oracles.test.ts and waiting.test.ts cover the ledger's exemptions and waits.
+
+it.each([
+  ['keys that overtake each other', [1, 3, 0, 2], { lost: 0, outOfOrder: 0, duplicates: 0 }],
+  ['a late duplicate', [0, 1, 2, 3, 0], { lost: 0, outOfOrder: 0, duplicates: 1 }],
+  ['an early first arrival that is repeated in order', [2, 0, 1, 2, 3], { lost: 0, outOfOrder: 1, duplicates: 1 }],
+  ['a loss beside a duplicate', [0, 1, 1, 2], { lost: 1, outOfOrder: 0, duplicates: 1 }],
+])('the ledger accounts for %s, from recorded arrivals and from the SQS sink', async (_, numbers, expected) => {
+  const arrivals = new Arrivals()
+  for (const number of numbers) arrivals.record(String(number), 'queue', 0)
+  const entries = ['0', '1', '2', '3'].map((id, n) => ({
+    id,
+    destination: 'queue',
+    key: `${n % 2}`,
+    arrival: arrivals.of(id, 'queue'),
+  }))
+  const { figures, violations } = judgeLedger(entries)
+  expect(figures).toEqual({ committed: 4, ...expected })
+  expect(violations).toHaveLength(expected.lost + expected.outOfOrder)
+
+  const sink = new LedgerSink(4, 2)
+  await withTools('sink', async (tools) => {
+    await fetch(await sink.listen(tools), { method: 'POST', body: numbers.map((number) => `event#${number}`).join() })
+  })
+  expect(sink.judge().figures).toEqual(figures)
+})
+
+it('overlapping intervals cover their time once, and only within the whole', () => {
+  const parts = [
+    [50, 500],
+    [0, 20],
+    [12, 15],
+    [18, 30],
+    [600, 700],
+  ].map(([fromMs = 0, toMs = 0]) => ({ fromMs, toMs }))
+  expect(coveredMs({ fromMs: 10, toMs: 100 }, parts)).toBe(70)
+})
+
+it('a fan-out run that killed no relay does not pass', () => {
+  const run = { destinations: {}, crashes: [] }
+  expect(violationsOf({ ...run, relaysKilled: 1 })).toEqual([])
+  expect(violationsOf({ ...run, relaysKilled: 0 })).toEqual(['no relay was killed'])
+})
