@@ -126,32 +126,36 @@ describe('every act', () => {
     await write('OrderPaid', null, 3)
     await claim('queue', { maxRows: 2 })
     const { code, out, err } = await run('discard', '--all', '--reason', 'r')
-    expect([code, out]).toEqual([1, '1 event discarded\n'])
+    expect([code, out]).toEqual([0, '1 event discarded\n'])
     expect(err).toMatch(
       /^outbox: skipped because they are in flight until 2\S+ [\d:.]+Z at the latest: 2 events\. Try again then\n$/,
     )
   })
 
-  test('exits with 1 while it has skipped an event in flight, and with 0 at its limit', async () => {
+  test('says that there is more while it has skipped an event in flight, and exits with 3 only if it changed none', async () => {
     await write('OrderPaid', 'k', 3)
     await write('OrderPaid', null, 2)
     const inFlight = await claim('queue', { maxRows: 1 })
     const reroute = (...flags: string[]) => run('reroute', '--destination', 'queue', '--to', 'bus', '--reason', 'r', ...flags)
     expect(await reroute('--limit', '2')).toMatchObject({ code: 0, out: '2 events rerouted\n' })
     expect(await reroute()).toEqual({
-      code: 1,
+      code: 3,
       out: '',
       err: expect.stringMatching(
         /^outbox: skipped because they or earlier events of their keys are in flight .*: 3 events\./,
       ) as string,
     })
-    const acknowledge = () => run('acknowledge', '--destination', 'queue', '--reason', 'r')
-    expect(await acknowledge()).toMatchObject({ code: 1, out: '2 events acknowledged\n' })
+    const acknowledge = async () => {
+      const { code, out } = await run('acknowledge', '--destination', 'queue', '--reason', 'r', '--json')
+      return { code, ...(JSON.parse(out) as object) }
+    }
+    expect(await acknowledge()).toMatchObject({ code: 0, events: 2, held: 1, more: true })
+    expect(await acknowledge()).toMatchObject({ code: 3, events: 0, held: 1, more: true })
 
     await settle('queue', inFlight, unsent)
-    expect((await acknowledge()).code).toBe(0)
+    expect(await acknowledge()).toMatchObject({ code: 0, events: 1, more: false })
     const inFlightAgain = await claim('queue', { maxRows: 1 })
-    expect((await acknowledge()).code).toBe(3)
+    expect(await acknowledge()).toMatchObject({ code: 3, more: false })
     await settle('queue', inFlightAgain, unsent)
     expect([(await reroute()).code, (await reroute()).code]).toEqual([0, 3])
   })
@@ -176,7 +180,7 @@ describe('every act', () => {
     const result = await run('discard', '--all', '--reason', 'r')
     await query('DROP FUNCTION outbox.end_leases CASCADE')
     expect(await queued()).toMatchObject([{ event_id: ids(inFlight)[0] }])
-    expect(result).toEqual({ code: 1, out: '2 events discarded\n', err: 'outbox: there may be more: repeat the command\n' })
+    expect(result).toEqual({ code: 0, out: '2 events discarded\n', err: 'outbox: there may be more: repeat the command\n' })
   })
 
   test('is told although what comes after it fails', async () => {

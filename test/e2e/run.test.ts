@@ -121,6 +121,15 @@ describe('outbox run', () => {
     expect(code).toBe(1)
   })
 
+  it('--once exits with 1 while an event waits behind one that failed earlier, and with 0 beside that one alone', async () => {
+    rig.respond = () => 422
+    await database.query(insertEvents([1], 'blocked'))
+    expect(await command('--once')).toMatchObject({ code: 1, err: expect.stringContaining('(1 failed, 0 waiting)') as string })
+    expect(await command('--once')).toMatchObject({ code: 0, err: '' })
+    await database.query(insertEvents([2], 'blocked'))
+    expect(await command('--once')).toMatchObject({ code: 1, err: expect.stringContaining('(0 failed, 1 waiting)') as string })
+  })
+
   it('exits with 4 before the migration', async () => {
     const { code, err } = await command('--schema', 'absent', '--port', '0')
     expect(err).toContain('run the migration')

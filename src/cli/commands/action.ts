@@ -96,8 +96,8 @@ export function actionCommand(definition: ActionCommand, { terminal, finish }: C
       // The JSON has the same facts as the hints.
       const messages = options.json === true ? [] : hints(definition, filter, report, { more, dryRun, limit: options.limit })
       for (const hint of messages) terminal.err(`outbox: ${hint}\n`)
-      if (report.isUnfinished) finish(exitCode.failed)
-      else if (events === 0) finish(exitCode.nothing)
+      // Scripts repeat an action while it exits with 0, so skipped events show only in `more`, `held` and the hints.
+      if (events === 0) finish(exitCode.nothing)
     })
 }
 

@@ -89,12 +89,12 @@ export const mutantsOfActions: readonly Mutant[] = [
     killers: [{ file: ORDER, test: 'cleanup ends although events keep passing their retention' }],
   },
   {
-    name: 'skip-events-and-exit-with-0',
+    name: 'skip-events-and-report-no-more',
     breaks: 'a script takes an action for complete that has skipped events in flight',
     file: 'src/cli/commands/action.ts',
-    find: 'finish(exitCode.failed)',
-    replace: 'finish(exitCode.ok)',
-    killers: [{ file: 'test/e2e/operators.test.ts', test: 'exits with 1 while it has skipped an event in flight' }],
+    find: ' || report.isUnfinished',
+    replace: '',
+    killers: [{ file: 'test/e2e/operators.test.ts', test: 'says that there is more while it has skipped an event in flight' }],
   },
   {
     name: 'recover-automatically-for-ever',
