@@ -178,7 +178,7 @@ export const logCatalogue: Readonly<Record<LogMessage, LogDefinition>> = {
     level: 'WARN',
     text: 'The configuration file and the database differ',
     meaning:
-      "A relay process's file, or the deployed stack, does not match the last migration, as `problem` explains. `destination` is null if that is about the routes. This is normal during a rolling deployment",
+      "A relay process's file, or the deployed stack, does not match the last migration, as `problem` explains. `destination` is null if that is about the routes or an alarm. This is normal during a rolling deployment",
   },
   'unexpected-error': {
     level: 'ERROR',

@@ -165,6 +165,15 @@ export async function describeHosting(engine: EngineName): Promise<void> {
       ])
     })
 
+    it('logs a threshold of the backlog alarm that was not migrated', async () => {
+      const file = { alarms: { backlogAgeSeconds: 600 } }
+      expect(await logsOf('configuration-drift', file)).toMatchObject([
+        { problem: expect.stringContaining('alarms.backlogAgeSeconds is 600 in this file, but the database applies') as string },
+      ])
+      expect(await outbox(adminUrl, `migrate ${await withFile(file)}`)).toMatchObject({ code: 0 })
+      expect(await logsOf('configuration-drift', file)).toEqual([])
+    })
+
     it('names the settings that it ignores, as other commands name those of the URL', async () => {
       const url = changeUrl(ownerUrl, { search: 'connection_limit=5' })
       expect(await logsOf('setting-ignored', { relays: 2, relay: { maxHelpers: 1 } }, url)).toMatchObject([

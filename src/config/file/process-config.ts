@@ -15,6 +15,8 @@ export interface ProcessSettings extends ResolvedTuning {
   readonly destinations: Destinations
   /** The process only compares these with the database's. */
   readonly routes: readonly Route[]
+  /** The process only compares this with the database's too. It is null if the file leaves it out. */
+  readonly backlogAgeSeconds: number | null
   /** The properties that the file has and the process does not use. `cluster` is among them, although it may connect to that. */
   readonly stackProperties: readonly string[]
   readonly profile: 'continuous'
@@ -47,6 +49,7 @@ export function parseProcessConfig(value: unknown): ProcessConfig {
     source: config.source ?? null,
     destinations: Object.fromEntries(Object.entries(destinations).map(([name, one]) => [name, existingDestination(name, one)])),
     routes,
+    backlogAgeSeconds: config.alarms?.backlogAgeSeconds ?? null,
     stackProperties: findStackProperties(config),
     profile: 'continuous',
     retentionSeconds: retentionDays === undefined ? defaults.retentionSeconds : Math.round(retentionDays * 86_400),

@@ -10,7 +10,7 @@ import { readHeartbeats, type Heartbeats, readSlotUse, type SlotUse } from '../.
 import { readGroups } from '../../store/queries/queued-groups.js'
 import { isServerReadOnly } from '../../store/queries/server.js'
 import { readTraffic, type Traffic } from '../../store/queries/traffic.js'
-import { readAlarmAge } from '../../store/queue/alarm-age.js'
+import { readAlarmAge } from '../../store/queries/recorded-routing.js'
 import { createOutboxStore } from '../../store/queue/outbox-store.js'
 import { type OperatorPause, readOperatorPauses } from '../../store/queue/pause.js'
 import { isSchemaCurrent } from './schema-version.js'

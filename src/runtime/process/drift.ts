@@ -29,7 +29,7 @@ export function findDrift(
 }
 
 export interface RoutingDifference {
-  /** This is null for a difference in the routes. */
+  /** This is null for a difference in the routes or the alarm's threshold. */
   readonly destination: string | null
   readonly problem: string
 }
@@ -41,7 +41,7 @@ export interface RoutingDifference {
  * @param recorded - null if the database user may not read them
  */
 export function findRoutingDrift(
-  { routes, destinations, source, installation }: Pick<ProcessSettings, 'routes' | 'destinations' | 'source' | 'installation'>,
+  { routes, destinations, source, installation, backlogAgeSeconds }: ProcessSettings,
   recorded: RecordedRouting | null,
 ): readonly RoutingDifference[] {
   if (recorded === null) {
@@ -67,6 +67,9 @@ export function findRoutingDrift(
     compare(name, 'maxBytes', String(maxBytes), String(handOver.maxBytes))
     if (format !== 'raw' && handOver.source !== null) compare(name, 'source', source ?? installation, handOver.source)
   }
+  // A stack records a threshold of its own choice if the file has none.
+  if (backlogAgeSeconds !== null)
+    compare(null, 'alarms.backlogAgeSeconds', String(backlogAgeSeconds), String(recorded.backlogAgeSeconds ?? 'the default'))
   return differences
 }
 

@@ -1,7 +1,7 @@
 import type { Route } from '../../core/model/route.js'
 import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
-import { boolean, integer, text, textOrNull } from '../shared/row.js'
+import { boolean, integer, integerOrNull, text, textOrNull } from '../shared/row.js'
 
 /** The settings with which writers hand events to Debezium. */
 export interface RecordedHandOver {
@@ -15,9 +15,11 @@ export interface RecordedHandOver {
 export interface RecordedRouting {
   readonly routes: readonly Route[]
   readonly handOvers: readonly RecordedHandOver[]
+  /** The threshold of the backlog age alarm, or null for the default. */
+  readonly backlogAgeSeconds: number | null
 }
 
-/** Reads the routes and Debezium's settings. The monitor's role may do that. */
+/** Reads the routes, Debezium's settings and the alarm's threshold. The monitor's role may do that. */
 export async function readRecordedRouting(
   executor: SqlExecutor,
   schema: string,
@@ -46,7 +48,15 @@ export async function readRecordedRouting(
       source: textOrNull(row, 'source'),
       maxBytes: integer(row, 'max_bytes'),
     })),
+    backlogAgeSeconds: await readAlarmAge(executor, schema, options),
   }
+}
+
+export async function readAlarmAge(executor: SqlExecutor, schema: string, options?: SqlCallOptions): Promise<number | null> {
+  const { quoted } = await engineOf(executor, options)
+  const sql = `SELECT backlog_age_seconds FROM ${quoted(schema)}.meta`
+  const [row] = (await executor.execute({ sql, repeatable: true }, options)).rows
+  return row === undefined ? null : integerOrNull(row, 'backlog_age_seconds')
 }
 
 /** Converts a LIKE pattern back to the glob that it was made from. */
