@@ -129,3 +129,15 @@ test('the backlog is measured in one read of the queue, whatever was delivered',
   expect(rows).toBeGreaterThanOrEqual(many)
   expect(rows).toBeLessThan(1.1 * many)
 })
+
+test(`the scan for lost events reads no more of ${many} events than of 4,000`, async () => {
+  const rowsOfScan = async (added: number): Promise<number> => {
+    await query(`INSERT INTO outbox.events (event_type, payload) SELECT 'A', '{}' FROM ${series(added)}`)
+    const { result, entries, tableScans } = await session.measure(() => session.store.findLostEvents())
+    expect(result.events).toBe(0)
+    expect(tableScans).toBeFalsy()
+    return entries
+  }
+  const few = await rowsOfScan(4000)
+  expect(await rowsOfScan(many - 4000)).toBeLessThan(1.5 * few)
+})

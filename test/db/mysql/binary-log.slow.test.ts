@@ -1,9 +1,13 @@
 import { afterAll, afterEach, describe, expect, it, onTestFinished } from 'vitest'
 import { startMysql } from '../../../src/local/mysql/server.js'
 import { readMetrics } from '../../../src/operations/diagnostics/metrics.js'
+import { routine } from '../../../src/store/mysql/sql-name.js'
 import { checkPlacement } from '../../../src/store/queries/server.js'
 import { createDebeziumStore } from '../../../src/store/queue/debezium-store.js'
+import { requireDebeziumLog } from '../../../src/store/queue/configure-debezium.js'
+import { throughDataApi } from '../contracts/database-contract.js'
 import { topicContract } from '../contracts/debezium-topics.js'
+import { serveDataApi } from '../../support/data-api.js'
 import { startDebeziumRig } from '../../support/debezium-rig.js'
 import { install, migrationContext } from '../../support/install.js'
 import { MYSQL_FOR_DEBEZIUM } from '../../support/kafka-connect.js'
@@ -72,6 +76,25 @@ describe('Debezium', () => {
       expect.stringContaining('binlog-ignore-db is other,ignored'),
       expect.stringContaining('sync_binlog is 0'),
     ])
+  })
+
+  it('has its filters read through the Data API, by the migration and by the monitor', async () => {
+    const address = { engine: 'mysql', host: '127.0.0.1', port: server.port } as const
+    const api = await serveDataApi({ server: address, superuser: 'root', database: 'ignored', onStop: () => Promise.resolve() })
+    onTestFinished(() => api.stop())
+    const [master, monitor] = [throughDataApi(api), throughDataApi({ ...api, secretArn: api.secretFor('watcher') })]
+    const filter = expect.stringContaining('binlog-ignore-db is other,ignored') as string
+    expect(await requireDebeziumLog({ ...migrationContext(url, 'ignored'), database: master.database })).toContainEqual(filter)
+    expect(await createDebeziumStore(monitor.database, 'ignored').logProblems()).toEqual([filter])
+    expect(await createDebeziumStore(monitor.database, 'outbox').logProblems()).toEqual([])
+
+    // A definer without REPLICATION CLIENT makes the CALL return no result set.
+    const procedure = routine('ignored', 'show_binlog_filters')
+    const [shown] = await rig.query<{ 'Create Procedure': string }>(`SHOW CREATE PROCEDURE ${procedure}`)
+    await rig.query(`DROP PROCEDURE ${procedure}`)
+    await rig.query(shown!['Create Procedure'].replace(/DEFINER=.*?\(\)/, `DEFINER=watcher PROCEDURE ${procedure}()`))
+    await rig.query(`GRANT EXECUTE ON PROCEDURE ${procedure} TO watcher`)
+    expect(await createDebeziumStore(monitor.database, 'ignored').logProblems()).toEqual([])
   })
 
   it.each([
