@@ -9,6 +9,7 @@ import { mutantsOfOperators } from './of-operators.js'
 import { mutantsOfRejections } from './of-rejections.js'
 import { mutantsOfRelays } from './of-relays.js'
 import { mutantsOfScaling } from './of-scaling.js'
+import { mutantsOfSilentFaults } from './of-silent-faults.js'
 import { mutantsOfTheConsole } from './of-the-console.js'
 import { mutantsOfTheDoorbell } from './of-the-doorbell.js'
 import { mutantsOfTheQueue } from './of-the-queue.js'
@@ -30,6 +31,7 @@ export const mutants: readonly Mutant[] = [
   ...mutantsOfKafka,
   ...mutantsOfWebhooks,
   ...mutantsOfDebezium,
+  ...mutantsOfSilentFaults,
   ...mutantsOfScaling,
   ...mutantsOfOperators,
   ...mutantsOfActions,

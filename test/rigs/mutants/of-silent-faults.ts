@@ -1,0 +1,87 @@
+import { mysqlFunction, type Mutant } from './mutant.js'
+
+const killedBy = (file: string, test: string): Mutant['killers'] => [{ file: `test/${file}`, test }]
+const lostEvents = (test: string): Mutant['killers'] => killedBy('db/queue/lost-events.test.ts', test)
+const findLostEvents = 'src/store/postgres/functions/find_lost_events.sql'
+
+/** The checks that report what no backlog shows, and those that keep a deployment from failing unnoticed. */
+export const mutantsOfSilentFaults: readonly Mutant[] = [
+  {
+    name: 'scan-only-the-newest-events',
+    breaks: 'an older event that is in no queue never raises the alarm',
+    file: findLostEvents,
+    find: 'COALESCE(v_start, c_highest_id)',
+    replace: 'c_highest_id',
+    killers: lostEvents('stays at a lost event'),
+    mysql: { file: mysqlFunction('find_lost_events'), find: 'COALESCE(v_start, c_highest_id)', replace: 'c_highest_id' },
+  },
+  {
+    name: 'scan-all-events-at-once',
+    breaks: 'each run of the monitor reads the whole table',
+    file: findLostEvents,
+    find: 'FROM events\n    ORDER BY id DESC\n    LIMIT p_rows',
+    replace: 'FROM events\n    ORDER BY id DESC',
+    killers: killedBy('db/plans.test.ts', 'the scan for lost events'),
+    mysql: {
+      file: mysqlFunction('find_lost_events'),
+      find: '(PRIMARY)\n    ORDER BY id DESC\n    LIMIT p_rows',
+      replace: '(PRIMARY)\n    ORDER BY id DESC',
+    },
+  },
+  {
+    name: 'status-omits-lost-events',
+    breaks: 'status looks healthy while events are in no queue',
+    file: 'src/operations/diagnostics/diagnose.ts',
+    find: 'diagnoseLostEvents(state),',
+    replace: '',
+    killers: lostEvents('until it is repaired'),
+  },
+  {
+    name: 'mysql-install-without-privileges',
+    breaks: 'a first migration stops halfway for a missing privilege',
+    file: 'src/store/mysql/preconditions.ts',
+    find: 'missing.some(createsEvents)',
+    replace: 'false',
+    killers: killedBy('db/mysql/migrator.test.ts', 'before anything is created'),
+  },
+  {
+    name: 'mysql-ignore-the-log-filters',
+    breaks: 'events count as handed to Debezium although the binary log ignores their schema',
+    file: 'src/store/mysql/binary-log.ts',
+    find: "!ignored.split(',').includes(schema)",
+    replace: 'true',
+    killers: killedBy('db/mysql/binary-log.slow.test.ts', 'Debezium'),
+  },
+  {
+    name: 'accept-debezium-without-its-log',
+    breaks: 'a deployment succeeds although Debezium cannot read its records',
+    file: 'src/store/queue/require-debezium-log.ts',
+    find: 'problems.length > 0 &&',
+    replace: 'false &&',
+    killers: killedBy('db/postgres/wal-level.slow.test.ts', 'before anything is created'),
+  },
+  {
+    name: 'monitor-looks-alive-after-a-failure',
+    breaks: 'a check of the monitor that keeps failing raises no alarm',
+    file: 'src/runtime/monitor.ts',
+    find: 'name === LIVENESS_METRIC',
+    replace: 'false',
+    killers: killedBy('unit/runtime/monitor.test.ts', 'but not the liveness metric'),
+  },
+  {
+    name: 'no-alarm-for-an-undeployed-destination',
+    breaks: 'after a rollback, events wait unnoticed for a destination that no relay has',
+    file: 'src/core/relay/measure-backlog.ts',
+    find: 'unrouted.push(backlog)',
+    replace: '',
+    killers: killedBy('infra/alarms-of-delivery.slow.test.ts', 'as after a rollback'),
+  },
+  {
+    name: 'keep-the-routes-after-a-rollback',
+    breaks: "a rollback leaves the failed deployment's routes in the database",
+    file: 'lambdas/migrate/cloudformation.ts',
+    find: 'settings !== undefined &&',
+    replace: 'false &&',
+    killers: killedBy('unit/lambdas/migrate-cloudformation.test.ts', 'migrates on a delete of other routes'),
+  },
+]
