@@ -55,7 +55,7 @@ export const mutantsOfSilentFaults: readonly Mutant[] = [
   {
     name: 'accept-debezium-without-its-log',
     breaks: 'a deployment succeeds although Debezium cannot read its records',
-    file: 'src/store/queue/require-debezium-log.ts',
+    file: 'src/store/queue/configure-debezium.ts',
     find: 'problems.length > 0 &&',
     replace: 'false &&',
     killers: killedBy('db/postgres/wal-level.slow.test.ts', 'before anything is created'),
@@ -71,7 +71,7 @@ export const mutantsOfSilentFaults: readonly Mutant[] = [
   {
     name: 'no-alarm-for-an-undeployed-destination',
     breaks: 'after a rollback, events wait unnoticed for a destination that no relay has',
-    file: 'src/core/relay/measure-backlog.ts',
+    file: 'src/core/relay/monitor-checks.ts',
     find: 'unrouted.push(backlog)',
     replace: '',
     killers: killedBy('infra/alarms-of-delivery.slow.test.ts', 'as after a rollback'),
