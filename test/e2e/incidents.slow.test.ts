@@ -1,6 +1,5 @@
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import { incidents, until } from '../rigs/drills/incidents.js'
-import { openDrill } from '../rigs/drills/open.js'
+import { incidents, openDrill, until } from '../rigs/drills/incidents.js'
 import { stackEnvironment } from '../../src/cli/output/local-text.js'
 import { exitCode as exitCodes } from '../../src/cli/output/exit-code.js'
 import { runCli } from '../../src/cli/main.js'
@@ -19,8 +18,8 @@ afterAll(async () => {
 test.each(incidents)('$name: the first command tells it, and two are enough', async (incident) => {
   await incident.begin(drill)
   expect(incident.commands.length).toBeLessThanOrEqual(2)
-  const [told, ...others] = await inOrder(incident.commands)
-  expect(told).toMatch(incident.told)
+  const [diagnosis, ...others] = await inOrder(incident.commands)
+  expect(diagnosis).toMatch(incident.diagnosis)
   expect(others).toHaveLength(incident.commands.length - 1)
   await until(drill.query, incident.over)
 

@@ -33,7 +33,7 @@ describe('a run of the killers', () => {
 
   it('tells a failing assertion from a timeout or an error of another kind', () => {
     const run = readReport(suite(test('failed', 'AssertionError: expected 1 to be 2')), '/copy', '')
-    expect(run).toMatchObject({ passed: [], failed: [killer], hindrance: null })
+    expect(run).toMatchObject({ passed: [], failed: [killer], setupError: null })
     expect(run.failed.map(isAssertion)).toEqual([true])
     const rejecting = readReport(suite(test('failed', "Error: promise resolved '1' instead of rejecting")), '/copy', '')
     expect(rejecting.failed.map(isAssertion)).toEqual([true])
@@ -46,7 +46,7 @@ describe('a run of the killers', () => {
     ['that chose no test', suite(test('skipped')), 'test/unit/a.test.ts: no such column'],
     ['that found no file', JSON.stringify({ testResults: [] }), 'no test ran: said'],
     ['that left no report', null, 'the tests did not end: said'],
-  ])('%s proves nothing', (_, report, hindrance) => {
-    expect(readReport(report, '/copy', 'said')).toEqual({ passed: [], failed: [], hindrance })
+  ])('%s proves nothing', (_, report, setupError) => {
+    expect(readReport(report, '/copy', 'said')).toEqual({ passed: [], failed: [], setupError })
   })
 })

@@ -12,11 +12,11 @@ export const UNSENDABLE = /^(TooLarge|PayloadTooLarge|MessageTooLarge)/
 const NO_RESPONSE = /^(TimeoutError|E[A-Z]+)$/
 
 interface Observations {
-  /** All responses by place. */
+  /** All responses by entry. */
   readonly responses: ReadonlyMap<string, readonly EventResponse[]>
   /** Acceptances by destination. */
   readonly accepted: ReadonlyMap<string, readonly EventResponse[]>
-  /** The responses in which nothing was accepted, by destination. Any of them may have led to a pause. */
+  /** The responses in which nothing was accepted, by destination. Any of them may have led to a backoff. */
   readonly failures: ReadonlyMap<string, readonly EventResponse[]>
   /** By destination. */
   readonly deliveries: ReadonlyMap<string, readonly Delivery[]>
@@ -42,17 +42,17 @@ export function wronglyCharged(
   }
   const lastMs = new Map<string, number>()
   return settled.flatMap((one) => {
-    const place = entryName(one.id, one.destination)
-    const { may, must } = chargeOf(one, lastMs.get(place), observations)
-    lastMs.set(place, one.atMs)
+    const entry = entryName(one.id, one.destination)
+    const { may, must } = chargeOf(one, lastMs.get(entry), observations)
+    lastMs.set(entry, one.atMs)
     const reason = one.code ?? 'no code'
     if (one.charged > 1 || (one.charged > 0 && !may))
-      return [`event ${place} was charged ${one.charged} for ${reason}, and did not cause it`]
-    return one.charged === 0 && must ? [`event ${place} was not charged for ${reason}, though it caused it`] : []
+      return [`event ${entry} was charged ${one.charged} for ${reason}, and did not cause it`]
+    return one.charged === 0 && must ? [`event ${entry} was not charged for ${reason}, though it caused it`] : []
   })
 }
 
-/** @param lastMs when its attempt before was settled */
+/** @param lastMs - when the previous attempt was settled */
 function chargeOf(
   { id, destination, atMs, code, claimedMs, triedMs }: SettledEvent,
   lastMs: number | undefined,
@@ -67,7 +67,7 @@ function chargeOf(
   const fault = faultOf[code ?? ''] ?? (NO_RESPONSE.test(code ?? '') ? 'busy' : 'unclear')
   if (fault === 'busy') return never
   if (fault === 'event') return { may: named.length > 0, must: named.length > 0 }
-  // (if this was its first attempt, what counts is what was accepted since a relay has claimed it)
+  // For a first attempt, the acceptances since the claim count.
   const sinceMs = lastMs ?? claimedMs ?? atMs
   const may = (accepted.get(destination) ?? []).some(
     (other) => other.eventId !== id && other.atMs >= sinceMs - slackMs && other.atMs <= atMs + slackMs,
@@ -77,9 +77,9 @@ function chargeOf(
     triedMs !== null &&
     claimedMs !== null &&
     (deliveries.get(destination) ?? []).some((other) => other.claimedMs > triedMs && other.atMs < claimedMs)
-  // The first try that an event gets after a pause is not charged.
-  const mayFollowPause = triedMs === null && (failures.get(destination) ?? []).some((other) => other.atMs < (claimedMs ?? atMs))
-  return { may, must: may && !mayFollowPause && (isBesideAccepted || isKnown) }
+  // The first try that an event gets after a backoff is not charged.
+  const mayFollowBackoff = triedMs === null && (failures.get(destination) ?? []).some((other) => other.atMs < (claimedMs ?? atMs))
+  return { may, must: may && !mayFollowBackoff && (isBesideAccepted || isKnown) }
 }
 
 function grouped<Value>(values: readonly Value[], keyOf: (value: Value) => string): ReadonlyMap<string, readonly Value[]> {

@@ -30,9 +30,9 @@ interface Received {
 
 /** A consumer for each destination, with an inbox of its own, through which each event takes effect. */
 export class Consumers {
-  /** By place. */
+  /** By entry. */
   readonly delivered = new Map<string, Delivered>()
-  /** A place, and the replay that is meant to have its effect again. */
+  /** Each effect is an entry and the id of its replay, if any. */
   readonly effects = new Set<string>()
   readonly #seen = new Set<string>()
   readonly #client: SQSClient
@@ -86,25 +86,25 @@ export class Consumers {
           { abortSignal },
         )
         const Entries = []
-        // one after the other: all at once they would take the connections that the writers' transactions need to end
+        // In parallel, they would use up the connections that the writers need to end their transactions.
         for (const [index, message] of messages.entries()) {
           const ReceiptHandle = await this.#handle(message, destination, inbox)
           if (ReceiptHandle !== undefined) Entries.push({ Id: String(index), ReceiptHandle })
         }
-        // lost here, it comes once more, and the inbox knows it
+        // If this call is lost, the message is redelivered, and the inbox ignores it.
         if (Entries.length > 0) await this.#client.send(new DeleteMessageBatchCommand({ QueueUrl, Entries }))
       } catch {
-        // stopped, or a broken connection: the loop's condition tells
+        // The consumer was stopped, or its connection broke.
         await pause(50)
       }
     }
   }
 
-  /** Its receipt handle, once its effect is there. */
+  /** Returns the message's receipt handle if its effect was committed. */
   async #handle(message: Message, destination: string, inbox: Inbox<DataApiTransaction>): Promise<string | undefined> {
     const event = this.#note(message, destination)
-    const sql = 'INSERT INTO chaos.applied (place, replay_id) VALUES (:place, :replay_id)'
-    const parameters = { place: entryName(event.id, destination), replay_id: event.replayid ?? '' }
+    const sql = 'INSERT INTO chaos.applied (entry, replay_id) VALUES (:entry, :replay_id)'
+    const parameters = { entry: entryName(event.id, destination), replay_id: event.replayid ?? '' }
     try {
       await inbox.handle(event, (tx) => tx.execute({ sql, parameters, repeatable: false }))
       return message.ReceiptHandle
@@ -119,11 +119,11 @@ export class Consumers {
     const event = received.detail ?? received
     if (this.#seen.has(messageId)) return event
     this.#seen.add(messageId)
-    const place = entryName(event.id, destination)
+    const entry = entryName(event.id, destination)
     const sentMs = Number(attributes.SentTimestamp)
-    const { firstSentMs, messages } = this.delivered.get(place) ?? { firstSentMs: sentMs, messages: 0 }
-    this.delivered.set(place, { firstSentMs: Math.min(firstSentMs, sentMs), messages: messages + 1 })
-    this.effects.add(`${place} ${event.replayid ?? ''}`)
+    const { firstSentMs, messages } = this.delivered.get(entry) ?? { firstSentMs: sentMs, messages: 0 }
+    this.delivered.set(entry, { firstSentMs: Math.min(firstSentMs, sentMs), messages: messages + 1 })
+    this.effects.add(`${entry} ${event.replayid ?? ''}`)
     return event
   }
 }

@@ -1,4 +1,7 @@
+import type { PlainSql } from '../../../src/local/server/contract.js'
 import type { ActionName } from '../../../src/store/shared/engine-port.js'
+import { entryName } from '../ledger/ledger.js'
+import type { ChaosSql } from './engine/sql.js'
 import type { EventResponse } from './responses.js'
 import type { Delivered } from './consumers.js'
 import type { Scenario } from './scenarios.js'
@@ -8,35 +11,35 @@ import type { WriteResults } from './writers.js'
 /** An event of a committed transaction, at one of its destinations. */
 export interface CommittedEvent {
   readonly id: string
-  /** `nowhere`: it is in no queue. */
+  /** It is `nowhere` if the event is in no queue. */
   readonly destination: string
   readonly key: string | null
-  /** When its transaction was committed, microseconds since 1970, if the database tells. Else all have the same, and `nr` has the order. */
+  /** The commit time in microseconds since 1970. On MySQL it is 0, and `nr` has the commit order. */
   readonly committedUs: number
-  /** Its place within the transaction. */
+  /** Its position within the transaction. */
   readonly nr: number
-  /** It has no order among those of its key. */
+  /** A scheduled event is not ordered within its key. */
   readonly scheduled: boolean
-  /** Its route lets its key go on when it fails. */
+  /** Its route skips it if it fails. */
   readonly skips: boolean
   /** An operator sent it here. */
   readonly rerouted: boolean
 }
 
-/** An event that was put back, or given up. */
+/** An attempt that was settled as a retry or a failure. */
 export interface SettledEvent {
   readonly id: string
   readonly destination: string
   readonly atMs: number
   readonly failed: boolean
-  /** Attempts that were charged with it. */
+  /** The attempts that this settlement charged. */
   readonly charged: number
-  /** Charged in all, this one included. */
+  /** All charged attempts so far. */
   readonly attempts: number
   readonly code: string | null
   /** When a relay had claimed it. */
   readonly claimedMs: number | null
-  /** When its attempt before was settled, as its row says; null: it was the first, or the first since a redrive. */
+  /** When the previous attempt was settled. It is null for the first attempt, also after a redrive. */
   readonly triedMs: number | null
 }
 
@@ -48,12 +51,12 @@ export interface Delivery {
   readonly claimedMs: number
 }
 
-/** What an operator did. */
+/** The result of an operator's action. */
 export interface ActionResult {
   readonly action: ActionName
-  /** That it changed; null: it failed. */
+  /** The number of changed events, or null if the call failed. */
   readonly events: number | null
-  /** Why it failed, if not as anything may while the database does. */
+  /** The error, unless an outage of the database explains it. */
   readonly failure: string | null
 }
 
@@ -72,32 +75,32 @@ export interface CountReading {
   readonly happened: number
 }
 
-/** Rows that should not be there any more, by what they are. `blocking`: failed, and its key waits for an operator. */
+/** Counts the rows that are left after the drain. A `blocking` event has failed, and its key waits for an operator. */
 export type Left = Readonly<Record<'ready' | 'waiting' | 'parked' | 'blocking' | 'leased' | 'inNoState' | 'inTwoStates', number>>
 
-/** All that the oracles look at: rows, responses and deliveries of one run, after it healed. A place is an event at a destination. */
+/** The rows, responses and deliveries of one run. An entry is an event at a destination, as `entryName` spells it. */
 export interface Evidence {
   readonly scenario: Scenario
-  /** Of writing and faults. */
+  /** The duration of the writes and faults. */
   readonly seconds: number
   readonly maxAttempts: number
   readonly committed: readonly CommittedEvent[]
   readonly results: WriteResults
   readonly unrelatedWrites: readonly UnrelatedWrite[]
-  /** By place. */
+  /** By entry. */
   readonly delivered: ReadonlyMap<string, Delivered>
-  /** Effects that consumers should have had: a place, and the replay that was meant to have its effect again. */
+  /** The effects that consumers should have had. Each is an entry and the id of its replay, if any. */
   readonly effects: ReadonlySet<string>
   /** How often each effect happened. */
   readonly applied: ReadonlyMap<string, number>
-  /** Place -> deliveries that were recorded, each replay counted once. */
+  /** The number of receipts of each entry, with one for each replay. */
   readonly recorded: ReadonlyMap<string, number>
   readonly deliveries: readonly Delivery[]
-  /** Places of events that have failed now. */
+  /** The entries that have failed. */
   readonly failed: ReadonlySet<string>
-  /** Places that an event left without a delivery: discarded, or rerouted. */
+  /** The entries that were discarded or rerouted. */
   readonly abandoned: ReadonlySet<string>
-  /** Ids of events whose key an operator let go on. */
+  /** Ids of events that an operator released. */
   readonly released: ReadonlySet<string>
   /** Random actions while everything broke. Any of them may find nothing to change. */
   readonly acts: readonly ActionResult[]
@@ -115,6 +118,116 @@ export interface Evidence {
   readonly gauges: readonly GaugeReading[]
   readonly counts: readonly CountReading[]
   readonly faultsInjected: number
-  /** Transactions that the database gave up for another one. All other figures say whether somebody ran them again. */
+  /** The number of deadlock victims. The other figures show whether they were retried. */
   readonly deadlocks: number
+}
+
+/** A plain connection to the database, into which no fault is injected, and its SQL dialect. */
+export interface ChaosDatabase {
+  readonly sql: ChaosSql
+  /** Rows of one statement; counts are numbers. */
+  readonly query: <Row extends object>(sql: string) => Promise<readonly Row[]>
+}
+
+export function chaosDatabase(database: PlainSql, sql: ChaosSql): ChaosDatabase {
+  const number = (value: unknown) => (typeof value === 'bigint' ? Number(value) : value)
+  return {
+    sql,
+    query: async <Row extends object>(text: string) =>
+      (await database.query<Row>(text)).map(
+        (row) => Object.fromEntries(Object.entries(row).map(([name, value]) => [name, number(value)])) as Row,
+      ),
+  }
+}
+
+type FromDatabase = Pick<
+  Evidence,
+  'committed' | 'applied' | 'recorded' | 'deliveries' | 'failed' | 'abandoned' | 'released' | 'settled' | 'deleted' | 'left'
+>
+
+/** Reads what the database knows, once nothing changes any more. */
+export async function readDatabase({ query, sql }: ChaosDatabase): Promise<FromDatabase> {
+  await query(sql.gather)
+  const claimedMs = (time: string) =>
+    `(SELECT ${sql.ms(`max(c.${time})`)} FROM chaos.claimed c WHERE c.event_id = x.event_id AND c.destination = x.destination AND c.taken_at <= x.at)`
+  const committed = await query<CommittedEvent>(
+    `SELECT w.event_id AS id, COALESCE(q.destination, 'nowhere') AS destination, w.ordering_key AS "key", w.nr, w.scheduled,
+            ${sql.committedUs} AS "committedUs", COALESCE(q.skips, 0) AS skips, COALESCE(q.rerouted, 0) AS rerouted
+       FROM chaos.written w
+       LEFT JOIN (SELECT event_id, destination, max(skips) AS skips, min(rerouted) AS rerouted FROM chaos.queued GROUP BY event_id, destination) q
+         ON q.event_id = w.event_id`,
+  )
+  const settled = await query<SettledEvent>(
+    `SELECT x.event_id AS id, x.destination, ${sql.ms('x.at')} AS "atMs", x.failed, x.charged, x.attempts, x.code,
+            ${claimedMs('at')} AS "claimedMs", ${sql.ms('x.tried_at')} AS "triedMs" FROM chaos.settled x ORDER BY x.nr`,
+  )
+  const deliveries = await query<Delivery>(
+    `SELECT x.event_id AS id, x.destination, ${sql.ms('x.at')} AS "atMs", ${claimedMs('taken_at')} AS "claimedMs" FROM chaos.receipts x
+      WHERE x.outcome = 'delivered' ORDER BY x.at`,
+  )
+  const recorded = await query<{ id: string; destination: string; times: number }>(
+    `SELECT event_id AS id, destination, count(DISTINCT COALESCE(CAST(replay_id AS char(36)), '')) AS times
+       FROM chaos.receipts WHERE outcome = 'delivered' GROUP BY event_id, destination`,
+  )
+  const applied = await query<{ entry: string; replay_id: string; times: number }>(
+    'SELECT entry, replay_id, count(*) AS times FROM chaos.applied GROUP BY entry, replay_id',
+  )
+  const entries = async (text: string) => {
+    const rows = await query<{ id: string; destination: string }>(text)
+    return new Set(rows.map(({ id, destination }) => entryName(id, destination)))
+  }
+  const [cleanup] = await query<{ deleted: number }>('SELECT count(*) AS deleted FROM chaos.deleted')
+  const released = await query<{ id: string }>(sql.released)
+  const [left] = await query<Left>(
+    `SELECT (SELECT count(*) FROM outbox.queue WHERE next_at <= CURRENT_TIMESTAMP(3)) AS ready,
+            (SELECT count(*) FROM outbox.queue WHERE next_at > CURRENT_TIMESTAMP(3)) AS waiting,
+            (SELECT count(*) FROM outbox.queue WHERE next_at IS NULL AND failed_at IS NULL) AS parked,
+            (SELECT count(*) FROM outbox.queue WHERE failed_at IS NOT NULL AND ordering_key IS NOT NULL AND NOT skips) AS blocking,
+            (SELECT count(*) FROM outbox.leases WHERE ${sql.holds}) AS leased,
+            (SELECT count(*) FROM outbox.events e WHERE NOT EXISTS (SELECT 1 FROM outbox.queue q WHERE q.event_id = e.id)
+                AND NOT EXISTS (SELECT 1 FROM outbox.receipts r WHERE r.event_id = e.id)) AS "inNoState",
+            (SELECT count(*) FROM outbox.queue q JOIN outbox.receipts r ON r.event_id = q.event_id AND r.destination = q.destination
+              WHERE q.replay_id IS NULL AND r.replay_id IS NULL AND r.outcome = 'delivered'
+                AND NOT EXISTS (SELECT 1 FROM chaos.queued c WHERE c.event_id = q.event_id AND c.rerouted = 1)) AS "inTwoStates"`,
+  )
+  return {
+    committed,
+    settled,
+    deliveries,
+    applied: new Map(applied.map(({ entry, replay_id: replayId, times }) => [`${entry} ${replayId}`, times])),
+    recorded: new Map(recorded.map(({ id, destination, times }) => [entryName(id, destination), times])),
+    failed: await entries('SELECT event_id AS id, destination FROM outbox.queue WHERE failed_at IS NOT NULL'),
+    abandoned: await entries(`SELECT event_id AS id, destination FROM chaos.receipts WHERE outcome IN ('discarded', 'rerouted')`),
+    released: new Set(released.map(({ id }) => id)),
+    deleted: cleanup!.deleted,
+    left: left!,
+  }
+}
+
+/** Reads the true value of each counter that the relays emit. */
+export async function readCounts({ query }: ChaosDatabase, counted: (name: string) => number): Promise<readonly CountReading[]> {
+  const [row] = await query<Record<string, number>>(
+    `SELECT (SELECT count(*) FROM chaos.receipts WHERE outcome = 'delivered') AS "DeliveryLatency",
+            (SELECT count(*) FROM chaos.settled WHERE NOT failed) AS "Retried"`,
+  )
+  return Object.entries(row!).map(([name, happened]) => ({ name, counted: counted(name), happened }))
+}
+
+/** Computes the expected values of the monitor's gauges from the view `status`, summed over all destinations. */
+export async function readGauges({ query, sql }: ChaosDatabase): Promise<Readonly<Record<string, number>>> {
+  const [row] = await query<Record<string, number>>(
+    `WITH seen AS (
+       SELECT s.destination, s.status, s.due_at, q.acknowledged, q.crashes, COALESCE(d.configured, false) AS configured
+         FROM outbox.status s JOIN outbox.queue q ON q.event_id = s.id AND q.destination = s.destination
+         LEFT JOIN outbox.destinations d ON d.name = s.destination),
+     ages AS (
+       SELECT configured, ${sql.secondsSince('min(due_at)')} AS age FROM seen
+        WHERE status = 'pending' AND NOT acknowledged GROUP BY configured, destination)
+     SELECT (SELECT count(*) FROM seen WHERE status = 'pending' AND NOT acknowledged) AS "BacklogDepth",
+            (SELECT coalesce(sum(age), 0) FROM ages WHERE configured) AS "BacklogAge",
+            (SELECT coalesce(max(age), 0) FROM ages WHERE NOT configured) AS "UnroutedAge",
+            (SELECT count(*) FROM seen WHERE status = 'failed' AND NOT acknowledged) AS "FailedEvents",
+            (SELECT count(*) FROM seen WHERE crashes > 2 AND NOT acknowledged) AS "SuspectedEvents"`,
+  )
+  return row!
 }

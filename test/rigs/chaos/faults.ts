@@ -13,7 +13,7 @@ export interface FaultPhase {
   readonly rules: readonly Rule[]
 }
 
-/** Every code that the rig injects for an entry, or for throttling a request, and what it must be taken for. */
+/** Every code that the rig injects for an entry, or for throttling a request, and how the relay must classify it. */
 export const faultOf: Readonly<Record<string, FaultClass>> = {
   InternalError: 'unclear',
   InternalFailure: 'unclear',
@@ -79,7 +79,7 @@ const hangingMs = 4_000
 export function faultPhases(random: Random, seconds: number, { faults }: Scenario): readonly FaultPhase[] {
   const phases: FaultPhase[] = []
   for (let atMs = 0; atMs < seconds * 1000; atMs += random.between(2_000, 5_000)) {
-    // thrown in any case: a scenario leaves parts out, and the others stay as they are
+    // All rules are drawn, so that those which a scenario leaves out do not change the others.
     const rules = {
       destinations: [...outage(random), ...targets.flatMap((target) => targetRules(target, random))],
       database: databaseRules(random),
@@ -148,7 +148,7 @@ function databaseRules(random: Random): readonly Rule[] {
     on(0.02, { kind: 'drop-reply' }, { match: '.act' }),
     on(0.02, { kind: 'drop-reply' }, { match: '.replay' }),
     on(0.02, { kind: 'drop-reply' }, { match: '.cleanup' }),
-    // longer than a lease: it arrives when others have the events
+    // This is longer than a lease, so the call arrives when another relay has the events.
     on(0.004, { kind: 'latency', ms: 9_000 }, { match: '.claim' }),
     on(0.004, { kind: 'latency', ms: 9_000 }, { match: '.settle' }),
     ...(sleeps ? [{ service: 'rds-data', rate: 0.05, fault: { kind: 'resuming', seconds: sleepSeconds } } satisfies Rule] : []),

@@ -5,7 +5,7 @@ import type { FaultPhase } from './faults.js'
 import type { Fleet } from './fleet.js'
 import type { Fault } from './schedule.js'
 
-/** Lets faults happen, and counts them. */
+/** Injects faults, and counts them. */
 export class Injector {
   readonly #counts = new Map<string, number>()
   #database: Promise<void> = Promise.resolve()
@@ -16,7 +16,7 @@ export class Injector {
     private readonly proxy: TcpProxy,
   ) {}
 
-  /** By kind: of requests by service and kind, of processes by fault. */
+  /** The number of faults of each kind. */
   get counts(): Readonly<Record<string, number>> {
     return Object.fromEntries([...this.#counts].sort(([a], [b]) => (a < b ? -1 : 1)))
   }
@@ -63,13 +63,13 @@ export class Injector {
         this.#count('socket drop-reply')
         return
       case 'crash-database':
-        // one after the other: a server that is down can not crash
+        // Crashes wait for each other, because a server that is down cannot crash.
         this.#database = this.#database.then(() => this.#crashDatabase(fault.ms))
         return this.#database
     }
   }
 
-  /** No fault happens any more; the database is up. */
+  /** Ends all faults, and waits until the database is up. */
   async heal(): Promise<void> {
     await this.#database
     this.#collectHits()
@@ -86,7 +86,7 @@ export class Injector {
         await this.stack.databaseServer.restart()
         return
       } catch (error) {
-        // while it was down, the port may have become that of somebody's connection, for a moment
+        // While it was down, an outgoing connection may have taken its port.
         if (attempt === 20) throw error
         await pause(200)
       }

@@ -12,7 +12,7 @@ import { shiftedClock, type Fleet } from './fleet.js'
 
 export interface LambdaFleetOptions {
   readonly description: LocalStackDescription
-  /** That they log in to. */
+  /** The database that the relays log in to. */
   readonly database: string
   readonly config: PartialConfig
   /** One for each relay; 0: its clock is right. */
@@ -24,7 +24,7 @@ export interface LambdaFleetOptions {
 const periodPerPass = 0.75
 /** An invocation may take this much longer than its pass. */
 const overrunSeconds = 12
-/** Invocations of one relay at a time, as a function's reserved concurrency: a slow machine must not drown in processes. */
+/** Invocations of one relay at a time, as a function's reserved concurrency: it keeps a slow machine from being overloaded. */
 const concurrency = 2
 
 /** Runs relays as separate processes, which are invoked on a schedule like Lambda functions. */
@@ -33,7 +33,7 @@ export class LambdaFleet implements Fleet {
   readonly #periodMs: number
   readonly #make: (relay: number) => LocalFunction
   #relays: LocalFunction[] = []
-  /** Of an earlier deployment, still at work. */
+  /** The functions of an earlier deployment that are still running. */
   readonly #retired = new Set<LocalFunction>()
   readonly #running = new Map<LocalFunction, Set<Promise<unknown>>>()
   readonly #thaws = new Set<NodeJS.Timeout>()
@@ -79,7 +79,7 @@ export class LambdaFleet implements Fleet {
     this.#running.clear()
   }
 
-  /** New processes take over at once; the old ones end what they are at. */
+  /** New processes take over at once; the old ones finish their passes. */
   deploy(): void {
     for (const old of this.#relays) {
       this.#retired.add(old)
@@ -92,7 +92,7 @@ export class LambdaFleet implements Fleet {
     this.#replaceAll()
   }
 
-  /** All at once, and new ones in their place. Returns how many. */
+  /** Kills and replaces all processes, and returns their number. */
   async killAll(): Promise<number> {
     const processes = [...this.#relays, ...this.#retired].flatMap((one) => [...one.processes])
     for (const process of processes) process.signal('SIGKILL')
@@ -101,7 +101,7 @@ export class LambdaFleet implements Fleet {
     return processes.length
   }
 
-  /** Its oldest process; returns whether there was one. */
+  /** Kills the relay's oldest process, and returns whether there was one. */
   kill(relay: number): boolean {
     const process = this.#relays[relay]?.processes[0]
     process?.signal('SIGKILL')

@@ -29,7 +29,7 @@ export interface Operation {
   readonly by: 'writer' | 'sql'
   readonly end: 'commit' | 'rollback'
   readonly events: readonly PlannedEvent[]
-  /** Between the events and the end of the transaction: a service's own long business. */
+  /** The transaction stays open for this time after its events. */
   readonly holdMs: number
   /** Events have idempotency keys, and the whole is written a second time if it fails. */
   readonly idempotent: boolean

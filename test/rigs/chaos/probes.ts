@@ -1,10 +1,9 @@
 import { nextEventId } from '../../../src/client/writer/event-id.js'
 import type { SqlExecutor } from '../../../src/core/ports/index.js'
 import type { LocalStack } from '../../../src/local/stack.js'
-import type { ActionResult } from './evidence.js'
+import type { ActionResult, ChaosDatabase } from './evidence.js'
 import { payloadOf, unsendableBytes, type PlannedEvent } from './operations.js'
 import { operate } from './operators.js'
-import type { ChaosDatabase } from './read-evidence.js'
 import type { Scenario } from './scenarios.js'
 import { insertSql } from './writers.js'
 
@@ -44,7 +43,7 @@ export async function runProbes({ scenario, faults, database, plain, until }: Pr
   const failing = scenario.charges ? {} : { payloadBytes: unsendableBytes }
   const ids = [await write(failing), await write(failing), await write(failing)] as const
   await until('the probes', async () => {
-    // The destination may still be paused after its last outage.
+    // The destination may still be in a backoff after its last outage.
     await operate(database, { action: 'send', filter: { ids }, maxRows: ids.length })
     const failed = await plain.query(`SELECT event_id FROM outbox.queue WHERE event_type = 'Probe' AND failed_at IS NOT NULL`)
     return failed.length === ids.length

@@ -8,7 +8,7 @@ import { joinFleets, type Fleet } from './fleet.js'
 import { LambdaFleet } from './lambda-fleet.js'
 import type { ChaosOptions } from './options.js'
 import { ProcessFleet } from './process-fleet.js'
-import type { ChaosDatabase } from './read-evidence.js'
+import type { ChaosDatabase } from './evidence.js'
 
 export interface RelaysOptions extends Pick<ChaosOptions, 'runtime'> {
   readonly stack: LocalStack

@@ -10,14 +10,14 @@ import { migrateInbox } from '../../../src/store/migrate/migrator.js'
 import { readResponses, type EventResponse } from './responses.js'
 import { Consumers, inboxOf } from './consumers.js'
 import { chaosSql } from './engine/sql.js'
-import type { Evidence, GaugeReading, ActionResult } from './evidence.js'
+import { chaosDatabase, readCounts, readDatabase, readGauges } from './evidence.js'
+import type { ActionResult, ChaosDatabase, Evidence, GaugeReading } from './evidence.js'
 import { Injector } from './injector.js'
 import { MetricSums } from './metrics.js'
 import { unblockKeys, operate, redriveTransientFailures } from './operators.js'
 import type { ChaosOptions } from './options.js'
 import { operationsOf, routes } from './operations.js'
 import { awaitCleanup, runProbes, type ProbeOptions } from './probes.js'
-import { chaosDatabase, readCounts, readDatabase, readGauges, type ChaosDatabase } from './read-evidence.js'
 import { prepareRelays } from './relays.js'
 import { scenarios } from './scenarios.js'
 import { destinations, runTimeline, scheduleOf } from './schedule.js'
@@ -27,14 +27,14 @@ import { runWriters, type WriteResults } from './writers.js'
 
 const maxAttempts = 4
 
-/** Times of the product, scaled down as far as its settings allow: a minute has as much of each as a quarter of an hour. */
+/** Leases, passes and backoffs are as short as the settings allow, so that a minute has many of each. */
 export const config = {
   relay: { maxAttempts, leaseSeconds: 8, passSeconds: 8, requestTimeoutMs: 3_000, retryBaseMs: 50, retryCapMs: 1_500 },
   routes,
 } as const
 const retentionSeconds = 60
 
-/** What a run leaves waiting grows with it. */
+/** A longer run leaves a larger backlog. */
 const healSecondsOf = (seconds: number) => 180 + seconds
 const progressMs = 15_000
 
@@ -81,14 +81,14 @@ export async function runChaos(options: ChaosOptions, tools: BenchTools): Promis
   tools.say('writing and breaking')
   const operations = Array.from({ length: writers }, (_, writer) => operationsOf({ seed, seconds }, writer))
   const stop = new AbortController()
-  // every writer waits for it
+  // Every writer listens to this signal.
   setMaxListeners(0, stop.signal)
   tools.atEnd(() => {
     stop.abort()
     return Promise.resolve()
   })
   let deadlocks = 0
-  // a server that crashes begins to count anew
+  // A crash resets the server's counter.
   const countDeadlocks = async () => {
     const rows = await plain.query<{ deadlocks: number }>(sql.deadlocks).catch(() => [])
     deadlocks += rows[0]?.deadlocks ?? 0
@@ -96,7 +96,7 @@ export async function runChaos(options: ChaosOptions, tools: BenchTools): Promis
   const { databaseUrl } = stack.description
   const results: WriteResults = { committed: new Set(), rolledBack: new Set(), failed: 0, done: 0 }
   const planned = operations.flat().length
-  // a slow machine writes less of it: nothing is written in peace
+  // A slow machine drops its remaining writes, so that none happens without faults.
   const tooLate = setTimeout(() => stop.abort(), seconds * 1000)
   const progress = setInterval(() => {
     tools.say(
@@ -121,7 +121,7 @@ export async function runChaos(options: ChaosOptions, tools: BenchTools): Promis
           atMs: call.atMs,
           act: async () => acts.push(await operate(database, call)),
         })),
-        // faults last as long as the run, whatever is written
+        // The faults last for the whole run, even if the writers finish early.
         { atMs: seconds * 1000, act: () => undefined },
       ],
       stop.signal,
@@ -186,7 +186,7 @@ async function createInboxes(database: DataApiDatabase): Promise<void> {
   }
 }
 
-/** Waits until nothing is left to deliver, while operators let blocked keys go on. What is left then is stuck. */
+/** Waits until nothing is left to deliver, while operators release blocked keys. What is left then is stuck. */
 async function drain(database: DataApiDatabase, { query, sql }: ChaosDatabase, healSeconds: number): Promise<void> {
   await redriveTransientFailures(database)
   const isEmpty = async () => {
@@ -201,7 +201,7 @@ async function drain(database: DataApiDatabase, { query, sql }: ChaosDatabase, h
   await unblockKeys(database) // what failed last
 }
 
-/** The monitor's gauges beside the tables, at a moment when nothing moves. */
+/** Compares the monitor's gauges with the tables, at a moment when nothing changes. */
 async function compareGauges(stack: LocalStack, plain: ChaosDatabase): Promise<readonly GaugeReading[]> {
   for (let attempt = 1; ; attempt++) {
     const before = await readGauges(plain)
@@ -218,7 +218,7 @@ async function compareGauges(stack: LocalStack, plain: ChaosDatabase): Promise<r
         most: Math.max(least, most) + slackOf(name),
       }
     })
-    // a lease that ran out, an event that became due meanwhile
+    // A lease may have expired meanwhile, or an event may have become due.
     const moved = readings.some(({ name, least, most }) => slackOf(name) === 0 && least !== most)
     if ((!moved && error === null) || attempt === 20) return readings
     await pause(200)

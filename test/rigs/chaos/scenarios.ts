@@ -1,7 +1,7 @@
 /** What a run is made of, and what it must therefore show. */
 export interface Scenario {
   readonly doc: string
-  /** Services whose requests meet faults. */
+  /** Faults are injected into the requests to these services. */
   readonly faults: readonly ('destinations' | 'database')[]
   /** Relay processes are killed, frozen, timed out and replaced. */
   readonly processes: boolean

@@ -9,19 +9,19 @@ import { scenarios, type Scenario } from './scenarios.js'
 export type Fault =
   /** SIGKILL. */
   | { readonly kind: 'kill'; readonly atMs: number; readonly relay: number }
-  /** SIGSTOP, and SIGCONT so much later: mostly past the lease. */
+  /** SIGSTOP, and SIGCONT after this time, which mostly exceeds the lease. */
   | { readonly kind: 'freeze'; readonly atMs: number; readonly relay: number; readonly ms: number }
   /** SIGSTOP until its invocation times out. */
   | { readonly kind: 'timeout'; readonly atMs: number; readonly relay: number }
-  /** New processes for all relays at once; the old ones finish what they are at. */
+  /** New processes for all relays at once; the old ones finish their passes. */
   | { readonly kind: 'deploy'; readonly atMs: number }
   /** All relays are killed at once and replaced. */
   | { readonly kind: 'kill-all'; readonly atMs: number }
-  /** The database is killed, and started again so much later. */
+  /** The database is killed, and restarted after this time. */
   | { readonly kind: 'crash-database'; readonly atMs: number; readonly ms: number }
   /** All direct connections are reset. */
   | { readonly kind: 'cut-sockets'; readonly atMs: number }
-  /** The open direct connections, or new ones too, apply nothing for so long. What they held back then arrives late. */
+  /** The open direct connections, or new ones too, carry nothing for this time. What they held back then arrives late. */
   | { readonly kind: 'hang-sockets'; readonly atMs: number; readonly which: 'open' | 'all'; readonly ms: number }
   /** The next request with this text reaches the database, and its connection is reset in place of the reply. */
   | { readonly kind: 'drop-reply'; readonly atMs: number; readonly match: string }
@@ -30,7 +30,7 @@ export interface OperatorCall extends Pick<OperatorAction, 'action' | 'filter' |
   readonly atMs: number
 }
 
-/** All that happens from outside, but what is written. */
+/** The faults and the operators' actions of a run. */
 export interface Schedule {
   readonly phases: readonly FaultPhase[]
   readonly faults: readonly Fault[]
@@ -73,7 +73,7 @@ export function scheduleOf({
   const scenario: Scenario = scenarios[name]
   const times = (kind: keyof typeof every, random: Random): readonly number[] => {
     const count = Math.max(1, Math.round(seconds / every[kind]))
-    // one in each of as many equal parts: never all in the last second
+    // Each falls into its own part of the run, so that they are spread out.
     return Array.from({ length: count }, (_, index) => ((index + random.next()) / count) * seconds * 1000)
   }
   const faultsOf = (kind: Fault['kind'], make: (atMs: number, random: Random) => Fault): readonly Fault[] => {
@@ -123,7 +123,7 @@ export function scheduleOf({
   }
 }
 
-/** Mostly of failed events; some of those that are waiting, or that were delivered. */
+/** Most actions apply to failed events, and some to pending or delivered ones. */
 function operatorCall(atMs: number, random: Random): OperatorCall {
   const action = random.weighted({ send: 3, redrive: 4, release: 1, reroute: 2, discard: 1, acknowledge: 1, replay: 4 })
   const [from, to] = [random.integer(0, 3), random.integer(1, 3)]
@@ -149,7 +149,7 @@ function operatorCall(atMs: number, random: Random): OperatorCall {
 
 export interface TimedAction {
   readonly atMs: number
-  /** What takes longer than an instant goes on beside what comes after it. */
+  /** Later actions do not wait for this one. */
   readonly act: () => unknown
 }
 

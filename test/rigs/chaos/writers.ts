@@ -23,7 +23,7 @@ export interface WritersOptions {
   readonly operations: readonly (readonly Operation[])[]
   readonly results: WriteResults
   readonly stop: AbortSignal
-  /** Of transactions that failed, so that a broken promise can be traced. */
+  /** Logs failed transactions, so that a violation can be traced. */
   readonly note: (line: string) => void
 }
 
@@ -61,13 +61,13 @@ export async function runWriters({
 
 type Written = 'confirmed' | 'failed' | 'deadlock'
 
-/** The database gave up the transaction for another one: it is run again, as a service must do. */
+/** A deadlock victim is retried, as a service must do. */
 function isDeadlock(error: unknown): boolean {
   const { code } = error as { readonly code?: string }
   return code === '40P01' || code === 'ER_LOCK_DEADLOCK'
 }
 
-/** By the writer of the package, through the Data API. */
+/** Writes with the package's writer, through the Data API. */
 function libraryWriter(database: DataApiDatabase, results: WriteResults, note: WritersOptions['note']) {
   const outbox = createOutbox()
   return async (operation: Operation, writer: number): Promise<Written> => {
@@ -81,7 +81,7 @@ function libraryWriter(database: DataApiDatabase, results: WriteResults, note: W
       ...(idempotent ? { idempotencyKey: `${writer}/${operation.number}/${place}` } : {}),
     }))
     let ids: readonly string[] = []
-    // of attempts that the library gave up and began again
+    // These are the ids of attempts that the library has rolled back and retried.
     const earlier: string[] = []
     try {
       await database.transaction(async (tx) => {
@@ -95,7 +95,7 @@ function libraryWriter(database: DataApiDatabase, results: WriteResults, note: W
       if (!idempotent) for (const id of earlier) results.rolledBack.add(id)
       return 'confirmed'
     } catch (error) {
-      // with an idempotency key the id may be that of another transaction's event
+      // With an idempotency key, the id may be that of another transaction's event.
       const isUndone = !idempotent && !(error instanceof SqlError && error.kind === 'ambiguous')
       if (isUndone) for (const id of [...earlier, ...ids]) results.rolledBack.add(id)
       if (error instanceof RolledBack) return 'confirmed'
@@ -107,7 +107,7 @@ function libraryWriter(database: DataApiDatabase, results: WriteResults, note: W
   }
 }
 
-/** By plain SQL over a connection of its own, as a service in any language does. */
+/** Writes plain SQL over a connection of its own, as a service in any language does. */
 class SqlWriter {
   #client: ServiceConnection | undefined
 

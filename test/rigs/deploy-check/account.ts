@@ -1,3 +1,4 @@
+import assert from 'node:assert'
 import {
   CreateEventBusCommand,
   EventBridgeClient,
@@ -14,7 +15,7 @@ import {
 } from '@aws-sdk/client-sqs'
 import { ACCOUNT, REGION } from '../../../src/local/protocol/service-call.js'
 import { credentials } from './cdk.js'
-import { must, until } from './steps.js'
+import { until } from './steps.js'
 
 /** Ticks come every 60 s, and MiniStack looks every 10 s for what is due; the rest is for a busy machine. */
 export const TICK_SECONDS = 150
@@ -72,13 +73,13 @@ export function openAccount(endpoint: string, signal: AbortSignal): Account {
     async queueLike(name) {
       const { QueueUrls = [] } = await sqs.send(new ListQueuesCommand({ QueueNamePrefix: name }))
       const [url] = QueueUrls
-      must(url, `no queue begins with ${name}`)
+      assert(url, `no queue begins with ${name}`)
       return { url, arn: `arn:aws:sqs:${REGION}:${ACCOUNT}:${url.slice(url.lastIndexOf('/') + 1)}` }
     },
     async listenToBusLike(name) {
       const { EventBuses = [] } = await events.send(new ListEventBusesCommand({ NamePrefix: name }))
       const bus = EventBuses[0]?.Name
-      must(bus, `no bus begins with ${name}`)
+      assert(bus, `no bus begins with ${name}`)
       const target = await queue(`${name}-target`)
       await sendAll(bus, target, { 'detail-type': [{ exists: true }] })
       return target

@@ -1,8 +1,9 @@
+import assert from 'node:assert'
 import { TICK_SECONDS } from './account.js'
 import { environmentName } from './cdk.js'
 import { mustSucceed } from './program.js'
 import type { Site } from './site.js'
-import { must, until, type Step } from './steps.js'
+import { until, type Step } from './steps.js'
 
 /** With IAM enforced: what the relay has permissions for works, what it has none for is refused. */
 export async function enforcedSteps(site: Site, signal: AbortSignal): Promise<readonly Step[]> {
@@ -30,7 +31,7 @@ export async function enforcedSteps(site: Site, signal: AbortSignal): Promise<re
     {
       name: 'cdk bootstrap and cdk deploy, the migration with its own role',
       onFailure: 'ends-the-run',
-      async show() {
+      async check() {
         mustSucceed(await cdk.run('bootstrap', environmentName, ...config))
         mustSucceed(await cdk.deploy(...config))
         return 'deployed'
@@ -38,7 +39,7 @@ export async function enforcedSteps(site: Site, signal: AbortSignal): Promise<re
     },
     {
       name: 'the relay has the permissions for its queue',
-      async show() {
+      async check() {
         const id = await site.write('OrderCreated')
         await account.received(orders, id)
         return `event ${id}`
@@ -46,7 +47,7 @@ export async function enforcedSteps(site: Site, signal: AbortSignal): Promise<re
     },
     {
       name: 'the relay has the permissions for its bus',
-      async show() {
+      async check() {
         const id = await site.write('CustomerMoved')
         await account.received(bus.target, id)
         return `event ${id}`
@@ -54,15 +55,15 @@ export async function enforcedSteps(site: Site, signal: AbortSignal): Promise<re
     },
     {
       name: 'without the right to send to a queue the relay is refused, and the event stays pending with that reason',
-      async show() {
+      async check() {
         const id = await site.write('WithheldOrder')
         const { status, code } = await until('an attempt', TICK_SECONDS, signal, async () => {
           const sql = 'SELECT status, last_error_code AS code FROM outbox.status WHERE id = CAST(:id AS uuid)'
           const found = await site.row(sql, { id })
           return typeof found['code'] === 'string' ? { status: found['status'], code: found['code'] } : undefined
         })
-        must(status === 'pending', `the event is ${status ?? ''}`)
-        must(/AccessDenied/.test(code), `the error is ${code}`)
+        assert(status === 'pending', `the event is ${status ?? ''}`)
+        assert(/AccessDenied/.test(code), `the error is ${code}`)
         return `event ${id} ${status}: ${code}`
       },
     },

@@ -1,7 +1,8 @@
+import assert from 'node:assert'
 import { environmentName } from './cdk.js'
 import { mustSucceed } from './program.js'
 import type { Site } from './site.js'
-import { must, type Step } from './steps.js'
+import { type Step } from './steps.js'
 
 /** examples/cdk/app.mjs: one new cluster with two outboxes. */
 export function exampleSteps(site: Site): Promise<readonly Step[]> {
@@ -10,36 +11,36 @@ export function exampleSteps(site: Site): Promise<readonly Step[]> {
     {
       name: 'cdk deploy of examples/cdk/app.mjs',
       onFailure: 'ends-the-run',
-      async show() {
+      async check() {
         mustSucceed(await cdk.run('bootstrap', environmentName))
         mustSucceed(await cdk.deploy())
         const status = await account.stackStatus('Shop')
-        must(status === 'CREATE_COMPLETE', `the stack is ${status ?? 'not there'}`)
+        assert(status === 'CREATE_COMPLETE', `the stack is ${status ?? 'not there'}`)
         return `Shop ${status}`
       },
     },
     {
       name: 'each outbox has a schema and a name of its own',
-      async show() {
+      async check() {
         const { names } = await site.row(
           'SELECT (SELECT installation FROM orders.meta) || $$, $$ || (SELECT installation FROM billing.meta) AS names',
         )
-        must(names === 'shop_orders, shop_billing', `they are ${names ?? 'not recorded'}`)
+        assert(names === 'shop_orders, shop_billing', `they are ${names ?? 'not recorded'}`)
         return names
       },
     },
     {
       name: 'an event of the first arrives in the queue',
-      async show() {
+      async check() {
         const id = await site.write('OrderCreated', undefined, 'orders')
         const body = await account.received(await account.queueLike('Shop-Shipping'), id)
-        must(body.includes('"source":"shop_orders"'), `its source is not the installation's name: ${body}`)
+        assert(body.includes('"source":"shop_orders"'), `its source is not the installation's name: ${body}`)
         return `event ${id}`
       },
     },
     {
       name: 'an event of the second arrives on the bus',
-      async show() {
+      async check() {
         const target = await account.listenToBusLike('Shop')
         const id = await site.write('InvoiceSent', undefined, 'billing')
         await account.received(target, id)

@@ -1,7 +1,6 @@
 import { createServer } from 'node:net'
 import path from 'node:path'
-import type { CleanUp } from './clean-up.js'
-import { existing, ownEnvironment, runProgram, startProgram, tail, type Program } from './program.js'
+import { type CleanUp, existing, ownEnvironment, runProgram, startProgram, tail, type Program } from './program.js'
 import { until } from './steps.js'
 
 /** What everything here was tried with; another may differ in what it emulates. */

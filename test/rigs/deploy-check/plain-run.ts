@@ -1,7 +1,8 @@
+import assert from 'node:assert'
 import { environmentName } from './cdk.js'
 import { mustSucceed } from './program.js'
 import type { Site } from './site.js'
-import { must, until, type Step } from './steps.js'
+import { until, type Step } from './steps.js'
 
 const STACK = 'outbox-relay-orders'
 
@@ -34,7 +35,7 @@ export async function plainSteps(site: Site, signal: AbortSignal): Promise<reado
     {
       name: 'npx cdk bootstrap',
       onFailure: 'ends-the-run',
-      async show() {
+      async check() {
         mustSucceed(await cdk.run('bootstrap', environmentName, ...config))
         return environmentName
       },
@@ -42,76 +43,76 @@ export async function plainSteps(site: Site, signal: AbortSignal): Promise<reado
     {
       name: 'npx cdk deploy puts the relay on an existing cluster',
       onFailure: 'ends-the-run',
-      async show() {
+      async check() {
         mustSucceed(await cdk.deploy(...config))
         const status = await account.stackStatus(STACK)
-        must(status === 'CREATE_COMPLETE', `the stack is ${status ?? 'not there'}`)
+        assert(status === 'CREATE_COMPLETE', `the stack is ${status ?? 'not there'}`)
         return `${STACK} ${status}`
       },
     },
     {
       name: 'the migration ran: the schema is there, and a database user for each function',
-      async show() {
+      async check() {
         const meta = await site.row('SELECT installation, schema_version::text AS version FROM outbox.meta')
-        must(meta['installation'] === 'orders', `installation is ${meta['installation'] ?? 'not recorded'}`)
+        assert(meta['installation'] === 'orders', `installation is ${meta['installation'] ?? 'not recorded'}`)
         const { users } = await site.row(
           `SELECT string_agg(rolname, ', ' ORDER BY rolname) AS users
            FROM pg_roles
            WHERE rolcanlogin AND rolname LIKE 'orders%' AND has_schema_privilege(oid, 'outbox', 'USAGE')`,
         )
         for (const role of ['relay', 'cleanup', 'monitor'])
-          must(users?.split(', ').includes(`orders_${role}`), `orders_${role} is missing; there are ${users ?? 'none'}`)
+          assert(users?.split(', ').includes(`orders_${role}`), `orders_${role} is missing; there are ${users ?? 'none'}`)
         return `schema version ${meta['version'] ?? ''}; ${users ?? ''}`
       },
     },
     {
       name: 'a failed migration fails the deployment, with its reason in the events, and is rolled back',
-      async show() {
+      async check() {
         await site.outbox('migrate', '--schema', 'taken', '--installation', 'somebody-else')
         const { code } = await cdk.deploy(...failing)
-        must(code !== 0, 'the deployment succeeded')
+        assert(code !== 0, 'the deployment succeeded')
         const reason = (await account.stackEvents(STACK)).find((one) => one.includes('"orders" must not deliver from it'))
-        must(reason, `no event gives the reason; there are: ${(await account.stackEvents(STACK)).slice(0, 10).join(' | ')}`)
+        assert(reason, `no event gives the reason; there are: ${(await account.stackEvents(STACK)).slice(0, 10).join(' | ')}`)
         const status = await account.stackStatus(STACK)
-        must(status === 'UPDATE_ROLLBACK_COMPLETE', `the stack is ${status ?? 'gone'}`)
+        assert(status === 'UPDATE_ROLLBACK_COMPLETE', `the stack is ${status ?? 'gone'}`)
         return `${status}: ${reason.slice(0, 300)}`
       },
     },
     {
       name: 'a resource fails after the migration, and the rollback restores the routes that the relay serves',
-      async show() {
+      async check() {
         const { code } = await cdk.deploy(...second, '-c', 'fail=last')
-        must(code !== 0, 'the deployment succeeded')
+        assert(code !== 0, 'the deployment succeeded')
         const status = await account.stackStatus(STACK)
-        must(status === 'UPDATE_ROLLBACK_COMPLETE', `the stack is ${status ?? 'gone'}`)
+        assert(status === 'UPDATE_ROLLBACK_COMPLETE', `the stack is ${status ?? 'gone'}`)
         // Only a migration with the new configuration can have written this row.
         const { configured } = await site.row(`SELECT configured::text FROM outbox.destinations WHERE name = 'audit'`)
-        must(configured === 'false', 'the database still has the destination that was rolled back')
+        assert(configured === 'false', 'the database still has the destination that was rolled back')
         const id = await site.write('AuditRequested')
         await account.received(bus.target, id)
         const { destinations } = await site.row(
           `SELECT string_agg(destination, ', ') AS destinations FROM outbox.status WHERE id = CAST(:id AS uuid)`,
           { id },
         )
-        must(destinations === 'bus', `the event was routed to ${destinations ?? 'nothing'}`)
+        assert(destinations === 'bus', `the event was routed to ${destinations ?? 'nothing'}`)
         return `${status}: event ${id} took the previous route`
       },
     },
     {
       name: 'the relay of before goes on: a scheduled invocation takes a row of an SDK client to the queue',
-      async show() {
+      async check() {
         const id = await site.write('OrderCreated')
         const body = JSON.parse(await account.received(orders, id)) as {
           readonly id: string
           readonly source: string
         }
-        must(body.id === id && body.source === 'shop', 'the message is not the CloudEvent of that row')
+        assert(body.id === id && body.source === 'shop', 'the message is not the CloudEvent of that row')
         return `event ${id}, relayed by nobody but the schedule`
       },
     },
     {
       name: 'another one arrives behind the bus, by its rule',
-      async show() {
+      async check() {
         const id = await site.write('CustomerMoved')
         await account.received(bus.target, id)
         const { status } = await until('its receipt', 30, signal, async () => {
@@ -123,7 +124,7 @@ export async function plainSteps(site: Site, signal: AbortSignal): Promise<reado
     },
     {
       name: 'an update to another configuration takes effect',
-      async show() {
+      async check() {
         mustSucceed(await cdk.deploy(...second))
         const id = await site.write('AuditRequested')
         // a pass that began before the update does not know the new destination: 75 s at most, then a new one has begun
@@ -134,17 +135,17 @@ export async function plainSteps(site: Site, signal: AbortSignal): Promise<reado
     },
     {
       name: 'npx cdk destroy removes the stack and no event',
-      async show() {
+      async check() {
         const waiting = await site.write('OrderLeftBehind', 'a destination that does not exist')
         const count = async () => (await site.row('SELECT count(*)::text AS events FROM outbox.events'))['events']
         const before = await count()
         mustSucceed(await cdk.run('destroy', '--force', ...second))
         const status = await account.stackStatus(STACK)
-        must(status === undefined || status === 'DELETE_COMPLETE', `the stack is ${status ?? ''}`)
+        assert(status === undefined || status === 'DELETE_COMPLETE', `the stack is ${status ?? ''}`)
         const after = await count()
-        must(after === before, `there were ${before ?? ''} events, there are ${after ?? ''}`)
+        assert(after === before, `there were ${before ?? ''} events, there are ${after ?? ''}`)
         const left = await site.row('SELECT status FROM outbox.status WHERE id = CAST(:id AS uuid)', { id: waiting })
-        must(left['status'] === 'pending', `the undelivered event is ${left['status'] ?? ''}`)
+        assert(left['status'] === 'pending', `the undelivered event is ${left['status'] ?? ''}`)
         return `${after ?? ''} events as before, the undelivered one still pending`
       },
     },

@@ -1,7 +1,9 @@
 import { spawn } from 'node:child_process'
 import { createWriteStream, existsSync } from 'node:fs'
-import { mkdir } from 'node:fs/promises'
+import { chmod, mkdir, mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
 import path from 'node:path'
+import { messageOf } from './steps.js'
 
 /** A program in a process group of its own, so that what it starts ends with it. */
 export interface Program {
@@ -117,4 +119,28 @@ async function groupIsGone(pid: number, withinMs: number): Promise<boolean> {
 export function existing(file: string | undefined, name: string): string | undefined {
   if (file === undefined || existsSync(file)) return file
   throw new Error(`${name} is "${file}", which does not exist; allowed: the path of an executable`)
+}
+
+/** Stops programs and removes directories in reverse order, whatever has happened. */
+export class CleanUp {
+  readonly #undo: (() => Promise<unknown>)[] = []
+
+  add(undo: () => Promise<unknown>): void {
+    this.#undo.push(undo)
+  }
+
+  /** A temporary directory. */
+  async directory(): Promise<string> {
+    const directory = await mkdtemp(path.join(tmpdir(), 'outbox-deploy-check-'))
+    // as root, PostgreSQL runs as another user, who must be able to enter it
+    await chmod(directory, 0o755)
+    this.add(() => rm(directory, { recursive: true, force: true, maxRetries: 5 }))
+    return directory
+  }
+
+  async run(): Promise<void> {
+    for (const undo of this.#undo.splice(0).reverse()) {
+      await undo().catch((error: unknown) => console.error(`clean-up: ${messageOf(error)}`))
+    }
+  }
 }

@@ -1,19 +1,18 @@
 // Deploys the stack to an account that others emulate (MiniStack), on a cluster whose Data API is our server's, and shows that
 // it works: `npm run deploy-check`. Needs Python 3.10 with venv, or OUTBOX_MINISTACK, the path of a MiniStack that is there.
-// Last line: `N passed, N failed`. What it cannot show: docs/reference/verified.md.
+// Last line: `N passed, N failed`. What it cannot check: docs/reference/verified.md.
 import { writeFile } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { build } from '../../../scripts/build.mjs'
 import { credentials } from './cdk.js'
-import { CleanUp } from './clean-up.js'
 import { enforcedSteps } from './enforced-run.js'
 import { exampleSteps } from './example-run.js'
 import { findMiniStack } from './ministack.js'
 import { plainSteps } from './plain-run.js'
-import { tail } from './program.js'
+import { CleanUp, tail } from './program.js'
 import { openSite } from './site.js'
-import { messageOf, showAll, type Result } from './steps.js'
+import { messageOf, runSteps, type Result } from './steps.js'
 import { upgradeSteps } from './upgrade-run.js'
 
 /** Four minutes on a quiet machine; beyond this, something hangs. */
@@ -46,7 +45,7 @@ async function run({ name, iam, app, steps }: (typeof runs)[number], executable:
   try {
     const { signal } = stop
     const site = await openSite({ executable, iam, app, cleanUp, signal })
-    const results = await showAll(name, await steps(site, signal), signal)
+    const results = await runSteps(name, await steps(site, signal), signal)
     const isGreen = results.every(({ failure }) => failure === undefined)
     if (!isGreen || flags.logs) console.log(`MiniStack of ${name}:\n${tail(site.miniStack.output(), flags.logs ? 10_000 : 60)}`)
     return results

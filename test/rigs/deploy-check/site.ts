@@ -1,3 +1,4 @@
+import assert from 'node:assert'
 import { ExecuteStatementCommand, RDSDataClient, type SqlParameter } from '@aws-sdk/client-rds-data'
 import { CreateSecretCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager'
 import { writeFile } from 'node:fs/promises'
@@ -7,10 +8,8 @@ import { builtFile } from '../../../src/local/lambda/package-root.js'
 import { startLocalStack, type LocalStackDescription } from '../../../src/local/stack.js'
 import { openAccount, type Account } from './account.js'
 import { createCdk, credentials, type Cdk, type CdkOptions } from './cdk.js'
-import type { CleanUp } from './clean-up.js'
 import { freePort, startMiniStack } from './ministack.js'
-import { mustSucceed, ownEnvironment, runProgram, type Program } from './program.js'
-import { must } from './steps.js'
+import { type CleanUp, mustSucceed, ownEnvironment, runProgram, type Program } from './program.js'
 
 /** The database of the service. The local stack's own outbox, which it cannot do without, is in another one. */
 const DATABASE = 'shop'
@@ -79,7 +78,7 @@ export async function openSite({ executable, iam, app, cleanUp, signal }: SiteOp
       Object.entries(parameters).map(([name, stringValue]) => ({ name, value: { stringValue } })),
     )
     const [only] = JSON.parse(formattedRecords) as readonly Readonly<Record<string, string | null>>[]
-    must(only, `no row answers ${sql}`)
+    assert(only, `no row answers ${sql}`)
     return only
   }
 
@@ -106,7 +105,7 @@ export async function openSite({ executable, iam, app, cleanUp, signal }: SiteOp
         }),
       )
       const id = records?.[0]?.[0]?.stringValue
-      must(id, 'the INSERT returned no id')
+      assert(id, 'the INSERT returned no id')
       return id
     },
     async outbox(...args) {
@@ -135,6 +134,6 @@ export async function openSite({ executable, iam, app, cleanUp, signal }: SiteOp
 async function createSecret(endpoint: string, name: string, value: object): Promise<string> {
   const client = new SecretsManagerClient({ endpoint, region: REGION, credentials })
   const { ARN } = await client.send(new CreateSecretCommand({ Name: name, SecretString: JSON.stringify(value) }))
-  must(ARN, `the secret ${name} got no ARN`)
+  assert(ARN, `the secret ${name} got no ARN`)
   return ARN
 }

@@ -1,36 +1,36 @@
-/** One thing that is shown, or not. `show` answers with the evidence, in a few words, and throws if it does not hold. */
+/** One check of a run. It returns its evidence in a few words, and throws if it fails. */
 export interface Step {
   readonly name: string
-  show(): Promise<string>
-  /** Without it the steps after it have no sense, and count as failed. Default `goes-on`. */
+  check(): Promise<string>
+  /** Later steps depend on this one, and count as failed if it fails. */
   readonly onFailure?: 'ends-the-run'
 }
 
 export interface Result {
   readonly name: string
-  /** Undefined: it was shown. */
+  /** It is undefined if the step passed. */
   readonly failure: string | undefined
 }
 
-/** Shows the steps in order, each with a line. */
-export async function showAll(run: string, steps: readonly Step[], signal: AbortSignal): Promise<readonly Result[]> {
+/** Runs the steps in order, and prints a line for each. */
+export async function runSteps(run: string, steps: readonly Step[], signal: AbortSignal): Promise<readonly Result[]> {
   const results: Result[] = []
-  let obstacle: string | undefined
+  let failedStep: string | undefined
   for (const step of steps) {
     const name = `${run}: ${step.name}`
     const startedAt = performance.now()
     const say = (state: string, text: string) =>
       console.log(`${state.padEnd(6)} ${name} (${((performance.now() - startedAt) / 1000).toFixed(0)} s): ${text}`)
     try {
-      if (obstacle !== undefined) throw new Error(`not reached, because this failed: ${obstacle}`)
+      if (failedStep !== undefined) throw new Error(`not reached, because this failed: ${failedStep}`)
       signal.throwIfAborted()
-      say('ok', await step.show())
+      say('ok', await step.check())
       results.push({ name, failure: undefined })
     } catch (error) {
       const failure = messageOf(error)
       say('FAILED', failure)
       results.push({ name, failure })
-      if (step.onFailure === 'ends-the-run') obstacle ??= step.name
+      if (step.onFailure === 'ends-the-run') failedStep ??= step.name
     }
   }
   return results
@@ -38,7 +38,7 @@ export async function showAll(run: string, steps: readonly Step[], signal: Abort
 
 export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
 
-/** Looks again and again until there is something; `what` names it in the message. */
+/** Polls until `look` returns something; `what` names it in the message. */
 export async function until<Found>(
   what: string,
   seconds: number,
@@ -53,10 +53,4 @@ export async function until<Found>(
     if (performance.now() > giveUpAt) throw new Error(`${what}: not within ${seconds} s`)
     await new Promise((resolve) => setTimeout(resolve, 500))
   }
-}
-
-/** Fails with `message` unless the condition holds. */
-export function must(condition: unknown, message: string): asserts condition {
-  if (condition === false || condition === undefined || condition === null || condition === 0 || condition === '')
-    throw new Error(message)
 }

@@ -1,3 +1,4 @@
+import assert from 'node:assert'
 import path from 'node:path'
 import { relayVersion } from '../../../src/core/model/version.js'
 import { findBrokenFacts, type Facts } from '../releases/baseline/facts.js'
@@ -7,7 +8,7 @@ import { TICK_SECONDS, type Queue } from './account.js'
 import { environmentName } from './cdk.js'
 import { mustSucceed } from './program.js'
 import type { Site } from './site.js'
-import { must, until, type Step } from './steps.js'
+import { until, type Step } from './steps.js'
 
 const PREVIOUS_RELEASE = '506ee93'
 const STACK = 'outbox-relay-orders'
@@ -28,7 +29,7 @@ export async function upgradeSteps(site: Site, signal: AbortSignal): Promise<rea
   /** The emulator may update in place what CloudFormation would replace, so the template counts as well as the physical ids. */
   async function readResources(): Promise<Facts> {
     const stateful = (await account.stackResources(STACK)).filter(({ type }) => type in STATEFUL_RESOURCES)
-    must(stateful.length, `${STACK} lists no resource that holds data`)
+    assert(stateful.length, `${STACK} lists no resource that holds data`)
     const physicalIds = Object.fromEntries(stateful.map(({ logicalId, physicalId }) => [logicalId, physicalId]))
     return { ...readStatefulResources(path.join(site.directory, 'cdk.out')), ...physicalIds }
   }
@@ -40,7 +41,7 @@ export async function upgradeSteps(site: Site, signal: AbortSignal): Promise<rea
     {
       name: `${PREVIOUS_RELEASE} deploys`,
       onFailure: 'ends-the-run',
-      async show() {
+      async check() {
         mustSucceed(await previous.run('bootstrap', environmentName, ...config))
         mustSucceed(await previous.deploy(...config))
         const outputs = await account.stackOutputs(STACK)
@@ -56,7 +57,7 @@ export async function upgradeSteps(site: Site, signal: AbortSignal): Promise<rea
     {
       name: 'it delivers one event, and another one waits in the outbox',
       onFailure: 'ends-the-run',
-      async show() {
+      async check() {
         delivered = await site.write('OrderPlaced')
         await until('its delivery', TICK_SECONDS, signal, async () => {
           const { queued } = await site.row('SELECT count(*)::text AS queued FROM outbox.queue')
@@ -69,7 +70,7 @@ export async function upgradeSteps(site: Site, signal: AbortSignal): Promise<rea
             RETURNING id
           )
           SELECT id::text FROM written`)
-        must(id, 'the INSERT returned no id')
+        assert(id, 'the INSERT returned no id')
         waiting = id
         return `${delivered} and ${waiting}`
       },
@@ -77,27 +78,27 @@ export async function upgradeSteps(site: Site, signal: AbortSignal): Promise<rea
     {
       name: 'this release deploys over it, and replaces no resource that holds data',
       onFailure: 'ends-the-run',
-      async show() {
+      async check() {
         mustSucceed(await site.cdk.deploy(...config))
         const status = await account.stackStatus(STACK)
-        must(status === 'UPDATE_COMPLETE', `the stack is ${status ?? 'gone'}`)
+        assert(status === 'UPDATE_COMPLETE', `the stack is ${status ?? 'gone'}`)
         const changes = findBrokenFacts(before.resources, await readResources())
-        must(changes.length === 0, changes.join('; '))
+        assert(changes.length === 0, changes.join('; '))
         const version = await schemaVersion()
-        must(version > before.schemaVersion, `the schema is still at version ${version}`)
+        assert(version > before.schemaVersion, `the schema is still at version ${version}`)
         return `${status}, schema version ${version}`
       },
     },
     {
       name: 'the message that was delivered before the upgrade is still in its queues',
-      async show() {
+      async check() {
         for (const queue of before.queues) await account.received(queue, delivered)
         return `event ${delivered}`
       },
     },
     {
       name: "the schedule starts this release's relay, and the last pass of the previous one is over",
-      async show() {
+      async check() {
         // A pass lasts longer than one tick and less than two.
         await until(`two passes of ${relayVersion}`, 2 * TICK_SECONDS, signal, async () => {
           const sql = "SELECT count(*) AS passes FROM outbox.passes WHERE kind = 'relay' AND version = :relayVersion"
@@ -108,7 +109,7 @@ export async function upgradeSteps(site: Site, signal: AbortSignal): Promise<rea
     },
     {
       name: "the event that waited arrives in the queue, and through a consumer's rule on the bus",
-      async show() {
+      async check() {
         await site.outbox('send', '--id', waiting, '--reason', 'The upgrade is complete')
         for (const queue of before.queues) await account.received(queue, waiting)
         return `event ${waiting}`

@@ -1,7 +1,7 @@
 // Runs a command with SQS, SNS and EventBridge served by MiniStack: `npx tsx test/rigs/deploy-check/with-ministack.ts npx vitest run ...`.
 // The command finds it in OUTBOX_TEST_AWS_ENDPOINT. MiniStack: that of OUTBOX_MINISTACK, else installed for this run.
 import { spawn } from 'node:child_process'
-import { CleanUp } from './clean-up.js'
+import { CleanUp } from './program.js'
 import { findMiniStack, freePort, startMiniStack } from './ministack.js'
 
 const cleanUp = new CleanUp()

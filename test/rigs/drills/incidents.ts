@@ -1,5 +1,6 @@
+import pg from 'pg'
 import type { AlarmName } from '../../../lib/monitoring/alarm-catalogue.js'
-import type { LocalStack } from '../../../src/local/stack.js'
+import { startLocalStack, type LocalStack } from '../../../src/local/stack.js'
 
 /** A running stack, and plain SQL on its database. */
 export interface Drill {
@@ -17,14 +18,14 @@ export interface Incident {
   /** What is done outside of the outbox: a policy is corrected, or a setting deployed. */
   readonly repair?: (drill: Drill) => unknown
   /** The first command must say this. */
-  readonly told: RegExp
+  readonly diagnosis: RegExp
   /** At most two commands: one that looks, and one that helps. */
   readonly commands: readonly (readonly string[])[]
   /** SQL: a row with `ok` when it is over. */
   readonly over: string
 }
 
-export const config = {
+const config = {
   destinations: {
     bus: { type: 'eventbridge', create: {} },
     billing: { type: 'sqs', create: {} },
@@ -64,7 +65,7 @@ export const incidents: readonly Incident[] = [
       await query(aWhileAgo)
     },
     repair: ({ stack }) => stack.faults.clear(),
-    told: /AccessDenied at "billing".*1204 events wait.*Action required: grant sqs:SendMessage/,
+    diagnosis: /AccessDenied at "billing".*1204 events wait.*Action required: grant sqs:SendMessage/,
     commands: [['status'], ['retry', '--destination', 'billing', ...reason]],
     over: isEmpty,
   },
@@ -84,7 +85,7 @@ export const incidents: readonly Incident[] = [
       await until(query, 'SELECT count(*) = 1 AS ok FROM outbox.queue WHERE failed_at IS NOT NULL')
       await query(aWhileAgo)
     },
-    told: /InvalidMessageContents/,
+    diagnosis: /InvalidMessageContents/,
     commands: [['status'], ['discard', '--destination', 'mail', '--status', 'failed', ...reason]],
     over: isEmpty,
   },
@@ -95,7 +96,7 @@ export const incidents: readonly Incident[] = [
       await query(events('VoucherIssued', 12))
       await query(aWhileAgo)
     },
-    told: /no route for the type VoucherIssued: 12 events wait.*Action required: deploy a route.*outbox reroute/,
+    diagnosis: /no route for the type VoucherIssued: 12 events wait.*Action required: deploy a route.*outbox reroute/,
     commands: [['status'], ['reroute', '--destination', '', '--to', 'bus', ...reason]],
     over: isEmpty,
   },
@@ -106,7 +107,7 @@ export const incidents: readonly Incident[] = [
       await query(events('PriceChanged', 30, { destination: `'biling'` }))
       await query(aWhileAgo)
     },
-    told: /"biling" is not configured: 30 events wait.*outbox reroute --destination biling --to billing/,
+    diagnosis: /"biling" is not configured: 30 events wait.*outbox reroute --destination biling --to billing/,
     commands: [['status'], ['reroute', '--destination', 'biling', '--to', 'billing', ...reason]],
     over: isEmpty,
   },
@@ -118,7 +119,7 @@ export const incidents: readonly Incident[] = [
       await query(`${events('OrderExported', 1, { destination: `'bus'`, aggregate_id: `'order-666'`, available_at: `now() + interval '1 second'` })};
         UPDATE outbox.queue SET crashes = 5, next_at = now() + interval '1 hour', due_at = now() - interval '40 minutes'`)
     },
-    told: /5 relays in a row crashed with event .*Action required: give the relay more memory.*outbox discard --id/,
+    diagnosis: /5 relays in a row crashed with event .*Action required: give the relay more memory.*outbox discard --id/,
     commands: [['status'], ['discard', '--aggregate', 'order-666', ...reason]],
     over: isEmpty,
   },
@@ -129,7 +130,7 @@ export const incidents: readonly Incident[] = [
       await query(events('PartnerNotified', 60, { aggregate_type: `'order'`, aggregate_id: `'order-' || 4700 + n` }))
       await until(query, isEmpty)
     },
-    told: /PartnerNotified .* partner .* delivered/,
+    diagnosis: /PartnerNotified .* partner .* delivered/,
     commands: [['list', '--aggregate', 'order-4711']],
     over: isEmpty,
   },
@@ -141,7 +142,7 @@ export const incidents: readonly Incident[] = [
       await query(events('InvoiceRequested', 60))
       await until(query, isEmpty)
     },
-    told: /would be queued for replay/,
+    diagnosis: /would be queued for replay/,
     commands: [
       ['replay', '--destination', 'partner', '--from', '1h', '--dry-run'],
       ['replay', '--destination', 'partner', '--from', '1h', ...reason],
@@ -156,7 +157,7 @@ export const incidents: readonly Incident[] = [
         INSERT INTO outbox.passes (id, kind, version, started_at, ended_at, totals)
         VALUES ('drill', 'cleanup', '0.1.0', now() - interval '3 days', now() - interval '3 days', '{"deleted": 120}')`),
     repair: ({ stack }) => stack.invoke('cleanup'),
-    told: /cleanup +problem: the last cleanup ended 3 days ago, and the tables grow/,
+    diagnosis: /cleanup +problem: the last cleanup ended 3 days ago, and the tables grow/,
     commands: [['status']],
     over: `SELECT bool_or(ended_at > now() - interval '1 hour') AS ok FROM outbox.passes WHERE kind = 'cleanup'`,
   },
@@ -171,7 +172,7 @@ export const incidents: readonly Incident[] = [
       await until(query, "SELECT bool_or(CAST(totals ->> 'requestMs:bus' AS integer) > 1000) AS ok FROM outbox.passes")
     },
     repair: ({ stack }) => stack.faults.clear(),
-    told: /(the backlog of "bus" grows|late at "bus"): .* a minute are delivered and .* written.*the destination is slow/,
+    diagnosis: /(the backlog of "bus" grows|late at "bus"): .* a minute are delivered and .* written.*the destination is slow/,
     commands: [['status']],
     over: isEmpty,
   },
@@ -188,7 +189,7 @@ export const incidents: readonly Incident[] = [
       )
       await query(aWhileAgo)
     },
-    told: /at "partner" .*25 events wait.*Action required: create it again/,
+    diagnosis: /at "partner" .*25 events wait.*Action required: create it again/,
     commands: [['status'], ['reroute', '--destination', 'partner', '--to', 'mail', ...reason]],
     over: isEmpty,
   },
@@ -201,4 +202,30 @@ export async function until(query: Drill['query'], sql: string): Promise<void> {
     await new Promise((resolve) => setTimeout(resolve, 100))
   }
   throw new Error(`this did not become true within 90 seconds: ${sql}`)
+}
+
+/** A local stack with one relay, and plain SQL on its database. */
+export async function openDrill(): Promise<Drill & { readonly stop: () => Promise<void> }> {
+  // Passes are short, because `status` learns the latency of a destination when one ends.
+  const stack = await startLocalStack({
+    port: 0,
+    relays: 1,
+    config: { ...config, relay: { passSeconds: 6 } },
+    periods: { relay: 5 },
+  })
+  const client = new pg.Client(stack.description.databaseUrl)
+  client.on('error', () => undefined)
+  await client.connect()
+  return {
+    stack,
+    query: async (sql) => {
+      const result = await client.query<Record<string, unknown>>(sql)
+      // of several statements there are several results
+      return [result].flat().at(-1)?.rows ?? []
+    },
+    stop: async () => {
+      await client.end()
+      await stack.stop()
+    },
+  }
 }

@@ -5,8 +5,7 @@
 //   npx tsx test/rigs/drills/run.ts 3     begins one; Ctrl-C ends it
 import { alarmCatalogue } from '../../../lib/monitoring/alarm-catalogue.js'
 import { readyText } from '../../../src/cli/output/local-text.js'
-import { incidents, type Incident } from './incidents.js'
-import { openDrill } from './open.js'
+import { incidents, openDrill, type Incident } from './incidents.js'
 
 const incident = incidents[Number(process.argv[2]) - 1]
 if (incident === undefined) {
@@ -21,7 +20,7 @@ await incident.begin(drill)
 const { description } = drill.stack
 console.log(
   [
-    whatIsSaid(incident),
+    alarmText(incident),
     '',
     readyText(description),
     `what you correct outside of the outbox, such as a policy or a setting: curl -X DELETE ${description.endpoint}/_local/faults`,
@@ -42,7 +41,7 @@ while (!ended.signal.aborted) {
 await drill.stop()
 
 /** The alarm as it comes by mail, or the question. */
-function whatIsSaid({ alarm, question = '' }: Incident): string {
+function alarmText({ alarm, question = '' }: Incident): string {
   if (alarm === undefined) return question
   const [name, destination = ''] = alarm
   const { meaning, firstCommand, section } = alarmCatalogue[name]

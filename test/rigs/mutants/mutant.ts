@@ -19,7 +19,7 @@ export interface Change {
 /** One way to break the product that must not go unnoticed. */
 export interface Mutant extends Change {
   readonly name: string
-  /** What the broken code does, in words. */
+  /** Describes what the mutated code does wrong. */
   readonly breaks: string
   /** One of them is enough. */
   readonly killers: readonly Killer[]

@@ -3,19 +3,19 @@
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
-import { CleanUp } from '../deploy-check/clean-up.js'
+import { CleanUp } from '../deploy-check/program.js'
 import { messageOf } from '../deploy-check/steps.js'
 import { mutants } from './list.js'
 import type { Mutant } from './mutant.js'
-import { groupByNeeds, prepare, type Needs, type Workplace } from './workplace.js'
+import { groupByNeeds, createSandbox, type Needs, type Sandbox } from './sandbox.js'
 import { isAssertion, isNamed, runTests } from './test-run.js'
 
-/** Beside each other: most tests wait for a database or a timer, but some measure time. */
+/** This many mutants run in parallel. Most tests wait for a database or a timer, but some measure time. */
 const COPIES = 2
 /** The killers of one mutant take a minute at most on a quiet machine; what takes longer hangs. */
 const MUTANT_LIMIT_MS = 300_000
-/** All of them, each once. */
-const SOUND_LIMIT_MS = 1_200_000
+/** The time for all killers without a mutant. */
+const BASELINE_LIMIT_MS = 1_200_000
 
 const root = path.resolve(fileURLToPath(new URL('../../..', import.meta.url)))
 const cleanUp = new CleanUp()
@@ -32,29 +32,29 @@ function chosen(): readonly Mutant[] {
   return mutants.filter(({ name }) => only.includes(name))
 }
 
-/** Unless every killer is green without a mutant, its being red says nothing. */
-async function requireSound({ checkout, environment }: Workplace, tried: readonly Mutant[]): Promise<void> {
+/** Unless every killer is green without a mutant, its failure proves nothing. */
+async function requireGreenBaseline({ checkout, environment }: Sandbox, tried: readonly Mutant[]): Promise<void> {
   const killers = tried.flatMap((mutant) => mutant.killers)
-  const { passed, failed, hindrance } = await runTests({
+  const { passed, failed, setupError } = await runTests({
     directory: checkout.directory,
     mutants: tried,
     environment,
-    limitMs: SOUND_LIMIT_MS,
+    limitMs: BASELINE_LIMIT_MS,
     signal: stop.signal,
   })
-  if (hindrance !== null) throw new Error(`without a mutant: ${hindrance}`)
+  if (setupError !== null) throw new Error(`without a mutant: ${setupError}`)
   const red = failed.map(({ file, test, message }) => `${file} > ${test}: ${message.split('\n')[0] ?? ''}`)
   if (red.length > 0) throw new Error(`red without a mutant:\n  ${red.join('\n  ')}`)
   const missing = killers.filter((killer) => !passed.some((test) => isNamed(killer, test)))
   if (missing.length > 0) throw new Error(`no such test:\n  ${missing.map(({ file, test }) => `${file} > ${test}`).join('\n  ')}`)
 }
 
-/** null: killed. Else why not. */
-async function tryMutant({ checkout, environment, endSessions }: Workplace, mutant: Mutant): Promise<string | null> {
+/** Returns null if the mutant was killed, and otherwise the reason why it is alive. */
+async function tryMutant({ checkout, environment, endSessions }: Sandbox, mutant: Mutant): Promise<string | null> {
   await endSessions()
   const { directory } = checkout
   const { killers } = mutant
-  const { passed, failed, hindrance } = await checkout.whileBroken(mutant, () =>
+  const { passed, failed, setupError } = await checkout.withMutant(mutant, () =>
     runTests({ directory, mutants: [mutant], environment, limitMs: MUTANT_LIMIT_MS, signal: stop.signal }),
   )
   const killer = failed.find((test) => killers.some((named) => isNamed(named, test)) && isAssertion(test))
@@ -63,26 +63,26 @@ async function tryMutant({ checkout, environment, endSessions }: Workplace, muta
     return null
   }
   if (failed[0] !== undefined) return `failed, but by no assertion: ${failed[0].test}: ${failed[0].message.split('\n')[0] ?? ''}`
-  return hindrance ?? `${passed.length} tests passed`
+  return setupError ?? `${passed.length} tests passed`
 }
 
 /** Tries mutants that have the same needs, and reports each one that is killed. */
 async function tryGroup(needs: Needs, group: readonly Mutant[], onKilled: () => void): Promise<void> {
   const copies = Math.min(COPIES, group.length)
-  const workplaces = await Promise.all(Array.from({ length: copies }, () => prepare(root, needs, cleanUp)))
+  const sandboxes = await Promise.all(Array.from({ length: copies }, () => createSandbox(root, needs, cleanUp)))
   const share = Math.ceil(group.length / copies)
-  const shares = workplaces.map((workplace, index) => ({ workplace, own: group.slice(index * share, (index + 1) * share) }))
-  await Promise.all(shares.filter(({ own }) => own.length > 0).map(({ workplace, own }) => requireSound(workplace, own)))
+  const shares = sandboxes.map((sandbox, index) => ({ sandbox, own: group.slice(index * share, (index + 1) * share) }))
+  await Promise.all(shares.filter(({ own }) => own.length > 0).map(({ sandbox, own }) => requireGreenBaseline(sandbox, own)))
 
   const queue = [...group]
-  const work = async (workplace: Workplace): Promise<void> => {
+  const work = async (sandbox: Sandbox): Promise<void> => {
     for (let mutant = queue.shift(); mutant !== undefined; mutant = queue.shift()) {
-      const why = await tryMutant(workplace, mutant)
+      const why = await tryMutant(sandbox, mutant)
       if (why === null) onKilled()
       else console.log(`ALIVE   ${mutant.name} (${mutant.breaks}): ${why}`)
     }
   }
-  await Promise.all(workplaces.map(work))
+  await Promise.all(sandboxes.map(work))
   await cleanUp.run()
 }
 

@@ -23,7 +23,7 @@ export interface TestRun {
   readonly passed: readonly Killer[]
   readonly failed: readonly (Killer & { readonly message: string })[]
   /** Why no test could say anything: a file that did not load, a database that did not start. */
-  readonly hindrance: string | null
+  readonly setupError: string | null
 }
 
 export interface TestRunOptions {
@@ -69,7 +69,7 @@ export async function runTests({ directory, mutants, environment, limitMs, signa
 
 /** @param report vitest's JSON; null: it wrote none */
 export function readReport(report: string | null, directory: string, output: string): TestRun {
-  if (report === null) return { passed: [], failed: [], hindrance: `the tests did not end: ${tail(output)}` }
+  if (report === null) return { passed: [], failed: [], setupError: `the tests did not end: ${tail(output)}` }
   const suites = (JSON.parse(report) as Report).testResults
   const tests = suites.flatMap(({ name, assertionResults }) =>
     assertionResults.map((test) => ({ ...test, file: path.relative(directory, name), test: test.fullName })),
@@ -82,7 +82,7 @@ export function readReport(report: string | null, directory: string, output: str
     failed: tests
       .filter(({ status }) => status === 'failed')
       .map(({ file, test, failureMessages }) => ({ file, test, message: failureMessages.join('\n') })),
-    hindrance:
+    setupError:
       unloaded !== undefined
         ? `${path.relative(directory, unloaded.name)}: ${unloaded.message ?? 'failed without a test'}`
         : tests.some(({ status }) => status === 'passed' || status === 'failed')

@@ -1,15 +1,15 @@
 // Installs the package into fresh projects, from its tarball and from its git URL, and uses it there.
 //   npm run install-check -- [--manager npm|pnpm] [--checkout <folder>]
 // It needs a package registry. Commit first: the tarball has the working tree, and the git URL has HEAD.
+import assert from 'node:assert'
 import { createHash } from 'node:crypto'
 import { mkdir, readdir, readFile, realpath, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
 import manifest from '../../../package.json' with { type: 'json' }
-import { CleanUp } from '../deploy-check/clean-up.js'
-import { mustSucceed, ownEnvironment, runProgram } from '../deploy-check/program.js'
-import { must, showAll, type Step } from '../deploy-check/steps.js'
+import { CleanUp, mustSucceed, ownEnvironment, runProgram } from '../deploy-check/program.js'
+import { runSteps, type Step } from '../deploy-check/steps.js'
 import { readManifest } from './baseline/built-package.js'
 
 const INSTALL_COMMANDS: Readonly<Record<string, readonly string[]>> = {
@@ -23,7 +23,7 @@ const { values: flags } = parseArgs({
   options: { manager: { type: 'string', default: 'npm' }, checkout: { type: 'string', default: '.' } },
 })
 const install = INSTALL_COMMANDS[flags.manager] ?? []
-must(install.length, `--manager is "${flags.manager}". It must be npm or pnpm.`)
+assert(install.length, `--manager is "${flags.manager}". It must be npm or pnpm.`)
 const checkout = path.resolve(flags.checkout)
 
 const cleanUp = new CleanUp()
@@ -74,33 +74,33 @@ const steps: readonly Step[] = [
   {
     name: 'the tarball installs',
     onFailure: 'ends-the-run',
-    async show() {
+    async check() {
       await run(checkout, ['npm', 'pack', '--pack-destination', directory])
       const tarball = (await readdir(directory)).find((file) => file.endsWith('.tgz'))
-      must(tarball, 'npm pack wrote no tarball')
+      assert(tarball, 'npm pack wrote no tarball')
       return createProject(projects.tarball, path.join(directory, tarball))
     },
   },
   {
     name: 'the git URL installs',
     onFailure: 'ends-the-run',
-    async show() {
+    async check() {
       const commit = await run(checkout, ['git', 'rev-parse', 'HEAD'])
       return createProject(projects.git, `git+${pathToFileURL(checkout).href}#${commit}`)
     },
   },
   {
     name: 'both give the same files',
-    async show() {
+    async check() {
       const [tarball, git] = await Promise.all([readInstalledFiles(projects.tarball), readInstalledFiles(projects.git)])
       const different = [...new Set([...tarball.keys(), ...git.keys()])].filter((file) => tarball.get(file) !== git.get(file))
-      must(different.length === 0, `${different.length} files differ, such as ${different.slice(0, 5).join(', ')}`)
+      assert(different.length === 0, `${different.length} files differ, such as ${different.slice(0, 5).join(', ')}`)
       return `${git.size} files, byte for byte`
     },
   },
   {
     name: 'TypeScript 5 with --module commonjs finds every entry point',
-    async show() {
+    async check() {
       const modules = Object.keys(readManifest(checkout).exports).filter((name) => !name.endsWith('.json'))
       const imports = modules.map(
         (name, index) => `import type * as module${index} from '${path.posix.join(manifest.name, name)}'`,
@@ -113,13 +113,13 @@ const steps: readonly Step[] = [
       await run(projects.tarball, [...tsc, '--skipLibCheck', 'all.ts'])
       await run(projects.tarball, [...tsc, 'service.ts'])
       const printed = await run(projects.tarball, [process.execPath, 'service.js'])
-      must(printed === 'function', `the compiled service printed ${printed}`)
+      assert(printed === 'function', `the compiled service printed ${printed}`)
       return `${modules.length} entry points`
     },
   },
   {
     name: 'it writes an event with a prerelease of Drizzle 1.0',
-    async show() {
+    async check() {
       await run(projects.tarball, [...install, DRIZZLE_PRERELEASE])
       const service = `
         import { createOutbox } from '${manifest.name}/drizzle'
@@ -133,25 +133,25 @@ const steps: readonly Step[] = [
         await stack.stop()`
       await writeFile(path.join(projects.tarball, 'drizzle.mjs'), service)
       const printed = await run(projects.tarball, [process.execPath, '--no-warnings', 'drizzle.mjs'])
-      must(printed === 'OrderPlaced', `the service printed ${printed}`)
+      assert(printed === 'OrderPlaced', `the service printed ${printed}`)
       return DRIZZLE_PRERELEASE
     },
   },
   ...Object.entries(projects).map(([source, project]): Step => ({
     name: `outbox demo ends with a balanced ledger (${source})`,
-    async show() {
+    async check() {
       const output = await run(project, ['node_modules/.bin/outbox', 'demo', '--json'])
       const ledger = JSON.parse(/^\{.*\}$/m.exec(output)?.[0] ?? '{}') as Record<
         'written' | 'delivered' | 'lost' | 'outOfOrder',
         number
       >
-      must(ledger.written > 0 && ledger.delivered === ledger.written && ledger.lost === 0 && ledger.outOfOrder === 0, output)
+      assert(ledger.written > 0 && ledger.delivered === ledger.written && ledger.lost === 0 && ledger.outOfOrder === 0, output)
       return `${ledger.written} events written and delivered`
     },
   })),
 ]
 
-const results = await showAll(flags.manager, steps, stop.signal)
+const results = await runSteps(flags.manager, steps, stop.signal)
 await cleanUp.run()
 const failed = results.filter(({ failure }) => failure !== undefined).length
 console.log(`${results.length - failed} passed, ${failed} failed`)

@@ -11,7 +11,7 @@ const settledA = (changes: Partial<SettledEvent>) => [settled('a', changes), goo
 const [ofA, ofC, ofD] = good.responses as [EventResponse, EventResponse, EventResponse]
 
 describe('the oracle of charges (promise 6)', () => {
-  it('lets a first try go uncharged beside an accepted event, if its destination may have been paused before', () => {
+  it('lets a first try go uncharged beside an accepted event, if its destination may have been in a backoff', () => {
     const afterFailure = (destination: string, triedMs: number | null): number => {
       const failure = response('c', { destination, atMs: 1, kind: 'whole', code: null, besideAccepted: false })
       return judged({ responses: [failure, ...good.responses], settled: settledA({ triedMs }) }).figures.wronglyCharged
@@ -122,19 +122,19 @@ describe('the oracle of charges (promise 6)', () => {
       { wronglyCharged: 1 },
       /event a at queue was charged 2/,
     ],
-  ])('sees %s', (_, changes, figures, violation) => {
+  ])('reports %s', (_, changes, figures, violation) => {
     const verdict = judged(changes)
     expect(verdict.violations.filter((line) => violation.test(line))).toHaveLength(1)
     expect(verdict.figures).toMatchObject(figures)
   })
 
-  it('takes no side when it is not known which of two responses was settled', () => {
+  it('neither requires nor forbids a charge if either of two responses may have been settled', () => {
     const responses = [...good.responses, response('a', { atMs: 950, besideAccepted: false })]
     expect(judged({ responses }).figures.wronglyCharged).toBe(0)
     expect(judged({ responses, settled: settledA({}) }).figures.wronglyCharged).toBe(0)
   })
 
-  it('takes no side when others were accepted meanwhile, and the relay may not have known it', () => {
+  it('neither requires nor forbids a charge if the relay may not have known that others were accepted', () => {
     const responses = [response('a', { besideAccepted: false }), accepted('c', { atMs: 950 }), ofD]
     for (const charged of [0, 1]) expect(judged({ responses, settled: settledA({ charged }) }).figures.wronglyCharged).toBe(0)
   })

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises'
 import { describe, expect, it } from 'vitest'
 import { operate } from '../../rigs/chaos/operators.js'
 import { chaosSql } from '../../rigs/chaos/engine/sql.js'
-import { readCounts, readGauges, type ChaosDatabase } from '../../rigs/chaos/read-evidence.js'
+import { readCounts, readGauges, type ChaosDatabase } from '../../rigs/chaos/evidence.js'
 import { SqlError, type SqlFailureKind } from '../../../src/core/model/errors.js'
 import { measureBacklog } from '../../../src/core/relay/monitor-checks.js'
 import { metricCatalogue } from '../../../src/telemetry/metrics.js'
@@ -14,7 +14,7 @@ const nothing: ChaosDatabase = {
     Promise.resolve([Object.fromEntries([...sql.matchAll(/AS "(\w+)"/g)].map(([, name]) => [name!, 0])) as Row]),
 }
 
-describe('the evidence', () => {
+describe('the evidence of a chaos run', () => {
   it('has each gauge that the monitor emits', async () => {
     const emitted: string[] = []
     await measureBacklog({
@@ -26,7 +26,7 @@ describe('the evidence', () => {
     expect(Object.keys(await readGauges(nothing)).sort()).toEqual(emitted.sort())
   })
 
-  it('has each counter that the document says is held to what happened', async () => {
+  it('has each counter that chaos.md lists', async () => {
     const document = await readFile(new URL('../../../docs/contributing/chaos.md', import.meta.url), 'utf8')
     const [row = ''] = document.split('\n').filter((line) => line.includes('never count more than happened'))
     const named = [...row.matchAll(/`([A-Z]\w+)`/g)].map(([, name]) => name!)
@@ -37,18 +37,18 @@ describe('the evidence', () => {
   })
 })
 
-describe('an act of an operator', () => {
+describe('a failed action of the chaos rig’s operator', () => {
   const call = { action: 'redrive', maxRows: 1, filter: {} } as const
   const serverVersion = () => Promise.resolve('PostgreSQL')
   const failing = (error: Error) => operate({ serverVersion, execute: () => Promise.reject(error) }, call)
   const sqlError = (kind: SqlFailureKind) => new SqlError(kind, 'no', { errorName: 'DatabaseErrorException' })
 
-  it('may fail as anything does while the database is down', async () => {
+  it('is no violation while the database is down', async () => {
     for (const kind of ['not-executed', 'rolled-back', 'ambiguous', 'transaction-lost'] as const)
       expect(await failing(sqlError(kind))).toEqual({ action: 'redrive', events: null, failure: null })
   })
 
-  it('keeps why it failed otherwise', async () => {
+  it('keeps its error in every other case', async () => {
     expect(await failing(sqlError('permanent'))).toMatchObject({ events: null, failure: 'SqlError: no' })
     expect(await failing(new TypeError('bug'))).toMatchObject({ failure: 'TypeError: bug' })
   })

@@ -18,7 +18,7 @@ const settledA = (changes: Partial<SettledEvent>) => [settled('a', changes), goo
 const [ofA, ofC, ofD] = good.responses as [EventResponse, EventResponse, EventResponse]
 
 describe('the oracles of the chaos rig', () => {
-  it('find nothing in a good run, and add it up', () => {
+  it('pass a good run, and report its figures', () => {
     expect(judge(good)).toEqual({
       violations: [],
       figures: {
@@ -189,7 +189,7 @@ describe('the oracles of the chaos rig', () => {
       /metric DeliveryLatency adds up to 4, but it happened 3 times/,
     ],
     [
-      'an act of an operator that failed for no reason of the database',
+      'an action that failed while the database was up',
       { acts: [act('release', { events: null, failure: 'SqlError: syntax error' })] },
       {},
       /operator: release failed: SqlError: syntax error/,
@@ -198,7 +198,7 @@ describe('the oracles of the chaos rig', () => {
     ['an action that changes more than its event', { probes: [act('discard', { events: 2 })] }, {}, /discard changed 2 events/],
     ['a relay process that crashes', { crashes: ['process-1 ended by itself'] }, {}, /ended by itself/],
     ['a cleanup that deletes nothing', { expired: 20, deleted: 0 }, {}, /deleted none of 20 events/],
-  ])('see %s', (_, changes, figures, violation) => {
+  ])('report %s', (_, changes, figures, violation) => {
     const verdict = judged(changes)
     expect(verdict.violations.filter((line) => violation.test(line))).toHaveLength(1)
     expect(verdict.figures).toMatchObject(figures)
@@ -214,21 +214,21 @@ describe('the oracles of the chaos rig', () => {
       'of an event that an operator sent there',
       { committed: [committed('a', 1, { rerouted: true }), ...good.committed.slice(1)] },
     ],
-    ['after an operator took the earlier one out', { abandoned: new Set(['a at queue']) }],
+    ['after an operator removed the earlier one', { abandoned: new Set(['a at queue']) }],
     ['after an operator released the earlier one', { released: new Set(['a']) }],
     [
-      'after one failed whose route lets its key go on',
+      'after one failed whose route skips it',
       {
         committed: [committed('a', 1, { skips: true }), ...good.committed.slice(1)],
         settled: settledA({ failed: true, charged: 1, attempts: 4 }),
       },
     ],
-  ])('hold nobody to an order %s', (_, changes) => {
+  ])('require no order %s', (_, changes) => {
     const early = new Map([...good.delivered, ['b at queue', { firstSentMs: 1000, messages: 1 }]])
     expect(judged({ ...changes, delivered: early }).violations).toEqual([])
   })
 
-  it('hold nobody to an order between destinations', () => {
+  it('require no order between destinations', () => {
     const other = [committed('a', 1), committed('b', 2, { destination: 'topic' }), ...good.committed.slice(2)]
     const delivered = new Map([...without(good.delivered, 'b at queue'), ['b at topic', { firstSentMs: 1, messages: 1 }]])
     const renamed = (place: string) => place.replace('b at queue', 'b at topic')
@@ -238,7 +238,7 @@ describe('the oracles of the chaos rig', () => {
     expect(judged({ committed: other, delivered, effects, applied, recorded }).violations).toEqual([])
   })
 
-  it('accept that an operator took an event out', () => {
+  it('accept that an operator removed an event', () => {
     const committedToo = [...good.committed, committed('e', 5, { key: null })]
     expect(judged({ committed: committedToo, abandoned: new Set(['e at queue']) }).violations).toEqual([])
   })
@@ -246,7 +246,7 @@ describe('the oracles of the chaos rig', () => {
   it.each<[string, Partial<Evidence>]>([
     ['random actions find nothing to change', { acts: [act('replay'), act('replay', { events: null }), act('replay')] }],
     ['cleanup deleted something', { expired: 20, deleted: 1 }],
-  ])('ask nothing of operators and cleanup when %s', (_, changes) => {
+  ])('pass operators and cleanup when %s', (_, changes) => {
     expect(judged(changes).violations).toEqual([])
   })
 

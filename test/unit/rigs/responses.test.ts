@@ -107,7 +107,7 @@ describe.each(['sqs', 'sns', 'events'] as const)('responses of %s, as the inject
   })
 })
 
-describe('metrics', () => {
+describe('the chaos rig’s metrics', () => {
   it('are added up from the lines of the functions, whatever else they write', () => {
     const metrics = new MetricSums()
     const line = (value: number) =>

@@ -7,8 +7,8 @@ import { scheduleOf } from '../../rigs/chaos/schedule.js'
 
 const options = { seed: 7, seconds: 60, relays: 4, writers: 8, scenario: 'mixed', runtime: 'lambda' } as const
 
-describe('a seed', () => {
-  it('gives the same schedule and the same writers each time, another one others', () => {
+describe('a seed of the chaos rig', () => {
+  it('determines the schedule and the writers', () => {
     expect(scheduleOf(options)).toEqual(scheduleOf(options))
     expect(operationsOf(options, 0)).toEqual(operationsOf(options, 0))
     expect(scheduleOf({ ...options, seed: 8 })).not.toEqual(scheduleOf(options))
@@ -30,8 +30,8 @@ describe('a seed', () => {
   })
 })
 
-describe('a schedule', () => {
-  it('has every fault but swallow, on all four services, and every fault', () => {
+describe('a schedule of the chaos rig', () => {
+  it('has every request fault but swallow on all four services, and every process fault', () => {
     const { phases, faults, operators, clockShiftsMs } = scheduleOf({ ...options, seconds: 600, relays: 16 })
     const kinds = (service: string) =>
       new Set(phases.flatMap(({ rules }) => rules.filter((rule) => rule.service === service).map(({ fault }) => fault.kind)))
@@ -65,7 +65,7 @@ describe('a schedule', () => {
     expect(new Set(kinds)).toEqual(new Set(['crash-database', 'cut-sockets', 'hang-sockets', 'drop-reply']))
   })
 
-  it('knows what each injected error of an entry must be taken for', () => {
+  it('injects only entry errors whose classification the oracles know', () => {
     const codes = scheduleOf({ ...options, seconds: 600 }).phases.flatMap(({ rules }) =>
       rules.flatMap(({ fault }) => (fault.kind === 'entry-error' ? [fault.code] : [])),
     )
@@ -73,7 +73,7 @@ describe('a schedule', () => {
   })
 })
 
-describe('writers', () => {
+describe('the chaos rig’s writers', () => {
   const all = Array.from({ length: 8 }, (_, writer) => operationsOf({ seed: 7, seconds: 600 }, writer)).flat()
   const events = all.flatMap((one) => one.events)
 
@@ -84,7 +84,7 @@ describe('writers', () => {
     expect(all.some(({ idempotent }) => idempotent)).toBe(true)
   })
 
-  it('write to every destination and to several at once, with and without a key, from bytes to 1 MiB and to what nobody takes, by wrong clocks', () => {
+  it('write to every destination and to several at once, with and without a key, from tiny to oversized, with wrong clocks', () => {
     expect(new Set(events.map(({ destination }) => destination))).toEqual(new Set(['queue', 'fifo', 'topic', 'bus', null]))
     expect(events.some(({ eventType }) => eventType === 'FannedOut')).toBe(true)
     expect(new Set(events.map(({ key }) => key === null))).toEqual(new Set([true, false]))
@@ -96,13 +96,13 @@ describe('writers', () => {
     expect(events.some(({ availableInMs }) => (availableInMs ?? 0) < -3_600_000)).toBe(true)
   })
 
-  it('write enough: in 600 s more than 20,000 events that are committed', () => {
+  it('commit more than 25,000 events in 600 s', () => {
     const committed = all.filter(({ end }) => end === 'commit').flatMap((one) => one.events)
     expect(committed.length).toBeGreaterThan(25_000)
   })
 })
 
-describe('the command line', () => {
+describe('the chaos rig’s command line', () => {
   it('takes a new seed if none is given', () => {
     expect(readChaosOptions([], 4711)).toMatchObject({ seed: 4711, seconds: 60, scenario: 'mixed', output: 'text' })
     expect(readChaosOptions(['--seed', '0', '--json'], 4711)).toMatchObject({ seed: 0, output: 'json' })

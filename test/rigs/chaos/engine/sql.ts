@@ -4,7 +4,7 @@ import type { EngineName } from '../../../../src/store/shared/engine-name.js'
 import { mysql } from './mysql.js'
 import { postgres } from './postgres.js'
 
-/** All that the rig must say differently to each database. */
+/** The SQL and the connections that differ between the engines. */
 export interface ChaosSql {
   /** Watches the outbox from inside the database. Relays and operators notice nothing: triggers write down what their functions change. */
   install(sql: PlainSql, server: Pick<LocalDatabaseServer, 'restart'>): Promise<void>
@@ -19,7 +19,7 @@ export interface ChaosSql {
   secondsSince(time: string): string
   /** Whether a row of `outbox.leases` still holds events. */
   readonly holds: string
-  /** Ids of the events whose key an operator let go on. */
+  /** Ids of the events that an operator released. */
   readonly released: string
   /** Deadlocks since the server was started, as `deadlocks`. */
   readonly deadlocks: string

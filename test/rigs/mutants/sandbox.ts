@@ -1,10 +1,45 @@
 // Building the handlers and starting MySQL take longer than most killers do. So a build happens only for the killers that run
 // it, and one MySQL server serves all mutants of a copy of the checkout.
+import { chmod, cp, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
 import { createConnection, type RowDataPacket } from 'mysql2/promise'
 import { startMysql } from '../../../src/local/mysql/server.js'
-import type { CleanUp } from '../deploy-check/clean-up.js'
-import { copyCheckout, type Checkout } from './checkout.js'
-import { projectOf, tierOf, type Mutant } from './mutant.js'
+import type { CleanUp } from '../deploy-check/program.js'
+import { mutated, projectOf, tierOf, type Mutant } from './mutant.js'
+
+const NOT_COPIED = new Set(['node_modules', 'dist', 'cdk.out', 'coverage', '.git'])
+
+/** A copy of the working tree, to which mutants are applied. */
+interface Checkout {
+  readonly directory: string
+  /** Runs `work` while the copy has this mutant, and then restores the file. */
+  withMutant<Value>(mutant: Mutant, work: () => Promise<Value>): Promise<Value>
+}
+
+async function copyCheckout(root: string, cleanUp: CleanUp): Promise<Checkout> {
+  const directory = await mkdtemp(path.join(tmpdir(), 'outbox-mutants-'))
+  cleanUp.add(() => rm(directory, { recursive: true, force: true, maxRetries: 5 }))
+  // as root, PostgreSQL runs as another user, who must be able to enter it
+  await chmod(directory, 0o755)
+  await cp(root, directory, { recursive: true, filter: (source) => !NOT_COPIED.has(path.relative(root, source)) })
+  await symlink(path.join(root, 'node_modules'), path.join(directory, 'node_modules'))
+  // The upgrade tests build earlier releases from the history.
+  await symlink(path.join(root, '.git'), path.join(directory, '.git'))
+  return {
+    directory,
+    withMutant: async (mutant, work) => {
+      const file = path.join(directory, mutant.file)
+      const original = await readFile(file, 'utf8')
+      await writeFile(file, mutated(mutant, original))
+      try {
+        return await work()
+      } finally {
+        await writeFile(file, original)
+      }
+    },
+  }
+}
 
 /** What the killers of a mutant need besides the sources. */
 export interface Needs {
@@ -13,7 +48,7 @@ export interface Needs {
 }
 
 /** A copy of the checkout, with what its killers need. */
-export interface Workplace {
+export interface Sandbox {
   readonly checkout: Checkout
   readonly environment: Readonly<Record<string, string>>
   /** Ends the MySQL sessions that an earlier run left, because a claim that still waits would block the next installation. */
@@ -38,9 +73,9 @@ export function groupByNeeds(mutants: readonly Mutant[]): readonly { readonly ne
   return [...groups.values()]
 }
 
-export async function prepare(root: string, needs: Needs, cleanUp: CleanUp): Promise<Workplace> {
+export async function createSandbox(root: string, needs: Needs, cleanUp: CleanUp): Promise<Sandbox> {
   const checkout = await copyCheckout(root, cleanUp)
-  const environment: Workplace['environment'] = needs.build ? {} : { OUTBOX_TEST_WITHOUT_BUILD: 'true' }
+  const environment: Sandbox['environment'] = needs.build ? {} : { OUTBOX_TEST_WITHOUT_BUILD: 'true' }
   if (!needs.mysql) return { checkout, environment, endSessions: () => Promise.resolve() }
 
   const server = await startMysql()
