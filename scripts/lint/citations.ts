@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import path from 'node:path/posix'
 import { mutants } from '../../test/rigs/mutants/list.js'
 import { mutated, type Mutant } from '../../test/rigs/mutants/mutant.js'
-import { mutantsOfPostgres } from '../../test/rigs/mutants/of-postgres.js'
+import { mutantsOfPostgres } from '../../test/rigs/mutants/postgres.js'
 import { files, find, lineAt, read, requireSequence, sectionOf, type Excerpt, type Problem, type Rule } from './repository.js'
 
 const PROMISES = 'docs/contributing/promises.md'
@@ -88,7 +88,7 @@ function* mutantsAreComplete(): Iterable<Problem> {
     // Format 1 never ran on MySQL, so its takeover has no twin.
     const needsTwin = /^src\/store\/postgres\/(?!takeover\/)/.test(mutant.file) && !mutantsOfPostgres.includes(mutant)
     if (needsTwin && mutant.mysql?.file.startsWith('src/store/mysql/') !== true)
-      yield problem('it needs the same change for MySQL in its field "mysql", or belongs in of-postgres.ts')
+      yield problem('it needs the same change for MySQL in its field "mysql", or belongs in postgres.ts')
   }
 }
 

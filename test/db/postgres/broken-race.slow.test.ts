@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { mutated } from '../../rigs/mutants/mutant.js'
-import { rulesOfTheQueue } from '../../rigs/mutants/of-the-queue.js'
+import { rulesOfTheQueue } from '../../rigs/mutants/queue.js'
 import { startPostgres, type LocalPostgres } from '../../../src/local/postgres/server.js'
 import { queueRig } from '../../support/queue-rig.js'
 import { runRace } from '../races/race.js'
