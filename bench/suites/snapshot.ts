@@ -1,45 +1,175 @@
-// Counts the buffers that a claim reads on PostgreSQL after many events were delivered while another session held a snapshot.
+// Counts the buffers that PostgreSQL reads after many events were delivered, with and without a snapshot that is held meanwhile.
 import { randomUUID } from 'node:crypto'
-import { DESTINATION, RELEASE, startOutboxes, type Schema } from '../support/outboxes.js'
+import { setTimeout as pause } from 'node:timers/promises'
+import type pg from 'pg'
+import { build } from '../../scripts/build.mjs'
+import { queueArn } from '../../src/local/config/resources.js'
+import { startPostgres } from '../../src/local/postgres/server.js'
+import { ProcessFleet } from '../../test/rigs/chaos/process-fleet.js'
+import { LedgerSink } from '../../test/rigs/ledger/sink.js'
+import { connectPostgres, DESTINATION, install, PAYLOAD } from '../support/outboxes.js'
 import { formatNumber } from '../support/report.js'
-import type { Suite } from '../support/suite.js'
+import { withTools, type BenchTools } from '../support/run.js'
+import { until } from '../support/stack.js'
+import type { Result, Suite } from '../support/suite.js'
 
-const CLAIM_ROWS = 200
-const BACKLOG = 5000
+/** While buffers are counted, events are written at this rate, unless the machine is slower. */
+const EVENTS_PER_SECOND = 1000
+/** These events take ten seconds, so the count includes several renewals of the floors. */
+const COUNTED_EVENTS = 10_000
+/** A relay claims this many at that rate. */
+const CLAIM_ROWS = 40
+const CLAIM_KEYS = 1000
+const PROCESS_KEYS = 200
 
-interface Explained {
-  readonly 'QUERY PLAN': readonly [{ readonly Plan: Readonly<Record<'Shared Hit Blocks' | 'Shared Read Blocks', number>> }]
+interface Server {
+  readonly url: string
+  readonly connect: () => Promise<pg.Client>
+  /** Begins the history. */
+  readonly holdSnapshot: () => Promise<unknown>
 }
 
-export const suite: Suite = async (context) => {
-  const { query, connect, write } = await startOutboxes('postgres', context)
-  const claimBuffers = async (schema: Schema, pending = CLAIM_ROWS): Promise<number> => {
-    await query(`DELETE FROM ${schema}.queue; DELETE FROM ${schema}.leases`)
-    await write(schema, pending, 1000)
-    const [explained] = await query<Explained>(`EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON)
-      SELECT * FROM ${schema}.claim('${randomUUID()}', 'bench', '["${DESTINATION}"]', 0, ${CLAIM_ROWS}, 700000, 15000, 0)`)
-    const [{ Plan: plan }] = explained!['QUERY PLAN']
-    return plan['Shared Hit Blocks'] + plan['Shared Read Blocks']
-  }
-  // The first claim of a session also reads the catalogue.
-  for (const schema of ['outbox', 'released'] as const) await claimBuffers(schema)
-  const usual = await claimBuffers('outbox')
+type Count = (server: Server, history: number, tools: BenchTools) => Promise<number>
 
-  await (
-    await connect()
-  )('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1')
-  const count = context.size(300_000)
-  for (const schema of ['outbox', 'released'] as const) await write(schema, count, 1000)
-  const measure = `a claim after ${formatNumber(count)} events under a held snapshot`
-  const common = { measure, unit: 'buffers', value: await claimBuffers('outbox') }
-  return [
-    { ...common, baseline: { name: 'no snapshot', value: usual } },
-    { ...common, baseline: { name: RELEASE.name, value: await claimBuffers('released') } },
-    {
-      measure: `the same with a backlog of ${formatNumber(BACKLOG)}`,
+export const suite: Suite = async (context) => {
+  const compare = async (measure: string, count: Count, history: number): Promise<Result> => {
+    const run = (isHeld: boolean): Promise<number> =>
+      withTools('snapshot', async (tools) => count(await startServer(isHeld, tools), history, tools))
+    return {
+      measure: `${measure} after ${formatNumber(history)} deliveries under a held snapshot`,
       unit: 'buffers',
-      value: await claimBuffers('outbox', BACKLOG),
-      baseline: { name: RELEASE.name, value: await claimBuffers('released', BACKLOG) },
-    },
+      value: await run(true),
+      baseline: { name: 'no snapshot', value: await run(false) },
+      target: { atMost: 2.5 },
+    }
+  }
+  return [
+    await compare(`a claim of ${CLAIM_ROWS} events and its settlement`, buffersOfClaim, context.size(300_000)),
+    await compare(`writing and delivering an event of ${PROCESS_KEYS} keys`, buffersOfEvent, context.size(60_000)),
   ]
+}
+
+async function startServer(isHeld: boolean, tools: BenchTools): Promise<Server> {
+  const server = await startPostgres({ binDirectory: process.env['OUTBOX_POSTGRES_BIN'] })
+  tools.atEnd(() => server.stop())
+  const url = server.url('postgres')
+  const connect = async (): Promise<pg.Client> => {
+    const client = await connectPostgres(url)
+    tools.atEnd(() => client.end())
+    return client
+  }
+  const holdSnapshot = async (): Promise<unknown> =>
+    isHeld ? (await connect()).query('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1') : undefined
+  return { url, connect, holdSnapshot }
+}
+
+/** Returns the mean of the buffers that the functions claim() and settle() read together. */
+const buffersOfClaim: Count = async ({ url, connect, holdSnapshot }, history) => {
+  await install('postgres', url, 'outbox')
+  await holdSnapshot()
+  const [writer, relay] = [await connect(), await connect()]
+  let written = 0
+  const writeBatch = async (): Promise<void> => {
+    await write(writer, written, CLAIM_ROWS, CLAIM_KEYS)
+    written += CLAIM_ROWS
+  }
+
+  while (written < history) {
+    await writeBatch()
+    await claimAndSettle(relay)
+  }
+  // This history took less time than a real one, in which autovacuum would have run.
+  await writer.query('VACUUM outbox.queue, outbox.leases, outbox.destinations')
+
+  const counts: number[] = []
+  await atRate(2 * COUNTED_EVENTS, CLAIM_ROWS, async () => {
+    await writeBatch()
+    // These counters can be read only until the transaction ends.
+    await relay.query('BEGIN')
+    const before = await buffersOfTransaction(relay)
+    await claimAndSettle(relay)
+    counts.push((await buffersOfTransaction(relay)) - before)
+    await relay.query('COMMIT')
+  })
+  // During the first half, the leases of the faster history expire.
+  const counted = counts.slice(counts.length / 2)
+  return counted.reduce((sum, buffers) => sum + buffers, 0) / counted.length
+}
+
+/** Returns the buffers of all sessions for each event, which a transaction of its own writes and `outbox run` delivers. */
+const buffersOfEvent: Count = async ({ url, connect, holdSnapshot }, history, tools) => {
+  await build()
+  const sink = new LedgerSink(history + COUNTED_EVENTS, PROCESS_KEYS)
+  const config = { destinations: { [DESTINATION]: { type: 'sqs', queueArn: queueArn(DESTINATION) } } } as const
+  const options = { endpoint: await sink.listen(tools), databaseUrl: url, config, clockShiftsMs: [0], log: () => undefined }
+  const fleet = await ProcessFleet.create(options, tools)
+  await fleet.migrate(url)
+  fleet.start()
+  await holdSnapshot()
+  const writer = await connect()
+  let written = 0
+  const deliver = async (events: number): Promise<number> => {
+    await atRate(events, 1, async () => {
+      await write(writer, written++, 1, PROCESS_KEYS)
+    })
+    await until('the delivery of all events', 600, () => sink.arrived === written || fleet.crashes.length > 0)
+    if (fleet.crashes.length > 0) throw new Error(fleet.crashes[0])
+    return buffersOfAllSessions(writer, written)
+  }
+
+  const before = await deliver(history)
+  return ((await deliver(COUNTED_EVENTS)) - before) / COUNTED_EVENTS
+}
+
+/** Calls `step`, which handles `eventsPerStep` events, until there were `events`. */
+async function atRate(events: number, eventsPerStep: number, step: () => Promise<void>): Promise<void> {
+  const startMs = performance.now()
+  for (let done = 0; done < events; done += eventsPerStep) {
+    const aheadMs = startMs + (1000 * done) / EVENTS_PER_SECOND - performance.now()
+    if (aheadMs > 0) await pause(aheadMs)
+    await step()
+  }
+}
+
+/** Writes the events that are numbered from `first`. The sink finds an event's number in its payload. */
+function write(client: pg.Client, first: number, count: number, keys: number): Promise<unknown> {
+  return client.query({
+    name: 'write',
+    text: `INSERT INTO outbox.events (event_type, ordering_key, payload)
+      SELECT 'OrderCreated', 'key-' || n % $3, json_build_object('name', 'event#' || n, 'text', CAST($4 AS text))
+      FROM generate_series(CAST($1 AS integer), $2) AS n`,
+    values: [first, first + count - 1, keys, PAYLOAD.text],
+  })
+}
+
+async function claimAndSettle(relay: pg.Client): Promise<void> {
+  const lease = randomUUID()
+  const { rows } = await relay.query<{ id: string }>(
+    `SELECT id FROM outbox.claim($1, 'bench', '{"${DESTINATION}": {}}', 1, ${2 * CLAIM_ROWS}, 700000, 15000, 0)`,
+    [lease],
+  )
+  const outcomes = rows.map(({ id }) => ({ id, messageId: id }))
+  await relay.query('SELECT FROM outbox.settle($1)', [JSON.stringify([{ destination: DESTINATION, lease, outcomes }])])
+}
+
+async function buffersOfTransaction(client: pg.Client): Promise<number> {
+  const { rows } = await client.query<{ buffers: string }>(`SELECT sum(pg_stat_get_xact_blocks_fetched(oid)) AS buffers
+    FROM pg_class
+    WHERE relnamespace IN ('outbox'::regnamespace, 'pg_toast'::regnamespace)`)
+  return Number(rows[0]?.buffers)
+}
+
+/** A session reports its statistics with a delay, so this waits until they show all `events` as written and delivered. */
+async function buffersOfAllSessions(client: pg.Client, events: number): Promise<number> {
+  let buffers = NaN
+  await until('the statistics of all sessions', 60, async () => {
+    const { rows } = await client.query<{ buffers: string; inserted: string }>(`SELECT
+        sum(pg_stat_get_blocks_fetched(oid)) AS buffers,
+        min(pg_stat_get_tuples_inserted(oid)) FILTER (WHERE relname IN ('events', 'receipts')) AS inserted
+      FROM pg_class
+      WHERE relnamespace IN ('outbox'::regnamespace, 'pg_toast'::regnamespace)`)
+    buffers = Number(rows[0]?.buffers)
+    return Number(rows[0]?.inserted) >= events
+  })
+  return buffers
 }

@@ -55,6 +55,7 @@ export const tableComments: Readonly<Record<string, TableComments>> = {
       last_error_code: 'The error code of the last attempt.',
       last_error: 'The error message of the last attempt.',
       priority: 'It is 1 if an operator has sent the event, -1 if it was rejected or has failed twice, and otherwise 0.',
+      requeued: 'Whether a replay or a repair has queued the event, which they do without the lock of its key.',
     },
   },
   destinations: {
@@ -74,6 +75,9 @@ export const tableComments: Readonly<Record<string, TableComments>> = {
       retries_paused_until: 'No relay retries its rejected events before this time, unless it accepts another event.',
       max_per_second: 'The maxPerSecond of the last claim, for display. It is null without a limit.',
       rate_used_until: 'Claims have used up its maxPerSecond until this time.',
+      floor_next_at: 'While an old snapshot keeps dead rows, scans of its queue start at this next_at.',
+      floor_taken_at: 'None of its leases is older, so scans of the leases start here.',
+      floors_set_at: 'When its floors were last renewed. It is null while it has none.',
     },
   },
   routes: {
@@ -112,6 +116,14 @@ export const tableComments: Readonly<Record<string, TableComments>> = {
       event_type: 'A copy of queue.event_type.',
       ordering_key: 'A copy of queue.ordering_key.',
       act_id: "Refers to audit.id, if an operator's action caused the exit.",
+    },
+  },
+  key_floors: {
+    table: 'Where the search for the head of an ordering key may end, while an old snapshot keeps dead rows in the queue.',
+    columns: {
+      destination: 'Refers to destinations.name.',
+      ordering_key: 'The key.',
+      seq: 'No event of the key is queued with a lower seq. The highest of its floors counts.',
     },
   },
   key_locks: {

@@ -21,7 +21,8 @@ test('under a held snapshot, a claim reads the dead rows only of the keys that i
   }
   await pagesOfClaim(1)
   await holder.query('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1')
-  await add(relay, 10_000, keys)
+  // With this few dead rows, a queue gets no floors.
+  await add(relay, 4000, keys)
   const oneOfEachKey = await pagesOfClaim(200)
   const runsOfFewKeys = await pagesOfClaim(1000)
   expect(runsOfFewKeys).toBeLessThan(oneOfEachKey / 2)

@@ -4,9 +4,12 @@ const ENQUEUE = 'src/store/postgres/functions/enqueue.sql'
 const LOCK_KEYS = 'src/store/postgres/functions/lock_keys.sql'
 const LOCKS = 'test/db/races/key-locks.test.ts'
 const LOCK_TABLE = 'test/db/postgres/key-lock-table.test.ts'
+const FLOORS = 'test/db/postgres/floors.test.ts'
 const SETTINGS = 'test/db/postgres/database-settings.slow.test.ts'
 
-/** These break the key locks of PostgreSQL, and the handling of its settings. Only these need no twin on MySQL. */
+const postgresFunction = (name: string): string => `src/store/postgres/functions/${name}.sql`
+
+/** These break the key locks and floors of PostgreSQL, and the handling of its settings. Only these need no twin on MySQL. */
 export const mutantsOfPostgres: readonly Mutant[] = [
   {
     name: 'scan-the-key-locks',
@@ -55,5 +58,133 @@ export const mutantsOfPostgres: readonly Mutant[] = [
     find: "current_setting('synchronous_commit') = 'off'",
     replace: 'false',
     killers: [{ file: SETTINGS, test: 'an event that was claimed survives a crash' }],
+  },
+  {
+    name: 'no-floors',
+    breaks: 'a claim reads all dead rows of a held snapshot',
+    file: postgresFunction('take_events'),
+    find: 'v_floor := v_state.floor_next_at;',
+    replace: "v_floor := '-infinity';",
+    killers: [{ file: FLOORS, test: 'read none of the dead rows below the floors' }],
+  },
+  {
+    name: 'no-key-floors',
+    breaks: 'a claim reads all dead rows of its keys',
+    file: postgresFunction('take_events'),
+    find: 'IF v_raises_floors THEN',
+    replace: 'IF false THEN',
+    killers: [{ file: FLOORS, test: 'read none of the dead rows below the floors' }],
+  },
+  {
+    name: 'floors-last-for-a-minute',
+    breaks: 'an event that commits late waits for longer than five seconds',
+    file: postgresFunction('floors_have_expired'),
+    find: "interval '2 seconds'",
+    replace: "interval '1 minute'",
+    killers: [{ file: FLOORS, test: 'is delivered when the floor expires' }],
+  },
+  {
+    name: 'renew-floors-only-beside-due-events',
+    breaks: 'an event below the floor waits until another one is written',
+    file: postgresFunction('lock_due_destinations'),
+    find: 'WHEN floors_have_expired(floors_set_at) THEN true',
+    replace: '',
+    killers: [{ file: FLOORS, test: 'is delivered when the floor expires' }],
+  },
+  {
+    name: 'floors-outlast-a-step-of-the-clock',
+    breaks: 'new events are hidden until the clock has caught up',
+    file: postgresFunction('floors_have_expired'),
+    find: 'NOT BETWEEN p_set_at AND',
+    replace: '>',
+    killers: [{ file: FLOORS, test: 'if the clock has stepped back' }],
+  },
+  {
+    name: 'drain-above-the-floor',
+    breaks: 'a pass that drains ends before an event that committed late',
+    file: postgresFunction('claim'),
+    find: 'PERFORM expire_floors(p_relay, v_destinations);',
+    replace: '',
+    killers: [{ file: FLOORS, test: 'the last claim of a pass that drains' }],
+  },
+  {
+    name: 'wake-below-the-floor',
+    breaks: 'each run of a busy key waits for a renewal of the floors',
+    file: postgresFunction('wake_successors'),
+    find: 'greatest(due_at, (SELECT floor_next_at FROM destinations WHERE name = p_destination))',
+    replace: 'due_at',
+    killers: [{ file: FLOORS, test: 'a parked event that is older than the floor' }],
+  },
+  {
+    name: 'key-floor-hides-its-head',
+    breaks: 'an event overtakes the head of its key',
+    file: postgresFunction('place_in_key'),
+    find: 'queue.seq >= COALESCE',
+    replace: 'queue.seq > COALESCE',
+    killers: [{ file: FLOORS, test: 'a retry keeps its place' }],
+  },
+  {
+    name: 'new-route-below-a-key-floor',
+    breaks: 'a new event overtakes one that has just got a route',
+    file: postgresFunction('reroute'),
+    find: 'WHERE f.destination = ANY (v_targets)',
+    replace: 'WHERE false',
+    killers: [{ file: FLOORS, test: 'that gets a route' }],
+  },
+  {
+    name: 'reroute-below-a-key-floor',
+    breaks: 'an event overtakes one that an operator has rerouted',
+    file: postgresFunction('apply_action'),
+    find: "WHERE p_action = 'reroute'\n      AND destination = p_target",
+    replace: 'WHERE false',
+    killers: [{ file: FLOORS, test: 'that an operator reroutes' }],
+  },
+  {
+    name: 'raise-key-floors-during-a-replay',
+    breaks: 'a new event overtakes a replay that has committed',
+    file: postgresFunction('requeue'),
+    find: 'SELECT hold_key_floors();',
+    replace: '',
+    killers: [{ file: FLOORS, test: 'of a replay that commits late' }],
+  },
+  {
+    name: 'repaired-event-as-a-key-floor',
+    breaks: 'an event overtakes one whose transaction was open during a repair',
+    file: postgresFunction('raise_key_floors'),
+    find: 'HAVING NOT bool_and(requeued)',
+    replace: '',
+    killers: [{ file: FLOORS, test: 'while a repaired event was delivered' }],
+  },
+  {
+    name: 'trust-a-wrong-key-floor',
+    breaks: 'events of a key are sent side by side after the sequence was set back',
+    file: postgresFunction('take_events'),
+    find: "IF v_wrong_floors <> '{}' THEN",
+    replace: 'IF false THEN',
+    killers: [{ file: FLOORS, test: 'after the sequence was set back' }],
+  },
+  {
+    name: 'floor-above-a-lease',
+    breaks: 'a renewal of the floors lets a second relay take leased events',
+    file: postgresFunction('renew_floors'),
+    find: 'least(v_first_lease, v_started_at)',
+    replace: 'v_started_at',
+    killers: [{ file: FLOORS, test: 'across a renewal of the floors' }],
+  },
+  {
+    name: 'lease-below-the-floor',
+    breaks: 'a step of the clock lets a second relay take leased events',
+    file: postgresFunction('take_events'),
+    find: 'greatest(v_now, v_state.floor_taken_at)',
+    replace: 'v_now',
+    killers: [{ file: FLOORS, test: 'if the clock stepped back while it was taken' }],
+  },
+  {
+    name: 'floors-keep-a-backoff',
+    breaks: 'a delivery under a held snapshot does not end a backoff',
+    file: postgresFunction('settle'),
+    find: ' AND failures = 0 AND rejections = 0',
+    replace: '',
+    killers: [{ file: FLOORS, test: 'a delivery ends a backoff' }],
   },
 ]

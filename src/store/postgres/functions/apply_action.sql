@@ -43,6 +43,12 @@ BEGIN
 
   CASE p_action
   WHEN 'discard', 'reroute' THEN
+    -- The events may arrive below the floors of their keys.
+    DELETE FROM key_floors
+    WHERE p_action = 'reroute'
+      AND destination = p_target
+      AND ordering_key = ANY (ARRAY(SELECT ordering_key FROM queue WHERE event_id = ANY (p_ids) AND destination = p_destination));
+
     WITH removed AS (
       DELETE FROM queue
       WHERE event_id = ANY (p_ids)
@@ -50,10 +56,11 @@ BEGIN
       RETURNING *
     )
     INSERT INTO queue (
-      event_id, destination, seq, next_at, due_at, event_type, ordering_key, skips, bytes, crashes, replay_id, again
+      event_id, destination, seq, next_at, due_at, event_type, ordering_key, skips, bytes, crashes, replay_id, again, requeued
     )
     SELECT
-      event_id, p_target, seq, greatest(v_now, due_at), due_at, event_type, ordering_key, skips, bytes, crashes, replay_id, again
+      event_id, p_target, seq, greatest(v_now, due_at), due_at, event_type, ordering_key, skips, bytes, crashes,
+      replay_id, again, requeued
     FROM removed
     WHERE p_action = 'reroute'
     -- The event may be in the target's queue already.

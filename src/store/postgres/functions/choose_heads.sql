@@ -4,9 +4,9 @@
 -- The choice is varied, because many of these events may be rejected for the same reason, and an acceptable one must not wait for
 -- them. It takes turns between the newest event, the rarest type and the oldest event, and chooses the rest at random.
 --
--- The caller holds the destination lock. It runs with the search path and planner settings of claim().
+-- The caller holds the destination lock, and p_state is its row. It runs with the search path and planner settings of claim().
 CREATE OR REPLACE FUNCTION choose_heads(
-  p_destination text,
+  p_state destinations,
   p_priority integer,
   p_count integer,
   p_window integer,
@@ -21,20 +21,22 @@ DECLARE
   -- This bounds the time for which the destination is locked.
   c_max_parked    CONSTANT integer := 2000;
   v_now           timestamptz := clock_timestamp();
+  -- take_events() checks a key's floor when it first takes an event. Only retries have passed that check.
+  v_uses_floors   boolean := p_priority < 0 AND p_state.floors_set_at IS NOT NULL;
   v_chosen        uuid[];
   v_followers     uuid[];
 BEGIN
-  IF p_count <= 0 OR NOT has_due_priority(p_destination, p_priority) THEN
+  IF p_count <= 0 OR NOT has_due_priority(p_state.name, p_priority, p_state.floor_next_at) THEN
     RETURN '{}';
   END IF;
 
   WITH due AS NOT MATERIALIZED (
     SELECT event_id, seq, next_at, ordering_key, event_type, tries
     FROM queue
-    WHERE destination = p_destination
+    WHERE destination = p_state.name
       AND priority = p_priority
       AND crashes = 0
-      AND next_at <= v_now
+      AND next_at BETWEEN p_state.floor_next_at AND v_now
   ),
   both_ends AS (
     (SELECT * FROM due ORDER BY next_at, seq LIMIT p_window)
@@ -42,11 +44,9 @@ BEGIN
     (SELECT * FROM due ORDER BY next_at DESC, seq DESC LIMIT p_window)
   ),
   available AS MATERIALIZED (
-    SELECT
-      both_ends.*,
-      both_ends.ordering_key IS NULL
-        OR NOT EXISTS (SELECT FROM previous_in_key(p_destination, both_ends.ordering_key, both_ends.seq)) AS is_head
+    SELECT both_ends.*, both_ends.ordering_key IS NULL OR place.is_head AS is_head
     FROM both_ends
+    CROSS JOIN LATERAL place_in_key(p_state.name, both_ends.ordering_key, both_ends.seq, v_uses_floors) AS place
     WHERE event_id NOT IN (SELECT unnest(p_leased))
   ),
   heads AS (
@@ -81,7 +81,7 @@ BEGIN
   UPDATE queue
   SET next_at = NULL
   WHERE event_id = ANY (v_followers)
-    AND destination = p_destination;
+    AND destination = p_state.name;
 
   RETURN v_chosen;
 END $$;

@@ -1,8 +1,8 @@
 -- Chooses the events that a claim takes before those at the front of a queue: what an operator has sent, and then either probes
 -- or up to p_retries events that were rejected before. Apart from probes, it chooses at most p_rows events.
 --
--- The caller holds the destination lock. It runs with the search path and planner settings of claim().
-CREATE OR REPLACE FUNCTION choose_out_of_turn(p_destination text, p_rows integer, p_retries integer, p_leased uuid[])
+-- The caller holds the destination lock, and p_state is its row. It runs with the search path and planner settings of claim().
+CREATE OR REPLACE FUNCTION choose_out_of_turn(p_state destinations, p_rows integer, p_retries integer, p_leased uuid[])
 RETURNS uuid[]
 LANGUAGE plpgsql
 AS $$
@@ -17,50 +17,44 @@ DECLARE
   -- After this many rejections without a delivery, retries are limited to c_probes in each c_retry_pause.
   c_max_rejections CONSTANT integer := 20;
   c_retry_pause    CONSTANT interval := '10 seconds';
-  v_state          destinations%ROWTYPE;
   v_chosen         uuid[];
   v_sent           integer;
   v_retries        integer;
   v_retried        uuid[];
 BEGIN
-  SELECT *
-  INTO v_state
-  FROM destinations
-  WHERE name = p_destination;
-
   -- Any one event shows whether a destination is available again.
-  IF v_state.failures > 0 AND v_state.unavailable THEN
+  IF p_state.failures > 0 AND p_state.unavailable THEN
     FOR priority IN REVERSE c_sent .. c_rejected LOOP
-      v_chosen := choose_heads(p_destination, priority, 1, c_narrow_window, p_leased);
+      v_chosen := choose_heads(p_state, priority, 1, c_narrow_window, p_leased);
       EXIT WHEN v_chosen <> '{}';
     END LOOP;
     RETURN v_chosen;
   END IF;
 
-  v_sent := CASE WHEN v_state.failures > 0 THEN greatest(1, p_rows - c_beside_sent) ELSE p_rows END;
-  v_chosen := choose_heads(p_destination, c_sent, v_sent, v_sent + cardinality(p_leased), p_leased);
+  v_sent := CASE WHEN p_state.failures > 0 THEN greatest(1, p_rows - c_beside_sent) ELSE p_rows END;
+  v_chosen := choose_heads(p_state, c_sent, v_sent, v_sent + cardinality(p_leased), p_leased);
 
   -- What an operator has sent takes the place of most probes, but must not keep new events from being tried.
-  IF v_state.failures > 0 AND v_chosen <> '{}' THEN
-    RETURN v_chosen || choose_heads(p_destination, c_ordinary, c_beside_sent, c_wide_window, p_leased);
+  IF p_state.failures > 0 AND v_chosen <> '{}' THEN
+    RETURN v_chosen || choose_heads(p_state, c_ordinary, c_beside_sent, c_wide_window, p_leased);
   END IF;
 
   -- One probe is left for an event that was rejected before, in case the destination has been fixed for those.
-  IF v_state.failures > 0 THEN
-    v_chosen := choose_heads(p_destination, c_ordinary, c_probes - 1, c_wide_window, p_leased);
-    RETURN v_chosen || choose_heads(p_destination, c_rejected, c_probes - cardinality(v_chosen), c_wide_window, p_leased);
+  IF p_state.failures > 0 THEN
+    v_chosen := choose_heads(p_state, c_ordinary, c_probes - 1, c_wide_window, p_leased);
+    RETURN v_chosen || choose_heads(p_state, c_rejected, c_probes - cardinality(v_chosen), c_wide_window, p_leased);
   END IF;
 
   v_retries := least(p_retries, p_rows - cardinality(v_chosen));
 
-  IF v_state.rejections < c_max_rejections THEN
-    v_retried := choose_heads(p_destination, c_rejected, v_retries, v_retries + c_narrow_window, p_leased);
-  ELSIF v_state.retries_paused_until <= clock_timestamp() THEN
-    v_retried := choose_heads(p_destination, c_rejected, least(v_retries, c_probes), c_wide_window, p_leased);
+  IF p_state.rejections < c_max_rejections THEN
+    v_retried := choose_heads(p_state, c_rejected, v_retries, v_retries + c_narrow_window, p_leased);
+  ELSIF p_state.retries_paused_until <= clock_timestamp() THEN
+    v_retried := choose_heads(p_state, c_rejected, least(v_retries, c_probes), c_wide_window, p_leased);
 
     UPDATE destinations
     SET retries_paused_until = clock_timestamp() + c_retry_pause
-    WHERE name = p_destination
+    WHERE name = p_state.name
       AND v_retried <> '{}';
   END IF;
 

@@ -4,6 +4,7 @@
 -- The caller holds the destination lock. It runs with the search path and planner settings of claim().
 CREATE OR REPLACE FUNCTION choose_unkeyed(
   p_destination text,
+  p_floor timestamptz,
   p_now timestamptz,
   p_rows integer,
   p_bytes integer,
@@ -25,7 +26,7 @@ BEGIN
       front.event_id,
       front.bytes,
       CASE WHEN front.ordering_key IS NULL THEN front.seq < (SELECT reroute_horizon(p_destination)) ELSE false END AS is_free
-    FROM queue_front(p_destination, 0, p_now, '{}', p_rows + cardinality(p_leased)) AS front
+    FROM queue_front(p_destination, 0, p_floor, p_now, '{}', p_rows + cardinality(p_leased)) AS front
     WHERE front.event_id NOT IN (SELECT unnest(p_leased))
     LIMIT p_rows
   LOOP

@@ -80,6 +80,9 @@ DECLARE
   v_limits           jsonb := p_destinations;
   v_has_limits       boolean := jsonb_typeof(v_limits) = 'object';
   v_destinations     text[];
+  v_scanned          bigint;
+  v_has_dead_rows    boolean;
+  v_locked           record;
   v_turn             record;
   v_lease            record;
   v_rows_left        integer := p_rows;
@@ -108,23 +111,40 @@ BEGIN
       v_destinations := ARRAY(SELECT jsonb_array_elements_text(v_limits));
     END IF;
 
+    -- A pass that drains ends if such a claim is empty. No later claim would find an event below a floor in time.
+    IF p_crashes > 1 AND p_wait_ms = 0 THEN
+      PERFORM expire_floors(p_relay, v_destinations);
+    END IF;
+
+    v_scanned := entries_scanned();
     v_destinations := lock_due_destinations(v_destinations, p_wait_ms);
+    v_has_dead_rows := has_met_dead_rows(v_scanned);
 
-    -- No probe could show that a destination without events is up again.
-    UPDATE destinations
-    SET failures = 0
-    WHERE name = ANY (v_destinations)
-      AND CASE WHEN failures > 0 THEN NOT has_events_to_send(name) AND NOT has_due_events(name, c_any_crashes) END;
+    FOR v_locked IN
+      SELECT name, failures, floors_set_at
+      FROM destinations
+      WHERE name = ANY (v_destinations)
+    LOOP
+      IF COALESCE(floors_have_expired(v_locked.floors_set_at), v_has_dead_rows) THEN
+        PERFORM renew_floors(v_locked.name);
+      END IF;
 
-    PERFORM expire_leases(locked.name)
-    FROM unnest(v_destinations) AS locked (name);
+      -- No probe could show that a destination without events is up again.
+      IF v_locked.failures > 0 AND NOT has_events_to_send(v_locked.name) AND NOT has_due_events(v_locked.name, c_any_crashes) THEN
+        UPDATE destinations
+        SET failures = 0
+        WHERE name = v_locked.name;
+      END IF;
+
+      PERFORM expire_leases(v_locked.name);
+    END LOOP;
 
     -- Suspects come first. Among destinations, the one that was served longest ago comes first.
     FOR v_turn IN
       SELECT locked.name, kind.max_crashes
       FROM unnest(v_destinations) AS locked (name)
       CROSS JOIN (SELECT p_crashes UNION SELECT 0) AS kind (max_crashes)
-      -- take_events() finds out by itself whether ordinary events are due. Under an old snapshot, a search reads all dead rows.
+      -- take_events() finds out by itself whether ordinary events are due.
       WHERE kind.max_crashes = 0
         OR (v_limits -> locked.name ->> 'noSuspects' IS DISTINCT FROM 'true' AND has_due_events(locked.name, kind.max_crashes))
       ORDER BY

@@ -9,6 +9,7 @@ BEGIN
   WITH expired AS (
     DELETE FROM leases
     WHERE destination = p_destination
+      AND taken_at >= (SELECT floor_taken_at FROM destinations WHERE name = p_destination)
       AND until <= clock_timestamp()
     RETURNING events, taken_at
   ),

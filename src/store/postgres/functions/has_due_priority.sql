@@ -1,6 +1,6 @@
--- Tells whether a queue has a due event of this priority that is no suspect, leased or not.
+-- Tells whether a queue has a due event of this priority from p_floor on that is no suspect, leased or not.
 -- It runs with the search path and planner settings of claim().
-CREATE OR REPLACE FUNCTION has_due_priority(p_destination text, p_priority integer)
+CREATE OR REPLACE FUNCTION has_due_priority(p_destination text, p_priority integer, p_floor timestamptz)
 RETURNS boolean
 LANGUAGE plpgsql
 AS $$
@@ -13,7 +13,7 @@ BEGIN
   WHERE destination = p_destination
     AND priority = p_priority
     AND crashes = 0
-    AND next_at <= v_now
+    AND next_at BETWEEN p_floor AND v_now
   -- This order selects the index queue_priority. EXISTS would discard it.
   ORDER BY next_at
   LIMIT 1;

@@ -1,6 +1,6 @@
 -- Takes the destination locks of those of p_destinations that are not paused and have due events, and returns their names.
--- It also locks one that was down and has no events left. While there are none, it polls for up to p_wait_ms.
--- It runs with the search path and planner settings of claim().
+-- It also locks one that was down and has no events left, and one whose floors have expired. While there are none, it polls for
+-- up to p_wait_ms. It runs with the search path and planner settings of claim().
 CREATE OR REPLACE FUNCTION lock_due_destinations(p_destinations text[], p_wait_ms integer)
 RETURNS text[]
 LANGUAGE plpgsql
@@ -40,11 +40,13 @@ BEGIN
       WHERE name = ANY (p_destinations)
         AND paused_until <= v_now
         AND CASE
+          WHEN floors_have_expired(floors_set_at) THEN true
           WHEN has_due_events(name, c_any_crashes) THEN true
-          WHEN failures > 0 THEN has_due_events(name, 0) OR NOT has_events_to_send(name)
+          WHEN failures > 0 THEN first_due_at(name, floor_next_at) IS NOT NULL OR NOT has_events_to_send(name)
           -- Retries that are paused must not end the wait.
-          WHEN retries_paused_until > v_now THEN has_due_priority(name, 0) OR has_due_priority(name, 1)
-          ELSE has_due_events(name, 0)
+          WHEN retries_paused_until > v_now
+            THEN has_due_priority(name, 0, floor_next_at) OR has_due_priority(name, 1, floor_next_at)
+          ELSE first_due_at(name, floor_next_at) IS NOT NULL
         END
       ORDER BY name
       FOR UPDATE

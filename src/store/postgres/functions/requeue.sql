@@ -5,6 +5,8 @@ RETURNS integer
 LANGUAGE sql
 SET search_path FROM CURRENT
 AS $$
+  SELECT hold_key_floors();
+
   WITH requested AS (
     SELECT events.*, given.target
     FROM unnest(p_ids, p_destinations) WITH ORDINALITY AS given (id, target, nth)
@@ -12,7 +14,9 @@ AS $$
     ORDER BY given.nth
   ),
   added AS (
-    INSERT INTO queue (event_id, destination, seq, next_at, due_at, event_type, ordering_key, skips, bytes, replay_id, again)
+    INSERT INTO queue (
+      event_id, destination, seq, next_at, due_at, event_type, ordering_key, skips, bytes, replay_id, again, requeued
+    )
     SELECT
       event.id,
       route.destination,
@@ -28,7 +32,8 @@ AS $$
         concat(event.event_type, event.aggregate_type, event.aggregate_id, event.ordering_key, event.headers)
       ),
       p_replay_id,
-      p_again
+      p_again,
+      true
     FROM (
       SELECT nextval('queue_seq') AS seq, clock_timestamp() AS now, *
       FROM requested

@@ -11,11 +11,14 @@ DECLARE
   v_now        timestamptz;
   v_moved      tid[];
   v_unrouted   tid[];
+  v_targets    text[];
+  v_keys       text[];
 BEGIN
   PERFORM
   FROM destinations d
   WHERE d.name = ''
   FOR UPDATE;
+  PERFORM hold_key_floors();
   v_now := clock_timestamp();
 
   -- Rows are addressed by ctid, which the destination lock keeps valid, so stale statistics have no join to get wrong.
@@ -34,10 +37,12 @@ BEGIN
     CROSS JOIN LATERAL destinations_of(b.event_type, NULL) d
   ),
   inserted AS (
-    INSERT INTO queue (event_id, destination, seq, next_at, due_at, event_type, ordering_key, skips, bytes, replay_id, again)
+    INSERT INTO queue (
+      event_id, destination, seq, next_at, due_at, event_type, ordering_key, skips, bytes, replay_id, again, requeued
+    )
     SELECT
       r.event_id, r.target, r.seq, r.next_at, r.due_at, r.event_type, r.ordering_key, r.target_skips, r.bytes,
-      r.replay_id, r.again
+      r.replay_id, r.again, r.requeued
     FROM routed r
     WHERE r.target <> ''
     ON CONFLICT DO NOTHING
@@ -50,9 +55,18 @@ BEGIN
     WHERE r.target <> ''
       AND r.replay_id IS NOT NULL
   )
-  SELECT array_agg(r.row_id) FILTER (WHERE r.target <> ''), array_agg(r.row_id) FILTER (WHERE r.target = '')
-  INTO v_moved, v_unrouted
+  SELECT
+    array_agg(r.row_id) FILTER (WHERE r.target <> ''),
+    array_agg(r.row_id) FILTER (WHERE r.target = ''),
+    array_agg(DISTINCT r.target),
+    array_agg(DISTINCT r.ordering_key)
+  INTO v_moved, v_unrouted, v_targets, v_keys
   FROM routed r;
+
+  -- The events may have arrived below the floors of their keys.
+  DELETE FROM key_floors f
+  WHERE f.destination = ANY (v_targets)
+    AND f.ordering_key = ANY (v_keys);
 
   DELETE FROM queue q
   WHERE q.ctid = ANY (v_moved);

@@ -44,6 +44,8 @@ DECLARE
   v_delivered       bigint;
   v_retry_after     timestamptz;
   v_paused_until    timestamptz;
+  -- This is set only if the queue has floors, and a delivery would change nothing else in the destination's row.
+  v_accepted_at     timestamptz;
 BEGIN
   PERFORM require_read_committed();
 
@@ -53,8 +55,11 @@ BEGIN
     -- Everybody takes destination locks in this order, which prevents deadlocks.
     ORDER BY report.destination COLLATE "C"
   LOOP
-    SELECT CASE WHEN error_code = 'RetryAfter' THEN paused_until END, paused_until
-    INTO v_retry_after, v_paused_until
+    SELECT
+      CASE WHEN error_code = 'RetryAfter' THEN paused_until END,
+      paused_until,
+      CASE WHEN isfinite(floor_next_at) AND failures = 0 AND rejections = 0 AND paused_until = '-infinity' THEN accepted_at END
+    INTO v_retry_after, v_paused_until, v_accepted_at
     FROM destinations
     WHERE name = v_report.destination
     FOR UPDATE;
@@ -187,7 +192,9 @@ BEGIN
         paused_until = COALESCE(v_retry_after, '-infinity'),
         rejections = 0,
         retries_paused_until = '-infinity'
-      WHERE name = v_report.destination;
+      WHERE name = v_report.destination
+        -- Under an old snapshot, each lookup of this row reads all its versions, so it gets only one a second.
+        AND (v_lease.taken_at < v_accepted_at + interval '1 second') IS NOT TRUE;
     ELSIF v_rejected_ids IS NOT NULL THEN
       UPDATE destinations
       SET rejections = least(rejections + cardinality(v_rejected_ids), c_max_rejections)

@@ -8,6 +8,8 @@
 -- Rejections: the scan of the queue sees neither events that were rejected nor those that an operator has sent. They are chosen
 -- by choose_out_of_turn(), and so are the probes after a pause.
 --
+-- Floors: while an old snapshot keeps dead rows, scans start at the floors of renew_floors() and raise_key_floors().
+--
 -- Poison events: if p_crashes is above 0, only suspects with at most that many crashes are taken. They come in small batches
 -- after one crash and alone after two, which isolates the event that causes the crashes.
 CREATE OR REPLACE FUNCTION take_events(
@@ -48,12 +50,16 @@ DECLARE
   v_is_probe       boolean;
   v_heads_only     boolean;
   v_rate_from      timestamptz;
-  v_leased         uuid[] := ARRAY(SELECT unnest(leases.events) FROM leases WHERE destination = p_destination);
+  v_floor          timestamptz;
+  v_uses_floors    boolean;
+  v_raises_floors  boolean;
+  v_leased         uuid[];
   v_scan_rows      integer;
   v_out_of_turn    uuid[] := '{}';
   v_taken          uuid[];
   v_blocked_keys   text[] := '{}';
   v_newly_blocked  text[];
+  v_wrong_floors   text[];
 BEGIN
   events := 0;
   bytes := 0;
@@ -63,6 +69,15 @@ BEGIN
   FROM destinations
   WHERE name = p_destination;
 
+  v_leased := ARRAY(
+    SELECT unnest(leases.events)
+    FROM leases
+    WHERE destination = p_destination
+      AND taken_at >= v_state.floor_taken_at
+  );
+
+  v_floor := v_state.floor_next_at;
+  v_uses_floors := v_state.floors_set_at IS NOT NULL;
   v_is_probe := v_state.failures > 0;
   v_heads_only := v_is_probe OR COALESCE(CAST(p_limits ->> 'headsOnly' AS boolean), false);
 
@@ -75,13 +90,13 @@ BEGIN
     END IF;
 
     -- Retries get only a share of the rate while others wait. Rounding at random keeps that share in claims of a single event.
-    IF has_due_priority(p_destination, 0) THEN
+    IF has_due_priority(p_destination, 0, v_floor) THEN
       v_retries := least(v_retries, floor(v_rows * c_retry_share + random()));
     END IF;
   END IF;
 
   IF NOT v_wants_suspects THEN
-    v_out_of_turn := choose_out_of_turn(p_destination, v_rows, v_retries, v_leased);
+    v_out_of_turn := choose_out_of_turn(v_state, v_rows, v_retries, v_leased);
     -- Probes may exceed the rate. No other relay sends meanwhile, so this one spaces them out.
     v_rows := least(p_rows, greatest(v_rows, cardinality(v_out_of_turn)));
   END IF;
@@ -92,8 +107,10 @@ BEGIN
   IF NOT v_wants_suspects AND NOT v_is_probe AND cardinality(v_out_of_turn) = 0 THEN
     SELECT unkeyed.event_ids, unkeyed.total_bytes
     INTO v_taken, bytes
-    FROM choose_unkeyed(p_destination, v_now, v_rows, p_bytes, v_leased) AS unkeyed;
+    FROM choose_unkeyed(p_destination, v_floor, v_now, v_rows, p_bytes, v_leased) AS unkeyed;
   END IF;
+
+  v_raises_floors := CASE WHEN v_taken IS NULL AND isfinite(v_floor) THEN may_raise_key_floors() END;
 
   FOR round IN 1 .. c_max_rounds LOOP
     EXIT WHEN v_taken IS NOT NULL;
@@ -105,7 +122,7 @@ BEGIN
         AND destination = p_destination
       UNION ALL
       SELECT event_id, seq, next_at, ordering_key, bytes, crashes, false
-      FROM queue_front(p_destination, p_crashes, v_now, v_blocked_keys, v_scan_rows) AS front
+      FROM queue_front(p_destination, p_crashes, v_floor, v_now, v_blocked_keys, v_scan_rows) AS front
       WHERE front.event_id NOT IN (SELECT unnest(v_out_of_turn))
         AND (
           v_wants_suspects
@@ -121,14 +138,11 @@ BEGIN
       -- NOT IN with a subquery is a hash lookup, while <> ALL would search the array for each row.
       WHERE due.event_id NOT IN (SELECT unnest(v_leased))
     ),
-    -- Under an old snapshot, each lookup reads all dead rows of its key. The next three steps pass their rows on without
-    -- sorting them, so the lookups stop as soon as the claim is full.
+    -- The next three steps pass their rows on without sorting them, so the lookups stop as soon as the claim is full.
     available AS MATERIALIZED (
-      SELECT
-        ranked.*,
-        ranked.ordering_key IS NULL
-          OR NOT EXISTS (SELECT FROM previous_in_key(p_destination, ranked.ordering_key, ranked.seq)) AS is_head
+      SELECT ranked.*, ranked.ordering_key IS NULL OR place.is_head AS is_head, ranked.seq < place.key_floor AS is_below_floor
       FROM ranked
+      CROSS JOIN LATERAL place_in_key(p_destination, ranked.ordering_key, ranked.seq, v_uses_floors) AS place
     ),
     heads AS NOT MATERIALIZED (
       SELECT *
@@ -187,7 +201,7 @@ BEGIN
     ),
     -- A full claim has not looked beyond its last head.
     examined AS (
-      SELECT ordering_key, is_head
+      SELECT ordering_key, is_head, is_below_floor
       FROM available
       LIMIT (SELECT max(head_rank) FROM runs HAVING count(*) = v_rows)
     ),
@@ -197,8 +211,12 @@ BEGIN
       GROUP BY ordering_key
       HAVING NOT bool_or(is_head)
     )
-    SELECT array_agg(event_id ORDER BY seq), sum(bytes), ARRAY(SELECT ordering_key FROM blocked_keys)
-    INTO v_taken, bytes, v_newly_blocked
+    SELECT
+      array_agg(event_id ORDER BY seq),
+      sum(bytes),
+      ARRAY(SELECT ordering_key FROM blocked_keys),
+      ARRAY(SELECT ordering_key FROM examined WHERE v_uses_floors AND is_below_floor)
+    INTO v_taken, bytes, v_newly_blocked, v_wrong_floors
     FROM running_totals
     WHERE is_claimable
       -- Events from this seq on could overtake an event that reroute() has yet to move into this queue. The horizon must come
@@ -209,6 +227,17 @@ BEGIN
       AND (batch_rows = 1 OR NOT (v_is_probe AND v_wants_suspects))
       AND batch_rows <= CASE batch_crashes WHEN 0 THEN v_rows WHEN 1 THEN c_max_suspects ELSE 1 END;
 
+    -- An event below the floor of its key shows that queue_seq was set back. The next round searches without that floor.
+    IF v_wrong_floors <> '{}' THEN
+      DELETE FROM key_floors
+      WHERE destination = p_destination
+        AND ordering_key = ANY (v_wrong_floors);
+
+      v_taken := NULL;
+      bytes := 0;
+      CONTINUE;
+    END IF;
+
     -- If this round found only blocked keys, the next one looks past them.
     v_blocked_keys := v_blocked_keys || v_newly_blocked;
     EXIT WHEN v_newly_blocked = '{}';
@@ -218,9 +247,9 @@ BEGIN
     -- Only the front of the queue is searched. Otherwise a blocked key with few events would cost a scan of the whole backlog.
     WITH sleepers AS (
       SELECT front.event_id
-      FROM queue_front(p_destination, p_crashes, v_now, '{}', v_scan_rows + c_max_sleepers) AS front
-      CROSS JOIN LATERAL previous_in_key(p_destination, front.ordering_key, front.seq)
+      FROM queue_front(p_destination, p_crashes, v_floor, v_now, '{}', v_scan_rows + c_max_sleepers) AS front
       WHERE front.ordering_key = ANY (v_blocked_keys)
+        AND NOT (SELECT is_head FROM place_in_key(p_destination, front.ordering_key, front.seq, v_uses_floors))
       LIMIT c_max_sleepers
     )
     UPDATE queue
@@ -230,8 +259,13 @@ BEGIN
   END IF;
 
   IF v_taken <> '{}' THEN
+    -- Even if the clock has just stepped back, no lease may be below the floor.
     INSERT INTO leases (token, destination, relay, taken_at, until, events)
-    VALUES (p_token, p_destination, p_relay, v_now, v_lease_until, v_taken);
+    VALUES (p_token, p_destination, p_relay, greatest(v_now, v_state.floor_taken_at), v_lease_until, v_taken);
+
+    IF v_raises_floors THEN
+      PERFORM raise_key_floors(p_destination, v_taken);
+    END IF;
 
     -- Other relays wait for the outcome of the probes.
     UPDATE destinations

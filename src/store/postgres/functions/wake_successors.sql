@@ -28,7 +28,8 @@ BEGIN
       AND successor.failed_at IS NULL
   )
   UPDATE queue
-  SET next_at = due_at
+  -- Below the floor, each run of a busy key would wait for a renewal. At the floor, the event is still the first in line.
+  SET next_at = greatest(due_at, (SELECT floor_next_at FROM destinations WHERE name = p_destination))
   WHERE event_id = ANY (ARRAY(SELECT event_id FROM parked_successors))
     AND destination = p_destination;
 END $$;

@@ -1,0 +1,33 @@
+-- Tells whether the event at p_seq is the head of its key. With p_uses_floors, the search ends at the floor of the key, which it
+-- also returns. It has no SET clause, so the planner inlines it into the calling statement.
+CREATE OR REPLACE FUNCTION place_in_key(p_destination text, p_ordering_key text, p_seq bigint, p_uses_floors boolean)
+RETURNS TABLE (is_head boolean, key_floor bigint)
+LANGUAGE sql
+STABLE
+AS $$
+  SELECT
+    (
+      SELECT queue.seq
+      FROM queue
+      WHERE queue.destination = p_destination
+        AND queue.ordering_key = p_ordering_key
+        AND queue.seq < p_seq
+        AND queue.seq >= COALESCE(highest.seq, -9223372036854775807)
+      -- previous_in_key.sql explains this order.
+      ORDER BY queue.seq DESC
+      LIMIT 1
+    ) IS NULL,
+    highest.seq
+  FROM (
+    SELECT CASE WHEN p_uses_floors THEN (
+      SELECT key_floors.seq
+      FROM key_floors
+      WHERE key_floors.destination = p_destination
+        AND key_floors.ordering_key = p_ordering_key
+      ORDER BY key_floors.seq DESC
+      LIMIT 1
+    ) END AS seq
+    -- OFFSET 0 keeps this a subquery, so the floor is looked up once.
+    OFFSET 0
+  ) AS highest
+$$;

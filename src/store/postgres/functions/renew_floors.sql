@@ -1,0 +1,53 @@
+-- Scans a queue from its very beginning, and sets its floors if there are many dead rows. Otherwise it removes them.
+--
+-- Scans of the queue start at floor_next_at. An event can appear below it, for example after a long transaction, and is found by
+-- the next renewal. It keeps its place in its key meanwhile, because the search for heads does not use this floor.
+--
+-- Scans of the leases start at floor_taken_at. No lease is ever below it, because leases are made under the destination lock.
+--
+-- The caller is claim(), which holds that lock and provides the planner settings.
+CREATE OR REPLACE FUNCTION renew_floors(p_destination text)
+RETURNS void
+LANGUAGE plpgsql
+AS $$
+DECLARE
+  -- A transaction that commits this soon after it has written an event is not delayed.
+  c_commit_margin CONSTANT interval := '1 second';
+  -- This bounds the time for which the destination is locked.
+  c_max_deletes   CONSTANT integer := 10000;
+  v_started_at    timestamptz := clock_timestamp();
+  v_scanned       bigint := entries_scanned();
+  v_first_due_at  timestamptz := first_due_at(p_destination, '-infinity');
+  v_first_lease   timestamptz;
+BEGIN
+  IF has_met_dead_rows(v_scanned) THEN
+    SELECT taken_at
+    INTO v_first_lease
+    FROM leases
+    WHERE destination = p_destination
+    ORDER BY taken_at
+    LIMIT 1;
+
+    UPDATE destinations
+    SET
+      floor_next_at = least(v_first_due_at, v_started_at - c_commit_margin),
+      floor_taken_at = least(v_first_lease, v_started_at),
+      -- The life of the floors begins after the scans, so that slow ones cannot follow each other without a break.
+      floors_set_at = clock_timestamp()
+    WHERE name = p_destination;
+
+    RETURN;
+  END IF;
+
+  DELETE FROM key_floors
+  WHERE ctid = ANY (ARRAY(SELECT ctid FROM key_floors WHERE destination = p_destination LIMIT c_max_deletes));
+
+  UPDATE destinations
+  SET
+    floor_next_at = '-infinity',
+    floor_taken_at = '-infinity',
+    -- Renewals go on until the last floor of a key is gone.
+    floors_set_at = CASE WHEN FOUND THEN clock_timestamp() END
+  WHERE name = p_destination
+    AND floors_set_at IS NOT NULL;
+END $$;

@@ -1,0 +1,246 @@
+import { randomUUID } from 'node:crypto'
+import { beforeEach, describe, expect, test } from 'vitest'
+import { eventually } from '../../support/outbox-sql.js'
+import { again, delivered, ids, startQueueRig, type ClaimOptions, type QueueCalls } from '../../support/queue-rig.js'
+
+// Every test runs under a held snapshot, with floors. No test waits for them to expire: `setFloorsAge` decides when they do.
+
+const DESTINATIONS = ['q', 'other']
+const ROUTES = [{ eventType: 'A', to: 'q' }]
+const DEAD_ROWS = 8000
+/** A floor may delay an event by five seconds, of which one is left for the relay's next claim. */
+const LONGEST_LIFE_SECONDS = 4
+
+const rig = await startQueueRig('floors')
+await rig.reset(DESTINATIONS, ROUTES)
+const [holder, slow, measured] = [await rig.openSession(), await rig.openSession(), await rig.openSession()]
+await holder.query('BEGIN ISOLATION LEVEL REPEATABLE READ')
+await holder.query('SELECT 1')
+
+// These rows are what an hour-old history of 40 keys leaves behind. Half of its events were retried.
+await rig.query(`INSERT INTO outbox.queue (event_id, destination, seq, next_at, due_at, ordering_key, priority, skips, bytes)
+  SELECT gen_random_uuid(), 'q', nextval('outbox.queue_seq'), at, at, 'key-' || i % 40, -(i / 40 % 2), false, 300
+  FROM generate_series(1, ${DEAD_ROWS}) AS i, LATERAL (SELECT now() - interval '1 hour') AS history (at)`)
+await rig.query(`INSERT INTO outbox.leases (token, destination, relay, taken_at, until, events)
+  SELECT gen_random_uuid(), 'q', 'test', now() - interval '1 hour', now(), '{}'
+  FROM generate_series(1, ${DEAD_ROWS})`)
+
+const setFloorsAge = (seconds: number): Promise<unknown> =>
+  rig.query(`UPDATE outbox.destinations
+    SET floors_set_at = clock_timestamp() - interval '${seconds} seconds'
+    WHERE floors_set_at IS NOT NULL`)
+
+/** Claims while the floors count. */
+async function claim(options?: ClaimOptions): ReturnType<QueueCalls['claim']> {
+  await setFloorsAge(0)
+  return rig.claim('q', options)
+}
+
+async function claimAfterExpiry(): ReturnType<QueueCalls['claim']> {
+  await setFloorsAge(LONGEST_LIFE_SECONDS)
+  return rig.claim('q')
+}
+
+async function deliver(claiming = claim()): Promise<string[]> {
+  const events = await claiming
+  await rig.settle('q', events, delivered)
+  return ids(events)
+}
+
+/** Returns what is delivered while the floors count, followed by what is delivered once they have expired. */
+const deliverAroundExpiry = async (): Promise<string[]> => [...(await deliver()), ...(await deliver(claimAfterExpiry()))]
+
+/** Makes queued events a minute older, as if their transaction had been open for that long. */
+const backdate = (session: QueueCalls, eventIds: readonly string[]): Promise<unknown> =>
+  session.query(`UPDATE outbox.queue
+    SET next_at = next_at - interval '1 minute', due_at = due_at - interval '1 minute'
+    WHERE event_id = ANY ('{${eventIds.join()}}')`)
+
+async function beginLongWrite(key: string | null): Promise<string[]> {
+  await slow.query('BEGIN')
+  const written = await slow.write('A', key)
+  await backdate(slow, written)
+  return written
+}
+
+const hasFloors = async (): Promise<boolean> =>
+  (await rig.query(`SELECT 1 FROM outbox.destinations WHERE name = 'q' AND floors_set_at IS NOT NULL`)).length > 0
+
+beforeEach(async () => {
+  await slow.query('ROLLBACK')
+  await rig.clear(DESTINATIONS, ROUTES)
+  await rig.query('DELETE FROM outbox.key_floors')
+  await rig.write('A')
+  await deliver()
+  expect(await hasFloors()).toBe(true)
+})
+
+test('a claim and its settlement read none of the dead rows below the floors', async () => {
+  const entriesSoFar = async (): Promise<number> => {
+    const [row] = await measured.query<{ entries: number }>(`SELECT sum(pg_stat_get_xact_tuples_returned(oid))::int AS entries
+      FROM pg_class
+      WHERE relnamespace = 'outbox'::regnamespace AND relkind = 'i'`)
+    return row!.entries
+  }
+  const entriesRead: number[] = []
+  // The first round raises the floors of the keys. On a slow machine, another one may include a renewal.
+  for (let round = 0; round < 4; round++) {
+    await rig.query(`INSERT INTO outbox.events (event_type, ordering_key, payload)
+      SELECT 'A', 'key-' || i, '{}' FROM generate_series(0, 39) AS i`)
+    await setFloorsAge(0)
+    await measured.query('BEGIN')
+    const before = await entriesSoFar()
+    const events = await measured.claim('q')
+    await measured.settle('q', events, delivered)
+    entriesRead.push((await entriesSoFar()) - before)
+    await measured.query('COMMIT')
+    expect(events).toHaveLength(40)
+  }
+  expect(entriesRead[0]).toBeGreaterThan(DEAD_ROWS)
+  expect(Math.min(...entriesRead)).toBeLessThan(DEAD_ROWS / 4)
+})
+
+describe('an event below the floor of the queue', () => {
+  test('is delivered when the floor expires, although nothing else is due', async () => {
+    const late = await beginLongWrite(null)
+    await slow.query('COMMIT')
+    expect(await deliverAroundExpiry()).toEqual(late)
+  })
+
+  test('is not overtaken by a later event of its key', async () => {
+    const late = await beginLongWrite('k')
+    await slow.query('COMMIT')
+    const next = await rig.write('A', 'k')
+    expect(await deliverAroundExpiry()).toEqual([...late, ...next])
+  })
+
+  test('is found by the last claim of a pass that drains', async () => {
+    const late = await beginLongWrite(null)
+    await slow.query('COMMIT')
+    expect(ids(await claim({ suspects: 'all' }))).toEqual(late)
+  })
+
+  test('is found at once if the clock has stepped back', async () => {
+    await rig.query(`UPDATE outbox.destinations
+      SET floor_next_at = floor_next_at + interval '1 hour', floors_set_at = floors_set_at + interval '1 hour'`)
+    const written = await rig.write('A')
+    expect(ids(await rig.claim('q'))).toEqual(written)
+  })
+})
+
+test('a parked event that is older than the floor is claimed as soon as it is the head', async () => {
+  const [head, parked] = await rig.write('A', 'k', 2)
+  const inFlight = await claim({ maxRows: 1 })
+  expect(ids(inFlight)).toEqual([head])
+  expect(await claim()).toEqual([])
+  await backdate(rig, [parked!])
+  await rig.settle('q', inFlight, delivered)
+  expect(await deliver()).toEqual([parked])
+})
+
+test('a retry keeps its place at the floor of its key', async () => {
+  const first = await rig.write('A', 'k')
+  await rig.settle('q', await claim(), again(3_600_000))
+  const second = await rig.write('A', 'k')
+  expect(await claim()).toEqual([])
+  await rig.act('send', { ids: first })
+  expect(await deliver()).toEqual([...first, ...second])
+})
+
+describe('the floor of a key does not hide an event', () => {
+  test('that gets a route', async () => {
+    const unrouted = await rig.write('B', 'k')
+    await backdate(rig, unrouted)
+    const earlier = await rig.write('A', 'k')
+    expect(await deliver()).toEqual(earlier)
+    await rig.configure(DESTINATIONS, [{ eventType: '*', to: 'q' }])
+    const next = await rig.write('A', 'k')
+    expect(await deliverAroundExpiry()).toEqual([...unrouted, ...next])
+  })
+
+  test('that an operator reroutes', async () => {
+    const moved = await rig.write('A', 'k', 1, { destination: 'other' })
+    await rig.write('A', 'k')
+    await deliver()
+    await rig.write('A', 'k')
+    expect(await rig.act('reroute', { ids: moved, to: 'q' })).toBe(1)
+    // The first claim may find only the blocked event.
+    expect([...ids(await claim({ maxRows: 1 })), ...ids(await claim({ maxRows: 1 }))]).toEqual(moved)
+  })
+
+  test('of a replay that commits late', async () => {
+    const replayed = await rig.write('A', 'k')
+    await deliver()
+    await slow.query('BEGIN')
+    const filter = JSON.stringify({ ids: replayed })
+    await slow.query(`SELECT outbox.replay('${filter}', 10, '${randomUUID()}', false, 'test', 'test', '${randomUUID()}')`)
+    await backdate(slow, replayed)
+    const meanwhile = await rig.write('A', 'k')
+    expect(await deliver()).toEqual(meanwhile)
+    await slow.query('COMMIT')
+    const next = await rig.write('A', 'k')
+    expect(await deliverAroundExpiry()).toEqual([...replayed, ...next])
+  })
+
+  test('whose transaction was open while a repaired event was delivered', async () => {
+    const lost = await rig.write('A', 'k')
+    await rig.query('DELETE FROM outbox.queue')
+    const late = await beginLongWrite('k')
+    await rig.query(`SELECT outbox.repair(NULL, 100, 'test', 'test', '${randomUUID()}')`)
+    expect(await deliver()).toEqual(lost)
+    await slow.query('COMMIT')
+    const next = await rig.write('A', 'k')
+    expect(await deliverAroundExpiry()).toEqual([...late, ...next])
+  })
+
+  test('that is written after the sequence was set back', async () => {
+    await rig.write('A', 'k')
+    await deliver()
+    await rig.query(`SELECT setval('outbox.queue_seq', last_value - 3) FROM outbox.queue_seq`)
+    // The first two are below the floor, and the others are not.
+    const written = await rig.write('A', 'k', 4)
+    const inFlight = await claim({ maxRows: 1 })
+    expect(await claim()).toEqual([])
+    await rig.settle('q', inFlight, delivered)
+    expect([...ids(inFlight), ...(await deliver())]).toEqual(written)
+  })
+})
+
+describe('a lease holds its events', () => {
+  test('across a renewal of the floors, and until it expires', async () => {
+    await rig.write('A')
+    expect(await claim()).toHaveLength(1)
+    expect(await claimAfterExpiry()).toEqual([])
+    await rig.query('UPDATE outbox.leases SET until = now()')
+    await claim()
+    expect(await rig.query('SELECT crashes FROM outbox.queue')).toEqual([{ crashes: 1 }])
+  })
+
+  test('if the clock stepped back while it was taken', async () => {
+    await rig.write('A')
+    await rig.query(`UPDATE outbox.destinations SET floor_taken_at = now() + interval '1 hour'`)
+    expect(await claim()).toHaveLength(1)
+    expect(await claim()).toEqual([])
+  })
+})
+
+test('a delivery ends a backoff, however recent the last one was', async () => {
+  await rig.write('A')
+  const events = await claim()
+  await rig.query(`UPDATE outbox.destinations SET failures = 1, accepted_at = now() WHERE name = 'q'`)
+  await rig.settle('q', events, delivered)
+  expect(await rig.query(`SELECT failures FROM outbox.destinations WHERE name = 'q'`)).toEqual([{ failures: 0 }])
+})
+
+// This test comes last, because it ends the snapshot.
+test('all floors go away with the snapshot', async () => {
+  await rig.write('A', 'k')
+  await deliver()
+  expect(await rig.query('SELECT 1 FROM outbox.key_floors')).toHaveLength(1)
+  await holder.query('ROLLBACK')
+  await eventually(async () => {
+    await claimAfterExpiry()
+    return !(await hasFloors())
+  }, 60_000)
+  expect(await rig.query('SELECT 1 FROM outbox.key_floors')).toEqual([])
+})
