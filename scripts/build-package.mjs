@@ -7,8 +7,8 @@
 import { execFile } from 'node:child_process'
 import path from 'node:path'
 import { promisify } from 'node:util'
-import ts from 'typescript'
 import { build, copySql, entryPoints, reachedFrom, removeOthers, replaceFile, root, transpile } from './build.mjs'
+import { emitDeclarations } from './declarations.mjs'
 
 /** CommonJS has no `import.meta`, by which files of the package are found. */
 const ownUrl = {
@@ -45,43 +45,6 @@ async function writeTypes() {
     await removeOthers(folder, '.d.ts', written)
   }
 }
-
-/**
- * The types of the exports and of what they mention, not of everything inside.
- *
- * @returns {Map<string, string>} text by source, e.g. `src/client/writer/index.ts`
- */
-function emitDeclarations() {
-  const { config } = ts.readConfigFile(path.join(root, 'tsconfig.json'), ts.sys.readFile)
-  const { options } = ts.parseJsonConfigFileContent({ ...config, include: [], files: [] }, ts.sys, root)
-  const program = ts.createProgram({
-    rootNames: Object.values(entryPoints).map((source) => path.join(root, source)),
-    options: {
-      ...options,
-      noEmit: false,
-      incremental: false,
-      tsBuildInfoFile: undefined,
-      declaration: true,
-      emitDeclarationOnly: true,
-      rootDir: root,
-      outDir: root,
-    },
-  })
-  const texts = new Map()
-  const follow = (source) => {
-    if (texts.has(source)) return
-    const file = program.getSourceFile(path.join(root, source))
-    const { diagnostics } = program.emit(file, (_, text) => texts.set(source, text), undefined, true)
-    if (diagnostics.length > 0) throw new Error(ts.formatDiagnostics(diagnostics, diagnosticsHost))
-    for (const { fileName } of ts.preProcessFile(texts.get(source)).importedFiles) {
-      if (fileName.startsWith('.')) follow(path.join(path.dirname(source), fileName.replace(/\.js$/, '.ts')))
-    }
-  }
-  Object.values(entryPoints).forEach(follow)
-  return texts
-}
-
-const diagnosticsHost = { getCanonicalFileName: (name) => name, getCurrentDirectory: () => root, getNewLine: () => '\n' }
 
 async function writeConfigSchema() {
   await promisify(execFile)(process.execPath, ['--import', 'tsx', 'scripts/config-schema.ts'], { cwd: root })

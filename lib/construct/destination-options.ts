@@ -56,6 +56,7 @@ interface ServerOptions extends OutboxDestinationOptions {
   readonly connections?: Connections
 }
 
+/** The props of `OutboxDestination.kafka`. */
 export interface KafkaDestinationProps extends ServerOptions {
   /** The brokers, as `host:port,host:port`. */
   readonly bootstrapServers: string
@@ -77,6 +78,7 @@ export interface KafkaDestinationProps extends ServerOptions {
   readonly tls?: boolean
 }
 
+/** The props of `OutboxDestination.rabbitmq`. */
 export interface RabbitmqDestinationProps extends ServerOptions {
   /** The broker and its virtual host, without credentials: `amqps://host:5671/vhost`. */
   readonly url: string
@@ -98,6 +100,7 @@ export interface RabbitmqDestinationProps extends ServerOptions {
   readonly secret: ISecret
 }
 
+/** The props of `OutboxDestination.webhook`. */
 export interface WebhookDestinationProps extends ServerOptions {
   /** The HTTPS URL that receives each event. It appears in the template. */
   readonly url: string
@@ -115,6 +118,7 @@ export interface WebhookDestinationProps extends ServerOptions {
   readonly useEnvProxy?: boolean
 }
 
+/** The props of `OutboxDestination.debezium`. */
 export interface DebeziumDestinationProps extends Omit<OutboxDestinationOptions, 'maxPerSecond'> {
   /** The Kafka topic to which the connector publishes. */
   readonly topic: string

@@ -110,6 +110,8 @@ export class OutboxDestination {
   }
 
   /**
+   * Returns the destination for a queue, topic or bus. An `OutboxDestination` is returned as it is.
+   *
    * @internal
    * @throws ConfigurationError if the value is not a destination.
    */
@@ -136,6 +138,7 @@ export class OutboxDestination {
   #network: BrokerNetwork | undefined
 
   /** @internal */
+  /** The broker's security groups, which the construct opens for the relay. */
   get network(): BrokerNetwork | undefined {
     return this.#network
   }
@@ -145,9 +148,11 @@ export class OutboxDestination {
     readonly settings: Destination,
     /** The ARN of the resource, or the address of a destination that is not a CDK resource. */
     readonly arn: string,
+    /** The region of the queue, topic or bus. */
     readonly region: string,
     /** The permissions of the relay's role: first those on the destination, then those on its key. */
     readonly statements: readonly PolicyStatement[],
+    /** The queue, topic or bus. */
     readonly resource: IQueue | ITopic | IEventBus | undefined,
     /** The KMS key that a sender must be allowed to use, if there is one. */
     readonly key: IKey | undefined,

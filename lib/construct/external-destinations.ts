@@ -16,7 +16,9 @@ type KafkaSettings = Extract<Destination, { type: 'kafka' }>
 
 /** The security groups of a broker, and the ports to open in them. */
 export interface BrokerNetwork {
+  /** The broker's security groups. */
   readonly connections: Connections
+  /** The TCP ports on which it listens. */
   readonly ports: readonly number[]
 }
 

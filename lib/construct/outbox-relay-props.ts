@@ -14,6 +14,7 @@ import type { SettingProps } from './setting-props.js'
  * `CfnDBCluster`, add a dependency on its instances: `outbox.node.addDependency(instance)`.
  */
 export interface OutboxCluster {
+  /** The cluster's ARN: `arn:aws:rds:<region>:<account>:cluster:<name>`. */
   readonly clusterArn: string
   /** The credentials of the master user, or of another user who may create tables, roles and users. Only the migration uses them. */
   readonly secret: ISecret
@@ -33,6 +34,7 @@ export interface OutboxCluster {
 
 /** The address of a database. */
 export interface OutboxEndpoint {
+  /** The kind of database server. */
   readonly engine: 'postgres' | 'mysql'
   /** The writer's endpoint, as its certificate names it. */
   readonly host: string
@@ -48,6 +50,7 @@ export interface OutboxEndpoint {
 
 /** Any PostgreSQL or MySQL, identified by its address. */
 export interface OutboxServer extends Pick<OutboxCluster, 'secret' | 'database'> {
+  /** Where the functions connect to. */
   readonly endpoint: OutboxEndpoint
   /** The Aurora cluster. It is required with `connection: 'direct-migration'`. */
   readonly clusterArn?: string

@@ -67,11 +67,15 @@ import {
  */
 export class OutboxRelay extends MeasuredOutbox {
   readonly installation: string
+  /** Delivers the events. A service's doorbell invokes it. */
   readonly relayFunction: IFunction
+  /** Deletes delivered events whose retention has passed. */
   readonly cleanupFunction: IFunction
+  /** Measures the backlog at each tick, for metrics and alarms. */
   readonly monitorFunction: IFunction
   /** Undefined if the schema is managed elsewhere. */
   readonly migrateFunction: IFunction | undefined
+  /** The topic that every alarm notifies. Subscribe to it. */
   readonly alarmTopic: ITopic
   /** The alarms that do not belong to a single destination. */
   readonly alarms: OutboxAlarms

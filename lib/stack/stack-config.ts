@@ -12,9 +12,13 @@ type WithCreate<Config> = Config extends unknown
 
 /** A validated configuration file. docs/reference/configuration.md describes its properties. */
 export type StackConfig = Omit<CurrentConfig, 'destinations'> & {
+  /** The destinations, by name. */
   destinations: Record<string, WithCreate<CurrentConfig['destinations'][string]>>
+  /** The database that holds the outbox. */
   cluster: Pick<OutboxCluster, 'schema'>
+  /** Batch sizes, retries and timeouts. */
   relay?: RelayTuning | undefined
+  /** The alarms' thresholds, and who is notified. */
   alarms?: Pick<OutboxAlarmProps, 'leaseLost' | 'dataApiErrors'> | undefined
   /** @deprecated End `routes` with `{ eventType: '*', to: name }`. */
   default?: string | undefined

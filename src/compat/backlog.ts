@@ -3,18 +3,27 @@ import { isConfiguration, plainCode } from '../destinations/shared/fault-codes.j
 
 /** The backlog of all destinations together, as 6b76a10 reported it. */
 export interface TotalBacklog {
+  /** The greatest `ageSeconds` of any destination. */
   readonly ageSeconds: number
+  /** The sum of `due`. */
   readonly depth: number
+  /** The sum of `scheduled`. */
   readonly scheduled: number
+  /** The sum of `retrying`. */
   readonly backingOff: number
   /** The events that are due at a destination that is down or paused. */
   readonly held: number
+  /** The sum of `failed`. */
   readonly failed: number
+  /** The sum of `blockedKeys`. */
   readonly blockedKeys: number
+  /** The greatest `oldestFailedSeconds` of any destination. */
   readonly oldestFailedSeconds: number
   /** There are no shards, so none is leased. */
   readonly leasedShards: 0
+  /** The number of destinations that are down or paused. */
   readonly openCircuits: number
+  /** The number of destinations that are down because of their configuration. */
   readonly misconfiguredDestinations: number
 }
 

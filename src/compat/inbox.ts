@@ -13,16 +13,26 @@ const MAX_ID_BYTES = 1_024
 
 /** An open Data API transaction. */
 export interface InboxTransaction extends Pick<SqlExecutor, 'execute'> {
+  /** The id that `BeginTransaction` returned. */
   readonly transactionId: string
 }
 
-export type Handled<Value> = { readonly handled: true; readonly value: Value } | { readonly handled: false }
+/** The result of the inbox. `handled` is false for a duplicate, whose effect did not run. */
+export type Handled<Value> =
+  | {
+      readonly handled: true
+      /** What the effect returned. */
+      readonly value: Value
+    }
+  | { readonly handled: false }
 
+/** The options of `createInbox`. */
 export interface InboxOptions {
   /** The schema of the table `outbox_inbox`. The default is `public`. */
   readonly schema?: string | undefined
 }
 
+/** The inbox of the first release. New code uses that of `aurora-outbox-relay/data-api`. */
 export interface Inbox {
   /** Runs `effect` in a transaction of its own, unless the event was handled before. */
   handleOnce<Value>(eventId: string, effect: (tx: DataApiTransaction) => Promise<Value>): Promise<Handled<Value>>

@@ -20,14 +20,20 @@ export type { NewEvent, OutboxTransaction, TransactionOptions }
 /** Reports an event with both `availableAt` and `orderingKey`: a scheduled event is not ordered within its key. */
 export interface OutboxWarning {
   readonly code: 'ScheduledOrder'
+  /** The warning in one line. */
   readonly message: string
+  /** The type of the event. */
   readonly eventType: string
+  /** The id of the event. */
   readonly eventId: string
 }
 
+/** Receives the writer's warnings. */
 export type OnWarning = (warning: OutboxWarning) => void
 
+/** The options of `createOutbox`. */
 export interface OutboxOptions extends DeliveryOptions {
+  /** The result of `createDataApiDatabase`. */
   readonly database: DataApiDatabase
   /** The schema of the table `outbox`. The default is `public`. */
   readonly schema?: string | undefined
@@ -35,11 +41,18 @@ export interface OutboxOptions extends DeliveryOptions {
   readonly onWarning?: OnWarning | undefined
 }
 
+/** The writer of the first release. New code uses that of `aurora-outbox-relay/data-api`. */
 export interface Outbox {
   /** Runs `work` in a transaction and commits it with its events. `work` runs again if the transaction is lost. */
   transaction<Value>(work: (tx: OutboxTransaction) => Promise<Value>, options?: TransactionOptions): Promise<Value>
   /** Writes events in an open Data API transaction and returns their ids. */
-  writeEvents(tx: { readonly transactionId: string }, events: readonly NewEvent[]): Promise<readonly string[]>
+  writeEvents(
+    tx: {
+      /** The id that `BeginTransaction` returned. */
+      readonly transactionId: string
+    },
+    events: readonly NewEvent[],
+  ): Promise<readonly string[]>
 }
 
 /**

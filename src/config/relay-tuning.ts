@@ -19,7 +19,7 @@ export const tuningNames = [
 
 type TuningName = (typeof tuningNames)[number]
 
-/** docs/reference/configuration.md gives the unit, range and default of each setting. */
+/** The comments in `relaySettings` are the TSDoc of these props. */
 export type RelayTuning = Partial<Pick<SettingValues<typeof relaySettings>, TuningName>>
 
 /** Every number, the defaults filled in. */

@@ -7,11 +7,13 @@ const TIMEOUT_MS = 500
 /** The first call also loads credentials and connects, which is slow in a function with little memory and therefore little CPU. */
 const FIRST_TIMEOUT_MS = 2_000
 
+/** The options of `createDoorbell`. */
 export interface DoorbellOptions {
   /** Name or ARN of the relay's function. Default: the variable `OUTBOX_RELAY_FUNCTION`. */
   readonly functionName?: string | undefined
 }
 
+/** Wakes the Lambda relay, so that new events do not wait for its next scheduled run. */
 export interface Doorbell {
   /**
    * Wakes the relay. Call it after the commit. It resolves when Lambda has accepted the call, or when the call times out:

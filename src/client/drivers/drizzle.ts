@@ -8,11 +8,15 @@ export * from './exports.js'
 
 /** Any of Drizzle's PostgreSQL and MySQL drivers satisfies this type. */
 export interface DrizzleTransaction {
+  /** Runs one statement in the transaction. */
   execute(query: SQL): PromiseLike<unknown>
+  /** Only a transaction has this method, so the compiler rejects a database in its place. */
   rollback(): never
 }
 
+/** The part of a Drizzle database that the inbox uses. */
 export interface DrizzleDatabase<Tx> {
+  /** Runs `work` in a transaction, and commits unless it throws. */
   transaction<Value>(work: (tx: Tx) => Promise<Value>): Promise<Value>
 }
 

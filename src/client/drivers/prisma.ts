@@ -7,10 +7,13 @@ export * from './exports.js'
 
 /** Describes the part of a generated Prisma client that this driver uses. */
 export interface PrismaTransaction {
+  /** Runs one statement in the transaction. */
   $queryRaw(texts: TemplateStringsArray, ...values: readonly unknown[]): PromiseLike<unknown>
 }
 
+/** The part of a Prisma client that the inbox uses. */
 export interface PrismaDatabase<Tx> {
+  /** Runs `work` in an interactive transaction, and commits unless it throws. */
   $transaction<Value>(work: (tx: Tx) => Promise<Value>): Promise<Value>
 }
 

@@ -7,12 +7,15 @@ export * from './exports.js'
 
 /** An open transaction of any library. `parameters` are numbered `$1` on PostgreSQL, and `?` on MySQL. */
 export interface AnyTransaction {
+  /** Runs one statement in the transaction. */
   query(sql: string, parameters: unknown[]): PromiseLike<unknown>
 }
 
+/** A connection pool of any library, in which the inbox can begin transactions. */
 export interface AnyDatabase<Tx> {
   /** Never used. TypeORM's data source has one, and only it tells the compiler what TypeORM's transactions are. */
   readonly manager?: Tx
+  /** Runs `work` in a transaction, and commits unless it throws. */
   transaction<Value>(work: (tx: Tx) => Promise<Value>): Promise<Value>
 }
 

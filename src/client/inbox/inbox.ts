@@ -6,8 +6,16 @@ import { pruneInbox, type PruneOptions, type PruneResult } from './prune.js'
 import { explainMissingTable, sessionOf, type InboxSession, type InNewSession } from './session.js'
 import { SharedInboxDetector } from './shared-inbox-detector.js'
 
-export type Handled<Value> = { readonly handled: true; readonly value: Value } | { readonly handled: false }
+/** The result of the inbox. `handled` is false for a duplicate, whose effect did not run. */
+export type Handled<Value> =
+  | {
+      readonly handled: true
+      /** What the effect returned. */
+      readonly value: Value
+    }
+  | { readonly handled: false }
 
+/** The options of `createInbox`. */
 export interface InboxOptions<Database> {
   /** The consumer's own database, in which its effects take place. */
   readonly database: Database
@@ -25,11 +33,19 @@ export interface InboxOptions<Database> {
   readonly schema?: string | undefined
 }
 
+/** The options of `Inbox.handle`. */
 export interface HandleOptions {
   /** The queue that delivered the event. The unnamed inbox uses it to warn when two consumers share it. */
   readonly queueArn?: string | undefined
 }
 
+/**
+ * Makes each event take effect once in a consumer's database, however often it is delivered. `createInbox` returns one.
+ *
+ * @example
+ * const inbox = createInbox({ database: pool, consumer: 'billing' })
+ * await inbox.handle(event, (tx) => tx.query('INSERT INTO invoices (order_id) VALUES ($1)', [event.data.orderId]))
+ */
 export interface Inbox<Tx> {
   /**
    * Runs `effect` in a new transaction unless the event was already handled, and commits it together with the event's inbox
@@ -143,7 +159,14 @@ function requireConsumer(consumer: unknown, ownsUnnamedInbox: unknown): void {
 }
 
 /** A CloudEvent as it was received, or only its id. The id alone does not identify a replay that should take effect again. */
-export type HandledEvent = string | { readonly id: string; readonly replayid?: string | undefined }
+export type HandledEvent =
+  | string
+  | {
+      /** The event's id. */
+      readonly id: string
+      /** The replay, if consumers should handle the event again. */
+      readonly replayid?: string | undefined
+    }
 
 /** MySQL would truncate a longer id, so that two events could share a record. */
 const maxIdBytes = 255

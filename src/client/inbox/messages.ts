@@ -3,7 +3,9 @@ import { fieldsOf, labelled, noEvent, parsed, type Label } from './message-conte
 
 /** A record of KafkaJS, `@platformatic/kafka`, Confluent's client, node-rdkafka, or a Lambda event from Kafka. */
 export interface KafkaRecord {
+  /** The value, as bytes, text or parsed JSON. */
   readonly value?: unknown
+  /** The headers, as an object, a map or a list. */
   readonly headers?: unknown
   /** Lambda sets this to `CREATE_TIME` or `LOG_APPEND_TIME`, and encodes the value in base64. */
   readonly timestampType?: unknown
@@ -11,13 +13,32 @@ export interface KafkaRecord {
 
 /** A message of `amqplib`, or of a Lambda event from Amazon MQ for RabbitMQ. */
 export type AmqpMessage =
-  | { readonly content: Uint8Array; readonly properties: { readonly headers?: unknown } }
-  | { readonly data: string; readonly basicProperties: { readonly headers?: unknown } }
+  | {
+      /** The body, from `amqplib`. */
+      readonly content: Uint8Array
+      /** The message's properties, from `amqplib`. */
+      readonly properties: {
+        /** They name the event if the body is a raw payload. */
+        readonly headers?: unknown
+      }
+    }
+  | {
+      /** The body in base64, in a Lambda event. */
+      readonly data: string
+      /** The message's properties, in a Lambda event. */
+      readonly basicProperties: {
+        /** They name the event if the body is a raw payload. */
+        readonly headers?: unknown
+      }
+    }
 
 /**
  * Extracts the event from a Kafka record that the relay or Debezium has published.
  *
  * @throws InvalidEventError if the record holds no event.
+ *
+ * @example
+ * await consumer.run({ eachMessage: ({ message }) => handle(fromKafka(message)) })
  */
 export function fromKafka({ value, headers, timestampType }: KafkaRecord): ReceivedEvent {
   const isBase64 = typeof timestampType === 'string' && typeof value === 'string'
@@ -33,6 +54,10 @@ export function fromKafka({ value, headers, timestampType }: KafkaRecord): Recei
  * Extracts the event from a RabbitMQ message.
  *
  * @throws InvalidEventError if the message holds no event.
+ *
+ * @example
+ * await handle(fromAmqp(message))
+ * channel.ack(message)
  */
 export function fromAmqp(message: AmqpMessage): ReceivedEvent {
   const { content, properties, data, basicProperties } = fieldsOf(message)

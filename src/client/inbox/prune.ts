@@ -6,13 +6,20 @@ import { explainMissingTable, type InNewSession } from './session.js'
 const BATCH_SIZE = 500
 const MAX_AGE_DAYS = 36_500
 
+/** Says which of the inbox's records to delete. */
 export interface PruneOptions {
   /** Deletes the records of events that were handled more than this many days ago: an integer from 1 to 36,500. */
   readonly olderThanDays: number
   /** Stops pruning after the current batch, for example `AbortSignal.timeout(50_000)`. */
-  readonly signal?: { readonly aborted: boolean } | undefined
+  readonly signal?:
+    | {
+        /** It is read between two batches. */
+        readonly aborted: boolean
+      }
+    | undefined
 }
 
+/** Says how far the pruning got. */
 export interface PruneResult {
   /** Number of records deleted. */
   readonly deleted: number

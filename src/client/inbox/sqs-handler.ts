@@ -7,6 +7,7 @@ import { eventOf, type SqsRecord } from './sqs-record.js'
 
 type FailureListener = (error: unknown, message: FailedMessage) => void
 
+/** The options of `sqsHandler`. */
 export interface SqsHandlerOptions {
   /** Receives each failure. Default: logs it with `console.error`, without the error's message, which may quote the payload. */
   readonly onFailure?: FailureListener | undefined
@@ -100,6 +101,7 @@ export interface FailedMessage {
   readonly messageId: string
   /** This is undefined if the message could not be parsed as an event. */
   readonly eventId: string | undefined
+  /** Like `eventId`, this is undefined if the message could not be parsed. */
   readonly eventType: string | undefined
 }
 

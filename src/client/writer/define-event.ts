@@ -11,6 +11,7 @@ export interface EventDefinition<Payload, Data> {
    * consumer's validation. The error names the path, but not the value.
    */
   (payload: Payload, more?: Omit<NewEvent, 'eventType' | 'eventVersion' | 'payload'>): NewEvent
+  /** The event type, for example `OrderCreated`. */
   readonly type: string
   /** Creates a handler for `sqsHandler` that receives validated, typed `data`. */
   handler<Tx>(effect: EventHandler<Tx, Data>): DefinedEventHandler<Tx>
@@ -60,7 +61,11 @@ export function defineEvent<Payload, Data>(
 
 /** Accepts any validator that implements https://standardschema.dev. A hand-written one does not have to name a vendor. */
 export interface StandardSchema<Input, Output> {
-  readonly '~standard': Omit<StandardSchemaV1.Props<Input, Output>, 'vendor'> & { readonly vendor?: string }
+  /** The interface that zod, Valibot, ArkType and others share. */
+  readonly '~standard': Omit<StandardSchemaV1.Props<Input, Output>, 'vendor'> & {
+    /** The name of the library. */
+    readonly vendor?: string
+  }
 }
 
 /** Returns the path of an issue, for example `payload.lines[0].sku`. */

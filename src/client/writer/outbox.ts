@@ -5,11 +5,19 @@ import { nextEventId } from './event-id.js'
 import type { NewEvent } from './new-event.js'
 import { requireEvents, rowOf } from './validate-event.js'
 
+/** The options of `createOutbox`. */
 export interface OutboxOptions {
   /** Schema of the outbox. Default `outbox`. */
   readonly schema?: string | undefined
 }
 
+/**
+ * Writes events in the transaction of your business data. `createOutbox` returns one.
+ *
+ * @example
+ * const outbox = createOutbox()
+ * await outbox.write(tx, [{ eventType: 'OrderCreated', orderingKey: orderId, payload: { orderId } }])
+ */
 export interface Outbox<Tx> {
   /**
    * Writes events in your open transaction, in one statement, and returns their ids. They are delivered only if you commit. If

@@ -5,6 +5,7 @@ import type { NewEventRow } from '../../store/shared/writing-port.js'
 import type { NewEvent } from '../../client/writer/new-event.js'
 import type { InsertEvents } from './insert-events.js'
 
+/** The transaction that `Outbox.transaction` passes to its work. */
 export interface OutboxTransaction extends Pick<DataApiTransaction, 'transactionId' | 'execute'> {
   /**
    * Adds events to the transaction and returns their ids. They are inserted together just before the commit, or at once if one

@@ -6,6 +6,7 @@ import * as current from '../../db/data-api/database.js'
 import type { DataApiTransaction } from '../../db/data-api/transaction.js'
 import type { UnitOfWorkOptions } from '../../db/data-api/unit-of-work.js'
 
+/** The options of `createDataApiDatabase`. */
 export interface DataApiDatabaseOptions extends current.DataApiDatabaseOptions {
   /** Receives the outcome of each Data API call, retries included. */
   readonly onCall?: ((outcome: 'answered' | 'failed' | 'resuming' | 'oversize') => void) | undefined
@@ -16,6 +17,7 @@ interface TransactionOptions extends UnitOfWorkOptions {
   readonly proof?: (() => SqlStatement | undefined) | undefined
 }
 
+/** A database behind the Data API. New code takes this type from `aurora-outbox-relay/data-api`. */
 export interface DataApiDatabase extends current.DataApiDatabase {
   transaction<Value>(work: (tx: DataApiTransaction) => Promise<Value>, options?: TransactionOptions): Promise<Value>
 }

@@ -9,6 +9,7 @@ import { encodeEntry as encodeForSqs } from '../../destinations/sqs/entry.js'
 import type { NewEventRow } from '../../store/shared/writing-port.js'
 
 interface MessageOptions {
+  /** The format of a message. The default is `cloudevents`. */
   readonly format?: MessageFormat | undefined
   /** The maximum size of a message, in bytes. */
   readonly maxBytes?: number | undefined
@@ -17,23 +18,41 @@ interface MessageOptions {
 /** A destination that the deprecated writer validates events against. New kinds are not added here. */
 export type Destination = MessageOptions &
   (
-    | { readonly type: 'eventbridge'; readonly eventBusName: string }
-    | { readonly type: 'sqs'; readonly queueUrl: string }
-    | { readonly type: 'sns'; readonly topicArn: string }
+    | {
+        readonly type: 'eventbridge'
+        /** The bus's name or ARN. */
+        readonly eventBusName: string
+      }
+    | {
+        readonly type: 'sqs'
+        /** The queue's URL. */
+        readonly queueUrl: string
+      }
+    | {
+        readonly type: 'sns'
+        /** The topic's ARN. */
+        readonly topicArn: string
+      }
   )
 
+/** Destinations, by name. */
 export type Destinations = Readonly<Record<string, Destination>>
 
 /** A route of 6b76a10, which leads to one destination. */
 export interface Route {
+  /** An event type, or a pattern with `*`. */
   readonly eventType: string
+  /** The destination's name. */
   readonly to: string
+  /** Whether a failed event blocks the later events of its ordering key. */
   readonly onFailure?: OnFailure | undefined
 }
 
 /** A copy of the relay's configuration. It only validates events: the routes in the database decide where they go. */
 export interface DeliveryOptions {
+  /** The destinations, by name. */
   readonly destinations?: Destinations | undefined
+  /** The routes, of which the first match applies. */
   readonly routes?: readonly Route[] | undefined
   /** The destination of events that no route matches. */
   readonly default?: string | undefined

@@ -83,5 +83,6 @@ export type StackConfig = z.infer<typeof stackConfigSchema>
 export const partialConfigSchema = stackConfigSchema.partial({ installation: true, cluster: true, destinations: true })
 
 export type PartialConfig = Omit<z.infer<typeof partialConfigSchema>, 'routes'> & {
+  /** Maps event types to destinations. The first matching route applies. */
   readonly routes?: readonly Route[] | undefined
 }

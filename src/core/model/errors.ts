@@ -1,3 +1,8 @@
+interface CauseOptions {
+  /** The error that led to this one. */
+  readonly cause?: unknown
+}
+
 /**
  * The base of every error this package throws on purpose.
  *
@@ -6,9 +11,10 @@
  * route) is a return value, never an exception.
  */
 export class OutboxError extends Error {
+  /** Identifies the kind of error, for example `Configuration` or `InvalidEvent`. */
   readonly code: string
 
-  constructor(code: string, message: string, options?: { readonly cause?: unknown }) {
+  constructor(code: string, message: string, options?: CauseOptions) {
     super(message, options)
     this.name = new.target.name
     this.code = code
@@ -17,9 +23,10 @@ export class OutboxError extends Error {
 
 /** A setting is missing or wrong. `setting` names it as the user wrote it (environment variable, flag or property). */
 export class ConfigurationError extends OutboxError {
+  /** The setting's name, for example `relay.passSeconds`. */
   readonly setting: string
 
-  constructor(setting: string, message: string, options?: { readonly cause?: unknown }) {
+  constructor(setting: string, message: string, options?: CauseOptions) {
     super('Configuration', message, options)
     this.setting = setting
   }
@@ -36,8 +43,18 @@ export class ConfigurationError extends OutboxError {
  */
 export type SqlFailureKind = 'not-executed' | 'rolled-back' | 'ambiguous' | 'oversize' | 'transaction-lost' | 'permanent'
 
+interface SqlErrorDetails extends CauseOptions {
+  /** The name of the service's error. */
+  readonly errorName: string
+  /** The SQLSTATE, if the database reported one. */
+  readonly sqlState?: string | undefined
+  /** The error number, on MySQL. */
+  readonly errorNumber?: number | undefined
+}
+
 /** A statement failed. Never carries parameter values. */
 export class SqlError extends OutboxError {
+  /** Says whether the statement may have run, and whether a retry can help. */
   readonly kind: SqlFailureKind
   /** The name of the service's error, e.g. `DatabaseResumingException`. */
   readonly errorName: string
@@ -46,16 +63,7 @@ export class SqlError extends OutboxError {
   /** MySQL's error number, which distinguishes errors that share a SQLSTATE. */
   readonly errorNumber: number | undefined
 
-  constructor(
-    kind: SqlFailureKind,
-    message: string,
-    details: {
-      readonly errorName: string
-      readonly sqlState?: string | undefined
-      readonly errorNumber?: number | undefined
-      readonly cause?: unknown
-    },
-  ) {
+  constructor(kind: SqlFailureKind, message: string, details: SqlErrorDetails) {
     super('Sql', message, { cause: details.cause })
     this.kind = kind
     this.errorName = details.errorName
@@ -66,7 +74,7 @@ export class SqlError extends OutboxError {
 
 /** The database's schema is missing, altered, or of another version than this release can run on. */
 export class SchemaError extends OutboxError {
-  constructor(message: string, options?: { readonly cause?: unknown }) {
+  constructor(message: string, options?: CauseOptions) {
     super('Schema', message, options)
   }
 }
@@ -76,7 +84,7 @@ export class InvalidEventError extends OutboxError {
   /** The field, e.g. `payload` or `headers.traceparent`. */
   readonly field: string
 
-  constructor(field: string, message: string, options?: { readonly cause?: unknown }) {
+  constructor(field: string, message: string, options?: CauseOptions) {
     super('InvalidEvent', message, options)
     this.field = field
   }

@@ -7,12 +7,15 @@ export interface ReceivedEvent<Data = any> {
   readonly type: string
   /** The payload. */
   readonly data: Data
+  /** The relay's `source`, which by default is the name of its installation. */
   readonly source?: string | undefined
   /** The time at which the event was written, in UTC. */
   readonly time?: string | undefined
+  /** The id of the event's aggregate, or else its ordering key. */
   readonly subject?: string | undefined
   /** The ordering key. */
   readonly partitionkey?: string | undefined
+  /** The version of the payload's schema. */
   readonly eventversion?: number | undefined
   /** This is set for a replay that consumers should handle even though they have handled the original. */
   readonly replayid?: string | undefined
@@ -27,6 +30,8 @@ export type EventHandler<Tx, Data = any> = (event: ReceivedEvent<Data>, tx: Tx) 
 /** A handler made by an event definition. It knows the type and the version that it was written for. */
 export interface DefinedEventHandler<Tx> {
   (event: ReceivedEvent, tx: Tx): Promise<unknown>
+  /** The event type of the definition. */
   readonly eventType: string
+  /** The version of the definition. */
   readonly eventVersion: number
 }

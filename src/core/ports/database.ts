@@ -6,11 +6,14 @@ export type SqlParameter = string | number | bigint | boolean | null
 /** int2 and int4 come as number, int8 as bigint, everything else as string, boolean or null. */
 export type SqlValue = string | number | bigint | boolean | null
 
+/** One row, by column name. */
 export type SqlRow = Readonly<Record<string, SqlValue>>
 
+/** One statement with its parameters. */
 export interface SqlStatement {
   /** The text of a single statement, with parameters written as `:name`. */
   readonly sql: string
+  /** The values of the parameters, by name. */
   readonly parameters?: Readonly<Record<string, SqlParameter>> | undefined
   /**
    * True if the statement is idempotent. It is then retried after an ambiguous failure (lost response, timeout, 5xx) until the
@@ -23,7 +26,9 @@ export interface SqlStatement {
   readonly longRunning?: boolean | undefined
 }
 
+/** The result of one statement. */
 export interface SqlResult {
+  /** The rows that it returned. */
   readonly rows: readonly SqlRow[]
   /** The number of rows that an INSERT, UPDATE or DELETE changed. It is 0 for a SELECT. */
   readonly updatedRows: number
@@ -38,6 +43,7 @@ export interface SqlCallOptions {
 
 /** Runs single statements, each in its own transaction. Throws `SqlError`. */
 export interface SqlExecutor {
+  /** Runs one statement, and returns its result. */
   execute(statement: SqlStatement, options?: SqlCallOptions): Promise<SqlResult>
   /** Returns the result of `SELECT version()`, which is cached for the connection. */
   serverVersion(options?: SqlCallOptions): Promise<string>

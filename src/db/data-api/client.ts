@@ -4,6 +4,7 @@ import { ConfigurationError } from '../../core/model/errors.js'
 /** The Data API cancels a statement after 45 s, so a response that takes longer than this is lost. */
 const requestTimeoutMs = 50_000
 
+/** The options of `createRdsDataClient`. By default the AWS SDK reads them from the environment. */
 export type RdsDataClientOptions = Pick<RDSDataClientConfig, 'endpoint' | 'region' | 'credentials'>
 
 /**

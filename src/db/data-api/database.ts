@@ -11,6 +11,7 @@ import { connect } from './connection.js'
 import { joinTransaction, type DataApiTransaction } from './transaction.js'
 import { runUnitOfWork, type UnitOfWorkOptions } from './unit-of-work.js'
 
+/** The options of `createDataApiDatabase`. */
 export interface DataApiDatabaseOptions extends CommonDatabaseOptions {
   /** The default is `createRdsDataClient()`. A client that has the SDK's retries enabled is rejected. */
   readonly client?: RDSDataClient | undefined
@@ -26,7 +27,9 @@ export interface DataApiDatabaseOptions extends CommonDatabaseOptions {
   readonly random?: Random | undefined
 }
 
+/** A database behind Aurora's Data API. `createDataApiDatabase` returns one. */
 export interface DataApiDatabase extends SqlDatabase {
+  /** Begins a transaction that you must end yourself. `transaction` does that for you, and retries. */
   begin(options?: SqlCallOptions): Promise<DataApiTransaction>
   /** Joins a transaction that another client began on the same cluster with `BeginTransaction`. */
   joinTransaction(transactionId: string): DataApiTransaction

@@ -26,6 +26,7 @@ const resent: readonly SqlFailureKind[] = ['not-executed', 'ambiguous']
  */
 export type TransactionEnd = 'rolled-back' | 'gone' | 'unknown'
 
+/** An open transaction of the Data API. */
 export interface DataApiTransaction extends SqlTransaction {
   /** Another client can use this id to run statements in the transaction. */
   readonly transactionId: string
@@ -43,6 +44,7 @@ export interface DataApiTransaction extends SqlTransaction {
   end(): Promise<TransactionEnd>
   /** Registers a way to determine whether the transaction committed, in case the response to the commit is lost. */
   provenBy(proof: CommitProof): void
+  /** Returns the query that shows whether the transaction committed, if `provenBy` has registered one. */
   proof(): SqlStatement | undefined
 }
 

@@ -5,6 +5,7 @@ import type { SqlExecutor, SqlStatement } from '../../core/ports/index.js'
 import type { Connection } from './connection.js'
 import type { DataApiTransaction } from './transaction.js'
 
+/** The options of `DataApiDatabase.transaction`. */
 export interface UnitOfWorkOptions {
   /** Maximum number of attempts, from 1 to 10. The default is 3, and 1 disables retries. */
   readonly maxAttempts?: number | undefined

@@ -6,6 +6,7 @@ import type { InvocationResult } from '../lambda/execution-environment.js'
 import type { ServiceRequest, ServiceResponse } from '../shared/service.js'
 
 const HANDLERS = ['relay', 'cleanup', 'monitor', 'migrate', 'canary'] as const
+/** The name of a function that the local stack runs. */
 export type HandlerName = (typeof HANDLERS)[number]
 
 /** What `GET /_local/state` returns. */
@@ -13,7 +14,14 @@ export interface LocalState {
   /** The number of calls by `service.Operation`, including refused ones. */
   readonly calls: Readonly<Record<string, number>>
   /** There is one entry for each running process. Passes overlap, so a relay may have two. */
-  readonly relays: readonly { readonly name: string; readonly pid: number; readonly invocations: number }[]
+  readonly relays: readonly {
+    /** The relay's name, for `invokeRelay`. */
+    readonly name: string
+    /** The id of the process, for `signalRelay`. */
+    readonly pid: number
+    /** The number of invocations that the process has begun. */
+    readonly invocations: number
+  }[]
   /** There is one entry for each destination, and `''` stands for events without a route. */
   readonly backlog: readonly Backlog[]
 }

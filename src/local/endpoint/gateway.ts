@@ -16,6 +16,7 @@ export interface Gateway {
 
 /** A request that carried messages, and how it was answered. */
 export interface Exchange {
+  /** The request, with its service and operation. */
   readonly call: ServiceCall
   /** The response of the service or of an injected fault. It is null if the request had no effect and no response. */
   readonly answer: ServiceResponse | null

@@ -67,10 +67,12 @@ export class Faults {
     this.#rules = rules.map((rule, index) => ({ rule, dice: seededRandom(seed + index * 7919), hits: 0, awakeAtMs: undefined }))
   }
 
+  /** Returns the rules in force, with their hits. */
   get(): FaultReport {
     return { seed: this.#seed, rules: this.#rules.map(({ rule, hits }) => ({ ...rule, hits })) }
   }
 
+  /** Removes all rules. */
   clear(): void {
     this.#rules = []
   }

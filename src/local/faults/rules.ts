@@ -63,5 +63,12 @@ export const faultsSchema = z.strictObject({
 })
 
 export type FaultRule = z.output<typeof rule>
+/** The faults to inject. docs/reference/local.md describes the rules. */
 export type FaultSetting = z.input<typeof faultsSchema>
-export type FaultReport = { readonly seed: number; readonly rules: readonly (FaultRule & { readonly hits: number })[] }
+/** The faults that the local stack injects. */
+export type FaultReport = {
+  /** The seed of the random numbers that decide `rate`. */
+  readonly seed: number
+  /** Each rule, with the number of times that it has applied. */
+  readonly rules: readonly (FaultRule & { readonly hits: number })[]
+}

@@ -14,13 +14,17 @@ export interface FunctionDefinition {
   readonly timeoutSeconds: number
 }
 
+/** How one invocation of a function ended. */
 export interface InvocationResult {
+  /** The `awsRequestId` that the handler got. */
   readonly requestId: string
   /** What the handler returned, as it comes out of JSON; null if it failed. */
   readonly result: unknown
+  /** Why it failed, or null if the handler returned. */
   readonly error: FunctionError | null
   /** What it wrote to stdout and stderr, line by line. */
   readonly logs: readonly string[]
+  /** How long it took. */
   readonly durationMs: number
 }
 

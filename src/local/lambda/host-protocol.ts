@@ -7,7 +7,9 @@ export interface InvokeMessage {
 }
 
 export interface FunctionError {
+  /** The error's name. */
   readonly name: string
+  /** The error's message. */
   readonly message: string
 }
 

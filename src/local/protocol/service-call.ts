@@ -10,8 +10,11 @@ export const REGION = 'us-east-1'
 
 /** One request from outside, and which operation of which service it is. */
 export interface ServiceCall {
+  /** The AWS service, such as `sqs`. */
   readonly service: ServiceName
+  /** The operation's name in the API, such as `SendMessageBatch`. */
   readonly operation: string
+  /** The HTTP request. */
   readonly request: ServiceRequest
 }
 

@@ -2,14 +2,19 @@ import type { EngineName } from '../../store/shared/engine-name.js'
 
 /** What a secret holds. */
 export interface DatabaseLogin {
+  /** The name of the database user. */
   readonly user: string
+  /** The user's password. */
   readonly password: string
 }
 
 /** The database server behind a local stack. */
 export interface LocalDatabaseServer {
+  /** The kind of server. */
   readonly engine: EngineName
+  /** The address at which it listens. */
   readonly host: string
+  /** Its TCP port. */
   readonly port: number
   /** The login that has all privileges. */
   readonly superuser: DatabaseLogin

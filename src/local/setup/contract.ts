@@ -23,8 +23,17 @@ export interface LocalStackOptions extends DatabaseServerOptions {
   readonly environment?: Readonly<Record<string, string>> | undefined
   /** Receives every line that the stack and its functions log. By default they are discarded. */
   readonly log?: ((line: string) => void) | undefined
-  /** Seconds between invocations. Defaults: 60 for relays and monitor, 3600 for cleanup. */
-  readonly periods?: { readonly relay?: number; readonly monitor?: number; readonly cleanup?: number } | undefined
+  /** The seconds between the invocations of each function. */
+  readonly periods?:
+    | {
+        /** The default is 60. */
+        readonly relay?: number
+        /** The default is 60. */
+        readonly monitor?: number
+        /** The default is 3600. */
+        readonly cleanup?: number
+      }
+    | undefined
   /** Each invocation of a relay but its first comes up to so many seconds late, at random, as a scheduler's do. Default 0. */
   readonly relayJitterSeconds?: number | undefined
   /**
@@ -46,10 +55,15 @@ export interface LocalStackDescription {
   readonly ready: true
   /** The id of the process to terminate in order to stop the stack. */
   readonly pid: number
+  /** The URL of all emulated services, for `AWS_ENDPOINT_URL`. */
   readonly endpoint: string
+  /** The region in the stack's ARNs. */
   readonly region: string
+  /** The cluster's ARN, for calls of the Data API. */
   readonly resourceArn: string
+  /** The secret of the database's owner, for calls of the Data API. */
   readonly secretArn: string
+  /** The database that a service writes to. */
   readonly database: string
   /** The schema that holds the outbox, and the inbox of a consumer. */
   readonly schema: string
@@ -57,13 +71,18 @@ export interface LocalStackDescription {
   readonly databaseUrl: string
   /** The name of the function that the doorbell invokes. */
   readonly relayFunctionName: string
+  /** The name of the first event bus, or `default` if the stack has none. */
   readonly eventBusName: string
+  /** The queues' URLs, by name. */
   readonly queues: Readonly<Record<string, string>>
+  /** The topics' ARNs, by name. */
   readonly topics: Readonly<Record<string, string>>
 }
 
 export interface LocalStack {
+  /** The addresses and names with which clients reach the stack. */
   readonly description: LocalStackDescription
+  /** Injects faults into the emulated services. */
   readonly faults: Pick<Faults, 'set' | 'get' | 'clear'>
   /** Runs one invocation, and returns when it has ended. `relay` drains the backlog and returns. Never throws. */
   invoke(handler: HandlerName, event?: unknown): Promise<InvocationResult>

@@ -1,16 +1,21 @@
 /** A request as the local endpoint hands it to one of the services behind it: read whole, never streamed. */
 export interface ServiceRequest {
+  /** The HTTP method. */
   readonly method: string
   /** Path with query string. */
   readonly path: string
   /** Names in lower case. */
   readonly headers: Readonly<Record<string, string>>
+  /** The whole body. */
   readonly body: Buffer
 }
 
 export interface ServiceResponse {
+  /** The HTTP status. */
   readonly status: number
+  /** The HTTP headers. */
   readonly headers: Readonly<Record<string, string>>
+  /** The whole body. */
   readonly body: Buffer | string
 }
 

@@ -1,9 +1,12 @@
 /** One log line. Its other fields depend on `logId`, and never contain a payload or a secret. */
 export interface RelayLogEntry {
+  /** The severity. */
   readonly level: 'INFO' | 'WARN' | 'ERROR'
+  /** A sentence for people. */
   readonly message: string
   /** Identifies the kind of line. Unlike `message`, it never changes between releases. */
   readonly logId: string
+  /** The time in ISO 8601, in UTC. */
   readonly timestamp: string
   /** The name of the installation. */
   readonly service: string
@@ -26,6 +29,7 @@ export interface ProcessOptions {
   readonly log?: ((entry: RelayLogEntry) => void) | undefined
 }
 
+/** The options of `runRelay`. Only `config` is required. */
 export interface RunRelayOptions extends ProcessOptions {
   /** The path of the configuration file, or its contents. */
   readonly config: string | object
@@ -37,6 +41,7 @@ export interface RunRelayOptions extends ProcessOptions {
 
 /** An event counts once for each of its destinations. */
 export interface RunRelayResult {
+  /** Counts the events that were delivered during this run. */
   readonly delivered: number
   /** Counts the events that failed during this run, and need an operator. */
   readonly failed: number

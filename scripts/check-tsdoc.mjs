@@ -1,0 +1,79 @@
+// Fails unless every export of the package has TSDoc, and so has each of its members and options. Functions and classes also need
+// an example. It reads the emitted declarations, because a comment in the source can get lost on the way to a user's editor.
+//
+// It loads no other package, which would take most of the time. So it does not see types that zod derives from a schema. Those
+// describe JSON, such as the configuration file, whose properties are documented in config.schema.json.
+import path from 'node:path'
+import ts from 'typescript'
+import { entryPoints, root } from './build.mjs'
+import { compilerOptions, emitDeclarations } from './declarations.mjs'
+
+const declarationOf = (source) => path.resolve(root, source.replace(/\.ts$/, '.d.ts'))
+
+/** Returns a host that finds no package, and finds the given declarations in place of their sources. */
+function createHost(declarations) {
+  const host = ts.createCompilerHost(compilerOptions)
+  const isHidden = (file) => file.includes('/node_modules/') || declarations.has(declarationOf(file))
+  host.fileExists = (file) => declarations.has(file) || (!isHidden(file) && ts.sys.fileExists(file))
+  host.readFile = (file) => declarations.get(file) ?? ts.sys.readFile(file)
+  return host
+}
+
+const emitted = emitDeclarations(createHost(new Map()))
+const declarations = new Map([...emitted].map(([source, text]) => [declarationOf(source), text]))
+const program = ts.createProgram([...declarations.keys()], compilerOptions, createHost(declarations))
+const checker = program.getTypeChecker()
+
+const problems = new Set()
+const visited = new Set()
+
+const isOurs = (symbol) => symbol.declarations?.some((node) => declarations.has(node.getSourceFile().fileName)) === true
+const hasTag = (symbol, tag) => symbol.getJsDocTags(checker).some(({ name }) => name === tag)
+const isPrivate = ({ name, declarations: [node] }) =>
+  name.startsWith('#') || (ts.getCombinedModifierFlags(node) & ts.ModifierFlags.Private) !== 0
+
+function report({ declarations: [node] }, problem) {
+  const source = path.relative(root, node.getSourceFile().fileName).replace(/\.d\.ts$/, '.ts')
+  const names = []
+  for (let parent = node; parent !== undefined; parent = parent.parent) if (parent.name) names.unshift(parent.name.text)
+  problems.add(`${source}: ${names.join('.')} ${problem}`)
+}
+
+/** Returns false for a deprecated symbol, whose members need no comments. */
+function checkComment(symbol) {
+  if (hasTag(symbol, 'deprecated')) return false
+  if (symbol.getDocumentationComment(checker).length === 0 && !hasTag(symbol, 'default')) report(symbol, 'has no TSDoc')
+  return true
+}
+
+/** Checks the members of a type, and those of the objects that they hold or take as arguments. */
+function checkMembers(type) {
+  if (visited.has(type)) return
+  visited.add(type)
+  if (type.isUnion()) return type.types.forEach(checkMembers)
+  if (checker.isArrayType(type)) return checker.getTypeArguments(type).forEach(checkMembers)
+  for (const member of type.getProperties().filter((one) => isOurs(one) && !isPrivate(one))) {
+    const memberType = checker.getTypeOfSymbol(member)
+    // A member with only one value, such as `type: 'sqs'`, tells the variants of a union apart and explains itself.
+    if (!(memberType.flags & ts.TypeFlags.Literal) && checkComment(member)) checkMembers(memberType)
+  }
+  for (const { parameters } of [...type.getCallSignatures(), ...type.getConstructSignatures()])
+    for (const parameter of parameters) checkMembers(checker.getTypeOfSymbol(parameter))
+}
+
+function checkExport(exported) {
+  const symbol = exported.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported
+  if (!isOurs(symbol) || !checkComment(symbol)) return
+  const { name, flags } = symbol
+  const isFunction = checker.getTypeOfSymbol(symbol).getCallSignatures().length > 0
+  const needsExample = isFunction || (flags & ts.SymbolFlags.Class && !name.endsWith('Error'))
+  if (needsExample && !hasTag(symbol, 'example')) report(symbol, 'has no @example')
+  if (flags & ts.SymbolFlags.Value) checkMembers(checker.getTypeOfSymbol(symbol))
+  if (flags & ts.SymbolFlags.Type) checkMembers(checker.getDeclaredTypeOfSymbol(symbol))
+}
+
+for (const source of Object.values(entryPoints))
+  checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(declarationOf(source)))).forEach(checkExport)
+
+for (const problem of [...problems].sort()) console.error(problem)
+if (problems.size > 0) process.exitCode = 1

@@ -1,0 +1,45 @@
+// Emits the type declarations of the package's entry points.
+import path from 'node:path'
+import ts from 'typescript'
+import { entryPoints, root } from './build.mjs'
+
+const { config } = ts.readConfigFile(path.join(root, 'tsconfig.json'), ts.sys.readFile)
+
+/** @type {ts.CompilerOptions} */
+export const compilerOptions = {
+  ...ts.parseJsonConfigFileContent({ ...config, include: [], files: [] }, ts.sys, root).options,
+  noEmit: false,
+  incremental: false,
+  tsBuildInfoFile: undefined,
+  declaration: true,
+  emitDeclarationOnly: true,
+  rootDir: root,
+  outDir: root,
+}
+
+/**
+ * Returns the types of the exports and of what they mention, not of everything inside.
+ *
+ * @param {ts.CompilerHost} host
+ * @returns {Map<string, string>} text by source, e.g. `src/client/drivers/pg.ts`
+ */
+export function emitDeclarations(host = ts.createCompilerHost(compilerOptions)) {
+  const sources = Object.values(entryPoints)
+  const program = ts.createProgram(
+    sources.map((source) => path.join(root, source)),
+    compilerOptions,
+    host,
+  )
+  const texts = new Map()
+  const follow = (source) => {
+    if (texts.has(source)) return
+    const file = program.getSourceFile(path.join(root, source))
+    const { diagnostics } = program.emit(file, (_, text) => texts.set(source, text), undefined, true)
+    if (diagnostics.length > 0) throw new Error(ts.formatDiagnostics(diagnostics, host))
+    for (const { fileName } of ts.preProcessFile(texts.get(source)).importedFiles) {
+      if (fileName.startsWith('.')) follow(path.join(path.dirname(source), fileName.replace(/\.js$/, '.ts')))
+    }
+  }
+  sources.forEach(follow)
+  return texts
+}
