@@ -33,9 +33,8 @@ stage_deploy_more() {
 stage_external() {
   need mysql-8.4 postgres-18 kafka rabbitmq php php-clients pgbouncer
   check npx -y node@24 node_modules/vitest/vitest.mjs run --project external
-  # This is a project of its own, because Prisma is larger than all other dependencies together.
   check npm install --prefix test/external/orm --no-package-lock --ignore-scripts --no-audit --no-fund
-  check npm test --prefix test/external/orm
+  check npm run types --prefix test/external/orm
 }
 
 stage_examples() {

@@ -72,6 +72,9 @@ stage_chaos() {
 }
 
 stage_clients() {
-  need kafka rabbitmq
+  need mysql-8.4 kafka rabbitmq
   check vitest_on_node_24 --project brokers
+  # This is a project of its own, because Prisma is larger than all other dependencies together.
+  check npm install --prefix test/external/orm --no-package-lock --ignore-scripts --no-audit --no-fund
+  check npm test --prefix test/external/orm
 }

@@ -1,6 +1,6 @@
 import { PrismaMariaDb } from '@prisma/adapter-mariadb'
 import { DataSource, type EntityManager } from 'typeorm'
-import { afterAll } from 'vitest'
+import { afterAll, expect, test } from 'vitest'
 import * as onPrisma from '../../../src/client/drivers/prisma.js'
 import * as onSql from '../../../src/client/drivers/sql.js'
 import { describeDriver } from '../../db/contracts/driver-contract.js'
@@ -20,6 +20,19 @@ describeDriver<Prisma.TransactionClient>('Prisma on MySQL', asRoot, () => ({
   mistaken: [prisma],
   endsBySql: true,
 }))
+
+test("Prisma on MySQL: a model's row and its event commit or roll back together", async () => {
+  const place = (id: number, error?: Error) =>
+    prisma.$transaction(async (tx) => {
+      await tx.order.create({ data: { id } })
+      await onPrisma.createOutbox().write(tx, [{ eventType: 'Placed', payload: { id } }])
+      if (error !== undefined) throw error
+    })
+  await place(41)
+  await expect(place(42, new Error('out of stock'))).rejects.toThrow('out of stock')
+  expect(await prisma.order.findMany({ where: { id: { gt: 40 } } })).toEqual([{ id: 41n }])
+  expect(await asRoot.query("SELECT payload FROM outbox.events WHERE event_type = 'Placed'")).toEqual([{ payload: '{"id":41}' }])
+})
 
 const { user: username, ...server } = connection
 const extra = { allowPublicKeyRetrieval: true }

@@ -1,6 +1,6 @@
 import { PrismaPg } from '@prisma/adapter-pg'
 import { DataSource, type EntityManager } from 'typeorm'
-import { afterAll, expectTypeOf } from 'vitest'
+import { afterAll, expect, expectTypeOf, test } from 'vitest'
 import * as onPrisma from '../../../src/client/drivers/prisma.js'
 import * as onSql from '../../../src/client/drivers/sql.js'
 import { inboxSql } from '../../../src/store/migrate/schema-sql.js'
@@ -27,6 +27,21 @@ describeDriver<Prisma.TransactionClient>('Prisma on PostgreSQL', server.db, () =
   mistaken: [prisma],
   endsBySql: true,
 }))
+
+test("Prisma on PostgreSQL: a model's row and its event commit or roll back together", async () => {
+  const place = (id: number, error?: Error) =>
+    prisma.$transaction(async (tx) => {
+      await tx.order.create({ data: { id } })
+      await onPrisma.createOutbox().write(tx, [{ eventType: 'Placed', payload: { id } }])
+      if (error !== undefined) throw error
+    })
+  await place(41)
+  await expect(place(42, new Error('out of stock'))).rejects.toThrow('out of stock')
+  expect(await prisma.order.findMany({ where: { id: { gt: 40 } } })).toEqual([{ id: 41n }])
+  expect(await server.db.query("SELECT payload FROM outbox.events WHERE event_type = 'Placed'")).toEqual([
+    { payload: '{"id":41}' },
+  ])
+})
 
 const typeorm = await new DataSource({ type: 'postgres', url }).initialize()
 afterAll(() => typeorm.destroy())
