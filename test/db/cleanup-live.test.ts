@@ -68,8 +68,10 @@ it(`of ${events} events cleanup deletes each that is through everywhere, in boun
         for (let n = 0; n < events / 3; n += 20) await write(type, index === 0 ? `k${n % 7}` : null, Math.min(20, events / 3 - n))
       }),
     )
-    const allGone = expect.poll(() => query('SELECT 1 FROM outbox.events LIMIT 1'), { timeout: 60_000 }).toEqual([])
-    await Promise.race([allGone, others])
+    const expectAllGone = async () => {
+      await expect.poll(() => query('SELECT 1 FROM outbox.events LIMIT 1'), { timeout: 60_000 }).toEqual([])
+    }
+    await Promise.race([expectAllGone(), others])
   } finally {
     isOver = true
     await others

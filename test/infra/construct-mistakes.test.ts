@@ -6,7 +6,7 @@ import { Queue } from 'aws-cdk-lib/aws-sqs'
 import { describe, expect, it } from 'vitest'
 import { OutboxDestination, OutboxRelay, type OutboxRelayProps } from '../../lib/index.js'
 import { ConfigurationError } from '../../src/core/model/errors.js'
-import { exampleStack, otherStack, propsOf } from './synthesis.js'
+import { exampleStack, otherStack, propsOf, resource } from './synthesis.js'
 
 describe('a mistake in properties', () => {
   const mistakes: readonly (readonly [mistake: string, changes: Partial<OutboxRelayProps>, message: string])[] = [
@@ -90,6 +90,8 @@ describe('a mistake in properties', () => {
   it('in profile drain one relay is enough concurrency: its passes do not overlap', () => {
     const stack = otherStack()
     new OutboxRelay(stack, 'Outbox', propsOf(stack, { profile: 'drain', reservedConcurrency: 1 }))
+    const relay = resource(Template.fromStack(stack), 'AWS::Lambda::Function', 'OutboxRelayFunction')
+    expect(relay.Properties.ReservedConcurrentExecutions).toBe(1)
   })
 })
 

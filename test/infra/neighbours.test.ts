@@ -47,12 +47,13 @@ describe('two outboxes of one stack', () => {
 
   it('may share a name in two accounts, as the stages of an app do', () => {
     const app = temporaryApp()
-    for (const account of ['111122223333', '444455556666']) {
+    const names = ['111122223333', '444455556666'].map((account) => {
       const stack = new Stack(app, `shop-${account}`, { env: { account, region: 'eu-central-1' } })
       const clusterArn = `arn:aws:rds:eu-central-1:${account}:cluster:shop`
       const cluster = { ...(propsOf(stack, {}).cluster as OutboxCluster), clusterArn }
-      outbox(stack, 'Orders', { installation: 'orders', cluster })
-    }
+      return outbox(stack, 'Orders', { installation: 'orders', cluster }).installation
+    })
+    expect(names).toEqual(['orders', 'orders'])
   })
 })
 

@@ -173,8 +173,8 @@ export function describeDriver<Tx>(name: string, database: DriverDatabase, open:
       expect(await count('orders')).toBe(1)
     })
 
-    test('an effect that does not notice that its transaction is over does not count', async () => {
-      if (!driver.endsBySql) return
+    test('an effect that does not notice that its transaction is over does not count', async ({ skip }) => {
+      skip(!driver.endsBySql, 'plain SQL cannot end a transaction of the Data API')
       const handled = inbox.handle('e1', (tx) => driver.run(tx, 'ROLLBACK'))
       await expect(handled).rejects.toBeInstanceOf(OutboxError)
       expect(await count('outbox.inbox')).toBe(0)

@@ -24,7 +24,7 @@ const open = async (hash: string, options: BrowserContextOptions = {}): Promise<
   await page.goto(console + hash)
   return page
 }
-const seen = (page: Page, text: string | RegExp) => page.getByText(text).first().waitFor()
+const expectVisible = (page: Page, text: string | RegExp) => page.getByText(text).first().waitFor()
 const refusedId = async () => {
   const [row] = await incident.query(`SELECT CAST(id AS text) AS id FROM outbox.events WHERE aggregate_id = '${refusedOrder}'`)
   return String(row?.['id'])
@@ -38,28 +38,28 @@ describe('what one sees', () => {
     const card = page.getByRole('article').filter({ hasText: 'AccessDenied at "billing"' })
     expect(await card.innerText()).toMatch(/184 events\s+since .*\(42 min\)\s+action required/)
     await card.getByRole('link', { name: 'View the events' }).click()
-    await seen(page, 'All 184 events:')
+    await expectVisible(page, 'All 184 events:')
   })
 
   test('Events opens on what is pending or failed, by what it has in common; a filter is an address', async () => {
     const page = await open('#/events', { permissions: ['clipboard-read', 'clipboard-write'] })
     const group = page.getByRole('row').filter({ hasText: 'VoucherIssued' }).filter({ hasText: 'no route' }).first()
     await group.getByRole('link', { name: '3', exact: true }).click()
-    await seen(page, 'All 3 events:')
+    await expectVisible(page, 'All 3 events:')
     expect(page.url()).toContain('#/events?status=pending&type=VoucherIssued&destination=')
     expect(await copyWith(page, 'Copy command')).toBe(`outbox console --open '${new URL(page.url()).hash}'`)
   })
 
   test('an event tells its life and who waits behind it; its payload comes on a click, which the audit has', async () => {
     const page = await open(`#/event/${await refusedId()}`)
-    await seen(page, 'InvalidMessageContents')
-    await seen(page, '12 later events')
+    await expectVisible(page, 'InvalidMessageContents')
+    await expectVisible(page, '12 later events')
     expect(await page.locator('.timeline').innerText()).toMatch(/Written[^]*Failed at mail/)
     const looks = () =>
       incident.query(`SELECT 1 FROM outbox.audit WHERE event_ids @> ARRAY[CAST('${page.url().slice(-36)}' AS uuid)]`)
     expect(await looks()).toHaveLength(0)
     await page.getByRole('button', { name: 'Show payload' }).click()
-    await seen(page, '"<b>bold</b>"')
+    await expectVisible(page, '"<b>bold</b>"')
     expect(await looks()).toHaveLength(1)
     await page.goto(`${console}#/acts`)
     await page.getByRole('link', { name: `event ${await refusedId()}` }).waitFor()
@@ -79,7 +79,7 @@ describe('what one sees', () => {
       await page.keyboard.type(text)
       await page.keyboard.press('Enter')
     }
-    await seen(page, 'Destinations')
+    await expectVisible(page, 'Destinations')
     await find(refusedOrder)
     await page.waitForURL(/#\/events\?status=any&aggregate=order-4711/)
     await find('customer-7')
@@ -95,7 +95,7 @@ describe('what one sees', () => {
     await find('987654')
     await page.waitForURL(/aggregate=987654/)
     await find('order-0815')
-    await seen(page, 'No event, aggregate or key matches “order-0815”')
+    await expectVisible(page, 'No event, aggregate or key matches “order-0815”')
   })
 
   test('the card of a blocked key leads with the error, offers the retry of an invalid event last, and its release says what will overtake', async () => {
@@ -104,27 +104,27 @@ describe('what one sees', () => {
     expect(await card.innerText()).toMatch(/^InvalidMessageContents at "mail"\s+the message holds characters/)
     expect(await card.getByRole('button').allInnerTexts()).toEqual(['Discard…', 'Reroute…', 'Release key…', 'Retry…'])
     await card.getByRole('button', { name: 'Release key' }).click()
-    await seen(page, '12 later events will overtake it.')
+    await expectVisible(page, '12 later events will overtake it.')
   })
 
   test('filters take what people type, and a wrong one is refused rather than ignored', async () => {
     const page = await open(`#/event/ ${(await refusedId()).toUpperCase()}`)
-    await seen(page, 'History')
+    await expectVisible(page, 'History')
     await page.goto(`${console}#/events?status=FAILED&from=1h30m&until=2999-12-25 00:30:00.123+00`)
-    await seen(page, '1 row')
+    await expectVisible(page, '1 row')
     const from = page.getByLabel('From')
     await from.fill('Now')
     await from.blur()
-    await seen(page, 'No event matches.')
+    await expectVisible(page, 'No event matches.')
     await from.fill('last summer')
     await from.blur()
-    await seen(page, 'from is "last summer". It must be')
+    await expectVisible(page, 'from is "last summer". It must be')
     expect(await page.getByRole('button', { name: 'Discard' }).count()).toBe(0)
   })
 
   test('HTML in a value is shown as text', async () => {
     const page = await open('#/events?type=VoucherIssued')
-    await seen(page, hostileKey)
+    await expectVisible(page, hostileKey)
     expect(await page.locator('img').count()).toBe(0)
     expect(await page.title()).not.toBe('hacked')
   })
@@ -133,11 +133,11 @@ describe('what one sees', () => {
 describe('what it does by itself', () => {
   test('old numbers are called old, and nothing is green, when the outbox cannot be read', async () => {
     const page = await open('#/')
-    await seen(page, '3 problems require action')
+    await expectVisible(page, '3 problems require action')
     await page.context().setOffline(true)
     await page.getByRole('button', { name: 'Refresh' }).click()
     await page.getByRole('heading', { name: 'The outbox could not be read' }).waitFor()
-    await seen(page, 'This data is stale.')
+    await expectVisible(page, 'This data is stale.')
   })
 
   test('it asks again while somebody looks, and rests after 15 minutes', async () => {
@@ -147,7 +147,7 @@ describe('what it does by itself', () => {
     let calls = 0
     page.on('request', (request) => (calls += request.url().endsWith('/api/now') ? 1 : 0))
     await page.goto(console)
-    await seen(page, 'Destinations')
+    await expectVisible(page, 'Destinations')
     const footer = () => page.locator('footer').innerText()
     const afterFirstReply = await footer()
     await page.clock.runFor(11_000)
@@ -156,7 +156,7 @@ describe('what it does by itself', () => {
     expect(calls).toBe(2)
     await page.clock.fastForward('16:00')
     await page.clock.runFor(60_000)
-    await seen(page, /^Auto-refresh stopped, updated/)
+    await expectVisible(page, /^Auto-refresh stopped, updated/)
     const resting = calls
     await page.clock.runFor(60_000)
     expect(calls).toBe(resting)

@@ -40,8 +40,8 @@ export function publisherContract(
 ): void {
   const it = (promise: string, test: () => Promise<void>): void => {
     const difference = differences[promise]
-    if (difference === undefined) vitestIt(promise, test)
-    else vitestIt.fails(`${promise}: not on this emulator, ${difference}`, test)
+    const register = difference === undefined ? vitestIt : vitestIt.fails
+    register(difference === undefined ? promise : `${promise}: not on this emulator, ${difference}`, test)
   }
   let opened = 0
   const fresh = (): Promise<PublisherSubject> => open(`conformance-${opened++}`)

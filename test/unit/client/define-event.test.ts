@@ -100,7 +100,7 @@ describe('Types', () => {
     for (const orderCreated of Object.values(definitions)) expectTypeOf(orderCreated).parameter(0).toEqualTypeOf<Order>()
     expectTypeOf(definitions.zod(order)).toEqualTypeOf<NewEvent>()
     // @ts-expect-error the order's id is a number
-    expect(() => definitions.zod({ ...order, orderId: '42' })).toThrow()
+    expect(() => definitions.zod({ ...order, orderId: '42' })).toThrow('orderId')
     // @ts-expect-error the definition says the version
     definitions.zod(order, { eventVersion: 3 })
   })

@@ -87,10 +87,10 @@ describe('A statement', () => {
     async (reply) => {
       const database = await databaseThat(reply)
       const sent = database.execute(select, { deadline: deadlineAfter(clock, 3_000) })
-      const settled = expect(sent).rejects.toMatchObject({ kind: 'ambiguous' })
+      const failure = sent.catch((error: unknown) => error)
       await expect.poll(() => server?.calls.length).toBe(1)
       clock.advance(3_000)
-      await settled
+      expect(await failure).toMatchObject({ kind: 'ambiguous' })
     },
   )
 

@@ -61,7 +61,7 @@ it('fails the deployment with its reason and the place of its log, and the invoc
 })
 
 it('keeps the answer under the 4,096 bytes that CloudFormation takes, however long the reason', async () => {
-  await expect(refusing('\u{1f4ee}'.repeat(10_000))(request('Create'), context)).rejects.toThrow()
+  await expect(refusing('\u{1f4ee}'.repeat(10_000))(request('Create'), context)).rejects.toThrow(SchemaError)
   expect(cloudFormation.received[0]!.bytes).toBeLessThan(4096)
 })
 
@@ -132,7 +132,7 @@ it('answers again when the connection is cut, and fails the invocation when it a
   await handler(request('Create'), context)
   expect(answers()).toHaveLength(1)
   cloudFormation.cut(3)
-  await expect(handler(request('Create'), context)).rejects.toThrow()
+  await expect(handler(request('Create'), context)).rejects.toThrow('fetch failed')
   expect(answers()).toHaveLength(1)
 })
 

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { ZodError } from 'zod'
 import { Faults, type FaultSubject } from '../../../src/local/faults/faults.js'
 import type { FaultSetting } from '../../../src/local/faults/rules.js'
 
@@ -119,6 +120,6 @@ describe('fault rules', () => {
     ['an entry fault for the database', { service: 'rds-data', fault: { kind: 'swallow' } }],
     ['a destination for the database', { service: 'rds-data', destination: 'queue', fault: { kind: 'reset' } }],
   ])('are refused with %s', (_what, rule) => {
-    expect(() => faults({ rules: [rule] } as FaultSetting)).toThrow()
+    expect(() => faults({ rules: [rule] } as FaultSetting)).toThrow(ZodError)
   })
 })
