@@ -126,7 +126,7 @@ export function describeInbox({ engine, owner, user, connect }: InboxTestDatabas
       const inbox = open()
       await receive(inbox, 'stock', 'a')
       await installReleasedInbox()
-      await expect(inbox.handle('b', noEffect, { queueArn: 'stock' })).rejects.toThrow(/inbox/)
+      await expect(inbox.handle('b', noEffect, { queueArn: 'stock' })).rejects.toThrow(/Unknown column|outbox migrate --inbox/)
       expect(await receive(inbox, 'stock', 'b')).toEqual(['b'])
     })
 

@@ -17,11 +17,11 @@ export async function operate(race: Race): Promise<void> {
   await act(race, 'discard', { ids: waiting.slice(1, 2) }, 0.3)
   await act(race, 'acknowledge', { ids: waiting.slice(2) }, 0.3)
   await act(race, 'send', {}, 0.3)
-  if (race.strikes(0.2)) {
+  if (race.injects(0.2)) {
     await settled(race, race.rig.act('replay', {}, { maxRows: 10 }))
     race.count('replays')
   }
-  if (race.strikes(0.1)) {
+  if (race.injects(0.1)) {
     const routes = race.random() < 0.5 ? ROUTES : [...ROUTES, LATE_ROUTE]
     await settled(race, race.rig.configure(DESTINATIONS, routes))
     race.count('deployments')
@@ -56,7 +56,7 @@ async function settled<Value>(race: Race, call: Promise<Value>): Promise<Value |
   try {
     return await call
   } catch (error) {
-    if (!race.isExpected(error)) race.wrong.add(`an operator's call failed: ${String(error)}`)
+    if (!race.isOutage(error)) race.errors.add(`an operator's call failed: ${String(error)}`)
     return undefined
   }
 }

@@ -47,9 +47,9 @@ export async function relay(race: Race): Promise<void> {
       deadline: { remainingMs: () => (race.isOver ? 0 : ends.remainingMs()) },
       hardDeadline: deadlineAfter(systemClock, 10_000),
     }).catch((error: unknown) => {
-      if (!life.isOver && !race.isExpected(error)) race.wrong.add(`a relay pass failed: ${String(error)}`)
+      if (!life.isOver && !race.isOutage(error)) race.errors.add(`a relay pass failed: ${String(error)}`)
     })
-    if (race.strikes(0.3)) {
+    if (race.injects(0.3)) {
       await Promise.race([pass, pause(race.random() * 2000)])
       life.isOver = true
       race.count('killed relays')
@@ -70,18 +70,18 @@ function publisher(race: Race, destination: string, life: Life): Publisher<Outbo
       return { ok: true, droppedHeaders: 0, message: { eventId: event.id, bytes: event.payload.length, entry: event } }
     },
     async publish(messages: readonly Message<OutboundEvent>[]): Promise<PublishAnswer> {
-      await pause(race.random() * (race.strikes(0.05) ? 150 : 8))
+      await pause(race.random() * (race.injects(0.05) ? 150 : 8))
       if (life.isOver) return down // the request never went out
-      if (race.strikes(0.001)) race.downUntilMs.set(destination, performance.now() + 1000)
-      if (performance.now() < (race.downUntilMs.get(destination) ?? 0) || race.strikes(0.01)) return down
-      if (messages.length > 1 && race.strikes(0.01)) return { kind: 'request-fault', code: 'Invalid', reason: 'one of them' }
+      if (race.injects(0.001)) race.downUntilMs.set(destination, performance.now() + 1000)
+      if (performance.now() < (race.downUntilMs.get(destination) ?? 0) || race.injects(0.01)) return down
+      if (messages.length > 1 && race.injects(0.01)) return { kind: 'request-fault', code: 'Invalid', reason: 'one of them' }
       const entries = messages.map(({ entry: { id } }): EntryAnswer => {
-        if (race.strikes(0.002)) return { kind: 'refused', fault: 'event', code: 'Malformed', reason: 'never' }
-        if (race.strikes(0.02)) return { kind: 'refused', fault: 'unclear', code: 'InternalFailure', reason: 'not now' }
+        if (race.injects(0.002)) return { kind: 'refused', fault: 'event', code: 'Malformed', reason: 'never' }
+        if (race.injects(0.02)) return { kind: 'refused', fault: 'unclear', code: 'InternalFailure', reason: 'not now' }
         const messageId = race.ledger.accept(id, destination)
-        return race.strikes(0.005) ? { kind: 'missing' } : { kind: 'accepted', messageId }
+        return race.injects(0.005) ? { kind: 'missing' } : { kind: 'accepted', messageId }
       })
-      return race.strikes(0.01) ? down : { kind: 'answered', entries } // or the answer is lost
+      return race.injects(0.01) ? down : { kind: 'answered', entries } // or the answer is lost
     },
   }
 }
@@ -93,7 +93,7 @@ function faulty(race: Race, life: Life): SqlExecutor {
     async execute(statement, options) {
       for (;;) {
         if (life.isOver) throw new SqlError('permanent', 'killed', { errorName: 'Killed' })
-        if (race.strikes(0.01)) {
+        if (race.injects(0.01)) {
           race.count('late repeats')
           void pause(race.random() * 2 * LEASE_MS).then(() => {
             if (!race.isOver) race.lateRepeats.push(race.executor.execute(statement).catch(() => undefined))
@@ -101,7 +101,7 @@ function faulty(race: Race, life: Life): SqlExecutor {
         }
         try {
           const result = await race.executor.execute(statement)
-          if (!race.strikes(0.02)) return result
+          if (!race.injects(0.02)) return result
           race.count('lost answers')
         } catch (error) {
           // as the Data API's client does
@@ -110,7 +110,7 @@ function faulty(race: Race, life: Life): SqlExecutor {
             continue
           }
           // the server is down: the Data API's client tries again
-          if (!race.isExpected(error) || (options?.deadline?.remainingMs() ?? 0) <= 0) throw error
+          if (!race.isOutage(error) || (options?.deadline?.remainingMs() ?? 0) <= 0) throw error
           await pause(50)
         }
       }
@@ -120,7 +120,7 @@ function faulty(race: Race, life: Life): SqlExecutor {
 
 /** Sees which claim holds an event, by the relays' own clocks, which end a lease before the database does. */
 function watched(race: Race, store: OutboxStore): OutboxStore {
-  const { holders, wrong } = race
+  const { holders, violations } = race
   return {
     ...store,
     async claim(request, options) {
@@ -130,7 +130,8 @@ function watched(race: Race, store: OutboxStore): OutboxStore {
       for (const { destination, events } of claims) {
         for (const { id, attempts } of events) {
           const holder = holders.get(entryName(id, destination))
-          if (holder !== undefined && performance.now() < holder.untilMs) wrong.add(`claimed while another relay held it: ${id}`)
+          if (holder !== undefined && performance.now() < holder.untilMs)
+            violations.add(`claimed while another relay held it: ${id}`)
           holders.set(entryName(id, destination), { token, untilMs, tries: attempts })
           race.claims.emit(entryName(id, destination))
         }
@@ -140,7 +141,7 @@ function watched(race: Race, store: OutboxStore): OutboxStore {
     async settle(reports, options) {
       // some come when another relay holds the event already; the first of all settlements is one of them
       const [first] = reports.flatMap(({ destination, outcomes }) => outcomes.map(([{ id }]) => entryName(id, destination)))
-      if (first !== undefined && race.strikes(race.counts['late settlements'] === undefined ? 1 : 0.02)) {
+      if (first !== undefined && race.injects(race.counts['late settlements'] === undefined ? 1 : 0.02)) {
         race.count('late settlements')
         const signal = AbortSignal.any([race.end.signal, AbortSignal.timeout(2 * LEASE_MS)])
         await once(race.claims, first, { signal }).catch(() => undefined)
@@ -161,7 +162,7 @@ function watched(race: Race, store: OutboxStore): OutboxStore {
         const [row] = await race.rig.query<{ tries: number }>(sql, [event.id, destination]).catch(() => [holder])
         const isHeld = holders.get(place) === holder && performance.now() < holder.untilMs
         if (!returned.has(event) || (isHeld && row?.tries !== holder.tries))
-          wrong.add(`settled while another relay held it: ${event.id}`)
+          violations.add(`settled while another relay held it: ${event.id}`)
       }
       return returned
     },

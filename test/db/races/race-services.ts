@@ -7,9 +7,9 @@ import type { Race } from './race.js'
 const KEYS = 1000
 const TYPES: readonly EventType[] = ['One', 'Two', 'All', 'One', 'Two', 'All', 'Late']
 
-/** A service: one transaction after the other, until the race calms down. */
+/** A service: one transaction after the other, until the load ends. */
 export async function write(race: Race): Promise<void> {
-  while (race.isWild) {
+  while (race.isUnderLoad) {
     const client = await race.rig.connect().catch(() => undefined)
     let error: unknown
     if (client !== undefined) error = await transaction(race, client).catch((cause: unknown) => cause)
@@ -17,8 +17,8 @@ export async function write(race: Race): Promise<void> {
     // two keys in opposite order
     const isDeadlock = ['40P01', 'ER_LOCK_DEADLOCK'].includes(String((error as { readonly code?: string } | undefined)?.code))
     if (isDeadlock) race.count('deadlocks of services')
-    else if (error !== undefined && !race.isExpected(error))
-      race.wrong.add(`a service could not write: ${(error as Error).message}`)
+    else if (error !== undefined && !race.isOutage(error))
+      race.errors.add(`a service could not write: ${(error as Error).message}`)
     await pause(race.random() * 40)
   }
 }

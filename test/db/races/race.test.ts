@@ -1,24 +1,29 @@
-import { expect, test } from 'vitest'
-import { startRaceServer } from './race-server.js'
-import { runRace } from './race.js'
+import { expect, inject, onTestFinished, test } from 'vitest'
+import { startPostgres } from '../../../src/local/postgres/server.js'
+import { queueRig, startQueueRig } from '../../support/queue-rig.js'
+import { MIN_EVENTS, runRace } from './race.js'
 
-// Promises 1, 2, 3, 4, 5 and 14: with everything at once that can go wrong.
+// This covers the promises 1, 2, 3, 4, 5 and 14.
 
 const seed = Number(process.env['OUTBOX_SEED'] ?? Date.now() % 1_000_000)
 const seconds = Number(process.env['OUTBOX_RACE_SECONDS'] ?? 4)
 
+/** On PostgreSQL the race gets its own server, which it kills. On MySQL it uses the shared one. */
+async function startServer() {
+  if ((inject('mysqlUrl') as string | undefined) !== undefined) return { rig: await startQueueRig('race'), restarts: 0 }
+  const server = await startPostgres()
+  onTestFinished(() => server.stop())
+  return { rig: queueRig(server.url()), server, restarts: Math.ceil(seconds / 20) }
+}
+
 test(
-  'services, relays, operators and deployments race each other, relays and the database are killed, answers are lost: every rule holds',
-  { timeout: (2 * seconds + 100) * 1000 },
+  'every rule holds while services, relays, operators and deployments race, with crashes and lost responses',
+  { timeout: (2 * seconds + 160) * 1000 },
   async () => {
-    const { server, rig, stop } = await startRaceServer()
-    try {
-      const restarts = server === undefined ? 0 : Math.ceil(seconds / 20)
-      const { wrong, counts } = await runRace({ rig, server, seed, seconds, relays: 8, poison: 2, restarts })
-      console.log(JSON.stringify({ OUTBOX_SEED: seed, OUTBOX_RACE_SECONDS: seconds, ...counts }))
-      expect(wrong).toEqual([])
-    } finally {
-      await stop()
-    }
+    const { violations, errors, counts } = await runRace({ ...(await startServer()), seed, seconds, relays: 8, poison: 2 })
+    console.log(JSON.stringify({ OUTBOX_SEED: seed, OUTBOX_RACE_SECONDS: seconds, ...counts }))
+    expect({ violations, errors }).toEqual({ violations: [], errors: [] })
+    expect(counts['committed']).toBeGreaterThanOrEqual(MIN_EVENTS)
+    expect(counts['messages']).toBeGreaterThanOrEqual(MIN_EVENTS)
   },
 )

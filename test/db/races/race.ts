@@ -14,13 +14,15 @@ export interface RaceOptions {
   /** The database's server; needed for `restarts`. */
   readonly server?: { crash(): Promise<void>; restart(): Promise<void> } | undefined
   readonly seed: number
-  /** Of writing and of trouble; what is left is delivered after them. */
+  /** How long the load lasts. The backlog is drained afterwards. */
   readonly seconds: number
   readonly relays: number
-  /** Events that end every relay that touches them. */
+  /** The number of events that crash every relay that claims them. */
   readonly poison: number
   /** How often the database is killed, and recovers. */
   readonly restarts: number
+  /** Only a violation that matches this ends the race early. By default, any does. */
+  readonly stopAt?: RegExp
 }
 
 interface Holder {
@@ -33,8 +35,8 @@ interface Holder {
 
 /** What all parts of a race share. */
 export class Race {
-  /** Writers write and things break. */
-  isWild = true
+  /** While this is true, services write and faults are injected. */
+  isUnderLoad = true
   readonly end = new AbortController()
   readonly ledger = new RaceLedger()
   readonly poison = new Set<string>()
@@ -46,8 +48,10 @@ export class Race {
   /** The race waits for these calls at its end, because one of them could deadlock with the next reset of the schema. */
   readonly lateRepeats: Promise<unknown>[] = []
   readonly counts: Record<string, number> = {}
-  /** What must never be, as soon as it is seen. */
-  readonly wrong = new Set<string>()
+  /** The broken invariants. */
+  readonly violations = new Set<string>()
+  /** Calls that failed although the server was up. They show faulty SQL, but no broken invariant. */
+  readonly errors = new Set<string>()
 
   constructor(
     readonly rig: QueueRig,
@@ -62,24 +66,34 @@ export class Race {
     return this.rig.executor
   }
 
-  strikes(probability: number): boolean {
-    return this.isWild && this.random() < probability
+  injects(probability: number): boolean {
+    return this.isUnderLoad && this.random() < probability
   }
 
   count(what: string, by = 1): void {
     this.counts[what] = (this.counts[what] ?? 0) + by
   }
 
-  /** The server is down, or going down; anything else is a fault of the SQL. */
-  isExpected(error: unknown): boolean {
+  /** Returns whether an error says that the server is down or shutting down. */
+  isOutage(error: unknown): boolean {
     const { code = '' } = ((error as SqlError).cause ?? error) as { readonly code?: string }
     return /^(57P0|08|E(?!R_)|ER_SERVER_SHUTDOWN|PROTOCOL_)/.test(code) || /terminated|ended|connection/i.test(String(error))
   }
 }
 
-/** Services, relays, operators and deployments at once, with all that can go wrong. Returns what must not be. */
-export async function runRace(options: RaceOptions): Promise<{ readonly wrong: readonly string[]; readonly counts: object }> {
-  const { rig, server, seconds } = options
+export interface RaceResult {
+  readonly violations: readonly string[]
+  readonly errors: readonly string[]
+  readonly counts: Readonly<Record<string, number>>
+}
+
+/** On a slow machine, the load lasts up to a minute longer, until this many events were committed and delivered. */
+export const MIN_EVENTS = 100
+const OVERTIME_MS = 60_000
+
+/** Runs services, relays, operators and deployments concurrently, with injected faults, and checks the invariants. */
+export async function runRace(options: RaceOptions): Promise<RaceResult> {
+  const { rig, server, seconds, stopAt = /./ } = options
   await rig.reset(DESTINATIONS, ROUTES)
   const race = new Race(rig, seededRandom(options.seed))
   for (const id of await rig.write('One', null, options.poison)) race.poison.add(id)
@@ -87,8 +101,11 @@ export async function runRace(options: RaceOptions): Promise<{ readonly wrong: r
   const relays = Array.from({ length: options.relays }, () => relay(race))
   const writers = Array.from({ length: 8 }, () => write(race))
   const endMs = performance.now() + seconds * 1000
+  const { committed, messages } = race.ledger
+  const isOver = () => performance.now() > endMs + (Math.min(committed.size, messages.size) < MIN_EVENTS ? OVERTIME_MS : 0)
+  const hasFailed = () => [...race.violations].some((violation) => stopAt.test(violation))
   let restarts = options.restarts
-  while (race.wrong.size === 0 && (performance.now() < endMs || restarts > 0)) {
+  while (!hasFailed() && (!isOver() || restarts > 0)) {
     if (restarts > 0 && race.random() < 0.1) {
       restarts -= 1
       await server?.crash()
@@ -96,42 +113,47 @@ export async function runRace(options: RaceOptions): Promise<{ readonly wrong: r
       await server?.restart()
     }
     await operate(race)
-    await look(race)
+    await checkInvariants(race)
     await pause(100)
   }
-  race.isWild = false
+  race.isUnderLoad = false
   await Promise.all(writers)
   await race.rig.configure(DESTINATIONS, [...ROUTES, LATE_ROUTE])
-  if (race.wrong.size === 0) await drain(race)
+  const isDrained = await drain(race, hasFailed)
   race.end.abort()
   await Promise.all([...relays, ...race.lateRepeats])
-  const wrong = race.wrong.size > 0 ? [...race.wrong] : await race.ledger.judge(rig)
-  return { wrong, counts: { committed: race.ledger.committed.size, messages: race.ledger.messages.size, ...race.counts } }
+  const violations = [...race.violations, ...(isDrained ? await race.ledger.judge(rig) : [])]
+  const counts = { committed: committed.size, messages: messages.size, ...race.counts }
+  return { violations, errors: [...race.errors], counts }
 }
 
-/** The queues must be empty in the end; nothing may leave them for so long. */
+/** The queues count as stuck if they do not shrink for this long. */
 const STUCK_MS = 15_000
 
-async function drain(race: Race): Promise<void> {
+/** Returns whether the queues became empty. */
+async function drain(race: Race, hasFailed: () => boolean): Promise<boolean> {
   let least = Infinity
   let atMs = performance.now()
-  while (race.wrong.size === 0) {
+  while (!hasFailed()) {
     await sendAll(race)
-    await look(race)
+    await checkInvariants(race)
     const [row] = await race.rig.query<{ events: unknown }>('SELECT count(*) AS events FROM outbox.queue')
     const left = Number(row?.events ?? 0)
-    if (left === 0) return
+    if (left === 0) return true
     if (left < least) atMs = performance.now()
     least = Math.min(left, least)
-    if (performance.now() - atMs > STUCK_MS)
-      race.wrong.add(`nothing left the queues for ${STUCK_MS} ms, and ${left} events are there`)
+    if (performance.now() - atMs > STUCK_MS) {
+      race.violations.add(`nothing left the queues for ${STUCK_MS} ms, and ${left} events are there`)
+      break
+    }
     await pause(100)
   }
+  return false
 }
 
-/** What must never be between any two transactions. */
-const unsound = ({ held }: QueueRig['words']) => ({
-  'sleeps, though it is the first of its key': `SELECT q.event_id AS id FROM outbox.queue q
+/** Each query finds the events that break an invariant which holds between any two transactions. */
+const invariantQueries = ({ held }: QueueRig['words']) => ({
+  'is parked, though it is the head of its key': `SELECT q.event_id AS id FROM outbox.queue q
     WHERE q.next_at IS NULL AND q.failed_at IS NULL AND q.destination <> ''
       AND NOT EXISTS (SELECT 1 FROM outbox.queue b WHERE b.destination = q.destination AND b.ordering_key = q.ordering_key AND b.seq < q.seq)`,
   'is leased twice': `SELECT h.id FROM (${held}) h GROUP BY h.id, h.destination HAVING count(*) > 1`,
@@ -139,7 +161,7 @@ const unsound = ({ held }: QueueRig['words']) => ({
     WHERE NOT EXISTS (SELECT 1 FROM outbox.queue q WHERE q.event_id = e.id) AND NOT EXISTS (SELECT 1 FROM outbox.receipts r WHERE r.event_id = e.id)`,
 })
 
-async function look(race: Race): Promise<void> {
-  for (const [what, sql] of Object.entries(unsound(race.rig.words)))
-    for (const id of await idsOf(race, sql)) race.wrong.add(`${what}: ${id}`)
+async function checkInvariants(race: Race): Promise<void> {
+  for (const [what, sql] of Object.entries(invariantQueries(race.rig.words)))
+    for (const id of await idsOf(race, sql)) race.violations.add(`${what}: ${id}`)
 }
