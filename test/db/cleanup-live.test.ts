@@ -21,7 +21,7 @@ const WATCH = `
   END $$;
   CREATE TRIGGER see_deleted BEFORE DELETE ON outbox.events FOR EACH ROW EXECUTE FUNCTION see_deleted()`
 
-it(`of ${events} events cleanup deletes each that is through everywhere, in bounded transactions, beside services, relays and operators`, async () => {
+it(`cleanup deletes exactly the finished ones of ${events} events, in bounded transactions, beside writers, relays and operators`, async () => {
   await rig.reset(
     ['a', 'b'],
     [

@@ -31,7 +31,7 @@ test.each<[string, number, EventFilter]>([
   ['those of a type', 20, { eventType: 'Old' }],
   ['those of an aggregate', 2, { aggregateId: 'order-42' }],
   ['those of an ordering key', 20, { orderingKey: 'customer-42' }],
-])('a search for %s reads neither backlog nor history to its end', async (_, found, filter) => {
+])('a search for %s scans neither the whole backlog nor the whole history', async (_, found, filter) => {
   const { result, entries } = await measure(() => listEvents(executor, 'outbox', { ...filter, limit: 20 }))
   expect(result).toHaveLength(found)
   expect(entries).toBeLessThan(2000)

@@ -44,7 +44,7 @@ describe('the canary of a local stack', () => {
   const canariesBack = (count: number) =>
     expect.poll(() => [backFrom('bus').length, backFrom('raw').length], { timeout: 60_000 }).toEqual([count, count])
 
-  it('comes back from each bus, by the outbox, the relay and a rule, and tells its age', async () => {
+  it('travels through the outbox, the relay and a rule of each bus, and reports its latency', async () => {
     await fly()
     await canariesBack(1)
     for (const { seconds } of ages(lines)) {
@@ -57,7 +57,7 @@ describe('the canary of a local stack', () => {
     expect(records).toEqual(['bus', 'raw'].map((name) => [{ stringValue: 'delivered' }, { stringValue: name }]))
   })
 
-  it('was written by a user that may do no more than insert', async () => {
+  it('is written by a user that may only insert', async () => {
     const { records } = await clients.execute(
       `SELECT has_table_privilege('local_canary', 'outbox.events', 'INSERT'), has_table_privilege('local_canary', 'outbox.events', 'SELECT, UPDATE, DELETE'),
          has_table_privilege('local_canary', 'outbox.queue', 'SELECT')`,
@@ -65,7 +65,7 @@ describe('the canary of a local stack', () => {
     expect(records).toEqual([[{ booleanValue: true }, { booleanValue: false }, { booleanValue: false }]])
   })
 
-  it('does not come back from a bus that swallows, though all is recorded as delivered; and does so again when it is healed', async () => {
+  it('is missing while a bus drops events that count as delivered, and returns when the bus recovers', async () => {
     const before = backFrom('bus').length
     stack.faults.set({ rules: [{ service: 'events', destination: 'bus', fault: { kind: 'swallow' } }] })
     await fly()
@@ -85,7 +85,7 @@ describe('the canary of a local stack', () => {
   })
   const canariesBackFromRaw = (count: number) => expect.poll(() => backFrom('raw').length, { timeout: 60_000 }).toBe(count)
 
-  it('never answers a canary with another one', async () => {
+  it('never triggers another canary', async () => {
     const canaries = () => clients.execute("SELECT count(*) FROM outbox.events WHERE event_type = 'OutboxCanary'")
     const { records } = await canaries()
     const back = await stack.invoke('canary', {

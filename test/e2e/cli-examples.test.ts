@@ -29,7 +29,7 @@ describe('the examples', () => {
     expect(await query("SELECT status FROM outbox.status WHERE event_type = 'OrderCreated'")).toEqual([{ status: 'pending' }])
   })
 
-  it('place-order.mjs does, too, importing the package by its name', async () => {
+  it('place-order.mjs commits an order with its events, and imports the package by name', async () => {
     const { stdout } = await promisify(execFile)(process.execPath, ['javascript/place-order.mjs', '43', '8', '5.25'], {
       cwd: examples,
       env: {

@@ -10,8 +10,8 @@ import { again, delivered, failed, unsent } from '../support/queue-rig.js'
 const rig = await operatorRig()
 const { run, json, write, claim, settle, query, store, api, environment } = rig
 
-describe('status', () => {
-  test('tells destination by destination what waits and since when, and of relays and cleanup when they were last at work', async () => {
+describe('outbox status', () => {
+  test("shows each destination's backlog and age, and when relays and cleanup last ran", async () => {
     await store.recordPass({ id: 'r', kind: 'relay', totals: null })
     await store.recordPass({ id: 'r', kind: 'relay', totals: { claimed: 7, delivered: 7, failed: 0 } })
     await write('OrderPaid', null, 3)
@@ -40,7 +40,7 @@ describe('status', () => {
     ])
   })
 
-  test('has the same for scripts', async () => {
+  test('prints the same data as JSON', async () => {
     await write('Unrouted')
     const status = await json('status')
     expect(status).toMatchObject({
@@ -61,7 +61,7 @@ describe('status', () => {
     expect((await run('status')).err).toContain(String.raw`99.0.0-\u001b[2J`)
   })
 
-  test('refuses an outbox that is newer than this release', async () => {
+  test('rejects an outbox that is newer than this release', async () => {
     await query("UPDATE outbox.meta SET schema_version = 999, min_relay_version = '99.0.0'")
     const { code, out, err } = await run('status', '--json')
     expect(JSON.parse(out)).toMatchObject({ schemaVersion: 999, problem: expect.stringContaining('99.0.0') as string })
@@ -70,7 +70,7 @@ describe('status', () => {
   })
 })
 
-describe('list', () => {
+describe('outbox list', () => {
   interface Listed {
     readonly events: readonly { readonly id: string; readonly destination: string; readonly status: string }[]
     readonly more: boolean
@@ -80,7 +80,7 @@ describe('list', () => {
     return events.map(({ id, destination }) => `${id} ${destination}`)
   }
 
-  test('shows the newest first, at each destination, and finds by every filter', async () => {
+  test('shows the newest events first, for each destination, and supports every filter', async () => {
     const [both] = await write('Both')
     await settle('bus', await claim('bus'), delivered)
     const [refused] = await write('OrderPaid', 'k')
@@ -109,7 +109,7 @@ describe('list', () => {
     expect(await list('--oldest')).toEqual([`${both} bus`, `${both} queue`, `${refused} queue`, `${later} queue`])
   })
 
-  test('shows an event that was replayed or discarded once, as it is now', async () => {
+  test('shows a replayed or discarded event once, in its current state', async () => {
     const [id] = await write('OrderPaid')
     await settle('queue', await claim('queue'), delivered)
     await json('replay', '--all', '--reason', 'r')
@@ -119,7 +119,7 @@ describe('list', () => {
     expect(await list('--status', 'delivered')).toEqual([])
   })
 
-  test('says when there is more than its limit, and what it looked for when there is nothing', async () => {
+  test('says when its limit cut the list, and repeats the filter when nothing matches', async () => {
     await write('OrderPaid', null, 3)
     const { err, out } = await run('list', '--limit', '2')
     expect(out.trimEnd().split('\n')).toHaveLength(3)
@@ -134,14 +134,14 @@ describe('list', () => {
     })
   })
 
-  test('knows events that are scheduled for never', async () => {
+  test('shows events that are scheduled for infinity', async () => {
     await query("INSERT INTO outbox.events (event_type, payload, available_at) VALUES ('OrderDue', '{}', 'infinity')")
     expect(await json('list')).toMatchObject({ events: [{ status: 'scheduled', sinceMs: null, nextAtMs: null }] })
     expect((await run('list')).out).toMatch(/ scheduled +never +0 {2}its time\n$/)
     expect(await json('discard', '--all', '--reason', 'r')).toMatchObject({ events: 1, queued: [{ oldestMs: null }] })
   })
 
-  test('draws a table in which an error of several lines stays one', async () => {
+  test('keeps a multi-line error on one row of the table', async () => {
     const [first, second] = await write('OrderPaid', 'k', 2)
     const taken = await claim('queue')
     await settle('queue', taken.slice(0, 1), { kind: 'failed', charge: true, errorCode: 'TooLarge', error: 'first\nsecond' })
@@ -159,10 +159,10 @@ describe('list', () => {
   })
 })
 
-describe('show', () => {
+describe('outbox show', () => {
   const payload = '{"total": 12345678901234567890.10,  "text": "ü"}'
 
-  test('tells the whole life of an event, its payload only if asked for, byte for byte', async () => {
+  test("prints an event's history, and its exact payload only on request", async () => {
     const [{ id } = { id: '' }] = await query<{ id: string }>(
       `INSERT INTO outbox.events (event_type, ordering_key, payload) VALUES ('Both', 'k', $1) RETURNING id`,
       [payload],
@@ -198,7 +198,7 @@ describe('show', () => {
     expect(await query("SELECT actor FROM outbox.audit WHERE action <> 'reroute'")).toEqual([{ actor: ann }, { actor: ann }])
   })
 
-  test('has a failure in the history before anybody has acted on it, and calls a retry a retry', async () => {
+  test('lists a failure in the history before any action, and labels a retry as such', async () => {
     const [id = ''] = await write('OrderPaid')
     const history = async (): Promise<string[]> =>
       [...(await run('show', id)).out.matchAll(/^\d{4}-\S+ \S+ +(.*)$/gm)].map(([, entry = '']) => entry)
@@ -218,7 +218,7 @@ describe('show', () => {
     ])
   })
 
-  test('of an id that PostgreSQL cannot store is a usage error, as in a filter', async () => {
+  test('reports an id that PostgreSQL cannot store as a usage error', async () => {
     for (const command of [
       ['show'],
       ['list', '--id'],
@@ -233,7 +233,7 @@ describe('show', () => {
     }
   })
 
-  test('of an id that is not there is exit code 3', async () => {
+  test('exits with 3 for an unknown id', async () => {
     const id = '01900000-0000-7000-8000-00000000ffff'
     const { code, out, err } = await run('show', id, '--json')
     expect(err).toMatch(new RegExp(`^outbox: there is no event ${id} in schema "outbox"`))
@@ -241,7 +241,7 @@ describe('show', () => {
   })
 })
 
-describe('migrate', () => {
+describe('outbox migrate', () => {
   let folder: string
   beforeAll(async () => void (folder = await mkdtemp(path.join(tmpdir(), 'outbox-migrate-'))))
   afterAll(() => rm(folder, { recursive: true }))
@@ -279,7 +279,7 @@ describe('migrate', () => {
     )
   })
 
-  test('writes down the destinations and routes of the file that the deployment has, and warns of events that nobody delivers', async () => {
+  test('records the destinations and routes of the configuration file, and warns of undeliverable events', async () => {
     const cluster = { create: {}, database: api.database } // of a new cluster, which does not matter here
     const routes = [{ eventType: 'Order*', to: ['orders', 'bus'] }]
     const both = await config({ cluster, destinations: { orders: { type: 'sqs', create: {} }, bus }, routes })
@@ -309,7 +309,7 @@ describe('migrate', () => {
     expect((await run('migrate', '--schema', 'named', ...owner)).out).toContain('installation: a\\u001b[2J\n')
   })
 
-  test('takes database, schema and installation from that file, where no flag or variable names them', async () => {
+  test('takes database, schema and installation from the configuration file unless a flag or variable sets them', async () => {
     const { OUTBOX_DATABASE: database = '', ...others } = environment
     const file = await config({
       cluster: { create: {}, database },
@@ -324,7 +324,7 @@ describe('migrate', () => {
     )
   })
 
-  test('refuses a file whose routes lead nowhere, and changes nothing', async () => {
+  test('rejects a file with a route to an unknown destination, and changes nothing', async () => {
     const wrong = await config({ destinations: { bus }, routes: [{ eventType: '*', to: 'buss' }] })
     const { code, err } = await run('migrate', ...owner, ...wrong)
     expect(code).toBe(2)
@@ -338,7 +338,7 @@ describe('migrate', () => {
     expect(code).toBe(4)
   })
 
-  test("makes a function's database user, as its secret says, and says which secret it cannot read", async () => {
+  test("creates a function's database user from its secret, and names a secret that it cannot read", async () => {
     const client = new SecretsManagerClient({ region: 'us-east-1' })
     const username = `relay_of_${api.database}`
     const SecretString = JSON.stringify({ username, password: 'chosen-for-the-test' })
@@ -370,13 +370,13 @@ describe('migrate', () => {
   })
 })
 
-describe('what goes wrong is one line and an exit code', () => {
+describe('command errors', () => {
   test.each([
     ['a wrong cluster ARN', ['status', '--cluster-arn', `${api.resourceArn}-wrong`], 1, `${api.resourceArn}-wrong`],
     ['a wrong secret', ['list', '--timeout', '3', '--secret-arn', `${api.secretArn}-wrong`], 1, `${api.secretArn}-wrong`],
     ['a database that does not exist', ['status', '--database', 'nowhere'], 1, 'nowhere'],
     ['a schema without an outbox', ['list', '--schema', 'empty'], 4, 'there is no outbox here, run "outbox migrate"'],
-  ])('%s', async (_, args, expected, text) => {
+  ])('prints one line and exits with the right code: %s', async (_, args, expected, text) => {
     const { code, out, err } = await run(...args)
     expect([code, out]).toEqual([expected, ''])
     expect(err).toMatch(/^outbox: [^\n]+\n$/)
@@ -385,13 +385,13 @@ describe('what goes wrong is one line and an exit code', () => {
 })
 
 describe('the built command', () => {
-  test('does as the one in this process', async () => {
+  test('behaves like the in-process command', async () => {
     const { code, out, err } = await runOutbox(['status', '--json'], environment)
     expect(JSON.parse(out)).toMatchObject({ schema: 'outbox', problem: null })
     expect([code, err]).toEqual([0, ''])
   })
 
-  test('says in one line that the endpoint refuses connections, and at once', async () => {
+  test('reports a refused connection at once, in one line', async () => {
     const { code, err } = await runOutbox(['status', '--timeout', '3600'], {
       ...environment,
       AWS_ENDPOINT_URL: 'http://127.0.0.1:9',
@@ -402,14 +402,14 @@ describe('the built command', () => {
     expect(code).toBe(1)
   })
 
-  test('says in one line that there are no credentials', async () => {
+  test('reports missing credentials in one line', async () => {
     const { AWS_ACCESS_KEY_ID: _id, AWS_SECRET_ACCESS_KEY: _key, ...rest } = environment
     const { code, err } = await runOutbox(['status'], { ...rest, HOME: '/nonexistent' })
     expect(err).toMatch(/^outbox: [^\n]*credentials[^\n]*\n$/i)
     expect(code).toBe(1)
   })
 
-  test('says in one line that the port of a local stack is taken', async () => {
+  test("reports in one line that the local stack's port is in use", async () => {
     const { port } = new URL(api.endpoint)
     const { code, out, err } = await runOutbox(['local', '--port', port, '--relays', '0', '--json'])
     expect(err).toMatch(new RegExp(`^outbox: [^\\n]*${port}[^\\n]*\\n$`))

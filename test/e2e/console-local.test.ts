@@ -13,7 +13,7 @@ beforeAll(async () => {
 afterAll(() => stack.stop())
 
 describe('the console of the local stack', () => {
-  test('is open to whoever is at this machine, and may act', async () => {
+  test('allows actions from this machine without a login', async () => {
     const { status, headers, text } = await send('GET', address)
     expect([status, headers['content-type']]).toEqual([200, 'text/html; charset=utf-8'])
     // relative, or the page would ask the services of the stack
@@ -25,18 +25,18 @@ describe('the console of the local stack', () => {
     })
   })
 
-  test('is found without the last slash, too', async () => {
+  test('is served without the trailing slash too', async () => {
     const { status, headers } = await send('GET', address.slice(0, -1))
     expect([status, headers['location']]).toEqual([308, '/_local/console/'])
   })
 
-  test('answers no page but its own, and no other name of this machine', async () => {
+  test('rejects foreign origins and host names', async () => {
     expect((await page.refused('now', {}, { origin: 'http://example.com' }))[0]).toBe(403)
     const host = `example.com:${new URL(address).port}`
     expect((await page.refused('now', {}, { host, origin: `http://${host}` }))[0]).toBe(403)
   })
 
-  test('gives its page no way to the rest of the endpoint', async () => {
+  test('keeps its page from calling the rest of the endpoint', async () => {
     const origin = new URL(address).origin
     const state = await send('GET', `${origin}/_local/state`, { origin })
     expect([state.status, state.text]).toEqual([403, '{"message":"requests of web pages (with an Origin header) are refused"}'])

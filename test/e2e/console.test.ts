@@ -46,8 +46,8 @@ const writeFailed = async (type: string, count = 1) => {
   return written
 }
 
-describe('the printed address', () => {
-  test('lets in one browser, by a cookie that no script and no other site can use', async () => {
+describe("the console's login link", () => {
+  test('admits one browser, with a cookie that scripts and other sites cannot use', async () => {
     const address = await startConsole('--open', '#/events?status=failed')
     expect(address).toMatch(/#\/events\?status=failed$/)
     const first = await send('GET', address)
@@ -60,7 +60,7 @@ describe('the printed address', () => {
     expect((await send('GET', address, { cookie })).status).toBe(303)
   })
 
-  test('is worth nothing to whoever steals it after it was used, who reads what to do', async () => {
+  test('cannot be used twice, and says what to do instead', async () => {
     const address = await startConsole()
     await enter(address)
     const second = await send('GET', address)
@@ -68,15 +68,15 @@ describe('the printed address', () => {
     expect(second.text).toContain('end <code>outbox console</code> with Ctrl-C')
   })
 
-  test('with another token lets nobody in, and leaves the right one as it was', async () => {
+  test('rejects a wrong token, and keeps the right one valid', async () => {
     const address = await startConsole()
     expect((await send('GET', address.replace(/token=.*/, 'token=guessed'))).status).toBe(403)
     expect((await send('GET', address)).status).toBe(303)
   })
 })
 
-describe('the command', () => {
-  test('says that a port is taken', async () => {
+describe('outbox console', () => {
+  test('reports a port that is in use', async () => {
     const { port } = new URL(await startConsole())
     expect(await rig.run('console', '--port', port)).toEqual({
       code: 2,
@@ -85,21 +85,21 @@ describe('the command', () => {
     })
   })
 
-  test('opens pages of its own only', async () => {
+  test("opens only the console's own pages", async () => {
     const { code, err } = await rig.run('console', '--open', 'http://example.com/#/events')
     expect([code, err]).toEqual([2, expect.stringContaining("It must be a page of the console, e.g. '#/events?status=failed'")])
   })
 })
 
-describe('the server', () => {
-  test('answers nobody who did not open the address', async () => {
+describe("the console's server", () => {
+  test('rejects requests without the session cookie', async () => {
     const address = await startConsole()
     const error = 'open the address that "outbox console" printed; if it was used, start the command again'
     expect(await consolePage(address).refused('now', {})).toEqual([401, error])
     expect(await consolePage(address, (await enter(address)).slice(0, -1)).refused('now', {})).toEqual([401, error])
   })
 
-  test('answers no other name of this machine, because a page elsewhere could have one', async () => {
+  test('rejects other host names, to prevent DNS rebinding', async () => {
     const address = await startConsole()
     const { port } = new URL(address)
     const host = `example.com:${port}`
@@ -110,7 +110,7 @@ describe('the server', () => {
     expect((await consolePage(address, cookie).request('now', {}, localhost)).status).toBe(200)
   })
 
-  test('answers no page but its own, even with the cookie', async () => {
+  test('rejects foreign origins, even with the cookie', async () => {
     const page = await openConsole()
     const others: readonly Readonly<Record<string, string>>[] = [
       { origin: 'http://example.com' },
@@ -123,7 +123,7 @@ describe('the server', () => {
       expect(await page.refused('now', {}, headers)).toEqual([403, 'cross-origin requests are not allowed'])
   })
 
-  test('forbids scripts and styles in the page, frames, copies on disk and referrers', async () => {
+  test('forbids inline scripts and styles, framing, caching and referrers', async () => {
     const { headers } = await send('GET', new URL('/', await startConsole()).href)
     expect(headers).toMatchObject({
       'cache-control': 'no-store',
@@ -135,7 +135,7 @@ describe('the server', () => {
     expect(policy).not.toContain('unsafe')
   })
 
-  test('sends the files of the page, and no others', async () => {
+  test("serves only the page's own files", async () => {
     const address = await startConsole()
     const get = (path: string) => send('GET', new URL(path, address).href)
     const types = await Promise.all(['/', '/app.js', '/app.css'].map(async (path) => (await get(path)).headers['content-type']))
@@ -144,7 +144,7 @@ describe('the server', () => {
     expect((await get('/toString')).status).toBe(404)
   })
 
-  test('says what is wrong with a request: the field, the value and what is allowed', async () => {
+  test('explains an invalid request with the field, its value and the allowed values', async () => {
     const page = await openConsole()
     expect(await page.refused('event', { id: '4711' })).toEqual([400, 'id must be a UUID. Seen: "4711"'])
     expect(await page.refused('events', { filter: { statsu: 'failed' }, order: 'newest', limit: 1 })).toEqual([
@@ -158,7 +158,7 @@ describe('the server', () => {
     expect((await page.refused('constructor', {}))[0]).toBe(404)
   })
 
-  test('says of a database that refuses why, without the statement, its values, or a stack', async () => {
+  test('reports a database error without the statement, its values or a stack trace', async () => {
     const page = await openConsole()
     await query(`REVOKE outbox_operator FROM on_call_${api.database}`)
     const [status, error] = await page.refused('events', { filter: { aggregateId: 'secret-4711' }, order: 'newest', limit: 1 })
@@ -169,7 +169,7 @@ describe('the server', () => {
 })
 
 describe('a console without --write', () => {
-  test('shows all, and changes nothing', async () => {
+  test('shows everything, and changes nothing', async () => {
     const [id = ''] = await writeFailed('OrderPaid')
     const page = await openConsole()
     const { answer } = await page.call('now', {})
@@ -192,7 +192,7 @@ describe('a console without --write', () => {
     }
   })
 
-  test('shows events in pages, and by what they have in common', async () => {
+  test('lists events in pages and in groups', async () => {
     const [first, second] = await writeFailed('OrderPaid', 2)
     const page = await openConsole()
     const asked = { filter: { status: 'failed' }, limit: 1 } as const
@@ -204,7 +204,7 @@ describe('a console without --write', () => {
     expect(answer).toMatchObject([{ destination: 'queue', status: 'failed', errorCode: 'X', events: 2 }])
   })
 
-  test('shows the life of an event, and its payload only to somebody whom the audit names', async () => {
+  test("shows an event's history, and audits each read of its payload", async () => {
     const [id = ''] = await writeFailed('OrderPaid')
     const page = await openConsole()
     expect((await page.call('event', { id })).answer?.event).toMatchObject({ id, eventType: 'OrderPaid' })
@@ -215,7 +215,7 @@ describe('a console without --write', () => {
   })
 })
 
-describe('an act in steps', () => {
+describe('an action in batches', () => {
   const reason = 'the queue takes them now'
   const acting = async (intent: Intent) => {
     const page = await openConsole('--write')
@@ -233,7 +233,7 @@ describe('an act in steps', () => {
     }
   }
 
-  test('redrives each event once, although it fails again before the next step', async () => {
+  test('retries each event once, even if it fails again before the next batch', async () => {
     await writeFailed('OrderPaid', 3)
     const { preview, step, outcome, page } = await acting({ action: 'redrive', filter: { errorCode: 'X' } })
     expect(preview).toMatchObject({ events: 3, destinations: [{ destination: 'queue', events: 3 }] })
@@ -247,7 +247,7 @@ describe('an act in steps', () => {
     expect((await page.call('acts', { search: reason, limit: 10 })).answer).toHaveLength(3)
   })
 
-  test('replays each event once, although it is delivered again before the next step', async () => {
+  test('replays each event once, even if it is delivered again before the next batch', async () => {
     await write('OrderPaid', null, 3)
     await settle('queue', await claim('queue'), delivered)
     const { preview, step } = await acting({ action: 'replay', filter: { eventType: 'OrderPaid' } })
@@ -259,7 +259,7 @@ describe('an act in steps', () => {
     expect(await step(1)).toBe(0)
   })
 
-  test('must have the bounds of its preview', async () => {
+  test('requires the bounds of its preview', async () => {
     const page = await openConsole('--write')
     const step = { action: 'redrive', filter: {}, maxRows: 1, reason, request: randomUUID() }
     expect(await page.refused('act', step)).toEqual([

@@ -71,7 +71,7 @@ describe('the demo', () => {
   )
 
   it(
-    'says so and fails when messages are lost',
+    'reports lost messages, and fails',
     async () => {
       const { code, out, err } = await start('demo', '--lose-messages', '--json').ended
       expect(JSON.parse(out)).toMatchObject({ lost: 3 })
@@ -82,7 +82,7 @@ describe('the demo', () => {
   )
 
   it(
-    'ends at Ctrl-C in the middle of the outage and leaves nothing behind',
+    'stops on Ctrl-C during the outage, and leaves nothing behind',
     async () => {
       const command = start('demo')
       await command.seen('SQS is down')
@@ -98,7 +98,7 @@ describe('the demo', () => {
   )
 
   it(
-    'ends at Ctrl-C while it is still starting',
+    'stops on Ctrl-C during startup',
     async () => {
       const command = start('demo')
       await command.seen('Starting')
@@ -114,7 +114,7 @@ describe('the demo', () => {
 
 describe('the local stack', () => {
   it.each(['SIGINT', 'SIGTERM'] as const)(
-    'is stopped by %s with exit code 0, together with all it started',
+    'stops on %s with exit code 0, together with its child processes',
     async (signal) => {
       const command = start('local', '--port', '0', '--relays', '1', '--json')
       const description = JSON.parse(await command.firstLine) as LocalStackDescription
@@ -131,7 +131,7 @@ describe('the local stack', () => {
   )
 
   it(
-    'tells a person what to paste into a shell',
+    'prints the environment variables to paste into a shell',
     async () => {
       const command = start('local', '--port', '0', '--relays', '0')
       await command.seen('OUTBOX_CLUSTER_ARN')

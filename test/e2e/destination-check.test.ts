@@ -88,7 +88,7 @@ describe('a relay whose bus does not exist', () => {
   }
   const calls = async (operation: string) => (await stack.state()).calls[operation] ?? 0
 
-  it('sends it nothing, says so, and lets its events wait without charge, while others flow', async () => {
+  it('logs the missing bus, leaves its events pending and uncharged, and delivers to other destinations', async () => {
     await removeBus()
     await clients.insert('Kept', '{"n":1}')
     await clients.insert('Flows', '{"n":2}', 'queue')
@@ -108,7 +108,7 @@ describe('a relay whose bus does not exist', () => {
     expect(await statusOf('Kept')).toEqual(['pending', '0', expect.stringContaining('bus does not exist (ResourceNotFound')])
   })
 
-  it('looks again at each pass, and delivers once the bus is there', async () => {
+  it('checks again in each pass, and delivers once the bus exists', async () => {
     const looked = await calls('events.DescribeEventBus')
     expect(await relay()).toMatchObject({ counted: 1, missing: [{ destination: 'bus' }] })
     expect(await calls('events.DescribeEventBus')).toBe(looked + 1)
@@ -127,7 +127,7 @@ describe('a relay whose bus does not exist', () => {
   })
 })
 
-it('a relay that may not look at its destinations says so, counts nothing as missing, and delivers', async () => {
+it('a relay without permission to describe its destinations logs that, counts none as missing, and delivers', async () => {
   const denied = { kind: 'error', name: 'AccessDeniedException', status: 400 } as const
   stack.faults.set({
     rules: [

@@ -23,7 +23,7 @@ const healthy = async () => {
 }
 const late = (interval: string) => query(`UPDATE outbox.queue SET due_at = now() - interval '${interval}'`)
 
-test('finds nothing wrong with a healthy outbox, and says what it looked at', async () => {
+test('doctor passes a healthy outbox, and lists its checks', async () => {
   await healthy()
   await write('OrderPaid')
   const { out, code } = await run('doctor')
@@ -39,14 +39,14 @@ test('finds nothing wrong with a healthy outbox, and says what it looked at', as
   expect(out).toMatch(/^relay +ok: a pass of version \S+ ended .* ago: delivered 7$/m)
 })
 
-test('status names a refusal at once, before the destination is paused', async () => {
+test('status reports a rejection at once, before the relays back off', async () => {
   await write('OrderPaid')
   await settle('queue', await claim('queue'), again(60_000))
   expect((await run('status')).out).toMatch(/^queue .* retrying: X$/m)
 })
 
-describe('of deliveries it names', () => {
-  test('what is overdue, and that it requires action although relays are at work', async () => {
+describe("doctor's delivery checks", () => {
+  test('report overdue events as requiring action, although relays are running', async () => {
     await healthy()
     await write('OrderPaid', null, 2)
     await late('12 minutes')
@@ -68,7 +68,7 @@ describe('of deliveries it names', () => {
     ])
   })
 
-  test('a paused destination, with its error, its next try, and whether it comes back by itself', async () => {
+  test('report a destination that is down, with its error, its next probe and whether it recovers by itself', async () => {
     await healthy()
     await write('OrderPaid', null, 2)
     const pause = async (failures: number, code: string) =>
@@ -91,7 +91,7 @@ describe('of deliveries it names', () => {
     expect(await found()).toMatchObject([{ ok: false, heals: false, text: expect.stringContaining('AccessDenied') as string }])
   })
 
-  test('events without a route, and those of a destination that was removed', async () => {
+  test('report unrouted events, and those of a removed destination', async () => {
     await healthy()
     await write('Unrouted')
     await write('Both')
@@ -102,7 +102,7 @@ describe('of deliveries it names', () => {
     ])
   })
 
-  test('a failed event and those that are late behind it as one problem', async () => {
+  test('report a failed event and the events that it blocks as one problem', async () => {
     await healthy()
     await write('OrderPaid', 'k', 2)
     const [first, ...others] = await claim('queue')
@@ -117,7 +117,7 @@ describe('of deliveries it names', () => {
     ])
   })
 
-  test('an event with which relays ended, and the commands that get rid of it', async () => {
+  test('report a poison event, with the commands that remove it', async () => {
     await healthy()
     const [id] = await write('OrderPaid')
     await query('UPDATE outbox.queue SET crashes = 3')
@@ -133,7 +133,7 @@ describe('of deliveries it names', () => {
     })
   })
 
-  test('a cleanup that did not come to its end', async () => {
+  test('report a cleanup that did not finish', async () => {
     await healthy()
     await store.recordPass({ id: 'c', kind: 'cleanup', totals: null })
     await store.recordPass({ id: 'c', kind: 'cleanup', totals: { deleted: 5, behind: true } })
@@ -147,7 +147,7 @@ describe('of deliveries it names', () => {
   })
 })
 
-test('finds the trigger off and what was written meanwhile, queues it on request with an audit row, and the relay delivers it', async () => {
+test('doctor finds a disabled trigger and the events that it missed, and an audited repair gets them delivered', async () => {
   await healthy()
   await query('ALTER TABLE outbox.events DISABLE TRIGGER enqueue')
   const written = await write('OrderPaid', null, 2)
@@ -167,7 +167,7 @@ test('finds the trigger off and what was written meanwhile, queues it on request
   await settle('queue', taken, delivered)
 })
 
-test('names rows whose event was deleted by hand, and a transaction that is open for long', async () => {
+test('doctor reports queue rows whose event was deleted manually, and a long-running transaction', async () => {
   await healthy()
   await write('OrderPaid')
   await query('DELETE FROM outbox.events')
@@ -185,7 +185,7 @@ test.each([
   ['ahead', 30_000, 'behind', 1],
   ['behind', -30_000, 'ahead of', 1],
   ['almost right', 4000, 'behind', 0],
-])('says what goes by which clock when that of its machine is %s', async (_, shiftMs, direction, code) => {
+])('doctor reports clock skew and its effects when the local clock is %s', async (_, shiftMs, direction, code) => {
   await healthy()
   const now = Date.now.bind(Date)
   Date.now = () => now() + shiftMs
@@ -200,7 +200,7 @@ test.each([
   }
 })
 
-test('does not mistake the wait for a resuming cluster for clock skew', async () => {
+test('doctor does not mistake the wait for a resuming cluster for clock skew', async () => {
   await healthy()
   const { resourceArn, database: name } = api
   const clientOptions = { region: 'us-east-1' }
@@ -216,7 +216,7 @@ test('does not mistake the wait for a resuming cluster for clock skew', async ()
   expect(results.find((result) => result.name === 'clock')).toMatchObject({ ok: true })
 })
 
-test('says what is wrong with settings, database, schema, installation and rights', async () => {
+test('doctor reports wrong settings, database, schema, installation and privileges', async () => {
   await healthy()
   expect(await problems('--cluster-arn', 'orders')).toEqual([
     expect.stringMatching(/^settings: --cluster-arn is wrong: must be the ARN/),

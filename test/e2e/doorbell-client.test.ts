@@ -51,7 +51,7 @@ describe('the doorbell', () => {
     ])
   })
 
-  it('makes two calls of a hundred rings: the second begins after the last ring', async () => {
+  it('coalesces a hundred rings into two calls, the second of which starts after the last ring', async () => {
     services.faults.set({ rules: [{ service: 'lambda', times: 1, fault: { kind: 'latency', ms: 100 } }] })
     const before = calls()
     const doorbell = createDoorbell()
@@ -64,7 +64,7 @@ describe('the doorbell', () => {
     expect(calls()).toBe(before + 2)
   })
 
-  it('allows the first call 2 s, and warns once when Lambda does not answer', async () => {
+  it('gives the first call 2 s, and warns once when Lambda does not respond', async () => {
     services.faults.set({ rules: [{ service: 'lambda', fault: { kind: 'latency', ms: 5000 } }] })
     const doorbell = createDoorbell()
     await timeOut(doorbell.ring(), firstTimeout)
@@ -75,7 +75,7 @@ describe('the doorbell', () => {
     ])
   })
 
-  it('allows later calls 500 ms', async () => {
+  it('gives later calls 500 ms', async () => {
     const doorbell = createDoorbell()
     await doorbell.ring()
     services.faults.set({ rules: [{ service: 'lambda', fault: { kind: 'latency', ms: 5000 } }] })
@@ -83,7 +83,7 @@ describe('the doorbell', () => {
     await expect.poll(() => warnings).toEqual([expect.stringContaining('within 500 ms')])
   })
 
-  it('never fails when nobody listens, the function does not exist, or no function is named', async () => {
+  it('never throws when the endpoint is down, the function does not exist, or none is configured', async () => {
     await createDoorbell({ functionName: 'nobody' }).ring()
     vi.stubEnv('OUTBOX_RELAY_FUNCTION', '')
     await createDoorbell().ring()
@@ -98,8 +98,8 @@ describe('the doorbell', () => {
   })
 })
 
-describe('the local Lambda, to the SDK', () => {
-  it('refuses what it does not do', async () => {
+describe('the Lambda emulator', () => {
+  it('rejects unsupported operations', async () => {
     const client = new LambdaClient(sdkOptions(services.endpoint.url))
     const invoke = (more: { readonly InvocationType?: 'Event'; readonly Payload?: Buffer }) =>
       client.send(new InvokeCommand({ FunctionName: 'relay', ...more }))

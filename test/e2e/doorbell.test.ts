@@ -27,7 +27,7 @@ describe('a service that rings after its commit', () => {
     expect((await clients.take('queue', 1))[0]).toContain('"data":{"n":1}')
   })
 
-  it('wakes a relay that ends when nothing is due, with profile continuous too', async () => {
+  it('wakes a relay that exits when nothing is due, even with the profile continuous', async () => {
     const { endpoint, queues } = stack.description
     const settings = { profile: 'continuous', passSeconds: 60 }
     const destinations = { queue: { type: 'sqs', queueUrl: queues['queue']! } } as const

@@ -42,7 +42,7 @@ const count = async (table: string) => {
 }
 const rds = (fault: Rule['fault'], more: Partial<Rule> = {}) => putFaults({ service: 'rds-data', fault, ...more })
 
-describe('a fault of the Data API', () => {
+describe('an injected Data API fault', () => {
   const insert = 'INSERT INTO probe (n) VALUES (1)'
   beforeAll(async () => {
     await clients.execute('CREATE TABLE probe (n integer)')
@@ -52,7 +52,7 @@ describe('a fault of the Data API', () => {
     await clients.execute('DELETE FROM probe')
   })
 
-  it('error: that name and status, without an effect', async () => {
+  it('error: the call fails with that name and status, without an effect', async () => {
     await rds({ kind: 'error', name: 'DatabaseErrorException', status: 400, message: 'ERROR: no; SQLState: 40001' }, { times: 1 })
     await expect(clients.execute(insert)).rejects.toMatchObject({
       name: 'DatabaseErrorException',
@@ -61,13 +61,13 @@ describe('a fault of the Data API', () => {
     expect(await count('probe')).toBe(0)
   })
 
-  it('throttle: ThrottlingException, without an effect', async () => {
+  it('throttle: the call fails with ThrottlingException, without an effect', async () => {
     await rds({ kind: 'throttle' }, { times: 1 })
     await expect(clients.execute(insert)).rejects.toMatchObject({ name: 'ThrottlingException' })
     expect(await count('probe')).toBe(0)
   })
 
-  it('latency: the answer takes so long', async () => {
+  it('latency: the response is delayed', async () => {
     await rds({ kind: 'latency', ms: 200 }, { match: 'INSERT INTO probe' })
     const begun = performance.now()
     await clients.execute(insert)
@@ -75,13 +75,13 @@ describe('a fault of the Data API', () => {
     expect(await count('probe')).toBe(1)
   })
 
-  it('drop-reply: the statement ran, its answer is lost', async () => {
+  it('drop-reply: the statement runs, and its response is lost', async () => {
     await rds({ kind: 'drop-reply' }, { match: 'INSERT INTO probe' })
     await expect(clients.execute(insert)).rejects.toMatchObject({ code: 'ECONNRESET' })
     expect(await count('probe')).toBe(1)
   })
 
-  it('drop-reply of a commit: it is committed, and nobody was told', async () => {
+  it('drop-reply on a commit: the transaction commits, and the response is lost', async () => {
     const { resourceArn, secretArn, database } = stack.description
     const place = { resourceArn, secretArn }
     const { transactionId } = await clients.rds.send(new BeginTransactionCommand({ ...place, database }))
@@ -99,7 +99,7 @@ describe('a fault of the Data API', () => {
     expect(await count('probe')).toBe(0)
   })
 
-  it('resuming: DatabaseResumingException until the seconds are over, then all is well', async () => {
+  it('resuming: calls fail with DatabaseResumingException for the configured time, and then succeed', async () => {
     await rds({ kind: 'resuming', seconds: 0.5 })
     const begun = performance.now()
     await expect(clients.execute(insert)).rejects.toMatchObject({ name: 'DatabaseResumingException' })
@@ -116,7 +116,7 @@ describe('a fault of the Data API', () => {
   })
 })
 
-describe('a relay under a fault', () => {
+describe('a relay under injected faults', () => {
   /** One pass, then what the queue holds and what still waits. */
   const pass = async () => {
     const { error } = await stack.invoke('relay')
@@ -140,7 +140,7 @@ describe('a relay under a fault', () => {
     { kind: 'entry-missing' },
   ]
 
-  it.each(faults)('of its destinations loses nothing: $kind', async (fault) => {
+  it.each(faults)('loses nothing to the destination fault $kind', async (fault) => {
     const once = { match: 'unlucky', times: 1, fault }
     await putFaults(...destinations.map(([destination, service]) => ({ service, destination, ...once })))
     const payloads = ['{"n":1}', '{"n":"unlucky"}', '{"n":3}']
@@ -162,7 +162,7 @@ describe('a relay under a fault', () => {
     }
   })
 
-  it('cannot see that a destination swallows: the event counts as delivered, and nobody gets it', async () => {
+  it('counts an event as delivered if its destination confirms and then drops it', async () => {
     await putFaults({ service: 'sqs', destination: 'queue', match: 'unlucky', fault: { kind: 'swallow' } })
     await clients.insert('FaultTried', '{"n":"unlucky"}', 'queue')
     await clients.insert('FaultTried', '{"n":2}', 'queue')
@@ -171,7 +171,7 @@ describe('a relay under a fault', () => {
     expect(await drain('queue')).toBe(0)
   })
 
-  it('of the database delivers as soon as it is over', async () => {
+  it('delivers as soon as a database fault ends', async () => {
     await clients.insert('FaultTried', '{"n":1}', 'queue')
     await putFaults({ service: 'rds-data', fault: { kind: 'resuming', seconds: 1 } })
     await pass()

@@ -15,7 +15,7 @@ afterAll(async () => {
   await drill.stop()
 })
 
-test.each(incidents)('$name: the first command tells it, and two are enough', async (incident) => {
+test.each(incidents)("$name: the alarm's first command diagnoses the incident, and two commands resolve it", async (incident) => {
   await incident.begin(drill)
   expect(incident.commands.length).toBeLessThanOrEqual(2)
   const [diagnosis, ...others] = await inOrder(incident.commands)

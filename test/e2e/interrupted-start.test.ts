@@ -12,11 +12,11 @@ describe.each([
   { args: ['demo'], interrupted: 130 },
   { args: ['local', '--port', '0'], interrupted: 0 },
 ])('outbox $args', ({ args, interrupted }) => {
-  it('counts as interrupted if what it was starting fails after Ctrl-C', async () => {
+  it('counts as interrupted if its startup fails after Ctrl-C', async () => {
     expect(await run(args, AbortSignal.abort())).toBe(interrupted)
   })
 
-  it('fails if what it was starting fails by itself', async () => {
+  it('fails if its startup fails without an interrupt', async () => {
     expect(await run(args, new AbortController().signal)).toBe(1)
   })
 })

@@ -29,11 +29,11 @@ describe('outbox local -- command', () => {
     expect(code).toBe(0)
   })
 
-  it('ends with the exit code of the command', async () => {
+  it("exits with the command's exit code", async () => {
     expect(await runOutbox(local('process.exit(3)'))).toEqual({ code: 3, out: '', err: '' })
   })
 
-  it.each(['SIGINT', 'SIGTERM'] as const)('passes %s on, and waits for the command to end', async (signal) => {
+  it.each(['SIGINT', 'SIGTERM'] as const)('forwards %s, and waits for the command to exit', async (signal) => {
     const script = `
       process.on('${signal}', () => setTimeout(() => { console.log('tidied up'); process.exit(7) }, 200))
       setInterval(() => {}, 1000)
@@ -44,7 +44,7 @@ describe('outbox local -- command', () => {
     expect(await command.ended).toEqual({ code: 7, out: 'running\ntidied up\n', err: '' })
   })
 
-  it('says that there is no such command', async () => {
+  it('reports a command that does not exist', async () => {
     expect(await runOutbox(['local', '--relays', '0', '--', 'no-such-program', '--flag'])).toEqual({
       code: 2,
       out: '',

@@ -57,7 +57,7 @@ it.each<[string, string, (starter: ChildProcess) => void]>([
   ['npx gets SIGTERM', `exec ${local}`, (npx) => npx.kill('SIGTERM')],
   ['npx gets SIGKILL', `exec ${local}`, (npx) => npx.kill('SIGKILL')],
   ['the script ends that ran npx in the background', `${local} & read line`, (script) => script.stdin?.end()],
-])('a local stack ends, with all it started, when %s', async (_, script, end) => {
+])('a local stack stops, with its child processes, when %s', async (_, script, end) => {
   const starter = await start(script)
   const pid = await ready(starter)
   const started = descendantsOf(starter.pid!)
@@ -69,7 +69,7 @@ it.each<[string, string, (starter: ChildProcess) => void]>([
   expect(await temporary.left()).toEqual(['service'])
 })
 
-it('a local stack ends when the script had ended before the stack could look', async () => {
+it('a local stack stops if its parent script exited before the stack started watching it', async () => {
   const starter = await start(`${local} &`)
   let said = ''
   starter.stderr!.setEncoding('utf8').on('data', (text: string) => (said += text))
@@ -79,7 +79,7 @@ it('a local stack ends when the script had ended before the stack could look', a
   expect(await temporary.left()).toEqual(['service'])
 })
 
-it('a local stack with --detach goes on without the script that started it, and ends on SIGTERM', async () => {
+it('a local stack with --detach outlives its parent script, and stops on SIGTERM', async () => {
   const starter = await start(`${local} --detach &`)
   const closed = new Promise((resolve) => starter.once('close', resolve))
   const pid = await ready(starter)

@@ -65,7 +65,7 @@ afterAll(async () => {
 })
 
 describe('a local function', () => {
-  it('returns the result, and every line of the invocation, in order, before it ends', async () => {
+  it('returns the result after all log lines of the invocation, in order', async () => {
     const lines: string[] = []
     const probe = makeFunction(lines)
     const first = await probe.invoke({ say: 'one' })
@@ -80,7 +80,7 @@ describe('a local function', () => {
     expect((second.result as Answer).pid).toBe(answer.pid)
   })
 
-  it('tells the true time that is left', async () => {
+  it('reports the remaining time correctly', async () => {
     const probe = makeFunction([], 100)
     await probe.invoke()
     const begunMs = Date.now()
@@ -122,7 +122,7 @@ describe('a local function', () => {
     expect((await probe.invoke()).result).toMatchObject({ invocations: 2 })
   })
 
-  it('fails an invocation whose process ends or is killed, and goes on in a new one', async () => {
+  it('fails an invocation whose process exits or is killed, and continues in a new process', async () => {
     const lines: string[] = []
     const probe = makeFunction(lines)
     expect((await probe.invoke({ exit: 3 })).error).toEqual({
@@ -136,7 +136,7 @@ describe('a local function', () => {
     expect((await probe.invoke()).result).toMatchObject({ invocations: 1 })
   })
 
-  it('runs invocations that overlap in processes of their own', async () => {
+  it('runs overlapping invocations in separate processes', async () => {
     const probe = makeFunction()
     const both = await Promise.all([probe.invoke({ waitMs: 300 }), probe.invoke({ waitMs: 300 })])
     const pids = both.map(({ result }) => (result as Answer).pid)

@@ -36,7 +36,7 @@ describe('a local stack', () => {
     await stack.stop()
   })
 
-  it('has a database that plain SQL clients reach, with functions that have no more privileges than in an account', async () => {
+  it('accepts plain SQL clients, and gives its functions no more privileges than on AWS', async () => {
     const client = new pg.Client(stack.description.databaseUrl)
     await client.connect()
     const users = await client.query<{ usename: string; writes: boolean }>(
@@ -48,7 +48,7 @@ describe('a local stack', () => {
     )
   })
 
-  it('lets an event for a destination that is not configured wait, visible, while others flow', async () => {
+  it('keeps an event for an unknown destination visibly pending, while others are delivered', async () => {
     await clients.insert('LostNews', '{"n":1}', 'nowhere')
     await clients.insert('QueueNews', '{"n":2}', 'queue')
     expect((await clients.take('queue', 1))[0]).toContain('"data":{"n":2}')
@@ -71,7 +71,7 @@ describe('a local stack', () => {
     expect(lines.some((line) => line.startsWith('monitor {'))).toBe(true)
   })
 
-  it('goes on delivering when a relay is killed, and when one is frozen', async () => {
+  it('keeps delivering when a relay is killed or frozen', async () => {
     const [first, second] = (await stack.state()).relays
     expect(stack.signalRelay(first!.pid, 'SIGKILL')).toBe('sent')
     await expect.poll(() => isAlive(first!.pid)).toBe(false)
@@ -113,13 +113,13 @@ describe('a local stack', () => {
     ['POST', 'invoke/doctor', undefined, 400, 'handler is "doctor"; allowed: relay, cleanup, monitor, migrate'],
     ['POST', 'invoke/monitor', 'x', 400, 'the body is not JSON'],
     ['GET', 'stat', undefined, 404, 'GET /_local/stat does not exist; there are'],
-  ])('%s /_local/%s %s is answered %i: %s', async (method, path, body, status, error) => {
+  ])('%s /_local/%s %s responds with %i: %s', async (method, path, body, status, error) => {
     const answer = await call(path, method, body)
     expect(answer.status).toBe(status)
     expect(((await answer.json()) as { error: string }).error).toContain(error)
   })
 
-  it('gives back the fault rules with their hits, and clears them', async () => {
+  it('returns the fault rules with their hit counts, and clears them', async () => {
     const rule = { service: 'sqs', operation: 'SendMessageBatch', rate: 0.5, times: 5, match: 'x', fault: { kind: 'throttle' } }
     const set = { seed: 9, rules: [{ ...rule, hits: 0 }] }
     expect(await (await call('faults', 'PUT', JSON.stringify({ seed: 9, rules: [rule] }))).json()).toEqual(set)
@@ -128,7 +128,7 @@ describe('a local stack', () => {
   })
 })
 
-describe('a local stack of its own configuration', () => {
+describe('a local stack with a configuration file', () => {
   let directory: string
   beforeAll(async () => {
     directory = await mkdtemp(join(tmpdir(), 'outbox-stack-test-'))
@@ -141,7 +141,7 @@ describe('a local stack of its own configuration', () => {
   })
   const quiet = { port: 0, relays: 0 } as const
 
-  it('takes the file of a deployment: its destinations, whether they are there or to be made, its routes and source', async () => {
+  it("uses a deployment's existing and created destinations, routes and source", async () => {
     const file = join(directory, 'outbox.json')
     const deployed = JSON.parse(await readFile('examples/config/existing-cluster.json', 'utf8')) as Record<string, object>
     const mail = { type: 'sqs', create: { order: 'fifo' }, format: 'raw' }

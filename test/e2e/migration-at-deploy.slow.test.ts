@@ -40,7 +40,7 @@ it('a creation that CloudFormation repeats succeeds each time as the same resour
   for (const [target] of records) expect(there).toContain(target?.stringValue)
 })
 
-it('an update fails with the reason of the database, rolls back without it, and is deleted with every event still there', async () => {
+it("a failed update reports the database's error, rolls back without the database, and a deletion keeps every event", async () => {
   const { PhysicalResourceId } = await ask('Create', release('one'))
   await clients.insert('OrderCreated', '{"orderId":42}')
   const message = 'ERROR: permission denied for database; SQLState: 42501'
@@ -58,13 +58,13 @@ it('an update fails with the reason of the database, rolls back without it, and 
   expect(backlogOf(await stack.state())).toEqual({ due: 1, failed: 0 })
 })
 
-it('a cluster that is resuming is waited for', async () => {
+it('the migration waits for a resuming cluster', async () => {
   stack.faults.set({ seed: 1, rules: [{ service: 'rds-data', times: 3, fault: { kind: 'resuming', seconds: 1 } }] })
   expect(await ask('Create', release('one'))).toMatchObject({ error: null, Status: 'SUCCESS' })
 })
 
 it.each(['rds-data', 'secretsmanager'] as const)(
-  'a role whose privileges %s does not know yet is waited for at a deployment, and at no other time',
+  'the migration waits for permissions that have not reached %s yet, but only during a deployment',
   async (service) => {
     const denied = { service, times: 2, fault: { kind: 'error', name: 'AccessDeniedException', status: 400 } } as const
     stack.faults.set({ seed: 1, rules: [denied] })

@@ -15,7 +15,7 @@ const writeFailed = async (type: string, key: string | null = null, count = 1) =
   return written
 }
 
-describe('retry', () => {
+describe('outbox retry', () => {
   test('takes failed events and those that wait for their next attempt, but no scheduled ones', async () => {
     const [failedId] = await writeFailed('OrderPaid')
     const [rejectedId] = await write('OrderPaid')
@@ -30,7 +30,7 @@ describe('retry', () => {
     expect(ids(await claim('queue')).sort()).toEqual([failedId, rejectedId])
   })
 
-  test('shares its limit among both, and prints the bound with which a repetition ends', async () => {
+  test('applies one limit to failed and waiting events, and prints the bound that makes a repetition end', async () => {
     await writeFailed('OrderPaid', null, 2)
     await write('OrderPaid')
     await settle('queue', await claim('queue'), again(60_000))
@@ -44,8 +44,8 @@ describe('retry', () => {
   })
 })
 
-describe('every act', () => {
-  test('can be tried first: it says how many and which, and changes nothing', async () => {
+describe('every operator action', () => {
+  test('has a dry run that lists the events and changes nothing', async () => {
     const [first, second] = await writeFailed('OrderPaid', null, 2)
     expect(await run('redrive', '--error', 'X', '--dry-run')).toEqual({
       code: 0,
@@ -60,7 +60,7 @@ describe('every act', () => {
     expect(await audit()).toEqual([])
   })
 
-  test('leaves who, which events, why and how many', async () => {
+  test('records the actor, the events, the reason and the count in the audit log', async () => {
     const [id] = await writeFailed('OrderPaid')
     const result = await json('redrive', '--type', 'OrderPaid', '--reason', 'the queue takes it now')
     expect(result).toMatchObject({ action: 'redrive', events: 1, actor: ann, more: false })
@@ -69,7 +69,7 @@ describe('every act', () => {
     ])
   })
 
-  test('takes the oldest up to its limit, and says that there may be more', async () => {
+  test('takes the oldest events up to its limit, and says that there may be more', async () => {
     const [, , third] = await writeFailed('OrderPaid', null, 3)
     const { code, out, err } = await run('discard', '--all', '--limit', '2', '--reason', 'r')
     expect({ code, out, err }).toEqual({
@@ -80,7 +80,7 @@ describe('every act', () => {
     expect(await queued()).toEqual([{ event_id: third, destination: 'queue' }])
   })
 
-  test('takes what matches all of its filter', async () => {
+  test('takes only events that match every filter', async () => {
     const [id] = await writeFailed('OrderPaid', 'k')
     await writeFailed('OrderShipped')
     await query(`INSERT INTO outbox.events (event_type, aggregate_id, payload) VALUES ('OrderPaid', 'order-42', '{}')`)
@@ -103,7 +103,7 @@ describe('every act', () => {
     expect(await matches('--from', String(Date.now() + hour))).toBe(0)
   })
 
-  test('that finds nothing says what it looked for and what there is instead, with an exit code of its own', async () => {
+  test('reports its filter and what exists instead when nothing matches, with a separate exit code', async () => {
     expect(await run('redrive', '--destination', 'queue', '--reason', 'r')).toEqual({
       code: 3,
       out: '',
@@ -122,7 +122,7 @@ describe('every act', () => {
     expect([code, JSON.parse(out)]).toMatchObject([3, { events: 0, queued: [{ destination: 'queue', pending: 3, failed: 0 }] }])
   })
 
-  test('leaves events alone that a relay holds, and says until when', async () => {
+  test('skips events in flight, and says when their lease ends', async () => {
     await write('OrderPaid', null, 3)
     await claim('queue', { maxRows: 2 })
     const { code, out, err } = await run('discard', '--all', '--reason', 'r')
@@ -160,7 +160,7 @@ describe('every act', () => {
     expect([(await reroute()).code, (await reroute()).code]).toEqual([0, 3])
   })
 
-  test('says so, too, if a relay takes one at this very moment', async () => {
+  test('also reports an event that a relay claims concurrently', async () => {
     await write('OrderPaid', null, 3)
     const meanwhile = () => claim('queue', { maxRows: 1 })
     api.inject({ match: '.act(', fault: { kind: 'held', meanwhile } })
@@ -169,7 +169,7 @@ describe('every act', () => {
     expect(err).toMatch(/^outbox: skipped because they are in flight until .*: 1 event\. Try again then\n$/)
   })
 
-  test('says that there is more if the relay gives a skipped event back before it is counted', async () => {
+  test('reports more events if the relay releases a skipped one before it is counted', async () => {
     await write('OrderPaid', null, 3)
     const inFlight = await claim('queue', { maxRows: 1 })
     // The lease ends in the action's own transaction, after it has chosen its events.
@@ -183,7 +183,7 @@ describe('every act', () => {
     expect(result).toEqual({ code: 0, out: '2 events discarded\n', err: 'outbox: there may be more: repeat the command\n' })
   })
 
-  test('is told although what comes after it fails', async () => {
+  test('is reported even if a later step fails', async () => {
     await write('OrderPaid', null, 3)
     const meanwhile = () =>
       api.inject({ match: '.choose(NULL', times: 1000, fault: { kind: 'error', name: 'AccessDeniedException', status: 403 } })
@@ -191,7 +191,7 @@ describe('every act', () => {
     expect(await run('discard', '--all', '--reason', 'r')).toEqual({ code: 0, out: '3 events discarded\n', err: '' })
   })
 
-  test('whose answer is lost is done once', async () => {
+  test('is applied once if its response is lost', async () => {
     await writeFailed('OrderPaid', null, 2)
     api.inject({ match: '.act(', times: 2, fault: { kind: 'drop-reply' } })
     expect((await run('discard', '--all', '--limit', '1', '--reason', 'r')).out).toBe('1 event discarded\n')
@@ -199,7 +199,7 @@ describe('every act', () => {
     expect(await audit()).toHaveLength(1)
   })
 
-  test('whose answer never comes names the row of the audit that tells what became of it', async () => {
+  test('names the audit entry that shows its outcome if no response ever comes', async () => {
     await writeFailed('OrderPaid')
     api.inject({ match: '.act(', times: 1000, fault: { kind: 'drop-reply' } })
     const { code, out, err } = await run('discard', '--all', '--reason', 'r', '--timeout', '1')
@@ -209,7 +209,7 @@ describe('every act', () => {
     expect(err).toContain(`request ${request}`)
   })
 
-  test('is refused to whom STS does not know', async () => {
+  test('is refused if STS cannot identify the caller', async () => {
     const [id] = await writeFailed('OrderPaid')
     const fault = { kind: 'error', name: 'InvalidClientTokenId', status: 403, message: 'The token is invalid' } as const
     rig.services.faults.set({ rules: [{ service: 'sts', fault }] })
@@ -218,7 +218,7 @@ describe('every act', () => {
   })
 })
 
-test('send never passes an earlier event of its key, and says so', async () => {
+test('send never overtakes an earlier event of its key, and says so', async () => {
   const [first, second] = await write('OrderPaid', 'k', 2)
   const taken = await claim('queue')
   await settle('queue', taken.slice(0, 1), again(3_600_000))
@@ -231,7 +231,7 @@ test('send never passes an earlier event of its key, and says so', async () => {
   expect(ids(await claim('queue'))).toEqual([first, second])
 })
 
-test('send makes an event go now, and ends the pause of its destination', async () => {
+test('send makes an event due now, and ends the backoff of its destination', async () => {
   const [id] = await write('OrderPaid')
   await settle('queue', await claim('queue'), again(3_600_000), { failures: 0, pauseMs: 60_000, code: 'Down', reason: 'down' })
   expect(await claim('queue')).toEqual([])
@@ -239,7 +239,7 @@ test('send makes an event go now, and ends the pause of its destination', async 
   expect(ids(await claim('queue'))).toEqual([id])
 })
 
-test('redrive brings a failed event back to its old place in its key, release lets the key go on without it', async () => {
+test('redrive returns a failed event to its position in its key, and release lets the key continue without it', async () => {
   const [first, second] = await write('OrderPaid', 'k', 2)
   const fail = async () => {
     const taken = await claim('queue')
@@ -256,8 +256,8 @@ test('redrive brings a failed event back to its old place in its key, release le
   expect(ids(await claim('queue'))).toEqual([second])
 })
 
-describe('reroute', () => {
-  test('takes events without a route, and those of a destination that was removed, where they are wanted', async () => {
+describe('outbox reroute', () => {
+  test('moves unrouted events, and those of a removed destination', async () => {
     const [unrouted] = await write('Unrouted')
     const [removed] = await write('OrderPaid')
     await rig.configure(['bus'], [])
@@ -266,13 +266,13 @@ describe('reroute', () => {
     expect(ids(await claim('bus'))).toEqual([unrouted, removed])
   })
 
-  test('brings an event once to where it waits already', async () => {
+  test('does not duplicate an event that is already queued at the new destination', async () => {
     const [id] = await write('Both')
     await json('reroute', '--destination', 'queue', '--to', 'bus', '--reason', 'r')
     expect(await queued()).toEqual([{ event_id: id, destination: 'bus' }])
   })
 
-  test('refuses a destination that is not configured, and names those that are', async () => {
+  test('rejects an unknown destination, and lists the configured ones', async () => {
     await write('OrderPaid')
     expect(await run('reroute', '--all', '--to', 'buss', '--dry-run')).toEqual({
       code: 2,
@@ -282,7 +282,7 @@ describe('reroute', () => {
   })
 })
 
-test('a misspelt destination is an error that names the one that was meant; one that was removed is not', async () => {
+test('a misspelt destination is an error with a suggestion, but a removed one is accepted', async () => {
   await write('OrderPaid')
   const misspelt = {
     code: 2,
@@ -306,7 +306,7 @@ test('an event counts once for each of its destinations, and the command says so
   expect((await run('discard', '--all', '--reason', 'r')).out).toBe(`2 events discarded${counted}\n`)
 })
 
-test('acknowledge keeps an event from ringing alarms, and it still goes out', async () => {
+test('acknowledge excludes an event from the alarms, and it is still delivered', async () => {
   const [id] = await write('OrderPaid')
   await json('acknowledge', '--id', id!, '--reason', 'known')
   const { destinations } = await json<{ destinations: object[] }>('status')
@@ -314,7 +314,7 @@ test('acknowledge keeps an event from ringing alarms, and it still goes out', as
   expect(ids(await claim('queue'))).toEqual([id])
 })
 
-describe('replay', () => {
+describe('outbox replay', () => {
   const deliver = async (destination: string) => settle(destination, await claim(destination), delivered)
 
   test('sends delivered events once more with their ids, to one destination if it is given', async () => {
@@ -326,7 +326,7 @@ describe('replay', () => {
     expect(await claim('bus')).toEqual([])
   })
 
-  test('with --again marks the messages, and with its id goes on where it ended', async () => {
+  test('marks the messages with --again, and resumes by its replay id', async () => {
     await write('OrderPaid', null, 3)
     await deliver('queue')
     const first = await run('replay', '--all', '--again', '--limit', '2', '--reason', 'r')
@@ -343,7 +343,7 @@ describe('replay', () => {
     expect(await go()).toEqual({ code: 3, out: '', err: `outbox: replay ${replayId} is complete: nothing is left of it\n` })
   })
 
-  test('takes a discard back, if it is asked for', async () => {
+  test('restores discarded events on request', async () => {
     const [id] = await writeFailed('OrderPaid')
     await json('discard', '--id', id!, '--reason', 'r')
     expect((await run('replay', '--id', id!, '--reason', 'r')).code).toBe(3)

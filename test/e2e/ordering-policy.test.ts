@@ -38,7 +38,7 @@ describe("a route's onFailure, from the configuration to the queue", () => {
   const take = async (queue: string, count: number) =>
     (await clients.take(queue, count)).map((body) => (JSON.parse(body) as { data: { n: string } }).data.n)
 
-  it('block, the default: behind a failed event its key waits for an operator, and goes on in order; other destinations do not wait', async () => {
+  it('block, the default: a failed event blocks its key at that destination only, until an operator acts', async () => {
     await write('OrderPaid', 'refused', '1', '2')
     await write('MailWritten', '3')
     await relay()

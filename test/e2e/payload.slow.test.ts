@@ -66,15 +66,12 @@ describe('a payload of any size', () => {
   describe('alone', () => {
     it.each(
       SIZES.flatMap((bytes) => (bytes === 1 ? [[bytes, 'ascii'] as const] : ALPHABETS.map((one) => [bytes, one] as const))),
-    )(
-      'of %i bytes (%s) arrives at each destination byte for byte, or fails with a reason that names the limit',
-      async (bytes, alphabet) => {
-        const alone = sized(bytes, alphabet, PAYLOAD_DESTINATIONS.length)
-        await outbox.write([alone])
-        expect(await outbox.relay()).toEqual({ errors: [], oversizeClaims: 0 })
-        await verify([alone])
-      },
-    )
+    )('arrives byte for byte, or fails with a reason that names the limit: %i bytes (%s)', async (bytes, alphabet) => {
+      const alone = sized(bytes, alphabet, PAYLOAD_DESTINATIONS.length)
+      await outbox.write([alone])
+      expect(await outbox.relay()).toEqual({ errors: [], oversizeClaims: 0 })
+      await verify([alone])
+    })
   })
 
   describe('many at a time, each with 8 kB of headers, among small events of ordering keys', () => {
@@ -97,7 +94,7 @@ describe('a payload of any size', () => {
         ],
       ],
     ] as [string, [number, number][]][])(
-      '%s arrive or fail visibly, and hold up none of the small ones',
+      '%s arrive or fail visibly, and delay none of the small ones',
       async (_, sizes) => {
         const headers = headersOf(8192)
         const large = sizes.flatMap(([bytes, count]) => {
@@ -116,7 +113,7 @@ describe('a payload of any size', () => {
   })
 
   describe.each(PAYLOAD_DESTINATIONS)('at the limit of $name', (destination) => {
-    it('goes if its message has exactly the limit, and with one byte more fails with a reason that names it', async () => {
+    it('is delivered at exactly the limit, and with one more byte fails with a reason that names it', async () => {
       const type = 'AtTheLimit'
       await outbox.write([{ type, payload: '1', count: 1 }], [destination])
       await outbox.relay()

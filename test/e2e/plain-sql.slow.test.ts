@@ -37,7 +37,7 @@ const stateOf = async ({ description }: LocalProcess): Promise<LocalState> =>
   (await (await fetch(`${description.endpoint}/_local/state`)).json()) as LocalState
 
 describe('outbox local --data', () => {
-  it('delivers after its next start what plain SQL had committed before its stop, once, and nothing else', async () => {
+  it('delivers exactly the events that plain SQL committed before the stack was stopped, after its restart', async () => {
     const data = join(directory, 'data')
     const first = await startLocalProcess('--relays', '0', '--data', data)
     const owner = await connect(first)

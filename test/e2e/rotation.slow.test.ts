@@ -67,7 +67,7 @@ describe("the rotation of a database user's secret, while the relay runs", () =>
     return (await database.query<{ events: number; attempts: number }>(sql)).rows[0]!
   }
 
-  it('delivers all that is written meanwhile at the first attempt: two users take turns, and no login fails', async () => {
+  it('delivers every event at the first attempt, because two users alternate and no login fails', async () => {
     waitTenMinutes()
     const first = await current('outbox/relay')
     expect(first.username).toBe('local_relay')
@@ -96,7 +96,7 @@ describe("the rotation of a database user's secret, while the relay runs", () =>
     expect(lines.join('\n')).not.toContain((await current('outbox/relay')).password)
   })
 
-  it('is refused within ten minutes of the last one, because the Data API may still use the password from before', async () => {
+  it('is refused within ten minutes of the last one, because the Data API may still cache the old password', async () => {
     await rotate('outbox/cleanup')
     const before = await current('outbox/cleanup')
     const { VersionId } = await secrets.send(new RotateSecretCommand({ SecretId: 'outbox/cleanup' }))
@@ -108,7 +108,7 @@ describe("the rotation of a database user's secret, while the relay runs", () =>
     expect(await current('outbox/cleanup')).toEqual(before)
   })
 
-  it('that fails leaves the user of before at work, and is taken up again with the same version', async () => {
+  it('keeps the previous user working if it fails, and resumes with the same version', async () => {
     const before = await current('outbox/monitor')
     stack.faults.set({
       rules: [
@@ -133,7 +133,7 @@ describe("the rotation of a database user's secret, while the relay runs", () =>
     expect((await stack.invoke('monitor')).error).toBeNull()
   })
 
-  it('by hand stops the relay until the migration has run: nothing is charged, nothing is lost', async () => {
+  it('stops the relay until the next migration if it is done manually, without charging or losing an event', async () => {
     const { username } = await current('outbox/relay')
     const { events } = await delivered()
     const SecretString = JSON.stringify({ username, password: 'chosen-by-hand' })
@@ -149,7 +149,7 @@ describe("the rotation of a database user's secret, while the relay runs", () =>
     await expect.poll(delivered, bound).toEqual({ events: events + 3, attempts: 1 })
   })
 
-  it("is refused for a secret that is no function's", async () => {
+  it('is refused for a secret that belongs to no function', async () => {
     const step = { Step: 'setSecret', SecretId: stack.description.secretArn, ClientRequestToken: 'x'.repeat(32) }
     const { error } = await stack.invoke('migrate', step)
     expect(error?.message).toContain(

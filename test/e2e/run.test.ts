@@ -81,7 +81,7 @@ describe('an embedded relay', () => {
     [{ config: { destinations: rig.config.destinations } }, 'installation is missing'],
     [{ config: { ...rig.config, installation: 'other' } }, 'is served by installation "shop"'],
     [{ config: { ...rig.config, destinations: { q: { type: 'sqs', create: {} } } } }, 'destinations.q.create needs a stack'],
-  ])('refuses a wrong start (%#)', async (options, message) => {
+  ])('rejects invalid options at startup (%#)', async (options, message) => {
     await expect(runRelay({ config: rig.file, databaseUrl, log: () => undefined, ...options })).rejects.toThrow(message)
   })
 })

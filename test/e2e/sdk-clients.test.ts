@@ -21,7 +21,7 @@ afterAll(async () => {
   await discardLocalProcesses()
 })
 
-describe('outbox local, from outside', () => {
+describe('outbox local, with the AWS SDK as its client', () => {
   it('prints one line on stdout when it is ready, with everything a client needs', () => {
     const { description } = local
     expect(local.stdout().trim().split('\n')).toHaveLength(1)
@@ -49,7 +49,7 @@ describe('outbox local, from outside', () => {
     for (const url of Object.values(description.queues)) expect(url).toMatch(`${description.endpoint}/000000000000/`)
   })
 
-  it('delivers a row of nothing but type and payload to the target of the bus, the payload untouched', async () => {
+  it("delivers an event with only a type and a payload to the bus's target, with the payload unchanged", async () => {
     const payload = '{"orderId": 9007199254740993, "text": "ß 😀", "a": 1, "a": 2.10}'
     await clients.insert('OrderCreated', payload)
     const [body] = await clients.take('bus-target', 1)
@@ -127,7 +127,7 @@ describe('outbox local, from outside', () => {
     expect(Attributes).toMatchObject({ ApproximateNumberOfMessages: '0', ApproximateNumberOfMessagesNotVisible: '0' })
   })
 
-  it('ends on SIGINT with exit code 0, within seconds, and leaves no process and no file', async () => {
+  it('exits with 0 within seconds of SIGINT, and leaves no process or file', async () => {
     const begun = performance.now()
     expect((await local.children()).length).toBeGreaterThanOrEqual(3)
     expect(await local.end('SIGINT')).toEqual({ code: 0, signal: null })

@@ -23,7 +23,7 @@ async function relay(stack: LocalStack): Promise<readonly Logged[]> {
 
 const unread = (lines: readonly Logged[]) => lines.filter(({ logId }) => logId === 'destination-unchecked')
 
-describe('a local stack with a topic and a queue that take less than others', () => {
+describe('a local stack whose topic and queue have low size limits', () => {
   let stack: LocalStack
   let clients: OutboxClients
   let sns: SNSClient
@@ -73,7 +73,7 @@ describe('a local stack with a topic and a queue that take less than others', ()
     { destination: 'queue', from: 'queue', takes: 262_144 },
     { destination: 'topic', from: 'topic-subscriber', takes: 200_000 },
   ])(
-    'fails an event that the $destination itself does not take, with its number and whose limit it is, and delivers the others',
+    'fails an event that exceeds the limit of the $destination, names that limit, and delivers the others',
     async ({ destination, from, takes }) => {
       const text = 'x'.repeat(takes - 20_000)
       await clients.insert('TooLarge', JSON.stringify({ text: text + 'x'.repeat(20_001) }), destination)
@@ -96,7 +96,7 @@ describe('a local stack with a topic and a queue that take less than others', ()
 })
 
 describe('a relay that may not read the limit of its topic', () => {
-  it('says so once, and goes on: a FIFO topic gets a key in order, each event once', async () => {
+  it('logs that once, and still delivers each event once and in order to a FIFO topic', async () => {
     const news = { type: 'sns', topicArn: 'arn:aws:sns:us-east-1:111122223333:news.fifo', format: 'raw' } as const
     const stack = await startLocalStack({ ...quiet, config: { destinations: { news }, relay: patient } })
     const clients = outboxClients(stack.description)

@@ -7,7 +7,7 @@ import { describe, expect, it } from 'vitest'
 
 const handlers = ['relay', 'cleanup', 'monitor', 'migrate', 'canary'] as const
 
-describe.each(handlers)('the map of the bundle of %s', (handler) => {
+describe.each(handlers)('the source map of the bundle %s', (handler) => {
   const files = readdirSync(`dist/lambdas/${handler}`).map((name) => `dist/lambdas/${handler}/${name}`)
   const read = (extension: string) => files.filter((file) => file.endsWith(extension)).map((file) => readFileSync(file, 'utf8'))
   const bundle = read('.mjs').find((code) => code.includes('UnexpectedAnswer')) ?? ''
@@ -22,14 +22,14 @@ describe.each(handlers)('the map of the bundle of %s', (handler) => {
     return 'originalSource' in entry ? { file: entry.originalSource, line: entry.originalLine } : undefined
   }
 
-  it('leads to the line of a source of ours', () => {
+  it('maps to lines of our own source', () => {
     const found = origin('UnexpectedAnswer')
     expect(found?.file).toMatch(/src\/store\/shared\/row\.ts$/)
     const line = readFileSync('src/store/shared/row.ts', 'utf8').split('\n')[found?.line ?? -1]
     expect(line).toContain("errorName: 'UnexpectedAnswer'")
   })
 
-  it('leaves out the lines of packages, which would be nine tenths of it', () => {
+  it('omits third-party packages, which would be nine tenths of it', () => {
     expect(read('.map').join('').length).toBeLessThan(read('.mjs').join('').length / 2)
   })
 })

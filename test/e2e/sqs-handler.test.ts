@@ -95,7 +95,7 @@ const send = (body: string) =>
 const cloudEvent = (id: string, type: string, more: object = {}) =>
   JSON.stringify({ specversion: '1.0', id, type, data: { sku: id }, ...more })
 
-it('An event has its effect once, whichever way it comes, and however often', async () => {
+it('an event is handled once, whatever its transport and however often it arrives', async () => {
   const own = ['queue', 'queue-raw', 'topic', 'topic-raw', 'bus', 'bus-raw']
   const ids = await deliver(...own.map((destination) => reserved({ sku: destination }, { destination })))
   const handler = sqsHandler(inbox, { Reserved: reserve })
@@ -121,14 +121,14 @@ it('An event has its effect once, whichever way it comes, and however often', as
   expect(rows.map(({ event_id }) => event_id)).toEqual([...ids].sort())
 })
 
-it('A replay that is meant to has its effect again', async () => {
+it('a replay with --again is handled again', async () => {
   for (const replayid of [undefined, 'r1', 'r1', 'r2']) await send(cloudEvent('e1', 'Reserved', { replayid }))
   const seen: unknown[] = []
   await invoke('queue', sqsHandler(inbox, { Reserved: ({ replayid }) => Promise.resolve(seen.push(replayid)) }))
   expect(seen).toEqual([undefined, 'r1', 'r2'])
 })
 
-it("An event without a handler goes to that of *, or is deleted; a canary is nobody's", async () => {
+it('an event without a handler goes to the * handler or is deleted, and a canary goes to none', async () => {
   const events = () =>
     Promise.all([send(cloudEvent('a', 'Reserved')), send(cloudEvent('b', 'toString')), send(cloudEvent('c', 'OutboxCanary'))])
   await events()
@@ -140,8 +140,8 @@ it("An event without a handler goes to that of *, or is deleted; a canary is nob
   expect(await clients.waiting('queue')).toBe(0)
 })
 
-describe('A message that fails', () => {
-  it('comes again, alone, and is logged without a word of its payload', async () => {
+describe('a message that fails', () => {
+  it('is redelivered alone, and is logged without its payload', async () => {
     const log = vi.spyOn(console, 'error').mockImplementation(() => undefined)
     onTestFinished(() => log.mockRestore())
     await pool.query("INSERT INTO stock (sku) VALUES ('secret')")
@@ -193,7 +193,7 @@ describe('A message that fails', () => {
     })
   }
 
-  it('holds back what is behind it in its group of a FIFO queue, and no other group', async () => {
+  it('holds back later messages of its FIFO group, and no other group', async () => {
     const batch = await batchOfGroups('a1', 'b1', 'a2', 'b2', 'a3')
     const failures: unknown[] = []
     const handler = sqsHandler(inbox, { Reserved: reserveLater() }, (error) => failures.push(error))
@@ -204,7 +204,7 @@ describe('A message that fails', () => {
     expect(await stock()).toEqual(['a1', 'b1', 'b2', 'a2', 'a3'])
   })
 
-  it('is one for the processors of Powertools too', async () => {
+  it('is reported as failed by the batch processors of Powertools too', async () => {
     const recordHandler = sqsRecordHandler(inbox, { Reserved: reserveLater() })
     const fifo = new SqsFifoPartialProcessorAsync()
     const handler = (batch: SQSEvent) => processPartialResponse(batch, recordHandler, fifo, { skipGroupOnError: true })
@@ -226,7 +226,7 @@ const batchOf = (...bodies: readonly string[]) => ({
   Records: bodies.map((body, index) => ({ messageId: `m${index}`, body, attributes: {}, messageAttributes: {} })),
 })
 
-describe('Choosing a handler', () => {
+describe('choosing a handler', () => {
   const reservedV2 = defineEvent('Reserved', { version: 2, schema: z.object({ sku: z.string() }) })
   const addAs =
     (label: string): EventHandler<pg.ClientBase> =>
@@ -259,7 +259,7 @@ describe('Choosing a handler', () => {
     expect(await stock()).toEqual(['v1', 'v2', 'v3', 'a', 'b'])
   })
 
-  it('goes by version in a list, and fails a version that has no handler', async () => {
+  it('dispatches by version in a list, and fails a version that has no handler', async () => {
     const list = [reserve, reservedV2.handler(addAs('second')), { '*': addAs('any') }]
     expect(await failuresOf(list, ...versions, cloudEvent('a', 'Other'))).toEqual([
       'ConfigurationError: Reserved version 3 has no handler: add one (versions handled: 1, 2)',
@@ -303,7 +303,7 @@ it('throwOnFullBatchFailure throws only when every message of a batch fails', as
   expect(await handler(batchOf())).toEqual({ batchItemFailures: [] })
 })
 
-it('Types suit those of @types/aws-lambda, and give the handlers their transaction', () => {
+it("the handler's types match @types/aws-lambda, and type the transaction", () => {
   const handler = sqsHandler(inbox, {
     Reserved: reserved.handler((event, tx) => {
       expectTypeOf(event.data).toEqualTypeOf<{ sku: string }>()

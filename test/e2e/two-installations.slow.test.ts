@@ -54,7 +54,7 @@ describe('a second installation on an outbox', () => {
   const refused = (by: string, other: string) =>
     `the outbox in schema "outbox" is served by installation "${by}", so "${other}" must not deliver from it`
 
-  it('is refused with both names: its migration, so its deployment, and each of its functions', async () => {
+  it('is rejected with both names by its migration, its deployment and each of its functions', async () => {
     expect(await reason(start('shop', 'migrate'))).toBe(
       `${refused('local', 'shop')}: give "shop" another schema (setting schema), or take this one over: set takeOverFrom (--take-over-from) to "local"`,
     )
@@ -64,7 +64,7 @@ describe('a second installation on an outbox', () => {
     expect(await deliveredTo('Before')).toEqual([])
   })
 
-  it('takes it over if told from whom; the relay of before ends within the pass that is under way, and then refuses with both names', async () => {
+  it('takes over on request, after which the previous relay stops within its current pass and refuses to run', async () => {
     expect(await reason(start('local', 'migrate'))).toBeUndefined()
     const before = repeat(start('local', 'relay'))
     await write('Shared')
@@ -97,7 +97,7 @@ describe('a second installation on an outbox', () => {
       expect(await reason(start('local', handler)), handler).toContain(refused('shop', 'local'))
   })
 
-  it('gives it back in the same way, by the command', async () => {
+  it('hands the outbox back through the command line', async () => {
     const { endpoint } = stack.description
     const migrate = (...more: readonly string[]) =>
       runOutbox(['migrate', '--json', ...more], {

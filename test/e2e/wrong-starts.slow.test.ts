@@ -87,7 +87,7 @@ describe('a relay that is started with a wrong configuration', () => {
       'schema-refused',
       /served by installation "local", so "second" must not/,
     ],
-  ])('ends with one clear line: %s', async (_, changes, logId, reason) => {
+  ])('exits with a one-line error: %s', async (_, changes, logId, reason) => {
     const { error, logged } = await start(changes)
     expect(error).not.toBeNull()
     expect(logged.map((line) => line.logId)).toEqual([logId])
@@ -97,7 +97,7 @@ describe('a relay that is started with a wrong configuration', () => {
     await expectDelivered()
   })
 
-  it('ends with one clear line: a schema that is too new', async () => {
+  it('exits with a one-line error if the schema is too new', async () => {
     await clients.execute(`UPDATE outbox.meta SET min_relay_version = '9.0.0'`)
     try {
       const { error, logged } = await start({})

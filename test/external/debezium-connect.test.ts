@@ -185,7 +185,7 @@ describe.each([
     expect(await outbox('metrics', '--once')).toMatch(/^outbox_replication_slot_down\S+ 0$/m)
   })
 
-  it('does not skip a lost slot or binary log silently, and a replay cures it', async () => {
+  it('does not skip a lost slot or binary log silently, and a replay recovers the events', async () => {
     await deploy('debezium')
     await connect.stopConnector(connector)
     const from = new Date().toISOString()

@@ -14,7 +14,7 @@ describeDatabase('PgBouncer', await directly(url))
 describeDirectConnections('The pool behind PgBouncer', url)
 describeDirectStore('The store behind PgBouncer', url, db.query)
 
-test('No setting is left in a session that other clients share', async () => {
+test('no setting is left in a session that other clients share', async () => {
   const database = openForTest(url)
   for (let call = 0; call < 20; call++)
     expect(
@@ -22,7 +22,7 @@ test('No setting is left in a session that other clients share', async () => {
     ).toEqual([])
 })
 
-test('A pooler is not sent set_config, on which RDS Proxy pins a session, but a server gets its settings', async () => {
+test('a pooler is not sent set_config, on which RDS Proxy pins a session, but a server gets its settings', async () => {
   const proxy = await startTcpProxy(Number(new URL(url).port))
   onTestFinished(() => proxy.stop())
   proxy.dropReply('set_config')
@@ -36,6 +36,6 @@ test("PgBouncer's refusal of a password is permanent", async () => {
   await expect(run(openForTest(changeUrl(url, { password: 'wrong' })), 'SELECT 1')).rejects.toMatchObject({ kind: 'permanent' })
 })
 
-test('A Unix socket works', async () => {
+test('a Unix socket works', async () => {
   expect(await run(openForTest(`${url}?host=${socketDirectory}`), 'SELECT 1')).toHaveLength(1)
 })

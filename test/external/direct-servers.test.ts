@@ -103,11 +103,11 @@ describeDirectStore('mysql2', urlOf(mysql), async (script) => {
     .finally(() => connection.end())
 })
 
-test('A MySQL user who may not create the schema is told what to grant', async () => {
+test('a MySQL user who may not create the schema is told what to grant', async () => {
   await expect(migrate(openForTest(urlOf(mysql)), within('denied'))).rejects.toThrow("'denied'; migrate as an administrator")
 })
 
-test('A connection never falls back to plain text', async () => {
+test('a connection never falls back to plain text', async () => {
   await expect(run(openForTest(urlOf(postgres, 'sslmode=require')), 'SELECT 1')).rejects.toThrow('enable TLS on the server')
 })
 
@@ -218,7 +218,7 @@ describe.each([postgres, mysql])('$engine', (server) => {
   })
 })
 
-test('A secret without credentials is named, and not quoted', async () => {
+test('a secret without credentials is named, and not quoted', async () => {
   secret.text = 's3cret'
   const error = await errorOf(run(openForTest(urlOf(postgres), 'plain'), 'SELECT 1'))
   expect(error.message).toContain('secret plain is not JSON')

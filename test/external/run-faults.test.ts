@@ -19,7 +19,7 @@ async function freshRig(tuning: object) {
   return { database, rig, start }
 }
 
-it('a process outlasts a database that is down at its start or hangs later, and is live but not ready meanwhile', async () => {
+it('a process survives a database that is down at startup or hangs later, and is live but not ready meanwhile', async () => {
   const { database, rig, start } = await freshRig({ passSeconds: 5 })
   proxy.refuse()
   const relay = start()

@@ -6,8 +6,8 @@ import { describe, expect, it } from 'vitest'
 import { alarmTopicOf } from '../../lib/monitoring/alarm-topic.js'
 import { exampleTemplate, otherStack, policyStatements, resource, warningIdsOf } from './synthesis.js'
 
-describe('the topic of the alarms', () => {
-  it('lets the alarms of this account in, and nobody in the clear', () => {
+describe('the alarm topic', () => {
+  it("admits this account's alarms, and requires TLS", () => {
     const template = exampleTemplate()
     template.resourceCountIs('AWS::KMS::Key', 0)
     const { Properties } = resource(template, 'AWS::SNS::TopicPolicy', 'OutboxAlarmTopic')
@@ -30,7 +30,7 @@ describe('the topic of the alarms', () => {
     ])
   })
 
-  it('mails to the address given, or is the one given', () => {
+  it('subscribes the given email address, or is the given topic', () => {
     exampleTemplate({ alarms: { email: 'on-call@example.com', backlogAgeSeconds: 120 } }).hasResourceProperties(
       'AWS::SNS::Subscription',
       {

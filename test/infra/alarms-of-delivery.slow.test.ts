@@ -54,7 +54,7 @@ describe("the alarm on a destination's backlog", () => {
     expect(await rig.clients.waiting('queue')).toBe(1)
   }, 120_000)
 
-  it('stays off through an outage of less than two minutes', async () => {
+  it('does not fire during an outage of less than two minutes', async () => {
     rig.stack.faults.set({ seed: 1, rules: [down('sqs')] })
     await rig.clients.insert('Made', '{}', 'queue')
     await rig.periods(2, both)
@@ -93,7 +93,7 @@ describe('the alarm on lost events', () => {
 })
 
 describe('the alarm on suspected events', () => {
-  it('fires when three relays ended with the same event, and clears when an operator acknowledges it', async () => {
+  it('fires when the same event crashed three relays, and clears when an operator acknowledges it', async () => {
     await rig.clients.insert('Made', '{}', 'queue')
     await rig.crashRelays(2)
     await rig.invoke('monitor')
@@ -165,7 +165,7 @@ describe('the alarm on unrouted events', () => {
 })
 
 describe('the alarm on missing destinations', () => {
-  it('fires when a queue of the configuration is not there, and clears when it is', async () => {
+  it('fires when a configured queue does not exist, and clears once it does', async () => {
     const QueueName = 'late'
     const queueUrl = rig.stack.description.queues['queue']!.replace(/queue$/, QueueName)
     const relay = rig.configured('relay', { OUTBOX_DESTINATIONS: JSON.stringify({ queue: { type: 'sqs', queueUrl } }) })
@@ -197,7 +197,7 @@ describe('the alarm on canaries', () => {
     rig.watch()
   })
 
-  it('fires when the bus says yes and delivers nothing, and clears when it delivers', async () => {
+  it('fires when the bus accepts events but delivers none, and clears when it delivers', async () => {
     rig.stack.faults.set({ seed: 1, rules: [{ service: 'events', operation: 'PutEvents', fault: { kind: 'swallow' } }] })
     await rig.periods(9, round, period)
     rig.expectStates('canaryMissing', ['OK', 'ALARM'])

@@ -28,7 +28,7 @@ describe('the alarm on a silent relay', () => {
     rig.expectStates('relaySilent', ['OK', 'ALARM', 'OK'])
   }, 120_000)
 
-  it('stays off when a tick or two are lost', async () => {
+  it('does not fire when one or two ticks are lost', async () => {
     await rig.periods(2)
     await rig.periods(2, relay)
     rig.expectStates('relaySilent', ['OK'])
@@ -52,7 +52,7 @@ describe('the alarm on a silent monitor', () => {
 })
 
 describe('the alarm on errors and timeouts of the relay', () => {
-  it('fires when invocations throw again and again, and clears when they do not', async () => {
+  it('fires when invocations keep throwing, and clears when they succeed', async () => {
     rig.stack.faults.set({ seed: 1, rules: [accessDenied] })
     await rig.periods(1, relay)
     rig.stack.faults.clear()
@@ -95,7 +95,7 @@ describe('the alarm on cleanup', () => {
     rig.watch()
   })
 
-  it('fires when none has run for a day, and clears with the first', async () => {
+  it('fires when no cleanup has run for a day, and clears with the next one', async () => {
     await rig.periods(20, undefined, HOUR)
     rig.expectStates('cleanupOverdue', ['OK'])
     await rig.periods(12, undefined, HOUR)
@@ -104,7 +104,7 @@ describe('the alarm on cleanup', () => {
     rig.expectStates('cleanupOverdue', ['OK', 'ALARM', 'OK'])
   }, 120_000)
 
-  it('fires when its time was over for a day before all was deleted, and clears when it catches up', async () => {
+  it('fires when cleanup has been behind for a day, and clears when it catches up', async () => {
     // 12 s of its time are kept back, so half a second is left
     const short = rig.configured('cleanup', { OUTBOX_RETENTION_SECONDS: '60', OUTBOX_CLEANUP_ROWS: '100' }, 12.5)
     await rig.database.query(

@@ -79,7 +79,7 @@ const examples = readdirSync('examples/config')
 
 describe('npx cdk synth', () => {
   it.each(examples)(
-    'of examples/config/%s works offline, without credentials, and breaks no rule of CloudFormation',
+    'synthesises examples/config/%s offline, without credentials, into a valid template',
     { timeout: 300_000 },
     async (name) => {
       const file = path.join('examples/config', name)
@@ -110,7 +110,7 @@ describe('the app', { timeout: 300_000 }, () => {
     expect(readdirSync(path.join(folder, 'app'))).toContain('outbox-relay-other-shop.template.json')
   })
 
-  it('brings a new cluster to where the credentials lead, and goes with an existing one', async () => {
+  it("puts a new cluster in the credentials' account and region, and follows an existing cluster's", async () => {
     const environmentOf = async (config: unknown, installation: string): Promise<unknown> => {
       const credentials = { CDK_DEFAULT_ACCOUNT: '444455556666', CDK_DEFAULT_REGION: 'eu-west-1' }
       expect(await app({ config }, credentials)).toMatchObject({ code: 0 })
@@ -124,24 +124,24 @@ describe('the app', { timeout: 300_000 }, () => {
   })
 })
 
-describe('a mistake in the configuration ends the app with exit code 1 and one line', { timeout: 300_000 }, () => {
+describe('configuration errors of the CDK app', { timeout: 300_000 }, () => {
   const line = (reason: string) => ({ code: 1, stdout: '', stderr: `Configuration error: ${reason}\n` })
 
-  it('for a wrong property', async () => {
+  it('an invalid property exits with 1 and a one-line error', async () => {
     expect(await app({ config: { ...exampleConfig(), profile: 'fast' } })).toEqual(
       line('profile must be one of "continuous", "drain". Seen: "fast"'),
     )
   })
 
-  it('for no configuration at all', async () => {
+  it('a missing configuration exits with 1 and a one-line error', async () => {
     expect(await app({})).toEqual(line('config is not set. Give a file: npx --no-install cdk synth -c config=FILE'))
   })
 
-  it('for a file that is not there', async () => {
+  it('a file that does not exist exits with 1 and a one-line error', async () => {
     expect(await app({ config: 'nowhere.json' })).toEqual(line('nowhere.json: the file cannot be read (ENOENT)'))
   })
 
-  it('for a file that is not JSON', async () => {
+  it('a file that is not JSON exits with 1 and a one-line error', async () => {
     const file = path.join(folder, 'broken.json')
     writeFileSync(file, '{ "installation": ')
     const { code, stderr } = await app({ config: file })

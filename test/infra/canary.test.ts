@@ -35,8 +35,8 @@ function propsOf(stack: Stack, changes: Partial<OutboxRelayProps>): OutboxRelayP
   }
 }
 
-describe('the canary of a bus of the own account', () => {
-  it('is brought back by a rule that matches its source, its type, its installation and its destination', () => {
+describe('the canary of a bus in the same account', () => {
+  it('has a rule that matches its source, type, installation and destination', () => {
     const { EventBusName, EventPattern, Targets } = resource(withCanary(), 'AWS::Events::Rule', 'OutboxCanaryRulebus').Properties
     expect(EventBusName).toBe('orders')
     expect(EventPattern).toEqual({
@@ -53,7 +53,7 @@ describe('the canary of a bus of the own account', () => {
     ])
   })
 
-  it('lets EventBridge invoke its function by that rule alone, and nobody repeats or stores up an invocation', () => {
+  it('lets only that rule invoke its function, without retries or queued invocations', () => {
     const { Principal, SourceArn, FunctionName } = resource(
       withCanary(),
       'AWS::Lambda::Permission',
@@ -78,7 +78,7 @@ describe('the canary of a bus of the own account', () => {
     })
   })
 
-  it('is written every five minutes, or as often as is set, and not before the migration', () => {
+  it('is written every five minutes or at the configured interval, and not before the migration', () => {
     const schedule = (changes?: Readonly<Record<string, unknown>>) =>
       resource(withCanary(changes), 'AWS::Scheduler::Schedule', 'OutboxCanarySchedule')
     expect(schedule().Properties.ScheduleExpression).toBe('rate(5 minutes)')
@@ -96,7 +96,7 @@ describe('the canary of a bus of the own account', () => {
     expect(expressions).toEqual(Array(3).fill('cron(0/10 * * * ? *)'))
   })
 
-  it('is there only where it is switched on, with its user and its secret, and where there is a bus', () => {
+  it('is created, with its user and secret, only if it is enabled and there is a bus', () => {
     const secrets = (template: Template) =>
       Object.keys(resourcesOf(template, 'AWS::SecretsManager::Secret')).filter((id) => id.startsWith('OutboxUsersCanary'))
     expect(canaryOf(withCanary())).toEqual(one)
@@ -123,7 +123,7 @@ describe('the canary of a bus of the own account', () => {
   })
 })
 
-describe('the canary of a bus that is not of the own account', () => {
+describe('the canary of a bus in another account', () => {
   const foreign = { type: 'eventbridge', eventBusArn: busArn.replace('111122223333', '444455556666') }
 
   it('is off, and a warning says why', () => {
@@ -139,7 +139,7 @@ describe('the canary of a bus that is not of the own account', () => {
     expect(Annotations.fromStack(quiet).findWarning('*', Match.stringLikeRegexp('canary'))).toEqual([])
   })
 
-  it('is off, with a warning, where nobody can tell', () => {
+  it("is off, with a warning, if the bus's account is unknown", () => {
     const stack = new Stack(temporaryApp(), 'anywhere')
     const bus = EventBus.fromEventBusArn(stack, 'Bus', busArn)
     new OutboxRelay(stack, 'Outbox', propsOf(stack, { destinations: { bus } }))
@@ -162,7 +162,7 @@ describe('the interval of the canary', () => {
     }
   }
 
-  it('is whole minutes, 1 to 60, and that of the tick in profile drain', () => {
+  it('is 1 to 60 whole minutes, and equals the tick in the profile drain', () => {
     const allowed = 'but must be a whole number of minutes from 1 to 60'
     expect(refusal({ canaryInterval: Duration.seconds(90) })).toBe(`canaryInterval is 1.5 minutes, ${allowed}`)
     expect(refusal({ canaryInterval: Duration.hours(2) })).toBe(`canaryInterval is 120 minutes, ${allowed}`)

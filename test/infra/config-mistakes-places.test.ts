@@ -227,8 +227,8 @@ const mistakes: readonly Mistake[] = [
   ],
 ]
 
-describe('a wrong cluster or destination is refused in one line', () => {
-  it.each(mistakes)('%s', (_mistake, changes, message) => {
+describe('an invalid cluster or destination', () => {
+  it.each(mistakes)('is rejected with a one-line error: %s', (_mistake, changes, message) => {
     expect(exampleRefusal(changes)).toMatchObject({ name: 'ConfigurationError', message })
   })
 })

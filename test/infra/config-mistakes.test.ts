@@ -134,17 +134,17 @@ const mistakes: readonly Mistake[] = [
   ['negative retention', { retentionDays: -1 }, 'retentionDays must be at least 0.001. Seen: -1'],
 ]
 
-describe('a configuration that is no object at all', () => {
+describe('a configuration that is not an object', () => {
   it.each([
     ['a list', [], 'config must be an object. Seen: []'],
     ['nothing', null, 'config must be an object. Seen: null'],
-  ])('%s', (_what, value, message) => {
+  ])('is rejected: %s', (_what, value, message) => {
     expect(() => parseStackConfig(value)).toThrow(message)
   })
 })
 
-describe('a wrong configuration is refused in one line', () => {
-  it.each(mistakes)('%s', (_mistake, changes, message) => {
+describe('an invalid configuration', () => {
+  it.each(mistakes)('is rejected with a one-line error: %s', (_mistake, changes, message) => {
     expect(exampleRefusal(changes)).toMatchObject({ name: 'ConfigurationError', message })
   })
 })

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises'
 import { gzipSync } from 'node:zlib'
 import { expect, it } from 'vitest'
 
-it("the console's page has less than 60 kB, compressed, and loads nothing from elsewhere", async () => {
+it("the console's page is smaller than 60 kB compressed, and loads nothing from other origins", async () => {
   const names = ['index.html', 'app.js', 'app.css']
   const files = await Promise.all(names.map((name) => readFile(new URL(`../../dist/console/${name}`, import.meta.url))))
   expect(files.reduce((sum, file) => sum + gzipSync(file).length, 0)).toBeLessThan(60_000)

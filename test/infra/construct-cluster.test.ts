@@ -46,27 +46,30 @@ describe('a cluster of the same app', () => {
   it.each([
     ['PostgreSQL', DatabaseClusterEngine.auroraPostgres({ version: AuroraPostgresEngineVersion.VER_17_9 })],
     ['MySQL', DatabaseClusterEngine.auroraMysql({ version: AuroraMysqlEngineVersion.VER_3_08_0 })],
-  ])('of %s tells its ARN, master secret and database, and is there with its instances before the migration', (_, engine) => {
-    const stack = otherStack()
-    outboxOn(stack, serverless(stack, { engine }))
-    const template = Template.fromStack(stack)
-    const environment = environmentOf(template, 'OutboxMigrateFunction')
-    expect(environment).toMatchObject({
-      OUTBOX_DATABASE: 'shop',
-      OUTBOX_SECRET_ARN: { Ref: expect.stringMatching(/^DatabaseSecretAttachment/) as string },
-    })
-    expect(JSON.stringify(environment.OUTBOX_CLUSTER_ARN)).toMatch(/:cluster:",\{"Ref":"Database/)
-    const { DependsOn } = resource(template, 'Custom::OutboxMigration', 'OutboxMigration')
-    expect(DependsOn).toContainEqual(expect.stringMatching(/^DatabaseWriter/))
-  })
+  ])(
+    'supplies its ARN, master secret and database for %s, and is created with its instances before the migration',
+    (_, engine) => {
+      const stack = otherStack()
+      outboxOn(stack, serverless(stack, { engine }))
+      const template = Template.fromStack(stack)
+      const environment = environmentOf(template, 'OutboxMigrateFunction')
+      expect(environment).toMatchObject({
+        OUTBOX_DATABASE: 'shop',
+        OUTBOX_SECRET_ARN: { Ref: expect.stringMatching(/^DatabaseSecretAttachment/) as string },
+      })
+      expect(JSON.stringify(environment.OUTBOX_CLUSTER_ARN)).toMatch(/:cluster:",\{"Ref":"Database/)
+      const { DependsOn } = resource(template, 'Custom::OutboxMigration', 'OutboxMigration')
+      expect(DependsOn).toContainEqual(expect.stringMatching(/^DatabaseWriter/))
+    },
+  )
 
-  it('may hold the outbox in another database than its first', () => {
+  it('may hold the outbox in a database other than its default', () => {
     const stack = otherStack()
     outboxOn(stack, serverless(stack), { databaseName: 'billing' })
     expect(environmentOf(Template.fromStack(stack), 'OutboxRelayFunction').OUTBOX_DATABASE).toBe('billing')
   })
 
-  it('may have its Data API switched on after the outbox, by a right for a service', () => {
+  it('may have its Data API enabled after the outbox is created, by a grant to a service', () => {
     const stack = otherStack()
     const cluster = serverless(stack, { enableDataApi: undefined })
     outboxOn(stack, cluster)
@@ -87,7 +90,7 @@ describe('a cluster of the same app', () => {
   it.each([
     ['at 0 ACU, with an outbox that drains', 0, 'drain'],
     ['that never pauses', 0.5, 'continuous'],
-  ] as const)('says nothing about one %s', (_, serverlessV2MinCapacity, profile) => {
+  ] as const)('causes no warning for a cluster %s', (_, serverlessV2MinCapacity, profile) => {
     const stack = otherStack()
     outboxOn(stack, serverless(stack, { serverlessV2MinCapacity }), { profile })
     expect(Annotations.fromStack(stack).findWarning('/shop/Outbox', Match.anyValue())).toEqual([])
@@ -122,7 +125,7 @@ describe('a cluster by its ARN', () => {
     expect(environmentOf(Template.fromStack(stack), 'OutboxRelayFunction').OUTBOX_DATABASE).toBe('shop')
   })
 
-  it('needs one name, and no more', () => {
+  it('needs exactly one database name', () => {
     const stack = otherStack()
     const cluster = shop(stack)
     expect(() => outboxOn(stack, cluster)).toThrow(
@@ -135,7 +138,7 @@ describe('a cluster by its ARN', () => {
   })
 })
 
-describe('a cluster that is no good is refused, with what to write', () => {
+describe('an unusable cluster', () => {
   const mistakes: readonly (readonly [string, (stack: Stack) => Partial<OutboxRelayProps>, string])[] = [
     [
       'no secret, because its password is in the app',
@@ -179,13 +182,13 @@ describe('a cluster that is no good is refused, with what to write', () => {
     ],
   ]
 
-  it.each(mistakes)('%s', (_, changes, message) => {
+  it.each(mistakes)('is rejected with advice: %s', (_, changes, message) => {
     const stack = otherStack()
     const { cluster, ...others } = changes(stack)
     expect(() => outboxOn(stack, cluster!, others)).toThrow(new ConfigurationError(message.split(' ')[0]!, message))
   })
 
-  it('its Data API is off: at synthesis', () => {
+  it('is rejected at synthesis if its Data API is off', () => {
     const stack = otherStack()
     outboxOn(stack, serverless(stack, { enableDataApi: undefined }))
     expect(() => Template.fromStack(stack)).toThrow(

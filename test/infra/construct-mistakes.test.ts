@@ -8,7 +8,7 @@ import { OutboxDestination, OutboxRelay, type OutboxRelayProps } from '../../lib
 import { ConfigurationError } from '../../src/core/model/errors.js'
 import { exampleStack, otherStack, propsOf, resource } from './synthesis.js'
 
-describe('a mistake in properties', () => {
+describe("the construct's props", () => {
   const mistakes: readonly (readonly [mistake: string, changes: Partial<OutboxRelayProps>, message: string])[] = [
     [
       'a tick that no schedule keeps',
@@ -78,7 +78,7 @@ describe('a mistake in properties', () => {
     ],
   ]
 
-  it.each(mistakes)('%s is refused', (_, changes, message) => {
+  it.each(mistakes)('%s is rejected', (_, changes, message) => {
     const construct = (): unknown => {
       const stack = otherStack()
       return new OutboxRelay(stack, 'Outbox', propsOf(stack, changes))
@@ -87,7 +87,7 @@ describe('a mistake in properties', () => {
     expect(construct).toThrow(expect.objectContaining({ message }) as Error)
   })
 
-  it('in profile drain one relay is enough concurrency: its passes do not overlap', () => {
+  it('a reserved concurrency of 1 is enough in the profile drain, where passes do not overlap', () => {
     const stack = otherStack()
     new OutboxRelay(stack, 'Outbox', propsOf(stack, { profile: 'drain', reservedConcurrency: 1 }))
     const relay = resource(Template.fromStack(stack), 'AWS::Lambda::Function', 'OutboxRelayFunction')
@@ -95,7 +95,7 @@ describe('a mistake in properties', () => {
   })
 })
 
-describe('without TypeScript a mistake is found as well:', () => {
+describe("the construct's props in plain JavaScript", () => {
   const secretArn = 'arn:aws:secretsmanager:eu-central-1:111122223333:secret:shop-a1B2c3'
   const { cluster, destinations } = propsOf(otherStack(), {})
   const allowed = 'the valid ones are installation, cluster, databaseName, destinations, routes'
@@ -151,7 +151,7 @@ describe('without TypeScript a mistake is found as well:', () => {
     ],
   ]
 
-  it.each(mistakes)('%s', (_, changes, message) => {
+  it.each(mistakes)('%s is rejected', (_, changes, message) => {
     const construct = () => {
       const stack = otherStack()
       return new OutboxRelay(stack, 'Outbox', { ...propsOf(stack, {}), ...changes })
@@ -160,7 +160,7 @@ describe('without TypeScript a mistake is found as well:', () => {
     expect(construct).toThrow(message)
   })
 
-  it('options of a destination, and what is no queue', () => {
+  it('invalid destination options, and a destination that is not a queue, are rejected', () => {
     const queue = Queue.fromQueueArn(otherStack(), 'Queue', 'arn:aws:sqs:eu-central-1:111122223333:orders')
     expect(() => OutboxDestination.queue(queue, { format: 'xml' as 'raw' })).toThrow(
       'format must be one of "cloudevents", "raw". Seen: "xml"',
@@ -170,7 +170,7 @@ describe('without TypeScript a mistake is found as well:', () => {
     )
   })
 
-  it("an ARN for the secret of a service's database user", () => {
+  it("a plain ARN is rejected as the secret of a service's database user", () => {
     const stack = otherStack()
     const outbox = new OutboxRelay(stack, 'Outbox', propsOf(stack, {}))
     const service = new Role(stack, 'Service', { assumedBy: new ServicePrincipal('ecs-tasks.amazonaws.com') })
@@ -182,7 +182,7 @@ describe('without TypeScript a mistake is found as well:', () => {
     )
   })
 
-  it('several destinations without routes, at synthesis: events would wait', () => {
+  it('several destinations without routes are rejected at synthesis', () => {
     const stack = otherStack()
     const outbox = new OutboxRelay(stack, 'Outbox', propsOf(stack, {}))
     outbox.addDestination('orders', new Queue(stack, 'Queue'))
@@ -207,7 +207,7 @@ describe('a warning', () => {
     )
   })
 
-  it('says that events which no route matches wait, until somebody silences it', () => {
+  it('says that unrouted events wait, until it is acknowledged', () => {
     const routes = [{ eventType: 'Order*', to: ['bus'] }]
     const message =
       'no route takes all other events ("*"), so an event that no route matches waits unless its row names a destination. ' +

@@ -9,8 +9,8 @@ import { describe, expect, it } from 'vitest'
 import { OutboxDestination, OutboxRelay } from '../../lib/index.js'
 import { environmentOf, otherStack, propsOf, resource, resourcesOf, warningIdsOf } from './synthesis.js'
 
-describe('the construct in a stack of others', () => {
-  it('takes queues, topics and buses as they are, or with options, and reads their keys from them', () => {
+describe("the construct in a user's stack", () => {
+  it('accepts queues, topics and buses with or without options, and reads their KMS keys', () => {
     const stack = otherStack()
     const key = new Key(stack, 'Key')
     const queue = new Queue(stack, 'Billing', { fifo: true, encryption: QueueEncryption.KMS, encryptionMasterKey: key })
@@ -58,7 +58,7 @@ describe('the construct in a stack of others', () => {
     })
   })
 
-  it('shows its functions, its topic, its alarm and its metric', () => {
+  it('exposes its functions, topic, alarm and metric', () => {
     const stack = otherStack()
     const outbox = new OutboxRelay(stack, 'Outbox', propsOf(stack, { installation: 'shop-eu' }))
     expect(stack.resolve(outbox.metricBacklogAge('bus', { period: Duration.minutes(1) }).toMetricConfig())).toMatchObject({
@@ -79,7 +79,7 @@ describe('the construct in a stack of others', () => {
     expect(outbox.backlogAlarms.get('bus')?.node.path).toBe('shop/Outbox/BacklogAgeAlarm-bus')
   })
 
-  it('takes destinations that are added later, their permissions included, and refuses a name that is taken', () => {
+  it('accepts destinations that are added later, with their permissions, and rejects a duplicate name', () => {
     const stack = otherStack()
     const outbox = new OutboxRelay(stack, 'Outbox', propsOf(stack, { routes: [{ eventType: '*', to: ['bus', 'later'] }] }))
     const queue = Queue.fromQueueArn(stack, 'Later', 'arn:aws:sqs:eu-central-1:111122223333:later')
@@ -112,7 +112,7 @@ describe('the construct in a stack of others', () => {
     })
   })
 
-  it('looks at a destination that is added as it does at the others', () => {
+  it('checks an added destination like the others', () => {
     const stack = otherStack()
     const outbox = new OutboxRelay(stack, 'Outbox', propsOf(stack, {}))
     const add = (name: string, region = 'eu-central-1') => {
@@ -129,7 +129,7 @@ describe('the construct in a stack of others', () => {
     )
   })
 
-  it('fails synthesis, and not before, if a route leads to nothing or there is no destination at all', () => {
+  it('fails at synthesis, and not before, if a route has an unknown destination or there is no destination', () => {
     const stack = otherStack()
     new OutboxRelay(stack, 'Lost', propsOf(stack, { routes: [{ eventType: '*', to: 'nowhere' }] }))
     new OutboxRelay(stack, 'None', { ...propsOf(stack, { schema: 'none' }, 'None'), destinations: {} })
@@ -140,7 +140,7 @@ describe('the construct in a stack of others', () => {
     expect(synth).toThrow(/\[shop\/None\] destinations is empty\. Add at least one/)
   })
 
-  it('shows its metrics with the statistic that suits each', () => {
+  it('exposes each metric with a suitable statistic', () => {
     const stack = otherStack()
     const outbox = new OutboxRelay(stack, 'Outbox', propsOf(stack, {}))
     const shown = [
@@ -163,7 +163,7 @@ describe('the construct in a stack of others', () => {
     ])
   })
 
-  it('refuses a metric that nothing would be found under', () => {
+  it('rejects a metric that would never have data', () => {
     const stack = otherStack()
     const outbox = new OutboxRelay(stack, 'Outbox', propsOf(stack, {}))
     expect(() => outbox.metric('Retried')).toThrow('destination is missing: Retried is split by destination. Name one')
@@ -172,7 +172,7 @@ describe('the construct in a stack of others', () => {
     )
   })
 
-  it('works as several relays, each with a schedule of its own, and reserves concurrency if it is told to', () => {
+  it('runs several relays on their own schedules, and reserves concurrency on request', () => {
     const stack = otherStack()
     new OutboxRelay(stack, 'Outbox', propsOf(stack, { relays: 3, reservedConcurrency: 6, tracing: Tracing.ACTIVE }))
     const template = Template.fromStack(stack)
@@ -191,7 +191,7 @@ describe('the construct in a stack of others', () => {
     expect(monitor.Properties.ReservedConcurrentExecutions).toBeUndefined()
   })
 
-  it('leaves a schema that is managed elsewhere alone: nothing migrates, nothing may', () => {
+  it('creates no migration and grants no DDL if the schema is managed elsewhere', () => {
     const stack = otherStack()
     const outbox = new OutboxRelay(stack, 'Outbox', propsOf(stack, { schemaManagement: 'managed-elsewhere' }))
     expect(outbox.migrateFunction).toBeUndefined()
@@ -200,7 +200,7 @@ describe('the construct in a stack of others', () => {
     expect(JSON.stringify(template.toJSON())).not.toMatch(/migrate|rds-data:BeginTransaction/i)
   })
 
-  it('gives the relay longer passes and its function longer still', () => {
+  it("lengthens the function's timeout with the relay's pass", () => {
     const stack = otherStack()
     new OutboxRelay(stack, 'Outbox', propsOf(stack, { relay: { passSeconds: 200 }, tick: Duration.minutes(2) }))
     const template = Template.fromStack(stack)

@@ -9,8 +9,8 @@ const created = (create: Readonly<Record<string, unknown>> = {}, more: Readonly<
 
 const cluster = (template: Template) => resource(template, 'AWS::RDS::DBCluster', 'DatabaseCluster')
 
-describe('a cluster that the stack makes', () => {
-  it('is serverless, sealed, protected, backed up, and has the Data API on', () => {
+describe('a cluster that the stack creates', () => {
+  it('is serverless, encrypted, protected from deletion and backed up, and has the Data API on', () => {
     const { Properties } = cluster(created())
     expect(Properties).toMatchObject({
       Engine: 'aurora-postgresql',
@@ -36,7 +36,7 @@ describe('a cluster that the stack makes', () => {
   it.each([
     ['aurora-postgresql', 'rds.logical_replication', '1'],
     ['aurora-mysql', 'binlog_format', 'ROW'],
-  ])('of %s writes the log for Debezium only on request', (engine, parameter, value) => {
+  ])('enables the log for Debezium on %s only on request', (engine, parameter, value) => {
     const parametersOf = (template: Template): unknown =>
       resource(template, 'AWS::RDS::DBClusterParameterGroup', 'DatabaseCluster').Properties.Parameters
     const off = parametersOf(created({ engine }))
@@ -47,7 +47,7 @@ describe('a cluster that the stack makes', () => {
     )
   })
 
-  it('is what the configuration says', () => {
+  it('follows the configuration', () => {
     const keyArn = 'arn:aws:kms:eu-central-1:111122223333:key/orders'
     const template = created(
       {
@@ -73,14 +73,14 @@ describe('a cluster that the stack makes', () => {
     )
   })
 
-  it('is never destroyed with its data: it leaves a snapshot, whether it is removed or replaced', () => {
+  it('leaves a snapshot when it is removed or replaced', () => {
     expect(cluster(created({ deletionProtection: 'off' }))).toMatchObject({
       DeletionPolicy: 'Snapshot',
       UpdateReplacePolicy: 'Snapshot',
     })
   })
 
-  it('keeps its instance while it is protected, which CloudFormation would delete first; the stack itself is not protected', () => {
+  it('retains its instance under deletion protection, and does not protect the stack itself', () => {
     const instance = (create: Readonly<Record<string, unknown>>) =>
       resource(created(create), 'AWS::RDS::DBInstance', 'DatabaseCluster')
     expect(instance({})).toMatchObject({ DeletionPolicy: 'RetainExceptOnCreate' })
@@ -102,14 +102,14 @@ describe('a cluster that the stack makes', () => {
     })
   })
 
-  it('writes no row into its log, and takes no connection in the clear', () => {
+  it('logs no row data, and requires TLS', () => {
     expect(resource(created(), 'AWS::RDS::DBClusterParameterGroup', 'DatabaseCluster').Properties.Parameters).toEqual({
       log_error_verbosity: 'terse',
       'rds.force_ssl': '1',
     })
   })
 
-  it('is there, with its instance, before the migration begins', () => {
+  it('is created, with its instance, before the migration starts', () => {
     const { DependsOn } = resource(created(), 'Custom::OutboxMigration', 'OutboxMigration')
     const instances = Object.keys(resourcesOf(created(), 'AWS::RDS::DBInstance'))
     expect(instances).toHaveLength(1)
@@ -124,11 +124,11 @@ describe('a cluster that the stack makes', () => {
   })
 })
 
-describe('a MySQL cluster that the stack makes', () => {
+describe('a MySQL cluster that the stack creates', () => {
   const mysql = (create: Readonly<Record<string, unknown>> = {}) =>
     created({ engine: 'aurora-mysql', minCapacity: 0, ...create }, { profile: 'drain', alarms: {} })
 
-  it('is as a PostgreSQL one, and pauses too', () => {
+  it('has the same settings as a PostgreSQL cluster, and can pause too', () => {
     expect(cluster(mysql()).Properties).toMatchObject({
       Engine: 'aurora-mysql',
       EngineVersion: '8.0.mysql_aurora.3.12.0',
@@ -144,7 +144,7 @@ describe('a MySQL cluster that the stack makes', () => {
     })
   })
 
-  it('lets the migration make triggers, and leaves the binary log off, with which it could not pause', () => {
+  it('lets the migration create triggers, and leaves the binary log off so that it can pause', () => {
     const { Family, Parameters } = resource(mysql(), 'AWS::RDS::DBClusterParameterGroup', 'DatabaseCluster').Properties
     expect(Family).toBe('aurora-mysql8.0')
     expect(Parameters).toEqual({ log_bin_trust_function_creators: '1', require_secure_transport: 'ON' })
@@ -156,8 +156,8 @@ describe('a MySQL cluster that the stack makes', () => {
   })
 })
 
-describe('the network of a cluster that the stack makes', () => {
-  it('is a new VPC of two subnets that leads nowhere, and lets nobody in', () => {
+describe('the network of a cluster that the stack creates', () => {
+  it('is a new, isolated VPC with two subnets and no ingress', () => {
     const template = created()
     template.resourceCountIs('AWS::EC2::VPC', 1)
     template.resourceCountIs('AWS::EC2::Subnet', 2)
@@ -169,7 +169,7 @@ describe('the network of a cluster that the stack makes', () => {
     }
   })
 
-  it('or subnets of a VPC that is there, without a look-up', () => {
+  it('can be subnets of an existing VPC, without a lookup', () => {
     const subnetIds = ['subnet-0123456789abcdef0', 'subnet-0123456789abcdef1', 'subnet-0123456789abcdef2']
     const stack = exampleStack({
       cluster: { create: { network: { vpcId: 'vpc-0123456789abcdef0', subnetIds } }, database: 'orders' },

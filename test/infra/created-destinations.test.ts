@@ -34,8 +34,8 @@ const kept = { DeletionPolicy: 'RetainExceptOnCreate', UpdateReplacePolicy: 'Ret
 
 const byTlsAlone = { Effect: 'Deny', Condition: { Bool: { 'aws:SecureTransport': 'false' } } }
 
-describe('a queue that the stack makes', () => {
-  it('has a dead-letter queue; both are sealed, take no call in the clear, and outlive the stack', () => {
+describe('a queue that the stack creates', () => {
+  it('has a dead-letter queue, and both are encrypted, require TLS and are retained', () => {
     const template = withDestination({ type: 'sqs', create: {} })
     const [[, queue], [deadLettersId, deadLetters]] = queues(template)
     expect(queue.Properties).toEqual({
@@ -51,7 +51,7 @@ describe('a queue that the stack makes', () => {
     for (const { Properties } of policies) expect(Properties.PolicyDocument).toMatchObject({ Statement: [byTlsAlone] })
   })
 
-  it('is what the configuration says: FIFO at its full rate, with a FIFO dead-letter queue', () => {
+  it('can be a high-throughput FIFO queue, with a FIFO dead-letter queue', () => {
     const create = { order: 'fifo', maxReceiveCount: 3, visibilityTimeoutSeconds: 120, retentionDays: 14 }
     const [[, queue], [, deadLetters]] = queues(withDestination({ type: 'sqs', create }))
     expect(queue.Properties).toMatchObject({
@@ -65,7 +65,7 @@ describe('a queue that the stack makes', () => {
     expect(deadLetters.Properties).toMatchObject({ FifoQueue: true })
   })
 
-  it('is what the relay sends to, may send to, and the stack tells the ARN of', () => {
+  it('is granted to the relay, configured as its destination, and named in the outputs', () => {
     const template = withDestination({ type: 'sqs', create: {}, format: 'raw' })
     const [[id]] = queues(template)
     expect(JSON.stringify(environmentOf(template, 'OutboxRelayFunction').OUTBOX_DESTINATIONS)).toContain(`{"Ref":"${id}"}`)
@@ -77,8 +77,8 @@ describe('a queue that the stack makes', () => {
   })
 })
 
-describe('a topic that the stack makes', () => {
-  it('is sealed with the key of SNS, takes no call in the clear, and lets nobody in by its policy', () => {
+describe('a topic that the stack creates', () => {
+  it('is encrypted with the SNS key, requires TLS, and grants nothing in its policy', () => {
     const template = withDestination({ type: 'sns', create: {} })
     const [topic] = Object.values(made(template, 'AWS::SNS::Topic'))
     expect(made(template, 'AWS::KMS::Key')).toEqual({})
@@ -89,13 +89,13 @@ describe('a topic that the stack makes', () => {
     ])
   })
 
-  it('can be FIFO, each group at its own rate', () => {
+  it('can be FIFO, with throughput for each message group', () => {
     const [topic] = Object.values(made(withDestination({ type: 'sns', create: { order: 'fifo' } }), 'AWS::SNS::Topic'))
     expect(topic?.Properties).toMatchObject({ FifoTopic: true, FifoThroughputScope: 'MessageGroup' })
     expect(topic?.Properties.TopicName).toMatch(/\.fifo$/)
   })
 
-  it('is what the relay publishes to, and needs no right for a key that AWS manages', () => {
+  it('is granted to the relay, which needs no permission for the AWS managed key', () => {
     const template = withDestination({ type: 'sns', create: {} })
     const [id = ''] = Object.keys(made(template, 'AWS::SNS::Topic'))
     expect(rightsOn(template, id)).toEqual([
@@ -106,8 +106,8 @@ describe('a topic that the stack makes', () => {
   })
 })
 
-describe('a bus that the stack makes', () => {
-  it('is what the relay puts events on, and nobody of another account', () => {
+describe('a bus that the stack creates', () => {
+  it('is granted to the relay, and to no other account', () => {
     const template = withDestination({ type: 'eventbridge', create: {} })
     const [id = ''] = Object.keys(made(template, 'AWS::Events::EventBus'))
     template.resourceCountIs('AWS::Events::EventBusPolicy', 0)
@@ -121,13 +121,13 @@ describe('a bus that the stack makes', () => {
     expect(output(template)).toEqual({ 'Fn::GetAtt': [id, 'Arn'] })
   })
 
-  it('stays when the stack is removed, because its rules would be in the way, and leaves its name free for the next stack', () => {
+  it('is retained because its rules would block deletion, and does not reserve its name against the next stack', () => {
     const [bus] = Object.values(made(withDestination({ type: 'eventbridge', create: {} }), 'AWS::Events::EventBus'))
     expect(bus).toMatchObject(kept)
     expect(JSON.stringify(bus?.Properties.Name)).toContain('{"Ref":"AWS::StackId"}')
   })
 })
 
-it('the stack tells no ARN of a destination that was there', () => {
+it('the stack has no output for an existing destination', () => {
   expect(Object.keys(exampleTemplate().findOutputs('*')).filter((name) => name.startsWith('Destination'))).toEqual([])
 })

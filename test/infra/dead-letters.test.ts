@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { type AlarmDefinition, evaluate } from '../support/alarm-evaluator.js'
 import { exampleStack, exampleTemplate, resource } from './synthesis.js'
 
-it('a created queue has an alarm that is on while its dead-letter queue holds a message', () => {
+it('a created queue has an alarm that fires while its dead-letter queue holds a message', () => {
   const template = exampleTemplate({ destinations: { mail: { type: 'sqs', create: {} } }, routes: undefined })
   const alarm = resource(template, 'AWS::CloudWatch::Alarm', 'OutboxDeadLettersAlarmmail')
     .Properties as unknown as AlarmDefinition

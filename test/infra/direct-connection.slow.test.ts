@@ -136,7 +136,7 @@ describe('a direct connection', () => {
     expect(urlOf(lintedTemplate(stack, 'new-cluster'), 'Relay')).toContain('postgres://')
   })
 
-  it('tells two databases apart by their address, and warns that no VPC leads to them', () => {
+  it('distinguishes two databases by their address, and warns that no VPC is configured', () => {
     const stack = otherStack()
     const secret = new Secret(stack, 'Secret')
     const install = (id: string, host: string): OutboxRelay =>
@@ -208,7 +208,7 @@ describe('an RDS Proxy', () => {
     expect(ingressOf(template)).toEqual(['DatabaseProxyProxySecurityGroup 5432', 'DatabaseSecurityGroup Database'])
   })
 
-  it('of another stack stays as it is, with a warning', () => {
+  it('is left unchanged, with a warning, if it belongs to another stack', () => {
     const data = otherStack()
     const cluster = instanceIn(data)
     const stack = new Stack(data.node.root, 'relay', { env: { account: data.account, region: data.region } })
@@ -217,7 +217,7 @@ describe('an RDS Proxy', () => {
     expect(warningIdsOf(stack)).toContain('proxyNeedsSecrets')
   })
 
-  it('of the configuration file is reached on its default port, and the database on its own', () => {
+  it('is reached on its default port, and the database on its own, when the configuration file names it', () => {
     const cluster = {
       endpoint: { ...endpoint, port: 3307, securityGroupId: 'sg-aaaaaaaa' },
       proxy: { host: 'proxy.example.com', securityGroupId: 'sg-bbbbbbbb' },
@@ -266,7 +266,7 @@ describe('subnets without NAT', () => {
   })
 })
 
-describe('synthesis refuses', () => {
+describe('invalid direct connections', () => {
   const byAddress = (stack: Stack, changes = {}): unknown => ({
     endpoint: { ...endpoint, ...changes },
     secret: new Secret(stack, 'Master'),
@@ -304,7 +304,7 @@ describe('synthesis refuses', () => {
         return { cluster, proxy: proxyOf(cluster, { defaultAuthScheme: DefaultAuthScheme.IAM_AUTH }) }
       },
     ],
-  ])('%s', (message, changes) => {
+  ])('synthesis fails with "%s"', (message, changes) => {
     const stack = otherStack()
     const props = propsOf(stack, { connection: 'direct', databaseName: 'shop', ...changes(stack) })
     expect(() => new OutboxRelay(stack, 'Outbox', props)).toThrow(message)
@@ -314,7 +314,7 @@ describe('synthesis refuses', () => {
     ['the new cluster is in another VPC', { network }],
     ['so there is no migration', { schemaManagement: 'managed-elsewhere' }],
     ['has both endpoint', { cluster: { create: {}, endpoint, database: 'shop' } }],
-  ])('%s', (message, changes) => {
+  ])('synthesis of a configuration file fails with "%s"', (message, changes) => {
     expect(() => exampleStack({ cluster: { create: {}, database: 'shop' }, connection: 'direct-migration', ...changes })).toThrow(
       message,
     )

@@ -55,7 +55,7 @@ it.each<[string, readonly string[]]>([
   expect(fixed(after)).toEqual(fixed(before))
 })
 
-it('the migration learns of a bus without a choice, and nothing uses that bus before the migration has succeeded', () => {
+it('the migration is told of an undecided bus, and nothing uses that bus before the migration has succeeded', () => {
   const [undecided, unique] = [synthesise(current, configWith()), synthesise(current, configWith('unique'))]
   expect(resourcesOf(undecided, 'AWS::Events::EventBus')).toEqual(resourcesOf(unique, 'AWS::Events::EventBus'))
   expect([undecided, unique, after].map((one) => environmentOf(one, 'OutboxMigrate').OUTBOX_UNDECIDED_BUSES)).toEqual([

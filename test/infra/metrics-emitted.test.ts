@@ -6,7 +6,7 @@ import { emittedValues, type EmittedValue } from './emitted-values.js'
 
 const names = Object.keys(metricCatalogue) as MetricName[]
 
-describe('what the real handlers emit', () => {
+describe('the metrics of the bundled handlers', () => {
   let rig: AlarmRig
   const emitted: (EmittedValue & { readonly handler: string })[] = []
   const invoke = async (handler: 'relay' | 'monitor' | 'cleanup' | 'canary', event?: unknown) => {
@@ -51,7 +51,7 @@ describe('what the real handlers emit', () => {
   }, 240_000)
   afterAll(() => rig.stop())
 
-  it.each(names)('%s comes from its function, with its unit and its dimensions', (name) => {
+  it.each(names)('%s is emitted by its function, with its unit and dimensions', (name) => {
     const { emittedBy, unit, byDestination } = metricCatalogue[name]
     const own = emitted.filter((value) => value.name === name)
     expect(own.length).toBeGreaterThan(0)
@@ -64,11 +64,11 @@ describe('what the real handlers emit', () => {
     }
   })
 
-  it('with nothing to do comes only what the catalogue says, because each metric costs money then', () => {
+  it('idle handlers emit only the metrics that the catalogue marks as idle, because each costs money', () => {
     expect(new Set(idle)).toEqual(new Set(names.filter((name) => metricCatalogue[name].whenIdle)))
   })
 
-  it('nothing comes that the catalogue does not have', () => {
+  it('every emitted metric is in the catalogue', () => {
     expect([...new Set(emitted.map(({ name }) => name))].filter((name) => !Object.hasOwn(metricCatalogue, name))).toEqual([])
   })
 })

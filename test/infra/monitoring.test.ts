@@ -40,7 +40,7 @@ function textOf(value: unknown): string {
 }
 
 describe('each alarm', () => {
-  it('of the catalogue is there once, that on the backlog for each destination, that on canaries for each bus', () => {
+  it('exists once, or once for each destination (backlog) or bus (canary)', () => {
     const count = (name: string) => (name === 'backlogAge' ? destinations.length : 1)
     const expected = relayAlarms.flatMap((name) => Array<string>(count(name)).fill(name))
     expect(alarms.map(([name]) => name).sort()).toEqual(expected.sort())
@@ -53,17 +53,20 @@ describe('each alarm', () => {
     )
   })
 
-  it.each(alarms)('%s tells the topic when it fires and when it is over, and says what silence means', (_, { Properties }) => {
-    const { AlarmActions, OKActions, TreatMissingData, Metrics } = Properties
-    expect(AlarmActions).toEqual([{ Ref: expect.stringMatching(/^OutboxAlarmTopic/) as string }])
-    expect(OKActions).toEqual(AlarmActions)
-    expect(['breaching', 'notBreaching', 'ignore']).toContain(TreatMissingData)
-    // metric math, which not every emulator deploys
-    expect(Metrics).toBeUndefined()
-  })
+  it.each(alarms)(
+    '%s notifies the topic when it fires and clears, and defines how missing data is treated',
+    (_, { Properties }) => {
+      const { AlarmActions, OKActions, TreatMissingData, Metrics } = Properties
+      expect(AlarmActions).toEqual([{ Ref: expect.stringMatching(/^OutboxAlarmTopic/) as string }])
+      expect(OKActions).toEqual(AlarmActions)
+      expect(['breaching', 'notBreaching', 'ignore']).toContain(TreatMissingData)
+      // metric math, which not every emulator deploys
+      expect(Metrics).toBeUndefined()
+    },
+  )
 
   it.each(alarms)(
-    '%s says what it means, the first command and the section, within the 1024 characters there are',
+    '%s has its meaning, first command and runbook section within the 1,024 characters of a description',
     (name, { Properties }) => {
       const text = textOf(Properties.AlarmDescription)
       expect(text).toMatch(/^Outbox orders: .+\. First command: .+\. Then docs\/reference\/runbook\.md, section ".+"$/)
@@ -73,7 +76,7 @@ describe('each alarm', () => {
     },
   )
 
-  it('names the schema in our own commands, where it is not the one that they look at by themselves', () => {
+  it('names a non-default schema in its outbox commands', () => {
     const commands = alarmsOf(exampleTemplate({ ...whole, schema: 'billing' })).map(([name, { Properties }]) => {
       const [, command = ''] = /First command: (.+)\. Then /.exec(textOf(Properties.AlarmDescription)) ?? []
       return [name, command] as const
@@ -84,7 +87,7 @@ describe('each alarm', () => {
       expect(command.endsWith(' --schema billing'), name).toBe(command.startsWith('npx --no-install aurora-outbox-relay '))
   })
 
-  it('every alarm and the dashboard send to the runbook where the team reads it, if that is said', () => {
+  it('links to the configured runbook URL, as the dashboard does', () => {
     const runbookUrl = 'https://example.com/outbox/runbook'
     const template = exampleTemplate({ ...whole, alarms: { runbookUrl } })
     for (const { Properties } of Object.values(resourcesOf(template, 'AWS::CloudWatch::Alarm')))
@@ -103,7 +106,7 @@ describe('each alarm', () => {
     cleanupOverdue: 'Cleanup',
     canaryMissing: 'Canary',
   } as const
-  it('that takes silence for a fault does not exist before the schedule of what it listens to', () => {
+  it('is created after the schedule that it watches, if it treats missing data as breaching', () => {
     const silent = alarms.filter(([, { Properties }]) => Properties.TreatMissingData === 'breaching')
     expect(silent.map(([name]) => name).sort()).toEqual(Object.keys(watchedSchedule).sort())
     for (const [name, { DependsOn }] of silent) {
@@ -112,17 +115,14 @@ describe('each alarm', () => {
     }
   })
 
-  it.each(['backlogAge', 'unroutedAge', 'failedEvents', 'suspectedEvents'])(
-    '%s is not over because nobody measures any more',
-    (name) => {
-      const [, { Properties }] = alarms.find(([each]) => each === name)!
-      const silence = [null, null, null]
-      expect(evaluate(Properties, silence, 'ALARM')).toBe('ALARM')
-      expect(evaluate(Properties, silence, 'OK')).toBe('OK')
-    },
-  )
+  it.each(['backlogAge', 'unroutedAge', 'failedEvents', 'suspectedEvents'])('%s does not clear when its metric stops', (name) => {
+    const [, { Properties }] = alarms.find(([each]) => each === name)!
+    const silence = [null, null, null]
+    expect(evaluate(Properties, silence, 'ALARM')).toBe('ALARM')
+    expect(evaluate(Properties, silence, 'OK')).toBe('OK')
+  })
 
-  it.each(alarms)('%s watches a metric that something emits, with its dimensions', (_, { Properties }) => {
+  it.each(alarms)('%s watches an emitted metric with the right dimensions', (_, { Properties }) => {
     const { Namespace, MetricName, Dimensions } = Properties
     const dimensions = Dimensions.map(({ Name }) => Name).sort()
     if (Namespace === 'AWS/Lambda') {
@@ -136,7 +136,7 @@ describe('each alarm', () => {
     expect(dimensions).toEqual(byDestination ? ['destination', 'service'] : ['service'])
   })
 
-  it('is driven into its state, and out of it, by a test', () => {
+  it('has a test that fires and clears it', () => {
     const tests = readdirSync('test/infra')
       .filter((file) => /^alarms-of-\w+\.slow\.test\.ts$/.test(file))
       .map((file) => readFileSync(`test/infra/${file}`, 'utf8'))
@@ -157,7 +157,7 @@ describe('each alarm', () => {
 })
 
 describe('the dashboard', () => {
-  it('is there only for those who ask for it', () => {
+  it('is created only on request', () => {
     exampleTemplate().resourceCountIs('AWS::CloudWatch::Dashboard', 0)
   })
 
@@ -173,7 +173,7 @@ describe('the dashboard', () => {
   const { widgets } = JSON.parse(bodyOf()) as { readonly widgets: readonly Widget[] }
   const metrics = widgets.flatMap(({ properties }) => properties.metrics ?? []).filter(([first]) => typeof first === 'string')
 
-  it('or an alarm shows every metric of the catalogue, for each destination where it is split', () => {
+  it('covers every metric of the catalogue together with the alarms, by destination where that applies', () => {
     const dimensionsOf = (entry: Entry) => entry.slice(2).filter((part) => typeof part === 'string')
     const shown = metrics.map((entry) => [entry[0], entry[1], ...dimensionsOf(entry)].join(' '))
     const watched = alarms.map(
@@ -194,7 +194,7 @@ describe('the dashboard', () => {
     expect(missing).toEqual([])
   })
 
-  it('shows nothing that nothing emits', () => {
+  it('shows only emitted metrics', () => {
     const unknown = metrics.filter(([namespace, name]) =>
       namespace === 'AWS/Lambda' ? !lambdaMetrics.includes(String(name)) : !Object.hasOwn(metricCatalogue, String(name)),
     )

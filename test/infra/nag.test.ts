@@ -39,20 +39,20 @@ const configs = readdirSync('examples/config').filter((name) => name.endsWith('.
 const readConfig = (name: string) =>
   JSON.parse(readFileSync(path.join('examples/config', name), 'utf8')) as Readonly<Record<string, unknown>>
 
-it.each(configs)('the stack of examples/config/%s breaks no rule of cdk-nag', (name) => {
+it.each(configs)('the stack of examples/config/%s passes cdk-nag', (name) => {
   const app = temporaryApp()
   const config = parseStackConfig(readConfig(name))
   new OutboxRelayStack(app, 'outbox-relay', { config })
   expect(findings(app)).toEqual([])
 })
 
-it('nor does it with an address that alarms are mailed to', () => {
+it('a stack with an alarm email address passes cdk-nag', () => {
   const app = temporaryApp()
   exampleStack({ alarms: { email: 'on-call@example.com' } }, app)
   expect(findings(app)).toEqual([])
 })
 
-it('the construct breaks none either, traced by X-Ray and with several relays', () => {
+it('the construct passes cdk-nag with X-Ray and several relays', () => {
   const app = temporaryApp()
   const stack = new Stack(app, 'shop', { env: { account: '111122223333', region: 'eu-central-1' } })
   const secretArn = 'arn:aws:secretsmanager:eu-central-1:111122223333:secret:shop-a1B2c3'
@@ -70,7 +70,7 @@ it('the construct breaks none either, traced by X-Ray and with several relays', 
   expect(findings(app)).toEqual([])
 })
 
-it('each acknowledgement of a breach gives its reason in a sentence', () => {
+it('each cdk-nag suppression gives its reason', () => {
   const reasons = configs.flatMap((name) => {
     const config = parseStackConfig({ ...readConfig(name), tracing: 'on' })
     const { node } = new OutboxRelayStack(temporaryApp(), 'outbox-relay', { config })
@@ -84,7 +84,7 @@ it('each acknowledgement of a breach gives its reason in a sentence', () => {
   for (const [rule, reason] of reasons) expect(reason, rule).toMatch(/^[A-Z].{30,}$/)
 })
 
-it('the check has eyes: a queue that breaks rules is found', () => {
+it('cdk-nag reports a non-compliant queue, so the check is active', () => {
   const app = temporaryApp()
   new Queue(new Stack(app, 'careless'), 'Queue')
   expect(findings(app)).toContain('AwsSolutions-SQS3 at careless/Queue/Resource')

@@ -10,7 +10,7 @@ const outbox = (stack: Stack, id: string, changes: Partial<OutboxRelayProps> = {
   new OutboxRelay(stack, id, propsOf(stack, changes, id))
 
 describe('two outboxes of one stack', () => {
-  it('have names, metrics and database users of their own, after their paths', () => {
+  it('get separate names, metrics and database users, derived from their construct paths', () => {
     const stack = otherStack()
     const names = [outbox(stack, 'Orders'), outbox(stack, 'Billing', { schema: 'billing' })].map((one) => one.installation)
     expect(names).toEqual(['shop_orders', 'shop_billing'])
@@ -58,7 +58,7 @@ describe('two outboxes of one stack', () => {
 })
 
 describe('the name of an installation', () => {
-  it('is one that a database takes without quotes, and different for long paths that begin alike', () => {
+  it('is a plain SQL identifier, and differs for long paths with the same prefix', () => {
     const stack = otherStack()
     const long = 'Events-Of-The-Warehouse-And-All-Of-Its-Many-Departments'
     const names = [`${long}-One`, `${long}-Two`].map((id, index) => outbox(stack, id, { schema: `schema_${index}` }).installation)
@@ -66,7 +66,7 @@ describe('the name of an installation', () => {
     expect(names[0]).not.toBe(names[1])
   })
 
-  it('is the source of its messages unless there is another, and synthesis says so', () => {
+  it('is the default source of its messages, and synthesis says so', () => {
     const said = (changes: Partial<OutboxRelayProps>) => {
       const stack = otherStack()
       const { node } = outbox(stack, 'Outbox', { destinations: { orders: new Queue(stack, 'Queue') }, ...changes })

@@ -27,7 +27,7 @@ test("the relay's and the helper's timeouts leave time for the last request to t
     expect(resource(template, 'AWS::Lambda::Function', id).Properties.Timeout).toBe(75 + 30 + 10)
 })
 
-test('a destination whose timeout makes more passes overlap than are reserved is refused', () => {
+test('a destination is rejected if its timeout needs more concurrency than is reserved', () => {
   const stack = otherStack()
   const outbox = new OutboxRelay(stack, 'Outbox', propsOf(stack, { reservedConcurrency: 2, relay: { passSeconds: 100 } }))
   expect(() => outbox.addDestination('partner', slowWebhook)).toThrow(/^reservedConcurrency is 2, .* up to 140 s .* Set it to 3/)

@@ -64,7 +64,7 @@ const log = (name: string) => `Outbox${name}Role: logs:CreateLogStream logs:PutL
 const failures = (name: string) => `Outbox${name}Role: sqs:SendMessage on OutboxFailedInvocations`
 
 describe('the permissions of every role', () => {
-  it('are these, and no other', () => {
+  it('are exactly the expected ones', () => {
     expect(permissions(everything()).sort()).toEqual(
       [
         log('Relay'),
@@ -102,7 +102,7 @@ describe('the permissions of every role', () => {
     )
   })
 
-  it('reach a customer-managed key only through the service that it seals for', () => {
+  it('allow a customer managed key only through the service that it encrypts', () => {
     const key = (id: string) => `arn:aws:kms:eu-central-1:111122223333:key/${id}`
     const template = exampleTemplate({
       cluster: { clusterArn: cluster, secretArn: secret, secretKeyArn: key('secret'), database: 'orders' },
@@ -131,7 +131,7 @@ describe('the permissions of every role', () => {
     )
   })
 
-  it('let Secrets Manager of this account, and nobody else, invoke the function that rotates', () => {
+  it("let only this account's Secrets Manager invoke the rotation function", () => {
     const permissions = Object.values(resourcesOf(everything(), 'AWS::Lambda::Permission'))
       .map(({ Properties }) => Properties)
       .filter(({ FunctionName }) => shown(FunctionName) === 'OutboxMigrateFunction')
@@ -140,11 +140,11 @@ describe('the permissions of every role', () => {
     ])
   })
 
-  it('hold no "*"', () => {
+  it('contain no wildcard', () => {
     expect(permissions(everything()).filter((permission) => permission.includes('*'))).toEqual([])
   })
 
-  it('are lent to Lambda and to Scheduler of this account alone', () => {
+  it("can be assumed only by Lambda and by this account's Scheduler", () => {
     const trust = Object.entries(resourcesOf(everything(), 'AWS::IAM::Role')).map(([id, { Properties }]) => {
       const { Statement } = Properties.AssumeRolePolicyDocument as {
         readonly Statement: readonly { readonly Principal: { readonly Service: string }; readonly Condition?: unknown }[]
@@ -177,7 +177,7 @@ describe('grantWrite', () => {
   const calls =
     'rds-data:BeginTransaction rds-data:ExecuteStatement rds-data:CommitTransaction rds-data:RollbackTransaction rds-data:BatchExecuteStatement'
 
-  it("gives a service the calls of its transactions on the cluster, its own user's secret, and the relay's function to wake", () => {
+  it("grants a service the Data API's transaction calls, its own secret, and invocation of the relay", () => {
     const own = 'arn:aws:secretsmanager:eu-central-1:111122223333:secret:order-service-x1Y2z3'
     expect(granted((stack) => Secret.fromSecretCompleteArn(stack, 'Own', own)).sort()).toEqual([
       'Service: lambda:InvokeFunction on OutboxRelayFunction',
@@ -186,7 +186,7 @@ describe('grantWrite', () => {
     ])
   })
 
-  it("gives it that secret's key, through Secrets Manager alone", () => {
+  it("grants that secret's key only through Secrets Manager", () => {
     const sealed = (stack: Stack) => new Secret(stack, 'Own', { encryptionKey: new Key(stack, 'Key') })
     expect(granted(sealed).sort()).toEqual([
       'Service: kms:Decrypt on Key if {"StringEquals":{"kms:ViaService":"secretsmanager.eu-central-1.amazonaws.com"}}',
@@ -198,7 +198,7 @@ describe('grantWrite', () => {
 })
 
 describe("a function's database user", () => {
-  it('has a secret with a name of its own and a generated password, rotated every 30 days', () => {
+  it('has its own secret with a generated password, which is rotated every 30 days', () => {
     const template = everything()
     const secrets = Object.values(resourcesOf(template, 'AWS::SecretsManager::Secret')).map(({ Properties }) => Properties)
     expect(secrets.map(({ GenerateSecretString }) => GenerateSecretString)).toEqual(
@@ -225,7 +225,7 @@ describe("a function's database user", () => {
     }
   })
 
-  it('keeps its password with passwordRotationDays 0, and has no canary where there is none', () => {
+  it('keeps its password with passwordRotationDays 0, and is not created for a disabled canary', () => {
     const template = exampleTemplate({ passwordRotationDays: 0 })
     expect(resourcesOf(template, 'AWS::SecretsManager::RotationSchedule')).toEqual({})
     expect(Object.keys(resourcesOf(template, 'AWS::SecretsManager::Secret')).map(withoutHash)).toEqual(
@@ -233,7 +233,7 @@ describe("a function's database user", () => {
     )
   })
 
-  it('is the one that its function logs in as; the migration alone has the master, and knows all', () => {
+  it('is the login of its function, and only the migration can read the master secret and all others', () => {
     const template = everything()
     for (const name of ['Relay', 'Cleanup', 'Monitor', 'Canary'])
       expect(environmentOf(template, `Outbox${name}Function`)).toMatchObject({ OUTBOX_SECRET_ARN: userSecretArn(name) })

@@ -13,7 +13,7 @@ const masked = (template: Template): unknown =>
       .replace(/(?<="Release":")[0-9a-f]{64}/g, '<release>'),
   )
 
-it('the stack of the example configuration has the shape that was reviewed', () => {
+it('the template of the example configuration matches the snapshot', () => {
   expect(masked(exampleTemplate())).toMatchSnapshot()
 })
 

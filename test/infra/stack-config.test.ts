@@ -2,20 +2,20 @@ import { Match, type Template } from 'aws-cdk-lib/assertions'
 import { describe, expect, it } from 'vitest'
 import { exampleConfig, exampleTemplate, resource, resourcesOf } from './synthesis.js'
 
-describe('what the configuration says reaches the stack', () => {
-  it('so many relays, and the concurrency that is kept for them', () => {
+describe("the stack's configuration", () => {
+  it('sets the number of relays and their reserved concurrency', () => {
     const template = exampleTemplate({ relays: 3, reservedConcurrency: 6 })
     const schedules = Object.keys(resourcesOf(template, 'AWS::Scheduler::Schedule'))
     expect(schedules.filter((id) => id.startsWith('OutboxRelaySchedule'))).toHaveLength(3)
     expect(resource(template, 'AWS::Lambda::Function', 'OutboxRelayFunction').Properties.ReservedConcurrentExecutions).toBe(6)
   })
 
-  it('X-Ray, for every function', () => {
+  it('enables X-Ray for every function', () => {
     const functions = Object.values(resourcesOf(exampleTemplate({ tracing: 'on' }), 'AWS::Lambda::Function'))
     for (const { Properties } of functions) expect(Properties.TracingConfig).toEqual({ Mode: 'Active' })
   })
 
-  it('a schema that is kept elsewhere: no migration, and nobody with the privileges for one', () => {
+  it('omits the migration and its privileges if the schema is managed elsewhere', () => {
     const template = exampleTemplate({ schemaManagement: 'managed-elsewhere' })
     template.resourceCountIs('Custom::OutboxMigration', 0)
     expect(template.findOutputs('*')).not.toHaveProperty('MigrateFunctionName')
@@ -23,7 +23,7 @@ describe('what the configuration says reaches the stack', () => {
     exampleTemplate({ schemaManagement: 'at-deployment' }).resourceCountIs('Custom::OutboxMigration', 1)
   })
 
-  it('whom the migration takes the outbox over from, and migrates anew because of it', () => {
+  it('passes takeOverFrom to the migration, and reruns it', () => {
     const migration = (template: Template) => Object.values(resourcesOf(template, 'Custom::OutboxMigration'))[0]!.Properties
     const template = exampleTemplate({ takeOverFrom: 'shop' })
     template.hasResourceProperties('AWS::Lambda::Function', {
@@ -32,7 +32,7 @@ describe('what the configuration says reaches the stack', () => {
     expect(migration(template)).not.toEqual(migration(exampleTemplate()))
   })
 
-  it('the permissions boundary, on every role', () => {
+  it('sets the permissions boundary on every role', () => {
     const permissionsBoundaryArn = 'arn:aws:iam::111122223333:policy/developers'
     const cluster = { create: {}, database: 'orders' }
     const template = exampleTemplate({
@@ -46,7 +46,7 @@ describe('what the configuration says reaches the stack', () => {
     for (const { Properties } of roles) expect(Properties.PermissionsBoundary).toBe(permissionsBoundaryArn)
   })
 
-  it('the tags, on everything that can have some', () => {
+  it('sets the tags on every taggable resource', () => {
     const cluster = { create: {}, database: 'orders' }
     const template = exampleTemplate({ tags: { team: 'orders', 'cost-centre': '42' }, cluster })
     const wanted = {
@@ -65,13 +65,13 @@ describe('what the configuration says reaches the stack', () => {
       template.allResourcesProperties(type, wanted)
   })
 
-  it('the thresholds of alarms', () => {
+  it('sets the alarm thresholds', () => {
     const template = exampleTemplate({ alarms: { backlogAgeSeconds: 90, relayErrors: 2 } })
     const threshold = (id: string): unknown => resource(template, 'AWS::CloudWatch::Alarm', `Outbox${id}`).Properties.Threshold
     expect(['BacklogAgeAlarmbilling', 'UnroutedAgeAlarm', 'RelayErrorsAlarm'].map(threshold)).toEqual([90, 90, 2])
   })
 
-  it('a canary, where it is switched on', () => {
+  it('creates a canary if it is enabled', () => {
     const canaries = (changes: Readonly<Record<string, unknown>>) =>
       Object.keys(resourcesOf(exampleTemplate(changes), 'AWS::Lambda::Function')).filter((id) => id.startsWith('OutboxCanary'))
     expect(canaries({ canary: 'on' })).toHaveLength(1)
@@ -79,7 +79,7 @@ describe('what the configuration says reaches the stack', () => {
   })
 })
 
-it('of an existing cluster nothing is made', () => {
+it('no cluster resource is created for an existing cluster', () => {
   expect(exampleConfig().cluster).not.toHaveProperty('create')
   for (const type of ['DBCluster', 'DBInstance']) exampleTemplate().resourceCountIs(`AWS::RDS::${type}`, 0)
   exampleTemplate().resourceCountIs('AWS::EC2::VPC', 0)

@@ -12,7 +12,7 @@ const functions = {
 }
 
 describe('the functions', () => {
-  it('run on Node 24 and arm64, every one of the stack, each with a log group that forgets', () => {
+  it('all run Node.js 24 on arm64, and have log groups with a retention', () => {
     const template = exampleTemplate()
     const groups = resourcesOf(template, 'AWS::Logs::LogGroup')
     const all = Object.values(resourcesOf(template, 'AWS::Lambda::Function'))
@@ -24,12 +24,12 @@ describe('the functions', () => {
     for (const { Properties } of Object.values(groups)) expect(Properties).toEqual({ RetentionInDays: 30 })
   })
 
-  it('are traced by X-Ray only if that is asked for', () => {
+  it('are traced by X-Ray only on request', () => {
     for (const { Properties } of Object.values(resourcesOf(exampleTemplate(), 'AWS::Lambda::Function')))
       expect(Properties.TracingConfig).toBeUndefined()
   })
 
-  it('have the memory and the time they need: the relay longer than its pass, its pass longer than the period', () => {
+  it("have enough memory and time: the relay's timeout exceeds its pass, which exceeds the tick", () => {
     const template = exampleTemplate()
     const shape = Object.entries(functions).map(([name, id]) => {
       const { MemorySize, Timeout } = resource(template, 'AWS::Lambda::Function', id).Properties
@@ -44,7 +44,7 @@ describe('the functions', () => {
     expect(parseSettings(relaySettings, environmentOf(template, functions.relay)).passSeconds).toBe(75)
   })
 
-  it('get settings that they read back as the configuration says', () => {
+  it('get an environment that parses back to the configuration', () => {
     const template = exampleTemplate({ retentionDays: 0.5, relay: { maxAttempts: 4 } })
     const as = (secretArn: string) => ({
       resourceArn: 'arn:aws:rds:eu-central-1:111122223333:cluster:orders',
@@ -86,7 +86,7 @@ describe('the functions', () => {
     })
   })
 
-  it('speak to the endpoints of their own partition', () => {
+  it('use the endpoints of their own partition', () => {
     const template = exampleTemplate({
       cluster: {
         clusterArn: 'arn:aws-cn:rds:cn-north-1:111122223333:cluster:orders',
@@ -101,7 +101,7 @@ describe('the functions', () => {
     )
   })
 
-  it('let an event lead to another through the outbox as often as the business likes', () => {
+  it('allow recursive loops, because one event may lead to another through the outbox', () => {
     const template = exampleTemplate()
     expect(resource(template, 'AWS::Lambda::Function', functions.relay).Properties.RecursiveLoop).toBe('Allow')
     expect(resource(template, 'AWS::Lambda::Function', functions.cleanup).Properties.RecursiveLoop).toBeUndefined()
@@ -117,7 +117,7 @@ describe('the schedules', () => {
     expect(expressions).toEqual(['rate(1 minute)', 'rate(1 minute)', 'rate(1 hour)'])
   })
 
-  it('never store up ticks: no retry and an age of 60 s, on the schedule and in the functions own queue', () => {
+  it("never accumulate ticks: no retries and a maximum age of 60 s, in Scheduler and in Lambda's queue", () => {
     const template = exampleTemplate()
     const schedules = Object.values(resourcesOf(template, 'AWS::Scheduler::Schedule'))
     expect(schedules.length).toBeGreaterThanOrEqual(3)
@@ -131,7 +131,7 @@ describe('the schedules', () => {
       expect(Properties).toMatchObject({ MaximumRetryAttempts: 0, MaximumEventAgeInSeconds: 60, Qualifier: '$LATEST' })
   })
 
-  it('lose no cleanup or migration that failed: it goes to a queue, sealed and reached by TLS alone', () => {
+  it('send a failed cleanup or migration to an encrypted queue that requires TLS', () => {
     const template = exampleTemplate()
     const [queue] = Object.entries(resourcesOf(template, 'AWS::SQS::Queue')).filter(([id]) =>
       id.startsWith('OutboxFailedInvocations'),
@@ -164,7 +164,7 @@ describe('every alarm', () => {
   it.each([
     ['continuous', 5, { relay: { passSeconds: 320 } }],
     ['drain', 15, { alarms: {} }],
-  ])('in profile %s looks over no period shorter than the tick of %i minutes', (profile, tickMinutes, changes) => {
+  ])('in the profile %s has no period shorter than the tick of %i minutes', (profile, tickMinutes, changes) => {
     const alarms = Object.values(resourcesOf(exampleTemplate({ profile, tickMinutes, ...changes }), 'AWS::CloudWatch::Alarm'))
     expect(alarms).not.toEqual([])
     for (const { Properties } of alarms) expect(Properties.Period).toBeGreaterThanOrEqual(tickMinutes * 60)
@@ -172,7 +172,7 @@ describe('every alarm', () => {
 })
 
 describe('the migration', () => {
-  it('is called by CloudFormation, which waits longer than the function may take', () => {
+  it("is invoked by CloudFormation with a timeout longer than the function's", () => {
     const template = exampleTemplate()
     const { Properties } = resource(template, 'Custom::OutboxMigration', 'OutboxMigration')
     expect(Properties).toMatchObject({
@@ -195,7 +195,7 @@ describe('the migration', () => {
     expect(migration({ destinations: { bus }, routes: [] }).Settings).not.toEqual(migration({ routes: [] }).Settings)
   })
 
-  it('comes before any change of another function, its permissions or its schedule: one that fails leaves the relay as it was', () => {
+  it('precedes every change of another function, so a failed migration leaves the relay unchanged', () => {
     const template = exampleTemplate()
     const [migration] = Object.keys(resourcesOf(template, 'Custom::OutboxMigration'))
     for (const name of ['Relay', 'Cleanup', 'Monitor']) {
@@ -206,7 +206,7 @@ describe('the migration', () => {
       expect(resource(template, 'AWS::Scheduler::Schedule', id).DependsOn).toContain(migration)
   })
 
-  it('has its permissions when it begins, is not called again when it fails, and waits for nothing that waits for it', () => {
+  it('starts after its permissions exist, is not retried after a failure, and has no circular dependency', () => {
     const template = exampleTemplate()
     const { DependsOn } = resource(template, 'Custom::OutboxMigration', 'OutboxMigration')
     for (const id of ['RoleDefaultPolicy', 'FunctionEventInvokeConfig'])
@@ -228,7 +228,7 @@ function environmentWithoutOptions(functionId: string): Readonly<Record<string, 
 }
 
 describe('the alarm on backlog age', () => {
-  it.each(['bus', 'billing', 'shipping'])('is there for %s, and reads what the monitor measures of it', (destination) => {
+  it.each(['bus', 'billing', 'shipping'])("exists for %s, and reads the monitor's metric for it", (destination) => {
     exampleTemplate().hasResourceProperties('AWS::CloudWatch::Alarm', {
       Namespace: 'OutboxRelay',
       MetricName: 'BacklogAge',

@@ -207,7 +207,7 @@ export async function describeOwnDatabase(engine: EngineName): Promise<void> {
       expect((await run('status', operatorUrl)).out).toContain('handed to Debezium')
     })
 
-    it.runIf(engine === 'mysql')('say who may verify', async () => {
+    it.runIf(engine === 'mysql')('say that verify needs an administrator', async () => {
       expect((await run('verify', operatorUrl)).out).toContain('run outbox verify as an administrator')
     })
 

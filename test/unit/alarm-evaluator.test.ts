@@ -18,7 +18,7 @@ const alarm = (DatapointsToAlarm: number, TreatMissingData: Evaluation['TreatMis
 const states = (ofThree: number, drawn: string, before: AlarmState): readonly AlarmState[] =>
   treatments.map((treatment) => evaluate(alarm(ofThree, treatment), range(drawn), before))
 
-describe('the state of an alarm by the tables of the CloudWatch user guide', () => {
+describe('the alarm evaluator, against the tables of the CloudWatch user guide', () => {
   // 'INSUFFICIENT_DATA' in the second column: the state is retained, and that was the one before
   it.each<[number, string, readonly [AlarmState, AlarmState, AlarmState, AlarmState]]>([
     [3, '0 - X - X', ['OK', 'OK', 'OK', 'OK']],
@@ -39,7 +39,7 @@ describe('the state of an alarm by the tables of the CloudWatch user guide', () 
     expect(evaluate(alarm(3, 'missing'), range(drawn), 'OK')).toBe('OK')
   })
 
-  it('retains ALARM as it retains any state when all is missing and missing is ignored', () => {
+  it('retains ALARM, like any state, when all data is missing and missing data is ignored', () => {
     expect(evaluate(alarm(3, 'ignore'), range('- - - - -'), 'ALARM')).toBe('ALARM')
   })
 })
@@ -50,7 +50,7 @@ describe('the threshold', () => {
     ['GreaterThanOrEqualToThreshold', 'ALARM', 'ALARM', 'OK'],
     ['LessThanThreshold', 'OK', 'OK', 'ALARM'],
     ['LessThanOrEqualToThreshold', 'ALARM', 'OK', 'ALARM'],
-  ] as const)('%s', (ComparisonOperator, at, above, below) => {
+  ] as const)('is compared by %s', (ComparisonOperator, at, above, below) => {
     const one = { ...alarm(1, 'missing'), EvaluationPeriods: 1, ComparisonOperator }
     expect([1, 2, 0].map((value) => evaluate(one, [value], 'OK'))).toEqual([at, above, below])
   })
@@ -69,17 +69,17 @@ describe('datapoints', () => {
     ['Minimum', [3, null, 1]],
     ['Average', [4, null, 1]],
     ['SampleCount', [2, null, 1]],
-  ] as const)('%s of each whole period, none where nothing was emitted', (Statistic, expected) => {
+  ] as const)('have the %s of each whole period, and are missing where nothing was emitted', (Statistic, expected) => {
     expect(datapoints({ Statistic, Period: 60 }, values, 185, 3)).toEqual(expected)
   })
 
-  it('leaves out the period that is not over', () => {
+  it('exclude the unfinished period', () => {
     expect(datapoints({ Statistic: 'Sum', Period: 60 }, values, 179, 2)).toEqual([8, null])
   })
 })
 
-describe('watching', () => {
-  it('tells the states in order, each once', () => {
+describe('watching an alarm', () => {
+  it('reports each change of state once, in order', () => {
     const definition = {
       ...alarm(2, 'notBreaching'),
       Namespace: 'N',

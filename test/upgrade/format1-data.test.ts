@@ -3,7 +3,7 @@ import { findFormat1 } from '../../src/store/migrate/takeover/find.js'
 import { schemaSql } from '../../src/store/migrate/schema-sql.js'
 import { deliverable, Format1Rig } from './format1-rig.js'
 
-test('every event keeps its state, and the SQL of format 1 gives the same answers', async () => {
+test('every event keeps its state, and the SQL of format 1 returns the same results', async () => {
   const rig = await Format1Rig.withOutbox()
   await rig.fillEveryState()
   const read = async (): Promise<unknown> => ({
@@ -42,7 +42,7 @@ test('every event keeps its state, and the SQL of format 1 gives the same answer
   expect(await rig.migrate()).toMatchObject({ applied: [], restored: undefined, takenOver: [], warnings: [] })
 })
 
-test('the schema ends as a fresh installation has it', async () => {
+test('the upgraded schema equals a fresh installation', async () => {
   const [moved, fresh] = [await Format1Rig.withOutbox(), await Format1Rig.empty()]
   await moved.installBeside()
   await moved.migrate()

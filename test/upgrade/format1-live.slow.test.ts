@@ -122,7 +122,7 @@ test('old relays keep running if too little time is left to switch', async () =>
 })
 
 // A step is one statement in one transaction, so these are all the places where a takeover can be cut.
-test.each(['crash', 'lost reply'])('it resumes after a %s before and after each commit', async (fault) => {
+test.each(['crash', 'lost reply'])('the takeover resumes after a %s before and after each commit', async (fault) => {
   const rig = await Format1Rig.withOutbox()
   await rig.installBeside()
   await rig.fillEveryState()

@@ -82,7 +82,7 @@ test('a later release that adds a column and edits a routine and the trigger can
   ])
 })
 
-test('routines take utf8mb4 beside a latin1 database, and those of 0.1.0 that do not are named with a cure', async () => {
+test('routines use utf8mb4 beside a latin1 database, and those of 0.1.0 that do not are reported with a fix', async () => {
   const [service, schema] = [rig.newSchema(), rig.newSchema()]
   await api.query(`CREATE DATABASE ${service} CHARACTER SET latin1`)
   const latin1 = mysqlCalls(await api.connect({ database: service }))

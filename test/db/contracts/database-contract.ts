@@ -113,7 +113,7 @@ export function describeDatabase(name: string, { database, dropReply }: Database
       expect(await ids()).toEqual([])
     })
 
-    test('sends nothing after the deadline or with an invalid parameter, so a transaction goes on', async () => {
+    test('sends no statement after the deadline or with an invalid parameter, and keeps the transaction usable', async () => {
       const transaction = await database.begin()
       for (const executor of [database, transaction]) {
         const late = executor.execute(

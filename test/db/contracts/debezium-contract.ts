@@ -51,7 +51,7 @@ export async function handOverContract(rig: DebeziumRig): Promise<void> {
       await Promise.all([one.query('ROLLBACK'), other.query('ROLLBACK')])
     })
 
-    it('hands over what the routes say, and cleanup waits only for the other destinations', async () => {
+    it('hands over events by their routes, and cleanup waits only for the other destinations', async () => {
       await rig.deploy({ cdc, queue }, [
         { eventType: 'Made', to: ['cdc', 'queue'] },
         { eventType: '*', to: 'queue' },

@@ -48,7 +48,7 @@ export function describeDirectConnections(name: string, url: string): void {
       expect(await run(database, 'SELECT 1')).toHaveLength(1)
     })
 
-    test('loses no place in the pool to failures, rollbacks or callers that gave up', async () => {
+    test('leaks no pool slot after failures, rollbacks or callers that gave up', async () => {
       const database = openForTest(url)
       for (let round = 0; round < 2; round++) {
         const transactions = await Promise.all(Array.from({ length: MAX_CONNECTIONS }, () => database.begin()))

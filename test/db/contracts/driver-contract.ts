@@ -37,7 +37,7 @@ export function describeDriver<Tx>(name: string, database: DriverDatabase, open:
   })
   const count = async (table: string) => (await database.query(`SELECT * FROM ${table}`)).length
 
-  describe(`${name}:`, () => {
+  describe(`${name}`, () => {
     let driver: DriverUnderTest<Tx>
     let outbox: Outbox<Tx>
     let inbox: Inbox<Tx>
@@ -54,7 +54,7 @@ export function describeDriver<Tx>(name: string, database: DriverDatabase, open:
         return outbox.write(tx, events)
       })
 
-    test('order and events are committed together, byte for byte and in their order', async () => {
+    test('a business row and its events commit together, byte for byte and in order', async () => {
       const payload = '{"text": "Zoë \\"quotes\\" \\\\ \u{1f4e6} it\'s :this ? $1 %s", "total": 19.90}'
       const all = created(2, {
         payload,
@@ -85,7 +85,7 @@ export function describeDriver<Tx>(name: string, database: DriverDatabase, open:
       ])
     })
 
-    test('a rollback leaves neither', async () => {
+    test('a rollback leaves neither the business row nor its events', async () => {
       const placed = driver.transaction(async (tx) => {
         await driver.run(tx, order(1))
         await outbox.write(tx, [created(1)])
@@ -95,13 +95,13 @@ export function describeDriver<Tx>(name: string, database: DriverDatabase, open:
       expect([await count('orders'), await count('outbox.events'), await count('outbox.queue')]).toEqual([0, 0, 0])
     })
 
-    test('of an event whose idempotency key exists the first id is returned, and the transaction goes on', async () => {
+    test("a duplicate idempotency key returns the first event's id, and the transaction continues", async () => {
       const [first] = await place(1, [created(1, { idempotencyKey: 'payment-7' })])
       expect(await place(2, [created(2, { idempotencyKey: 'payment-7' })])).toEqual([first])
       expect([await count('orders'), await count('outbox.events')]).toEqual([2, 1])
     })
 
-    test('what the database refuses comes as an error, and nothing is left', async () => {
+    test('a database error is thrown, and the transaction leaves nothing', async () => {
       const elsewhere = driver.createOutbox({ schema: 'elsewhere' })
       const placed = driver.transaction(async (tx) => {
         await driver.run(tx, order(1))
@@ -111,12 +111,12 @@ export function describeDriver<Tx>(name: string, database: DriverDatabase, open:
       expect(await count('orders')).toBe(0)
     })
 
-    test('an inbox without its table says how to make it', async () => {
+    test('an inbox without its table says how to create it', async () => {
       const elsewhere = driver.createInbox({ schema: 'elsewhere' })
       await expect(elsewhere.handle('e1', () => Promise.resolve())).rejects.toThrow('create it with "outbox migrate --inbox"')
     })
 
-    test('what is no transaction is refused before anything is written', async () => {
+    test('an argument that is not a transaction is rejected before anything is written', async () => {
       const refused = { code: 'Configuration', message: expect.stringMatching(/^tx is not an open transaction: /) as string }
       for (const mistaken of driver.mistaken as readonly Tx[]) {
         await expect(outbox.write(mistaken, [created(1)])).rejects.toMatchObject(refused)
@@ -125,7 +125,7 @@ export function describeDriver<Tx>(name: string, database: DriverDatabase, open:
       expect([await count('outbox.events'), await count('outbox.inbox')]).toEqual([0, 0])
     })
 
-    test('an event has its effect once, and once more for each replay that is meant to', async () => {
+    test('the inbox handles an event once, and once more for each replay id', async () => {
       const effect = (id: number) => (tx: Tx) => driver.run(tx, order(id)).then(() => 'done')
       const event = { id: 'e1' }
       expect(await inbox.handle(event, effect(1))).toEqual({ handled: true, value: 'done' })
@@ -152,12 +152,12 @@ export function describeDriver<Tx>(name: string, database: DriverDatabase, open:
       expect(warn.mock.calls).toEqual([[expect.stringContaining('e1 from billing was skipped'), 'SharedInboxWarning']])
     })
 
-    test('an effect may handle a second event in its transaction', async () => {
+    test('a handler may handle a second event in its transaction', async () => {
       const outcome = await inbox.handle('e1', (tx) => inbox.once(tx, 'e2', () => Promise.resolve()))
       expect(outcome).toEqual({ handled: true, value: { handled: true } })
     })
 
-    test('an effect that fails leaves nothing, and the event may come again', async () => {
+    test('a handler that throws leaves nothing, and the event can be redelivered', async () => {
       const failing = inbox.handle('e1', async (tx) => {
         await driver.run(tx, order(1))
         throw new Error('out of stock')
@@ -167,20 +167,20 @@ export function describeDriver<Tx>(name: string, database: DriverDatabase, open:
       expect(await inbox.handle('e1', (tx) => driver.run(tx, order(1)))).toMatchObject({ handled: true })
     })
 
-    test('of consumers that get an event at once one has the effect', async () => {
+    test('only one of several concurrent consumers handles an event', async () => {
       const outcomes = await Promise.all([1, 2, 3].map((id) => inbox.handle('e1', (tx) => driver.run(tx, order(id)))))
       expect(outcomes.filter(({ handled }) => handled)).toHaveLength(1)
       expect(await count('orders')).toBe(1)
     })
 
-    test('an effect that does not notice that its transaction is over does not count', async ({ skip }) => {
+    test('an event is not recorded as handled if its handler ended the transaction', async ({ skip }) => {
       skip(!driver.endsBySql, 'plain SQL cannot end a transaction of the Data API')
       const handled = inbox.handle('e1', (tx) => driver.run(tx, 'ROLLBACK'))
       await expect(handled).rejects.toBeInstanceOf(OutboxError)
       expect(await count('outbox.inbox')).toBe(0)
     })
 
-    test('events and the record of a handled one are one transaction', async () => {
+    test('new events commit atomically with the inbox record', async () => {
       const consume = () => driver.transaction((tx) => inbox.once(tx, 'e1', () => outbox.write(tx, [created(1)])))
       expect(await consume()).toMatchObject({ handled: true })
       expect(await consume()).toEqual({ handled: false })

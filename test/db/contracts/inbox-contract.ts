@@ -96,7 +96,7 @@ export function describeInbox({ engine, owner, user, connect }: InboxTestDatabas
   })
   afterEach(() => warn.mockRestore())
 
-  describe('An unnamed consumer with only SELECT and INSERT on its table', () => {
+  describe('an unnamed consumer with only SELECT and INSERT on its table', () => {
     test('works before and after the migration, beside the earlier release', async () => {
       const running = open()
       await handles(open({}, released), 'a')
@@ -130,7 +130,7 @@ export function describeInbox({ engine, owner, user, connect }: InboxTestDatabas
       expect(await receive(inbox, 'stock', 'b')).toEqual(['b'])
     })
 
-    test('is told what a name and pruning need', async () => {
+    test('gets an error that says what named consumers and pruning need', async () => {
       const cure = /inbox_events .*"outbox migrate --inbox", and grant SELECT and INSERT/
       await expect(handles(open({ consumer: 'stock' }), 'a')).rejects.toThrow(cure)
       await migrateInbox(owner, migrateOptions())
@@ -141,10 +141,10 @@ export function describeInbox({ engine, owner, user, connect }: InboxTestDatabas
     })
   })
 
-  describe('A named consumer', () => {
+  describe('a named consumer', () => {
     beforeEach(upgrade)
 
-    test('that owns the unnamed inbox repeats no effect across upgrade, rollback and removal of the option', async () => {
+    test('repeats no effect across upgrade, rollback and removal of the option if it owns the unnamed inbox', async () => {
       const [before, named] = [open({}, released), open({ consumer: 'stock', ownsUnnamedInbox: true })]
       await handles(before, 'a')
       expect(await receive(named, 'stock', 'a', 'b')).toEqual(['b'])
@@ -251,7 +251,7 @@ export function describeInbox({ engine, owner, user, connect }: InboxTestDatabas
       expect(await inbox.prune({ olderThanDays: 30 })).toEqual({ deleted: 40, more: false })
     })
 
-    test.each(['inbox_events', 'inbox'])("of %s with the guide's SQL blocks no consumer", async (table) => {
+    test.each(['inbox_events', 'inbox'])("blocks no consumer when the guide's SQL prunes %s", async (table) => {
       const [named = '', setup] = guideSql('DELETE').reverse()
       const sql = table === 'inbox' ? named.replaceAll('inbox_events', table).replace("consumer = 'stock'", 'TRUE') : named
       await transaction(async (tx) => {

@@ -94,7 +94,7 @@ export function describeOutboxStore(name: string, { store, write, letTimePass, e
       ])
     })
 
-    test('the least that an event needs is a type and a payload', async () => {
+    test('an event needs only a type and a payload', async () => {
       await write([newEvent()])
       const nothing = { aggregateType: null, aggregateId: null, orderingKey: null, headers: null }
       expect(await claim()).toMatchObject([{ eventVersion: 1, ...nothing }])
@@ -109,7 +109,7 @@ export function describeOutboxStore(name: string, { store, write, letTimePass, e
       expect(seqs).toEqual([...seqs].sort((a, b) => (a < b ? -1 : 1)))
     })
 
-    test('what is claimed is not handed out again, and a repeat of the claim returns it again', async () => {
+    test('a leased event is not claimed again, except by a retry of the same claim', async () => {
       await write([newEvent(), newEvent()])
       const request = claimRequest()
       const first = await store.claim(request)
@@ -117,7 +117,7 @@ export function describeOutboxStore(name: string, { store, write, letTimePass, e
       expect(await store.claim(request)).toEqual(first)
     })
 
-    test('a claim asks for several destinations, and says which event is for which', async () => {
+    test('a claim covers several destinations, and groups its events by destination', async () => {
       await write([newEvent({ destination: 'bus' }), newEvent({ destination: 'queue' }), newEvent({ destination: 'bus' })])
       const claims = await store.claim(claimRequest({ limits: new Map(['queue', 'bus'].map((name) => [name, {}])) }))
       expect(Object.fromEntries(claims.map(({ destination, events }) => [destination, events.length]))).toEqual({
@@ -126,7 +126,7 @@ export function describeOutboxStore(name: string, { store, write, letTimePass, e
       })
     })
 
-    test('a settlement records each outcome, and its repeat changes nothing', async () => {
+    test('a settlement records each outcome, and is idempotent', async () => {
       await write(Array.from({ length: 4 }, () => newEvent()))
       const [a, b, c, d] = await claim()
       const outcomes = [
@@ -142,7 +142,7 @@ export function describeOutboxStore(name: string, { store, write, letTimePass, e
       expect(await claim()).toMatchObject([{ id: d!.id, attempts: 0 }])
     })
 
-    test('a settlement after the lease was lost changes nothing, and says of which events', async () => {
+    test('a settlement after a lost lease changes nothing, and reports the affected events', async () => {
       await write([newEvent()])
       const [event] = await claim()
       await letTimePass()
@@ -151,14 +151,14 @@ export function describeOutboxStore(name: string, { store, write, letTimePass, e
       expect(await backlog()).toMatchObject({ due: 1, retrying: 0 })
     })
 
-    test('events written twice are there once, with the ids that the writer chose', async () => {
+    test("events that are written twice are stored once, with the writer's ids", async () => {
       const events = [newEvent(), newEvent()]
       await write(events)
       await write(events)
       expect((await claim()).map(({ id }) => id)).toEqual(events.map(({ id }) => id))
     })
 
-    test('a retry comes back with its attempts, and not before its time', async () => {
+    test('a retried event keeps its attempts, and is not claimed before its delay has passed', async () => {
       await write([newEvent()])
       await settle([[(await claim())[0]!, retried(0)]])
       const [again] = await claim()
@@ -167,7 +167,7 @@ export function describeOutboxStore(name: string, { store, write, letTimePass, e
       expect(await claim()).toEqual([])
     })
 
-    test('a paused destination is left alone, and then tried with one event', async () => {
+    test('a destination is skipped during its backoff, and then probed with one event', async () => {
       await write([newEvent(), newEvent(), newEvent()])
       const pause = { failures: 0, pauseMs: 60_000, code: 'Down', reason: 'down\u0000' }
       await settle([[(await claim({ maxRows: 1 }))[0]!, { kind: 'unsent' }]], pause)
@@ -177,7 +177,7 @@ export function describeOutboxStore(name: string, { store, write, letTimePass, e
       expect(await store.claim(claimRequest())).toMatchObject([{ failures: 1, events: [{}] }])
     })
 
-    test('texts with U+0000 and lone surrogates, and long ones, are stored without what no database keeps', async () => {
+    test('error texts are stored without U+0000 and lone surrogates, and long ones are truncated', async () => {
       await write([newEvent(), newEvent()])
       const [a, b] = await claim()
       const wild = retried(60_000, `a\u0000b\ud83dc😀${'x'.repeat(5_000)}`)
@@ -194,7 +194,7 @@ export function describeOutboxStore(name: string, { store, write, letTimePass, e
       ['of ASCII', 'x'],
       ['of 4-byte characters', '😀'],
       ['of quotes, which JSON doubles', '\\"'],
-    ])('a payload of 1 MB %s does not come with the claim, and is read whole', async (_, character) => {
+    ])('a payload of 1 MB %s is left out of the claim, and read separately', async (_, character) => {
       const payload = `["${character.repeat(1_048_000 / Buffer.byteLength(character))}"]`
       await write([newEvent({ payload })])
       const [event] = await claim()
@@ -202,7 +202,7 @@ export function describeOutboxStore(name: string, { store, write, letTimePass, e
       expect((await store.readPayload(event!.id)) === payload).toBe(true)
     })
 
-    test('the payload of an event that is gone is null', async () => {
+    test('the payload of a deleted event is null', async () => {
       expect(await store.readPayload(randomUUID())).toBeNull()
     })
 

@@ -64,7 +64,7 @@ describe('Debezium', () => {
     expect(await schemasNamed('ignored')).toEqual([])
   })
 
-  it("has a filter reported by a monitor's role, and a warning in the migration, if it was in use before", async () => {
+  it("has a binary log filter reported to the monitor's role, and the migration warns if Debezium is already in use", async () => {
     const context = migrationContext(url, 'ignored')
     await install(context)
     await rig.query(`INSERT INTO ignored.destinations (name, target) VALUES ('cdc', 'debezium:orders')`)

@@ -12,20 +12,20 @@ describeDatabase('The Data API on MySQL', throughDataApi(api))
 describeDatabase('mysql2', await directly(url))
 describeDirectConnections('The pool of mysql2', url)
 
-test.each(['NO_BACKSLASH_ESCAPES', 'ANSI'])('Parameters stay data in the SQL mode %s', async (mode) => {
+test.each(['NO_BACKSLASH_ESCAPES', 'ANSI'])('parameters stay data in the SQL mode %s', async (mode) => {
   const database = openForTest(url)
   await run(database, 'SET sql_mode = :mode', { mode })
   for (const text of [...awkwardTexts, '\0']) expect(await run(database, 'SELECT :text AS text', { text })).toEqual([{ text }])
 })
 
-test('A syntax error does not quote the values that follow it', async () => {
+test('a syntax error does not quote the values that follow it', async () => {
   const error = await errorOf(run(openForTest(url), 'SELEC :value', { value: 's3cret' }))
   expect(error.errorNumber).toBe(1064)
   expect(inspect(error)).not.toContain('s3cret')
 })
 
 test.each(['SELECT 1', 'SELEC 1'])(
-  'The settings of a transaction that is rolled back after %s reach no later call',
+  'the settings of a transaction that is rolled back after %s reach no later call',
   async (sql) => {
     const database = openForTest(url)
     const transaction = await database.begin()

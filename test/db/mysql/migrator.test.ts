@@ -24,7 +24,7 @@ const within = (schema: string) => ({ schema, clock: systemClock, deadline: dead
 const files = [...readMigrations('mysql'), ...readFunctions('mysql')]
 
 describe('a migration', () => {
-  it('that was cut after any statement goes on from there', async () => {
+  it('resumes after an interruption at any statement', async () => {
     // its transactions end after a different number of statements each time
     for (let statements = 3; ; statements += 7) {
       let left = statements
@@ -48,12 +48,12 @@ describe('a migration', () => {
     expect(await api.query(`SELECT destination FROM ${cut}.queue`)).toEqual([{ destination: 'a' }])
   })
 
-  it('shares its work with another one', async () => {
+  it('shares its work with a concurrent migration', async () => {
     const reports = await Promise.all([migrate(database, within(shared)), migrate(database, within(shared))])
     expect(reports.flatMap(({ applied }) => applied).sort()).toEqual(files.map((file) => file.name).sort())
   })
 
-  it("of an inbox leaves the consumer's database as it is", async () => {
+  it("leaves the consumer's database unchanged when it creates an inbox", async () => {
     const collation = () =>
       api.query('SELECT default_collation_name AS it FROM information_schema.schemata WHERE schema_name = ?', [name])
     const before = await collation()
@@ -64,14 +64,14 @@ describe('a migration', () => {
     expect(await collation()).toEqual(before)
   })
 
-  it('refuses one that was altered after it was applied', async () => {
+  it('rejects a file that was edited after it was applied', async () => {
     await migrate(database, within(altered))
     await api.query(`UPDATE ${altered}.migrations SET checksum = 'x' WHERE version = 2`)
     await expect(migrate(database, within(altered))).rejects.toThrow('0002-queue.sql was applied')
   })
 })
 
-describe('a server whose settings do not fit is refused with the setting, its value and the one needed', async () => {
+describe("the migration's checks of the MySQL server", async () => {
   const server = await startMysql({ settings: ['--log-bin', '--server-id=1', '--log-bin-trust-function-creators=0'] })
   afterAll(() => server.stop())
   const owner = mysqlConnection(server.url(''))
@@ -83,7 +83,7 @@ describe('a server whose settings do not fit is refused with the setting, its va
   // each statement for itself: MySQL commits what changes a schema anyway
   const plain = { ...master.executor, begin: () => Promise.resolve({ ...master.executor, commit, rollback: commit }) }
 
-  it('binlog_format', async () => {
+  it('an unsuitable binlog_format is rejected with its value and the required one', async () => {
     await owner.query(`SET GLOBAL binlog_format = 'MIXED'`)
     const fresh = mysqlConnection(server.url('').replace('root:', 'master:'))
     await expect(migrate({ ...plain, ...fresh.executor }, within('outbox'))).rejects.toThrow(
@@ -92,7 +92,7 @@ describe('a server whose settings do not fit is refused with the setting, its va
     await owner.query(`SET GLOBAL binlog_format = 'ROW'`)
   })
 
-  it('log_bin_trust_function_creators', async () => {
+  it('an unsuitable log_bin_trust_function_creators is rejected with its value and the required one', async () => {
     await expect(migrate(plain, within('outbox'))).rejects.toThrow(
       /log_bin_trust_function_creators is 0 while the binary log is on, and must be 1/,
     )
@@ -108,15 +108,18 @@ describe('a server whose settings do not fit is refused with the setting, its va
     await owner.query('SET GLOBAL log_bin_trust_function_creators = 1')
   })
 
-  it.each(['TRIGGER', 'GRANT OPTION', 'CREATE ROLE'])('the privilege %s, before anything is created', async (privilege) => {
-    await owner.query(`REVOKE ${privilege} ON *.* FROM master`)
-    const { database } = migrationContext(server.url('').replace('root:', 'master:'), 'unprivileged')
-    await expect(migrate(database, within('unprivileged'))).rejects.toThrow(new RegExp(`lacks privileges.*${privilege}`))
-    expect(await owner.query(`SHOW DATABASES LIKE 'unprivileged'`)).toEqual([])
-    await owner.query(`GRANT ${privilege} ON *.* TO master`)
-  })
+  it.each(['TRIGGER', 'GRANT OPTION', 'CREATE ROLE'])(
+    'the missing privilege %s is reported before anything is created',
+    async (privilege) => {
+      await owner.query(`REVOKE ${privilege} ON *.* FROM master`)
+      const { database } = migrationContext(server.url('').replace('root:', 'master:'), 'unprivileged')
+      await expect(migrate(database, within('unprivileged'))).rejects.toThrow(new RegExp(`lacks privileges.*${privilege}`))
+      expect(await owner.query(`SHOW DATABASES LIKE 'unprivileged'`)).toEqual([])
+      await owner.query(`GRANT ${privilege} ON *.* TO master`)
+    },
+  )
 
-  it('but not privileges that come from a pattern of schemas', async () => {
+  it('privileges that are granted by a schema pattern are accepted', async () => {
     await owner.query(`CREATE USER tenant IDENTIFIED BY 'any'`)
     await owner.query('GRANT ALL ON `tenant\\_%`.* TO tenant WITH GRANT OPTION')
     await owner.query('GRANT CREATE ROLE ON *.* TO tenant')
@@ -125,7 +128,7 @@ describe('a server whose settings do not fit is refused with the setting, its va
     expect(await cannotInstall(migrationContext(url, 'tenants'))).toBe(true)
   })
 
-  it('version', async () => {
+  it('an unsupported version is rejected with the required one', async () => {
     const old = {
       ...plain,
       execute: async (...call: Parameters<typeof plain.execute>) => {

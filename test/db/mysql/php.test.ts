@@ -107,7 +107,7 @@ else
       expect([await ordersOf(customer), await eventsOf(customer)]).toEqual([[], []])
     })
 
-    it.each(['pdo', 'laravel'] as const)('%s: after a deadlock all of it runs again', async (kind) => {
+    it.each(['pdo', 'laravel'] as const)('%s: the whole transaction is retried after a deadlock', async (kind) => {
       const customer = `deadlock ${kind}`
       const other = await holdKeys()
       const placed = placeOrder(kind, customer)
@@ -120,7 +120,7 @@ else
       expect(await eventsOf(customer)).toHaveLength(2)
     })
 
-    it('both: a transaction that times out on an ordering key runs again', async ({ onTestFinished }) => {
+    it('both examples retry a transaction that times out on an ordering key', async ({ onTestFinished }) => {
       await api.query('SET GLOBAL innodb_lock_wait_timeout = 5')
       onTestFinished(async () => {
         await api.query('SET GLOBAL innodb_lock_wait_timeout = DEFAULT')

@@ -52,7 +52,7 @@ it.each([
   ['a word as a time', `(event_type, payload, available_at) VALUES ('t', '{}', 'tomorrow')`, 1292],
   ['a day that does not exist', `(event_type, payload, available_at) VALUES ('t', '{}', '2030-02-30')`, 1292],
   ['a month of zero', `(event_type, payload, available_at) VALUES ('t', '{}', '2030-00-10')`, 1292],
-])('%s is refused, with and without a strict sql_mode', async (_, values, errno) => {
+])('an INSERT with %s is rejected, with and without a strict sql_mode', async (_, values, errno) => {
   expect(await insertUnder('STRICT_TRANS_TABLES', values)).toBe(errno)
   expect(await insertUnder('', values)).toBe(errno === 1292 ? errno : 3819)
 })
@@ -64,7 +64,7 @@ it('a service may read ids and idempotency keys, and nothing else', async () => 
   expect(await errorOf(`INSERT INTO nowhere.events (event_type, payload) VALUES ('t', '{}')`)).toBe(1142)
 })
 
-it('after a second event with an idempotency key the transaction goes on', async () => {
+it('a transaction continues after a duplicate idempotency key', async () => {
   const insert = (type: string) =>
     `INSERT INTO ${schema}.events (event_type, payload, idempotency_key) VALUES ('${type}', '{}', 'payment-7')`
   await service.query(insert('First'))
@@ -78,7 +78,7 @@ it('after a second event with an idempotency key the transaction goes on', async
   ])
 })
 
-it('a consumer remembers an event by INSERT IGNORE', async () => {
+it('a consumer can record a handled event with INSERT IGNORE', async () => {
   const remember = `INSERT IGNORE INTO ${schema}.inbox (event_id, replay_id) VALUES ('an id', '')`
   expect(await service.query(remember)).toMatchObject([{ affectedRows: 1 }, undefined])
   expect(await service.query(remember)).toMatchObject([{ affectedRows: 0 }, undefined])

@@ -16,7 +16,7 @@ const migrator = `migrator_${randomUUID().slice(0, 8)}`
 const relay = `relay_${randomUUID().slice(0, 8)}`
 afterAll(() => api.query(`DROP USER IF EXISTS ${migrator}, ${relay}`))
 
-it('a user with the privileges that docs/reference/security.md grants can migrate, and make and check the users of functions', async () => {
+it("a user with the documented privileges can migrate, and create and check the functions' users", async () => {
   await api.query(`CREATE USER ${migrator} IDENTIFIED BY 'any'`)
   const grants = documentSql('docs/reference/security.md', '### Another user for the migration, on MySQL', schema)
   expect(grants).toContain('migrator')

@@ -47,7 +47,7 @@ it.each(['migrator', 'script'])(
   },
 )
 
-it('an outbox of an earlier release warns, and goes on', async () => {
+it('an outbox of an earlier release only warns about another database', async () => {
   const schema = newName('outbox')
   await server.run(released.schemaSql({ schema, engine: 'mysql' }))
   await migrateFrom(shop, schema)

@@ -172,7 +172,7 @@ describe('an events table that truncates keys', () => {
     expect([await addColumnChecksIfEmpty(context), await addColumnChecksIfEmpty(context)]).toEqual([true, false])
   })
 
-  test('is not copied if it has events, and the offered statement cures it', async () => {
+  test('is not copied if it has events, and the suggested statement fixes it', async () => {
     await rig.write('order_paid')
     const context = await withDefaults({ sql_mode: '' })
     expect(await addColumnChecksIfEmpty(context)).toBe(false)

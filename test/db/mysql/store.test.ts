@@ -56,14 +56,14 @@ describeOutboxStore('MySQL through the Data API', {
   letTimePass,
 })
 
-test('an event whose row was deleted by hand is claimed without a type, to be failed', async () => {
+test('an event whose row was deleted manually is claimed without a type, so that the relay fails it', async () => {
   await empty()
   await write([newEvent()])
   await api.query(`DELETE FROM ${schema}.events`)
   expect(await store.claim(claimRequest())).toMatchObject([{ events: [{ eventType: null, payload: null }] }])
 })
 
-test('a handler reads at its start whether it may run on this outbox', async () => {
+test('a handler checks at startup whether it may run on this outbox', async () => {
   const expectation = { relayVersion: '0.1.0-dev', installation: 'orders', schema }
   expect(await store.meta()).toEqual({ schemaVersion, minRelayVersion: '0.1.0', installation: null })
   expect(await readSchemaCheck(store, expectation)).toEqual({ ok: true })

@@ -29,8 +29,8 @@ const refusals: readonly (readonly [string, Script])[] = [
   ],
 ]
 
-describe.each(refusals)('an event that its destination refuses for ever with an error of its own (%s)', (_, script) => {
-  it('fails in the end while others are accepted: profile drain, where each pass finds it together with new ones', async () => {
+describe.each(refusals)('an event that its destination always rejects (%s)', (_, script) => {
+  it('eventually fails while others are accepted, in the profile drain', async () => {
     const queue = new ScriptedPublisher()
     queue.script = script
     await write('Bad')
@@ -45,7 +45,7 @@ describe.each(refusals)('an event that its destination refuses for ever with an 
     expect(await rig.status(`event_type = 'Good' AND status <> 'delivered'`)).toEqual([])
   })
 
-  it('fails in the end while others are accepted: profile continuous', async () => {
+  it('eventually fails while others are accepted, in the profile continuous', async () => {
     const queue = new ScriptedPublisher()
     queue.script = script
     await write('Bad')
@@ -59,7 +59,7 @@ describe.each(refusals)('an event that its destination refuses for ever with an 
     expect(await rig.status(`event_type = 'Good' AND status = 'failed'`)).toEqual([])
   })
 
-  it('stays pending with nothing to compare it with, however often it is tried', async () => {
+  it('stays pending while no other event is accepted, however often it is attempted', async () => {
     const queue = new ScriptedPublisher()
     queue.script = script
     await write('Bad')
@@ -71,7 +71,7 @@ describe.each(refusals)('an event that its destination refuses for ever with an 
     expect(await rig.status()).toMatchObject([{ status: 'pending', attempts: 0 }])
   })
 
-  it('does not have its destination paused for the others', async () => {
+  it('does not make the relays back off from its destination', async () => {
     const queue = new ScriptedPublisher()
     queue.script = script
     await write('Bad')
@@ -86,7 +86,7 @@ describe.each(refusals)('an event that its destination refuses for ever with an 
 })
 
 describe('an outage', () => {
-  it('costs no event an attempt, however long it is, and ends in order', async () => {
+  it('charges no attempt however long it lasts, and events are then delivered in order', async () => {
     const queue = new ScriptedPublisher()
     await rig.write(`SELECT 'Made', '{}', 'key-' || i % 5, NULL FROM generate_series(1, 100) i`)
     await write('Made', 20)
@@ -111,7 +111,7 @@ describe('an outage', () => {
     expect(await rig.status(`status <> 'delivered'`)).toEqual([])
   })
 
-  it('sends a destination that is unavailable one event at a time, and few of them', async () => {
+  it('limits an unavailable destination to a few single-event probes', async () => {
     const queue = new ScriptedPublisher()
     queue.script = () => ({ ...fault(), fault: 'busy' })
     await write('Made', 500)
@@ -125,7 +125,7 @@ describe('an outage', () => {
   })
 })
 
-it('an event that is throttled is never charged, though others are accepted', async () => {
+it('a throttled event is never charged, even if others are accepted', async () => {
   const queue = new ScriptedPublisher()
   queue.script = perEntry(({ eventType }) => (eventType === 'Slow' ? refused('busy') : undefined))
   await write('Slow')

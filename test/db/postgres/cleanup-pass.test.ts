@@ -64,7 +64,7 @@ async function fill(): Promise<void> {
 }
 
 describe('cleanup', () => {
-  it('deletes what was delivered everywhere before the retention, in bounded transactions, and nothing else', async () => {
+  it('deletes only fully delivered events that are past retention, in bounded transactions', async () => {
     await fill()
     rig.api.requests.length = 0
     const { totals, telemetry } = await clean()
@@ -92,7 +92,7 @@ describe('cleanup', () => {
     expect(telemetry.sum('CleanupBehind')).toBe(1)
   })
 
-  it('shares the work with another one that runs at the same time', async () => {
+  it('shares the work with a concurrent cleanup', async () => {
     await fill()
     const both = await Promise.all([clean({ maxRows: 2 }), clean({ maxRows: 2 })])
     expect(both[0].totals.deleted + both[1].totals.deleted).toBe(25)

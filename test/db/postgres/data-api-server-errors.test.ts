@@ -14,8 +14,8 @@ const request = (path: string, init: RequestInit = {}) =>
     ...init,
   })
 
-describe('a call is refused', () => {
-  it('for a cluster that is not this one', async () => {
+describe("the local Data API's validation", () => {
+  it('rejects an unknown cluster', async () => {
     const resourceArn = 'arn:aws:rds:us-east-1:000000000000:cluster:other'
     expect(await failure(execute('SELECT 1', { resourceArn }))).toMatchObject({
       name: 'HttpEndpointNotEnabledException',
@@ -25,13 +25,13 @@ describe('a call is refused', () => {
   })
 
   it.each(['arn:aws:secretsmanager:us-east-1:000000000000:secret:none', 'constructor'])(
-    'for the unknown secret %s',
+    'rejects the unknown secret %s',
     async (secretArn) => {
       expect(await failure(execute('SELECT 1', { secretArn }))).toMatchObject({ name: 'SecretsErrorException', status: 400 })
     },
   )
 
-  it('for a secret whose user cannot log in', async () => {
+  it('rejects a secret whose user cannot log in', async () => {
     expect(await failure(execute('SELECT 1', { secretArn: api.secretFor('nobody_here') }))).toMatchObject({
       name: 'InvalidSecretException',
       status: 400,
@@ -39,7 +39,7 @@ describe('a call is refused', () => {
     })
   })
 
-  it('for a database that does not exist', async () => {
+  it('rejects a database that does not exist', async () => {
     expect(await failure(execute('SELECT 1', { database: 'nowhere' }))).toMatchObject({
       name: 'DatabaseErrorException',
       status: 400,
@@ -47,21 +47,21 @@ describe('a call is refused', () => {
     })
   })
 
-  it('for a schema', async () => {
+  it('rejects the schema parameter', async () => {
     expect(await failure(execute('SELECT 1', { schema: 'public' }))).toMatchObject({
       name: 'ValidationException',
       message: "The schema parameter isn't supported.",
     })
   })
 
-  it('for a member that is missing', async () => {
+  it('rejects a request without a required member', async () => {
     const answer = await request('/Execute', { body: JSON.stringify({ resourceArn: api.resourceArn, secretArn: api.secretArn }) })
     expect(answer.status).toBe(400)
     expect(answer.headers.get('x-amzn-errortype')).toBe('ValidationException')
     expect(await answer.json()).toMatchObject({ message: expect.stringContaining("Value at 'sql'") as string })
   })
 
-  it('for the ExecuteSql of old', async () => {
+  it('rejects the deprecated ExecuteSql operation', async () => {
     const client = new RDSDataClient({ ...api.clientConfig, maxAttempts: 1 })
     const input = { dbClusterOrInstanceArn: api.resourceArn, awsSecretStoreArn: api.secretArn, sqlStatements: 'SELECT 1' }
     // oxlint-disable-next-line typescript/no-deprecated -- that it is refused is the point
@@ -75,7 +75,7 @@ describe('a call is refused', () => {
     ['/Execute', { method: 'PUT' }, 404, 'UnknownOperationException'],
     ['/Nothing', {}, 404, 'UnknownOperationException'],
     ['/constructor', {}, 404, 'UnknownOperationException'],
-  ])('at %s with %j', async (path, init, status, name) => {
+  ])('rejects %s with %j', async (path, init, status, name) => {
     const answer = await request(path, init)
     expect([answer.status, answer.headers.get('x-amzn-errortype')]).toEqual([status, name])
   })
@@ -94,14 +94,14 @@ describe('an SQL error', () => {
     )
   })
 
-  it('that a function raises carries its own text and SQLSTATE', async () => {
+  it('keeps the text and SQLSTATE that a function raised', async () => {
     const raise = `DO $$ BEGIN RAISE EXCEPTION 'too late' USING ERRCODE = 'OB001', HINT = 'claim again'; END $$`
     expect((await failure(execute(raise))).message).toMatch(
       /^ERROR: too late\n {2}Hint: claim again\n {2}Where: .*; SQLState: OB001$/s,
     )
   })
 
-  it('comes by a lock timeout and a serialization failure too', async () => {
+  it('is also returned for a lock timeout and a serialization failure', async () => {
     const blocker = await api.db.connect()
     await blocker.query('BEGIN')
     await blocker.query('LOCK TABLE facts')
@@ -124,7 +124,7 @@ describe('secrets', () => {
   })
 })
 
-describe('when PostgreSQL goes away', async () => {
+describe('the local Data API during a PostgreSQL crash', async () => {
   const postgres = await startPostgres()
   const { resourceArn, secretArn } = api
   const dataApi = createDataApi({
@@ -144,7 +144,7 @@ describe('when PostgreSQL goes away', async () => {
   }
   const select = (sql: string, members: object = {}) => call('/Execute', { sql, ...members })
 
-  it('a statement under way fails without telling what became of it, the next are told so, and all is well again after', async () => {
+  it('fails a running statement ambiguously, reports the database as unavailable, and recovers after the restart', async () => {
     const { transactionId } = (await call('/BeginTransaction', {})) as { transactionId?: string }
     const underWay = select('SELECT pg_sleep(60)::text')
     await expect
@@ -165,7 +165,7 @@ describe('when PostgreSQL goes away', async () => {
   })
 })
 
-describe('faults that a test injects', () => {
+describe('injected Data API faults', () => {
   const client = new RDSDataClient({ ...api.clientConfig, maxAttempts: 1 })
   afterAll(() => client.destroy())
   const { resourceArn, secretArn, database } = api
@@ -173,7 +173,7 @@ describe('faults that a test injects', () => {
     client.send(new ExecuteStatementCommand({ resourceArn, secretArn, database, sql: `INSERT INTO facts VALUES (${n})` }))
   const facts = async () => (await api.db.query<{ n: number }>('SELECT n FROM facts ORDER BY n')).map(({ n }) => n)
 
-  it('cut the connection before or after the effect, or refuse the call, as often as told', async () => {
+  it('drop the connection before or after execution, or reject the call, the configured number of times', async () => {
     api.inject({ match: 'facts', fault: { kind: 'reset' } })
     await failure(insert(10))
     api.inject({ operation: 'Execute', fault: { kind: 'drop-reply' } })

@@ -20,25 +20,25 @@ const TOO_LARGE_ROW = {
 }
 const TOO_LARGE_ANSWER = { name: 'UnsupportedResultException', status: 400, message: 'Database response exceeded size limit' }
 
-describe('sizes', () => {
-  it('a row of 64 KB is returned, one byte more is refused', async () => {
+describe("the local Data API's size limits", () => {
+  it('a row of 64 KB is returned, and one more byte is rejected', async () => {
     expect(await value(`SELECT ${text(65_536)}`)).toEqual({ stringValue: 'x'.repeat(65_536) })
     expect(await failure(execute(`SELECT ${text(65_530)}, 'seven__'`))).toMatchObject(TOO_LARGE_ROW)
   })
 
-  it('bytes count, not characters', async () => {
+  it('limits count bytes, not characters', async () => {
     expect(await failure(execute(`SELECT repeat('ä', 32769)`))).toMatchObject(TOO_LARGE_ROW)
     expect((await value(`SELECT convert_to(${text(65_536)}, 'UTF8')`))?.blobValue).toHaveLength(65_536)
   })
 
-  it('an answer of 1 MiB is returned, one byte more is refused', async () => {
+  it('a response of 1 MiB is returned, and one more byte is rejected', async () => {
     const { records } = await execute(`SELECT ${text(65_536)} FROM generate_series(1, 16)`)
     expect(records).toHaveLength(16)
     const rows = `SELECT ${text(65_536)} FROM generate_series(1, 16) UNION ALL SELECT 'x'`
     expect(await failure(execute(rows))).toMatchObject(TOO_LARGE_ANSWER)
   })
 
-  it('an answer that is too large ends the transaction', async () => {
+  it('an oversized response ends the transaction', async () => {
     await execute('CREATE TABLE effects (n int)')
     const transactionId = await begin()
     await execute('INSERT INTO effects VALUES (1)', { transactionId })
@@ -50,12 +50,12 @@ describe('sizes', () => {
     expect(await value('SELECT count(*) FROM effects')).toEqual({ longValue: 0 })
   })
 
-  it('outside of a transaction, the effect of a statement with too large an answer stays', async () => {
+  it('outside a transaction, a statement with an oversized response stays committed', async () => {
     expect(await failure(execute(`INSERT INTO effects VALUES (2) RETURNING ${text(65_537)}`))).toMatchObject(TOO_LARGE_ROW)
     expect(await api.db.query('SELECT n FROM effects')).toEqual([{ n: 2 }])
   })
 
-  it('or is rolled back, if the server is told so', async () => {
+  it('a statement with an oversized response is rolled back if the server is configured so', async () => {
     const { execute } = dataApiClient(cautious)
     await execute('CREATE TABLE effects (n int)')
     expect(await failure(execute(`INSERT INTO effects VALUES (2) RETURNING ${text(65_537)}`))).toMatchObject(TOO_LARGE_ROW)
@@ -63,7 +63,7 @@ describe('sizes', () => {
     expect(await cautious.db.query('SELECT n FROM effects')).toEqual([{ n: 3 }])
   })
 
-  it('a request of nearly 4 MiB is taken, a larger one is refused and has no effect', async () => {
+  it('a request of nearly 4 MiB is accepted, and a larger one is rejected without effect', async () => {
     const parameters = [parameter('p', { stringValue: 'x'.repeat(4 * MIB - 2_000) })]
     await execute('INSERT INTO effects SELECT length(:p)', { parameters })
     const larger = [parameter('p', { stringValue: 'x'.repeat(4 * MIB) })]
@@ -72,7 +72,7 @@ describe('sizes', () => {
     expect(await value('SELECT count(*) FROM effects WHERE n > 1000')).toEqual({ longValue: 1 })
   })
 
-  it('SQL of 65,536 characters is taken, a longer one is refused', async () => {
+  it('SQL of 65,536 characters is accepted, and longer SQL is rejected', async () => {
     const sql = (length: number) => `SELECT 1 --${'x'.repeat(length - 11)}`
     expect(await value(sql(65_536))).toEqual({ longValue: 1 })
     const refusal = { name: 'ValidationException', status: 400, message: expect.stringContaining('65536') as string }
@@ -80,13 +80,13 @@ describe('sizes', () => {
     expect(await failure(batch(sql(65_537)))).toMatchObject(refusal)
   })
 
-  it('parameters do not count as SQL', async () => {
+  it('parameters do not count towards the length of the SQL', async () => {
     const parameters = [parameter('p', { stringValue: 'x'.repeat(100_000) })]
     expect(await value('SELECT length(:p)', { parameters })).toEqual({ longValue: 100_000 })
   })
 })
 
-describe('statement timeout', () => {
+describe("the local Data API's statement timeout", () => {
   const TIMEOUT = { name: 'StatementTimeoutException', status: 400, dbConnectionId: expect.any(Number) as number }
   const SLOW = 'SELECT pg_sleep(60)::text'
   const running = () => sleepingSessions(api.db)
@@ -108,7 +108,7 @@ describe('statement timeout', () => {
 
   beforeAll(() => api.db.query('CREATE TABLE slow (n int); CREATE TABLE released (n int)'))
 
-  it('is 45 s, as on AWS, unless told otherwise', () => {
+  it('defaults to 45 s, as on AWS', () => {
     expect(DATA_API_LIMITS).toMatchObject({ statementTimeoutMs: 45_000, transactionIdleMs: 180_000 })
   })
 
@@ -122,7 +122,7 @@ describe('statement timeout', () => {
     expect(await value('SELECT count(*) FROM slow')).toEqual({ longValue: 0 })
   })
 
-  it('lets it go on if asked, and only tells the caller', async () => {
+  it('lets the statement continue with continueAfterTimeout, and still fails the call', async () => {
     const sql = insertWhenReleased(2)
     expect(await timeOut(execute(sql, { continueAfterTimeout: true }))).toMatchObject(TIMEOUT)
     expect(await api.db.query('SELECT n FROM slow')).toEqual([])
@@ -145,7 +145,7 @@ describe('statement timeout', () => {
     })
   })
 
-  it('leaves the transaction busy while the statement goes on, and usable after that', async () => {
+  it('keeps the transaction busy while the statement continues, and usable afterwards', async () => {
     const transactionId = await begin()
     const sql = insertWhenReleased(3)
     expect(await timeOut(execute(sql, { transactionId, continueAfterTimeout: true }))).toMatchObject(TIMEOUT)

@@ -40,7 +40,7 @@ describe('the Data API with the secrets of another Secrets Manager', () => {
     expect(await select(arn)).toMatchObject({ records: [[{ stringValue: 'postgres' }]] })
   })
 
-  it('says that a secret is not there, is not a login, or cannot be read', async () => {
+  it('reports a secret that is missing, has no credentials, or cannot be read', async () => {
     expect(await select(`${resourceArn}-none`)).toMatchObject({ fault: 'SecretsErrorException' })
     const arn = secrets.create('half', '{"username":"postgres"}')
     const answer = await select(arn)
@@ -50,7 +50,7 @@ describe('the Data API with the secrets of another Secrets Manager', () => {
     expect(await select(arn)).toMatchObject({ fault: 'SecretsErrorException' })
   })
 
-  it('refuses the old password of a user within seconds of a new one, though it was connected with it', async () => {
+  it("rejects a user's old password within seconds of a change, despite open connections", async () => {
     const postgres = await startPostgres({ passwordsOf: ['clerk'] })
     const guarded = createDataApi({ server: postgres, resourceArn, readSecret: (arn) => Promise.resolve(secrets.read(arn)) })
     const owner = new pg.Client(postgres.url())
@@ -78,7 +78,7 @@ describe('the Data API with the secrets of another Secrets Manager', () => {
     }
   })
 
-  it('refuses an endpoint that is no URL, in one line', () => {
+  it('rejects an endpoint that is not a URL with a one-line error', () => {
     expect(() => createRemoteSecrets('localhost:4600')).toThrow('secretsEndpoint is "localhost:4600"; allowed: a URL')
   })
 })

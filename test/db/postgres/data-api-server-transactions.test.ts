@@ -18,8 +18,8 @@ const notFound = (id: string, why: string) => ({
 const ABORTED = 'Transaction has been aborted due to an error from a previous call.'
 const EXPIRED = 'Transaction may be expired.'
 
-describe('a transaction', () => {
-  it('is visible to nobody before its commit, and to all after it', async () => {
+describe('a transaction of the local Data API', () => {
+  it('is visible to other sessions only after its commit', async () => {
     const transactionId = await begin()
     await execute('INSERT INTO entries VALUES (1)', { transactionId })
     expect(await value('SELECT count(*) FROM entries', { transactionId })).toEqual({ longValue: 1 })
@@ -35,14 +35,14 @@ describe('a transaction', () => {
     expect(await entries()).toEqual([1])
   })
 
-  it('has an id that clients must not take apart: base64, below 192 characters', async () => {
+  it('has an opaque base64 id of fewer than 192 characters', async () => {
     const transactionId = await begin()
     expect(transactionId).toMatch(/^[A-Za-z\d+/]+={0,2}$/)
     expect(transactionId.length).toBeLessThan(192)
     await rollback(transactionId)
   })
 
-  it('keeps its settings to itself', async () => {
+  it('does not leak its settings to other calls', async () => {
     const transactionId = await begin()
     await execute(`SET work_mem = '5MB'`, { transactionId })
     expect(await value('SHOW work_mem', { transactionId })).toEqual({ stringValue: '5MB' })
@@ -50,7 +50,7 @@ describe('a transaction', () => {
     for (let call = 0; call < 5; call++) expect(await value('SHOW work_mem')).toEqual({ stringValue: '4MB' })
   })
 
-  it('is over after its commit', async () => {
+  it('cannot be used after its commit', async () => {
     const transactionId = await begin()
     await commit(transactionId)
     expect(await failure(commit(transactionId))).toMatchObject(notFound(transactionId, EXPIRED))
@@ -77,7 +77,7 @@ describe('a transaction', () => {
     await rollback(transactionId)
   })
 
-  it('takes one call at a time: a second one is refused at once, and does no harm', async () => {
+  it('rejects a concurrent call at once, and stays usable', async () => {
     const transactionId = await begin()
     const blocker = await api.db.connect()
     await blocker.query('BEGIN')
@@ -102,7 +102,7 @@ describe('a transaction', () => {
     expect(await entries()).toEqual([1, 4])
   })
 
-  it('that fails at its commit says why, and leaves nothing', async () => {
+  it('reports why its commit failed, and leaves nothing', async () => {
     await execute('CREATE TABLE late (n int UNIQUE DEFERRABLE INITIALLY DEFERRED)')
     const transactionId = await begin()
     await execute('INSERT INTO late VALUES (1), (1)', { transactionId })
@@ -149,7 +149,7 @@ describe('an idle transaction', () => {
     expect(await hastyClient.value('SELECT count(*) FROM entries')).toEqual({ longValue: 0 })
   })
 
-  it('is one without a call: each call gives it the whole time again, and a running one counts as none', async () => {
+  it('has its timeout reset by each call, and suspended while a call runs', async () => {
     const transactionId = await hastyClient.begin()
     const blocker = await hasty.db.connect()
     await blocker.query('SELECT pg_advisory_lock(1)')

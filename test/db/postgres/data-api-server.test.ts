@@ -9,7 +9,7 @@ const ID = '0197f3a2-0000-7000-8000-000000000001'
 
 const sqlState = async (call: Promise<unknown>) => /; SQLState: (\w{5})$/.exec((await failure(call)).message)?.[1]
 
-describe('parameters have the type of their wire form', () => {
+describe('parameter types of the local Data API', () => {
   const types: readonly [Field, string][] = [
     [{ stringValue: 'x' }, 'text'],
     [{ longValue: 1 }, 'bigint'],
@@ -49,12 +49,12 @@ describe('parameters have the type of their wire form', () => {
     expect(await value('SELECT count(*) FROM typed')).toEqual({ longValue: 3 })
   })
 
-  it.each(['at', 'body', 'number'])('nor into the type of column %s', async (column) => {
+  it.each(['at', 'body', 'number'])('a string is not converted to the type of the column %s', async (column) => {
     const parameters = [parameter('p', { stringValue: '1' })]
     expect(await sqlState(execute(`INSERT INTO typed (${column}) VALUES (:p)`, { parameters }))).toBe('42804')
   })
 
-  it('null takes the type that its place asks for', async () => {
+  it('null takes the type that its context requires', async () => {
     const parameters = [parameter('p', { isNull: true })]
     await execute('INSERT INTO typed (id, at, body, amount, number, note) VALUES (:p, :p, :p, :p, :p, :p)', { parameters })
     expect(await value('SELECT CAST(:p AS uuid)', { parameters })).toEqual({ isNull: true })
@@ -72,14 +72,14 @@ describe('parameters have the type of their wire form', () => {
   })
 
   it.each(['2026-11-29T10:00:00', '2026-11-29 10:00:00Z', '2026-11-29 10:00:00.123456'])(
-    'the timestamp %s is refused',
+    'the timestamp %s is rejected',
     async (text) => {
       const parameters = [parameter('p', { stringValue: text }, 'TIMESTAMP')]
       expect(await failure(execute('SELECT :p', { parameters }))).toMatchObject({ name: 'ValidationException', status: 400 })
     },
   )
 
-  it('an array parameter is refused', async () => {
+  it('an array parameter is rejected', async () => {
     const parameters = [parameter('p', { arrayValue: { longValues: [1, 2] } })]
     expect(await failure(execute('SELECT :p', { parameters }))).toMatchObject({
       name: 'ValidationException',
@@ -87,34 +87,34 @@ describe('parameters have the type of their wire form', () => {
     })
   })
 
-  it('a parameter that the call does not give is an error', async () => {
+  it('a missing parameter is an error', async () => {
     expect(await failure(execute('SELECT :missing'))).toMatchObject({
       name: 'ValidationException',
       message: 'Cannot find parameter: missing',
     })
   })
 
-  it('one that appears twice is bound twice, and each may have another type', async () => {
+  it('a parameter that appears twice is bound twice, possibly with different types', async () => {
     const parameters = [parameter('p', { stringValue: '7' })]
     const { records } = await execute('SELECT :p::int, :p::text', { parameters })
     expect(records).toEqual([[{ longValue: 7 }, { stringValue: '7' }]])
   })
 
-  it('a colon in a literal, a name, a comment, a cast or a dollar quote is no parameter', async () => {
+  it('a colon in a literal, name, comment, cast or dollar quote does not start a parameter', async () => {
     const sql = `SELECT '12:30'::text || E'it\\'s :a' || $$ :b $$ || $t$ $$ :c $t$ AS "x:d" -- :e
       /* :f /* :g */ :h */`
     expect((await execute(sql, { includeResultMetadata: true })).columnMetadata?.[0]?.label).toBe('x:d')
     expect(await value(sql)).toEqual({ stringValue: "12:30it's :a :b  $$ :c " })
   })
 
-  it("a driver's own placeholder is an error, as nothing is ever bound to it", async () => {
+  it("a driver's native placeholder is an error, because nothing is bound to it", async () => {
     const parameters = [parameter('p', { longValue: 1 })]
     expect(await sqlState(execute('SELECT $1::bigint, :p', { parameters }))).toBe('42P02')
   })
 })
 
-describe('one statement a call', () => {
-  it('two statements are refused, and neither has an effect', async () => {
+describe('statements of the local Data API', () => {
+  it('two statements in one call are rejected, and neither runs', async () => {
     await execute('CREATE TABLE once (n int)')
     const two = 'INSERT INTO once VALUES (1); INSERT INTO once VALUES (2)'
     const refusal = { name: 'ValidationException', status: 400, message: "Multistatements aren't supported." }
@@ -125,7 +125,7 @@ describe('one statement a call', () => {
     expect(await value('SELECT count(*) FROM once')).toEqual({ longValue: 0 })
   })
 
-  it('semicolons in a function body, a literal or a comment, and one at the end, are none', async () => {
+  it('semicolons in a function body, literal or comment, or at the end, do not separate statements', async () => {
     await execute(`CREATE FUNCTION three() RETURNS int LANGUAGE plpgsql AS $f$ BEGIN PERFORM 1; RETURN 3; END; $f$;`)
     const hasAtomic = await value(`SELECT CAST(current_setting('server_version_num') AS int) >= 140000`)
     const body = hasAtomic?.booleanValue === true ? 'BEGIN ATOMIC SELECT 1; SELECT 4; END' : `AS 'SELECT 1; SELECT 4'`
@@ -133,7 +133,7 @@ describe('one statement a call', () => {
     expect(await value(`SELECT three() + four() /* ; */ WHERE ';' = ';' -- ;`)).toEqual({ longValue: 7 })
   })
 
-  it('nothing of a session survives a call', async () => {
+  it('no session state survives a call', async () => {
     await execute(`SET work_mem = '5MB'`)
     await execute('CREATE TEMP TABLE gone (n int)')
     await execute('SELECT pg_advisory_lock(1)::text')
@@ -148,7 +148,7 @@ describe('one statement a call', () => {
     expect(await sqlState(execute('SELECT * FROM gone'))).toBe('42P01')
   })
 
-  it('a BEGIN outside of the transaction calls opens nothing', async () => {
+  it('a plain BEGIN opens no transaction', async () => {
     await execute('BEGIN')
     await execute('INSERT INTO once VALUES (3)')
     await expect.poll(() => api.db.query('SELECT n FROM once')).toEqual([{ n: 3 }])
@@ -158,8 +158,8 @@ describe('one statement a call', () => {
   })
 })
 
-describe('results', () => {
-  it('come as their type asks', async () => {
+describe('results of the local Data API', () => {
+  it('use the field that matches the column type', async () => {
     const sql = `SELECT true, 1::int2, 2::int4, 3::int8, 1.5::float4, 2.5::float8, 12.50::numeric, 'x'::text, 'y'::varchar, 'z'::char(3),
       '${ID}'::uuid, '{"b":1, "a":2}'::json, '{"b":1, "a":2}'::jsonb, '2026-11-29'::date, '10:00:01'::time, '\\x00ff'::bytea, NULL,
       ARRAY[1,2], ARRAY['a b','c,"d"'], ARRAY[true], ARRAY[]::text[]`
@@ -218,7 +218,7 @@ describe('results', () => {
     'ROW(1, 2)',
     `ARRAY['${ID}'::uuid]`,
     'pg_sleep(0)',
-  ])('refuse %s, a type that the Data API does not return', async (expression) => {
+  ])('reject the unsupported type %s', async (expression) => {
     expect(await failure(execute(`SELECT ${expression}`))).toMatchObject({
       name: 'UnsupportedResultException',
       status: 400,
@@ -226,7 +226,7 @@ describe('results', () => {
     })
   })
 
-  it('refuse an array of two dimensions', async () => {
+  it('reject a two-dimensional array', async () => {
     expect((await failure(execute('SELECT ARRAY[[1],[2]]'))).name).toBe('UnsupportedResultException')
   })
 
@@ -276,19 +276,19 @@ describe('results', () => {
 describe('a batch', () => {
   const set = (n: number) => [parameter('n', { longValue: n })]
 
-  it('runs one statement for each set, and reports no counts', async () => {
+  it('runs the statement for each parameter set, and reports no counts', async () => {
     await execute('CREATE TABLE batched (n int PRIMARY KEY)')
     const answer = await batch('INSERT INTO batched VALUES (:n)', { parameterSets: [set(1), set(2)] })
     expect(answer).toMatchObject({ updateResults: [{ generatedFields: [] }, { generatedFields: [] }] })
     expect(await value('SELECT count(*) FROM batched')).toEqual({ longValue: 2 })
   })
 
-  it('outside of a transaction keeps what it did before the set that failed', async () => {
+  it('keeps the sets before a failed one when it runs outside a transaction', async () => {
     expect(await sqlState(batch('INSERT INTO batched VALUES (:n)', { parameterSets: [set(3), set(1), set(4)] }))).toBe('23505')
     expect(await api.db.query('SELECT n FROM batched ORDER BY n')).toEqual([{ n: 1 }, { n: 2 }, { n: 3 }])
   })
 
-  it('does not take a semicolon at the end', async () => {
+  it('rejects a trailing semicolon', async () => {
     const call = batch('INSERT INTO batched VALUES (:n); ', { parameterSets: [set(5)] })
     expect((await failure(call)).name).toBe('ValidationException')
   })

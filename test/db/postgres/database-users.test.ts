@@ -87,8 +87,8 @@ afterAll(async () => {
   await postgres.stop()
 })
 
-describe('a master that is no superuser, and made the roles', () => {
-  it('makes users that log in with the password of their secret, and have the privileges of their role alone', async () => {
+describe('a master user who is not a superuser and created the roles', () => {
+  it("creates users that log in with their secret's password and have only their role's privileges", async () => {
     const made = (['relay', 'cleanup', 'monitor', 'canary'] as const).map((role) => user(role, `orders_${role}`))
     await makeUsers(
       context(owner),
@@ -125,7 +125,7 @@ describe('a master that is no superuser, and made the roles', () => {
     expect(requests.join('\n')).not.toContain(password)
   })
 
-  it('gives a user that is there the new password; the old one is refused', async () => {
+  it('changes the password of an existing user, whose old one is then rejected', async () => {
     const before = user('relay', 'turning_relay')
     const after = user('relay', 'turning_relay')
     await makeUsers(context(owner), [before.made])
@@ -138,7 +138,7 @@ describe('a master that is no superuser, and made the roles', () => {
     })
   })
 
-  it('lets them into a database that is not open to everybody', async () => {
+  it('grants the users CONNECT on a database that is not public', async () => {
     await superuser.query('CREATE DATABASE closed OWNER master')
     await superuser.query('REVOKE CONNECT ON DATABASE closed FROM PUBLIC')
     const { made, secret } = user('monitor', 'closed_monitor')
@@ -149,15 +149,15 @@ describe('a master that is no superuser, and made the roles', () => {
     expect(rows).toHaveLength(1)
   })
 
-  it('makes the same user twice at once', async () => {
+  it('creates the same user from two concurrent migrations', async () => {
     const { made, secret } = user('cleanup', 'twice_cleanup')
     await Promise.all([makeUsers(context(owner), [made]), makeUsers(context(owner), [made])])
     expect((await select('SELECT 1 AS one', secret)).rows).toHaveLength(1)
   })
 })
 
-describe('a master that lacks a right is told which statement gives it', () => {
-  it('where another user made the roles', async () => {
+describe("the error for a master user's missing privilege", () => {
+  it('names the GRANT if another user created the roles', async () => {
     const other = await master('other_master')
     const { made, secret } = user('relay', 'other_relay')
     const refused = makeUsers(context(other), [made])
@@ -169,7 +169,7 @@ describe('a master that lacks a right is told which statement gives it', () => {
     expect((await select('SELECT 1 AS one', secret)).rows).toHaveLength(1)
   })
 
-  it('where another user made the user', async () => {
+  it("names the GRANT if another user created the function's user", async () => {
     const other = await master('third_master')
     await superuser.query('CREATE ROLE theirs_relay LOGIN')
     const { made, secret } = user('relay', 'theirs_relay')
@@ -182,14 +182,14 @@ describe('a master that lacks a right is told which statement gives it', () => {
     expect((await select('SELECT 1 AS one', secret)).rows).toHaveLength(1)
   })
 
-  it('where the cluster restricts passwords to members of a role', async () => {
+  it('names the GRANT if the cluster restricts passwords to members of a role', async () => {
     refusal = 'ERROR: must be a member of rds_password to alter passwords; SQLState: 42501'
     await expect(makeUsers(context(owner), [user('relay', 'restricted_relay').made])).rejects.toThrow(
       /must be a member of rds_password to alter passwords; as the master, GRANT rds_password TO the user that migrates; or/,
     )
   })
 
-  it('where it may not make users at all', async () => {
+  it('names the statement if the master may not create users', async () => {
     const other = await master('plain_user', '')
     await expect(makeUsers(context(other), [user('relay', 'no_relay').made])).rejects.toThrow(
       /permission denied to create role; as a superuser, ALTER ROLE "plain_user" CREATEROLE/,
@@ -197,14 +197,17 @@ describe('a master that lacks a right is told which statement gives it', () => {
   })
 })
 
-describe('a name is refused', () => {
-  it.each(['master', 'outbox_relay', 'public', `"; DROP SCHEMA outbox; --`, `it's`, 'é'.repeat(32)])('%s', async (name) => {
-    await expect(makeUsers(context(owner), [user('relay', name).made])).rejects.toThrow(
-      /runs the migration|must be a name of its own, at most 63 bytes, without quotes/,
-    )
-  })
+describe('a user name', () => {
+  it.each(['master', 'outbox_relay', 'public', `"; DROP SCHEMA outbox; --`, `it's`, 'é'.repeat(32)])(
+    'is rejected: %s',
+    async (name) => {
+      await expect(makeUsers(context(owner), [user('relay', name).made])).rejects.toThrow(
+        /runs the migration|must be a name of its own, at most 63 bytes, without quotes/,
+      )
+    },
+  )
 
-  it('unless it only has to be quoted', async () => {
+  it('is accepted if it only needs quoting', async () => {
     const { made, secret } = user('relay', 'Orders-EU.1_relay')
     await makeUsers(context(owner), [made])
     expect((await select('SELECT current_user::text AS me', secret)).rows).toEqual([{ me: 'Orders-EU.1_relay' }])

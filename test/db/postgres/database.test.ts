@@ -14,7 +14,7 @@ describeDatabase('The Data API on PostgreSQL', throughDataApi(api))
 describeDatabase('pg', await directly(api.pgUrl))
 describeDirectConnections('The pool of pg', api.pgUrl)
 
-test("A service's type parsers and PG* variables do not affect the outbox's connections", async () => {
+test("a service's type parsers and PG* variables do not affect the outbox's connections", async () => {
   const { INT8 } = pg.types.builtins
   const parser = pg.types.getTypeParser(INT8) as (text: string) => unknown
   onTestFinished(() => {
@@ -30,13 +30,13 @@ test("A service's type parsers and PG* variables do not affect the outbox's conn
   expect(rows).toEqual([{ big: 9007199254740993n, text: 'ü', timeout: '0' }])
 })
 
-test('A write moves to a new connection when its session has become read-only', async () => {
+test('a write moves to a new connection when its session has become read-only', async () => {
   const database = openForTest(api.pgUrl)
   await run(database, 'SET default_transaction_read_only = on')
   expect(await database.execute({ sql: 'CREATE TABLE written ()', repeatable: false })).toMatchObject({ repeated: false })
 })
 
-test('A port on which MySQL answers fails the attempt, not the process', async () => {
+test('a port on which MySQL answers fails the attempt, not the process', async () => {
   const { database, proxy } = await openThroughProxy(api.pgUrl)
   const server = createServer((socket) => {
     socket

@@ -24,7 +24,7 @@ const read = async () => {
   return { ledger, broken: brokenPromises(ledger), text: ledgerText(ledger) }
 }
 
-it('the ledger of the demo sees every promise that is broken', async () => {
+it("the demo's ledger detects each kind of violation", async () => {
   expect((await read()).broken).toEqual(['no order was written'])
 
   // 3 is another customer's; 1 comes twice, which is allowed, and its second time is not out of order

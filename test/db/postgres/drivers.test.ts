@@ -58,7 +58,7 @@ describeDriver('pg', server.db, () => ({
   endsBySql: true,
 }))
 
-test('an inbox without its database is refused at once', () => {
+test('an inbox without a database is rejected at once', () => {
   expect(() => onPg.createInbox(pool as unknown as onPg.InboxOptions<pg.Pool>)).toThrow('createInbox({ database })')
 })
 

@@ -35,14 +35,14 @@ const effects = async (): Promise<number> => (await service.server.db.query('SEL
 const handledIds = async (): Promise<string[]> =>
   (await service.server.db.query<{ event_id: string }>('SELECT event_id FROM outbox.inbox ORDER BY 1')).map((row) => row.event_id)
 
-describe('An event', () => {
-  test('that was handled without a name is skipped by the owner of the unnamed inbox', async () => {
+describe('an event', () => {
+  test('is skipped by the owner of the unnamed inbox if it was handled without a name', async () => {
     await inbox.handle('e1', effect)
     const owner = createInbox({ database, consumer: 'stock', ownsUnnamedInbox: true })
     expect(await owner.handle('e1', effect)).toEqual({ handled: false })
   })
 
-  test('that comes twice in one transaction has its effect once', async () => {
+  test('is handled once if it arrives twice in one transaction', async () => {
     await database.transaction(async (tx) => {
       expect(await inbox.once(tx, 'e1', effect)).toMatchObject({ handled: true })
       expect(await inbox.once(tx, 'e1', effect)).toEqual({ handled: false })
@@ -59,12 +59,12 @@ describe('An event', () => {
     ['the envelope around it', { id: 'e1', 'detail-type': 'A', detail: {} }, 'event is an EventBridge envelope: pass its detail'],
     ['its text', '{"id":"e1"}', 'event is JSON text: give JSON.parse(event)'],
     ['a replay id that is none', { id: 'e1', replayid: 7 }, 'replayid must be a string, not of type number'],
-  ])('with %s is refused', async (_what, event, message) => {
+  ])('is rejected with %s', async (_what, event, message) => {
     await expect(inbox.handle(event as string, effect)).rejects.toMatchObject({ code: 'InvalidEvent', message })
   })
 })
 
-describe('The statement that makes RDS Proxy pin a session', () => {
+describe('the statement that makes RDS Proxy pin a session', () => {
   /** Handles a new event twice, and tells whether that sent `set_config`. */
   async function isSentBy(consumer: Inbox<DataApiTransaction>): Promise<boolean> {
     const id = crypto.randomUUID()
@@ -104,8 +104,8 @@ describe('The statement that makes RDS Proxy pin a session', () => {
   })
 })
 
-describe('Consumers that get the same event at once', () => {
-  test('wait for the first: if it commits, the second does nothing', async () => {
+describe('concurrent consumers of one event', () => {
+  test('the second waits for the first, and does nothing if that commits', async () => {
     const first = await database.begin()
     expect(await inbox.once(first, 'e1', effect)).toMatchObject({ handled: true })
     const second = inbox.handle('e1', effect)
@@ -115,7 +115,7 @@ describe('Consumers that get the same event at once', () => {
     expect(await effects()).toBe(1)
   })
 
-  test('wait for the first: if it rolls back, the second takes over', async () => {
+  test('the second waits for the first, and handles the event if that rolls back', async () => {
     const first = await database.begin()
     await inbox.once(first, 'e1', effect)
     const second = inbox.handle('e1', effect)
@@ -133,21 +133,24 @@ describe('Consumers that get the same event at once', () => {
       .toHaveLength(1)
 })
 
-describe('A lost reply', () => {
-  test.each(['drop-reply', 'reset'] as const)('of any call (%s) neither doubles the effect nor loses it', async (kind) => {
-    for (const [index, fault] of [
-      { match: '.inbox' },
-      { match: 'INSERT INTO orders' },
-      { operation: 'CommitTransaction' as const },
-    ].entries()) {
-      service.server.inject({ ...fault, fault: { kind } })
-      expect(await inbox.handle(`e${index}`, effect)).toMatchObject({ handled: true })
-      expect(await effects()).toBe(index + 1)
-    }
-    expect(await handledIds()).toEqual(['e0', 'e1', 'e2'])
-  })
+describe('lost responses in the inbox', () => {
+  test.each(['drop-reply', 'reset'] as const)(
+    'a lost response to any call (%s) neither duplicates nor loses the effect',
+    async (kind) => {
+      for (const [index, fault] of [
+        { match: '.inbox' },
+        { match: 'INSERT INTO orders' },
+        { operation: 'CommitTransaction' as const },
+      ].entries()) {
+        service.server.inject({ ...fault, fault: { kind } })
+        expect(await inbox.handle(`e${index}`, effect)).toMatchObject({ handled: true })
+        expect(await effects()).toBe(index + 1)
+      }
+      expect(await handledIds()).toEqual(['e0', 'e1', 'e2'])
+    },
+  )
 
-  test('of a call that a proxy sends again without telling neither doubles the effect nor skips it', async () => {
+  test('a call that a proxy silently repeats neither duplicates nor skips the effect', async () => {
     for (const [index, where] of [{ match: '.inbox' }, { operation: 'CommitTransaction' as const }].entries()) {
       service.server.inject({ ...where, fault: { kind: 'twice' } })
       expect(await inbox.handle(`e${index}`, effect)).toMatchObject({ handled: true })
@@ -157,7 +160,7 @@ describe('A lost reply', () => {
   })
 
   test.each(['drop-reply', 'twice'] as const)(
-    '(%s) leaves one effect of a consumer that records in both tables',
+    'a consumer that records in both tables has one effect after a lost response (%s)',
     async (kind) => {
       const named = createInbox({ database, consumer: 'stock', ownsUnnamedInbox: true })
       const calls = [{ match: '.inbox ' }, { match: '.inbox_events' }, { operation: 'CommitTransaction' as const }]
@@ -170,7 +173,7 @@ describe('A lost reply', () => {
     },
   )
 
-  test('of the commit that had nothing to do is no failure', async () => {
+  test('a lost response to a commit without changes is not a failure', async () => {
     await inbox.handle('e1', effect)
     service.server.inject({ operation: 'CommitTransaction', fault: { kind: 'drop-reply' } })
     expect(await inbox.handle('e1', effect)).toEqual({ handled: false })
@@ -188,13 +191,13 @@ describe('A lost reply', () => {
     })
   }
 
-  test('of a commit that no sending reached fails, and leaves nothing', async () => {
+  test('a commit that never arrived fails, and leaves nothing', async () => {
     service.server.inject({ operation: 'CommitTransaction', times: 100, fault: { kind: 'reset' } })
     await expect(createInbox({ database: impatient() }).handle('e1', effect)).rejects.toMatchObject({ kind: 'transaction-lost' })
     expect([await effects(), await handledIds()]).toEqual([0, []])
   })
 
-  test('of a commit that no sending reached fails, although another consumer took over one of its events', async () => {
+  test('a commit that never arrived fails, although another consumer took over one of its events', async () => {
     service.server.inject({ operation: 'CommitTransaction', times: 100, fault: { kind: 'reset' } })
     service.server.inject({ operation: 'RollbackTransaction', times: 100, fault: { kind: 'drop-reply' } })
     let takenOver: Promise<unknown> = Promise.resolve()
@@ -212,7 +215,7 @@ describe('A lost reply', () => {
     expect([await effects(), await handledIds()]).toEqual([0, ['e2']])
   })
 
-  test('of a commit that no sending reached fails, although another event of its transaction was handled before', async () => {
+  test('a commit that never arrived fails, although another event of its transaction was handled before', async () => {
     await inbox.handle('e2', effect)
     service.server.inject({ operation: 'CommitTransaction', times: 100, fault: { kind: 'reset' } })
     service.server.inject({ operation: 'RollbackTransaction', times: 100, fault: { kind: 'drop-reply' } })
@@ -225,7 +228,7 @@ describe('A lost reply', () => {
   })
 })
 
-describe('An invalid option is refused', () => {
+describe("the inbox's options", () => {
   test.each<[object, RegExp]>([
     [{ consumer: '' }, /^consumer must be a name of 1 to 100 .*, not ""$/],
     [{ consumer: 'stock ' }, /not "stock "$/],
@@ -233,11 +236,11 @@ describe('An invalid option is refused', () => {
     [{ consumer: null }, /not null$/],
     [{ ownsUnnamedInbox: true }, /^consumer must .*, not undefined$/],
     [{ consumer: 'stock', ownsUnnamedInbox: 'false' }, /must be true or false, not "false"$/],
-  ])('%o', (options, message) => {
+  ])('%o is rejected', (options, message) => {
     expect(() => createInbox({ database, ...options })).toThrow(message)
   })
 
-  test.each<unknown>([0, -1, 1.5, NaN, 36_501, '30', undefined])('olderThanDays: %o', async (days) => {
+  test.each<unknown>([0, -1, 1.5, NaN, 36_501, '30', undefined])('olderThanDays: %o is rejected', async (days) => {
     await expect(createInbox({ database }).prune({ olderThanDays: days as number })).rejects.toThrow('an integer from 1 to 36500')
   })
 })

@@ -17,7 +17,7 @@ test.each([
   ['headers over 8 kB', 'payload, headers', `'{}', json_build_object('h', repeat('x', 8190))`, '23514'],
   ['an empty ordering key', 'payload, ordering_key', `'{}', ''`, '23514'],
   ['a created_at of infinity, which no claim could return', 'payload, created_at', `'{}', 'infinity'`, '23514'],
-])('%s is refused', async (_, columns, values, sqlState) => {
+])('an INSERT with %s is rejected', async (_, columns, values, sqlState) => {
   expect(await sqlStateOf(session.query(`INSERT INTO outbox.events (event_type, ${columns}) VALUES ('t', ${values})`))).toBe(
     sqlState,
   )
@@ -32,7 +32,7 @@ test.each([
   expect((await queueCalls(session.client).claim('q')).map((event) => `'${event.payload}'`)).toEqual([payload])
 })
 
-test('an idempotency key is taken once, and whoever skips conflicts queues only what was inserted', async () => {
+test('an idempotency key is unique, and ON CONFLICT DO NOTHING queues only the inserted events', async () => {
   const insert = (keys: string, rest = '') =>
     session.query(`INSERT INTO outbox.events (event_type, payload, idempotency_key) VALUES ${keys} ${rest}`)
   await insert(`('t', '1', 'x')`)
@@ -41,7 +41,7 @@ test('an idempotency key is taken once, and whoever skips conflicts queues only 
   expect(await count(session, 'queue')).toBe(2)
 })
 
-test('ids are UUIDs of version 7 that carry the present time', async () => {
+test('default ids are version 7 UUIDs with the current time', async () => {
   await add(session, 1)
   const id = await session.one<string>('SELECT CAST(id AS text) FROM outbox.events')
   expect(id).toMatch(/^[0-9a-f]{8}-[0-9a-f]{4}-7[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/)

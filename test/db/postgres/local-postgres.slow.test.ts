@@ -62,7 +62,7 @@ const answers = (port: number) =>
   })
 
 describe('a server without a data directory', () => {
-  it('is UTF-8, C and UTC, on 127.0.0.1 alone', async () => {
+  it('uses UTF-8, the C locale and UTC, and listens only on 127.0.0.1', async () => {
     const postgres = await start()
     const sql = `SELECT current_setting('server_encoding') AS encoding, (SELECT datcollate FROM pg_database WHERE datname = 'postgres') AS collation, current_setting('TimeZone') AS zone,
       current_setting('listen_addresses') AS addresses, current_setting('unix_socket_directories') AS sockets, current_setting('port') AS port`
@@ -88,7 +88,7 @@ describe('a server without a data directory', () => {
     expect(await query(second.url(), 'SELECT 1 AS one')).toEqual([{ one: 1 }])
   })
 
-  it('that crashes breaks its connections at once, and a restart on the same port has what was committed', async () => {
+  it('drops its connections when it crashes, and has the committed data after a restart on the same port', async () => {
     const postgres = await start()
     await query(postgres.url(), 'CREATE TABLE kept AS SELECT 1 AS n')
     const client = new pg.Client({ connectionString: postgres.url() })
@@ -127,7 +127,7 @@ describe('a server with a data directory', () => {
     expect(await query(second.url(), 'SELECT n FROM kept')).toEqual([{ n: 1 }])
   })
 
-  it('refuses a directory that another one uses, and takes one where a crash left the number of a process', async () => {
+  it('rejects a directory that is in use, and accepts one with a stale pid file', async () => {
     const dataDirectory = join(scratch, 'used')
     const first = await start({ dataDirectory })
     const refusal = `--data: ${dataDirectory} is in use by the local stack of process ${process.pid}: stop that one first`
@@ -154,7 +154,7 @@ describe('a server with a data directory', () => {
     expect(await readdir(dataDirectory)).toEqual(['mine'])
   })
 
-  it('says in one line that its port is taken', async () => {
+  it('reports a port that is in use with a one-line error', async () => {
     const { port } = await start()
     const error = await startPostgres({ port }).then(
       () => undefined,
@@ -164,7 +164,7 @@ describe('a server with a data directory', () => {
   })
 })
 
-describe('a server ends with the process that started it', () => {
+describe('a server and its parent process', () => {
   const SCRIPT = `
     import { startPostgres } from './src/local/postgres/server.ts'
     const { dataDirectory, port, pid } = await startPostgres()
@@ -188,14 +188,18 @@ describe('a server ends with the process that started it', () => {
   const isGone = async (dataDirectory: string, port: number, pid: number) =>
     !(await exists(join(dataDirectory, '..'))) && !(await answers(port)) && !(await isAlive(pid))
 
-  it.each(['SIGKILL', 'SIGINT', 'SIGTERM'] as const)('by %s', { timeout: 60_000 }, async (signal) => {
-    const { child, dataDirectory, port, pid } = await startChild()
-    expect(await answers(port)).toBe(true)
-    child.kill(signal)
-    await expect.poll(() => isGone(dataDirectory, port, pid), { timeout: 15_000 }).toBe(true)
-  })
+  it.each(['SIGKILL', 'SIGINT', 'SIGTERM'] as const)(
+    'the server stops when its parent ends by %s',
+    { timeout: 60_000 },
+    async (signal) => {
+      const { child, dataDirectory, port, pid } = await startChild()
+      expect(await answers(port)).toBe(true)
+      child.kill(signal)
+      await expect.poll(() => isGone(dataDirectory, port, pid), { timeout: 15_000 }).toBe(true)
+    },
+  )
 
-  it('even if the server hears no signal any more', { timeout: 60_000 }, async () => {
+  it('the server stops with its parent even if it ignores signals', { timeout: 60_000 }, async () => {
     const { child, dataDirectory, port, pid } = await startChild()
     process.kill(pid, 'SIGSTOP')
     child.kill('SIGKILL')
@@ -204,7 +208,7 @@ describe('a server ends with the process that started it', () => {
   })
 
   it.runIf(isRoot && readableByOthers)(
-    'also that of an ordinary user, where one may read the checkout',
+    'the server of an unprivileged user stops with its parent too',
     { timeout: 60_000 },
     async () => {
       const { child, dataDirectory, port, pid } = await startChild({ uid: NOBODY, gid: NOBODY })
@@ -215,7 +219,7 @@ describe('a server ends with the process that started it', () => {
   )
 })
 
-describe('the programs', () => {
+describe("PostgreSQL's binaries", () => {
   const withoutLinks = async (directory: string) => {
     const native = join(directory, 'native')
     const isLink = (path: string) => /\/lib\/lib(icu|pq|ecpg|pgtypes)[^/]*\.so(\.\d+)?$/.test(path)
@@ -225,7 +229,7 @@ describe('the programs', () => {
   const version = async (program: string, identity: { uid?: number; gid?: number } = {}) =>
     (await run(program, ['--version'], { ...identity, cwd: '/' })).stdout
 
-  it('get the links that npm left out', async () => {
+  it('get the symbolic links that npm left out', async () => {
     const native = await withoutLinks(await mkdtemp(join(scratch, 'unlinked-')))
     await expect(version(join(native, 'bin', 'postgres'))).rejects.toThrow(/libicu|shared librar/)
     const { postgres } = await prepareBinaries(native, join(scratch, 'unused'), 'this-user')
@@ -233,7 +237,7 @@ describe('the programs', () => {
     expect(await version(postgres)).toMatch(/^postgres \(PostgreSQL\) 17/)
   })
 
-  it.runIf(isRoot)('are copied to where the other user may read them, if they lie in a private home', async () => {
+  it.runIf(isRoot)("are copied from a private home directory to where the server's user can read them", async () => {
     const home = await mkdtemp(join(scratch, 'home-'))
     const native = await withoutLinks(home)
     const copies = join(scratch, 'copies')
@@ -256,7 +260,7 @@ describe('the programs', () => {
     }
   })
 
-  it('that are not installed are asked for by name', async () => {
+  it('are named in an error if they are not installed', async () => {
     const architecture = Object.getOwnPropertyDescriptor(process, 'arch')!
     Object.defineProperty(process, 'arch', { ...architecture, value: 'vax' })
     try {

@@ -13,7 +13,7 @@ it.each([
   { of: 'rows', payload: `'{}'`, claimRows: 20, claimBytes: 700_000 },
   { of: 'bytes', payload: `'{"x": "' || repeat('x', 3990) || '"}'`, claimRows: 500, claimBytes: 64_000 },
 ] as const)(
-  'a relay whose destination does not answer holds less than three claims of $of',
+  'a relay whose destination does not respond holds less than three claims of $of',
   async ({ of, payload, claimRows, claimBytes }) => {
     // keys with long lines behind their first event
     await rig.write(`SELECT 'Made', ${payload}, 'k' || i % 100, NULL FROM generate_series(1, 3000) i`)
@@ -49,7 +49,7 @@ it.each([
   },
 )
 
-it('a large payload is fetched when its request begins: so many are in memory as requests are out', async () => {
+it('a large payload is fetched when its request starts, so memory is bounded by the requests in flight', async () => {
   await rig.write(`SELECT 'Made', '{"x": "' || repeat('x', 60000) || '"}', NULL, NULL FROM generate_series(1, 40)`)
   let fetched = 0
   const store: OutboxStore = {

@@ -57,7 +57,7 @@ describe('a row that a claim returns', () => {
     [48_001, 'four-byte'],
     [1_000_000, 'ascii'],
   ])(
-    'stays below 64 KB, and about what it was counted for, with a payload of %i bytes (%s) and every column at its longest',
+    'stays below 64 KB and near its estimate, with a payload of %i bytes (%s) and every column at its longest',
     async (bytes, alphabet) => {
       await rig.configure(destinations)
       await writeWidest(9, payloadOf(bytes, alphabet))
@@ -77,11 +77,11 @@ describe('a row that a claim returns', () => {
   )
 })
 
-describe('the answer to a claim', () => {
+describe('the response to a claim', () => {
   it.each([
     ['700,000 bytes, the default,', 700_000],
     ['800,000 bytes, the most that can be set,', 800_000],
-  ])('stays below 1 MiB when %s are asked for, and comes near to them, whatever the sizes', async (_, maxBytes) => {
+  ])('stays below 1 MiB and near the requested size when %s are requested', async (_, maxBytes) => {
     await rig.configure(destinations)
     await writeWidest(20, payloadOf(48_000, 'four-byte'))
     await writeWidest(200, payloadOf(48_001, 'four-byte'))
@@ -103,7 +103,7 @@ describe('a settlement', () => {
     ['quotes, which are escaped twice on the way', '"'],
     ['control characters', '\u0001'],
     ['characters that PostgreSQL refuses', '\u0000\uD800x'],
-  ])('of all that a relay can hold stays below 4 MiB when every error is a long text of %s', async (_, characters) => {
+  ])("stays below 4 MiB for a relay's full buffer when every error is a long text of %s", async (_, characters) => {
     const error = characters.repeat(2000)
     await rig.write(`SELECT 't', '{}', NULL, NULL FROM generate_series(1, 1000)`)
     await rig.api.db.query(`UPDATE outbox.queue SET destination = $1`, [destinations[0]])

@@ -8,8 +8,8 @@ import { ScriptedPublisher } from '../../support/scripted-publisher.js'
 const rig = await relayRig({ limits: { maxResponseBytes: 60_000 } })
 beforeEach(() => rig.reset())
 
-describe('a claim whose answer is too large', () => {
-  it('is repeated with fewer rows, down to one; small events among the large ones arrive, and all in order per key', async () => {
+describe('a claim with an oversized response', () => {
+  it('is retried with fewer rows, down to one, and all events arrive in order', async () => {
     const queue = new ScriptedPublisher()
     // the first ten are large, so of these no two fit
     await rig.api.db.query(
@@ -40,7 +40,7 @@ describe('a claim whose answer is too large', () => {
     expect(await rig.api.db.query(`SELECT 1 FROM outbox.leases WHERE events <> '{}'`)).toEqual([])
   })
 
-  it('is followed by larger ones again once answers fit', async () => {
+  it('is followed by larger claims once responses fit', async () => {
     const queue = new ScriptedPublisher()
     await rig.write(`SELECT 'Large', '["' || repeat('x', 40000) || '"]', NULL, NULL FROM generate_series(1, 20)`)
     await rig.write(`SELECT 'Small', '{}', NULL, NULL FROM generate_series(1, 400) i`)

@@ -35,8 +35,8 @@ const left = async () => ({
   queued: await count(owner, 'queue'),
 })
 
-describe('A service that writes plain SQL', () => {
-  test('writes the minimal insert of README, which the guide shows too', async () => {
+describe('a service that writes plain SQL', () => {
+  test('can run the minimal INSERT that the README and the guide show', async () => {
     for (const file of ['docs/guide/write-events.md', 'docs/guide/run-as-a-process.md'])
       expect(readFileSync(file, 'utf8')).toContain(minimalInsert)
     await service.query(minimalInsert)
@@ -46,7 +46,7 @@ describe('A service that writes plain SQL', () => {
     expect(await left()).toMatchObject({ events: 1, queued: 1 })
   })
 
-  test('gives plain strings to every column, without a cast', async () => {
+  test('can pass plain strings to every column, without casts', async () => {
     const id = '0197f3a2-0000-7000-8000-000000000000'
     await service.query(
       `INSERT INTO outbox.events (id, event_type, event_version, aggregate_type, aggregate_id, ordering_key, destination, headers, payload,
@@ -68,13 +68,13 @@ describe('A service that writes plain SQL', () => {
     expect(await left()).toMatchObject({ events: 1, queued: 1 })
   })
 
-  test('is refused a second event with that key if it does not ask for the skip', async () => {
+  test('gets an error for a duplicate idempotency key without ON CONFLICT', async () => {
     const sql = `INSERT INTO outbox.events (event_type, payload, idempotency_key) VALUES ('A', '{}', 'payment-7')`
     await service.query(sql)
     await expect(service.query(sql)).rejects.toMatchObject({ code: '23505', constraint: 'events_idempotency_key' })
   })
 
-  test.each(['COMMIT', 'ROLLBACK'] as const)('leaves business row and events together: %s', async (end) => {
+  test.each(['COMMIT', 'ROLLBACK'] as const)('commits or loses its business row and events together: %s', async (end) => {
     await service.query('BEGIN')
     await service.query('INSERT INTO shop.orders (id) VALUES (42)')
     await service.query(minimalInsert)
@@ -84,7 +84,7 @@ describe('A service that writes plain SQL', () => {
     expect(await left()).toEqual(end === 'COMMIT' ? { orders: 1, events: 3, queued: 3 } : { orders: 0, events: 0, queued: 0 })
   })
 
-  test('rolls its business row back with an event that is refused', async () => {
+  test('rolls back its business row when an event is rejected', async () => {
     await service.query('BEGIN')
     await service.query('INSERT INTO shop.orders (id) VALUES (42)')
     const twiceEncoded = JSON.stringify(JSON.stringify({ orderId: 42 }))
@@ -95,7 +95,7 @@ describe('A service that writes plain SQL', () => {
     expect(await left()).toEqual({ orders: 0, events: 0, queued: 0 })
   })
 
-  test('can write many in one statement, each of which is queued', async () => {
+  test('can write many events in one statement, and each is queued', async () => {
     await service.query(
       `INSERT INTO outbox.events (event_type, payload) SELECT 'Imported', json_build_object('n', n)::text FROM generate_series(1, 1000) n`,
     )
@@ -112,11 +112,11 @@ test.each([
   ['turn the trigger off', 'ALTER TABLE outbox.events DISABLE TRIGGER enqueue'],
   ['make a table in the schema', 'CREATE TABLE outbox.mine (id integer)'],
   ['become the relay', 'SET ROLE outbox_relay'],
-])('A user who has outbox_writer alone may not %s', async (_what, sql) => {
+])('a user who has outbox_writer alone may not %s', async (_what, sql) => {
   expect(await sqlStateOf(service.query(sql))).toBe('42501')
 })
 
-test('A user without the role is refused, with the SQLSTATE that docs/reference/writing.md names', async () => {
+test('a user without the writer role is rejected with the documented SQLSTATE', async () => {
   await database.query(`REVOKE outbox_writer FROM ${user}`)
   try {
     expect(await sqlStateOf(service.query(minimalInsert))).toBe('42501')

@@ -18,8 +18,8 @@ function jumpingClock() {
   let lateMs = 0
   return { clock: { ...systemClock, nowMs: () => systemClock.nowMs() + lateMs }, jump: (ms: number) => (lateMs = ms) }
 }
-describe('a relay whose lease is over', () => {
-  it('changes nothing that another relay did since, and counts it; what it sent late are duplicates (5)', async () => {
+describe('a relay whose lease has expired', () => {
+  it('changes nothing that another relay did since, counts the lost lease, and causes only duplicates (5)', async () => {
     const [zombie, heir] = [new ScriptedPublisher(), new ScriptedPublisher()]
     const { script, open } = gate()
     zombie.script = script
@@ -42,7 +42,7 @@ describe('a relay whose lease is over', () => {
     expect(zombie.acceptedIds().sort()).toEqual(heir.acceptedIds().sort())
   })
 
-  it('sends nothing of it: the time of the claim itself counts', async () => {
+  it('sends none of its events, because the duration of the claim counts towards the lease', async () => {
     const queue = new ScriptedPublisher()
     await write(5)
     const { clock, jump } = jumpingClock()
@@ -81,7 +81,7 @@ describe('while a destination is called', () => {
     await pass
   })
 
-  it('that does not answer, the others go on; what waits for it is tried again, uncharged (9)', async () => {
+  it('other destinations continue if it does not respond, and its events are retried uncharged (9)', async () => {
     const [stuck, quick] = [new ScriptedPublisher(), new ScriptedPublisher()]
     const { script, open } = gate()
     stuck.script = script
@@ -105,7 +105,7 @@ describe('while a destination is called', () => {
     expect(await rig.status(`status <> 'delivered'`)).toEqual([])
   })
 
-  it('a slow request holds up nothing but its own events', async () => {
+  it('a slow request delays only its own events', async () => {
     const queue = new ScriptedPublisher()
     const { script, open } = gate()
     queue.script = (events, request) => (request === 1 ? script : acceptAll)(events, request)
@@ -118,8 +118,8 @@ describe('while a destination is called', () => {
   })
 })
 
-describe('a relay pass ends', () => {
-  it('when nothing is in flight any more, and has given everything back', async () => {
+describe('the end of a relay pass', () => {
+  it('a pass ends with nothing in flight, and releases its other events', async () => {
     const queue = new ScriptedPublisher()
     const { script, open } = gate()
     queue.script = script
@@ -139,7 +139,7 @@ describe('a relay pass ends', () => {
     expect(await rig.status(`status = 'pending' AND attempts = 0`)).toHaveLength(80)
   })
 
-  it('with the error when the database refuses it, after what was in flight; nothing is lost', async () => {
+  it("a pass fails with the database's error after its requests in flight have finished, and loses nothing", async () => {
     const queue = new ScriptedPublisher()
     await write(30)
     rig.api.inject({ match: '.settle(', fault: { kind: 'error', name: 'AccessDeniedException', message: 'no' }, times: 50 })
@@ -152,7 +152,7 @@ describe('a relay pass ends', () => {
   })
 })
 
-it('events whose requests break off for a fault of the relay itself are put off, uncharged', async () => {
+it("events whose requests fail by the relay's own fault are retried later, uncharged", async () => {
   const queue = new ScriptedPublisher()
   const stop = new AbortController()
   queue.script = (_, request) => {
@@ -171,7 +171,7 @@ it('events whose requests break off for a fault of the relay itself are put off,
   expect(queue.order.violations).toEqual([])
 })
 
-it('two relays deliver in order per key, whatever errors, missing entries and whole failures they meet (3)', async () => {
+it('two relays deliver in order per key despite entry errors, missing entries and failed requests (3)', async () => {
   const [a, b] = [new ScriptedPublisher(), new ScriptedPublisher()]
   let answers = 0
   for (const publisher of [a, b]) {

@@ -51,7 +51,7 @@ describe('a relay pass', () => {
     expect(sizes).toEqual(expected)
   })
 
-  it('that has nothing to do keeps no migration from a table', async () => {
+  it('blocks no migration while it is idle', async () => {
     const stop = new AbortController()
     const waitsMs: number[] = []
     const store: OutboxStore = {
@@ -77,7 +77,7 @@ describe('a relay pass', () => {
     expect(Math.max(...waitsMs)).toBeLessThan(1000)
   })
 
-  it('brings an event to each destination of its route, and to no other', async () => {
+  it('delivers an event to each destination of its route, and to no other', async () => {
     const [a, b, c] = [new ScriptedPublisher(), new ScriptedPublisher(), new ScriptedPublisher()]
     await rig.configure(['a', 'b', 'c'], [{ eventType: 'Made', to: ['a', 'b'] }])
     await write(30, `'key-' || i % 4`)
@@ -136,7 +136,7 @@ describe('a relay pass', () => {
     expect(telemetry.logged('unknown-entry')).toEqual([{ destination: 'queue', entries: 1 }])
   })
 
-  it('fails an event at once that can never be sent, and says why; its key waits for an operator, nothing else does (8)', async () => {
+  it('fails an unsendable event at once with a reason, and blocks only its key (8)', async () => {
     const queue = new ScriptedPublisher()
     await write(6, `CASE WHEN i < 4 THEN 'k' END`)
     queue.script = perEntry((event) => (number(event) === 2 ? refusedForGood : undefined))
@@ -153,7 +153,7 @@ describe('a relay pass', () => {
     expect(telemetry.logged('event-failed')).toMatchObject([{ errorCode: 'InvalidMessageContents', blocksKey: true }])
   })
 
-  it('lets a key go on behind a failed event where its route says skip (8)', async () => {
+  it('continues a key behind a failed event if its route says skip (8)', async () => {
     const queue = new ScriptedPublisher()
     await rig.configure(['queue'], [{ eventType: 'Made', to: 'queue', onFailure: 'skip' }])
     await write(3, `'k'`)
@@ -162,7 +162,7 @@ describe('a relay pass', () => {
     expect(queue.accepted.map(number)).toEqual([1, 3])
   })
 
-  it('leaves events alone that have no route, or an unknown destination, until they have one (1)', async () => {
+  it('leaves events without a route or a known destination pending until they have one (1)', async () => {
     const [queue, elsewhere] = [new ScriptedPublisher(), new ScriptedPublisher()]
     await rig.configure(['queue'], [{ eventType: 'Known', to: 'queue' }])
     await rig.write(
@@ -210,7 +210,7 @@ describe('large payloads', () => {
       `["' || repeat('x', 60000) || '"]`,
       { ...rig.store, readPayload: () => Promise.resolve(null) },
     ],
-  ])('an event whose row somebody deleted by hand %s fails, and says so', async (_, payload, store: OutboxStore) => {
+  ])('an event whose row was deleted manually %s fails with that reason', async (_, payload, store: OutboxStore) => {
     const queue = new ScriptedPublisher()
     await rig.write(`SELECT 'Gone', '${payload}', NULL, NULL UNION ALL SELECT 'Made', '{}', NULL, NULL`)
     if (store === rig.store) await rig.api.db.query(`DELETE FROM outbox.events WHERE event_type = 'Gone'`)
@@ -221,7 +221,7 @@ describe('large payloads', () => {
 })
 
 describe('the loop of a relay pass', () => {
-  it('claims on while it sends, and settles many events in one call', async () => {
+  it('keeps claiming while it publishes, and settles many events in one call', async () => {
     const queue = new ScriptedPublisher()
     await write(400)
     rig.api.requests.length = 0
@@ -247,7 +247,7 @@ describe('the loop of a relay pass', () => {
     expect(settlements).toBeLessThanOrEqual(8)
   })
 
-  it('drains what becomes due by its own last settlement, however late that comes', async () => {
+  it('drains events that its own last settlement makes due, however late that is', async () => {
     const queue = new ScriptedPublisher()
     await write(105, `'k'`) // a hundred come along; the others sleep until these are through
     const { script, open } = gate()
@@ -269,7 +269,7 @@ describe('the loop of a relay pass', () => {
     expect(queue.accepted.map(number)).toEqual(Array.from({ length: 105 }, (_, i) => i + 1))
   })
 
-  it('leaves a heartbeat with what it did', async () => {
+  it('records a heartbeat with its totals', async () => {
     await write(3)
     const { totals } = await rig.pass({ publishers: { queue: new ScriptedPublisher() } })
     const passes = await rig.api.db.query('SELECT kind, ended_at IS NOT NULL AS ended, totals FROM outbox.passes')

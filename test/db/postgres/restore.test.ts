@@ -37,7 +37,7 @@ async function restore(from: QueueCalls, to: QueueCalls): Promise<void> {
   await to.query('SET session_replication_role = origin')
 }
 
-test('what waited is delivered by the copy, in order, and new events behind it, though its transaction ids begin anew', async () => {
+test('a restored database delivers pending and new events in order, although its transaction ids restart', async () => {
   for (let transactions = 0; transactions < 2_000; transactions += 1) await source.query('SELECT pg_current_xact_id()')
   const written = new Map<string, string[]>()
   const write = async (rig: QueueCalls) => {
@@ -71,7 +71,7 @@ test('what waited is delivered by the copy, in order, and new events behind it, 
   expect(arrived).toEqual(written)
 })
 
-test('no column holds what only this server understands', async () => {
+test('no column stores a server-specific value such as a transaction id', async () => {
   expect(
     await source.query(
       `SELECT table_name, column_name FROM information_schema.columns

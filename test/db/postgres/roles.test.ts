@@ -65,7 +65,7 @@ const allowed: Readonly<Record<(typeof roles)[number], readonly string[]>> = {
   ],
 }
 
-test.each(roles)('%s may do what it needs, and nothing else', async (role) => {
+test.each(roles)('%s has exactly the privileges that it needs', async (role) => {
   const rows = await database.query<{ may: string }>(privileges, [[role]])
   const own = await database.query<{ may: string }>(privileges, [[`${role}.${database.name}.outbox`]])
   expect(own.map(({ may }) => may)).toEqual(rows.map(({ may }) => may))

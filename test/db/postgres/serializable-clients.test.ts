@@ -34,14 +34,14 @@ test('SERIALIZABLE writers that repeat different idempotency keys both commit', 
   expect(await db.query('SELECT event_id FROM outbox.queue')).toHaveLength(4)
 })
 
-test('Looking up an unused idempotency key leaves nothing behind', async () => {
+test('looking up an unused idempotency key leaves nothing behind', async () => {
   const snapshot = () => db.query('SELECT id FROM outbox.events UNION ALL SELECT event_id FROM outbox.queue ORDER BY 1')
   const before = await snapshot()
   expect(await db.query(`SELECT outbox.find_event_id('unused') AS id`)).toEqual([{ id: null }])
   expect(await snapshot()).toEqual(before)
 })
 
-test('A SERIALIZABLE writer also finds a repeated key in a schema that has not been upgraded', async ({ onTestFinished }) => {
+test('a SERIALIZABLE writer also finds a repeated key in a schema that has not been upgraded', async ({ onTestFinished }) => {
   await db.query('ALTER FUNCTION outbox.find_event_id RENAME TO hidden')
   onTestFinished(async () => {
     await db.query('ALTER FUNCTION outbox.hidden RENAME TO find_event_id')

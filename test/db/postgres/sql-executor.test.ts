@@ -55,8 +55,8 @@ const write = (id: number): SqlStatement => ({
 })
 const ids = async () => (await server.db.query<{ id: string }>('SELECT id FROM ledger ORDER BY id')).map((row) => Number(row.id))
 
-describe('Values come back as the port says', () => {
-  test('int2 and int4 as number, int8 as bigint, all else as string, boolean or null', async () => {
+describe('result values', () => {
+  test('int2 and int4 are numbers, int8 is a bigint, and other values are strings, booleans or null', async () => {
     const { rows } = await database.execute(
       read(`SELECT CAST(1 AS smallint) AS small, 2 AS whole, CAST(9223372036854775807 AS bigint) AS big, 'x' AS word, true AS yes, CAST(NULL AS text) AS none,
         CAST(1.5 AS numeric) AS price, CAST('{"a": 12345678901234567890}' AS json) AS doc, CAST(1.5 AS float8) AS real`),
@@ -76,7 +76,7 @@ describe('Values come back as the port says', () => {
     ])
   })
 
-  test('any 64-bit integer, to its last digit', async () => {
+  test('any 64-bit integer keeps every digit', async () => {
     await fc.assert(
       fc.asyncProperty(fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }), async (value) => {
         const { rows } = await database.execute(read('SELECT CAST(:value AS bigint) AS value', { value }))
@@ -86,7 +86,7 @@ describe('Values come back as the port says', () => {
     )
   })
 
-  test('any text, whatever characters it has', async () => {
+  test('any text keeps every character', async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.string({ unit: 'binary' }).map((text) => text.replaceAll('\0', '')),
@@ -101,15 +101,15 @@ describe('Values come back as the port says', () => {
     )
   })
 
-  test('an identity column is a number of its own size too', async () => {
+  test('an identity column is decoded by its integer size', async () => {
     await server.db.query('CREATE TABLE counters (small serial, big bigserial)')
     const { rows } = await database.execute(read('INSERT INTO counters DEFAULT VALUES RETURNING small, big'))
     expect(rows).toEqual([{ small: 1, big: 1n }])
   })
 })
 
-describe('A statement', () => {
-  test('says how many rows it changed', async () => {
+describe('a statement', () => {
+  test('reports how many rows it changed', async () => {
     await database.execute(write(1))
     await database.execute(write(2))
     expect(await database.execute(read(`UPDATE ledger SET note = 'x'`))).toMatchObject({
@@ -125,28 +125,28 @@ describe('A statement', () => {
     ['42P01', 'permanent', 'SELECT * FROM nowhere'],
     ['22P02', 'permanent', `SELECT CAST('s3cret' AS uuid)`],
     ['42601', 'permanent', 'SELEC 1'],
-  ])('that fails with %s is %s, on one line that carries no value', async (sqlState, kind, sql) => {
+  ])('classifies %s as %s, with a one-line message that contains no value', async (sqlState, kind, sql) => {
     const error = await database.execute(read(sql)).catch((thrown: unknown) => thrown as Error)
     expect(error).toMatchObject({ code: 'Sql', kind, sqlState })
     expect((error as Error).message).toMatch(new RegExp(`^DatabaseErrorException ${sqlState}: [^\\n]+$`))
     expect((error as Error).message).not.toContain('s3cret')
   })
 
-  test('of several statements is refused as permanent', async () => {
+  test('fails permanently if it contains several statements', async () => {
     await expect(database.execute(read('SELECT 1; SELECT 2'))).rejects.toMatchObject({
       kind: 'permanent',
       errorName: 'ValidationException',
     })
   })
 
-  test('whose answer is too large is oversize', async () => {
+  test('is classified as oversize if its response is too large', async () => {
     await expect(database.execute(read(`SELECT repeat('x', 70000) AS x`))).rejects.toMatchObject({ kind: 'oversize' })
     await expect(database.execute(read(`SELECT repeat('x', 60000) AS x FROM generate_series(1, 30)`))).rejects.toMatchObject({
       kind: 'oversize',
     })
   })
 
-  test('that runs too long is ambiguous, and is not repeated unless it may be', async () => {
+  test('is ambiguous after a timeout, and is retried only if it is repeatable', async () => {
     const slow = database.execute({ sql: 'SELECT CAST(pg_sleep(60) AS text)', repeatable: false })
     await expect.poll(() => sleepingSessions(server.db)).toHaveLength(1)
     statementTimers.expire()
@@ -157,7 +157,7 @@ describe('A statement', () => {
     expect(server.requests).toHaveLength(1)
   })
 
-  test('that waits for a lock too long was rolled back, and runs once the lock is free', async () => {
+  test('is rolled back after a lock timeout, and runs once the lock is free', async () => {
     await server.db.query(
       `CREATE FUNCTION insert_or_55p03() RETURNS void LANGUAGE sql SET lock_timeout = '50ms' AS 'INSERT INTO ledger (id) VALUES (1)'`,
     )
@@ -176,8 +176,8 @@ describe('A statement', () => {
   })
 })
 
-describe('A lost reply', () => {
-  test('leaves a repeatable statement repeated', async () => {
+describe('lost responses', () => {
+  test('a repeatable statement is retried', async () => {
     server.inject({ operation: 'Execute', fault: { kind: 'drop-reply' } })
     expect(await database.execute(read('INSERT INTO ledger (id) VALUES (1) ON CONFLICT DO NOTHING'))).toMatchObject({
       updatedRows: 0,
@@ -186,14 +186,14 @@ describe('A lost reply', () => {
     expect(await ids()).toEqual([1])
   })
 
-  test('leaves another statement ambiguous, and sent once', async () => {
+  test('any other statement is sent once, and is ambiguous', async () => {
     server.inject({ operation: 'Execute', fault: { kind: 'drop-reply' } })
     await expect(database.execute(write(1))).rejects.toMatchObject({ kind: 'ambiguous' })
     expect(server.requests).toHaveLength(1)
     expect(await ids()).toEqual([1])
   })
 
-  test('of begin only leaves a transaction that nobody uses', async () => {
+  test('a lost response to a begin leaves only an unused transaction', async () => {
     server.inject({ operation: 'BeginTransaction', fault: { kind: 'drop-reply' } })
     const tx = await database.begin()
     await tx.execute(write(1))
@@ -203,7 +203,7 @@ describe('A lost reply', () => {
     expect(server.dataApi.openTransactions()).toEqual([])
   })
 
-  test('inside a transaction loses it, and nothing is left', async () => {
+  test('a lost response inside a transaction loses it, and nothing is committed', async () => {
     server.inject({ operation: 'Execute', fault: { kind: 'drop-reply' } })
     const tx = await database.begin()
     await expect(tx.execute(write(1))).rejects.toMatchObject({ kind: 'transaction-lost' })
@@ -212,7 +212,7 @@ describe('A lost reply', () => {
     expect(server.dataApi.openTransactions()).toEqual([])
   })
 
-  test('of a commit is ambiguous: it is there, and the second one finds nothing', async () => {
+  test('a commit that succeeded is ambiguous, because its retry finds no transaction', async () => {
     server.inject({ operation: 'CommitTransaction', fault: { kind: 'drop-reply' } })
     const tx = await database.begin()
     await tx.execute(write(1))
@@ -221,7 +221,7 @@ describe('A lost reply', () => {
     expect(await ids()).toEqual([1])
   })
 
-  test('of a commit that never arrived is mended by the second one', async () => {
+  test('a commit that never arrived succeeds on its retry', async () => {
     server.inject({ operation: 'CommitTransaction', fault: { kind: 'reset' } })
     const tx = await database.begin()
     await tx.execute(write(1))
@@ -230,8 +230,8 @@ describe('A lost reply', () => {
   })
 })
 
-describe('A transaction', () => {
-  test('is seen by nobody until it commits, and is then seen whole', async () => {
+describe('a transaction', () => {
+  test('is invisible until it commits, and then visible as a whole', async () => {
     const tx = await database.begin()
     const slow = { sql: 'INSERT INTO ledger (id) SELECT 1 FROM pg_sleep(0.1)', repeatable: false }
     await Promise.all([tx.execute(slow), tx.execute(write(2)), tx.execute(write(3))])
@@ -249,14 +249,14 @@ describe('A transaction', () => {
     expect(await ids()).toEqual([])
   })
 
-  test('that another client began can be joined', async () => {
+  test('can be joined if another client began it', async () => {
     const begun = await database.begin()
     await database.joinTransaction(begun.transactionId).execute(write(1))
     await begun.commit()
     expect(await ids()).toEqual([1])
   })
 
-  test('that is idle too long is lost', async () => {
+  test('is lost after the idle timeout', async () => {
     const tx = await database.begin()
     await tx.execute(write(1))
     idleTimers.expire()
@@ -265,7 +265,7 @@ describe('A transaction', () => {
     expect(await ids()).toEqual([])
   })
 
-  test('that deadlocks was rolled back', async () => {
+  test('is reported as rolled back after a deadlock', async () => {
     await server.db.query('INSERT INTO ledger (id) VALUES (1), (2)')
     const update = (id: number): SqlStatement => ({
       sql: `UPDATE ledger SET note = 'x' WHERE id = :id`,
@@ -283,7 +283,7 @@ describe('A transaction', () => {
   })
 })
 
-describe("A user's mistake ends in one line that says what to check", () => {
+describe("error messages for a user's mistakes", () => {
   test.each([
     [
       'a wrong cluster ARN',
@@ -296,7 +296,7 @@ describe("A user's mistake ends in one line that says what to check", () => {
       /check that secret .*secret:other exists/,
     ],
     ['a wrong database', { database: 'nowhere' }, /check the database name "nowhere"/],
-  ])('%s', async (_what, options, advice) => {
+  ])('%s gets a one-line error that says what to check', async (_what, options, advice) => {
     const error = await databaseWith({ ...options, clock: new TestClock() })
       .execute(read('SELECT 1'))
       .catch((thrown: unknown) => thrown as Error)
@@ -304,7 +304,7 @@ describe("A user's mistake ends in one line that says what to check", () => {
     expect((error as Error).message).not.toMatch(/\n/)
   })
 
-  test('a missing right', async () => {
+  test('a missing privilege gets a one-line error that says what to check', async () => {
     await server.db.query(`CREATE ROLE nobody_${server.database} LOGIN`)
     const nobody = databaseWith({ secretArn: server.secretFor(`nobody_${server.database}`) })
     await expect(nobody.execute(read('SELECT * FROM ledger'))).rejects.toThrow(
@@ -313,7 +313,7 @@ describe("A user's mistake ends in one line that says what to check", () => {
     await server.db.query(`DROP ROLE nobody_${server.database}`)
   })
 
-  test('a missing cast', async () => {
+  test('a missing cast gets a one-line error that says what to check', async () => {
     await server.db.query('CREATE TABLE typed (id uuid)')
     await expect(
       database.execute({

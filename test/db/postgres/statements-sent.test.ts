@@ -15,7 +15,7 @@ const api = await startTestDataApi()
 const bare = (sql: string) => sql.replaceAll(/(\$\w*\$)[^]*?\1|'[^']*'|"[^"]*"/g, '')
 
 /** The Data API refuses several statements in one call, and nobody knows how it tells them apart. */
-test('nothing that a deployment sends has a comment, or a semicolon, where the Data API could take it for two statements', async () => {
+test('no statement of a deployment has a comment or semicolon that the Data API could take for a second statement', async () => {
   const client = createRdsDataClient(api.clientConfig)
   const database = createDataApiDatabase({ client, ...api })
   const context = { database, schema: 'outbox', clock: systemClock, deadline: deadlineAfter(systemClock, 60_000) }

@@ -5,7 +5,7 @@ import { delivered, migratorRig, schemaFiles } from '../../support/migrator-rig.
 const { api, database, databaseAs, emptySchema, installed, within, deliverOne } = await migratorRig()
 
 describe('an installation', () => {
-  test('is recorded by the first migration that names it; another one is refused with both names, before it changes anything', async () => {
+  test('is recorded by its first migration, and another is rejected with both names before it changes anything', async () => {
     const schema = await installed()
     expect(await migrate(database, within(schema))).toMatchObject({ installation: null })
     expect(await migrate(database, within(schema, { installation: 'orders' }))).toMatchObject({ installation: 'orders' })
@@ -18,7 +18,7 @@ describe('an installation', () => {
     })
   })
 
-  test('takes an outbox over only from the one that it is told to, and the other then gets it back only in the same way', async () => {
+  test('takes over an outbox only from the installation that it names, in either direction', async () => {
     const schema = await installed()
     const as = (installation: string, takeOverFrom?: string) => migrate(database, within(schema, { installation, takeOverFrom }))
     await as('orders')
@@ -32,7 +32,7 @@ describe('an installation', () => {
     expect(await as('orders', 'billing')).toMatchObject({ installation: 'orders' })
   })
 
-  test('of two that take an outbox over at once one has it, and the other is refused', async () => {
+  test('wins or is rejected when two take over an outbox concurrently', async () => {
     const schema = await installed()
     await migrate(database, within(schema, { installation: 'orders' }))
     const answers = await Promise.allSettled(
@@ -41,7 +41,7 @@ describe('an installation', () => {
     expect(answers.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected'])
   })
 
-  test('is recorded, and takes over, also where a newer release left its schema', async () => {
+  test('is recorded, and can take over, in the schema of a newer release', async () => {
     const schema = await installed()
     await api.db.query(`INSERT INTO ${schema}.migrations (name, version, checksum) VALUES ('0099-later.sql', 99, 'x')`)
     await api.db.query(`UPDATE ${schema}.meta SET schema_version = 99`)
@@ -50,7 +50,7 @@ describe('an installation', () => {
     expect(await migrate(database, options)).toMatchObject({ installation: 'billing', schemaVersion: 99 })
   })
 
-  test('of two that come at once one is recorded, and the other is refused', async () => {
+  test('is recorded or rejected when two migrate concurrently', async () => {
     const schema = emptySchema()
     const answers = await Promise.allSettled(
       ['orders', 'billing'].map((installation) => migrate(database, within(schema, { installation }))),
@@ -67,7 +67,7 @@ describe('the migrating user', () => {
     return { user, as: databaseAs(api.secretFor(user)) }
   }
 
-  test('need not be a superuser: privileges on its schema are enough once the roles are there', async () => {
+  test('needs only privileges on its schema once the roles exist', async () => {
     const { user, as } = await login()
     const schema = emptySchema()
     await api.db.query(`CREATE SCHEMA ${schema} AUTHORIZATION ${user}`)

@@ -11,7 +11,7 @@ import { TestClock } from '../../support/test-clock.js'
 const { api, database, emptySchema, installed, within, describeSchema, deliverOne } = await migratorRig()
 
 describe('a migration', () => {
-  test('installs the outbox in an empty schema, and done again it changes nothing', async () => {
+  test('installs the outbox in an empty schema, and is idempotent', async () => {
     const schema = emptySchema()
     const report = await migrate(database, within(schema))
     expect({ ...report, applied: report.applied.toSorted() }).toEqual({
@@ -38,11 +38,11 @@ describe('a migration', () => {
     expect(await describeSchema('select')).toEqual(await describeSchema('shop'))
   })
 
-  test('refuses a schema name that would have to be escaped', async () => {
+  test('rejects a schema name that would need escaping', async () => {
     await expect(migrate(database, within('a"; DROP SCHEMA public'))).rejects.toThrow(/plain lower-case name/)
   })
 
-  test('is done once by three migrators at the same time', async () => {
+  test('is applied once by three concurrent migrators', async () => {
     const schema = emptySchema()
     const reports = await Promise.all([1, 2, 3].map(() => migrate(database, within(schema))))
     expect(reports.flatMap(({ applied }) => applied).sort()).toEqual([...schemaFiles].sort())
@@ -81,7 +81,7 @@ describe('a migration', () => {
     expect(waits).toBe(1)
   })
 
-  test('gives up at its deadline, and says where it was', async () => {
+  test('gives up at its deadline, and names the current step', async () => {
     const schema = await installed()
     await api.db.query(`DELETE FROM ${schema}.migrations WHERE name = 'functions/claim.sql'`)
     const other = await api.db.connect()
@@ -110,8 +110,8 @@ describe('a migration', () => {
   })
 })
 
-describe('a schema that is not what this release knows is refused, and left as it is', () => {
-  test('a migration that was edited after it was applied', async () => {
+describe('an unknown schema', () => {
+  test('a migration that was edited after it was applied is rejected, and nothing changes', async () => {
     const schema = await installed()
     await api.db.query(`UPDATE ${schema}.migrations SET checksum = repeat('e', 64) WHERE name = '0002-queue.sql'`)
     await expect(migrate(database, within(schema))).rejects.toThrow(
@@ -121,7 +121,7 @@ describe('a schema that is not what this release knows is refused, and left as i
     )
   })
 
-  test('one of a newer release that needs a newer relay', async () => {
+  test('a schema that needs a newer relay is rejected, and left unchanged', async () => {
     const schema = await installed()
     await api.db.query(`INSERT INTO ${schema}.migrations (name, version, checksum) VALUES ('0099-later.sql', 99, 'x')`)
     await api.db.query(`UPDATE ${schema}.meta SET schema_version = 99, min_relay_version = '9.1.0'`)
@@ -150,7 +150,7 @@ describe('a schema that is not what this release knows is refused, and left as i
       ],
       'a, b, c, ...',
     ],
-  ])('one that holds %s', async (_, statements, names) => {
+  ])('a schema that holds %s is rejected, and left unchanged', async (_, statements, names) => {
     const schema = emptySchema()
     await api.db.query(`CREATE SCHEMA ${schema}; SET search_path = ${schema}; ${statements.join('; ')}; RESET search_path`)
     const before = await describeSchema(schema)
@@ -161,7 +161,7 @@ describe('a schema that is not what this release knows is refused, and left as i
   })
 })
 
-describe('a schema of a newer release that still admits this one', () => {
+describe('a compatible schema of a newer release', () => {
   test('is left as it is, functions included, so that a deployment can be rolled back', async () => {
     const schema = await installed()
     await api.db.query(`INSERT INTO ${schema}.migrations (name, version, checksum) VALUES ('0099-later.sql', 99, 'x')`)
@@ -173,8 +173,8 @@ describe('a schema of a newer release that still admits this one', () => {
   })
 })
 
-describe('plain SQL, for teams that apply it by hand', () => {
-  test('makes the same schema as the migrator, which then has nothing to do', async () => {
+describe('the printed SQL', () => {
+  test('creates the same schema as the migrator, which then has nothing to do', async () => {
     const [byHand, byMigrator] = [emptySchema(), emptySchema()]
     await api.db.query(schemaSql({ schema: byHand }))
     await migrate(database, within(byMigrator))
@@ -182,14 +182,14 @@ describe('plain SQL, for teams that apply it by hand', () => {
     expect(await describeSchema(byHand)).toEqual(await describeSchema(byMigrator))
   })
 
-  test('makes the inbox', async () => {
+  test('creates the inbox', async () => {
     const schema = emptySchema()
     await api.db.query(inboxSql({ schema }))
     expect(await migrateInbox(database, within(schema))).toEqual({ schema, applied: [] })
   })
 })
 
-test('the inbox is created once, by two at the same time too', async () => {
+test('the inbox is created once, even by two concurrent migrators', async () => {
   const schema = emptySchema()
   const reports = await Promise.all([migrateInbox(database, within(schema)), migrateInbox(database, within(schema))])
   expect(reports.some(({ applied }) => applied.includes('inbox.sql'))).toBe(true)

@@ -56,21 +56,21 @@ test('a sequence number beyond 2^53 keeps every digit', async () => {
   await api.db.query(`ALTER SEQUENCE ${schema}.queue_seq RESTART 1`)
 })
 
-test('a payload may hold what is half of a character', async () => {
+test('a payload may contain a lone surrogate', async () => {
   await empty()
   const payload = '{"text":"\\ud83d"}'
   await write([newEvent({ payload })])
   expect(await store.claim(claimRequest())).toMatchObject([{ events: [{ payload }] }])
 })
 
-test('an event whose row was deleted by hand is claimed without a type, to be failed', async () => {
+test('an event whose row was deleted manually is claimed without a type, so that the relay fails it', async () => {
   await empty()
   await write([newEvent()])
   await api.db.query(`DELETE FROM ${schema}.events`)
   expect(await store.claim(claimRequest())).toMatchObject([{ events: [{ eventType: null, payload: null }] }])
 })
 
-test('events written twice are there once, in the order of the list, and the second time no id is returned', async () => {
+test('events that are written twice are stored once and in order, and the second write returns no ids', async () => {
   await empty()
   const events = Array.from({ length: 20 }, (_, number) =>
     newEvent({ payload: String(number), orderingKey: 'k', idempotencyKey: `i${number}` }),
@@ -82,7 +82,7 @@ test('events written twice are there once, in the order of the list, and the sec
   expect(claimed?.events.map(({ payload }) => payload)).toEqual(events.map(({ payload }) => payload))
 })
 
-test('an idempotency key that is taken leaves its event out, and tells which event has it', async () => {
+test('an event with a duplicate idempotency key is skipped, and the existing event is identified', async () => {
   await empty()
   const first = newEvent({ idempotencyKey: 'once' })
   await write([first])
@@ -93,7 +93,7 @@ test('an idempotency key that is taken leaves its event out, and tells which eve
   ])
 })
 
-test('a handler reads at its start whether it may run on this outbox', async () => {
+test('a handler checks at startup whether it may run on this outbox', async () => {
   const expectation = { relayVersion: '0.1.0-dev', installation: 'orders', schema }
   expect(await store.meta()).toEqual({ schemaVersion, minRelayVersion: '0.1.0', installation: null })
   expect(await readSchemaCheck(store, expectation)).toEqual({ ok: true })

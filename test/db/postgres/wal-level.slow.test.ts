@@ -12,14 +12,14 @@ afterAll(() => server.stop())
 const rig = await startDebeziumRig(server.url())
 const destinations = { cdc: { type: 'debezium', topic: 'orders' } } as const
 
-test('the first Debezium destination is refused before anything is created', async () => {
+test('without logical WAL, the first Debezium destination is rejected before anything is created', async () => {
   await expect(install(migrationContext(server.url(), 'fresh'), destinations)).rejects.toThrow(
     /wal_level is replica, and must be logical/,
   )
   expect(await rig.query(`SELECT FROM pg_namespace WHERE nspname = 'fresh'`)).toEqual([])
 })
 
-test('an outbox that has one is migrated with a warning, keeps its events queued, and raises the alarm', async () => {
+test('without logical WAL, an outbox with a Debezium destination migrates with a warning, keeps its events queued, and raises the alarm', async () => {
   await rig.deploy(destinations)
   const { warnings } = await install(migrationContext(server.url(), 'outbox'), destinations)
   expect(warnings).toContainEqual(expect.stringContaining('wal_level is replica'))

@@ -74,8 +74,8 @@ async function secondLookup(): Promise<void> {
   await expect.poll(() => service.server.requests.filter(({ sql }) => sql?.includes('AS outcome')).length).toBeGreaterThan(1)
 }
 
-describe('A commit whose outcome nobody told', () => {
-  test('is waited for if it comes late: neither written twice nor called lost', async () => {
+describe('an ambiguous commit', () => {
+  test('is awaited if it arrives late, and is neither duplicated nor reported as lost', async () => {
     timeOutCommit(secondLookup)
     refuseRollback('AccessDeniedException', 403)
     const [id] = await placeOrder(created, 3)
@@ -87,7 +87,7 @@ describe('A commit whose outcome nobody told', () => {
   test.each([
     ['as it is', ''],
     ['with a time zone of its own', `SET LOCAL TIME ZONE 'Asia/Tokyo'`],
-  ])('is waited for if it is still under way while the service knows its transaction no more, %s', async (_, setting) => {
+  ])('is awaited if it is still running after the Data API has forgotten its transaction, %s', async (_, setting) => {
     await service.server.db
       .query(`CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_sleep(1.2); RETURN NULL; END $$;
       CREATE CONSTRAINT TRIGGER slow AFTER INSERT ON orders DEFERRABLE INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION slow()`)
@@ -102,7 +102,7 @@ describe('A commit whose outcome nobody told', () => {
     }
   })
 
-  test('is tried again once the server itself has ended the transaction', async () => {
+  test('is retried once the server has ended the transaction', async () => {
     timeOutCommit(() => secondLookup().then(idleTimers.expire))
     refuseRollback('AccessDeniedException', 403)
     const [id] = await placeOrder(created, 2)
@@ -111,14 +111,14 @@ describe('A commit whose outcome nobody told', () => {
     expect(begun()).toBe(2)
   })
 
-  test('is looked up again if the looking up is cut off', async () => {
+  test('is looked up again if the lookup is interrupted', async () => {
     service.server.inject({ operation: 'CommitTransaction', times: 100, fault: { kind: 'drop-reply' } })
     service.server.inject({ operation: 'Execute', match: 'AS outcome', fault: { kind: 'drop-reply' } })
     await placeOrder(created, 1)
     expect(await left()).toEqual({ orders: 1, events: 1 })
   })
 
-  test('stays ambiguous, and is not repeated, if the looking up fails for good', async () => {
+  test('stays ambiguous, and is not repeated, if the lookup keeps failing', async () => {
     service.server.inject({ operation: 'CommitTransaction', times: 100, fault: { kind: 'drop-reply' } })
     const fault = { kind: 'error', name: 'AccessDeniedException', status: 403 } as const
     service.server.inject({ operation: 'Execute', match: 'AS outcome', times: 100, fault })
@@ -128,11 +128,11 @@ describe('A commit whose outcome nobody told', () => {
   })
 })
 
-describe('A transaction whose only event was there before', () => {
+describe('a transaction whose only event is a duplicate', () => {
   const again: NewEvent = { ...created, idempotencyKey: 'payment-7' }
   const writeFirst = () => service.database.transaction((tx) => outbox.write(tx, [again]))
 
-  test('is not taken for committed because that event is there', async () => {
+  test('is not assumed to have committed because that event exists', async () => {
     const [first] = await writeFirst()
     service.server.inject({ operation: 'CommitTransaction', times: 100, fault: { kind: 'reset' } })
     await expect(placeOrder(again, 1)).rejects.toMatchObject({ kind: 'transaction-lost' })
@@ -144,7 +144,7 @@ describe('A transaction whose only event was there before', () => {
     expect(await left()).toEqual({ orders: 0, events: 1 })
   })
 
-  test('is known to be committed by its own trace', async () => {
+  test('is recognised as committed by its own transaction id', async () => {
     const [first] = await writeFirst()
     service.server.inject({ operation: 'CommitTransaction', times: 100, fault: { kind: 'drop-reply' } })
     expect(await placeOrder(again, 1)).toEqual([first])
@@ -152,7 +152,7 @@ describe('A transaction whose only event was there before', () => {
   })
 })
 
-describe('An ordering key that another transaction holds', () => {
+describe('an ordering key that another transaction holds', () => {
   const keyed: NewEvent = { ...created, orderingKey: 'customer-7' }
   const hold = async () => {
     // 5 s in production
@@ -163,7 +163,7 @@ describe('An ordering key that another transaction holds', () => {
     return holder
   }
 
-  test('is tried again by transaction(), and written once it is free', async () => {
+  test('is retried by transaction(), and written once it is free', async () => {
     const holder = await hold()
     await service.database.transaction(async (tx) => {
       if (begun() === 2) await holder.query('COMMIT')
@@ -176,7 +176,7 @@ describe('An ordering key that another transaction holds', () => {
     expect(types.map(({ event_type }) => event_type)).toEqual(['Held', 'OrderCreated'])
   })
 
-  test('fails transaction() when every attempt has met it, and leaves nothing', async () => {
+  test('fails transaction() if it is locked at every attempt, and nothing is written', async () => {
     const holder = await hold()
     const placed = service.database.transaction((tx) => outbox.write(tx, [keyed]))
     await expect(placed).rejects.toMatchObject({ kind: 'rolled-back', sqlState: '55P03' })

@@ -41,8 +41,8 @@ const waiting = async (): Promise<number> =>
     )
   ).length
 
-describe('An event whose idempotency key exists', () => {
-  test('costs no call unless it exists', async () => {
+describe('a duplicate idempotency key', () => {
+  test('costs an extra call only if it exists', async () => {
     await write([event('the first call asks for the engine, too')])
     service.server.requests.length = 0
     await write([event('payment-7')])
@@ -51,7 +51,7 @@ describe('An event whose idempotency key exists', () => {
     expect(calls('Execute')).toBe(3)
   })
 
-  test('leaves its neighbours as they are, in their order', async () => {
+  test('does not affect the other events or their order', async () => {
     const [first] = await write([event('a', 1)])
     const ids = await write([event(undefined, 2), event('a', 3), event('b', 4), event(undefined, 5)])
     expect(ids[1]).toBe(first)
@@ -61,7 +61,7 @@ describe('An event whose idempotency key exists', () => {
     )
   })
 
-  test('may be written earlier in the same transaction, or beside it', async () => {
+  test('is recognised within one transaction or one call', async () => {
     const ids = await service.database.transaction(async (tx) => {
       const beside = await outbox.write(tx, [event('a', 1), event('a', 2)])
       await insertOrder(tx, 1)
@@ -84,7 +84,7 @@ describe('An event whose idempotency key exists', () => {
     expect((await written()).map(({ payload }) => payload)).toEqual(['{"orderId":1}', '{"orderId":2}'])
   })
 
-  test('is written after all if the event that has it is deleted at that moment', async () => {
+  test('is written after all if the existing event is deleted concurrently', async () => {
     await write([event('a', 1)])
     const meanwhile = () => service.server.db.query('DELETE FROM outbox.queue; DELETE FROM outbox.events')
     service.server.inject({ operation: 'Execute', match: 'idempotency_key = ANY', fault: { kind: 'held', meanwhile } })
@@ -93,7 +93,7 @@ describe('An event whose idempotency key exists', () => {
   })
 })
 
-describe('Two writers of one idempotency key at once', () => {
+describe('concurrent writers of one idempotency key', () => {
   const race = async (firstEnds: (id: string | undefined) => unknown) => {
     let finish = (): void => undefined
     let inserted = (): void => undefined
@@ -113,7 +113,7 @@ describe('Two writers of one idempotency key at once', () => {
     return Promise.allSettled([first, second])
   }
 
-  test('wait for one another: the second answers the id of the first, once that is committed', async () => {
+  test("the second waits, and returns the first one's id after its commit", async () => {
     const [first, second] = await race((id) => id)
     expect(first.status).toBe('fulfilled')
     expect(second).toEqual({ status: 'fulfilled', value: [(first as PromiseFulfilledResult<unknown>).value] })
@@ -121,7 +121,7 @@ describe('Two writers of one idempotency key at once', () => {
     expect(await orders()).toEqual([1, 2])
   })
 
-  test('wait for one another: the second writes its own, if the first is rolled back', async () => {
+  test("the second waits, and writes its own event after the first one's rollback", async () => {
     const [first, second] = await race(() => {
       throw new Error('out of stock')
     })
@@ -132,7 +132,7 @@ describe('Two writers of one idempotency key at once', () => {
     expect(await orders()).toEqual([2])
   })
 
-  test('and many more, in any order of several keys, leave one event for each key', async () => {
+  test('many writers of several keys in any order leave one event for each key', async () => {
     const answers = await Promise.all(
       Array.from({ length: 24 }, (_, id) =>
         service.database.transaction(
@@ -150,8 +150,8 @@ describe('Two writers of one idempotency key at once', () => {
   })
 })
 
-describe('An insert that an SDK sends twice without telling', () => {
-  test('leaves each event once, with the ids that were answered', async () => {
+describe('an insert that the SDK silently sends twice', () => {
+  test('stores each event once, with the returned ids', async () => {
     const client = service.client
     const twice = {
       name: 'twice',
@@ -179,7 +179,7 @@ describe('An insert that an SDK sends twice without telling', () => {
   })
 })
 
-test('The look at taken keys uses their index', async () => {
+test('the lookup of existing idempotency keys uses their index', async () => {
   const session = await service.server.db.connect()
   await session.query('BEGIN')
   // On a small table, a scan is the better plan.

@@ -15,8 +15,8 @@ const write = (event: NewEvent): Promise<readonly string[]> => service.database.
 const rowOf = async (id: string | undefined): Promise<Record<string, unknown> | undefined> =>
   (await service.server.db.query('SELECT *, available_at::text AS available FROM outbox.events WHERE id = $1', [id]))[0]
 
-describe('Every field arrives in its column', () => {
-  test('when all are given', async () => {
+describe("the writer's fields", () => {
+  test('every given field is stored in its column', async () => {
     const [id] = await write({
       eventType: 'OrderCreated',
       payload: '{"orderId": 12345678901234567890, "a":1, "a":2}',
@@ -44,7 +44,7 @@ describe('Every field arrives in its column', () => {
     })
   })
 
-  test('and the others take their defaults', async () => {
+  test('omitted fields take their defaults', async () => {
     const [id] = await write({ eventType: 'OrderCreated', payload: null })
     expect(await rowOf(id)).toMatchObject({
       payload: 'null',
@@ -55,13 +55,13 @@ describe('Every field arrives in its column', () => {
     })
   })
 
-  test('payloads up to a million bytes, byte for byte', async () => {
+  test('payloads of up to a million bytes are stored byte for byte', async () => {
     const payload = JSON.stringify({ text: '\u{1f4e6}ä'.repeat(166_000) })
     const [id] = await write({ eventType: 'Large', payload })
     expect((await rowOf(id))?.['payload']).toBe(payload)
   })
 
-  test('any JSON value, as JSON.stringify writes it', async () => {
+  test('any JSON value is stored as JSON.stringify encodes it', async () => {
     const values = fc.jsonValue({ stringUnit: 'binary' }).filter((value) => typeof value !== 'string')
     await fc.assert(
       fc.asyncProperty(values, async (payload) => {
@@ -73,7 +73,7 @@ describe('Every field arrives in its column', () => {
   })
 })
 
-describe('The writer refuses what the table would refuse, and nothing else', () => {
+describe("the writer's validation", () => {
   const texts = fc.oneof(
     fc.string({ unit: 'binary', maxLength: 12 }),
     fc.constantFrom('', 'x'.repeat(255), 'x'.repeat(256), 'ä'.repeat(127), 'ä'.repeat(128), 'a\0b'),
@@ -100,7 +100,7 @@ describe('The writer refuses what the table would refuse, and nothing else', () 
     aggregateId: fc.option(texts, { nil: undefined }),
   })
 
-  test('whatever the event', async () => {
+  test('rejects exactly the events that the table would reject', async () => {
     await fc.assert(
       fc.asyncProperty(events, async (event) => {
         const byWriter = await write(event).then(
@@ -125,8 +125,8 @@ describe('The writer refuses what the table would refuse, and nothing else', () 
   })
 })
 
-describe('An event that cannot be written', () => {
-  test('because no destination takes so much is refused, with its neighbours, before the database hears of it', async () => {
+describe("the writer's size limits", () => {
+  test('an event that is too large for any destination is rejected with its batch, before any database call', async () => {
     const events = [
       { eventType: 'Good', payload: {} },
       { eventType: 'Large', payload: ['x'.repeat(1_000_000)] },
@@ -140,7 +140,7 @@ describe('An event that cannot be written', () => {
     expect(service.server.requests.filter(({ operation }) => operation === 'Execute')).toEqual([])
   })
 
-  test('for its neighbours: a request has 4 MiB', async () => {
+  test('a batch is rejected if it exceeds the request limit of 4 MiB', async () => {
     const large = { eventType: 'Large', payload: { text: 'x'.repeat(900_000) } }
     await expect(service.database.transaction((tx) => outbox.write(tx, [large, large, large, large, large]))).rejects.toThrow(
       /the events make a request of \d+ bytes, and the RDS Data API takes \d+/,

@@ -41,8 +41,8 @@ const sent = (): string[] =>
     sql.startsWith('SELECT version()') ? [] : [sql.includes('outbox') ? 'events' : operation],
   )
 
-describe('A transaction', () => {
-  test('leaves business row and events together, the events in their order', async () => {
+describe('a transaction', () => {
+  test('commits its business row and events together, with the events in order', async () => {
     const ids = await service.database.transaction(async (tx) => {
       await tx.execute(insertOrder, { id: 1 })
       return outbox.write(tx, [created(1), created(2), created(3)])
@@ -53,7 +53,7 @@ describe('A transaction', () => {
     expect(written.map((row) => row.id)).toEqual(ids)
   })
 
-  test('without events sends none', async () => {
+  test('sends no INSERT if it has no events', async () => {
     await service.database.transaction((tx) => tx.execute(insertOrder, { id: 1 }))
     expect(sent()).toEqual(['BeginTransaction', 'Execute', 'CommitTransaction'])
     expect(await left()).toEqual({ orders: 1, events: 0, queued: 0 })
@@ -84,7 +84,7 @@ describe('A transaction', () => {
         ]),
       /54001/,
     ],
-  ])('%s leaves nothing and is not tried again', async (_what, run, message) => {
+  ])('%s leaves nothing and is not retried', async (_what, run, message) => {
     await expect(run()).rejects.toThrow(message)
     expect(service.server.dataApi.openTransactions()).toEqual([])
     expect(await left()).toEqual({ orders: 0, events: 0, queued: 0 })
@@ -100,8 +100,8 @@ describe('A transaction', () => {
   })
 })
 
-describe('A transaction that is lost by chance is tried again, whole', () => {
-  test('even if its function makes an error of its own of the failure', async () => {
+describe('a transaction with a transient failure', () => {
+  test('is retried even if its callback wraps the error', async () => {
     service.server.inject({ operation: 'Execute', match: 'INSERT INTO orders', fault: { kind: 'reset' } })
     await service.database.transaction(async (tx) => {
       await tx.execute(insertOrder, { id: 1 }).catch((cause: unknown) => {
@@ -111,7 +111,7 @@ describe('A transaction that is lost by chance is tried again, whole', () => {
     expect(await left()).toMatchObject({ orders: 1 })
   })
 
-  test('even if its function ignores the failure', async () => {
+  test('is retried even if its callback ignores the error', async () => {
     service.server.inject({ operation: 'Execute', match: 'INSERT INTO orders', fault: { kind: 'reset' } })
     await service.database.transaction(async (tx) => {
       await tx.execute(insertOrder, { id: 1 }).catch(() => undefined)
@@ -120,7 +120,7 @@ describe('A transaction that is lost by chance is tried again, whole', () => {
     expect(await left()).toEqual({ orders: 1, events: 1, queued: 1 })
   })
 
-  test('but no more often than asked', async () => {
+  test('is retried no more often than configured', async () => {
     service.server.inject({ operation: 'Execute', match: 'INSERT INTO orders', times: 5, fault: { kind: 'reset' } })
     await expect(
       service.database.transaction((tx) => tx.execute(insertOrder, { id: 1 }), { maxAttempts: 1 }),
@@ -135,7 +135,7 @@ describe('A transaction that is lost by chance is tried again, whole', () => {
     expect(await left()).toMatchObject({ orders: 0 })
   })
 
-  test('after a deadlock with another one', async () => {
+  test('is retried after a deadlock', async () => {
     await service.server.db.query('INSERT INTO orders (id) VALUES (1), (2)')
     let arrived = 0
     let meet = (): void => undefined
@@ -157,7 +157,7 @@ describe('A transaction that is lost by chance is tried again, whole', () => {
   })
 })
 
-describe('A commit whose reply is lost', () => {
+describe('a commit whose response is lost', () => {
   const impatient = () =>
     createDataApiDatabase({
       client: service.client,
@@ -168,7 +168,7 @@ describe('A commit whose reply is lost', () => {
       clock: new TestClock(),
     })
 
-  test('is reported as failed if no sending ever arrived, and nothing is there, then or later', async () => {
+  test('is reported as failed if no attempt arrived, and nothing is ever written', async () => {
     service.server.inject({ operation: 'CommitTransaction', times: 100, fault: { kind: 'reset' } })
     const placed = impatient().transaction(
       async (tx) => {
@@ -192,8 +192,8 @@ describe('A commit whose reply is lost', () => {
   })
 })
 
-describe("A transaction of the caller's own client", () => {
-  test('gets its events at once, in one statement, and commits when the caller does', async () => {
+describe("a transaction of the caller's own client", () => {
+  test('gets its events in one statement, and commits with the caller', async () => {
     const arns = { resourceArn: service.resourceArn, secretArn: service.secretArn }
     const { transactionId = '' } = await service.client.send(
       new BeginTransactionCommand({ ...arns, database: service.server.database }),
@@ -207,15 +207,15 @@ describe("A transaction of the caller's own client", () => {
     expect(sent()).toEqual(['BeginTransaction', 'Execute', 'events', 'CommitTransaction'])
   })
 
-  test('that is gone is reported as lost', async () => {
+  test('is reported as lost if it no longer exists', async () => {
     await expect(outbox.write(service.database.joinTransaction('gone'), [created(1)])).rejects.toMatchObject({
       kind: 'transaction-lost',
     })
   })
 })
 
-describe('Many writers at once', () => {
-  test('leave for every committed order exactly its event, and for others nothing, whatever is lost on the way', async () => {
+describe('many concurrent writers', () => {
+  test('store exactly one event for each committed order and none for others, whichever calls are lost', async () => {
     for (const operation of ['Execute', 'CommitTransaction', 'BeginTransaction'] as const) {
       service.server.inject({ operation, times: 8, fault: { kind: 'drop-reply' } })
       service.server.inject({ operation, times: 8, fault: { kind: 'reset' } })

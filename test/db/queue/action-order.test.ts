@@ -59,7 +59,7 @@ describe('a replay', () => {
     expect(ids(await drain(rig))).toEqual(written)
   })
 
-  test('of events that had no route takes each once, and keeps its marks', async () => {
+  test('takes each unrouted event once, and keeps its replay id', async () => {
     const written = await write('Late', 'k', 4)
     await act('discard', { destination: '' })
     await rig.configure(destinations, [...routes, { eventType: 'Late', to: ['a', 'b'] }])
@@ -74,7 +74,7 @@ describe('a replay', () => {
     expect(await act('replay', { status: 'discarded' })).toBe(0)
   })
 
-  test('continues past a batch of events that were deleted by hand', async () => {
+  test('continues past a batch of events that were deleted manually', async () => {
     await write('A', 'deleted', 2)
     const kept = await write('A', 'kept')
     await drain(rig)

@@ -28,11 +28,11 @@ const backlogOf = async (name: string) => (await rig.store.backlog()).find(({ de
 /** In whole hours. */
 const ageOf = async (name: string) => Math.floor((await backlogOf(name))!.ageSeconds / hour)
 
-describe('the age of a backlog is that of its oldest event that is due', () => {
+describe('the backlog age', () => {
   test.each([
     ['backs off', again(9 * hour * 1000), null],
     ['waits for its destination, which is paused', unsent, { failures: 0, pauseMs: 60_000, code: 'Down', reason: 'down' }],
-  ])('though that %s, and nothing can be claimed', async (_, outcome, pause) => {
+  ])('counts the oldest due event although it %s, and nothing can be claimed', async (_, outcome, pause) => {
     await write('A1')
     await grow()
     await settle('a', await claim('a'), outcome, pause)
@@ -40,7 +40,7 @@ describe('the age of a backlog is that of its oldest event that is due', () => {
     expect([await ageOf('a'), await ageOf('b')]).toEqual([1, 0])
   })
 
-  test('though it is held by a relay, or by one that died', async () => {
+  test('counts an event that is leased by a running or crashed relay', async () => {
     await write('A1')
     await grow()
     await claim('a', { leaseMs: 1 })
@@ -55,7 +55,7 @@ describe('the age of a backlog is that of its oldest event that is due', () => {
     expect(await backlogOf('a')).toMatchObject({ due: 1 })
   })
 
-  test('though it sleeps behind one that failed; the failed one itself is counted apart', async () => {
+  test('counts an event that is parked behind a failed one, which is counted separately', async () => {
     await write('A1', 'k', 2)
     const taken = await claim('a')
     await settle('a', taken.slice(0, 1), failed)
@@ -67,12 +67,12 @@ describe('the age of a backlog is that of its oldest event that is due', () => {
     expect(await backlogOf('a')).toMatchObject({ due: 1, failed: 1, blockedKeys: 1 })
   })
 
-  test('and never 0 while something is due', async () => {
+  test('is never 0 while an event is due', async () => {
     await write('A1')
     expect((await backlogOf('a'))!.ageSeconds).toBeGreaterThan(0)
   })
 
-  test('and 0 if nothing is due but what failed, was acknowledged, or waits for its time', async () => {
+  test('is 0 if all events are failed, acknowledged or scheduled', async () => {
     await write('A1')
     await settle('a', await claim('a'), failed)
     const [known] = await write('A1')
@@ -82,13 +82,13 @@ describe('the age of a backlog is that of its oldest event that is due', () => {
     expect(await backlogOf('a')).toMatchObject({ ageSeconds: 0, due: 0, failed: 1, acknowledged: 1, scheduled: 1 })
   })
 
-  test('and not moved by an available_at in the past', async () => {
+  test('is not increased by an available_at in the past', async () => {
     await write('A1', null, 1, { inMs: -9 * hour * 1000 })
     expect(await ageOf('a')).toBe(0)
   })
 })
 
-test('the monitor emits an age for each configured destination, 0 too, and one for all that no relay delivers', async () => {
+test('the monitor emits an age for each configured destination, even 0, and one for unrouted events', async () => {
   await write('A1')
   await write('Lost')
   await write('A1', null, 1, { destination: 'gone' })

@@ -74,7 +74,7 @@ describe.each([
 ])('a destination that %s', (_, maxEntries, script) => {
   const publisherOf = (accepts: Accepts) => Object.assign(new ScriptedPublisher({ maxEntries }), { script: script(accepts) })
 
-  test('gets the acceptable events among and behind a burst after one pause, from two relays', async () => {
+  test('gets the acceptable events among and behind a burst after one backoff, from two relays', async () => {
     const all = await write('Made', null, 400)
     const acceptable = all.filter((_, index) => index > 300 && index % 33 === 3)
     const publisher = publisherOf(({ id }) => acceptable.includes(id))
@@ -89,7 +89,7 @@ describe.each([
     expect(await query('SELECT name FROM outbox.destinations WHERE failures > 0')).toEqual([])
   })
 
-  test('gets ten requests after each pause while it accepts nothing, and no event is charged', async () => {
+  test('gets ten requests after each backoff while it accepts nothing, and no event is charged', async () => {
     await write('Made', null, 400)
     const publisher = publisherOf(() => false)
     await drain(publisher)
@@ -104,7 +104,7 @@ describe.each([
   })
 })
 
-test('a pass that drains does not take a rate that is used up for the end of the backlog', async () => {
+test('a draining pass does not mistake an exhausted rate limit for an empty backlog', async () => {
   await write('Made', 'key', 4)
   const publisher = Object.assign(new ScriptedPublisher(), { pace: { maxPerSecond: 3 } })
   await drain(publisher)

@@ -9,8 +9,8 @@ beforeEach(() => rig.reset(['a', 'b'], [{ eventType: '*', to: 'a' }]))
 
 const causes = () => readCauses(rig.executor, 'outbox')
 
-describe('why events wait', () => {
-  test('each event that is due is counted once: at its own trouble, or behind that of its key', async () => {
+describe('the causes of a backlog', () => {
+  test("each due event is counted once, under its own problem or that of its key's head", async () => {
     const blocker = (await write('E', 'blocked', 4))[0]
     const [head, ...train] = await claim('a')
     await settle('a', [head!], failed)
@@ -32,7 +32,7 @@ describe('why events wait', () => {
     expect(found.every(({ destination, oldestMs }) => destination === 'a' && Math.abs(Date.now() - oldestMs) < 60_000)).toBe(true)
   })
 
-  test('what an operator acknowledged counts no more, but those that it holds up do', async () => {
+  test('an acknowledged event is not counted, but the events that it blocks are', async () => {
     const ids = await write('E', 'k', 2)
     const [head, ...train] = await claim('a')
     await settle('a', [head!], failed)
@@ -60,7 +60,7 @@ describe('why events wait', () => {
     ])
   })
 
-  test('an event with which three relays ended has its own', async () => {
+  test('an event that crashed three relays is a separate cause', async () => {
     const ids = await write('E', null, 3)
     await query(`UPDATE outbox.queue SET crashes = 3 WHERE event_id = '${ids[1]}'`)
     expect(await causes()).toMatchObject([

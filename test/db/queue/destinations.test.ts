@@ -12,7 +12,7 @@ const routes = [
 
 beforeEach(() => rig.reset(['a', 'b'], routes))
 
-test('an event without a route waits, and goes where the next configuration says, in its place and with its age', async () => {
+test("an unrouted event waits, and follows the next configuration's route with its position and age", async () => {
   const [lost] = await write('Lost', 'k')
   const before = await query('SELECT seq, due_at FROM outbox.queue')
   expect(await claim(['a', 'b'])).toEqual([])
@@ -21,20 +21,20 @@ test('an event without a route waits, and goes where the next configuration says
   expect(await query('SELECT DISTINCT seq, due_at FROM outbox.queue')).toEqual(before)
 })
 
-test('an unrouted event whose row was deleted by hand goes to its new route too, where a relay can fail it', async () => {
+test('an unrouted event whose row was deleted manually follows its new route too, where a relay can fail it', async () => {
   const [id] = await write('Lost')
   await query('DELETE FROM outbox.events')
   await configure(['a'], [{ eventType: 'Lost', to: 'a' }])
   expect(await claim('a')).toMatchObject([{ id, eventType: null }])
 })
 
-test('a transaction that was open during a deployment writes by the old routes, and its event goes on by the new ones', async () => {
+test('an event of a transaction that spans a deployment is queued by the old routes, and then follows the new ones', async () => {
   const [old] = await write('New')
   await configure(['a'], [{ eventType: 'New', to: 'a' }])
   expect(ids(await claim('a'))).toEqual([old])
 })
 
-test('events of a destination that was removed stay there, and the deployment says how many', async () => {
+test('events of a removed destination stay queued, and the deployment reports their number', async () => {
   const all = await write('Both', null, 3)
   await settle('a', await claim('a'), delivered)
   expect(await configure(['a'], [{ eventType: 'Both', to: 'a' }])).toEqual([{ destination: 'b', events: 3 }])
@@ -52,7 +52,7 @@ test('an event that names its destination goes there once, whatever its routes s
   expect(ids(await claim('b'))).toEqual(misspelt)
 })
 
-test('a destination that is down is left alone, then tried with one event, then open again', async () => {
+test('a destination that is down is skipped, then probed with one event, and then used again', async () => {
   await write('A1', null, 30)
   const fault = { failures: 0, pauseMs: 60_000, code: 'Down', reason: 'down' }
   const taken = await claim('a', { maxRows: 5 })
@@ -68,7 +68,7 @@ test('a destination that is down is left alone, then tried with one event, then 
   expect(await claim('a')).toHaveLength(29)
 })
 
-test('no other settlement shortens the pause that a destination asked for', async () => {
+test('no other settlement shortens the backoff that a destination requested', async () => {
   const pause = (code: string, pauseMs: number) => ({ failures: 0, pauseMs, code, reason: 'test' })
   const state = () => query(`SELECT failures, paused_until, error_code FROM outbox.destinations WHERE name = 'a'`)
   await write('A1', null, 5)
@@ -84,7 +84,7 @@ test('no other settlement shortens the pause that a destination asked for', asyn
   expect(await claim('a')).toEqual([])
 })
 
-test('a relay that lost its lease does not shorten the pause that a destination asked for', async () => {
+test('a relay that lost its lease does not shorten the backoff that a destination requested', async () => {
   await write('A1', null, 2)
   const late = await claim('a', { maxRows: 1 })
   await settle('a', await claim('a'), unsent, { failures: 0, pauseMs: 3_600_000, code: 'RetryAfter', reason: 'test' })
@@ -93,7 +93,7 @@ test('a relay that lost its lease does not shorten the pause that a destination 
   expect(await claim('a')).toEqual([])
 })
 
-test('after the pause that a destination asked for, one delivered probe opens it', async () => {
+test('one delivered probe reopens a destination after the backoff that it requested', async () => {
   await write('A1', null, 5)
   await settle('a', await claim('a'), unsent, { failures: 0, pauseMs: 0, code: 'RetryAfter', reason: 'test' })
   const probe = await claim('a')
@@ -105,7 +105,7 @@ test('after the pause that a destination asked for, one delivered probe opens it
 test.each([
   ['was not sent', unsent],
   ['was refused for what it is', failed],
-])('after a try with an event that %s another event tries it at once, alone', async (_, outcome) => {
+])('after a probe that %s, another event probes the destination at once', async (_, outcome) => {
   await write('A1', null, 3)
   await query(`UPDATE outbox.destinations SET failures = 4 WHERE name = 'a'`)
   await settle('a', await claim('a'), outcome)
@@ -113,7 +113,7 @@ test.each([
   expect(await claim('a')).toEqual([])
 })
 
-test('a destination that was down is tried with the event that was refused least', async () => {
+test('a destination that is down is probed with the least rejected event', async () => {
   await write('A1')
   await settle('a', await claim('a'), again(0))
   const [fresh] = await write('A1')
@@ -121,7 +121,7 @@ test('a destination that was down is tried with the event that was refused least
   expect(ids(await claim('a'))).toEqual([fresh])
 })
 
-test('a claim tells whether the destination accepted another event since the last attempt', async () => {
+test('a claim reports whether the destination accepted another event since the last attempt', async () => {
   const [refused] = await write('A1')
   const accepted = async () => {
     const [event] = (await claim('a')).filter(({ id }) => id === refused)

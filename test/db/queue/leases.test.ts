@@ -27,7 +27,7 @@ const dies = async (destination = 'a') => {
 }
 const bringForward = () => query(`UPDATE outbox.queue SET next_at = ${words.now} WHERE next_at IS NOT NULL`)
 
-test('a claim whose answer was lost brings the same events again; fewer, if they were too much for an answer', async () => {
+test('a retried claim returns the same events, or fewer if the response was too large', async () => {
   const all = await write('A1', null, 10)
   const token = randomUUID()
   expect(ids(await claim('a', { token }))).toEqual(all)
@@ -41,23 +41,20 @@ test.each([
   ['to be sent again', again(60_000)],
   ['failed', failed],
   ['not sent', unsent],
-])(
-  'a settlement of events that are %s changes nothing when it comes once more, and says that all is recorded',
-  async (_, outcome) => {
-    await write('A1', null, 3)
-    const taken = await claim('a')
-    const state = async () => [
-      await query('SELECT * FROM outbox.queue ORDER BY seq'),
-      await query('SELECT * FROM outbox.receipts ORDER BY at'),
-    ]
-    expect(await settle('a', taken, outcome)).toEqual([])
-    const before = await state()
-    expect(await settle('a', taken, outcome)).toEqual([])
-    expect(await state()).toEqual(before)
-  },
-)
+])('a repeated settlement of events that are %s changes nothing, and reports success', async (_, outcome) => {
+  await write('A1', null, 3)
+  const taken = await claim('a')
+  const state = async () => [
+    await query('SELECT * FROM outbox.queue ORDER BY seq'),
+    await query('SELECT * FROM outbox.receipts ORDER BY at'),
+  ]
+  expect(await settle('a', taken, outcome)).toEqual([])
+  const before = await state()
+  expect(await settle('a', taken, outcome)).toEqual([])
+  expect(await state()).toEqual(before)
+})
 
-test('a late settlement changes nothing that another relay holds, and says so', async () => {
+test('a late settlement changes no event that another relay holds, and reports them', async () => {
   await write('A1', null, 2)
   const old = await dies()
   await claim('a') // ends the lease
@@ -69,7 +66,7 @@ test('a late settlement changes nothing that another relay holds, and says so', 
   expect(await settle('a', now, delivered)).toEqual([])
 })
 
-test('what was not sent can be claimed by others at once, and nothing is counted', async () => {
+test('unsent events can be claimed again at once, without counting an attempt', async () => {
   const all = await write('A1', 'k', 2)
   await settle('a', await claim('a'), unsent)
   const taken = await claim('a')
@@ -77,7 +74,7 @@ test('what was not sent can be claimed by others at once, and nothing is counted
   expect(taken.map(({ attempts, chargedAttempts, crashes }) => attempts + chargedAttempts + crashes)).toEqual([0, 0])
 })
 
-test('after a relay that died its events come twenty at a time, then alone, then ever later; others go on', async () => {
+test('after a relay crash, its events are claimed in groups of twenty, then alone with a growing delay, and others continue', async () => {
   const all = await write('A1', null, 50)
   const sizes: number[] = []
   for (let relay = 0; relay < 4; relay++) {
@@ -95,7 +92,7 @@ test('after a relay that died its events come twenty at a time, then alone, then
   expect(await act('discard', { ids: [all[0]] })).toBe(1)
 })
 
-test('suspects are put off: 5 s after the first death, a minute after the second, then twice as long each time, up to an hour', async () => {
+test('suspects back off for 5 s after the first crash and a minute after the second, then doubling up to an hour', async () => {
   const all = await write('A1', null, 12)
   const startedMs = performance.now()
   await claim('a', { leaseMs: 1 })
@@ -112,7 +109,7 @@ test('suspects are put off: 5 s after the first death, a minute after the second
   }
 })
 
-test('a claim that brings suspects brings nothing else, from any destination; every other claim leaves them out', async () => {
+test('a claim of suspects returns nothing else, and other claims exclude them', async () => {
   const suspects = await write('A1', null, 2)
   await dies()
   await claim('a') // ends the lease
@@ -122,14 +119,14 @@ test('a claim that brings suspects brings nothing else, from any destination; ev
   expect(ids(await claim(['a', 'b']))).toEqual(innocent)
 })
 
-test('a lease from before the start of the database expires without blaming its events', async () => {
+test("a lease from before the database's restart expires without making its events suspects", async () => {
   const all = await write('A1', null, 2)
   await claim('a')
   await query(`UPDATE outbox.leases SET taken_at = '2000-01-01', until = '2000-01-01'`)
   expect(await claim('a')).toMatchObject(all.map((id) => ({ id, crashes: 0 })))
 })
 
-test('any outcome clears an event of suspicion', async () => {
+test("any settled outcome clears an event's suspect status", async () => {
   await write('A1')
   await dies()
   await claim('a')

@@ -36,7 +36,7 @@ describe('maxPerSecond', () => {
     expect(taken).toBeLessThanOrEqual(4 + (20 * (performance.now() - startedMs + 2)) / 1000)
   })
 
-  test('takes nothing while the rate is used up, and leaves other destinations alone', async () => {
+  test('claims nothing while the rate is exhausted, and does not affect other destinations', async () => {
     await write('A', null, 5)
     const others = await write('B', null, 50)
     await usedUntil(60_000)

@@ -61,7 +61,7 @@ describe('pause and resume', () => {
   })
 })
 
-test('the backlog can be measured after send at a destination that is down', async () => {
+test('the backlog can be measured after a send at a destination that is down', async () => {
   await write('E')
   await settle('a', await claim('a'), again(0, false), outage)
   expect(await act('send', { destination: 'a' })).toBe(1)

@@ -32,7 +32,7 @@ const receipts = (id: string | undefined) =>
   )
 const replay = (filter: ActionFilter) => act('replay', filter)
 
-test('redriven, a failed event takes its old place in its key', async () => {
+test('a redriven event returns to its position in its key', async () => {
   const [first, second] = await write('A1', 'k', 2)
   const taken = await claim('a')
   await settle('a', taken.slice(0, 1), failed)
@@ -42,7 +42,7 @@ test('redriven, a failed event takes its old place in its key', async () => {
   expect(ids(await claim('a'))).toEqual([first, second])
 })
 
-test('a discarded event leaves a receipt that says why, and who did it; its key goes on', async () => {
+test('a discarded event gets a receipt with the actor and the reason, and its key continues', async () => {
   const [first, second] = await write('A1', 'k', 2)
   const taken = await claim('a')
   await settle('a', taken.slice(0, 1), failed)
@@ -63,7 +63,7 @@ test('a pending event can be sent now, but never before an earlier one of its ke
   expect(ids(await claim('a'))).toEqual([first, second])
 })
 
-test('sending an event now ends the pause of its destination', async () => {
+test('sending an event now ends the backoff of its destination', async () => {
   await write('A1')
   await settle('a', await claim('a'), unsent, { failures: 0, pauseMs: 60_000, code: 'Down', reason: 'down' })
   expect(await claim('a')).toEqual([])
@@ -71,7 +71,7 @@ test('sending an event now ends the pause of its destination', async () => {
   expect(await claim('a')).toHaveLength(1)
 })
 
-test('a rerouted event keeps its place and its age', async () => {
+test('a rerouted event keeps its position and its age', async () => {
   const [id] = await write('A1', 'k')
   const place = () => query('SELECT seq, due_at FROM outbox.queue')
   const before = await place()
@@ -82,14 +82,14 @@ test('a rerouted event keeps its place and its age', async () => {
   await expect(act('reroute', { to: 'c' })).rejects.toThrow('to is "c", which is not configured. It must be one of a, b')
 })
 
-test('an event with which relays ended is a suspect at its new destination too', async () => {
+test('a suspect stays a suspect at its new destination', async () => {
   const [id] = await write('A1')
   await query('UPDATE outbox.queue SET crashes = 3')
   expect(await act('reroute', { ids: [id], to: 'b' })).toBe(1)
   expect(await query('SELECT destination, crashes FROM outbox.queue')).toEqual([{ destination: 'b', crashes: 3 }])
 })
 
-test('events that a relay holds are left alone', async () => {
+test('an action skips events in flight', async () => {
   await write('A1', null, 3)
   const held = await claim('a', { maxRows: 2 })
   expect(await act('discard', {})).toBe(1)
@@ -97,7 +97,7 @@ test('events that a relay holds are left alone', async () => {
   expect(await act('discard', {})).toBe(2)
 })
 
-test('an acknowledged event rings no alarm, and its backlog says so', async () => {
+test('an acknowledged event raises no alarm, and the backlog counts it separately', async () => {
   const [id] = await write('A1')
   await query('UPDATE outbox.queue SET crashes = 3')
   const backlog = async () => (await rig.store.backlog()).find(({ destination }) => destination === 'a')
@@ -106,7 +106,7 @@ test('an acknowledged event rings no alarm, and its backlog says so', async () =
   expect(await backlog()).toMatchObject({ ageSeconds: 0, due: 0, suspected: 0, acknowledged: 1 })
 })
 
-test('an act that is sent twice is done once, and both calls return how many it changed', async () => {
+test('an action that is sent twice is applied once, and both calls return the same count', async () => {
   await write('A1', null, 3)
   const request = randomUUID()
   expect(await act('discard', {}, { maxRows: 2, request })).toBe(2)
@@ -138,7 +138,7 @@ test('a replay can go to another destination', async () => {
   expect(await claim('b')).toMatchObject([{ id, again: true }])
 })
 
-test('cleanup deletes what left all of its queues, and nothing else', async () => {
+test('cleanup deletes only events that have left all their queues', async () => {
   await write('Both', null, 5) // delivered at a, still waiting at b
   await settle('a', await claim('a'), delivered)
   const [done] = await write('A1')

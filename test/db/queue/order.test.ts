@@ -19,7 +19,7 @@ beforeEach(() =>
   ),
 )
 
-test('an event goes to each destination of its route, and each goes on by itself', async () => {
+test('an event goes to each destination of its route, and each progresses independently', async () => {
   const [id] = await write('Both', 'k')
   const atA = await claim('a')
   expect(ids(atA)).toEqual([id])
@@ -30,7 +30,7 @@ test('an event goes to each destination of its route, and each goes on by itself
   expect(await claim('b')).toEqual([])
 })
 
-test('the first event of a key takes a hundred along; the others sleep until those are through', async () => {
+test('a claim takes the first hundred events of a key, and the rest are parked until those are delivered', async () => {
   const all = await write('A1', 'k', 105)
   const first = await claim('a')
   expect(ids(first)).toEqual(all.slice(0, 100))
@@ -40,12 +40,12 @@ test('the first event of a key takes a hundred along; the others sleep until tho
   expect(ids(await claim('a'))).toEqual(all.slice(100))
 })
 
-test('the keys of a claim share its rows', async () => {
+test('a claim shares its rows among the keys', async () => {
   const [k1, k2] = [await write('A1', 'k1', 12), await write('A1', 'k2', 12)]
   expect(ids(await claim('a', { maxRows: 14 }))).toEqual([...k1.slice(0, 7), ...k2.slice(0, 7)])
 })
 
-test('behind an event that is sent again later its key waits, and nothing else', async () => {
+test('an event that waits for a retry blocks its own key only', async () => {
   const all = await write('A1', 'k', 3)
   const taken = await claim('a')
   await settle('a', taken.slice(0, 1), again(60_000))
@@ -55,7 +55,7 @@ test('behind an event that is sent again later its key waits, and nothing else',
   await expect.poll(async () => ids(await claim('a'))).toEqual(all)
 })
 
-test('behind a failed event its key waits for a person; with onFailure "skip" it goes on', async () => {
+test('a failed event blocks its key until an operator acts, unless onFailure is "skip"', async () => {
   await write('A1', 'k', 2)
   const taken = await claim('a')
   await settle('a', taken.slice(0, 1), failed)
@@ -72,7 +72,7 @@ test('behind a failed event its key waits for a person; with onFailure "skip" it
   expect(ids(await claim('a'))).toEqual(after)
 })
 
-test('a claim looks past all that a blocked key holds up', async () => {
+test('a claim skips past all the events of a blocked key', async () => {
   await write('A1', 'k', 150)
   const taken = await claim('a', { maxRows: 1 })
   await settle('a', taken, failed)
@@ -80,7 +80,7 @@ test('a claim looks past all that a blocked key holds up', async () => {
   expect(ids(await claim('a', { maxRows: 1 }))).toEqual([other])
 })
 
-test('a scheduled event has no place in its key', async () => {
+test('a scheduled event is not ordered within its key', async () => {
   await write('A1', 'k', 1, { inMs: 60_000 })
   const [later] = await write('A1', 'k')
   expect(ids(await claim('a'))).toEqual([later])

@@ -23,7 +23,7 @@ describe('traffic', () => {
   const at = async (name: string) =>
     (await readTraffic(executor, 'outbox')).destinations.find(({ destination }) => destination === name)!
 
-  test('counts what was written for each destination and what it got, a minute', async () => {
+  test('counts the events written and delivered per minute for each destination', async () => {
     await write('Both', null, 10)
     await write('E', null, 5)
     await settle('a', await claim('a', { maxRows: 8 }), delivered)
@@ -48,7 +48,7 @@ describe('traffic', () => {
     expect(throughputOf(await at('a'), { due: 350, ageSeconds: 11 })).toEqual({ written: 900, delivered: 600, secondsLeft: null })
   })
 
-  test('knows the deliveries of each of the last 60 minutes', async () => {
+  test('reports the deliveries of each of the last 60 minutes', async () => {
     for (const minutes of [61, 59, 30, 30, 4]) {
       const [id] = await write('E')
       await settle('a', await claim('a'), delivered)
@@ -81,7 +81,7 @@ describe('traffic', () => {
   })
 })
 
-test("a destination's rate limit is known, and whether it is unavailable or rejects what it gets", async () => {
+test("the overview has a destination's rate limit, and whether it is unavailable or rejecting", async () => {
   await write('Both')
   const pause = { failures: 0, pauseMs: 60_000, code: 'X', reason: 'x' }
   await settle('a', await claim('a', { limits: { maxPerSecond: 20 } }), again(0, false), pause)
@@ -92,7 +92,7 @@ test("a destination's rate limit is known, and whether it is unavailable or reje
   ])
 })
 
-test('what waits is grouped by destination, state, error and type, the largest group first', async () => {
+test('pending events are grouped by destination, state, error and type, the largest group first', async () => {
   await write('Both', null, 3)
   await write('E', 'k', 2)
   await settle('a', await claim('a'), failed)
@@ -112,8 +112,8 @@ test('what waits is grouped by destination, state, error and type, the largest g
     expect((await readGroups(executor, 'outbox', filter)).map((group) => group.events)).toEqual(events)
 })
 
-describe('the preview of an act', () => {
-  test('counts exactly what it would take, the keys, and who would get them', async () => {
+describe('the preview of an action', () => {
+  test('counts exactly the affected events, keys and destinations', async () => {
     const ids = await write('Both', 'k', 12)
     await write('E', null, 3)
     const preview = await previewAction(executor, 'outbox', { action: 'discard', filter: {} })
@@ -149,10 +149,10 @@ describe('the preview of an act', () => {
   })
 })
 
-describe('the outcome of an act', () => {
+describe('the outcome of an action', () => {
   const outcome = (...requests: string[]) => readActionProgress(executor, 'outbox', requests)
 
-  test('is what became since of the events that its steps took, and of no others', async () => {
+  test('is the current state of exactly the events that its batches took', async () => {
     await write('E', null, 5)
     await settle('a', await claim('a'), failed)
     await write('E', null, 2)
@@ -169,7 +169,7 @@ describe('the outcome of an act', () => {
     expect(await outcome(second)).toEqual({ delivered: 0, failed: 1, waiting: 0, refused: 1, gone: 0 })
   })
 
-  test('follows events to where they were sent', async () => {
+  test('follows events to their new destination', async () => {
     await write('E', null, 3)
     const [reroute, replay, discard] = [randomUUID(), randomUUID(), randomUUID()]
     await act('reroute', { to: 'b' }, { request: reroute })
@@ -184,7 +184,7 @@ describe('the outcome of an act', () => {
   })
 })
 
-test('a deployment says what is behind a destination, and one that does not know leaves it', async () => {
+test("a deployment records each destination's target, and keeps it if it is not given", async () => {
   const targets = async () => (await rig.store.backlog()).map(({ destination, target }) => [destination, target])
   await configure(executor, 'outbox', { destinations: ['a', 'b'], routes, targets: { a: 'https://sqs/orders' } })
   expect(await targets()).toEqual([

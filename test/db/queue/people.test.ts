@@ -30,8 +30,8 @@ const list = async (search: Partial<EventSearch>) =>
   }))
 const life = async (id: string | undefined) => (await readEventDetails(executor, 'outbox', id!))!
 
-describe('the life of an event', () => {
-  test('a redrive keeps what went wrong before it, and ends nothing', async () => {
+describe('the history of an event', () => {
+  test('keeps the earlier failure after a redrive, while the event is pending again', async () => {
     const [id] = await write('E')
     await settle('a', await claim('a'), again(0))
     await settle('a', await claim('a'), failed)
@@ -54,7 +54,7 @@ describe('the life of an event', () => {
     expect(await query('SELECT destination, status FROM outbox.status')).toEqual([{ destination: 'b', status: 'delivered' }])
   })
 
-  test('of a delivered event it says what had been in its way', async () => {
+  test('keeps the earlier errors of a delivered event', async () => {
     const [id] = await write('E')
     await settle('a', await claim('a'), again(0))
     await settle('a', await claim('a'), delivered)
@@ -64,7 +64,7 @@ describe('the life of an event', () => {
     })
   })
 
-  test('says how many later events of its key wait for it, at each destination', async () => {
+  test('counts the later events of its key that it blocks, at each destination', async () => {
     const ids = await write('Both', 'k', 4)
     const [first, ...others] = await claim('a')
     await settle('a', [first!], failed)
@@ -77,7 +77,7 @@ describe('the life of an event', () => {
     expect((await life(ids[2])).destinations[0]).toMatchObject({ behind: 1 })
   })
 
-  test('says when an event that is tried again was refused, and why', async () => {
+  test('has the time and reason of the last rejection of a retried event', async () => {
     const [id] = await write('E')
     expect((await life(id)).destinations).toMatchObject([{ triedAtMs: null, lastErrorCode: null }])
     await settle('a', await claim('a'), again(60_000))
@@ -88,7 +88,7 @@ describe('the life of an event', () => {
 })
 
 describe('a list of events', () => {
-  test('has them in the order of writing, those of one INSERT too', async () => {
+  test('is in write order, also within one INSERT', async () => {
     const rows = Array.from({ length: 50 }, (_, n) => `('E', '{"n": ${n}}')`)
     await query(`INSERT INTO outbox.events (event_type, payload) VALUES ${rows.join(', ')}`)
     const written = (await query<{ id: string }>('SELECT event_id AS id FROM outbox.queue ORDER BY seq')).map(({ id }) => id)
@@ -99,7 +99,7 @@ describe('a list of events', () => {
     expect(await idsOf({ limit: 5, eventType: 'E' })).toEqual(written.toReversed().slice(0, 5))
   })
 
-  test('has those of an ordering key in the order of delivery, delivered or not, whenever their transactions began', async () => {
+  test('is in delivery order for an ordering key, whenever the transactions began', async () => {
     const ids = await write('E', 'k', 4)
     await query(`UPDATE outbox.events SET created_at = created_at + ${words.ms(1000)} WHERE id = $1`, [ids[0]])
     await settle('a', (await claim('a', { maxRows: 2 })).slice(0, 2), delivered)
@@ -110,7 +110,7 @@ describe('a list of events', () => {
   })
 })
 
-test('whoever reads a payload stands in the audit, once for each reading', async () => {
+test('each read of a payload is recorded in the audit log', async () => {
   const [id = ''] = await write('E')
   const reading = { id, actor: 'ann', request: randomUUID() }
   expect(await openPayload(executor, 'outbox', reading)).toBe('{}')
@@ -120,7 +120,7 @@ test('whoever reads a payload stands in the audit, once for each reading', async
   expect(await searchAuditLog(executor, 'outbox', { limit: 10 })).toHaveLength(1)
 })
 
-test('past acts are found by actor, action, reason or filter, the newest first', async () => {
+test('past actions are found by actor, action, reason or filter, the newest first', async () => {
   await write('E', null, 3)
   await act('acknowledge', { eventType: 'E' }, { actor: 'Ann', reason: 'known', maxRows: 2 })
   await act('discard', { destination: 'a' }, { actor: 'Ben', reason: 'Sent by hand' })

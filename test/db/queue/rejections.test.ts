@@ -22,7 +22,7 @@ async function pause(report: Pause): Promise<void> {
   await settle('a', await claim('a', { maxRows: 1 }), unsent, report)
 }
 
-describe('the probes of a destination that rejects what it gets', () => {
+describe('the probes of a rejecting destination', () => {
   test('are ten events of different keys, while other relays wait for all their outcomes', async () => {
     for (let key = 0; key < 30; key++) await write('Bad', `key-${key}`, 2)
     await pause(rejecting())
@@ -69,7 +69,7 @@ describe('the probes of a destination that rejects what it gets', () => {
 })
 
 describe('after a destination has accepted a probe', () => {
-  test('its older untried events are marked for a first try, and younger ones are not', async () => {
+  test('its older untried events are marked for a first attempt, and younger ones are not', async () => {
     await write('Bad', null, 30)
     await pause(unavailable())
     await settle('a', await claim('a'), delivered)
@@ -80,7 +80,7 @@ describe('after a destination has accepted a probe', () => {
     expect((await claim('a')).map(({ othersAccepted }) => othersAccepted)).toEqual([...Array<boolean>(29).fill(true), false])
   })
 
-  test('rejections that another relay met before do not pause it', async () => {
+  test('earlier rejections at another relay start no backoff', async () => {
     await write('Bad', null, 30)
     const stale = await claim('a', { maxRows: 3 })
     await query(`UPDATE outbox.leases SET taken_at = taken_at - ${words.ms(1000)}`)
@@ -90,7 +90,7 @@ describe('after a destination has accepted a probe', () => {
     expect(await failures()).toEqual({ failures: 0 })
   })
 
-  test('the older events get their try even if younger ones cause a new pause, unless it is unavailable', async () => {
+  test('the older events are attempted even if younger ones start a new backoff, unless it is unavailable', async () => {
     await write('Bad', null, 31)
     await pause(unavailable())
     await settle('a', await claim('a'), delivered)
@@ -106,7 +106,7 @@ test.each([
   ['rejections', true, rejecting(), null],
   ['rejections, by a relay that has met them too', false, rejecting(), rejecting(1)],
   ['an outage', false, unavailable(), null],
-])('a delivery that is no probe, during a pause for %s, marks the older events: %s', async (_, isMarked, first, second) => {
+])('a delivery other than a probe, during a backoff for %s, marks the older events: %s', async (_, isMarked, first, second) => {
   await write('Bad', null, 30)
   const early = await claim('a', { maxRows: 1 })
   await pause(first)
@@ -160,7 +160,7 @@ describe('the retries of rejected events', () => {
     expect(await claim('a')).toHaveLength(50)
   })
 
-  test('do not end the wait of an idle claim while they are paused', async () => {
+  test('do not end the wait of an idle claim while they back off', async () => {
     await write('Bad', null, 30)
     await settle('a', await claim('a'), rejected())
     await query(`UPDATE outbox.destinations SET retries_paused_until = ${words.now} + ${words.ms(60_000)}`)
@@ -189,7 +189,7 @@ describe("an operator's send", () => {
     expect(ids(await claim('a', { maxRows: 10 }))).toContain(good)
   })
 
-  test('takes effect once while the retries are paused', async () => {
+  test('takes effect once while the retries back off', async () => {
     const [, , sent] = await write('Bad', null, 30)
     await settle('a', await claim('a'), rejected())
     await query(`UPDATE outbox.destinations SET retries_paused_until = ${words.now} + ${words.ms(60_000)}`)

@@ -23,7 +23,7 @@ beforeEach(async () => {
   await rig.query('DELETE FROM outbox.slots')
 })
 
-test('relays that ask at once get no more slots than there are', async () => {
+test('concurrent relays get no more slots than exist', async () => {
   const taken = await Promise.all(Array.from({ length: 10 }, (_, index) => take(`relay-${index}`, { slots: 3 })))
   expect(taken.filter(Boolean)).toHaveLength(3)
   expect(await take('restart', { kind: 'restart', slots: 0 })).toBe(false)

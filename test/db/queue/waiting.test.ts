@@ -34,7 +34,7 @@ test('an event that is committed while two claims wait is returned at once, by o
   expect(ids(await claimed())).toEqual([event])
 })
 
-test('a claim waits for an event whose time comes, and for one that gets a route', async () => {
+test('a waiting claim returns a scheduled event when it is due, and an unrouted one when it gets a route', async () => {
   const later = await write('A', null, 1, { inMs: 300 })
   expect(ids(await inTime(claim('a', { waitMs })))).toEqual(later)
 
@@ -45,7 +45,7 @@ test('a claim waits for an event whose time comes, and for one that gets a route
   expect(ids(await claimed())).toEqual([lost])
 })
 
-test('a claim does not wait when others hold all that is due', async () => {
+test('a claim does not wait if other relays hold all due events', async () => {
   await write('A')
   await claim('a')
   expect(await inTime(claim('a', { waitMs }))).toEqual([])
@@ -56,13 +56,13 @@ test('a claim does not wait behind a destination lock that it took to look for r
   expect(await inTime(claim('a', { waitMs }))).toEqual([])
 })
 
-test('a claim waits as long as it may, and no longer', async () => {
+test('an idle claim waits for its timeout, and no longer', async () => {
   const startedAt = performance.now()
   expect(await inTime(claim('a', { waitMs: 300 }))).toEqual([])
   expect(performance.now() - startedAt).toBeGreaterThan(295)
 })
 
-test('a claim that waits holds up no settlement, operator, cleanup, deployment or vacuum', async () => {
+test('a waiting claim blocks no settlement, action, cleanup, deployment or vacuum', async () => {
   await write('A', null, 3)
   const held = await claim('a')
   const { claimed } = await waiting(['b'])

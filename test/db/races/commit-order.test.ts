@@ -63,7 +63,7 @@ async function expectCommitOrder(): Promise<void> {
   }
 }
 
-test(`whatever eight services write at once, each key is delivered in the order of its commits (OUTBOX_SEED=${seed})`, async () => {
+test(`each key is delivered in commit order with eight concurrent writers (OUTBOX_SEED=${seed})`, async () => {
   await Promise.all(
     sessions.map(async (session, index) => {
       const random = seededRandom(seed + index)
@@ -76,7 +76,7 @@ test(`whatever eight services write at once, each key is delivered in the order 
   await expectCommitOrder()
 })
 
-test('services that touch keys in opposite order, and repeat what a deadlock ended, lose, double and disorder nothing', async () => {
+test('writers that lock keys in opposite order and retry deadlocks lose, duplicate and reorder nothing', async () => {
   const failures = sessions.map(async (session, index) => {
     if (rig.engine === 'postgres') await session.query(`SET deadlock_timeout = '20ms'`)
     const own = index % 2 === 0 ? KEYS.slice(0, 2) : KEYS.slice(0, 2).reverse()

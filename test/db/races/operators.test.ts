@@ -27,9 +27,9 @@ const fail = async (count: number) => {
 }
 const replay = (session: Session, filter: object) => session.act('replay', filter)
 
-describe('an act', () => {
+describe('an operator action', () => {
   test.each(['redrive', 'discard', 'release'])(
-    '%s waits for a settlement of the same queue; both are done, and the key stays in order',
+    '%s waits for a settlement of the same queue, and the key stays in order',
     async (action) => {
       const [first, ...others] = await write('A', 'k', 3)
       const taken = await rig.claim('a')
@@ -48,7 +48,7 @@ describe('an act', () => {
     },
   )
 
-  test('changes nothing that another act has changed while it waited', async () => {
+  test('skips events that another action changed while it waited', async () => {
     const all = await fail(3)
     await a.query('BEGIN')
     expect(await a.act('redrive', { ids: all.slice(0, 2) })).toBe(2)
@@ -95,12 +95,12 @@ describe('an act', () => {
     expect(await actAfter(() => setPaused(a.executor, 'outbox', pause), 'send', {})).toBe(0)
   })
 
-  test('waits for another one at a destination that a writer misspelled, and counts no event twice', async () => {
+  test('waits for another action at a misspelt destination, and counts no event twice', async () => {
     await write('A', null, 3, { destination: 'misspelled' })
     expect(await actAfter(() => a.act('discard', {}), 'reroute', { to: 'b' })).toBe(0)
   })
 
-  test('leaves alone what a relay has claimed while it waited', async () => {
+  test('skips events that a relay claimed while it waited', async () => {
     const all = await write('A', null, 3)
     await a.query('BEGIN')
     const held = await a.claim('a', { maxRows: 2 })
@@ -137,7 +137,7 @@ describe('an act', () => {
     expect(ids([...first, ...(await drain(rig, 'b'))])).toEqual(all)
   })
 
-  test('does not wait for one in another queue', async () => {
+  test('does not wait for an action on another queue', async () => {
     await write('A', null, 1, { inMs: 60_000 })
     await write('B', null, 1, { inMs: 60_000 })
     await a.query('BEGIN')
@@ -146,7 +146,7 @@ describe('an act', () => {
     await a.query('COMMIT')
   })
 
-  test('does not deadlock with another one that goes the opposite way', async () => {
+  test('does not deadlock with an action in the opposite direction', async () => {
     for (let round = 0; round < 20; round++) {
       await write('A', null, 5)
       await write('B', null, 5)
@@ -201,7 +201,7 @@ describe('replay and cleanup', () => {
   test.each([
     ['COMMIT', 0],
     ['ROLLBACK', 30],
-  ])('of two replays the second waits, and after the %s of the first takes %i events', async (end, taken) => {
+  ])('a second replay waits for the first, and after its %s takes %i events', async (end, taken) => {
     await deliveredBefore()
     await b.query('BEGIN')
     expect(await replay(b, {})).toBe(30)
@@ -222,7 +222,7 @@ describe('replay and cleanup', () => {
   })
 })
 
-test('of two repairs the slow one does not queue again what the other one repaired and a relay delivered', async () => {
+test('the slower of two repairs does not requeue an event that the other repaired and a relay delivered', async () => {
   await write('A', null, 2)
   await query('DELETE FROM outbox.queue') // as if they had been written without the trigger
   const repair = (session: Session) =>

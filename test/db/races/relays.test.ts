@@ -19,7 +19,7 @@ beforeEach(() =>
 )
 
 describe('a claim', () => {
-  test('waits for another one of the same queue, and takes what that one left', async () => {
+  test('waits for a concurrent claim of the same queue, and takes the remaining events', async () => {
     const all = await write('A', null, 5)
     await a.query('BEGIN')
     const first = await a.claim('a', { maxRows: 2 })
@@ -29,7 +29,7 @@ describe('a claim', () => {
     expect([ids(first), ids(await second)]).toEqual([all.slice(0, 2), all.slice(2)])
   })
 
-  test('waits for a settlement of the same queue, and takes nothing that was delivered, nor what waits for its next try', async () => {
+  test('waits for a settlement of the same queue, and takes neither delivered events nor those that wait for a retry', async () => {
     const all = await write('A', null, 5)
     const taken = await a.claim('a')
     await a.query('BEGIN')
@@ -51,7 +51,7 @@ describe('a claim', () => {
     await a.query('COMMIT')
   })
 
-  test('that is sent again while it still runs brings the same events, for the same lease', async () => {
+  test('returns the same events and lease if it is retried while it still runs', async () => {
     const all = await write('Both', null, 5)
     const token = randomUUID()
     await a.query('BEGIN')
@@ -65,22 +65,25 @@ describe('a claim', () => {
 })
 
 // MySQL's functions read nothing before they have taken their destination locks, whatever the isolation
-test.runIf(rig.engine === 'postgres')('any call is refused in an isolation that hides what was committed meanwhile', async () => {
-  const taken = [await write('A'), await rig.claim('a')] as const
-  for (const call of [
-    () => a.claim('a'),
-    () => a.settle('a', taken[1], delivered),
-    () => a.act('discard', {}),
-    () => a.store.cleanup(60, 1),
-  ]) {
-    await a.query('BEGIN ISOLATION LEVEL REPEATABLE READ')
-    expect(await sqlStateOf(call())).toBe('0A000')
-    await a.query('ROLLBACK')
-  }
-})
+test.runIf(rig.engine === 'postgres')(
+  'every relay call is rejected in an isolation level that hides concurrent commits',
+  async () => {
+    const taken = [await write('A'), await rig.claim('a')] as const
+    for (const call of [
+      () => a.claim('a'),
+      () => a.settle('a', taken[1], delivered),
+      () => a.act('discard', {}),
+      () => a.store.cleanup(60, 1),
+    ]) {
+      await a.query('BEGIN ISOLATION LEVEL REPEATABLE READ')
+      expect(await sqlStateOf(call())).toBe('0A000')
+      await a.query('ROLLBACK')
+    }
+  },
+)
 
 describe('a settlement', () => {
-  test('that comes late waits for the claim that took its events over, and changes nothing', async () => {
+  test('waits for the claim that took over its events if it is late, and changes nothing', async () => {
     await write('A', null, 5)
     const late = await a.claim('a', { leaseMs: 1 })
     await rig.query('UPDATE outbox.leases SET until = taken_at')
@@ -96,7 +99,7 @@ describe('a settlement', () => {
     expect(await b.settle('a', taken, delivered)).toEqual([])
   })
 
-  test('that is sent again while it still runs records each event once', async () => {
+  test('records each event once if it is retried while it still runs', async () => {
     const taken = [await write('A', null, 20), await rig.claim('a')] as const
     await a.query('BEGIN')
     expect(await a.settle('a', taken[1], delivered)).toEqual([])

@@ -12,7 +12,7 @@ const [a, b, c, d] = (await Promise.all(Array.from({ length: 4 }, () => rig.open
 
 beforeEach(() => rig.reset(['a'], [{ eventType: '*', to: 'a' }]))
 
-test('of two services that write one key the second waits for the commit of the first, so events go in the order of the commits', async () => {
+test("a second writer of a key waits for the first one's commit, so events are delivered in commit order", async () => {
   await a.query('BEGIN')
   const first = await a.write('A', 'k')
   const waiting = b.write('A', 'k')
@@ -34,7 +34,7 @@ test('an event that commits after later ones were delivered is delivered too', a
   expect(ids(await drain(rig))).toEqual(early)
 })
 
-test('the second service goes on after a rollback of the first', async () => {
+test('a second writer of a key continues after the first one rolls back', async () => {
   await a.query('BEGIN')
   await a.write('A', 'k')
   const second = b.write('A', 'k')
@@ -57,7 +57,7 @@ test('a rollback to a savepoint keeps the order', async () => {
   expect(ids(await drain(rig))).toEqual(written)
 })
 
-test('of two services that touch two keys in opposite order one is told of the deadlock, and the other is whole', async () => {
+test('when two writers lock two keys in opposite order, one gets a deadlock error and the other commits', async () => {
   await a.query('BEGIN')
   await b.query('BEGIN')
   await a.write('A', 'k1')
@@ -85,7 +85,7 @@ test.runIf(rig.engine === 'postgres')('5,000 keys in each of four statements at 
   expect(await rig.query('SELECT count(*)::int AS events FROM outbox.queue')).toEqual([{ events: 20_000 }])
 })
 
-test('a service that waits 5 s for a key is told so, while other keys go on', async () => {
+test('a writer gets an error after waiting 5 s for a key, and other keys are not blocked', async () => {
   if (rig.engine === 'mysql') await b.query('SET innodb_lock_wait_timeout = 5')
   await a.query('BEGIN')
   await a.write('A', 'busy')

@@ -19,7 +19,7 @@ afterAll(async () => {
 const open = (hash: string, tab = page) => tab.goto(`${incident.stack.description.endpoint}/_local/console/${hash}`)
 const audit = () => incident.query('SELECT action, reason, cardinality(event_ids) AS events FROM outbox.audit ORDER BY id')
 
-test('whoever discards many types how many they are', async () => {
+test('a bulk discard requires typing the number of events', async () => {
   await open('#/events?status=pending&type=VoucherIssued')
   await page.getByRole('button', { name: 'Discard' }).click()
   const confirm = page.getByRole('button', { name: 'Discard 3 events' })
@@ -37,7 +37,7 @@ test('whoever discards many types how many they are', async () => {
   await expect.poll(() => page.getByRole('row').filter({ hasText: 'discarded' }).count()).toBe(3)
 })
 
-test('from the card to the truth by keyboard alone: what was redriven failed again, and is delivered when its cause is gone', async () => {
+test('retries with the keyboard and shows the outcome: failed again, then delivered once the cause is fixed', async () => {
   await open('#/key?destination=mail&key=customer-7')
   const redrive = page.getByRole('button', { name: 'Retry…' })
   const act = async (reason: string) => {
@@ -61,7 +61,7 @@ test('from the card to the truth by keyboard alone: what was redriven failed aga
   await expect.poll(() => incident.query("SELECT 1 FROM outbox.queue WHERE destination = 'mail'")).toEqual([])
 })
 
-test('more than 1,000 events go at a rate, and can be stopped', async () => {
+test('an action on more than 1,000 events is rate-limited, and can be stopped', async () => {
   await incident.query(`INSERT INTO outbox.events (event_type, payload, available_at)
     SELECT 'OrderReminder', '{}', now() + interval '1 day' FROM generate_series(1, 1200)`)
   const page = await browser.newPage()
@@ -82,7 +82,7 @@ test('more than 1,000 events go at a rate, and can be stopped', async () => {
   await page.getByRole('button', { name: 'Done' }).click()
 })
 
-test('the drawer keeps the focus, and Escape gives it back', async () => {
+test('the drawer traps the focus, and Escape restores it', async () => {
   await open('#/events?status=delivered')
   const replay = page.getByRole('button', { name: 'Replay' })
   await replay.focus()

@@ -30,8 +30,8 @@ const refusedId = async () => {
   return String(row?.['id'])
 }
 
-describe('what one sees', () => {
-  test('Now has a sentence, and a card for each cause with the way to its events', async () => {
+describe("the console's pages", () => {
+  test('the overview has a headline, and a card for each problem that links to its events', async () => {
     const page = await open('#/')
     await page.getByRole('heading', { name: '3 problems require action' }).waitFor()
     await expect.poll(() => page.title()).toBe('3 problems require action · Outbox local')
@@ -41,7 +41,7 @@ describe('what one sees', () => {
     await expectVisible(page, 'All 184 events:')
   })
 
-  test('Events opens on what is pending or failed, by what it has in common; a filter is an address', async () => {
+  test('the event list opens on grouped pending and failed events, and keeps its filter in the URL', async () => {
     const page = await open('#/events', { permissions: ['clipboard-read', 'clipboard-write'] })
     const group = page.getByRole('row').filter({ hasText: 'VoucherIssued' }).filter({ hasText: 'no route' }).first()
     await group.getByRole('link', { name: '3', exact: true }).click()
@@ -50,7 +50,7 @@ describe('what one sees', () => {
     expect(await copyWith(page, 'Copy command')).toBe(`outbox console --open '${new URL(page.url()).hash}'`)
   })
 
-  test('an event tells its life and who waits behind it; its payload comes on a click, which the audit has', async () => {
+  test('the event page shows the history and blocked events, and loads the payload on an audited click', async () => {
     const page = await open(`#/event/${await refusedId()}`)
     await expectVisible(page, 'InvalidMessageContents')
     await expectVisible(page, '12 later events')
@@ -65,14 +65,14 @@ describe('what one sees', () => {
     await page.getByRole('link', { name: `event ${await refusedId()}` }).waitFor()
   })
 
-  test('a key marks the event that holds it up', async () => {
+  test('the key page marks the event that blocks the key', async () => {
     const page = await open('#/key?destination=mail&key=customer-7')
     const marked = page.getByRole('row').filter({ hasText: 'blocks the key' })
     await marked.waitFor()
     expect(await marked.innerText()).toContain(refusedOrder)
   })
 
-  test('the search finds an order, a key and an event by their names', async () => {
+  test('the search finds an aggregate, an ordering key and an event by their ids', async () => {
     const page = await open('#/')
     const find = async (text: string) => {
       await page.keyboard.press('/')
@@ -107,7 +107,7 @@ describe('what one sees', () => {
     await expectVisible(page, '12 later events will overtake it.')
   })
 
-  test('filters take what people type, and a wrong one is refused rather than ignored', async () => {
+  test('filters accept typed input, and an invalid one is rejected rather than ignored', async () => {
     const page = await open(`#/event/ ${(await refusedId()).toUpperCase()}`)
     await expectVisible(page, 'History')
     await page.goto(`${console}#/events?status=FAILED&from=1h30m&until=2999-12-25 00:30:00.123+00`)
@@ -130,8 +130,8 @@ describe('what one sees', () => {
   })
 })
 
-describe('what it does by itself', () => {
-  test('old numbers are called old, and nothing is green, when the outbox cannot be read', async () => {
+describe("the console's refresh", () => {
+  test('figures are marked as stale, and nothing is green, when the outbox cannot be read', async () => {
     const page = await open('#/')
     await expectVisible(page, '3 problems require action')
     await page.context().setOffline(true)
@@ -140,7 +140,7 @@ describe('what it does by itself', () => {
     await expectVisible(page, 'This data is stale.')
   })
 
-  test('it asks again while somebody looks, and rests after 15 minutes', async () => {
+  test('the page polls while it is in use, and stops after 15 minutes', async () => {
     const context = await browser.newContext()
     const page = await context.newPage()
     await page.clock.install()
@@ -165,7 +165,7 @@ describe('what it does by itself', () => {
   })
 })
 
-describe('who can use it', () => {
+describe("the console's accessibility", () => {
   test.each(['light', 'dark'] as const)('axe finds no error on any page, %s', async (colorScheme) => {
     const page = await open('#/', { colorScheme })
     const errors: Record<string, readonly string[]> = {}
@@ -188,7 +188,7 @@ describe('who can use it', () => {
     expect(errors).toEqual(Object.fromEntries([...Object.keys(pages), 'the drawer'].map((name) => [name, []])))
   })
 
-  test('a phone shows all of it without scrolling sideways', async () => {
+  test('pages fit a phone without horizontal scrolling', async () => {
     const page = await open('#/', { viewport: { width: 360, height: 740 } })
     for (const hash of ['#/', '#/events', `#/event/${await refusedId()}`, '#/acts']) {
       await page.goto(console + hash)
@@ -198,7 +198,7 @@ describe('who can use it', () => {
     }
   })
 
-  test('who may only read gets each act as a command line', async () => {
+  test('a read-only user gets each action as a command to copy', async () => {
     const { database: databaseName, schema } = incident.stack.description
     await withDataApi(incident.stack.description, async (database) => {
       const server = await startConsole({ database, databaseName, schema, actor: 'ann', mayWrite: false }, 0)

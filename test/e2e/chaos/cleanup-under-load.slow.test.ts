@@ -35,7 +35,7 @@ describe(`cleanup as a process beside relays (seed ${seed}; OUTBOX_SEED replays 
     await stack.stop()
   })
 
-  it(`of ${events} events each is received, or discarded with an audit row, and then deleted; what is scheduled stays`, async () => {
+  it(`deletes each of ${events} events after its delivery or audited discard, and keeps scheduled ones`, async () => {
     stack.faults.set({
       seed,
       rules: [

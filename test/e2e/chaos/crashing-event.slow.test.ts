@@ -73,7 +73,7 @@ describe.each([
   const operate = (action: string, filter: object) =>
     database.query(`SELECT outbox.act($1, $2, 10000, 'ann', 'test', $3)`, [action, JSON.stringify(filter), randomUUID()])
 
-  it('is found, suspected, and left to a person; the others are delivered, in order per key, and blamed for nothing', async () => {
+  it('is isolated for an operator, while the others are delivered in order and uncharged', async () => {
     // one of its own key stands in the middle, with others of its key behind it
     await database.query(
       `INSERT INTO outbox.events (event_type, payload, ordering_key)

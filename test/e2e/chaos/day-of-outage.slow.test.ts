@@ -15,7 +15,7 @@ await rig.api.db.query(`
   CREATE TRIGGER note_update AFTER UPDATE ON outbox.queue FOR EACH ROW EXECUTE FUNCTION note_update()`)
 
 it(
-  `a day of outage with ${events} events waiting charges none, moves none, and ends in order; another destination notices nothing`,
+  `a day-long outage with ${events} pending events charges none, keeps their order, and does not affect another destination`,
   { timeout: 1_200_000 },
   async () => {
     const [a, b] = [new ScriptedPublisher(), new ScriptedPublisher()]

@@ -25,7 +25,7 @@ describe(`eight relay processes (seed ${seed}; OUTBOX_SEED replays the faults)`,
     await stack.stop()
   })
 
-  it(`deliver ${events} events of ${keys} keys, with entry errors, missing entries and lost answers: none lost, none out of order, none claimed twice at the same time`, async () => {
+  it(`deliver ${events} events of ${keys} keys in order, without loss or double claims, despite entry errors and lost responses`, async () => {
     const doubleClaims = await watchDoubleClaims(client)
     const onSqs = (rate: number, fault: object) => ({ service: 'sqs', operation: 'SendMessageBatch', rate, fault })
     stack.faults.set({

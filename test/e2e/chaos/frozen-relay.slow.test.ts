@@ -81,7 +81,7 @@ describe('a relay process that is frozen', () => {
       'early',
     ],
   ] as const)(
-    '%s, past its lease: thawed, it changes nothing, and counts the lease that it lost',
+    'changes nothing and counts a lost lease when it is thawed after the lease expired: %s',
     async (moment, rules, doubles) => {
       const { endpoint, queues } = stack.description
       const [relay] = (await stack.state()).relays
@@ -123,7 +123,7 @@ describe('a relay process that is frozen', () => {
     },
   )
 
-  it('between two invocations, as Lambda does it: thawed for the next one, it holds nothing and delivers', async () => {
+  it('holds no lease between two invocations, and delivers when Lambda thaws it', async () => {
     const { endpoint, queues } = stack.description
     expect((await stack.invokeRelay('relay-1')).error).toBeNull()
     const [relay] = (await stack.state()).relays

@@ -49,7 +49,7 @@ describe('a relay process that is killed', () => {
     ['while requests are out that never arrive', [late, onQueue({ kind: 'reset' })]],
     ['between the destination’s answer and the settlement', [onDatabase('.settle(', { kind: 'reset' })]],
     ['after a claim whose answer never came', [onDatabase('.claim(', { kind: 'drop-reply' })]],
-  ])('%s loses nothing, keeps the order of each key, and doubles nothing that was recorded before', async (moment, rules) => {
+  ])('%s loses nothing, keeps the order of each key, and duplicates no settled event', async (moment, rules) => {
     const { endpoint, queues } = stack.description
     faulty(rules)
     await write(moment)

@@ -26,8 +26,8 @@ afterAll(() => services.stop())
 const send = (QueueUrl: string, ...Entries: SendMessageBatchRequestEntry[]) =>
   services.sqsClient.send(new SendMessageBatchCommand({ QueueUrl, Entries }))
 
-describe('the endpoint', () => {
-  it('counts calls by service and operation, and answers 404 for what nobody serves', async () => {
+describe('the local AWS endpoint', () => {
+  it('counts calls by service and operation, and responds 404 to unknown ones', async () => {
     await services.sqsClient.send(new ListQueuesCommand({}))
     expect(services.calls()['sqs.ListQueues']).toBe(1)
     const answer = await fetch(`${services.endpoint.url}/bucket/key`)
@@ -35,7 +35,7 @@ describe('the endpoint', () => {
     expect(await answer.text()).toContain('nothing here serves GET /bucket/key')
   })
 
-  it('refuses what a web page sends, whatever it asks for', async () => {
+  it('rejects every request from a web page', async () => {
     const headers = { origin: 'http://example.com', 'content-type': 'text/plain' }
     const answer = await fetch(`${services.endpoint.url}/Execute`, { method: 'POST', headers, body: '{}' })
     expect([answer.status, await answer.text()]).toEqual([
@@ -44,14 +44,14 @@ describe('the endpoint', () => {
     ])
   })
 
-  it('refuses a body above 8 MiB', async () => {
+  it('rejects a body above 8 MiB', async () => {
     const answer = await fetch(services.endpoint.url, { method: 'POST', body: Buffer.alloc(8 * 1024 * 1024 + 1) }).catch(
       () => undefined,
     )
     expect(answer?.status ?? 413).toBe(413)
   })
 
-  it('says in one line that a port is taken', async () => {
+  it('reports a port that is in use with a one-line error', async () => {
     const second = startEndpoint(services.endpoint.port, () => Promise.resolve('cut'))
     await expect(second).rejects.toThrow(
       `port ${services.endpoint.port} is in use: choose another with --port, or any free one with --port 0`,
@@ -59,8 +59,8 @@ describe('the endpoint', () => {
   })
 })
 
-describe('SQS behind the endpoint', () => {
-  it('names queues by the host that the caller used, whatever region and account its credentials are for', async () => {
+describe('the SQS emulator', () => {
+  it("builds queue URLs from the caller's host, whatever the region and account of its credentials", async () => {
     const url = await services.queue('orders')
     expect(url).toBe(`${services.endpoint.url}/000000000000/orders`)
     const host = `http://localhost:${services.endpoint.port}`
@@ -71,7 +71,7 @@ describe('SQS behind the endpoint', () => {
     expect((await services.sqsClient.send(new ListQueuesCommand({}))).QueueUrls).toContain(url)
   })
 
-  it('takes every character that SQS takes, and refuses just the entry with one that it does not', async () => {
+  it('accepts every character that SQS allows, and rejects only the entry with a forbidden one', async () => {
     const url = await services.queue('characters')
     const all = '\t\n\r ~ ß \uD7FF \uE000 \uFFFD 😀 \u{10FFFF}'
     const answer = await send(
@@ -108,7 +108,7 @@ describe('SQS behind the endpoint', () => {
       },
       'InvalidParameterValue',
     ],
-  ])('refuses the entry with %s by its id, and takes its neighbours', async (what, wrong, Code) => {
+  ])('rejects the entry with %s by its id, and accepts the others', async (what, wrong, Code) => {
     const url = await services.queue('entries')
     const answer = await send(
       url,
@@ -121,13 +121,13 @@ describe('SQS behind the endpoint', () => {
     expect(await bodies(services.sqsClient, url)).toEqual([`${what} 1`, `${what} 2`])
   })
 
-  it('leaves out of an answer the list that has no members, as AWS does', async () => {
+  it('omits an empty list from the response, as AWS does', async () => {
     const url = await services.queue('lists')
     expect((await send(url, { Id: '0', MessageBody: 'x' })).Failed).toBeUndefined()
     expect((await send(url, { Id: '0', MessageBody: '' })).Successful).toBeUndefined()
   })
 
-  it('refuses a batch whole: too long, too many, empty, ids not distinct or not valid, no such queue', async () => {
+  it('rejects a whole batch that is too large, too long or empty, or has invalid ids or an unknown queue', async () => {
     const url = await services.queue('batches')
     const entry = (Id: string, MessageBody = 'x') => ({ Id, MessageBody })
     const half = 'x'.repeat(524_289)
@@ -150,7 +150,7 @@ describe('SQS behind the endpoint', () => {
     expect(await bodies(services.sqsClient, url)).toEqual([])
   })
 
-  it('refuses a batch for a FIFO queue whole when an entry has no group or no deduplication id', async () => {
+  it('rejects a whole FIFO batch when an entry has no group id or deduplication id', async () => {
     const url = await services.queue('strict.fifo')
     const entry = { Id: '0', MessageBody: 'x', MessageGroupId: 'g', MessageDeduplicationId: 'd' }
     const without = (field: keyof typeof entry) => ({ ...entry, Id: '1', [field]: undefined })
@@ -161,7 +161,7 @@ describe('SQS behind the endpoint', () => {
     expect(answer.Failed).toMatchObject([{ Id: '1', Code: 'InvalidParameterValue', SenderFault: true }])
   })
 
-  it('takes a FIFO message without a deduplication id where the queue deduplicates by content', async () => {
+  it('accepts a FIFO message without a deduplication id if the queue deduplicates by content', async () => {
     await services.sqsClient.send(
       new CreateQueueCommand({ QueueName: 'content.fifo', Attributes: { FifoQueue: 'true', ContentBasedDeduplication: 'true' } }),
     )
@@ -170,7 +170,7 @@ describe('SQS behind the endpoint', () => {
     expect(await bodies(services.sqsClient, url)).toEqual(['same'])
   })
 
-  it('returns message attributes only to those who ask for them', async () => {
+  it('returns message attributes only on request', async () => {
     const url = await services.queue('attributes')
     const MessageAttributes = { eventId: { DataType: 'String', StringValue: 'e1' } }
     await services.sqsClient.send(new SendMessageCommand({ QueueUrl: url, MessageBody: 'x', MessageAttributes }))
@@ -182,8 +182,8 @@ describe('SQS behind the endpoint', () => {
   })
 })
 
-describe('SNS behind the endpoint', () => {
-  it('delivers raw to a subscribed queue, and fails an empty message by its id instead of forgetting it', async () => {
+describe('the SNS emulator', () => {
+  it('delivers raw messages to a subscribed queue, and fails an empty message by its id', async () => {
     const url = await services.queue('subscriber')
     const { TopicArn } = await services.snsClient.send(new CreateTopicCommand({ Name: 'news' }))
     const Endpoint = 'arn:aws:sqs:us-east-1:000000000000:subscriber'
@@ -204,7 +204,7 @@ describe('SNS behind the endpoint', () => {
     })
   })
 
-  it('refuses a batch whole: too long, ids not distinct or not valid, no such topic', async () => {
+  it('rejects a whole batch that is too large, or has invalid ids or an unknown topic', async () => {
     const { TopicArn } = await services.snsClient.send(new CreateTopicCommand({ Name: 'whole' }))
     const publish = (...PublishBatchRequestEntries: PublishBatchRequestEntry[]) =>
       services.snsClient.send(new PublishBatchCommand({ TopicArn, PublishBatchRequestEntries }))

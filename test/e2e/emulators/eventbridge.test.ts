@@ -26,7 +26,7 @@ const good: PutEventsRequestEntry = { EventBusName: 'orders', Source: 'shop', De
 const put = (...entries: PutEventsRequestEntry[]) => services.eventsClient.send(new PutEventsCommand({ Entries: entries }))
 
 describe('PutEvents', () => {
-  it('delivers the envelope of EventBridge, its time cut to seconds and its detail untouched', async () => {
+  it("delivers EventBridge's envelope, with the time truncated to seconds and the detail unchanged", async () => {
     const detail = '{ "big": 9007199254740993, "b": 1, "a": "ß\\u0000" , "a": 2.10 }'
     const time = new Date('2026-11-29T10:00:00.987Z')
     const answer = await put({ ...good, Detail: detail, Time: time, Resources: ['arn:x'] })
@@ -56,7 +56,7 @@ describe('PutEvents', () => {
     ['a detail type of 129 characters', { DetailType: 'x'.repeat(129) }, 'InvalidArgument'],
     ['a source of AWS', { Source: 'aws.s3' }, 'NotAuthorizedForSourceException'],
     ['a trace header of 501 characters', { TraceHeader: 'x'.repeat(501) }, 'InvalidArgument'],
-  ])('refuses the entry with %s by its index, and takes its neighbours', async (_what, wrong, code) => {
+  ])('rejects the entry with %s by its index, and accepts the others', async (_what, wrong, code) => {
     const answer = await put({ ...good, Detail: '{"n":1}' }, { ...good, ...wrong }, { ...good, Detail: '{"n":3}' })
     expect(answer.FailedEntryCount).toBe(1)
     expect(answer.Entries!.map(({ ErrorCode }) => ErrorCode)).toEqual([undefined, code, undefined])
@@ -65,13 +65,13 @@ describe('PutEvents', () => {
     expect(delivered.map((body) => (JSON.parse(body) as { detail: unknown }).detail)).toEqual([{ n: 1 }, { n: 3 }])
   })
 
-  it('takes the largest and smallest 64-bit integers, and digits inside strings', async () => {
+  it('accepts the largest and smallest 64-bit integers, and digits inside strings', async () => {
     const detail = '{"max":9223372036854775807,"min":-9223372036854775808,"text":"99999999999999999999\\"99999999999999999999"}'
     expect((await put({ ...good, Detail: detail })).FailedEntryCount).toBe(0)
     expect(await bodies(services.sqsClient, target)).toHaveLength(1)
   })
 
-  it('refuses the whole request above 10 entries, above 1 MB, without entries, and when no entry is complete', async () => {
+  it('rejects a whole request with more than 10 entries, more than 1 MB, or no complete entry', async () => {
     const half = { ...good, Detail: JSON.stringify({ x: 'ä'.repeat(250_000) }) }
     for (const entries of [Array<PutEventsRequestEntry>(11).fill(good), [half, half], [], [{ Source: 'shop' }]]) {
       await expect(put(...entries)).rejects.toMatchObject({ name: 'ValidationException' })
@@ -79,20 +79,20 @@ describe('PutEvents', () => {
     expect(await bodies(services.sqsClient, target)).toEqual([])
   })
 
-  it('answers success for a bus that does not exist, and delivers nothing, as AWS does', async () => {
+  it('reports success for a bus that does not exist, and delivers nothing, as AWS does', async () => {
     const answer = await put({ ...good, EventBusName: 'nowhere' })
     expect(answer.FailedEntryCount).toBe(0)
     expect(answer.Entries![0]!.EventId).toBeDefined()
     expect(await bodies(services.sqsClient, target)).toEqual([])
   })
 
-  it('knows a bus by its ARN too', async () => {
+  it('finds a bus by its ARN', async () => {
     await put({ ...good, EventBusName: 'arn:aws:events:us-east-1:000000000000:event-bus/orders' })
     expect(await bodies(services.sqsClient, target)).toHaveLength(1)
   })
 })
 
-describe('buses, rules and targets', () => {
+describe('the EventBridge emulator', () => {
   it('sends to the targets of a rule that matches, until they are removed', async () => {
     const client = services.eventsClient
     const url = await services.queue('only-refunds')
@@ -118,7 +118,7 @@ describe('buses, rules and targets', () => {
     expect(await bodies(services.sqsClient, url)).toEqual([])
   })
 
-  it('names what is wrong with a bus, a pattern or a target', async () => {
+  it('explains an invalid bus, pattern or target', async () => {
     const client = services.eventsClient
     await expect(client.send(new CreateEventBusCommand({ Name: 'orders' }))).rejects.toMatchObject({
       name: 'ResourceAlreadyExistsException',
@@ -137,7 +137,7 @@ describe('buses, rules and targets', () => {
     )
   })
 
-  it('brings a function the envelope of an event that its rule matches', async () => {
+  it('invokes a target function with the envelope of a matching event', async () => {
     const client = services.eventsClient
     await client.send(new CreateEventBusCommand({ Name: 'watched' }))
     const rule = { EventBusName: 'watched', Name: 'canary', EventPattern: '{"detail-type":["Canary"]}' }

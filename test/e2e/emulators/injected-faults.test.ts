@@ -88,7 +88,7 @@ afterAll(() => services.stop())
 const ok = { accepted: true } as const
 type RuleSetting = FaultSetting['rules'][number]
 
-describe.each(['queue', 'topic', 'bus'])('a fault of destination %s', (name) => {
+describe.each(['queue', 'topic', 'bus'])('an injected fault at the destination %s', (name) => {
   const to = () => destinations[name]!
   const rule = (fault: RuleSetting['fault'], more: Partial<RuleSetting> = {}) => {
     const { service, operation } = to()
@@ -111,7 +111,7 @@ describe.each(['queue', 'topic', 'bus'])('a fault of destination %s', (name) => 
     expect(await to().delivered()).toEqual(['b'])
   })
 
-  it('latency: the answer takes so long', async () => {
+  it('latency: the response is delayed', async () => {
     rule({ kind: 'latency', ms: 150 })
     const begun = performance.now()
     expect(await to().send('a')).toEqual([ok])
@@ -133,7 +133,7 @@ describe.each(['queue', 'topic', 'bus'])('a fault of destination %s', (name) => 
     expect(await to().delivered()).toEqual([])
   })
 
-  it('entry-error: just the entry that fits is refused, and has no effect', async () => {
+  it('entry-error: only the matching entry is rejected, and has no effect', async () => {
     rule({ kind: 'entry-error', code: 'InternalError', senderFault: false }, { match: 'poison' })
     const senderFault = to().service === 'events' ? undefined : false
     expect(await to().send('a', 'poison', 'c')).toEqual([ok, { error: 'InternalError', senderFault }, ok])
@@ -141,19 +141,19 @@ describe.each(['queue', 'topic', 'bus'])('a fault of destination %s', (name) => 
     expect(services.faults.get().rules[0]!.hits).toBe(1)
   })
 
-  it('entry-missing: the entry is neither accepted nor refused, and has no effect', async () => {
+  it('entry-missing: the response omits the entry, which has no effect', async () => {
     rule({ kind: 'entry-missing' }, { match: 'poison' })
     expect(await to().send('poison', 'b', 'c')).toEqual(['missing', ok, ok])
     expect(await to().delivered()).toEqual(['b', 'c'])
   })
 
-  it('swallow: success is answered, nothing is delivered', async () => {
+  it('swallow: the response reports success, but nothing is delivered', async () => {
     rule({ kind: 'swallow' }, { match: 'poison' })
     expect(await to().send('a', 'b', 'poison')).toEqual([ok, ok, ok])
     expect(await to().delivered()).toEqual(['a', 'b'])
   })
 
-  it('entry faults may take every entry of a request', async () => {
+  it('entry faults can affect every entry of a request', async () => {
     rule({ kind: 'swallow' })
     expect(await to().send('a', 'b')).toEqual([ok, ok])
     rule({ kind: 'entry-missing' })
@@ -163,15 +163,15 @@ describe.each(['queue', 'topic', 'bus'])('a fault of destination %s', (name) => 
     expect(await to().delivered()).toEqual([])
   })
 
-  it('does not touch other destinations', async () => {
+  it('other destinations are not affected', async () => {
     rule({ kind: 'error', name: 'AccessDenied' }, { destination: 'another' })
     expect(await to().send('a')).toEqual([ok])
     expect(await to().delivered()).toEqual(['a'])
   })
 })
 
-describe('faults', () => {
-  it('leave every other answer of PutEvents at its own index', async () => {
+describe('injected faults', () => {
+  it('keep the other results of PutEvents at their indexes', async () => {
     services.faults.set({ rules: [{ service: 'events', match: 'poison', fault: { kind: 'entry-missing' } }] })
     const entry = { EventBusName: 'bus', Source: 's', DetailType: 't' }
     const Entries = ['{"text":"poison"}', 'malformed', '{"text":"poison"}', '{"text":"good"}'].map((Detail) => ({
@@ -189,14 +189,14 @@ describe('faults', () => {
     expect(await destinations['bus']!.delivered()).toEqual(['good'])
   })
 
-  it('do not touch what a rule of the bus delivers to a queue', async () => {
+  it('do not affect what a rule of the bus delivers to a queue', async () => {
     services.faults.set({ rules: [{ service: 'sqs', fault: { kind: 'error', name: 'AccessDenied' } }] })
     expect(await destinations['bus']!.send('a')).toEqual([ok])
     services.faults.clear()
     expect(await destinations['bus']!.delivered()).toEqual(['a'])
   })
 
-  it('make a single send fail or vanish like an entry', async () => {
+  it('apply to a single SendMessage as they do to a batch entry', async () => {
     const queueUrl = await services.queue('queue')
     const MessageAttributes = {
       b: { DataType: 'Binary', BinaryValue: Buffer.from([1, 2]) },

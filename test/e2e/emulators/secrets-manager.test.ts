@@ -40,21 +40,21 @@ const put = (SecretId: string, SecretString: string, more: { ClientRequestToken?
   client.send(new PutSecretValueCommand({ SecretId, SecretString, ...more }))
 const token = (digit: number) => `00000000-0000-4000-8000-00000000000${digit}`
 
-describe('the local Secrets Manager, to the SDK', () => {
-  it('gives a secret by its name or its ARN', async () => {
+describe('the Secrets Manager emulator', () => {
+  it('returns a secret by its name or ARN', async () => {
     const arn = secrets.create('one', 'first')
     expect(arn).toMatch(/^arn:aws:secretsmanager:us-east-1:000000000000:secret:one-\w{6}$/)
     expect(await get('one')).toMatchObject({ ARN: arn, Name: 'one', SecretString: 'first', VersionStages: ['AWSCURRENT'] })
     expect(await get(arn)).toMatchObject({ SecretString: 'first' })
   })
 
-  it('makes one that is not there yet', async () => {
+  it('creates a new secret', async () => {
     const make = () => client.send(new CreateSecretCommand({ Name: 'made', SecretString: 'first' }))
     expect((await make()).ARN).toBe((await get('made')).ARN)
     await expect(make()).rejects.toMatchObject({ name: 'ResourceExistsException' })
   })
 
-  it('says which secret or version is not there, by the name that AWS has for it', async () => {
+  it("reports a missing secret or version with AWS's error name", async () => {
     await expect(get('nothing')).rejects.toMatchObject({
       name: 'ResourceNotFoundException',
       message: "Secrets Manager can't find the specified secret.",
@@ -66,7 +66,7 @@ describe('the local Secrets Manager, to the SDK', () => {
     })
   })
 
-  it('keeps the version before the current one as the previous, and forgets those that no label names', async () => {
+  it('labels the replaced version as previous, and drops versions without a label', async () => {
     secrets.create('turns', 'first')
     await put('turns', 'second', { ClientRequestToken: token(2) })
     await put('turns', 'third', { ClientRequestToken: token(3) })
@@ -76,7 +76,7 @@ describe('the local Secrets Manager, to the SDK', () => {
     expect(VersionIdsToStages).toEqual({ [token(2)]: ['AWSPREVIOUS'], [token(3)]: ['AWSCURRENT'] })
   })
 
-  it('takes a version once: the same again changes nothing, another under its id is refused', async () => {
+  it('stores a version idempotently, and rejects another value under the same id', async () => {
     secrets.create('once', 'first')
     const pending = { ClientRequestToken: token(4), VersionStages: ['AWSPENDING'] }
     await put('once', 'next', pending)
@@ -86,7 +86,7 @@ describe('the local Secrets Manager, to the SDK', () => {
     expect(await get('once', { VersionId: token(4), VersionStage: 'AWSPENDING' })).toMatchObject({ SecretString: 'next' })
   })
 
-  it('moves a label only from the version that the caller says has it', async () => {
+  it('moves a label only from the version that the caller names', async () => {
     secrets.create('moved', 'first')
     const { VersionId: first } = await get('moved')
     await put('moved', 'next', { ClientRequestToken: token(5), VersionStages: ['AWSPENDING'] })
@@ -99,7 +99,7 @@ describe('the local Secrets Manager, to the SDK', () => {
     expect(await get('moved', { VersionStage: 'AWSPREVIOUS' })).toMatchObject({ SecretString: 'first' })
   })
 
-  it('rotates in four steps under one token, and takes an unfinished rotation up again', async () => {
+  it('rotates in four steps under one token, and resumes an unfinished rotation', async () => {
     const arn = secrets.create('rotated', 'first')
     rotate = async ({ Step, ClientRequestToken }) => {
       if (Step === 'createSecret') await put(arn, 'next', { ClientRequestToken, VersionStages: ['AWSPENDING'] })

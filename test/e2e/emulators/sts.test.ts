@@ -13,8 +13,8 @@ afterAll(async () => {
   await services.stop()
 })
 
-describe('the local STS, to the SDK', () => {
-  it('tells who calls, by the access key', async () => {
+describe('the STS emulator', () => {
+  it('identifies the caller by the access key', async () => {
     const { Arn, Account, UserId } = await client.send(new GetCallerIdentityCommand({}))
     expect({ Arn, Account, UserId }).toEqual({
       Arn: 'arn:aws:iam::000000000000:user/any',
@@ -24,7 +24,7 @@ describe('the local STS, to the SDK', () => {
     expect(services.calls()['sts.GetCallerIdentity']).toBe(1)
   })
 
-  it('refuses what it does not have, and who does not sign', async () => {
+  it('rejects unsupported operations and unsigned requests', async () => {
     await expect(client.send(new GetSessionTokenCommand({}))).rejects.toMatchObject({ name: 'InvalidAction' })
     const answer = await fetch(services.endpoint.url, {
       method: 'POST',
@@ -35,7 +35,7 @@ describe('the local STS, to the SDK', () => {
     expect(await answer.text()).toContain('<Code>MissingAuthenticationToken</Code>')
   })
 
-  it('fails as fault rules say', async () => {
+  it('applies fault rules', async () => {
     services.faults.set({ rules: [{ service: 'sts', times: 1, fault: { kind: 'throttle' } }] })
     await expect(client.send(new GetCallerIdentityCommand({}))).rejects.toMatchObject({ name: 'Throttling' })
     services.faults.clear()

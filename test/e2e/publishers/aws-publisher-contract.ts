@@ -65,7 +65,7 @@ export function awsPublisherContract(
       differences[provider.name],
     )
 
-    it('tells a refused entry from its accepted neighbours, and which it is', async () => {
+    it('reports which entry of a batch was rejected, and accepts the others', async () => {
       const subject = await fresh()
       const publisher = subject.publisher()
       await faulty(subject, { match: 'event-1', fault: { kind: 'entry-error', code: 'InternalFailure' } }, async () => {
@@ -77,7 +77,7 @@ export function awsPublisherContract(
       expect(sorted(await subject.arrived())).toEqual(['event-0', 'event-2'])
     })
 
-    it('calls an entry that the answer says nothing of missing, never accepted', async () => {
+    it('reports an entry that the response omits as missing, never as accepted', async () => {
       const subject = await fresh()
       const publisher = subject.publisher()
       await faulty(subject, { match: 'event-0', fault: { kind: 'entry-missing' } }, async () => {
@@ -87,7 +87,7 @@ export function awsPublisherContract(
       expect(sorted(await subject.arrived())).toEqual(['event-1', 'event-2'])
     })
 
-    it('finds the culprit of a request that is refused whole, and delivers its neighbours once', async () => {
+    it('bisects a rejected request to find the invalid event, and delivers the others once', async () => {
       const subject = await fresh()
       const publisher = subject.publisher()
       await faulty(subject, { match: 'event-6', fault: { kind: 'error', ...subject.requestFault } }, async () => {
@@ -106,7 +106,7 @@ export function awsPublisherContract(
       [{ kind: 'reset' }, 'busy'],
       [{ kind: 'error', name: 'AccessDeniedException', status: 400 }, 'unclear'],
       [{ kind: 'error', name: 'KmsDisabled', status: 400 }, 'unclear'],
-    ] as const)('calls %j a fault of no event (%s); nothing arrives', async (fault, kind) => {
+    ] as const)('classifies %j as a fault of the destination (%s), and delivers nothing', async (fault, kind) => {
       const subject = await fresh()
       const publisher = subject.publisher()
       await faulty(subject, { fault }, async () => {

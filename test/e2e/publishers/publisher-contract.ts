@@ -61,7 +61,7 @@ export function publisherContract(
   }
 
   describe(`the publisher for ${name}`, () => {
-    it('delivers what it says was accepted, a full request of entries at once, with an id of the broker for each', async () => {
+    it("delivers a full batch in one request, and returns the broker's id for each entry", async () => {
       const subject = await fresh()
       const publisher = subject.publisher()
       const events = named(publisher.limits.maxEntries)
@@ -74,7 +74,7 @@ export function publisherContract(
       expect(sorted(await subject.arrived())).toEqual(ids(events))
     })
 
-    it('prepares messages of any size that go out in packed requests without one that is too long', async () => {
+    it('packs messages of any size into requests within the size limit', async () => {
       const subject = await fresh()
       const publisher = subject.publisher()
       const { maxBytes } = publisher.limits
@@ -93,7 +93,7 @@ export function publisherContract(
       expect(sorted(await subject.arrived())).toEqual(ids(events))
     })
 
-    it('carries a payload verbatim, in both formats, and what destinations forbid as escapes', async () => {
+    it('carries a payload verbatim in both formats, and escapes forbidden characters', async () => {
       const subject = await fresh()
       const payload = '{ "z":1, "a":9007199254740993,\t"a":1.10, "escaped":"\\u0041", "pair":"😀", "forbidden":"\uFFFE\uFFFF" }'
       const arrives = subject.escapesNoncharacters !== true ? payload : payload.replace('\uFFFE\uFFFF', '\\ufffe\\uffff')
@@ -108,7 +108,7 @@ export function publisherContract(
       }
     })
 
-    it('lets consumers find the event id in both formats, the same on every repeat', async () => {
+    it('sends the same event id on every retry, in both formats', async () => {
       const subject = await fresh()
       for (const format of ['raw', 'cloudevents'] as const) {
         const publisher = subject.publisher(format)
@@ -119,7 +119,7 @@ export function publisherContract(
       }
     })
 
-    it('blames no event while the destination is unreachable, and delivers once it is back', async () => {
+    it('charges no event while the destination is unreachable, and delivers once it is back', async () => {
       const { subject, events, send } = await connected(2)
       await subject.whileUnreachable(async () => {
         expect(await send()).toMatchObject(events.map(() => ({ fault: 'busy' })))
@@ -129,7 +129,7 @@ export function publisherContract(
       expect(sorted(await subject.arrived())).toEqual(ids(events))
     })
 
-    it('does not know what arrived when the reply is lost', async () => {
+    it('reports an unknown outcome when the response is lost', async () => {
       // A broker that confirms messages one by one could confirm the first of two before the connection breaks.
       const { subject, events, send } = await connected(1)
       await subject.whileLosingReplies(async () => {
@@ -138,7 +138,7 @@ export function publisherContract(
       expect(sorted(await subject.arrived())).toEqual(ids(events))
     })
 
-    it('refuses to prepare what exceeds a request', async () => {
+    it('refuses to prepare a message that exceeds the request limit', async () => {
       const publisher = (await fresh()).publisher()
       const payload = JSON.stringify('x'.repeat(publisher.limits.maxBytes))
       expect(publisher.prepare(outboundEvent({ payload }))).toMatchObject({ ok: false, code: 'TooLarge' })

@@ -94,12 +94,11 @@ awsPublisherContract(
   },
   {
     MiniStack: {
-      'carries a payload verbatim, in both formats, and what destinations forbid as escapes': 'which encodes the detail anew',
+      'carries a payload verbatim in both formats, and escapes forbidden characters': 'which encodes the detail anew',
     },
     LocalStack: {
-      'carries a payload verbatim, in both formats, and what destinations forbid as escapes': 'which encodes the detail anew',
-      'prepares messages of any size that go out in packed requests without one that is too long':
-        'which takes 256 KiB where AWS takes 1 MB',
+      'carries a payload verbatim in both formats, and escapes forbidden characters': 'which encodes the detail anew',
+      'packs messages of any size into requests within the size limit': 'which takes 256 KiB where AWS takes 1 MB',
     },
   },
 )
@@ -135,7 +134,7 @@ describe.each(['SQS', 'SNS'] as const)(`the publisher for %s FIFO, served by ${p
     return answer.kind === 'answered' ? answer.entries[0]!.kind : answer.reason
   }
 
-  it('is accepted with any ordering key, delivers a retried event once and a replayed one again', async () => {
+  it('accepts any ordering key, deduplicates a retry, and delivers a replay again', async () => {
     const keys = [null, 'customer-7', 'größe 7', 'k'.repeat(255)]
     for (const [index, orderingKey] of keys.entries()) {
       expect(await publish({ id: `of-key-${index}`, orderingKey })).toBe('accepted')
@@ -150,8 +149,8 @@ describe.each(['SQS', 'SNS'] as const)(`the publisher for %s FIFO, served by ${p
   })
 })
 
-describe('a queue or topic that takes less, or more, than its service by default', () => {
-  it('says so by an attribute, and its publisher keeps to it', async () => {
+describe('a queue or topic with a non-default size limit', () => {
+  it('reports the limit in an attribute, which its publisher respects', async () => {
     const services = await startDestinationServices(provider)
     const [settings, overrides] = clientOptions(services)
     const signal = AbortSignal.timeout(5000)
@@ -195,7 +194,7 @@ describe('a queue or topic that takes less, or more, than its service by default
 })
 
 describe.each(['queue', 'topic'])('the publisher for a %s that does not exist', (kind) => {
-  it('says so, and that no event is at fault', async () => {
+  it('reports the missing destination, and charges no event', async () => {
     const services = await startDestinationServices(provider)
     const publisher =
       kind === 'queue'

@@ -136,7 +136,7 @@ const cases: readonly {
   },
 ]
 
-describe(`a wrong entry beside a good one, at ${provider.name}`, () => {
+describe(`an invalid entry beside a valid one, at ${provider.name}`, () => {
   it.each(
     cases.map(({ what, send, answer, otherwise }) => {
       const here = otherwise?.[provider.name]

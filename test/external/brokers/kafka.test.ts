@@ -99,7 +99,7 @@ describe('a Kafka destination', () => {
     expect(await publishEvents(publisher)).toEqual(['accepted'])
   })
 
-  it('goes on with the brokers that it discovered when the only configured server is lost, also in the next pass', async () => {
+  it('keeps using discovered brokers when the only bootstrap server is lost, also in the next pass', async () => {
     await kafka.createTopic('discovered', { partitions: 1 })
     const alias = await startTcpProxy(port)
     onTestFinished(() => alias.stop())

@@ -49,7 +49,7 @@ publisherContract('RabbitMQ', async (name) => {
   }
 })
 
-describe('a message', () => {
+describe('a RabbitMQ message', () => {
   it('is a persistent CloudEvent with the event type as its routing key, also over TLS to a quorum queue', async () => {
     await broker.declare('shape', { arguments: { 'x-queue-type': 'quorum' } })
     const traceparent = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`
@@ -63,7 +63,7 @@ describe('a message', () => {
     expect((read as CloudEvent).validate()).toBe(true)
   })
 
-  it('whose type is too long for a routing key needs a configured one', async () => {
+  it('needs a configured routing key if its type is too long to be one', async () => {
     await broker.declare('direct')
     const event = outboundEvent({ eventType: 'é'.repeat(128) })
     expect(open('direct').prepare(event)).toMatchObject({ code: 'RoutingKeyTooLong' })
@@ -73,7 +73,7 @@ describe('a message', () => {
     ])
   })
 
-  it('that is returned is not delivered until a queue is bound, and does not affect the others', async () => {
+  it('is retried after a return until a queue is bound, without affecting other messages', async () => {
     await broker.declare('returns', { bindingKey: 'OrderCreated' })
     const publisher = open('returns')
     const unbound = { id: 'b', eventType: 'Unbound' }
@@ -84,7 +84,7 @@ describe('a message', () => {
     expect(await takeIds('returns')).toEqual(['a', 'c', 'b'])
   })
 
-  it('without a subscriber counts as delivered if it is not mandatory, but not without its exchange', async () => {
+  it('counts as delivered without a bound queue if it is not mandatory, but not without its exchange', async () => {
     await broker.declare('optional', { bindingKey: 'OrderCreated' })
     const events = [{ id: 'a', eventType: 'Unbound' }, { id: 'b' }]
     expect(await send(open('optional', { mandatory: false }), events)).toMatchObject([accepted, accepted])
@@ -103,7 +103,7 @@ describe('a message', () => {
     expect(await post('stranger', guest)).toMatchObject([accepted])
   })
 
-  it('that closes the channel by its size fails alone', async () => {
+  it('fails alone if its size closes the channel', async () => {
     await broker.declare('size')
     const events = [{ id: 'a' }, { id: 'b', payload: JSON.stringify('x'.repeat(MAX_MESSAGE_BYTES)) }, { id: 'c' }]
     expect(await send(open('size'), events)).toMatchObject([accepted, { fault: 'event', code: 'TooLarge' }, accepted])
@@ -133,14 +133,14 @@ describe('a message', () => {
   })
 })
 
-describe('no event is at fault', () => {
+describe('RabbitMQ failures', () => {
   it.each([
     ['RabbitMQExchangeNotFound', broker.url, guest],
     ['RabbitMQLoginRefused', broker.url, { ...guest, password: 'private' }],
     ['RabbitMQVirtualHostRefused', `${broker.url}/missing`, guest],
     ['RabbitMQTlsFailed', tlsUrl, guest],
     ['SecretInvalid', broker.url, { password: 'private' }],
-  ])('for %s', async (code, url, secret) => {
+  ])('no event is charged for %s', async (code, url, secret) => {
     const answers = await send(open('missing', { url }, secret), named(2))
     expect(answers).toMatchObject([
       { fault: 'busy', code },
@@ -150,7 +150,7 @@ describe('no event is at fault', () => {
     expect(adviseOnError(code, null)).toBeDefined()
   })
 
-  it('for a full queue', async () => {
+  it('no event is charged for a full queue', async () => {
     await broker.declare('full', { arguments: { 'x-max-length': 1, 'x-overflow': 'reject-publish' } })
     expect(await send(open('full'), named(2))).toMatchObject([
       accepted,
@@ -158,7 +158,7 @@ describe('no event is at fault', () => {
     ])
   })
 
-  it('for more requests in flight than the broker has channels', async () => {
+  it('no event is charged when more requests are in flight than the broker has channels', async () => {
     await broker.declare('channels')
     const publisher = open('channels')
     const answers = await Promise.all(named(MAX_CHANNELS + 1).map((event) => send(publisher, [event])))
@@ -167,7 +167,7 @@ describe('no event is at fault', () => {
     ])
   })
 
-  it('for a connection that hangs, which is replaced', async () => {
+  it('a connection that hangs is replaced, and no event is charged', async () => {
     await broker.declare('hangs')
     const proxy = await startTcpProxy(broker.port)
     onTestFinished(() => proxy.stop())
@@ -182,7 +182,7 @@ describe('no event is at fault', () => {
     expect(proxy.accepted()).toBe(2)
   })
 
-  it('for a blocked connection, to which nothing more is written', async () => {
+  it('nothing more is written to a blocked connection, and no event is charged', async () => {
     await broker.declare('blocked')
     const publisher = open('blocked')
     await send(publisher)

@@ -42,7 +42,7 @@ export const mutantsOfActions: readonly Mutant[] = [
     find: 'AND r.replay_id IS NOT NULL',
     replace: 'AND false',
     mysql: { file: mysqlFunction('reroute'), find: 'WHERE queued.replay_id IS NOT NULL', replace: 'WHERE FALSE' },
-    killers: [{ file: ORDER, test: 'of events that had no route takes each once' }],
+    killers: [{ file: ORDER, test: 'takes each unrouted event once' }],
   },
   {
     name: 'route-a-replay-without-its-mark',
@@ -51,7 +51,7 @@ export const mutantsOfActions: readonly Mutant[] = [
     find: 'r.replay_id, r.again',
     replace: 'r.replay_id, false',
     mysql: { file: mysqlFunction('reroute'), find: 'queued.again', replace: 'FALSE' },
-    killers: [{ file: ORDER, test: 'of events that had no route takes each once' }],
+    killers: [{ file: ORDER, test: 'takes each unrouted event once' }],
   },
   {
     name: 'replay-deleted-events',
@@ -60,7 +60,7 @@ export const mutantsOfActions: readonly Mutant[] = [
     find: 'AND EXISTS (SELECT FROM events e WHERE e.id = m.event_id OFFSET 0)',
     replace: '',
     mysql: { file: MYSQL_OPERATIONS, find: 'WHERE e.id = m.id) = 1', replace: 'WHERE e.id = m.id) >= 0' },
-    killers: [{ file: ORDER, test: 'continues past a batch of events that were deleted by hand' }],
+    killers: [{ file: ORDER, test: 'continues past a batch of events that were deleted manually' }],
   },
   {
     name: 'retry-the-same-failed-events',
@@ -102,7 +102,7 @@ export const mutantsOfActions: readonly Mutant[] = [
     file: `${DIAGNOSTICS}/destination.ts`,
     find: '>= alarmSeconds',
     replace: '>= Infinity * alarmSeconds',
-    killers: [{ file: DIAGNOSE, test: 'requires action: one' }],
+    killers: [{ file: DIAGNOSE, test: 'requires action for an event' }],
   },
   {
     name: 'retry-what-can-never-be-sent',

@@ -11,7 +11,7 @@ export const mutantsOfTheConsole: readonly Mutant[] = [
     file: SITE,
     find: '/^(127\\.0\\.0\\.1|localhost)(:\\d+)?$/',
     replace: '/./',
-    killers: [{ file: CONSOLE, test: 'answers no other name of this machine' }],
+    killers: [{ file: CONSOLE, test: 'rejects other host names, to prevent DNS rebinding' }],
   },
   {
     name: 'console-for-any-page',
@@ -19,7 +19,7 @@ export const mutantsOfTheConsole: readonly Mutant[] = [
     file: SITE,
     find: "headers['origin'] !== `http://${host}` || ",
     replace: '',
-    killers: [{ file: CONSOLE, test: 'answers no page but its own' }],
+    killers: [{ file: CONSOLE, test: 'rejects foreign origins, even with the cookie' }],
   },
   {
     name: 'address-that-works-twice',
@@ -27,7 +27,7 @@ export const mutantsOfTheConsole: readonly Mutant[] = [
     file: 'src/console/sign-in.ts',
     find: '      token = null\n',
     replace: '',
-    killers: [{ file: CONSOLE, test: 'is worth nothing to whoever steals it after it was used' }],
+    killers: [{ file: CONSOLE, test: 'cannot be used twice, and says what to do instead' }],
   },
   {
     name: 'act-without-write',
@@ -35,7 +35,7 @@ export const mutantsOfTheConsole: readonly Mutant[] = [
     file: SITE,
     find: 'writingCalls.has(name) && !outbox.mayWrite',
     replace: 'false',
-    killers: [{ file: CONSOLE, test: 'shows all, and changes nothing' }],
+    killers: [{ file: CONSOLE, test: 'shows everything, and changes nothing' }],
   },
   {
     name: 'act-without-an-end',
@@ -43,6 +43,6 @@ export const mutantsOfTheConsole: readonly Mutant[] = [
     file: 'src/operations/actions/bound-filter.ts',
     find: 'Math.min(untilMs, nowMs + 1)',
     replace: 'Number.MAX_SAFE_INTEGER',
-    killers: [{ file: CONSOLE, test: 'redrives each event once' }],
+    killers: [{ file: CONSOLE, test: 'retries each event once, even if it fails again before the next batch' }],
   },
 ]

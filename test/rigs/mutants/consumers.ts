@@ -11,7 +11,7 @@ export const mutantsOfConsumers: readonly Mutant[] = [
     file: HANDLER,
     find: 'batchItemFailures.push({ itemIdentifier: messageId })',
     replace: '',
-    killers: [{ file: OF_HANDLER, test: 'comes again, alone' }],
+    killers: [{ file: OF_HANDLER, test: 'is redelivered alone, and is logged without its payload' }],
   },
   {
     name: 'go-on-behind-a-failed-message',
@@ -19,7 +19,7 @@ export const mutantsOfConsumers: readonly Mutant[] = [
     file: HANDLER,
     find: 'if (group !== undefined) failedGroups.add(group)',
     replace: '',
-    killers: [{ file: OF_HANDLER, test: 'holds back what is behind it in its group' }],
+    killers: [{ file: OF_HANDLER, test: 'holds back later messages of its FIFO group' }],
   },
   {
     name: 'share-the-inbox-between-names',
@@ -59,7 +59,7 @@ export const mutantsOfConsumers: readonly Mutant[] = [
     file: 'src/client/inbox/message-content.ts',
     find: 'isText(id) && /^[\\da-f]{8}(-[\\da-f]{4}){3}-[\\da-f]{12}$/i.test(id)',
     replace: 'isText(id)',
-    killers: [{ file: 'test/unit/client/sqs-record.test.ts', test: 'What is no event is refused' }],
+    killers: [{ file: 'test/unit/client/sqs-record.test.ts', test: 'an SQS record that is not an event' }],
   },
   {
     name: 'repeat-a-wrong-value',

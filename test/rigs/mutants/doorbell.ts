@@ -9,7 +9,7 @@ export const mutantsOfTheDoorbell: readonly Mutant[] = [
     file: 'src/core/model/concurrency.ts',
     find: '      next = undefined\n      await (last = call())\n',
     replace: '      await (last = call())\n      next = undefined\n',
-    killers: [{ file: 'test/e2e/doorbell-client.test.ts', test: 'the second begins after the last ring' }],
+    killers: [{ file: 'test/e2e/doorbell-client.test.ts', test: 'coalesces a hundred rings into two calls' }],
   },
   {
     name: 'let-a-woken-relay-stay',
@@ -17,6 +17,6 @@ export const mutantsOfTheDoorbell: readonly Mutant[] = [
     file: 'lambdas/relay/index.ts',
     find: 'drain: isRing(event)',
     replace: 'drain: isRing(event) && false',
-    killers: [{ file: 'test/e2e/doorbell.test.ts', test: 'ends when nothing is due, with profile continuous too' }],
+    killers: [{ file: 'test/e2e/doorbell.test.ts', test: 'wakes a relay that exits when nothing is due' }],
   },
 ]

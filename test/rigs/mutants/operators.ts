@@ -16,12 +16,12 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: CHOOSE,
     find: 'AND (p_action IS NULL OR l.until IS NULL)',
     replace: '',
-    killers: [{ file: OPERATORS, test: 'events that a relay holds are left alone' }],
+    killers: [{ file: OPERATORS, test: 'an action skips events in flight' }],
     mysql: {
       file: mysqlFunction('choose_again'),
       find: 'queued.seq MEMBER OF (lease.events)',
       replace: 'FALSE',
-      killers: [{ file: RACES, test: 'leaves alone what a relay has claimed while it waited' }],
+      killers: [{ file: RACES, test: 'skips events that a relay claimed while it waited' }],
     },
   },
   {
@@ -30,7 +30,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: ACT,
     find: 'FOR UPDATE;',
     replace: ';',
-    killers: [{ file: RACES, test: 'changes nothing that another act has changed while it waited' }],
+    killers: [{ file: RACES, test: 'skips events that another action changed while it waited' }],
     mysql: { file: mysqlFunction('act'), find: 'choose_again(p_action, p_filter,', replace: "choose_again(p_action, '{}'," },
   },
   {
@@ -39,7 +39,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: 'src/store/postgres/functions/done_before.sql',
     find: 'SELECT a.events FROM audit',
     replace: 'SELECT 0 FROM audit',
-    killers: [{ file: OPERATORS, test: 'an act that is sent twice is done once' }],
+    killers: [{ file: OPERATORS, test: 'an action that is sent twice is applied once' }],
     mysql: { file: mysqlFunction('done_before'), find: 'MAX(entry.events)', replace: 'MAX(0)' },
   },
   {
@@ -48,7 +48,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: APPLY_ACTION,
     find: 'greatest(v_now, due_at), due_at,',
     replace: 'greatest(v_now, due_at), v_now,',
-    killers: [{ file: OPERATORS, test: 'a rerouted event keeps its place and its age' }],
+    killers: [{ file: OPERATORS, test: 'a rerouted event keeps its position and its age' }],
     mysql: {
       file: mysqlFunction('apply_action'),
       find: 'GREATEST(v_now, queued.due_at),\n      queued.due_at,',
@@ -87,7 +87,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
       find: 'AND NOT EXISTS (SELECT FROM queue WHERE event_id = candidate OFFSET 0)',
       replace: '',
     },
-    killers: [{ file: OPERATORS, test: 'cleanup deletes what left all of its queues, and nothing else' }],
+    killers: [{ file: OPERATORS, test: 'cleanup deletes only events that have left all their queues' }],
     mysql: { file: mysqlFunction('find_expired_events'), find: 'queued.event_id = receipt.event_id', replace: 'FALSE' },
   },
   {
@@ -96,7 +96,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: APPLY_ACTION,
     find: "WHEN 'redrive' THEN 'failed'",
     replace: '',
-    killers: [{ file: PEOPLE, test: 'a redrive keeps what went wrong before it, and ends nothing' }],
+    killers: [{ file: PEOPLE, test: 'keeps the earlier failure after a redrive' }],
     mysql: { file: mysqlFunction('apply_action'), find: "WHEN 'redrive' THEN 'failed'", replace: '' },
   },
   {
@@ -105,7 +105,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: 'src/store/postgres/functions/status.sql',
     find: "WHERE r.outcome IN ('delivered', 'discarded')",
     replace: "WHERE r.outcome <> 'rerouted'",
-    killers: [{ file: PEOPLE, test: 'a redrive keeps what went wrong before it, and ends nothing' }],
+    killers: [{ file: PEOPLE, test: 'keeps the earlier failure after a redrive' }],
     mysql: {
       file: mysqlFunction('status'),
       find: "WHERE receipt.outcome IN ('delivered', 'discarded')",
@@ -118,7 +118,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: 'src/store/shared/search.ts',
     find: "filter.orderingKey === undefined ? `e.created_at ${way}, e.id` : 's.seq'",
     replace: '`e.created_at ${way}, e.id`',
-    killers: [{ file: PEOPLE, test: 'has those of an ordering key in the order of delivery' }],
+    killers: [{ file: PEOPLE, test: 'is in delivery order for an ordering key' }],
   },
   {
     name: 'payload-without-a-trace',
@@ -126,7 +126,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: 'src/store/queries/read-payload.ts',
     find: '  await executor.execute(operations.openPayload(schema, { id, actor, request }), options)\n',
     replace: '',
-    killers: [{ file: PEOPLE, test: 'whoever reads a payload stands in the audit' }],
+    killers: [{ file: PEOPLE, test: 'each read of a payload is recorded in the audit log' }],
   },
   {
     name: 'count-what-was-acknowledged',
@@ -134,7 +134,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: 'src/store/queries/causes.ts',
     find: 'COUNT(CASE WHEN NOT q.acknowledged THEN 1 END) AS events',
     replace: 'COUNT(*) AS events',
-    killers: [{ file: 'test/db/queue/causes.test.ts', test: 'what an operator acknowledged counts no more' }],
+    killers: [{ file: 'test/db/queue/causes.test.ts', test: 'an acknowledged event is not counted' }],
   },
   {
     name: 'count-a-blocked-event-twice',
@@ -142,7 +142,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: 'src/store/queries/causes.ts',
     find: ' AND (q.ordering_key IS NULL OR k.first IS NOT NULL OR q.failed_at IS NOT NULL)',
     replace: '',
-    killers: [{ file: 'test/db/queue/causes.test.ts', test: 'each event that is due is counted once' }],
+    killers: [{ file: 'test/db/queue/causes.test.ts', test: 'each due event is counted once' }],
   },
   {
     name: 'settle-ends-a-pause',

@@ -18,7 +18,7 @@ export const rulesOfTheQueue = [
     file: TAKE,
     find: 'ranked.ordering_key IS NULL',
     replace: 'true',
-    killers: [{ file: ORDER, test: 'behind an event that is sent again later its key waits, and nothing else' }],
+    killers: [{ file: ORDER, test: 'an event that waits for a retry blocks its own key only' }],
     mysql: { file: mysqlFunction('take'), find: 'WHERE head_seq = seq', replace: '' },
   },
   {
@@ -27,7 +27,7 @@ export const rulesOfTheQueue = [
     file: 'src/store/postgres/functions/enqueue.sql',
     find: 'PERFORM lock_keys(TG_RELID, array_agg(ordering_key))',
     replace: 'PERFORM 1',
-    killers: [{ file: 'test/db/races/services.test.ts', test: 'one is told of the deadlock, and the other is whole' }],
+    killers: [{ file: 'test/db/races/services.test.ts', test: 'when two writers lock two keys in opposite order' }],
     mysql: { file: mysqlFunction('enqueue'), find: 'IF NEW.ordering_key IS NOT NULL THEN', replace: 'IF FALSE THEN' },
   },
   {
@@ -36,7 +36,7 @@ export const rulesOfTheQueue = [
     file: LOCK_DUE,
     find: 'ORDER BY name\n      FOR UPDATE',
     replace: 'ORDER BY name',
-    killers: [{ file: RELAYS, test: 'waits for another one of the same queue, and takes what that one left' }],
+    killers: [{ file: RELAYS, test: 'waits for a concurrent claim of the same queue' }],
     mysql: {
       file: mysqlFunction('claim'),
       find: "CALL lock_destinations(JSON_ARRAY_APPEND(v_destinations, '$', c_unrouted));",
@@ -49,7 +49,7 @@ export const rulesOfTheQueue = [
     file: SETTLE,
     find: 'WHERE (reported.id IN (SELECT unnest(v_lease.events))) IS TRUE;',
     replace: ';',
-    killers: [{ file: RELAYS, test: 'that comes late waits for the claim that took its events over, and changes nothing' }],
+    killers: [{ file: RELAYS, test: 'waits for the claim that took over its events if it is late' }],
     mysql: { file: mysqlFunction('settle_report'), find: 'STRAIGHT_JOIN leased', replace: 'LEFT JOIN leased' },
   },
   {
@@ -59,7 +59,7 @@ export const rulesOfTheQueue = [
     find: 'WHERE due.event_id NOT IN (SELECT unnest(v_leased))',
     replace: '',
     also: { find: 'is_ready AND event_id NOT IN (SELECT unnest(v_leased))', replace: 'is_ready' },
-    killers: [{ file: ORDER, test: 'the first event of a key takes a hundred along' }],
+    killers: [{ file: ORDER, test: 'a claim takes the first hundred events of a key' }],
     mysql: { file: mysqlFunction('take'), find: 'WHERE lease.destination = p_destination;', replace: 'WHERE FALSE;' },
   },
   {
@@ -68,7 +68,7 @@ export const rulesOfTheQueue = [
     file: SETTLE,
     find: 'PERFORM wake_successors(v_report.destination, v_keys, v_seqs);',
     replace: '',
-    killers: [{ file: ORDER, test: 'the first event of a key takes a hundred along' }],
+    killers: [{ file: ORDER, test: 'a claim takes the first hundred events of a key' }],
     mysql: { file: mysqlFunction('settle_report'), find: 'CALL wake(v_keys);', replace: '' },
   },
 ] as const satisfies readonly Mutant[]
@@ -91,7 +91,7 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     file: 'src/store/postgres/functions/destinations_of.sql',
     find: 'GROUP BY 1',
     replace: 'GROUP BY 1 ORDER BY 1 LIMIT 1',
-    killers: [{ file: ORDER, test: 'an event goes to each destination of its route, and each goes on by itself' }],
+    killers: [{ file: ORDER, test: 'an event goes to each destination of its route' }],
     mysql: { file: mysqlFunction('enqueue'), find: 'v_index < JSON_LENGTH(v_destinations)', replace: 'v_index < 1' },
   },
   {
@@ -128,12 +128,12 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     file: SETTLE,
     find: `v_now + outcome."delayMs" * interval '1 millisecond'`,
     replace: `v_now + outcome."delayMs" * interval '0 milliseconds'`,
-    killers: [{ file: 'test/db/postgres/store.test.ts', test: 'a retry comes back with its attempts, and not before its time' }],
+    killers: [{ file: 'test/db/postgres/store.test.ts', test: 'a retried event keeps its attempts' }],
     mysql: {
       file: mysqlFunction('settle_report'),
       find: 'refusal.delay_ms * 1000',
       replace: 'refusal.delay_ms * 0',
-      killers: [{ file: 'test/db/mysql/store.test.ts', test: 'a retry comes back with its attempts, and not before its time' }],
+      killers: [{ file: 'test/db/mysql/store.test.ts', test: 'a retried event keeps its attempts' }],
     },
   },
   {
@@ -142,12 +142,12 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     file: SETTLE,
     find: 'CASE WHEN outcome.charge THEN 1 ELSE 0 END',
     replace: '0',
-    killers: [{ file: 'test/db/postgres/store.test.ts', test: 'a retry comes back with its attempts, and not before its time' }],
+    killers: [{ file: 'test/db/postgres/store.test.ts', test: 'a retried event keeps its attempts' }],
     mysql: {
       file: mysqlFunction('settle_report'),
       find: 'COALESCE(refusal.charge, 0)',
       replace: '0',
-      killers: [{ file: 'test/db/mysql/store.test.ts', test: 'a retry comes back with its attempts, and not before its time' }],
+      killers: [{ file: 'test/db/mysql/store.test.ts', test: 'a retried event keeps its attempts' }],
     },
   },
   {
@@ -156,7 +156,7 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     file: CLAIM,
     find: 'PERFORM pg_advisory_xact_lock(c_request_locks, hashtext(CAST(p_token AS text)));',
     replace: '',
-    killers: [{ file: RELAYS, test: 'that is sent again while it still runs brings the same events, for the same lease' }],
+    killers: [{ file: RELAYS, test: 'returns the same events and lease if it is retried while it still runs' }],
     mysql: {
       file: mysqlFunction('claim'),
       find: 'CALL lock_destinations(',
@@ -201,9 +201,7 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     file: LOCK_DUE,
     find: 'AND paused_until <= v_now',
     replace: '',
-    killers: [
-      { file: DESTINATIONS, test: 'a destination that is down is left alone, then tried with one event, then open again' },
-    ],
+    killers: [{ file: DESTINATIONS, test: 'a destination that is down is skipped' }],
     mysql: { file: mysqlFunction('claim'), find: 'AND destination.paused_until <= v_now', replace: '' },
   },
   {
@@ -212,9 +210,7 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     file: TAKE,
     find: 'OR NOT v_is_probe',
     replace: 'OR true',
-    killers: [
-      { file: DESTINATIONS, test: 'a destination that is down is left alone, then tried with one event, then open again' },
-    ],
+    killers: [{ file: DESTINATIONS, test: 'a destination that is down is skipped' }],
     mysql: { file: mysqlFunction('take'), find: 'OR NOT v_is_probe', replace: 'OR TRUE' },
   },
   {
@@ -223,9 +219,7 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     file: SETTLE,
     find: 'destinations.failures = pause.failures',
     replace: 'true',
-    killers: [
-      { file: DESTINATIONS, test: 'a destination that is down is left alone, then tried with one event, then open again' },
-    ],
+    killers: [{ file: DESTINATIONS, test: 'a destination that is down is skipped' }],
     mysql: { file: mysqlFunction('settle_report'), find: 'destination.failures = pause.failures', replace: 'TRUE' },
   },
   {
@@ -234,7 +228,12 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     file: TAKE,
     find: 'CASE batch_crashes WHEN 0 THEN v_rows WHEN 1 THEN c_max_suspects ELSE 1 END',
     replace: 'p_rows',
-    killers: [{ file: LEASES, test: 'after a relay that died its events come twenty at a time, then alone, then ever later' }],
+    killers: [
+      {
+        file: LEASES,
+        test: 'after a relay crash, its events are claimed in groups of twenty, then alone with a growing delay, and others continue',
+      },
+    ],
     mysql: {
       file: mysqlFunction('take'),
       find: 'OR most_crashes > 1',
@@ -251,7 +250,7 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     killers: [
       {
         file: 'test/unit/core/relay-pass.test.ts',
-        test: 'a relay tries events with which two relays ended only at its end, when the next relay has begun',
+        test: 'a relay sends events that crashed two relays only at the end of its pass',
       },
     ],
   },
@@ -266,7 +265,7 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
       replace:
         'CONTINUE WHEN EXISTS (SELECT FROM leases WHERE token = p_token AND destination = v_turn.name); SELECT v_rows_left -',
     },
-    killers: [{ file: LEASES, test: 'a claim that brings suspects brings nothing else, from any destination' }],
+    killers: [{ file: LEASES, test: 'a claim of suspects returns nothing else' }],
     mysql: {
       file: mysqlFunction('claim'),
       find: 'OR (v_max_crashes > 0 AND v_rows_left < p_max_rows)',
@@ -286,7 +285,7 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     file: SETTLE,
     find: 'crashes = 0,',
     replace: '',
-    killers: [{ file: LEASES, test: 'any outcome clears an event of suspicion' }],
+    killers: [{ file: LEASES, test: "any settled outcome clears an event's suspect status" }],
     mysql: { file: mysqlFunction('settle_report'), find: 'queued.crashes = 0,', replace: '' },
   },
   {
@@ -298,14 +297,14 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     killers: [
       {
         file: 'test/db/postgres/ambiguous/failover.test.ts',
-        test: 'a lease that ended while PostgreSQL was down is held against none of its events',
+        test: 'a lease that expired while PostgreSQL was down makes none of its events a suspect',
       },
     ],
     mysql: {
       file: mysqlFunction('expire_leases'),
       find: 'AND lease.taken_at > v_server_started_at',
       replace: '',
-      killers: [{ file: LEASES, test: 'a lease from before the start of the database' }],
+      killers: [{ file: LEASES, test: "a lease from before the database's restart expires without making its events suspects" }],
     },
   },
   {
@@ -317,7 +316,7 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     killers: [
       {
         file: 'test/db/queue/backlog.test.ts',
-        test: 'though it is held by a relay, or by one that died',
+        test: 'counts an event that is leased by a running or crashed relay',
       },
     ],
     mysql: {

@@ -58,7 +58,7 @@ export const mutantsOfRejections: readonly Mutant[] = [
     file: postgresFunction('settle'),
     find: 'WHEN v_paused_until = v_lease.until THEN',
     replace: 'WHEN false THEN',
-    killers: [{ file: REJECTIONS, test: 'are marked for a first try' }],
+    killers: [{ file: REJECTIONS, test: 'its older untried events are marked for a first attempt' }],
     mysql: {
       file: mysqlFunction('settle_report'),
       find: 'WHEN destination.paused_until = v_lease_until THEN',
@@ -71,7 +71,7 @@ export const mutantsOfRejections: readonly Mutant[] = [
     file: postgresFunction('settle'),
     find: ' AND NOT unavailable AND v_report.pause IS NULL',
     replace: '',
-    killers: [{ file: REJECTIONS, test: 'a delivery that is no probe' }],
+    killers: [{ file: REJECTIONS, test: 'a delivery other than a probe' }],
     mysql: {
       file: mysqlFunction('settle_report'),
       find: ' AND NOT destination.unavailable AND NOT v_reports_pause',
@@ -84,7 +84,7 @@ export const mutantsOfRejections: readonly Mutant[] = [
     file: postgresFunction('settle'),
     find: 'v_report.pause IS NULL',
     replace: 'false',
-    killers: [{ file: REJECTIONS, test: 'a delivery that is no probe' }],
+    killers: [{ file: REJECTIONS, test: 'a delivery other than a probe' }],
     mysql: { file: mysqlFunction('settle_report'), find: 'NOT v_reports_pause', replace: 'FALSE' },
   },
   {
@@ -93,7 +93,7 @@ export const mutantsOfRejections: readonly Mutant[] = [
     file: postgresFunction('settle'),
     find: 'v_lease.taken_at < destinations.recovered_at',
     replace: 'false',
-    killers: [{ file: REJECTIONS, test: 'another relay met before do not pause it' }],
+    killers: [{ file: REJECTIONS, test: 'earlier rejections at another relay start no backoff' }],
     mysql: { file: mysqlFunction('settle_report'), find: 'v_taken_at < destination.recovered_at', replace: 'FALSE' },
   },
   {
@@ -102,7 +102,7 @@ export const mutantsOfRejections: readonly Mutant[] = [
     file: postgresFunction('take_events'),
     find: 'front.next_at <= v_state.recovered_at',
     replace: 'false',
-    killers: [{ file: REJECTIONS, test: 'even if younger ones cause a new pause' }],
+    killers: [{ file: REJECTIONS, test: 'the older events are attempted even if younger ones start a new backoff' }],
     mysql: { file: mysqlFunction('take'), find: 'front.next_at <= v_recovered_at', replace: 'FALSE' },
   },
   {
@@ -156,7 +156,7 @@ export const mutantsOfRejections: readonly Mutant[] = [
     file: postgresFunction('take_events'),
     find: 'greatest(v_state.rate_used_until, v_now)',
     replace: 'v_now',
-    killers: [{ file: LIMITS, test: 'takes nothing while the rate is used up' }],
+    killers: [{ file: LIMITS, test: 'claims nothing while the rate is exhausted' }],
     mysql: { file: mysqlFunction('take'), find: 'GREATEST(rate_used_until, v_now)', replace: 'v_now' },
   },
   {

@@ -24,7 +24,7 @@ export const mutantsOfRelays: readonly Mutant[] = [
     file: 'src/destinations/eventbridge/connect.ts',
     find: '(_, index) => entryAnswer(aligned[index])',
     replace: "(_, index) => ({ kind: 'accepted' as const, messageId: aligned[index]?.EventId ?? '' })",
-    killers: [{ file: 'test/unit/destinations/eventbridge.test.ts', test: 'is read by index, though its status is 200' }],
+    killers: [{ file: 'test/unit/destinations/eventbridge.test.ts', test: 'is read by index, even with status 200' }],
   },
   {
     name: 'ignore-failed-list',
@@ -32,7 +32,7 @@ export const mutantsOfRelays: readonly Mutant[] = [
     file: 'src/destinations/shared/batch-answers.ts',
     find: 'byId.set(Id, refusedEntry(faults, { code: Code, message: Message, senderFault: SenderFault }))',
     replace: "byId.set(Id, { kind: 'accepted', messageId: '' })",
-    killers: [{ file: 'test/unit/destinations/sqs.test.ts', test: 'is read by Id, whatever its order' }],
+    killers: [{ file: 'test/unit/destinations/sqs.test.ts', test: 'is matched by Id in any order' }],
   },
   {
     name: 'unknown-entry-is-success',
@@ -40,7 +40,7 @@ export const mutantsOfRelays: readonly Mutant[] = [
     file: 'src/destinations/shared/batch-answers.ts',
     find: "?? { kind: 'missing' }",
     replace: "?? { kind: 'accepted', messageId: '' }",
-    killers: [{ file: 'test/unit/destinations/sqs.test.ts', test: 'leaves an entry that neither list names missing' }],
+    killers: [{ file: 'test/unit/destinations/sqs.test.ts', test: 'marks an entry in neither list as missing' }],
   },
   {
     name: 'unknown-entry-of-a-bus-is-success',
@@ -48,7 +48,9 @@ export const mutantsOfRelays: readonly Mutant[] = [
     file: 'src/destinations/eventbridge/connect.ts',
     find: "{ kind: 'missing' }",
     replace: "{ kind: 'accepted', messageId: '' }",
-    killers: [{ file: 'test/unit/destinations/eventbridge.test.ts', test: 'leaves an entry with neither id nor error missing' }],
+    killers: [
+      { file: 'test/unit/destinations/eventbridge.test.ts', test: 'marks an entry without an id or an error as missing' },
+    ],
   },
   {
     name: 'charge-on-throttle',
@@ -64,9 +66,7 @@ export const mutantsOfRelays: readonly Mutant[] = [
     file: RETRY_POLICY,
     find: 'const charge = othersAccepted && isUnclear(answer)',
     replace: 'const charge = isUnclear(answer)',
-    killers: [
-      { file: 'test/db/postgres/blame.test.ts', test: 'costs no event an attempt, however long it is, and ends in order' },
-    ],
+    killers: [{ file: 'test/db/postgres/blame.test.ts', test: 'charges no attempt however long it lasts' }],
   },
   {
     name: 'charge-when-an-outage-begins',
@@ -74,7 +74,7 @@ export const mutantsOfRelays: readonly Mutant[] = [
     file: DISPATCHER,
     find: 'this.#acceptedMs >= request.startedMs',
     replace: 'this.#acceptedMs >= Math.min(0, request.startedMs)',
-    killers: [{ file: DISPATCHER_TESTS, test: 'is charged nothing if the destination accepted others only before it was sent' }],
+    killers: [{ file: DISPATCHER_TESTS, test: 'is not charged if the destination accepted others only before it was sent' }],
   },
   {
     name: 'never-charge',
@@ -82,7 +82,7 @@ export const mutantsOfRelays: readonly Mutant[] = [
     file: RETRY_POLICY,
     find: 'const charge = othersAccepted && isUnclear(answer)',
     replace: 'const charge = false as boolean',
-    killers: [{ file: POLICY_TESTS, test: 'is a charged retry if others were accepted, and an uncharged one if not' }],
+    killers: [{ file: POLICY_TESTS, test: 'is a charged retry for an ambiguous error if others were accepted' }],
   },
   {
     name: 'two-events-of-a-key-in-one-request',
@@ -90,9 +90,7 @@ export const mutantsOfRelays: readonly Mutant[] = [
     file: BUFFER,
     find: 'blocked.push(event)',
     replace: 'this.#ready.push(event)',
-    killers: [
-      { file: BUFFER_TESTS, test: 'go together, but of each key only the first; the next is ready when that is through' },
-    ],
+    killers: [{ file: BUFFER_TESTS, test: 'batches only the first event of each key' }],
   },
   {
     name: 'go-on-behind-a-refusal',
@@ -100,7 +98,7 @@ export const mutantsOfRelays: readonly Mutant[] = [
     file: DISPATCHER,
     find: "if (outcome.kind === 'delivered') this.#buffer.advanceKey(event)",
     replace: "if (outcome.kind !== 'unsent') this.#buffer.advanceKey(event)",
-    killers: [{ file: DISPATCHER_TESTS, test: 'sends a key one after the other, each event when the one before is accepted' }],
+    killers: [{ file: DISPATCHER_TESTS, test: 'sends each event of a key only after the previous one is accepted' }],
   },
   {
     name: 'send-what-was-given-back',
@@ -108,7 +106,7 @@ export const mutantsOfRelays: readonly Mutant[] = [
     file: BUFFER,
     find: 'blocked.splice(0)',
     replace: 'blocked',
-    killers: [{ file: BUFFER_TESTS, test: 'are all given back but those that are out' }],
+    killers: [{ file: BUFFER_TESTS, test: 'releases all events that are not in flight' }],
   },
   {
     name: 'no-lease-check-before-a-request',
@@ -116,7 +114,7 @@ export const mutantsOfRelays: readonly Mutant[] = [
     file: DISPATCHER,
     find: 'events.every((event) => event.lease.sendBy.remainingMs() > 0)',
     replace: 'events.length > 0',
-    killers: [{ file: DISPATCHER_TESTS, test: 'begins no request when the lease could end before its answer' }],
+    killers: [{ file: DISPATCHER_TESTS, test: 'starts no request that could outlast the lease' }],
   },
   {
     name: 'no-lease-check-between-parts',
@@ -124,9 +122,7 @@ export const mutantsOfRelays: readonly Mutant[] = [
     file: 'src/core/relay/bisect.ts',
     find: 'if (fault === null && !mayStart())',
     replace: 'if (fault === null && part.length === messages.length && !mayStart())',
-    killers: [
-      { file: 'test/unit/core/bisect.test.ts', test: 'asks before each request, and leaves unsent what it may not send' },
-    ],
+    killers: [{ file: 'test/unit/core/bisect.test.ts', test: 'checks before each request whether it may still send' }],
   },
   {
     name: 'lease-counted-from-the-answer',
@@ -134,7 +130,12 @@ export const mutantsOfRelays: readonly Mutant[] = [
     file: 'src/core/relay/claimer.ts',
     find: 'const lease = { token: random.uuid(), sendBy }',
     replace: 'const lease = { token: random.uuid(), sendBy: { remainingMs: () => Math.max(1, sendBy.remainingMs()) } }',
-    killers: [{ file: WHEN_THINGS_GO_WRONG, test: 'sends nothing of it: the time of the claim itself counts' }],
+    killers: [
+      {
+        file: WHEN_THINGS_GO_WRONG,
+        test: 'sends none of its events, because the duration of the claim counts towards the lease',
+      },
+    ],
   },
   {
     name: 'wait-while-a-request-is-out',
@@ -142,7 +143,7 @@ export const mutantsOfRelays: readonly Mutant[] = [
     file: 'src/core/relay/relay-pass.ts',
     find: "isBusy || settings.profile === 'drain' ? 0",
     replace: "settings.profile === 'drain' ? 0",
-    killers: [{ file: 'test/unit/core/relay-pass.test.ts', test: 'does not wait while a request is out' }],
+    killers: [{ file: 'test/unit/core/relay-pass.test.ts', test: 'does not wait while a request is in flight' }],
   },
   {
     name: 'ignore-lost-events',
@@ -150,7 +151,7 @@ export const mutantsOfRelays: readonly Mutant[] = [
     file: 'src/core/relay/report.ts',
     find: "if (outcome.kind === 'unsent' || lost.has(event)) continue",
     replace: "if (outcome.kind === 'unsent') continue",
-    killers: [{ file: WHEN_THINGS_GO_WRONG, test: 'changes nothing that another relay did since, and counts it' }],
+    killers: [{ file: WHEN_THINGS_GO_WRONG, test: 'changes nothing that another relay did since' }],
   },
   {
     name: 'skip-an-event-whose-row-is-missing',
@@ -158,7 +159,7 @@ export const mutantsOfRelays: readonly Mutant[] = [
     file: 'src/core/relay/prepare.ts',
     find: 'if (payload === null) return decideUnsendable(ROW_MISSING)',
     replace: "if (payload === null) return { kind: 'delivered', messageId: '' }",
-    killers: [{ file: 'test/db/postgres/relay-pass.test.ts', test: 'an event whose row somebody deleted by hand' }],
+    killers: [{ file: 'test/db/postgres/relay-pass.test.ts', test: 'an event whose row was deleted manually' }],
   },
   {
     name: 'send-a-payload-without-its-last-chunks',
@@ -166,6 +167,6 @@ export const mutantsOfRelays: readonly Mutant[] = [
     file: 'src/store/queries/read-payload.ts',
     find: "if (parts.length >= integer(first, 'chunks')) return",
     replace: 'return',
-    killers: [{ file: 'test/db/postgres/store.test.ts', test: 'does not come with the claim, and is read whole' }],
+    killers: [{ file: 'test/db/postgres/store.test.ts', test: 'is left out of the claim, and read separately' }],
   },
 ]

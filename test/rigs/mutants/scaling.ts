@@ -10,7 +10,7 @@ export const mutantsOfScaling: readonly Mutant[] = [
     file: 'src/store/postgres/functions/take_slot.sql',
     find: '(slots.held_until > clock_timestamp()) IS NOT TRUE',
     replace: 'true',
-    killers: [{ file: 'test/db/queue/scaling.test.ts', test: 'get no more slots than there are' }],
+    killers: [{ file: 'test/db/queue/scaling.test.ts', test: 'concurrent relays get no more slots than exist' }],
     mysql: { file: mysqlFunction('take_slot'), find: 'slot.held_until > UTC_TIMESTAMP(3)', replace: 'FALSE' },
   },
   {

@@ -82,6 +82,6 @@ export const mutantsOfSilentFaults: readonly Mutant[] = [
     file: 'lambdas/migrate/cloudformation.ts',
     find: 'settings !== undefined &&',
     replace: 'false &&',
-    killers: killedBy('unit/lambdas/migrate-cloudformation.test.ts', 'migrates on a delete of other routes'),
+    killers: killedBy('unit/lambdas/migrate-cloudformation.test.ts', 'a Delete with other routes runs the migration'),
   },
 ]

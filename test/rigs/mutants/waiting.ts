@@ -15,7 +15,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: BREAKER,
     find: 'this.#rejectedProbe = failure\n      this.#faults = 0\n      return false',
     replace: 'return true',
-    killers: [{ file: REJECTIONS, test: 'are all sent, each alone' }],
+    killers: [{ file: REJECTIONS, test: 'are each sent alone, and start a backoff of at most 10 s if all are rejected' }],
   },
   {
     name: 'never-pause-after-probes',
@@ -23,7 +23,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: BREAKER,
     find: 'if (this.#rejectedProbe !== null) this.#open(this.#rejectedProbe)',
     replace: '',
-    killers: [{ file: REJECTIONS, test: 'are all sent, each alone' }],
+    killers: [{ file: REJECTIONS, test: 'are each sent alone, and start a backoff of at most 10 s if all are rejected' }],
   },
   {
     name: 'pause-after-an-accepted-probe',
@@ -31,7 +31,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: BREAKER,
     find: 'this.#rejectedAtMs = []\n    this.#rejectedProbe = null',
     replace: 'this.#rejectedAtMs = []',
-    killers: [{ file: REJECTIONS, test: 'start no pause if probe' }],
+    killers: [{ file: REJECTIONS, test: 'start no backoff if probe' }],
   },
   {
     name: 'long-pause-for-rejections',
@@ -39,7 +39,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: 'src/core/model/retry-delays.ts',
     find: 'Math.min(delays.capMs, LONGEST_REJECTING_PAUSE_MS)',
     replace: 'delays.capMs',
-    killers: [{ file: REJECTIONS, test: 'pause the destination for at most 10 s' }],
+    killers: [{ file: REJECTIONS, test: 'are each sent alone, and start a backoff of at most 10 s if all are rejected' }],
   },
   {
     name: 'pause-again-after-a-recovery',
@@ -47,7 +47,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: BREAKER,
     find: 'events.some(predatesRecovery)',
     replace: 'false',
-    killers: [{ file: REJECTIONS, test: 'are all tried at full speed' }],
+    killers: [{ file: REJECTIONS, test: 'are all attempted at full speed' }],
   },
   {
     name: 'try-everything-while-unavailable',
@@ -55,7 +55,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: BREAKER,
     find: 'events.every(({ attempts }) => attempts > 1)',
     replace: 'events.every(predatesRecovery)',
-    killers: [{ file: REJECTIONS, test: 'are paused for if the destination is unavailable' }],
+    killers: [{ file: REJECTIONS, test: 'start a backoff if the destination is unavailable' }],
   },
   {
     name: 'forget-that-only-some-are-rejected',
@@ -63,7 +63,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: BREAKER,
     find: 'this.#rejectsOnlySome ||= this.#hasRejected || this.#failures > 0',
     replace: '',
-    killers: [{ file: REJECTIONS, test: 'is not paused for a few in a row' }],
+    killers: [{ file: REJECTIONS, test: 'gets no backoff for a few rejections in a row' }],
   },
   {
     name: 'never-pause-for-returned-events',
@@ -71,7 +71,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: BREAKER,
     find: 'return this.#rejectedAtMs.length >= REJECTIONS_THAT_PAUSE',
     replace: 'return false',
-    killers: [{ file: REJECTIONS, test: 'is paused for many' }],
+    killers: [{ file: REJECTIONS, test: 'gets a backoff for many rejections' }],
   },
   {
     name: 'pause-for-rare-rejections',
@@ -79,7 +79,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: BREAKER,
     find: 'nowMs - atMs < REJECTION_WINDOW_MS',
     replace: 'atMs <= nowMs',
-    killers: [{ file: REJECTIONS, test: 'is not paused for one a second' }],
+    killers: [{ file: REJECTIONS, test: 'gets no backoff for one rejection a second' }],
   },
   {
     name: 'blame-a-whole-batch',
@@ -111,7 +111,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: 'src/core/relay/held-events.ts',
     find: 'this.#retriesSucceed ? maxHeld',
     replace: 'true ? maxHeld',
-    killers: [{ file: REJECTIONS, test: 'leaves half of the requests to first tries' }],
+    killers: [{ file: REJECTIONS, test: 'leaves half of the requests to first attempts until one succeeds' }],
   },
   {
     name: 'drain-leaves-the-probes',
@@ -143,7 +143,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: DISPATCHER,
     find: 'this.requests.timeoutMs - this.context.settings.requestTimeoutMs',
     replace: '0',
-    killers: [{ file: NEIGHBOURS, test: 'keeps its leases with a timeout of its own' }],
+    killers: [{ file: NEIGHBOURS, test: 'keeps its leases with its own timeout' }],
   },
   {
     name: 'idle-while-a-pass-ends',
@@ -151,7 +151,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: 'src/core/relay/send-deadline.ts',
     find: 'passMs > 0 ? passMs : overtimeMs()',
     replace: 'passMs',
-    killers: [{ file: NEIGHBOURS, test: 'holds up no other when the pass ends' }],
+    killers: [{ file: NEIGHBOURS, test: 'keeps its leases with its own timeout' }],
   },
   {
     name: 'isolate-after-one-crash',
@@ -183,7 +183,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: PASS,
     find: 'claim.events.some(({ crashes }) => crashes > 1)',
     replace: 'false',
-    killers: [{ file: NEIGHBOURS, test: 'are tried while the relay holds nothing else' }],
+    killers: [{ file: NEIGHBOURS, test: 'are sent in isolation after two crashes' }],
   },
   {
     name: 'trials-back-to-back',
@@ -191,7 +191,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: PASS,
     find: 'clock.nowMs() + (clock.nowMs() - startedMs)',
     replace: 'startedMs',
-    killers: [{ file: NEIGHBOURS, test: 'are tried while the relay holds nothing else' }],
+    killers: [{ file: NEIGHBOURS, test: 'are sent in isolation after two crashes' }],
   },
   {
     name: 'save-up-a-rate',
@@ -223,7 +223,12 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: PASS,
     find: ' + longestRateIntervalMs(open)',
     replace: '',
-    killers: [{ file: 'test/db/queue/bursts.test.ts', test: 'does not take a rate that is used up' }],
+    killers: [
+      {
+        file: 'test/db/queue/bursts.test.ts',
+        test: 'a draining pass does not mistake an exhausted rate limit for an empty backlog',
+      },
+    ],
   },
   {
     name: 'oldest-probes-first',

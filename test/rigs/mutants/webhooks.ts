@@ -66,7 +66,7 @@ export const mutantsOfWebhooks: readonly Mutant[] = [
     file: 'src/destinations/publishers.ts',
     find: 'const { requestTimeoutMs = options.requestTimeoutMs, requestsInFlight, maxPerSecond } = destination',
     replace: 'const { requestsInFlight, maxPerSecond } = destination, { requestTimeoutMs } = options',
-    killers: [{ file: 'test/unit/destinations/pace.test.ts', test: 'tells the relay its pace' }],
+    killers: [{ file: 'test/unit/destinations/pace.test.ts', test: 'reports its pace to the relay' }],
   },
   {
     name: 'reuse-the-webhook-id-for-again',
@@ -82,7 +82,12 @@ export const mutantsOfWebhooks: readonly Mutant[] = [
     file: 'src/store/postgres/functions/settle.sql',
     find: "COALESCE(v_retry_after, '-infinity')",
     replace: "'-infinity'",
-    killers: [{ file: 'test/db/queue/destinations.test.ts', test: 'no other settlement shortens the pause' }],
+    killers: [
+      {
+        file: 'test/db/queue/destinations.test.ts',
+        test: 'no other settlement shortens the backoff that a destination requested',
+      },
+    ],
     mysql: { file: mysqlFunction('settle_report'), find: 'COALESCE(v_retry_after, c_not_paused)', replace: 'c_not_paused' },
   },
   {
@@ -91,7 +96,7 @@ export const mutantsOfWebhooks: readonly Mutant[] = [
     file: 'src/core/relay/circuit-breaker.ts',
     find: '? failure.retryAfterMs :',
     replace: '? undefined :',
-    killers: [{ file: WEBHOOK, test: 'pauses at the first Retry-After' }],
+    killers: [{ file: WEBHOOK, test: 'backs off at the first Retry-After' }],
   },
   {
     name: 'pause-for-one-event-type',
@@ -99,6 +104,6 @@ export const mutantsOfWebhooks: readonly Mutant[] = [
     file: 'src/core/relay/circuit-breaker.ts',
     find: 'failure.destinationUp === true',
     replace: 'false',
-    killers: [{ file: WEBHOOK, test: 'goes on behind a run of refused events' }],
+    killers: [{ file: WEBHOOK, test: 'continues behind a run of rejected events' }],
   },
 ]

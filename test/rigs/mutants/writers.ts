@@ -35,12 +35,12 @@ export const mutantsOfWriters: readonly Mutant[] = [
     file: 'src/store/postgres/writing.ts',
     find: 'SELECT e.id, e.event_type',
     replace: 'SELECT gen_random_uuid(), e.event_type',
-    killers: [{ file: 'test/db/postgres/store.test.ts', test: 'events written twice are there once' }],
+    killers: [{ file: 'test/db/postgres/store.test.ts', test: 'events that are written twice are stored once' }],
     mysql: {
       file: mysqlFunction('write_events'),
       find: 'SELECT\n    e.id,',
       replace: 'SELECT UUID(),',
-      killers: [{ file: 'test/db/mysql/store.test.ts', test: 'events written twice are there once' }],
+      killers: [{ file: 'test/db/mysql/store.test.ts', test: 'events that are written twice are stored once' }],
     },
   },
   {
@@ -52,7 +52,7 @@ export const mutantsOfWriters: readonly Mutant[] = [
     killers: [
       {
         file: 'test/db/races/relays.test.ts',
-        test: 'any call is refused in an isolation that hides what was committed meanwhile',
+        test: 'every relay call is rejected in an isolation level that hides concurrent commits',
       },
     ],
     mysql: {
@@ -71,7 +71,12 @@ export const mutantsOfWriters: readonly Mutant[] = [
     file: 'src/client/drivers/pg.ts',
     find: "?.() === 'I') throw",
     replace: "?.() === 'none') throw",
-    killers: [{ file: 'test/db/postgres/drivers.test.ts', test: 'what is no transaction is refused before anything is written' }],
+    killers: [
+      {
+        file: 'test/db/postgres/drivers.test.ts',
+        test: 'an argument that is not a transaction is rejected before anything is written',
+      },
+    ],
   },
   {
     name: 'believe-an-effect-without-its-transaction',
@@ -82,7 +87,7 @@ export const mutantsOfWriters: readonly Mutant[] = [
     killers: [
       {
         file: 'test/db/postgres/drivers.test.ts',
-        test: 'an effect that does not notice that its transaction is over does not count',
+        test: 'an event is not recorded as handled if its handler ended the transaction',
       },
     ],
   },

@@ -6,7 +6,7 @@ import { ConfigurationError, SchemaError, SqlError } from '../../../src/core/mod
 const sqlError = (sqlState: string | undefined, message: string): SqlError =>
   new SqlError('permanent', message, { errorName: 'DatabaseErrorException', sqlState })
 
-describe('a failure', () => {
+describe("a command's failure", () => {
   it('is a usage error when a setting is wrong', () => {
     expect(describeFailure(new ConfigurationError('OUTBOX_DATABASE', 'OUTBOX_DATABASE is not set.'))).toEqual({
       line: 'OUTBOX_DATABASE is not set',
@@ -29,7 +29,7 @@ describe('a failure', () => {
     expect(describeFailure('thrown text')).toEqual({ line: 'thrown text', code: exitCode.failed })
   })
 
-  it('is one line, whatever the message holds', () => {
+  it('is printed on one line, whatever the message contains', () => {
     const { line } = describeFailure(new Error('first\n  second\tthird\u001b[2J.'))
     expect(line).toBe('first second third\\u001b[2J')
   })

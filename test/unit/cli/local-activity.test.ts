@@ -22,7 +22,7 @@ function sent(queue: string, bodies: readonly string[], answer: object = { Succe
 }
 const order = '{"specversion":"1.0","id":"1","source":"shop","type":"OrderCreated","data":{"type":"private"}}'
 
-it('tells what arrived: one event by its type, several by their number, and never a payload', () => {
+it('the activity log shows one arrival by its type and several by their number, and never a payload', () => {
   news.exchange(sent('orders', [order]))
   news.exchange(sent('mail', ['{"type":"private"}']))
   news.exchange(sent('audit', [order, order]))
@@ -31,7 +31,7 @@ it('tells what arrived: one event by its type, several by their number, and neve
   expect(lines).toEqual(['OrderCreated arrived at orders', 'a message arrived at mail', '3 messages arrived at audit'])
 })
 
-it('tells the event type of what arrived at a bus', () => {
+it('the activity log shows the type of an event that arrived at a bus', () => {
   const Entries = [{ EventBusName: 'bus', DetailType: 'OrderCreated', Detail: '{"orderId":42}' }]
   const answer = { status: 200, headers: {}, body: '{"FailedEntryCount":0,"Entries":[{"EventId":"1"}]}' }
   news.exchange({ call: { service: 'events', operation: 'PutEvents', request: request({ Entries }) }, answer, answered: true })
@@ -39,14 +39,14 @@ it('tells the event type of what arrived at a bus', () => {
   expect(lines).toEqual(['OrderCreated arrived at bus'])
 })
 
-it('does not tell of messages that were refused, or whose answer was lost', () => {
+it('the activity log omits rejected messages, and those whose response was lost', () => {
   news.exchange(sent('orders', [order], { Successful: [], Failed: [{ Id: '0' }] }))
   news.exchange(sent('orders', [order], {}, false))
   vi.runAllTimers()
   expect(lines).toEqual([])
 })
 
-it('makes one readable line of a warning, and leaves out metrics and what is as it should be', () => {
+it('the activity log shows a warning as one line, and omits metrics and routine messages', () => {
   news.log('relay-1 {"_aws":{"CloudWatchMetrics":[]},"Delivered":3}')
   news.log('migrate {"level":"INFO","message":"Migration completed","schema":"outbox"}')
   news.log('relay-1 {"level":"WARN","message":"A destination is slow","timestamp":"now","service":"local","destination":"queue"}')

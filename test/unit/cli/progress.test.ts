@@ -2,11 +2,11 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { withProgress } from '../../../src/cli/output/progress.js'
 import { fakeTerminal } from '../../support/fake-terminal.js'
 
-describe('progress', () => {
+describe('the progress indicator', () => {
   beforeEach(() => void vi.useFakeTimers())
   afterEach(() => void vi.useRealTimers())
 
-  it('says nothing about what takes less than two seconds', async () => {
+  it('prints nothing for work that takes less than two seconds', async () => {
     const terminal = fakeTerminal({ watched: true })
     const work = withProgress(terminal, 'reading', () => new Promise((resolve) => setTimeout(() => resolve('done'), 1900)))
     await vi.advanceTimersByTimeAsync(1900)
@@ -14,7 +14,7 @@ describe('progress', () => {
     expect(terminal.errText()).toBe('')
   })
 
-  it('says what it does and for how long, each second, and wipes the line at the end', async () => {
+  it('shows the task and its duration each second, and clears the line at the end', async () => {
     const terminal = fakeTerminal({ watched: true })
     const work = withProgress(terminal, 'reading', () => new Promise((resolve) => setTimeout(resolve, 3500)))
     await vi.advanceTimersByTimeAsync(3500)
@@ -23,7 +23,7 @@ describe('progress', () => {
     expect(terminal.errText()).toMatch(/\r +\r$/)
   })
 
-  it('says nothing when nobody watches', async () => {
+  it('prints nothing without a terminal', async () => {
     const terminal = fakeTerminal({ watched: false })
     const work = withProgress(terminal, 'reading', () => new Promise((resolve) => setTimeout(resolve, 5000)))
     await vi.advanceTimersByTimeAsync(5000)
@@ -31,7 +31,7 @@ describe('progress', () => {
     expect(terminal.errText()).toBe('')
   })
 
-  it('lets an error pass and stops ticking', async () => {
+  it('rethrows an error, and stops', async () => {
     const terminal = fakeTerminal({ watched: true })
     const work = withProgress(terminal, 'reading', () => Promise.reject(new Error('refused')))
     await expect(work).rejects.toThrow('refused')

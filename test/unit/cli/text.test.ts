@@ -11,7 +11,7 @@ import {
 } from '../../../src/cli/output/text.js'
 import { printable } from '../../../src/operations/format/escape.js'
 
-describe('text for people', () => {
+describe('terminal output', () => {
   it.each([
     [0, 'less than a second'],
     [0.99, 'less than a second'],
@@ -24,11 +24,11 @@ describe('text for people', () => {
     [172_799, '47 hours'],
     [172_800, '2 days'],
     [31_536_000, '365 days'],
-  ])('says %d seconds as "%s"', (seconds, words) => {
+  ])('formats %d seconds as "%s"', (seconds, words) => {
     expect(formatAge(seconds)).toBe(words)
   })
 
-  it('aligns columns, numbers to the right, and leaves no blank at the end of a line', () => {
+  it('aligns columns, with numbers on the right and no trailing spaces', () => {
     const lines = tableLines(
       [
         { title: 'NAME', value: (row: { name: string; count: number }) => row.name },
@@ -58,13 +58,13 @@ describe('text for people', () => {
     expect(tableLines([{ title: 'T\u001B', value: (row: string) => row }], ['x'])).toEqual(['T\\u001b', 'x'])
   })
 
-  it('shortens by characters, not by halves of one', () => {
+  it('truncates without splitting a character', () => {
     expect(shortened('abcdef', 6)).toBe('abcdef')
     expect(shortened('abcdef', 4)).toBe('abc…')
     expect(shortened('😀😀😀', 2)).toBe('😀…')
   })
 
-  it('writes counts and moments', () => {
+  it('formats counts and timestamps', () => {
     expect([countOf(0, 'event'), countOf(1, 'event'), countOf(2, 'event')]).toEqual(['0 events', '1 event', '2 events'])
     expect(formatTimestamp(0)).toBe('1970-01-01 00:00:00Z')
     expect(formatTimestamp(1_500)).toBe('1970-01-01 00:00:01.500Z')

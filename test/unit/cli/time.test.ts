@@ -25,12 +25,12 @@ test.each([
   ['30m', '2026-12-17T15:00:00.000Z'],
   ['2d', '2026-12-15T15:30:00.000Z'],
   ['1796000000000', '2026-11-30T00:53:20.000Z'],
-])('%s is a moment', (text, expected) => {
+])('%s is parsed as a time', (text, expected) => {
   expect(new Date(parseTimeOption(text)).toISOString()).toBe(expected)
 })
 
 test.each(['2026-02-31', '2026-12-16T25:00', '1796000000', '10:00', '3y', '1h30', '2026-12-16 10:00+99', '-1h', ''])(
-  '%j is none',
+  '%j is rejected as a time',
   (text) => {
     expect(() => parseTimeOption(text)).toThrow('It must be a time in UTC')
   },

@@ -14,7 +14,7 @@ async function run(args: readonly string[], variables: Readonly<Record<string, s
   return { code: await runCli(args, terminal), out: terminal.outText(), err: terminal.errText() }
 }
 
-describe("a person's mistake", () => {
+describe('a usage error', () => {
   it.each<[string[], RegExp]>([
     [['status', '--bogus'], /^outbox: unknown option '--bogus'\n$/],
     [['status', '--jsn'], /^outbox: unknown option '--jsn' \(Did you mean --json\?\)\n$/],
@@ -55,7 +55,7 @@ describe("a person's mistake", () => {
     [['migrate', '--config', 'nowhere.json'], /^outbox: nowhere\.json: the file cannot be read \(ENOENT\)/],
     [['local', '--relays'], /^outbox: option '--relays <number>' argument missing\n$/],
     [['migrate', '--print', '--installation', 'a'], /^outbox: option '--print' cannot be used with option '--installation/],
-  ])('%j is one line on stderr, nothing on stdout, and exit code 2', async (args, line) => {
+  ])('%j prints one line on stderr and nothing on stdout, and exits with 2', async (args, line) => {
     const { code, out, err } = await run(args)
     expect(err).toMatch(line)
     expect(err.trimEnd().split('\n')).toHaveLength(1)
@@ -66,14 +66,14 @@ describe("a person's mistake", () => {
   it.each([
     [['--installation', 'shop'], {}, 'installation is "orders", but --installation is "shop"'],
     [[], { OUTBOX_DATABASE: 'shop' }, 'cluster.database is "orders", but OUTBOX_DATABASE is "shop"'],
-  ])('is found where the configuration file names another outbox than %j %j', async (flags, variables, message) => {
+  ])('is raised if the configuration file names another outbox than %j %j', async (flags, variables, message) => {
     const file = 'examples/config/existing-cluster.json'
     const { code, err } = await run(['migrate', '--config', file, ...flags], { ...environment, ...variables })
     expect(err.replace(/:\d+:\d+:/, ':')).toBe(`outbox: ${file}: ${message}. They must be the same\n`)
     expect(code).toBe(exitCode.usage)
   })
 
-  it('names the variable, and the flag that would do, when a setting is missing', async () => {
+  it('names the variable and the equivalent flag when a setting is missing', async () => {
     const { code, err } = await run(['status'], { OUTBOX_DATABASE: 'orders' })
     expect(err).toBe(
       'outbox: OUTBOX_CLUSTER_ARN (or --cluster-arn) is not set. It must be: the ARN of the Aurora cluster that holds the outbox; its Data API must be on\n',
@@ -81,7 +81,7 @@ describe("a person's mistake", () => {
     expect(code).toBe(exitCode.usage)
   })
 
-  it('names all of them when none is set', async () => {
+  it('names all required settings when none is set', async () => {
     const { code, err } = await run(['status'], {})
     expect(err).toMatch(
       /^outbox: no database connection is configured. Set OUTBOX_CLUSTER_ARN, OUTBOX_SECRET_ARN and OUTBOX_DATABASE/,
@@ -103,7 +103,7 @@ describe("a person's mistake", () => {
 const commands = createProgram({ terminal: fakeTerminal(), finish: () => undefined }).commands.map((command) => command.name())
 
 describe('--help', () => {
-  it.each(commands)('of %s goes to stdout with examples, exit code 0', async (name) => {
+  it.each(commands)('prints the help of %s with examples to stdout, and exits with 0', async (name) => {
     const { code, out, err } = await run([name, '--help'])
     expect(out).toMatch(new RegExp(`^Usage: outbox ${name} `))
     if (!['console', 'debezium', 'metrics', 'run'].includes(name)) expect(out).toContain('--json')
@@ -112,7 +112,7 @@ describe('--help', () => {
     expect(code).toBe(exitCode.ok)
   })
 
-  it('of the whole names the commands and the exit codes, and is what no argument at all answers', async () => {
+  it('lists the commands and exit codes, and is also shown without arguments', async () => {
     const { code, out } = await run(['--help'])
     // The earlier name of retry is hidden.
     for (const name of commands.filter((one) => one !== 'redrive')) expect(out).toMatch(new RegExp(`\\n {2}${name} `))
@@ -122,11 +122,11 @@ describe('--help', () => {
     expect((await run([])).out).toBe(out)
   })
 
-  it('does not show what is for tests alone', async () => {
+  it('hides options that exist only for tests', async () => {
     expect((await run(['demo', '--help'])).out).not.toContain('lose')
   })
 
-  it('has --version beside it', async () => {
+  it('is accompanied by --version', async () => {
     expect((await run(['--version'])).out).toMatch(/^\d+\.\d+\.\d+/)
   })
 })

@@ -40,8 +40,8 @@ function refusal(attempt: () => unknown): Error {
   throw new Error('was not refused')
 }
 
-describe.each(Object.entries(definitions))('An event defined with %s', (_validator, orderCreated) => {
-  it('is made of its payload and what else is said', () => {
+describe.each(Object.entries(definitions))('an event defined with %s', (_validator, orderCreated) => {
+  it('is built from its payload and options', () => {
     expect(orderCreated(order, { orderingKey: 'order-42' })).toEqual({
       eventType: 'OrderCreated',
       eventVersion: 2,
@@ -54,7 +54,7 @@ describe.each(Object.entries(definitions))('An event defined with %s', (_validat
     ['payload.orderId', { ...order, orderId: 'secret' }],
     ['payload.orderId', { lines: [] }],
     ['payload.lines[1].sku', { orderId: 1, lines: [...order.lines, { sku: 'secret' }] }],
-  ])('is refused for a wrong %s, with the path and without the value', (field, payload) => {
+  ])('is rejected for an invalid %s, with the path and without the value', (field, payload) => {
     const error = refusal(() => orderCreated(payload as Order))
     expect(error).toBeInstanceOf(InvalidEventError)
     expect(error).toMatchObject({ field })
@@ -63,7 +63,7 @@ describe.each(Object.entries(definitions))('An event defined with %s', (_validat
     expect(error.message).not.toContain('secret')
   })
 
-  it('checks what a consumer received before its handler sees it', async () => {
+  it('validates a received payload before its handler runs', async () => {
     const seen: unknown[] = []
     const handler = orderCreated.handler<string>(({ id, data }, tx) => Promise.resolve(seen.push([id, data.orderId, tx])))
     const event = { id: 'e1', type: 'OrderCreated' }
@@ -73,7 +73,7 @@ describe.each(Object.entries(definitions))('An event defined with %s', (_validat
   })
 })
 
-it('A payload is checked as it will arrive: a date is a text then', () => {
+it('a payload is validated in its serialised form, in which a date is a string', () => {
   const moved = { at: new Date('2026-11-29T10:00:00Z') }
   expect(refusal(() => defineEvent('Moved', { schema: z.object({ at: z.date() }) })(moved))).toMatchObject({
     field: 'payload.at',
@@ -89,14 +89,14 @@ it.each([
       throw new Error('a bug')
     }),
   ],
-])('A schema whose check has %s is refused, and leaves no rejection behind', (_what, sku) => {
+])('a schema whose validation has %s is rejected, without an unhandled rejection', (_what, sku) => {
   const error = refusal(() => defineEvent('OrderCreated', { schema: z.object({ sku }) })({ sku: 'x' }))
   expect(error).toMatchObject({ code: 'Configuration', setting: 'schema' })
   expect(error.message).toContain('the schema of OrderCreated returns a promise')
 })
 
-describe('Types', () => {
-  it('of a payload follow from the schema of each validator', () => {
+describe('the types of a defined event', () => {
+  it("a payload's type is inferred from the schema of each validator", () => {
     for (const orderCreated of Object.values(definitions)) expectTypeOf(orderCreated).parameter(0).toEqualTypeOf<Order>()
     expectTypeOf(definitions.zod(order)).toEqualTypeOf<NewEvent>()
     // @ts-expect-error the order's id is a number
@@ -105,7 +105,7 @@ describe('Types', () => {
     definitions.zod(order, { eventVersion: 3 })
   })
 
-  it('of what is received are those behind the transformations', () => {
+  it("a received payload has the schema's output type", () => {
     const moved = defineEvent('Moved', { schema: z.object({ at: z.iso.datetime().transform((at) => new Date(at)) }) })
     expectTypeOf(moved).parameter(0).toEqualTypeOf<{ at: string }>()
     const handler: EventHandler<'tx'> = moved.handler((event, tx) => {

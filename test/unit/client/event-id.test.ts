@@ -5,8 +5,8 @@ const uuidV7 = /^[0-9a-f]{8}-[0-9a-f]{4}-7[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]
 const take = (count: number, next: () => string): string[] => Array.from({ length: count }, next)
 const msOf = (id: string): number => Number.parseInt(id.replaceAll('-', '').slice(0, 12), 16)
 
-describe('Event ids', () => {
-  test('are UUIDv7 with the time in front', () => {
+describe('event ids', () => {
+  test('are UUIDv7 with a leading timestamp', () => {
     const [id = ''] = take(
       1,
       createEventIds(() => 1_764_496_800_123),
@@ -15,7 +15,7 @@ describe('Event ids', () => {
     expect(msOf(id)).toBe(1_764_496_800_123)
   })
 
-  test('grow and never repeat, even thousands in one millisecond', () => {
+  test('increase and never repeat, even with thousands in one millisecond', () => {
     const ids = take(
       20_000,
       createEventIds(() => 1_764_496_800_000),
@@ -27,7 +27,7 @@ describe('Event ids', () => {
     expect(msOf(ids.at(-1)!) - msOf(ids[0]!)).toBeLessThan(10)
   })
 
-  test('grow even when the clock goes back', () => {
+  test('increase even when the clock goes back', () => {
     const times = [1_000, 5_000, 2_000, 2_000, 5_001, 1]
     const ids = take(
       6,

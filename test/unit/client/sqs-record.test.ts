@@ -31,7 +31,7 @@ const cloudEvent = {
 const envelope = JSON.parse(example('sns envelope')) as object
 const ruled = JSON.parse(example('eventbridge cloudevents')) as object
 
-describe('An event is found', () => {
+describe('reading an SQS record', () => {
   it.each([
     ['by itself', () => received(example('cloudevents'), true)],
     ['without the attributes, which some tools lose', () => received(example('cloudevents'))],
@@ -41,7 +41,7 @@ describe('An event is found', () => {
       "in EventBridge's envelope in SNS's",
       () => json({ ...envelope, Message: JSON.stringify(ruled), MessageAttributes: undefined }),
     ],
-  ])('%s', (_how, event) => {
+  ])('finds the event: %s', (_how, event) => {
     expect(event()).toMatchObject(cloudEvent)
   })
 
@@ -49,7 +49,7 @@ describe('An event is found', () => {
     ['by itself', () => received(example('raw'), true)],
     ["in SNS's envelope", () => json({ ...envelope, Message: example('raw') })],
     ["in EventBridge's envelope", () => received(example('eventbridge raw'))],
-  ])('%s, if there is only the payload', (_how, event) => {
+  ])('finds the event in the raw format: %s', (_how, event) => {
     expect(event()).toEqual({ id, type: 'OrderCreated', data: { orderId: 42 } })
   })
 
@@ -57,12 +57,12 @@ describe('An event is found', () => {
     ['a CloudEvent of somebody else', { ...cloudEvent, id: 'theirs' }],
     ["an envelope of SNS's", envelope],
     ["an envelope of EventBridge's", ruled],
-  ])('also if the payload alone looks like %s', (_what, data) => {
+  ])('finds the event if its raw payload looks like %s', (_what, data) => {
     expect(received(JSON.stringify(data), true)).toEqual({ id, type: 'OrderCreated', data })
   })
 })
 
-describe('What is no event is refused, and its text is not repeated:', () => {
+describe('an SQS record that is not an event', () => {
   const s3 = {
     'detail-type': 'Object Created',
     source: 'aws.s3',
@@ -78,7 +78,7 @@ describe('What is no event is refused, and its text is not repeated:', () => {
     ['an object with an id', '{"id":"secret","type":"OrderCreated"}', neither],
     ['a notification of another topic', JSON.stringify({ ...envelope, Message: 'secret' }), 'no JSON'],
     ['an event of AWS', JSON.stringify(s3), '"Object Created" of aws.s3, from EventBridge'],
-  ])('%s', (_what, body, seen) => {
+  ])('is rejected without being quoted: %s', (_what, body, seen) => {
     expect(() => received(body)).toThrow(
       expect.objectContaining({ code: 'InvalidEvent', message: `the message is not an outbox event: it has ${seen}` }),
     )

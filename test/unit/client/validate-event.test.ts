@@ -16,7 +16,7 @@ const refusal = (more: object): InvalidEventError => {
   throw new Error('was not refused')
 }
 
-describe('A payload', () => {
+describe('a payload', () => {
   test.each([
     [{ orderId: 42 }, '{"orderId":42}'],
     [[1, 2], '[1,2]'],
@@ -43,7 +43,7 @@ describe('A payload', () => {
     ['a function', () => 1, /not a value of type function/],
     ['a bigint', 1n, /contains a bigint/],
     ['NaN', NaN, /must be a finite number/],
-  ])('%s is refused', (_what, payload, message) => {
+  ])('%s is rejected', (_what, payload, message) => {
     const error = refusal({ payload })
     expect(error).toMatchObject({ code: 'InvalidEvent', field: 'payload' })
     expect(error.message).toMatch(message)
@@ -78,14 +78,14 @@ describe('A payload', () => {
     ['an invalid Date', new Date(NaN)],
     ['a symbol', Symbol('s3cret')],
     ['Infinity', Infinity],
-  ])('that would lose %s is refused with its path', (seen, value) => {
+  ])('is rejected with the path if encoding would lose %s', (seen, value) => {
     expect(refusal({ payload: value }).field).toBe('payload')
     const { message } = refusal({ payload: { lines: [{}, { value }] } })
     expect(message).toContain(`payload.lines[1].value is ${seen}, which JSON cannot represent`)
     expect(message).not.toContain('s3cret')
   })
 
-  test('that loses no data is encoded as by JSON.stringify', () => {
+  test('is encoded as by JSON.stringify if that loses no data', () => {
     const payload = {
       absent: undefined,
       method: () => 1,
@@ -98,14 +98,14 @@ describe('A payload', () => {
     expect(rowOf(event({ payload }), id).payload).toBe(JSON.stringify(payload))
   })
 
-  test('with a cycle is refused', () => {
+  test('is rejected if it has a cycle', () => {
     const cycle: Record<string, unknown> = {}
     cycle['self'] = cycle
     expect(refusal({ payload: cycle }).field).toBe('payload')
   })
 })
 
-describe('What is no list of events', () => {
+describe('an argument that is not a list of events', () => {
   test.each<[string, unknown, string]>([
     ['an event alone', { eventType: 'OrderCreated', payload: {} }, 'events must be a list, not a value of type object'],
     ['nothing', undefined, 'events must be a list, not undefined'],
@@ -115,14 +115,14 @@ describe('What is no list of events', () => {
       'events[0] has an unknown field ordering_key; allowed: eventType, payload, eventVersion, aggregateType, aggregateId, orderingKey, destination, headers, idempotencyKey, availableAt',
     ],
     ['a list with a hole', [{ eventType: 'OrderCreated', payload: {} }, null], 'events[1] must be an object, not null'],
-  ])('is refused, and says so: %s', async (_what, events, message) => {
+  ])('is rejected with a clear error: %s', async (_what, events, message) => {
     const outbox = createOutbox()
     const written = outbox.write({} as DataApiTransaction, events as NewEvent[])
     await expect(written).rejects.toMatchObject({ code: 'InvalidEvent', message })
   })
 })
 
-describe('A field', () => {
+describe('a field', () => {
   test.each<[string, object]>([
     ['eventType', { eventType: '' }],
     ['eventType', { eventType: 'x'.repeat(256) }],
@@ -148,13 +148,13 @@ describe('A field', () => {
     ['availableAt', { availableAt: new Date(NaN) }],
     ['availableAt', { availableAt: '2026-01-01' }],
     ['availableAt', { availableAt: new Date(8.64e15) }],
-  ])('%s is refused by its name: %o', (field, more) => {
+  ])('%s is named in the error for %o', (field, more) => {
     const error = refusal(more)
     expect(error.field).toBe(field)
     expect(error.message).not.toMatch(/\n/)
   })
 
-  test('of the greatest length is taken, and so is one that is absent', () => {
+  test('is accepted at its maximum length, and when it is absent', () => {
     const longest = 'ä'.repeat(127) + 'x'
     expect(rowOf(event({ eventType: longest, orderingKey: longest, aggregateId: '' }), id)).toMatchObject({
       eventType: longest,
@@ -168,7 +168,7 @@ describe('A field', () => {
     })
   })
 
-  test('of headers and time become text', () => {
+  test('is converted to text if it holds headers or a time', () => {
     expect(rowOf(event({ headers: { tenant: 't1' }, availableAt: new Date(0) }), id)).toMatchObject({
       headers: '{"tenant":"t1"}',
       availableAt: '1970-01-01T00:00:00.000Z',

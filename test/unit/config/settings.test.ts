@@ -28,7 +28,7 @@ describe('settings', () => {
     expect(Object.isFrozen(parse())).toBe(true)
   })
 
-  it.each(Object.keys(environment))('say so in one line when %s is not set', (name) => {
+  it.each(Object.keys(environment))('report in one line that %s is not set', (name) => {
     expect(() => parse({ [name]: '' })).toThrow(new RegExp(`^${name} is not set\\. It must be: [^\\n]+$`))
   })
 
@@ -47,7 +47,7 @@ describe('settings', () => {
     ['OUTBOX_DESTINATIONS', '{}', 'must name at least one destination. Seen: {}'],
     ['OUTBOX_DESTINATIONS', '{"a b":{"type":"sqs","queueUrl":"https://x/1/q"}}', 'a b'],
     ['OUTBOX_DESTINATIONS', '{"q":{"type":"sqs","queueUrl":"https://x/1/q","fifo":true}}', 'q: Unrecognized key: "fifo"'],
-  ])('refuse %s = %s', (name, value, message) => {
+  ])('reject %s = %s', (name, value, message) => {
     const attempt = (): unknown => parse({ [name]: value })
     expect(attempt).toThrow(message)
     expect(attempt).toThrow(new RegExp(`^${name} is wrong: `))
@@ -62,11 +62,11 @@ describe('settings', () => {
       { OUTBOX_RETRY_BASE_MS: '900', OUTBOX_RETRY_CAP_MS: '800' },
       'OUTBOX_RETRY_BASE_MS is 900, more than OUTBOX_RETRY_CAP_MS (800)',
     ],
-  ] as const)('refuse what does not fit together: %j', (changes, message) => {
+  ] as const)('reject the conflicting values %j', (changes, message) => {
     expect(() => checkRelaySettings(parse(changes))).toThrow(message)
   })
 
-  it('come back from the environment as they went in, defaults left out', () => {
+  it('survive a round trip through the environment, which omits defaults', () => {
     const OUTBOX_ROUTES = '[{"eventType":"Order*","to":["bus","queue"],"onFailure":"skip"},{"eventType":"*","to":"bus"}]'
     const values = parseSettings(migrateSettings, { ...environment, OUTBOX_ROUTES, OUTBOX_MIGRATE_SECONDS: '45' })
     const written = toEnvironment(migrateSettings, values)
@@ -82,7 +82,7 @@ describe('routing', () => {
     expect(routing(['bus'], [])).toEqual({ destinations: ['bus'], routes: [{ eventType: '*', to: 'bus' }] })
   })
 
-  it('adds nothing to routes, nor where there are several destinations', () => {
+  it('adds no default route if there are routes or several destinations', () => {
     expect(routing(['bus'], [{ eventType: 'Order*', to: 'bus' }]).routes).toEqual([{ eventType: 'Order*', to: 'bus' }])
     expect(routing(['bus', 'orders'], []).routes).toEqual([])
     expect(routing(['bus', 'orders'], [route]).routes).toEqual([route])

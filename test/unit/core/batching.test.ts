@@ -8,15 +8,15 @@ function fits(...sizes: readonly number[]): boolean[] {
 }
 
 describe('a batch', () => {
-  it('takes at most the entries of a request', () => {
+  it("respects the request's entry limit", () => {
     expect(fits(1, 1, 1, 1)).toEqual([true, true, true, false])
   })
 
-  it('takes at most the bytes of a request', () => {
+  it("respects the request's byte limit", () => {
     expect(fits(60, 40, 1)).toEqual([true, true, false])
   })
 
-  it('takes a message that is larger than any request only by itself', () => {
+  it('holds an oversized message alone', () => {
     expect(fits(500, 1)).toEqual([true, false])
     expect(fits(1, 500)).toEqual([true, false])
   })

@@ -25,7 +25,7 @@ function fake(answer: (ids: readonly string[]) => PublishAnswer) {
 }
 
 describe('publishing a request', () => {
-  it('takes one request if it is answered', async () => {
+  it('takes one request if the destination responds for each entry', async () => {
     const service = fake(accepted)
     expect(await publishBisecting(service, messages('a', 'b'))).toEqual([
       { kind: 'accepted', messageId: 'a' },
@@ -35,7 +35,7 @@ describe('publishing a request', () => {
     expect(service.requests).toEqual(['ab'])
   })
 
-  it('halves a request that is refused whole until the culprit stands alone, and fails only that', async () => {
+  it('bisects a rejected request until the invalid event is alone, and fails only that', async () => {
     const service = fake((ids) => (ids.includes('c') ? requestFault : accepted(ids)))
     const answers = await publishBisecting(service, messages('a', 'b', 'c', 'd', 'e'))
     expect(service.requests).toEqual(['abcde', 'abc', 'ab', 'c', 'de'])
@@ -43,7 +43,7 @@ describe('publishing a request', () => {
     expect(answers[2]).toEqual({ kind: 'refused', fault: 'event', code: 'BatchRequestTooLong', reason: 'too long' })
   })
 
-  it('keeps what is known when the destination fails in the middle, and sends nothing more', async () => {
+  it('keeps earlier results when the destination fails midway, and sends nothing more', async () => {
     const service = fake((ids) => (ids.length > 2 ? requestFault : ids.includes('c') ? down : accepted(ids)))
     const answers = await publishBisecting(service, messages('a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'))
     expect(service.requests).toEqual(['abcdefgh', 'abcd', 'ab', 'cd'])
@@ -51,7 +51,7 @@ describe('publishing a request', () => {
     expect(answers.slice(2)).toEqual(Array.from({ length: 6 }, () => down))
   })
 
-  it('asks before each request, and leaves unsent what it may not send', async () => {
+  it('checks before each request whether it may still send, and leaves the rest unsent', async () => {
     const service = fake((ids) => (ids.length > 2 ? requestFault : accepted(ids)))
     let requestsAllowed = 2
     const answers = await publishBisecting(service, messages('a', 'b', 'c', 'd'), () => requestsAllowed-- > 0)
@@ -59,7 +59,7 @@ describe('publishing a request', () => {
     expect(answers.map(({ kind }) => kind)).toEqual(['accepted', 'accepted', 'unsent', 'unsent'])
   })
 
-  it('counts an entry that the answer has no word for as missing', async () => {
+  it('counts an entry that the response omits as missing', async () => {
     const service = fake(() => accepted(['a']))
     const answers = await publishBisecting(service, messages('a', 'b'))
     expect(answers.map(({ kind }) => kind)).toEqual(['accepted', 'missing'])

@@ -44,7 +44,7 @@ describe('the canary', () => {
   })
 
   it.each([[{}], [null], [{ 'detail-type': 'Scheduled Event', source: 'aws.scheduler' }]])(
-    'writes one event for each destination when its schedule comes with %j',
+    'writes one event for each destination when its schedule invokes it with %j',
     async (event) => {
       expect(await run(event)).toEqual({ kind: 'written', destinations: ['bus', 'other'] })
       expect(written).toEqual(
@@ -63,17 +63,17 @@ describe('the canary', () => {
     expect(written).toEqual([])
   })
 
-  it('measures the seconds since the database wrote the event that comes back, to the millisecond', async () => {
+  it('measures the latency since the database wrote the returning event, to the millisecond', async () => {
     expect(await run(returned('cloudevents'))).toEqual({ kind: 'received', destination: 'bus', ageSeconds: 1.5 })
     expect(telemetry.metrics).toEqual([{ name: 'CanaryAge', value: 1.5, destination: 'bus' }])
     expect(written).toEqual([])
   })
 
-  it('measures a raw one by the envelope, in whole seconds', async () => {
+  it('measures a raw event by its envelope, in whole seconds', async () => {
     expect(await run(returned('raw'))).toMatchObject({ ageSeconds: 1.75 })
   })
 
-  it('never measures less than nothing, whatever the clocks say', async () => {
+  it('never reports a negative latency, whatever the clock skew', async () => {
     nowMs = Date.parse(writtenAt) - 400
     expect(await run(returned('cloudevents'))).toMatchObject({ ageSeconds: 0 })
   })
@@ -84,7 +84,7 @@ describe('the canary', () => {
     ['nobody', { detail: {} }],
     ['a time that is none', { time: 'soon' }],
     ['no detail', { detail: null }],
-  ])('ignores one of %s, and does not answer it with another', async (_what, changes) => {
+  ])('ignores a canary of %s, and writes no new one', async (_what, changes) => {
     expect(await run(returned('raw', changes))).toEqual({ kind: 'ignored' })
     expect(telemetry.metrics).toEqual([])
     expect(telemetry.logged('canary-ignored')).toHaveLength(1)
@@ -92,8 +92,8 @@ describe('the canary', () => {
   })
 })
 
-describe('the pattern by which docs/reference/messages.md leaves canaries out', () => {
-  it('does, and nothing else of its source', () => {
+describe('the documented pattern that excludes canaries', () => {
+  it('excludes canaries, and no other event of their source', () => {
     const [, pattern = ''] = /^(\{ "source".*anything-but.*\})$/m.exec(readFileSync('docs/reference/messages.md', 'utf8')) ?? []
     const matches = compilePattern(pattern)
     expect(matches(returned('cloudevents', { source: 'orders' }))).toBe(false)

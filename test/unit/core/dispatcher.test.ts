@@ -7,8 +7,8 @@ const refuses = (...ids: readonly string[]) =>
     ids.includes(id) ? { kind: 'refused', fault: 'unclear', code: 'InternalError', reason: 'try again' } : undefined,
   )
 
-describe('an event that is refused for an unclear reason (promise 6)', () => {
-  it('is charged if the destination accepted another one meanwhile, whichever was answered first', async () => {
+describe('an event with an ambiguous rejection (promise 6)', () => {
+  it('is charged if the destination accepted another event meanwhile, whichever response came first', async () => {
     for (const slow of ['1', '2']) {
       const { script, open } = gate()
       const { dispatcher, claim, reported } = rig((...sent) => (sent[0][0]?.id === slow ? script : refuses('1'))(...sent))
@@ -27,7 +27,7 @@ describe('an event that is refused for an unclear reason (promise 6)', () => {
     expect(reported().outcomes).toEqual(['1 retry charged'])
   })
 
-  it('is charged nothing if the destination accepted others only before it was sent: that is how an outage begins', async () => {
+  it('is not charged if the destination accepted others only before it was sent, as at the start of an outage', async () => {
     const { dispatcher, claim, clock, reported } = rig((events, request) => {
       if (request > 4) return fault()
       clock.advance(10)
@@ -40,14 +40,14 @@ describe('an event that is refused for an unclear reason (promise 6)', () => {
     )
   })
 
-  it('is charged nothing if there is nothing to compare it with, however often it was tried', async () => {
+  it('is not charged while no other event is accepted, however often it is attempted', async () => {
     const { dispatcher, claim, reported } = rig(refuses('1'))
     claim([{ attempts: 99, chargedAttempts: 2 }])
     await dispatcher.waitForRequests()
     expect(reported().outcomes).toEqual(['1 retry'])
   })
 
-  it('fails with its last charged attempt; a throttled one never does', async () => {
+  it('fails on its last charged attempt, but never for throttling', async () => {
     const { dispatcher, claim, reported } = rig(
       perEntry(({ id }) =>
         id === '3' ? undefined : { kind: 'refused', fault: id === '1' ? 'unclear' : 'busy', code: 'X', reason: 'x' },
@@ -58,7 +58,7 @@ describe('an event that is refused for an unclear reason (promise 6)', () => {
     expect(reported().outcomes).toEqual(['1 failed charged', '2 retry', '3 delivered'])
   })
 
-  it('has its verdict before its lease ends, though ever more events come that were refused before', async () => {
+  it('gets its outcome before its lease ends, even while more previously rejected events arrive', async () => {
     const { dispatcher, claim, clock, reported } = rig(async (events) => {
       clock.advance(1000)
       if (clock.nowMs() < 20_000 && events[0]?.id !== 'more') claim([{ id: 'more', attempts: 1 }, { attempts: 1 }])
@@ -77,7 +77,7 @@ describe('an event that is refused for an unclear reason (promise 6)', () => {
 })
 
 describe('a destination that accepts nothing', () => {
-  it('gets one request at a time after the first failure, and is paused after the third; the rest is given back', async () => {
+  it('gets one request at a time after the first failure and a backoff after the third, and the rest is released', async () => {
     const { dispatcher, claim, publisher, reported, telemetry } = rig(() => fault())
     claim(Array.from({ length: 100 }, () => ({})))
     await dispatcher.waitForRequests()
@@ -89,14 +89,14 @@ describe('a destination that accepts nothing', () => {
     expect(telemetry.logged('destination-fault').length).toBeGreaterThanOrEqual(3)
   })
 
-  it('is paused anew as soon as the one event fails that tries it', async () => {
+  it('gets a new backoff as soon as its probe fails', async () => {
     const { dispatcher, claim, reported } = rig(() => fault())
     claim([{ attempts: 5 }], { failures: 4 })
     await dispatcher.waitForRequests()
     expect(reported().pause).toMatchObject({ failures: 4 })
   })
 
-  it('is not paused for an event that was refused before, nor for one that can never be sent', async () => {
+  it('gets no backoff for a previously rejected event, or for an unsendable one', async () => {
     const { dispatcher, claim, reported } = rig(
       perEntry(({ attempts }) => ({ kind: 'refused', fault: attempts > 0 ? 'unclear' : 'event', code: 'X', reason: 'x' })),
     )
@@ -107,7 +107,7 @@ describe('a destination that accepts nothing', () => {
     expect(reported().pause).toBeNull()
   })
 
-  it('is reported as paused though its events have no verdict yet when others are reported', async () => {
+  it('is reported as down even if its events have no outcome yet when others are reported', async () => {
     const { script, open } = gate()
     const { dispatcher, claim, reported } = rig((events, request) => (request === 4 ? script(events, request) : fault()))
     claim(Array.from({ length: 40 }, () => ({})))
@@ -120,7 +120,7 @@ describe('a destination that accepts nothing', () => {
 })
 
 describe('a dispatcher', () => {
-  it('sends a key one after the other, each event when the one before is accepted', async () => {
+  it('sends each event of a key only after the previous one is accepted', async () => {
     const { dispatcher, claim, publisher, reported } = rig(refuses('3'))
     claim(Array.from({ length: 5 }, () => ({ orderingKey: 'k' })))
     await dispatcher.waitForRequests()
@@ -142,7 +142,7 @@ describe('a dispatcher', () => {
     expect(reported().outcomes).toEqual(['1 delivered'])
   })
 
-  it('begins no request when the lease could end before its answer', async () => {
+  it('starts no request that could outlast the lease', async () => {
     const { dispatcher, claim, publisher, clock, reported } = rig((events) => {
       clock.advance(600)
       return { kind: 'answered', entries: events.map(accepted) }
@@ -165,7 +165,7 @@ describe('a dispatcher', () => {
     expect(dispatcher.shouldFlush).toBe(true)
   })
 
-  it('takes no more than two claims of events', async () => {
+  it('buffers no more than two claims of events', async () => {
     const { script, open } = gate()
     const { dispatcher, claim } = rig(script)
     claim(Array.from({ length: 500 }, () => ({})))

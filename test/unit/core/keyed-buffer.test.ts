@@ -14,8 +14,8 @@ function bufferOf(...events: readonly OutboundEvent[]): KeyedBuffer {
   return buffer
 }
 
-describe('the events that wait for one destination', () => {
-  it('go together, but of each key only the first; the next is ready when that is through', () => {
+describe("a destination's buffer", () => {
+  it('batches only the first event of each key, and makes the next ready when that is delivered', () => {
     const [a1, a2, a3] = [event('a1', 'a'), event('a2', 'a'), event('a3', 'a')]
     const buffer = bufferOf(a1, event('x'), a2, event('b1', 'b'), a3)
     expect(ids(buffer.next(10))).toBe('a1 x b1')
@@ -27,7 +27,7 @@ describe('the events that wait for one destination', () => {
     expect(buffer.hasReady).toBe(true)
   })
 
-  it('leave the buffer with the event of their key that is not delivered; later ones of that key begin anew', () => {
+  it('releases the events behind an undelivered one, and lets later ones of that key start afresh', () => {
     const first = event('a1', 'a')
     const buffer = bufferOf(first, event('a2', 'a'), event('a3', 'a'), event('x'))
     expect(ids(buffer.next(1))).toBe('a1')
@@ -36,7 +36,7 @@ describe('the events that wait for one destination', () => {
     expect(ids(buffer.next(10))).toBe('x a4')
   })
 
-  it('go alone if they were refused before, or if their payload has to be fetched', () => {
+  it('sends an event alone if it was rejected before, or if its payload must be fetched', () => {
     const buffer = bufferOf(event('1'), event('2'), event('refused', null, { attempts: 1 }), event('3'), event('4'))
     expect([ids(buffer.next(10)), ids(buffer.next(10)), ids(buffer.next(10))]).toEqual(['1 2', 'refused', '3 4'])
     const large = { ...event('large'), payload: null } as unknown as OutboundEvent
@@ -44,14 +44,14 @@ describe('the events that wait for one destination', () => {
     expect([ids(other.next(10)), ids(other.next(10))]).toEqual(['large', '5'])
   })
 
-  it('keep their place if they did not fit into a request', () => {
+  it('keeps the position of events that did not fit into a request', () => {
     const buffer = bufferOf(event('1'), event('2'), event('3'), event('4'))
     const [, second, third] = buffer.next(3)
     buffer.putBack([second!, third!])
     expect(ids(buffer.next(10))).toBe('2 3 4')
   })
 
-  it('are all given back but those that are out; what comes later of a key whose event is out still waits for it', () => {
+  it("releases all events that are not in flight, and later events still wait for their key's request", () => {
     const out = event('a1', 'a')
     const buffer = bufferOf(out, event('a2', 'a'), event('b1', 'b'), event('b2', 'b'), event('x'))
     expect(ids(buffer.next(1))).toBe('a1')

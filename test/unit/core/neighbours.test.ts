@@ -132,7 +132,7 @@ function rig(slowMs: number, pace: Pace = {}) {
 }
 
 describe('a slow destination with a backlog', () => {
-  it('gives back what it cannot send before the lease ends, wherever that waits', async () => {
+  it('releases every event that it cannot send before the lease ends', async () => {
     const { queue, slow, longestWaitMs } = rig(2000)
     queue.write('slow', 800, (index) => ({ orderingKey: `key-${Math.floor(index / 2)}`, dueAtMs: Math.floor(index / 2) * 20 }))
     expect(await longestWaitMs()).toBeLessThan(500)
@@ -147,7 +147,7 @@ describe('a slow destination with a backlog', () => {
     expect(new Set(slow.accepted.slice(0, 16).map(({ orderingKey }) => orderingKey)).size).toBe(8)
   })
 
-  it('keeps its leases with a timeout of its own, and holds up no other when the pass ends', async () => {
+  it('keeps its leases with its own timeout, and delays no other destination when the pass ends', async () => {
     const { queue, slow, longestWaitMs } = rig(20_000, { requestTimeoutMs: 25_000 })
     queue.write('slow', 100, () => ({}))
     expect(await longestWaitMs()).toBeLessThan(2000)
@@ -156,7 +156,7 @@ describe('a slow destination with a backlog', () => {
 })
 
 describe('suspects at a slow destination', () => {
-  it('go in groups of 20 before its other events after one crash, and hold up no other destination', async () => {
+  it('go in groups of 20 before its other events after one crash, and delay no other destination', async () => {
     const { queue, slow, hooks, longestWaitMs } = rig(1000)
     queue.write('slow', 400, () => ({}))
     queue.write('slow', 100, () => ({ crashes: 1, dueAtMs: 1000 }))
@@ -168,7 +168,7 @@ describe('suspects at a slow destination', () => {
     expect([mostHeld, slow.accepted.filter(({ crashes }) => crashes > 0).length]).toEqual([20, 100])
   })
 
-  it('are tried while the relay holds nothing else after two crashes, and hold others up for one request at a time', async () => {
+  it('are sent in isolation after two crashes, and delay other events by one request at a time', async () => {
     const { queue, hooks, longestWaitMs } = rig(3000)
     queue.write('slow', 400, () => ({}))
     queue.write('slow', 20, () => ({ crashes: 2 }))

@@ -17,7 +17,7 @@ const refusal = { kind: 'refused', code: 'X', reason: 'x' } as const
 const webhook = { maxEntries: 1 }
 
 describe('the probes of a claim', () => {
-  it('are all sent, each alone, and pause the destination for at most 10 s if all are rejected', async () => {
+  it('are each sent alone, and start a backoff of at most 10 s if all are rejected', async () => {
     const { dispatcher, claim, publisher, reported } = rig(rejectsAll)
     claim(times(10), { failures: 9 })
     await dispatcher.waitForRequests()
@@ -25,14 +25,14 @@ describe('the probes of a claim', () => {
     expect(reported().pause).toMatchObject({ failures: 9, rejecting: true, pauseMs: 7500 })
   })
 
-  it.each(['1', '10'])('start no pause if probe %s is accepted', async (id) => {
+  it.each(['1', '10'])('start no backoff if probe %s is accepted', async (id) => {
     const { dispatcher, claim, publisher, reported } = rig(acceptsOnly(id), webhook)
     claim(times(10), { failures: 1 })
     await dispatcher.waitForRequests()
     expect([publisher.requests.length, reported().pause]).toEqual([10, null])
   })
 
-  it('end as soon as the destination is unavailable, which takes the long pause', async () => {
+  it('end as soon as the destination is unavailable, which starts the long backoff', async () => {
     const { dispatcher, claim, publisher, reported } = rig(unavailable)
     claim(times(10), { failures: 9 })
     await dispatcher.waitForRequests()
@@ -75,7 +75,7 @@ describe('the probes of a claim', () => {
     expect(publisher.requests.flat().map(({ id }) => id)).toEqual(['5', '2', '4', '3', '1'])
   })
 
-  it('stay below 200 requests in the first minute, even with the shortest pauses of the default backoff', () => {
+  it('stay below 200 requests in the first minute, even with the shortest default backoff', () => {
     let rounds = 0
     for (let atMs = 0; ; rounds++) {
       atMs += rejectingPauseMs(rounds, { baseMs: 500, capMs: 60_000 }, { next: () => 0 })
@@ -89,7 +89,7 @@ describe('the probes of a claim', () => {
 describe('events that are older than the last recovery', () => {
   const older = (count: number) => times(count, { othersAccepted: true })
 
-  it('are all tried at full speed, and neither charged nor paused for', async () => {
+  it('are all attempted at full speed, without a charge or a backoff', async () => {
     const { dispatcher, claim, publisher, reported } = rig(rejectsAll)
     claim(older(200))
     await dispatcher.waitForRequests()
@@ -98,7 +98,7 @@ describe('events that are older than the last recovery', () => {
     expect([outcomes.filter((outcome) => outcome.endsWith('retry')).length, pause]).toEqual([200, null])
   })
 
-  it('are paused for if the destination is unavailable, but not after timeouts among the rejections', async () => {
+  it('start a backoff if the destination is unavailable, but not for timeouts among the rejections', async () => {
     const down = rig(unavailable, webhook)
     const flaky = rig((events, request) => (request % 10 === 0 ? unavailable : rejectsAll)(events, request), webhook)
     for (const { claim, dispatcher } of [down, flaky]) {
@@ -113,14 +113,14 @@ describe('events that are older than the last recovery', () => {
 describe('a destination that is known to reject only some events', () => {
   const returnsAll = perEntry(() => ({ ...refusal, fault: 'unclear', destinationUp: true }))
 
-  it('is not paused for a few in a row', async () => {
+  it('gets no backoff for a few rejections in a row', async () => {
     const { dispatcher, claim, reported } = rig(acceptsOnly('2'), webhook)
     claim(times(12))
     await dispatcher.waitForRequests()
     expect(reported().pause).toBeNull()
   })
 
-  it('is paused for many, and then gets only one event of a claim that was under way', async () => {
+  it('gets a backoff for many rejections, and then only one event of a claim that was under way', async () => {
     const { dispatcher, claim, publisher, reported } = rig(returnsAll, webhook)
     claim(times(200))
     await dispatcher.waitForRequests()
@@ -130,7 +130,7 @@ describe('a destination that is known to reject only some events', () => {
     expect(publisher.requests).toHaveLength(19)
   })
 
-  it('is not paused for one a second', async () => {
+  it('gets no backoff for one rejection a second', async () => {
     const { dispatcher, claim, clock, reported } = rig(returnsAll, webhook)
     for (let second = 0; second < 30; second++) {
       claim(times(1))
@@ -163,7 +163,7 @@ describe('a retry', () => {
     expect(await outcomesOf(nack, 1)).toMatchObject([{ kind: 'retry', delayMs: 6000, charge: false }])
   })
 
-  it('leaves half of the requests to first tries until one succeeds', async () => {
+  it('leaves half of the requests to first attempts until one succeeds', async () => {
     const { dispatcher, claim } = rig()
     const allowed = [dispatcher.claimLimits.maxRetries]
     claim(times(2, { attempts: 1 }))
@@ -172,7 +172,7 @@ describe('a retry', () => {
     expect([...allowed, dispatcher.claimLimits.maxRetries]).toEqual([2, 0, 8])
   })
 
-  it('counts against the next claim until the database has heard of its rejection', async () => {
+  it('counts against the next claim until its rejection is settled', async () => {
     const { dispatcher, claim } = rig(rejectsAll)
     claim(times(7, { attempts: 1 }))
     await dispatcher.waitForRequests()

@@ -65,7 +65,7 @@ it('a stopped relay pass settles the request in flight, and releases the other e
   expect(claims).toBe(claimsAtStop)
 })
 
-it('a relay pass settles what is answered within 300 ms, though another request is out', async () => {
+it('a relay pass settles responses within 300 ms, even while another request is in flight', async () => {
   const clock = new SteadyClock()
   const [stuck, slow] = [gate(), gate()]
   const publisher = new ScriptedPublisher()
@@ -94,7 +94,7 @@ it('a relay pass settles what is answered within 300 ms, though another request 
   expect((await pass).delivered).toBe(2)
 })
 
-it('a relay tries events with which two relays ended only at its end, when the next relay has begun', async () => {
+it('a relay sends events that crashed two relays only at the end of its pass, when the next relay has started', async () => {
   const clock = new SteadyClock()
   const claimed = new Map<string, number[]>()
   const claim: OutboxStore['claim'] = ({ suspects }) => {
@@ -108,7 +108,7 @@ it('a relay tries events with which two relays ended only at its end, when the n
   expect(Math.min(...(claimed.get('all') ?? []))).toBeGreaterThan(5_000)
 })
 
-it('a relay pass that ends because a settlement fails gives back what a claim still brings', async () => {
+it('a relay pass that ends on a failed settlement releases the events of a claim that is still running', async () => {
   const [answer, publisher] = [gate(), new ScriptedPublisher()]
   const first = gate()
   publisher.script = first.script
@@ -181,7 +181,7 @@ describe('a claim', () => {
     return claims
   }
 
-  it('of a relay that holds nothing waits in the database, and the next one follows at once, until the pass ends', async () => {
+  it('waits in the database while the relay is idle, and is followed by the next at once until the pass ends', async () => {
     const claims = await claimsOf((clock, waitMs) => clock.sleep(waitMs))
     expect(claims.length).toBeGreaterThan(20)
     expect(claims.length).toBeLessThan(25)
@@ -195,7 +195,7 @@ describe('a claim', () => {
     }
   })
 
-  it('that returns at once with nothing is followed by the next one 250 ms later', async () => {
+  it('is followed by the next one 250 ms later if it returns empty at once', async () => {
     const claims = await claimsOf(() => Promise.resolve())
     expect(claims.length).toBeGreaterThan(75)
     expect(claims.length).toBeLessThan(90)
@@ -205,7 +205,7 @@ describe('a claim', () => {
     expect((await claimsOf(() => Promise.resolve(), 'drain')).map(({ waitMs }) => waitMs)).toEqual([0, 0])
   })
 
-  it('does not wait while a request is out', async () => {
+  it('does not wait while a request is in flight', async () => {
     const clock = new SteadyClock()
     const { script, open } = gate()
     const publisher = new ScriptedPublisher()

@@ -16,20 +16,20 @@ const unclear: readonly Answer[] = [refused('unclear'), { kind: 'missing' }, dow
 const after = (attempts: number, answer: Answer, othersAccepted: boolean) =>
   decide(answer, { chargedAttempts: attempts, attempts }, othersAccepted, policy, longest)
 
-describe('back-off (promise 7)', () => {
-  it('doubles its window with each attempt up to the cap, and uses all of it', () => {
+describe('the retry backoff (promise 7)', () => {
+  it('doubles its window with each attempt up to the cap, with full jitter', () => {
     const delays = { baseMs: 500, capMs: 3000 }
     expect([1, 2, 3, 4, 100, 5000].map((n) => retryDelayMs(n, delays, longest))).toEqual([500, 1000, 2000, 3000, 3000, 3000])
     expect([1, 2, 100].map((n) => retryDelayMs(n, delays, shortest))).toEqual([1, 1, 1])
   })
 
-  it('counts attempts that were not charged too', () => {
+  it('also counts uncharged attempts', () => {
     expect(decide(down, { chargedAttempts: 0, attempts: 3 }, false, policy, longest)).toMatchObject({ delayMs: 4000 })
   })
 })
 
-describe('the pause of a destination', () => {
-  it('doubles with each failure, a minute at most, and is random in its second half', () => {
+describe('the backoff from a destination', () => {
+  it('doubles with each failure up to a minute, with jitter in its second half', () => {
     const delays = { baseMs: 500, capMs: 600_000 }
     expect([0, 1, 2, 50].map((n) => pauseMs(n, delays, longest))).toEqual([500, 1000, 2000, 60_000])
     expect([0, 1, 2, 50].map((n) => pauseMs(n, delays, shortest))).toEqual([250, 500, 1000, 30_000])
@@ -47,7 +47,7 @@ describe('the outcome of an attempt (promise 6)', () => {
     expect(decideUnsendable({ code: 'TooLarge', reason: 'big' })).toMatchObject({ kind: 'failed', charge: false })
   })
 
-  it('is a charged retry if others were accepted, and an uncharged one if not, for whatever may be the fault of either', () => {
+  it('is a charged retry for an ambiguous error if others were accepted, and otherwise an uncharged one', () => {
     for (const answer of unclear) {
       expect(after(1, answer, true)).toMatchObject({ kind: 'retry', charge: true, delayMs: 1000 })
       expect(after(99, answer, false)).toMatchObject({ kind: 'retry', charge: false, delayMs: 60_000 })
@@ -61,7 +61,7 @@ describe('the outcome of an attempt (promise 6)', () => {
     }
   })
 
-  it('is failure once the charged attempts are used up, with a reason that says so and why', () => {
+  it('is failure once the charged attempts are exhausted, with the last error as its reason', () => {
     expect(after(1, refused('unclear'), true)).toMatchObject({ kind: 'retry' })
     expect(after(2, refused('unclear'), true)).toEqual({
       kind: 'failed',

@@ -3,7 +3,7 @@ import { Signal } from '../../../src/core/model/concurrency.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 
 describe('a signal', () => {
-  it('lets timers run, however often it is waited for with no time left', async () => {
+  it('lets timers run, however often it is awaited with no time left', async () => {
     const signal = new Signal(systemClock)
     let ran = false
     setTimeout(() => (ran = true), 0)
@@ -15,7 +15,7 @@ describe('a signal', () => {
     expect(ran).toBe(true)
   })
 
-  it('keeps a raise that nobody waits for, once', async () => {
+  it('remembers one raise that has no waiter', async () => {
     const signal = new Signal(systemClock)
     signal.raise()
     const begunAtMs = systemClock.nowMs()
@@ -25,7 +25,7 @@ describe('a signal', () => {
     expect(systemClock.nowMs() - begunAtMs).toBeLessThan(9_000)
   })
 
-  it('wakes whoever waits', async () => {
+  it('wakes its waiter', async () => {
     const signal = new Signal(systemClock)
     const begunAtMs = systemClock.nowMs()
     const waiting = signal.wait(10_000)

@@ -12,7 +12,7 @@ const judged = (error: unknown): string => {
   return `${failure.error.kind}, ${failure.pace}`
 }
 
-describe('A failure is classified by the name of the service error', () => {
+describe("classification by the service's error name", () => {
   test.each([
     ['DatabaseResumingException', 400, 'not-executed, resuming'],
     ['DatabaseUnavailableException', 504, 'ambiguous, backoff'],
@@ -40,12 +40,12 @@ describe('A failure is classified by the name of the service error', () => {
     ['SomethingNewException', 429, 'not-executed, backoff'],
     ['SyntaxError', 502, 'ambiguous, backoff'],
     ['SyntaxError', 200, 'ambiguous, backoff'],
-  ])('%s (%i) is %s', (name, status, expected) => {
+  ])('%s (%i) is classified as %s', (name, status, expected) => {
     expect(judged(thrown(name, '', status))).toBe(expected)
   })
 })
 
-describe('A failure of the network says whether anything was sent', () => {
+describe('classification of network errors', () => {
   test.each([
     [
       'a refused connection',
@@ -87,12 +87,12 @@ describe('A failure of the network says whether anything was sent', () => {
     ['missing credentials', thrown('CredentialsProviderError', 'Could not load credentials', null), 'permanent, never'],
     ['a missing region', thrown('Error', 'Region is missing', null), 'permanent, never'],
     ['something that is no error', 'text', 'permanent, never'],
-  ])('%s', (_what, error, expected) => {
+  ])('tells whether the request was sent: %s', (_what, error, expected) => {
     expect(judged(error)).toBe(expected)
   })
 })
 
-describe('An SQLSTATE in the text of a database error decides', () => {
+describe('classification by SQLSTATE', () => {
   test.each([
     ['40001', 'rolled-back, backoff'],
     ['40P01', 'rolled-back, backoff'],
@@ -115,13 +115,13 @@ describe('An SQLSTATE in the text of a database error decides', () => {
     ['42P01', 'permanent, never'],
     ['42501', 'permanent, never'],
     ['42601', 'permanent, never'],
-  ])('%s is %s', (state, expected) => {
+  ])('%s is classified as %s', (state, expected) => {
     const failure = classifyFailure(thrown('DatabaseErrorException', `ERROR: said so; SQLState: ${state}`), target)
     expect(`${failure.error.kind}, ${failure.pace}`).toBe(expected)
     expect(failure.error.sqlState).toBe(state)
   })
 
-  test('MySQL tells a lock wait timeout by its own number', () => {
+  test("MySQL's lock wait timeout is recognised by its error number", () => {
     expect(judged(thrown('DatabaseErrorException', 'Lock wait timeout exceeded; Error code: 1205; SQLState: HY000'))).toBe(
       'rolled-back, backoff',
     )
@@ -132,7 +132,7 @@ describe('An SQLSTATE in the text of a database error decides', () => {
   })
 })
 
-describe('Some failures are known by their text alone', () => {
+describe('classification by the message text', () => {
   test.each([
     ['DatabaseErrorException', 'Database returned more than the allowed response size limit', 'oversize, never'],
     ['BadRequestException', 'Database response exceeded size limit', 'oversize, never'],
@@ -144,12 +144,12 @@ describe('Some failures are known by their text alone', () => {
     ['DatabaseErrorException', 'Transaction is still running a query.', 'not-executed, backoff'],
     ['BadRequestException', 'Communications link failure', 'ambiguous, backoff'],
     ['ValidationException', "Multistatements aren't supported.", 'permanent, never'],
-  ])('%s: %s', (name, message, expected) => {
+  ])('%s with the message "%s" is classified', (name, message, expected) => {
     expect(judged(thrown(name, message))).toBe(expected)
   })
 })
 
-describe('A message is one line that says what to do', () => {
+describe('one-line error messages', () => {
   const messageOf = (error: unknown): string => classifyFailure(error, target).error.message
 
   test('a missing table names the database to migrate', () => {
@@ -175,12 +175,12 @@ describe('A message is one line that says what to do', () => {
       'ERROR: column "id" is of type uuid but expression is of type text; SQLState: 42804',
       'CAST(:id AS uuid)',
     ],
-  ])('%s %s', (name, message, advice) => {
+  ])('%s with the message "%s" gets advice', (name, message, advice) => {
     expect(messageOf(thrown(name, message))).toContain(advice)
     expect(messageOf(thrown(name, message))).not.toMatch(/[\r\n]|undefined/)
   })
 
-  test('a region without the Data API is named: its address does not exist', () => {
+  test('an unresolvable endpoint names the region that lacks the Data API', () => {
     const away = Object.assign(new Error('getaddrinfo ENOTFOUND rds-data.ap-south-2.amazonaws.com'), { code: 'ENOTFOUND' })
     const { error } = classifyFailure(away, { ...target, resourceArn: 'arn:aws:rds:ap-south-2:111122223333:cluster:shop' })
     expect(error.message).toMatch(/; check the network, and that region ap-south-2 has the RDS Data API\. .*--database-url/)
@@ -197,20 +197,20 @@ describe('A message is one line that says what to do', () => {
     ],
     ['a value in the message itself', 'ERROR: invalid input syntax for type uuid: "s3cret"; SQLState: 22P02'],
     ['a context line', 'ERROR: invalid input syntax for type json\n  Where: JSON data, line 1: s3cret; SQLState: 22P02'],
-  ])('%s is left out, of the cause too', (_what, message) => {
+  ])('%s is left out of the message and its cause', (_what, message) => {
     const { error } = classifyFailure(thrown('DatabaseErrorException', message), target)
     expect(error.message).toMatch(/^DatabaseErrorException [0-9P]{5}: (new row|duplicate key|invalid input)/)
     expect(error.message).not.toContain('s3cret')
     expect(error.cause).toBeUndefined()
   })
 
-  test('an answer that cannot be read is not quoted', () => {
+  test('an unreadable response is not quoted', () => {
     expect(messageOf(thrown('SyntaxError', `Unexpected token '<', "s3cret" is not valid JSON`, 502))).toBe(
       'UnreadableAnswer: HTTP 502 without a readable body',
     )
   })
 
-  test('a failure of the network keeps its cause', () => {
+  test('a network error keeps its cause', () => {
     const cause = thrown('TimeoutError', 'socket hang up', null, { code: 'ECONNRESET' })
     const { error } = classifyFailure(cause, target)
     expect(error).toBeInstanceOf(SqlError)

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import type { SqlParameter } from '../../../src/core/ports/index.js'
 import { encodeParameters, decodeRows } from '../../../src/db/data-api/codec.js'
 
-describe('Parameters travel in the wire form of their type', () => {
+describe('encoding Data API parameters', () => {
   test.each<[SqlParameter, object]>([
     ['text', { stringValue: 'text' }],
     ['', { stringValue: '' }],
@@ -13,7 +13,7 @@ describe('Parameters travel in the wire form of their type', () => {
     [Number.MIN_SAFE_INTEGER, { longValue: Number.MIN_SAFE_INTEGER }],
     [9_223_372_036_854_775_807n, { longValue: 9_223_372_036_854_775_807n }],
     [-9_223_372_036_854_775_808n, { longValue: -9_223_372_036_854_775_808n }],
-  ])('%s', (value, field) => {
+  ])('%s is sent in the wire form of its type', (value, field) => {
     expect(encodeParameters({ it: value })).toEqual([{ name: 'it', value: field }])
   })
 
@@ -25,13 +25,13 @@ describe('Parameters travel in the wire form of their type', () => {
     ['undefined', undefined],
     ['an array', ['s3cret']],
     ['a date', new Date()],
-  ])('%s is refused by the name of the parameter, without its value', (_what, value) => {
+  ])("%s is rejected with the parameter's name, and without its value", (_what, value) => {
     expect(() => encodeParameters({ amount: value as SqlParameter })).toThrow(/^parameter "amount" is .*; allowed: /)
     expect(() => encodeParameters({ amount: value as SqlParameter })).not.toThrow(/s3cret/)
   })
 })
 
-describe('Rows are decoded by the type of their column', () => {
+describe('decoding Data API rows', () => {
   const decode = (typeName: string, field: object) =>
     decodeRows({ columnMetadata: [{ name: 'base', label: 'it', typeName }], records: [[field as never]] })[0]!.it
 
@@ -50,11 +50,11 @@ describe('Rows are decoded by the type of their column', () => {
     ['numeric', { stringValue: '12345678901234567890.5' }, '12345678901234567890.5'],
     ['uuid', { stringValue: '0197f3a2-0000-7000-8000-000000000000' }, '0197f3a2-0000-7000-8000-000000000000'],
     ['int8', { isNull: true }, null],
-  ])('%s %o', (typeName, field, value) => {
+  ])('a column of type %s is decoded from %o', (typeName, field, value) => {
     expect(decode(typeName, field)).toBe(value)
   })
 
-  test('an integer that lost digits on its way is refused', () => {
+  test('an integer that lost digits is rejected', () => {
     expect(() => decode('int8', { longValue: 2 ** 53 })).toThrow('column "it" of the result is an integer beyond 2^53')
   })
 
@@ -65,14 +65,14 @@ describe('Rows are decoded by the type of their column', () => {
     expect(() => decode('BLOB', { blobValue: Uint8Array.of(255) })).toThrow('not valid UTF-8')
   })
 
-  test('an array or a blob is refused, with what to do', () => {
+  test('an array or a blob is rejected with advice', () => {
     expect(() => decode('_text', { arrayValue: { stringValues: ['a'] } })).toThrow(
       /column "it" .* type _text, .*; cast it to text/,
     )
     expect(() => decode('bytea', { blobValue: new Uint8Array(1) })).toThrow(/type bytea/)
   })
 
-  test('a column is called by its label, and no rows are no rows', () => {
+  test('a column is named by its label, and an empty result has no rows', () => {
     expect(
       decodeRows({ columnMetadata: [{ name: 'id', label: 'event', typeName: 'text' }], records: [[{ stringValue: 'a' }]] }),
     ).toEqual([{ event: 'a' }])

@@ -48,8 +48,8 @@ async function send(
   }
 }
 
-describe('A call is sent again', () => {
-  test('after it was not executed or rolled back, whether or not it is repeatable, and is not called repeated', async () => {
+describe('a Data API call', () => {
+  test('is retried if it was not executed or was rolled back, even if it is not repeatable, and is not marked as repeated', async () => {
     for (const error of [
       failing('ThrottlingException'),
       sqlError('40001'),
@@ -60,14 +60,14 @@ describe('A call is sent again', () => {
     }
   })
 
-  test('after an ambiguous failure only if it is repeatable, and then says that an earlier attempt may have run', async () => {
+  test('is retried after an ambiguous failure only if it is repeatable, and is then marked as repeated', async () => {
     const lost = failing('InternalServerErrorException', '', 500)
     expect(await send([lost])).toMatchObject({ outcome: 'answered', repeated: true, sendings: 2 })
     expect(await send([lost, failing('ThrottlingException')])).toMatchObject({ outcome: 'answered', repeated: true, sendings: 3 })
     expect(await send([lost], { retryOn: untouched })).toMatchObject({ outcome: 'ambiguous', sendings: 1, slept: [] })
   })
 
-  test('never after a permanent failure, an oversize answer or a lost transaction', async () => {
+  test('is never retried after a permanent failure, an oversized response or a lost transaction', async () => {
     for (const error of [sqlError('23505'), failing('ValidationException'), failing('AccessDeniedException', '', 403)]) {
       expect(await send([error])).toMatchObject({ outcome: 'permanent', sendings: 1 })
     }
@@ -81,7 +81,7 @@ describe('A call is sent again', () => {
     })
   })
 
-  test('a few times only when the secret cannot be used: it may be in rotation', async () => {
+  test('is retried only a few times if the secret is unusable, since it may be in rotation', async () => {
     const wrong = await send([failing('InvalidSecretException')], { forever: true })
     expect(wrong).toMatchObject({ outcome: 'permanent', sendings: 4, slept: [500, 1_000, 2_000] })
     expect(await send([failing('SecretsErrorException')], { forever: true })).toMatchObject({
@@ -92,7 +92,7 @@ describe('A call is sent again', () => {
   })
 })
 
-describe('Waits', () => {
+describe('retry delays', () => {
   test('grow exponentially to 5 s, jittered down to half', async () => {
     const { slept } = await send([failing('ThrottlingException')], { forever: true, random: 1 })
     expect(slept.slice(0, 8)).toEqual([100, 200, 400, 800, 1_600, 3_200, 5_000, 5_000])
@@ -109,19 +109,19 @@ describe('Waits', () => {
     ).toBe(true)
   })
 
-  test('and sendings end before the deadline', async () => {
+  test('end before the deadline, as do the attempts', async () => {
     const { outcome, slept } = await send([failing('DatabaseResumingException')], { forever: true, deadlineMs: 20_500 })
     expect(outcome).toBe('not-executed')
     expect(slept).toHaveLength(20)
   })
 })
 
-describe('The deadline', () => {
-  test('lets nothing be sent once it has passed', async () => {
+describe('the deadline', () => {
+  test('prevents any attempt once it has passed', async () => {
     expect(await send([null], { deadlineMs: 0 })).toMatchObject({ outcome: 'not-executed', sendings: 0 })
   })
 
-  test('cuts a call that is under way, which is then ambiguous', async () => {
+  test('aborts a running call, which is then ambiguous', async () => {
     const clock = new TestClock()
     const call = (signal: AbortSignal): Promise<never> =>
       new Promise((_, reject) =>
@@ -140,23 +140,23 @@ describe('The deadline', () => {
   })
 })
 
-describe('Once a sending was ambiguous', () => {
+describe('after an ambiguous attempt', () => {
   test.each([
     ['a permanent failure', sqlError('23505')],
     ['a lost right', failing('AccessDeniedException', '', 403)],
     ['a lost transaction', failing('TransactionNotFoundException', '', 404)],
-  ])('%s of a later one ends in doubt, not in its own kind', async (_what, error) => {
+  ])('%s of a later attempt is reported as ambiguous', async (_what, error) => {
     const { outcome, message } = await send([failing('InternalServerErrorException', '', 500), error])
     expect(outcome).toBe('ambiguous')
     expect(message).toMatch(/^an earlier attempt may have run; the last one failed with /)
   })
 
-  test('a deadline that passes while a busy machine sleeps too long ends in doubt too', async () => {
+  test('a deadline that passes during an overlong sleep is reported as ambiguous', async () => {
     const errors = [failing('InternalServerErrorException', '', 500)]
     expect(await send(errors, { deadlineMs: 10_000, oversleepMs: 20_000 })).toMatchObject({ outcome: 'ambiguous', sendings: 1 })
   })
 
-  test('throttling until the deadline ends in doubt too', async () => {
+  test('throttling until the deadline is reported as ambiguous', async () => {
     const errors = [
       failing('InternalServerErrorException', '', 500),
       ...Array.from({ length: 100 }, () => failing('ThrottlingException')),

@@ -19,7 +19,7 @@ test.each([
   ['postgis://app:pw@db?dbname=shop', { engine: 'postgres', database: 'shop', warning: undefined }],
   ['postgres://app:pw@db/shop?options=-c+search_path%3Dshop', { options: '-c search_path=shop' }],
   ['postgres://app:pw@db/shop?options=-c%20timezone%3D+02', { options: '-c timezone=+02' }],
-])('reads %j', (text, expected) => {
+])('parses the URL %j', (text, expected) => {
   const url = parseDatabaseUrl(text)
   expect(url).toMatchObject(expected)
   expect(url.password()).toBe('pw')
@@ -58,7 +58,7 @@ test.each([
   ['postgres://app@db/shop?sslcrl=list.pem', 'has the unsupported parameter sslcrl'],
   ['postgres://app@db/shop?auth=aws', 'has auth=aws; allowed: password, iam'],
   ['postgres://app@db/shop?auth=iam&sslmode=disable', 'has sslmode=disable, but auth=iam needs TLS'],
-])('refuses %s', (text, problem) => {
+])('rejects the URL %s', (text, problem) => {
   expect(() => parseDatabaseUrl(text, '--database-url')).toThrow(`--database-url ${problem}`)
 })
 

@@ -40,8 +40,8 @@ async function databaseThat(...replies: ScriptedReply[]): Promise<DataApiDatabas
 
 const operations = (): string[] => server?.calls.map((call) => call.operation) ?? []
 
-describe('A statement', () => {
-  test('goes out with its metadata asked for, integers as strings, and every digit of a bigint', async () => {
+describe('a statement through the Data API', () => {
+  test('requests metadata and integers as strings, and sends every digit of a bigint', async () => {
     const database = await databaseThat(done)
     await database.execute({ sql: 'SELECT :n', parameters: { n: 9_223_372_036_854_775_807n, none: null }, repeatable: true })
     expect(server?.calls[0]?.body).toContain('"longValue":9223372036854775807')
@@ -67,7 +67,7 @@ describe('A statement', () => {
     expect(operations()).toEqual(['Execute'])
   })
 
-  test('waits for a database that is resuming, and one that is not repeatable too', async () => {
+  test('waits for a resuming database, even if it is not repeatable', async () => {
     const database = await databaseThat(resuming, resuming, resuming, done)
     expect(await database.execute(insert)).toMatchObject({ updatedRows: 1, repeated: false })
     expect(clock.slept.every((ms) => ms >= 1_000 && ms <= 2_000)).toBe(true)
@@ -83,7 +83,7 @@ describe('A statement', () => {
   })
 
   test.each<ScriptedReply>(['hang', 'stall'])(
-    'that is not answered (%s) is cut at the deadline and is ambiguous',
+    'is aborted at the deadline and ambiguous if no response comes (%s)',
     async (reply) => {
       const database = await databaseThat(reply)
       const sent = database.execute(select, { deadline: deadlineAfter(clock, 3_000) })
@@ -94,7 +94,7 @@ describe('A statement', () => {
     },
   )
 
-  test('meets nobody and was not executed', async () => {
+  test('is classified as not executed if the connection is refused', async () => {
     const database = await databaseThat(done)
     await server?.stop()
     await expect(database.execute(insert, { deadline: deadlineAfter(clock, 1_000) })).rejects.toMatchObject({
@@ -103,8 +103,8 @@ describe('A statement', () => {
   })
 })
 
-describe('A client', () => {
-  test('that retries by itself is refused before anything is sent', async () => {
+describe('an SDK client', () => {
+  test('is rejected before anything is sent if it has its own retries', async () => {
     await databaseThat(done)
     const retrying = new RDSDataClient({ endpoint: server!.endpoint, region: 'us-east-1', credentials })
     const database = createDataApiDatabase({ ...arns, client: retrying })
@@ -114,7 +114,7 @@ describe('A client', () => {
     retrying.destroy()
   })
 
-  test.each(['AWS_ENDPOINT_URL', 'AWS_ENDPOINT_URL_RDS_DATA'])('goes where %s says', async (variable) => {
+  test.each(['AWS_ENDPOINT_URL', 'AWS_ENDPOINT_URL_RDS_DATA'])('uses the endpoint in %s', async (variable) => {
     await databaseThat(done)
     const before = process.env[variable]
     process.env[variable] = server!.endpoint
@@ -130,15 +130,15 @@ describe('A client', () => {
   })
 })
 
-describe('Beginning a transaction', () => {
-  test('is repeated whatever became of the last try: one that nobody knows ends by itself', async () => {
+describe('beginning a transaction', () => {
+  test('is retried after any failure, because an orphaned transaction expires', async () => {
     const database = await databaseThat(resuming, 'reset', unavailable, begun)
     expect((await database.begin()).transactionId).toBe('tx-1')
   })
 })
 
-describe('Inside a transaction', () => {
-  test('calls made at the same time run one after another, in the order made', async () => {
+describe('inside a transaction', () => {
+  test('concurrent calls run one at a time, in order', async () => {
     const database = await databaseThat(begun, done)
     const tx = await database.begin()
     await Promise.all([
@@ -158,7 +158,7 @@ describe('Inside a transaction', () => {
     expect(await tx.execute(insert)).toMatchObject({ updatedRows: 1, repeated: false })
   })
 
-  test('an error of the database loses the transaction: later calls are not even sent', async () => {
+  test('a database error loses the transaction, and later calls are not sent', async () => {
     const database = await databaseThat(begun, uniqueViolation, done)
     const tx = await database.begin()
     await expect(tx.execute(insert)).rejects.toMatchObject({ kind: 'permanent', sqlState: '23505' })
@@ -169,7 +169,7 @@ describe('Inside a transaction', () => {
     expect(operations()).toEqual(['BeginTransaction', 'Execute', 'RollbackTransaction'])
   })
 
-  test('a lost reply loses the transaction, even for a repeatable statement: the first sending may still run', async () => {
+  test('a lost response loses the transaction even for a repeatable statement, which may still be running', async () => {
     const database = await databaseThat(begun, 'reset', done)
     const tx = await database.begin()
     await expect(tx.execute(select)).rejects.toMatchObject({ kind: 'transaction-lost' })
@@ -177,7 +177,7 @@ describe('Inside a transaction', () => {
     expect(operations()).toEqual(['BeginTransaction', 'Execute'])
   })
 
-  test('a parameter that cannot be sent harms nothing', async () => {
+  test('an invalid parameter leaves the transaction usable', async () => {
     const database = await databaseThat(begun, done)
     const tx = await database.begin()
     await expect(tx.execute({ sql: 'x', parameters: { n: 1.5 }, repeatable: false })).rejects.toMatchObject({
@@ -187,7 +187,7 @@ describe('Inside a transaction', () => {
     expect(operations()).toEqual(['BeginTransaction', 'CommitTransaction'])
   })
 
-  test('an expired one is lost', async () => {
+  test('an expired transaction is reported as lost', async () => {
     const database = await databaseThat(begun, {
       error: 'DatabaseErrorException',
       status: 400,
@@ -197,7 +197,7 @@ describe('Inside a transaction', () => {
     await expect(tx.execute(insert)).rejects.toMatchObject({ kind: 'transaction-lost' })
   })
 
-  test('nothing is sent after it has ended', async () => {
+  test('nothing is sent after the transaction has ended', async () => {
     const database = await databaseThat(begun, done)
     const tx = await database.begin()
     await tx.commit()
@@ -207,15 +207,15 @@ describe('Inside a transaction', () => {
   })
 })
 
-describe('A commit', () => {
-  test('whose reply is lost is sent again, and its answer counts', async () => {
+describe('a commit', () => {
+  test('is retried after a lost response, and the second response counts', async () => {
     const database = await databaseThat(begun, 'reset', { answer: { transactionStatus: 'Transaction Committed' } })
     const tx = await database.begin()
     await tx.commit()
     expect(operations()).toEqual(['BeginTransaction', 'CommitTransaction', 'CommitTransaction'])
   })
 
-  test('that finds nothing after a lost reply is ambiguous: the first one may have worked', async () => {
+  test('is ambiguous if the retry after a lost response finds no transaction', async () => {
     const database = await databaseThat(begun, 'reset', notFound)
     const tx = await database.begin()
     await expect(tx.commit()).rejects.toMatchObject({ kind: 'ambiguous' })
@@ -224,7 +224,7 @@ describe('A commit', () => {
   })
 
   test.each(['TransactionNotFoundException', 'NotFoundException'])(
-    'that finds nothing at once (%s) has lost its transaction',
+    'reports a lost transaction if its first attempt finds none (%s)',
     async (error) => {
       const database = await databaseThat(begun, { error, status: 404 })
       const tx = await database.begin()
@@ -234,21 +234,21 @@ describe('A commit', () => {
     },
   )
 
-  test('that stays in doubt is settled by a rollback: if that is answered, nothing was committed', async () => {
+  test('is known to have failed if it stays in doubt and a rollback then succeeds', async () => {
     const database = await databaseThat(begun, unavailable, unavailable, done)
     const tx = await database.begin()
     await expect(tx.commit({ deadline: deadlineAfter(clock, 150) })).rejects.toMatchObject({ kind: 'ambiguous' })
     expect(await tx.end()).toBe('rolled-back')
   })
 
-  test('that stays in doubt, and whose rollback finds nothing, is gone one way or the other', async () => {
+  test('stays ambiguous if the rollback that should resolve it finds no transaction', async () => {
     const database = await databaseThat(begun, unavailable, unavailable, notFound)
     const tx = await database.begin()
     await expect(tx.commit({ deadline: deadlineAfter(clock, 150) })).rejects.toMatchObject({ kind: 'ambiguous' })
     expect(await tx.end()).toBe('gone')
   })
 
-  test('that was throttled to its deadline can be tried again', async () => {
+  test('can be retried after it was throttled until its deadline', async () => {
     const database = await databaseThat(begun, throttled, throttled, done)
     const tx = await database.begin()
     await expect(tx.commit({ deadline: deadlineAfter(clock, 150) })).rejects.toMatchObject({ kind: 'not-executed' })
@@ -256,8 +256,8 @@ describe('A commit', () => {
   })
 })
 
-describe('A rollback', () => {
-  test('never throws, and says when it does not know', async () => {
+describe('a rollback', () => {
+  test('never throws, and reports an unknown outcome', async () => {
     const database = await databaseThat(begun, unavailable)
     const tx = await database.begin()
     await tx.rollback()
@@ -265,7 +265,7 @@ describe('A rollback', () => {
     expect(clock.nowMs()).toBeLessThanOrEqual(20_000)
   })
 
-  test('of a transaction that is gone is fine', async () => {
+  test('succeeds if the transaction is already gone', async () => {
     const database = await databaseThat(begun, notFound)
     const tx = await database.begin()
     expect(await tx.end()).toBe('rolled-back')

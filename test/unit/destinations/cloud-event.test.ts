@@ -34,7 +34,7 @@ describe('a CloudEvent', () => {
     expect(cloudEvent(outboundEvent({ orderingKey: 'customer-7' }), { source }).text).toContain('"subject":"customer-7"')
   })
 
-  it('never has an empty subject, which CloudEvents forbids: an aggregate id without a character counts as none', () => {
+  it('never has an empty subject, which CloudEvents forbids, so an empty aggregate id counts as absent', () => {
     const keyed = outboundEvent({ aggregateId: '', orderingKey: 'customer-7' })
     expect(cloudEvent(keyed, { source }).text).toContain('"subject":"customer-7"')
     expect(cloudEvent(outboundEvent({ aggregateId: '' }), { source }).text).not.toContain('"subject"')
@@ -57,7 +57,7 @@ describe('a CloudEvent', () => {
     expect(rawEvent({ payload }).text).toBe('{"a":"x\\ufffey\\uffff","pair":"😀","half":"\\ud800"}')
   })
 
-  it('goes out without a time that RFC 3339 cannot write', () => {
+  it('omits a time that RFC 3339 cannot represent', () => {
     for (const createdAtMs of [9.2e15, Date.UTC(10000, 0, 1), Date.UTC(0, 0, 1) - 2000 * 365 * 86_400_000]) {
       expect(cloudEvent(outboundEvent({ createdAtMs }), { source }).text).not.toContain('"time"')
     }

@@ -55,7 +55,7 @@ describe('the check of destinations', () => {
   }
   const counted = () => telemetry.metrics.filter(({ name }) => name === 'DestinationsMissing').map(({ value }) => value)
 
-  it('reads once, and again only after five minutes', async () => {
+  it('describes each destination once, and again only after five minutes', async () => {
     expect(await state()).toEqual({ maxBytes: 262_144, problem: undefined })
     answer = saying(1_048_576)
     clock.advance(REFRESH_MS - 1)
@@ -66,7 +66,7 @@ describe('the check of destinations', () => {
     expect(REFRESH_MS).toBeLessThan(60_000)
   })
 
-  it('leaves all as it was when a read fails, which is logged once until one succeeds, and never thrown', async () => {
+  it('keeps its last result when a call fails, logs that once, and never throws', async () => {
     answer = denied
     expect((await next())?.maxBytes).toBeUndefined()
     expect((await next())?.maxBytes).toBeUndefined()
@@ -82,7 +82,7 @@ describe('the check of destinations', () => {
     expect(reads).toBe(5)
   })
 
-  it('knows one destination though the read of another fails', async () => {
+  it("keeps one destination's result when the call for another fails", async () => {
     check = new DestinationCheck(
       new Map([
         ['broken', { resource: 'broken', describe: denied }],
@@ -94,7 +94,7 @@ describe('the check of destinations', () => {
     expect(telemetry.logged('destination-unchecked')).toMatchObject([{ destination: 'broken' }])
   })
 
-  it('counts and names one that does not exist at every call, until it exists', async () => {
+  it('counts and names a missing destination at every check, until it exists', async () => {
     answer = gone
     const problem = 'orders does not exist (ResourceNotFoundException: Event bus orders does not exist.)'
     expect((await state())?.problem).toBe(problem)
@@ -109,14 +109,14 @@ describe('the check of destinations', () => {
     expect(reads).toBe(3)
   })
 
-  it('refuses a bus of an account that is neither configured nor the own', async () => {
+  it("rejects a bus in an account that is neither configured nor the relay's own", async () => {
     answer = saying(undefined, '999999999999')
     expect((await state())?.problem).toBe('orders belongs to account 999999999999, expected is 123456789012')
     expect(telemetry.logged('destination-missing')).toMatchObject([{ accountExpected: own, accountSeen: '999999999999' }])
     expect(counted()).toEqual([1])
   })
 
-  it('takes the account that the configuration names, and any if the own one is unknown', async () => {
+  it("accepts the configured account, and any account if the relay's own is unknown", async () => {
     const queue = 'https://sqs.us-east-1.amazonaws.com/999999999999/orders'
     check = new DestinationCheck(new Map([['bus', bus(queue)]]), clock)
     answer = saying(undefined, '999999999999')
@@ -126,7 +126,7 @@ describe('the check of destinations', () => {
     expect(counted()).toEqual([])
   })
 
-  it('believes that a destination is missing while nothing answers, but not against a missing right', async () => {
+  it('keeps a destination marked as missing while calls time out, but not when access is denied', async () => {
     answer = gone
     await state()
     answer = failing('AbortError', 'Request aborted')
@@ -164,19 +164,19 @@ describe('the account of a resource', () => {
     ['http://localhost:9324/queue/orders', undefined],
     ['orders', undefined],
     [undefined, undefined],
-  ])('is in %s', (resource, account) => {
+  ])('is parsed from %s', (resource, account) => {
     expect(accountIn(resource)).toBe(account)
   })
 })
 
 describe('MaximumMessageSize', () => {
-  it('counts only if it is what a service may give', () => {
+  it("is used only if it is in the service's valid range", () => {
     expect(['1024', '262144', '1048576'].map(parseBytes)).toEqual([1024, 262_144, 1_048_576])
     expect(['', '0', '1023', '1048577', '2048.5', 'many', undefined].map(parseBytes)).toEqual(Array(7).fill(undefined))
   })
 })
 
-describe('the description', () => {
+describe('describing a destination', () => {
   let service: ScriptedService
   let sqs: ReturnType<typeof createSqsClient>
   let sns: ReturnType<typeof createSnsClient>
@@ -198,7 +198,7 @@ describe('the description', () => {
     await service.stop()
   })
 
-  it('of a queue is asked for in one call', async () => {
+  it('a queue is described in one call', async () => {
     service.script({ status: 200, body: { Attributes: { MaximumMessageSize: '262144', QueueArn: queueArn } } })
     expect(await describeQueue(sqs, queueUrl, soon())).toEqual({ arn: queueArn, maxBytes: 262_144 })
     expect(service.requests).toMatchObject([
@@ -211,7 +211,7 @@ describe('the description', () => {
     expect(await describeQueue(sqs, queueUrl, soon())).toEqual({ arn: undefined, maxBytes: undefined })
   })
 
-  it('of a topic is among its attributes, its size perhaps not set', async () => {
+  it('a topic is described by its attributes, which may lack the size', async () => {
     const attributes = (entries: string) => ({
       status: 200,
       headers: { 'content-type': 'text/xml' },
@@ -224,7 +224,7 @@ describe('the description', () => {
     expect(await describeTopic(sns, topicArn, soon())).toEqual({ arn: topicArn, maxBytes: undefined })
   })
 
-  it('of a bus is its ARN; one of the own account is asked for by its name', async () => {
+  it("a bus is described by its ARN, and by its name in the relay's own account", async () => {
     service.script({ status: 200, body: { Arn: arn(own), Name: 'orders' } })
     expect(await describeBus(events, 'orders', own, soon())).toEqual({ arn: arn(own), maxBytes: undefined })
     expect(service.requests).toMatchObject([{ target: 'AWSEvents.DescribeEventBus', body: { Name: 'orders' } }])
@@ -236,13 +236,13 @@ describe('the description', () => {
     expect(service.requests).toMatchObject([{ body: { Name: arn(own) } }])
   })
 
-  it('of a bus of another account is not asked for: the answer would be about one of this account', async () => {
+  it('a bus in another account is not described, because the response would be about this account', async () => {
     const sent = service.requests.length
     await expect(describeBus(events, arn('999999999999'), own, soon())).rejects.toMatchObject({ code: 'OtherAccount' })
     expect(service.requests).toHaveLength(sent)
   })
 
-  it('is given up after a second by a service that hangs, and a denied one says so', async () => {
+  it('a call that hangs is abandoned after a second, and a denied one is reported as such', async () => {
     const telemetry = new RecordingTelemetry()
     const states = (name: string, describe: Described['describe']) =>
       new DestinationCheck(new Map([[name, { resource: name, describe }]]), new TestClock()).states(telemetry, own)

@@ -55,13 +55,13 @@ describe('an EventBridge entry', () => {
     })
   })
 
-  it('in the raw format has the payload as its detail and the id in its resources', () => {
+  it('has the payload as its detail and the id in its resources in the raw format', () => {
     const event = outboundEvent({ payload: ' {"orderId": 42}' })
     expect(prepare(event, { format: 'raw' }).entry).toMatchObject({ Detail: ' {"orderId": 42}', Resources: [event.id] })
     expect(prepare(event).entry).not.toHaveProperty('Resources')
   })
 
-  it('is refused in the raw format if the payload is not an object; as a CloudEvent any payload goes', () => {
+  it('needs an object as its payload in the raw format, but accepts any payload as a CloudEvent', () => {
     for (const payload of ['[{}]', '42', 'null', ' true']) {
       expect(publisherFor({ format: 'raw' }).prepare(outboundEvent({ payload }))).toMatchObject({
         ok: false,
@@ -88,7 +88,7 @@ describe('an EventBridge entry', () => {
     expect(timeless.bytes).toBe('orders'.length + 2 + 11 + 2)
   })
 
-  it('is refused above 1,000,000 bytes, or what the destination is set to, but never allowed more', () => {
+  it('is rejected above 1,000,000 bytes, or above a lower configured limit', () => {
     const overhead = prepare(outboundEvent({ payload: '{"a":""}' }), { format: 'raw' }).bytes
     const event = (bytes: number) => outboundEvent({ payload: `{"a":"${'x'.repeat(bytes - overhead)}"}` })
     expect(publisherFor({ format: 'raw', maxBytes: 1_048_576 }).prepare(event(1_000_000))).toMatchObject({ ok: true })
@@ -110,8 +110,8 @@ describe('an EventBridge entry', () => {
   })
 })
 
-describe('the answer of EventBridge', () => {
-  it('is read by index, though its status is 200', async () => {
+describe('the response of EventBridge', () => {
+  it('is read by index, even with status 200', async () => {
     const entries = await answersTo({
       FailedEntryCount: 1,
       Entries: [{ EventId: 'm-a' }, { ErrorCode: 'InternalFailure', ErrorMessage: 'try again' }, { EventId: 'm-c' }],
@@ -128,7 +128,7 @@ describe('the answer of EventBridge', () => {
     })
   })
 
-  it('leaves an entry with neither id nor error missing, and takes an error for more than an id', async () => {
+  it('marks an entry without an id or an error as missing, and prefers an error to an id', async () => {
     const entries = await answersTo({
       FailedEntryCount: 0,
       Entries: [{}, { EventId: 'm', ErrorCode: 'InternalFailure' }, { EventId: 'm-c' }],
@@ -136,7 +136,7 @@ describe('the answer of EventBridge', () => {
     expect(entries.map(({ kind }) => kind)).toEqual(['missing', 'refused', 'accepted'])
   })
 
-  it('of another length than the request says nothing about any entry', async () => {
+  it("is ignored for every entry if its length differs from the request's", async () => {
     for (const Entries of [
       undefined,
       [],
@@ -148,7 +148,7 @@ describe('the answer of EventBridge', () => {
     }
   })
 
-  it('says whose fault a refused entry is', async () => {
+  it('attributes each rejected entry to the event or the destination', async () => {
     const fault = async (ErrorCode: string, ErrorMessage?: string) => {
       const [entry] = await answersTo({ FailedEntryCount: 1, Entries: [{ ErrorCode, ErrorMessage }, {}, {}] })
       return entry?.kind === 'refused' ? entry.fault : entry?.kind

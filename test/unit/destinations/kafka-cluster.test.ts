@@ -49,7 +49,7 @@ describe("a broker's queue", () => {
     expect(await stateOf(enter(1000))).toBe('waiting')
   })
 
-  it('turns every waiting request away at once if the throttle time outlasts its deadline', async () => {
+  it('rejects every waiting request at once if the throttle time outlasts its deadline', async () => {
     const { queue, enter } = setUp()
     await enter(500_000)
     const waiting = Promise.all([enter(500_000), enter(1000)])
@@ -58,7 +58,7 @@ describe("a broker's queue", () => {
     expect(queue.throttleMs).toBe(10_000)
   })
 
-  it('turns a request away if the one before it is not answered by its deadline', async () => {
+  it('rejects a request if the previous one has no response by its deadline', async () => {
     const { clock, enter } = setUp()
     await enter(500_000)
     const next = enter(1000)

@@ -74,7 +74,7 @@ describe('the Kafka publisher', () => {
     expect(prepared.ok && prepared.message.entry.value.toString()).toContain('"partitionkey":"\uFFFF"')
   })
 
-  it('refuses a raw replay that is meant to have its effect again', () => {
+  it('rejects a replay with --again in the raw format', () => {
     const event = outboundEvent({ again: true, replayId: 'r' })
     expect(encodeRecord(event, 'raw', 'shop', { bytes: 9999, from: '' })).toMatchObject({ code: 'ReplayUnmarked' })
   })

@@ -61,7 +61,7 @@ describe('docs/reference/messages.md', () => {
     expect(sqs('raw').MessageAttributes).toEqual(sqs('cloudevents').MessageAttributes)
   })
 
-  it('shows what a FIFO queue gets besides', () => {
+  it('shows the additional fields for a FIFO queue', () => {
     const { MessageGroupId, MessageDeduplicationId } = sqs('cloudevents', `${queueUrl}.fifo`)
     expect(JSON.parse(example('sqs fifo'))).toEqual({ MessageGroupId, MessageDeduplicationId })
   })
@@ -81,7 +81,7 @@ describe('docs/reference/messages.md', () => {
     }
   })
 
-  it('shows what a FIFO topic gets besides', () => {
+  it('shows the additional fields for a FIFO topic', () => {
     const { MessageGroupId, MessageDeduplicationId } = sns('cloudevents', `${topicArn}.fifo`)
     expect(JSON.parse(example('sns fifo'))).toEqual({ MessageGroupId, MessageDeduplicationId })
   })

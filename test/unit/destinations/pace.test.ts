@@ -57,7 +57,7 @@ describe.each(types)('a destination of type %s', (type) => {
   })
 
   // On Node.js 20, Kafka's client does not load, so its request fails before the timeout.
-  it('tells the relay its pace, and gives a request up after its own timeout', async () => {
+  it('reports its pace to the relay, and aborts a request after its own timeout', async () => {
     const publisher = await open(settingsOf({ ...configsAt(await startSilentServer())[type], ...pace }))
     expect(publisher.pace).toEqual(pace)
     expect(await send(publisher)).toMatchObject([{ kind: 'destination-fault', fault: 'busy' }])

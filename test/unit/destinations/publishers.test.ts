@@ -78,7 +78,7 @@ const messages = (publisher: Publisher, count: number) =>
     return preparation.message
   })
 
-describe.each(names)('a request to %s that fails whole', (name) => {
+describe.each(names)('a failed request to %s', (name) => {
   let service: ScriptedService
   let client: { destroy(): void }
   let publisher: Publisher
@@ -121,7 +121,7 @@ describe.each(names)('a request to %s that fails whole', (name) => {
     [400, 'QueueDoesNotExist', 'unclear'],
     [404, 'UnknownOperationException', 'unclear'],
     [403, 'SomethingNew', 'unclear'],
-  ])('with %i %s may concern all events (%s)', async (status, code, fault) => {
+  ])('is a fault of the destination with %i %s (%s)', async (status, code, fault) => {
     expect(await answerTo(errorOf(name, status, code, 'not now'))).toEqual({
       kind: 'destination-fault',
       fault,
@@ -130,7 +130,7 @@ describe.each(names)('a request to %s that fails whole', (name) => {
     })
   })
 
-  it('for what is in it is halved until the culprit stands alone; that event fails, its neighbours are accepted', async () => {
+  it('is bisected if its content is invalid, so that one event fails and the others are accepted', async () => {
     const [code, status] = name === 'EventBridge' ? ['RequestEntityTooLarge', 413] : ['BatchRequestTooLong', 400]
     service.script(({ body }) =>
       JSON.stringify(body).includes('event-4') ? errorOf(name, status, code, 'too long') : allAccepted(body),
@@ -143,7 +143,7 @@ describe.each(names)('a request to %s that fails whole', (name) => {
     expect(plainCodeOf(answers[4])).toBe(code)
   })
 
-  it('with a client fault that nobody knows is halved too, but an event refused alone is only refused for now', async () => {
+  it('is bisected after an unknown client error too, but the isolated event is retried', async () => {
     expect(await answerTo(errorOf(name, 400, 'SomethingNew', 'no'))).toEqual({
       kind: 'request-fault',
       code: 'SomethingNew',
@@ -155,7 +155,7 @@ describe.each(names)('a request to %s that fails whole', (name) => {
     })
   })
 
-  it('because of a field that the installation sets is never an event that fails', async () => {
+  it('never fails an event for a field that the installation sets', async () => {
     const [code, message] = (
       {
         SQS: ['InvalidParameterValue', 'Value x for parameter QueueUrl is invalid.'],
@@ -169,7 +169,7 @@ describe.each(names)('a request to %s that fails whole', (name) => {
     expect(await answerTo(errorOf(name, 400, code, message), 1)).toMatchObject({ kind: 'destination-fault', fault: 'unclear' })
   })
 
-  it('gives a reason of one line, without the values and headers that services quote', async () => {
+  it('has a one-line reason, without the values and headers that services quote', async () => {
     const answer = await answerTo(
       errorOf(
         name,
@@ -185,7 +185,7 @@ describe.each(names)('a request to %s that fails whole', (name) => {
     })
   })
 
-  it('with an answer that nobody can read is a fault of no event', async () => {
+  it('charges no event for an unreadable response', async () => {
     for (const reply of [
       { status: 200, body: '<html>hello' },
       { status: 502, body: '<html>bad gateway' },
@@ -199,12 +199,12 @@ describe.each(names)('a request to %s that fails whole', (name) => {
     })
   })
 
-  it('with a connection that is cut is a fault of no event, and is not sent again by the SDK', async () => {
+  it('charges no event for a dropped connection, and is not retried by the SDK', async () => {
     expect(await answerTo('reset')).toMatchObject({ kind: 'destination-fault', code: 'ECONNRESET', fault: 'busy' })
   })
 })
 
-it('an error that SQS names in the old way is known by that name too', async () => {
+it('SQS errors are also recognised by their legacy query-protocol names', async () => {
   const service = await startScriptedService()
   const { client, publisher } = publishers.SQS({ requestTimeoutMs: 5000, endpoint: service.endpoint })
   service.script(
@@ -217,7 +217,7 @@ it('an error that SQS names in the old way is known by that name too', async () 
   await service.stop()
 })
 
-it('names what it sends to, for the log', () => {
+it('each publisher names its target for the log', () => {
   const resources = names.map((name) => {
     const { client, publisher } = publishers[name]({ requestTimeoutMs: 5000 })
     client.destroy()
@@ -239,7 +239,7 @@ describe.each(names)('the %s client', (name) => {
   }
 
   it.each(['hang', 'stall', 'trickle'] as const)(
-    'gives up a request that the service lets %s after the request timeout',
+    "aborts a request after the request timeout (the service's behaviour: %s)",
     async (reply) => {
       await withService(reply, async ({ endpoint, requests }) => {
         const { client, publisher } = publishers[name]({ requestTimeoutMs: 200, endpoint })
@@ -255,7 +255,7 @@ describe.each(names)('the %s client', (name) => {
     },
   )
 
-  it('goes to the standard endpoint variable, whatever host the queue URL has, and tries once, whatever AWS_MAX_ATTEMPTS says', async () => {
+  it("uses the standard endpoint variable whatever the queue URL's host, and makes one attempt despite AWS_MAX_ATTEMPTS", async () => {
     await withService(null, async ({ endpoint, requests }) => {
       vi.stubEnv('AWS_ENDPOINT_URL', endpoint)
       vi.stubEnv('AWS_MAX_ATTEMPTS', '5')
@@ -270,7 +270,7 @@ describe.each(names)('the %s client', (name) => {
     })
   })
 
-  it('says so when its connection is refused', async () => {
+  it('reports a refused connection', async () => {
     const { client, publisher } = publishers[name]({ requestTimeoutMs: 5000, endpoint: `http://127.0.0.1:${await closedPort()}` })
     expect(await publisher.publish(messages(publisher, 2))).toMatchObject({
       kind: 'destination-fault',
@@ -280,7 +280,7 @@ describe.each(names)('the %s client', (name) => {
     client.destroy()
   })
 
-  it('says so when its host does not exist', async () => {
+  it('reports a host that does not exist', async () => {
     const { client, publisher } = publishers[name]({ requestTimeoutMs: 5000, endpoint: 'http://no-such-host.invalid' })
     const answer = await publisher.publish(messages(publisher, 2))
     // a machine without a name server cannot know that the host does not exist
@@ -297,7 +297,7 @@ describe.each([
   ['SQS', createSqsClient, createSqsPublisher, { type: 'sqs', queueUrl }],
   ['SNS', createSnsClient, createSnsPublisher, { type: 'sns', topicArn }],
 ] as const)('%s without credentials or region', (_, createClient, createPublisher, destination) => {
-  it('is a fault of no event', async () => {
+  it('charges no event', async () => {
     for (const overrides of [
       {
         region: 'us-east-1',

@@ -78,7 +78,7 @@ describe('an SNS message', () => {
     })
   })
 
-  it('in the raw format is the payload alone, with id, type and trace in attributes', () => {
+  it('is the bare payload in the raw format, with id, type and trace in attributes', () => {
     const event = outboundEvent({ payload: '[1, 2]', headers: JSON.stringify({ traceparent, tenant: 't1' }) })
     expect(prepare(event, { format: 'raw' }).entry).toEqual({
       Message: '[1, 2]',
@@ -97,7 +97,7 @@ describe('an SNS message', () => {
     expect(prepare(event, { format: 'raw' }).bytes).toBe(11 + ('eventId'.length + 6 + 2) + ('eventType'.length + 6 + 2))
   })
 
-  it('is refused above 262,144 bytes, with both numbers and whose limit it is; one byte less is sent', () => {
+  it("is rejected above 262,144 bytes with its size and the limit's origin, and sent at the limit", () => {
     expect(publisherFor({ format: 'raw' }).prepare(outboundEvent({ payload: payload(262_144) }))).toMatchObject({ ok: true })
     expect(publisherFor({ format: 'raw' }).prepare(outboundEvent({ payload: payload(262_145) }))).toEqual({
       ok: false,
@@ -107,7 +107,7 @@ describe('an SNS message', () => {
     })
   })
 
-  it('is held to what the topic itself says and what the destination is set to, else to the default of SNS', () => {
+  it("is limited by the topic's attribute and the destination's setting, or else by the default of SNS", () => {
     const limits = (ownMaxBytes: number | undefined, maxBytes?: number) => publisherFor({ maxBytes }, ownMaxBytes).limits
     const attribute = 'its attribute MaximumMessageSize'
     const setting = 'the setting maxBytes of the destination'
@@ -120,7 +120,7 @@ describe('an SNS message', () => {
     expect(limits(undefined, 600_000)).toMatchObject({ maxBytes: 600_000, maxBytesFrom: setting })
   })
 
-  it('is refused if its event type has characters that SNS forbids; elsewhere they travel as escapes', () => {
+  it('is rejected if its event type has characters that SNS forbids, which are escaped elsewhere', () => {
     for (const eventType of ['Order\u0001', 'Order\uFFFE']) {
       expect(publisherFor().prepare(outboundEvent({ eventType }))).toMatchObject({
         ok: false,
@@ -131,7 +131,7 @@ describe('an SNS message', () => {
     expect(prepare(outboundEvent({ payload: '{"a":"\uFFFF"}' }), { format: 'raw' }).entry.Message).toBe('{"a":"\\uffff"}')
   })
 
-  it('is refused if it is empty, since SNS forgets such an entry', () => {
+  it('is rejected if it is empty, because SNS drops such an entry', () => {
     expect(publisherFor({ format: 'raw' }).prepare(outboundEvent({ payload: '' }))).toMatchObject({
       ok: false,
       code: 'EmptyBody',
@@ -161,8 +161,8 @@ describe('a message to a FIFO topic', () => {
   })
 })
 
-describe('the answer of SNS', () => {
-  it('is read by Id, whatever its order, and a request carries the topic and each entry under its index', async () => {
+describe('the response of SNS', () => {
+  it("is matched by Id in any order, with each entry's index as its Id", async () => {
     const entries = await answersTo(accepted('2', '0'), failed({ id: '1', code: 'InternalError', senderFault: false }))
     expect(entries).toEqual([
       { kind: 'accepted', messageId: 'm-0' },
@@ -181,13 +181,13 @@ describe('the answer of SNS', () => {
     })
   })
 
-  it('leaves an entry that neither list names missing, and one that both name refused', async () => {
+  it('marks an entry in neither list as missing, and one in both as rejected', async () => {
     const entries = await answersTo(accepted('0', '7'), failed({ id: '0', code: 'InternalError', senderFault: false }))
     expect(entries.map(({ kind }) => kind)).toEqual(['refused', 'missing', 'missing'])
     expect((await answersTo('')).map(({ kind }) => kind)).toEqual(['missing', 'missing', 'missing'])
   })
 
-  it('says whose fault a refused entry is', async () => {
+  it('attributes each rejected entry to the event or the destination', async () => {
     const fault = async (code: string, senderFault: boolean, message?: string) => {
       const [entry] = await answersTo('', failed({ id: '0', code, senderFault, ...(message === undefined ? {} : { message }) }))
       return entry?.kind === 'refused' ? entry.fault : entry?.kind

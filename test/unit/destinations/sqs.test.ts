@@ -63,7 +63,7 @@ describe('an SQS message', () => {
     })
   })
 
-  it('in the raw format is the payload alone, with the id in an attribute', () => {
+  it('is the bare payload in the raw format, with the id in an attribute', () => {
     const event = outboundEvent({ payload: '[1, 2]' })
     expect(prepare(event, { format: 'raw' }).entry).toEqual({
       MessageBody: '[1, 2]',
@@ -71,7 +71,7 @@ describe('an SQS message', () => {
     })
   })
 
-  it('has no trace attribute if the header is nothing that an attribute may hold', () => {
+  it('has no trace attribute if the header is not a valid attribute value', () => {
     const event = outboundEvent({ headers: JSON.stringify({ traceparent: '00-\u0000' }) })
     expect(Object.keys(prepare(event).entry.MessageAttributes ?? {})).toEqual(['eventId', 'eventType'])
   })
@@ -81,7 +81,7 @@ describe('an SQS message', () => {
     expect(prepare(event, { format: 'raw' }).bytes).toBe(11 + ('eventId'.length + 6 + 2) + ('eventType'.length + 6 + 2))
   })
 
-  it('is refused if it exceeds what the queue takes, with both numbers; one byte less is sent', () => {
+  it("is rejected above the queue's limit with its size and that limit, and sent at the limit", () => {
     expect(publisherFor({ format: 'raw' }).prepare(outboundEvent({ payload: payload(1_048_576) }))).toMatchObject({ ok: true })
     expect(publisherFor({ format: 'raw' }).prepare(outboundEvent({ payload: payload(1_048_577) }))).toEqual({
       ok: false,
@@ -94,7 +94,7 @@ describe('an SQS message', () => {
     })
   })
 
-  it('is held to the smallest of what SQS takes, what the queue itself says and what the destination is set to', () => {
+  it("is limited by the smallest of the SQS maximum, the queue's attribute and the destination's setting", () => {
     const limits = (ownMaxBytes: number | undefined, maxBytes?: number) => publisherFor({ maxBytes }, ownMaxBytes).limits
     const all = { maxEntries: 10 }
     const attribute = 'its attribute MaximumMessageSize'
@@ -110,7 +110,7 @@ describe('an SQS message', () => {
     })
   })
 
-  it('is refused if its event type has characters that SQS forbids; elsewhere they travel as escapes', () => {
+  it('is rejected if its event type has characters that SQS forbids, which are escaped elsewhere', () => {
     for (const eventType of ['Order\u0001', 'Order\uFFFE']) {
       expect(publisherFor().prepare(outboundEvent({ eventType }))).toMatchObject({ ok: false, code: 'InvalidCharacters' })
     }
@@ -152,8 +152,8 @@ describe('a message to a FIFO queue', () => {
   })
 })
 
-describe('the answer of SQS', () => {
-  it('is read by Id, whatever its order, and a request carries the queue and each entry under its index', async () => {
+describe('the response of SQS', () => {
+  it("is matched by Id in any order, with each entry's index as its Id", async () => {
     const entries = await answersTo({
       Successful: [
         { Id: '2', MessageId: 'm-c', MD5OfMessageBody: 'not looked at' },
@@ -181,7 +181,7 @@ describe('the answer of SQS', () => {
     expect((await answersTo({})).map(({ kind }) => kind)).toEqual(['missing', 'missing', 'missing'])
   })
 
-  it('leaves an entry that neither list names missing, and one that both name refused', async () => {
+  it('marks an entry in neither list as missing, and one in both as rejected', async () => {
     const entries = await answersTo({
       Successful: [
         { Id: '0', MessageId: 'm' },
@@ -192,7 +192,7 @@ describe('the answer of SQS', () => {
     expect(entries.map(({ kind }) => kind)).toEqual(['refused', 'missing', 'missing'])
   })
 
-  it('says whose fault a refused entry is', async () => {
+  it('attributes each rejected entry to the event or the destination', async () => {
     const fault = async (Code: string | undefined, SenderFault: boolean, Message?: string) => {
       const [entry] = await answersTo({ Failed: [{ Id: '0', Code, SenderFault, Message }] })
       return entry?.kind === 'refused' ? entry.fault : entry?.kind

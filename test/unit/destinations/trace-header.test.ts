@@ -17,7 +17,7 @@ const ROOT = 'Root=1-67891233-abcdef012345678912345678'
 const TRACE = `${ROOT};Parent=53995c3f42cd8ad8;Sampled=1`
 const TRACE_IN_LAMBDA = `${TRACE};Lineage=15:a87bd80c:15`
 
-it("Unlike a plain SDK client, publishers and the doorbell do not send their invocation's trace header", async () => {
+it("unlike a plain SDK client, publishers and the doorbell do not send their invocation's trace header", async () => {
   const service = await startScriptedService()
   onTestFinished(async () => {
     vi.unstubAllEnvs()
@@ -51,7 +51,7 @@ it("Unlike a plain SDK client, publishers and the doorbell do not send their inv
   ])
 })
 
-describe("An event's own trace header", () => {
+describe("an event's own trace header", () => {
   const limit = serviceLimit('SQS', 10_000)
   const tracedEvent = (header: string): OutboundEvent => outboundEvent({ headers: JSON.stringify({ 'X-Amzn-Trace-Id': header }) })
 

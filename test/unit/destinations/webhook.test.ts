@@ -39,7 +39,7 @@ publisherContract('a webhook', async () => {
   }
 })
 
-describe('a request', () => {
+describe('a webhook request', () => {
   it('passes the Standard Webhooks verifier with either secret of a rotation, and the CloudEvents SDK', async () => {
     const [next, other] = ['next', 'other'].map((fill) => `whsec_${Buffer.alloc(24, fill).toString('base64')}`)
     const { endpoint, publisher } = await open(`\uFEFF${SIGNING_SECRET}\r\n${next}\n`)
@@ -97,7 +97,7 @@ describe('a request', () => {
   )
 })
 
-describe('a response', () => {
+describe('a webhook response', () => {
   it.each([
     [[301, 302, 307, 308, 403, 404, 500], { kind: 'destination-fault', fault: 'unclear' }],
     [[401, 407, 408, 410, 429, 502, 503, 504], { kind: 'destination-fault', fault: 'busy' }],
@@ -124,7 +124,7 @@ describe('a response', () => {
     ['0', undefined],
     ['-5', undefined],
     ['soon 2100', undefined],
-  ])('with Retry-After: %s asks for %s ms', async (header, expected) => {
+  ])('requests a backoff with Retry-After: %s, of %s ms', async (header, expected) => {
     const { endpoint, publisher } = await open()
     endpoint.respond = (response) =>
       response.writeHead(503, { 'retry-after': header, date: 'Sun, 06 Nov 1994 08:00:00 GMT' }).end()
@@ -132,13 +132,13 @@ describe('a response', () => {
     expect(answer?.kind === 'destination-fault' && answer.retryAfterMs).toBe(expected)
   })
 
-  it.each([400, 403, 413, 500])('with the status %i and Retry-After is never charged to the event', async (status) => {
+  it.each([400, 403, 413, 500])('is never charged to the event with the status %i and Retry-After', async (status) => {
     const { endpoint, publisher } = await open()
     endpoint.respond = (response) => response.writeHead(status, { 'retry-after': '60' }).end()
     expect(await send(publisher)).toMatchObject([{ fault: 'busy', code: 'RetryAfter', retryAfterMs: 60_000 }])
   })
 
-  it('with the status 410 asks for the longest pause, unless the endpoint has just accepted an event', async () => {
+  it('requests the longest backoff with the status 410, unless the endpoint has just accepted an event', async () => {
     const { endpoint, publisher } = await open()
     endpoint.respond = (response, { headers }) => response.writeHead(headers['webhook-id'] === 'gone' ? 410 : 200).end()
     const gone = { fault: 'busy', code: 'Webhook410', retryAfterMs: 3_600_000 }
@@ -157,21 +157,21 @@ describe('a response', () => {
     ['a space in a name, after an interim response', 'HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 202 OK\r\nA b: c\r\n\r\n'],
     ['bare line feeds', 'HTTP/1.1 204\nServer: a\n\n'],
     ['headers that break off', 'HTTP/1.1 200 OK\r\nServer'],
-  ])('with a 2xx status and %s is a delivery, also on a reused connection', async (_, text) => {
+  ])('is a delivery with a 2xx status and %s, also on a reused connection', async (_, text) => {
     const { endpoint, publisher } = await open()
     await send(publisher)
     endpoint.respond = (response) => response.socket!.end(text)
     expect([...(await send(publisher)), ...(await send(publisher))]).toMatchObject([{ kind: 'accepted' }, { kind: 'accepted' }])
   })
 
-  it('with an error and odd headers keeps its status and Retry-After, whatever its body says', async () => {
+  it('keeps its error status and Retry-After despite unusual headers, whatever its body says', async () => {
     const { endpoint, publisher } = await open()
     const text = 'HTTP/1.1 429 Slow\r\nA: \x01\r\nRetry-After: 7\r\n\r\nHTTP/1.1 200 OK\r\n\r\n'
     endpoint.respond = (response) => response.socket!.end(text)
     expect(await send(publisher)).toMatchObject([{ code: 'RetryAfter', retryAfterMs: 7000 }])
   })
 
-  it('that never comes times out', async () => {
+  it('times out if it never arrives', async () => {
     const { endpoint, publisher } = await open()
     const received = new Promise((resolve) => (endpoint.respond = resolve))
     const timeOut = startRequest(publisher)
@@ -179,7 +179,7 @@ describe('a response', () => {
     expect(await timeOut()).toMatchObject([{ fault: 'busy', code: 'WebhookTimeout' }])
   })
 
-  it('with an endless body counts by its status, and is cut off', async () => {
+  it('counts by its status if its body is endless, and is cut off', async () => {
     const { endpoint, publisher } = await open()
     const closed = new Promise(
       (resolve) => (endpoint.respond = (response) => response.on('close', resolve).write('x'.repeat(70_000))),
@@ -194,7 +194,7 @@ describe('a response', () => {
     'HTTP/1.1 2000 OK\r\n\r\n',
     'HTTP/1.1 100 Continue\r\n\r\n',
     'HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n',
-  ])('such as %j is no delivery', async (text) => {
+  ])('is not a delivery if it is %j', async (text) => {
     const { endpoint, publisher } = await open()
     endpoint.respond = (response) => response.socket!.end(text)
     expect(await send(publisher)).toMatchObject([{ kind: 'destination-fault' }])
@@ -244,14 +244,14 @@ describe('the dispatcher', () => {
     return { pause, outcomes: outcomes.map(([, { kind }]) => kind).sort() }
   }
 
-  it('pauses at the first Retry-After, for as long as it asks', async () => {
+  it('backs off at the first Retry-After, for as long as that asks', async () => {
     expect(await dispatch((response) => response.writeHead(429, { 'retry-after': '600' }).end())).toMatchObject({
       pause: { code: 'RetryAfter', pauseMs: 600_000 },
       outcomes: ['retry', 'unsent', 'unsent', 'unsent', 'unsent'],
     })
   })
 
-  it('goes on behind a run of refused events', async () => {
+  it('continues behind a run of rejected events', async () => {
     const report = await dispatch((response, { body }) => response.writeHead(body.includes('event-4') ? 200 : 400).end())
     expect(report).toEqual({ pause: null, outcomes: ['delivered', 'retry', 'retry', 'retry', 'retry'] })
   })

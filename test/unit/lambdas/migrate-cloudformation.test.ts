@@ -39,7 +39,7 @@ const refusing = (message: string) =>
 
 const answers = () => cloudFormation.received.map(({ answer }) => answer)
 
-it('runs on creation, and says so to CloudFormation in the words it expects', async () => {
+it("the migration runs on Create, and responds in CloudFormation's format", async () => {
   expect(await handler(request('Create'), context)).toBe('migrated')
   expect(cloudFormation.received).toMatchObject([{ contentType: undefined }])
   expect(answers()).toEqual([
@@ -53,19 +53,19 @@ it('runs on creation, and says so to CloudFormation in the words it expects', as
   ])
 })
 
-it('fails the deployment with its reason and the place of its log, and the invocation too', async () => {
+it("a failed migration fails the deployment and the invocation, with its reason and its log's location", async () => {
   await expect(refusing('the outbox is served by "billing"')(request('Create'), context)).rejects.toThrow('served by "billing"')
   expect(answers()).toMatchObject([
     { Status: 'FAILED', Reason: 'the outbox is served by "billing" (log group orders-migrate, stream stream-1)' },
   ])
 })
 
-it('keeps the answer under the 4,096 bytes that CloudFormation takes, however long the reason', async () => {
+it("the response stays below CloudFormation's 4,096 bytes, however long the reason", async () => {
   await expect(refusing('\u{1f4ee}'.repeat(10_000))(request('Create'), context)).rejects.toThrow(SchemaError)
   expect(cloudFormation.received[0]!.bytes).toBeLessThan(4096)
 })
 
-it('is another resource for another release or another setting, and not for another order of properties', async () => {
+it('the physical id changes with the release or a setting, but not with the order of properties', async () => {
   await handler(request('Create'), context)
   const { PhysicalResourceId } = answers()[0]!
   for (const changed of [
@@ -81,7 +81,7 @@ it('is another resource for another release or another setting, and not for anot
   expect(ids[3]).toBe(ids[0])
 })
 
-it('restores the routes when an update is rolled back, and lets the roll-back go on if the database is out of reach', async () => {
+it('a rolled-back update restores the routes, and the rollback continues if the database is unreachable', async () => {
   await handler(request('Create'), context)
   const { PhysicalResourceId } = answers()[0]!
   const update = { PhysicalResourceId, ResourceProperties: { ...properties, Release: 'two' } }
@@ -98,7 +98,7 @@ it('restores the routes when an update is rolled back, and lets the roll-back go
   expect(calls).toHaveLength(4)
 })
 
-it('migrates on a delete of other routes, and lets the rollback go on if that fails', async () => {
+it('a Delete with other routes runs the migration, and the rollback continues if that fails', async () => {
   const ResourceProperties = { ...properties, Settings: { ...settings, OUTBOX_ROUTES: '[{"eventType":"*","to":"new"}]' } }
   const rollback = request('Delete', { PhysicalResourceId: 'new', ResourceProperties })
   expect(await handler(rollback, context)).toBe('migrated')
@@ -121,13 +121,13 @@ it.each<[situation: string, requested: Environment, own: Environment, expected: 
   expect(await hasOtherRouting(requested, own, loadStored)).toBe(expected)
 })
 
-it('does nothing when the stack is deleted', async () => {
+it('deleting the stack runs no migration', async () => {
   await handler(request('Delete', { PhysicalResourceId: 'outbox-schema-0123456789abcdef' }), context)
   expect(calls).toEqual([])
   expect(answers()).toMatchObject([{ Status: 'SUCCESS', PhysicalResourceId: 'outbox-schema-0123456789abcdef' }])
 })
 
-it('answers again when the connection is cut, and fails the invocation when it always is', async () => {
+it('the response is sent again after a dropped connection, and the invocation fails if it never arrives', async () => {
   cloudFormation.cut(2)
   await handler(request('Create'), context)
   expect(answers()).toHaveLength(1)
@@ -136,7 +136,7 @@ it('answers again when the connection is cut, and fails the invocation when it a
   expect(answers()).toHaveLength(1)
 })
 
-it('runs for anybody else as any handler does', async () => {
+it('an invocation from outside CloudFormation runs the migration directly', async () => {
   expect(await handler({}, context)).toBe('migrated')
   await expect(refusing('no')(undefined, context)).rejects.toThrow('no')
   expect(answers()).toEqual([])

@@ -24,11 +24,11 @@ it.each([
   new SqlError('permanent', 'HttpEndpoint is not enabled', { errorName: 'HttpEndpointNotEnabledException' }),
   new SqlError('permanent', 'no such database', { errorName: 'DatabaseNotFoundException' }),
   new OutboxError('SecretUnreadable', 'no', { cause: Object.assign(new Error('no'), { name: 'AccessDeniedException' }) }),
-])('what is refused because it is new is asked for again: %s', async (error) => {
+])('a permission that has not propagated yet is retried: %s', async (error) => {
   expect(await failing(error, 3).attempt()).toBe(4)
 })
 
-it('whoever is refused for a minute is told so, and earlier if the time ends earlier', async () => {
+it('a denial is reported after a minute, or earlier at the deadline', async () => {
   const forGood = failing(denied())
   await expect(forGood.attempt()).rejects.toThrow('AccessDeniedException')
   expect(forGood.clock.nowMs()).toBeGreaterThan(50_000)
@@ -44,18 +44,21 @@ it.each([
   new SchemaError('0001.sql', {
     cause: new SqlError('permanent', 'no', { errorName: 'DatabaseErrorException', sqlState: '28P01' }),
   }),
-])('a refused password is tried until the deadline, because the Data API keeps the one before for minutes: %s', async (error) => {
-  expect(await failing(error, 100).attempt()).toBe(101)
-  const wrong = failing(error)
-  await expect(wrong.attempt()).rejects.toBe(error)
-  expect(wrong.clock.nowMs()).toBeGreaterThan(290_000)
-  expect(wrong.clock.nowMs()).toBeLessThanOrEqual(300_000)
-})
+])(
+  'a rejected password is retried until the deadline, because the Data API caches the old one for minutes: %s',
+  async (error) => {
+    expect(await failing(error, 100).attempt()).toBe(101)
+    const wrong = failing(error)
+    await expect(wrong.attempt()).rejects.toBe(error)
+    expect(wrong.clock.nowMs()).toBeGreaterThan(290_000)
+    expect(wrong.clock.nowMs()).toBeLessThanOrEqual(300_000)
+  },
+)
 
 it.each([
   new SqlError('permanent', 'ERROR: permission denied for database', { errorName: 'DatabaseErrorException', sqlState: '42501' }),
   new SchemaError('another installation has the outbox'),
-])('nothing else is asked for again: %s', async (error) => {
+])('other errors are not retried: %s', async (error) => {
   const other = failing(error)
   await expect(other.attempt()).rejects.toBe(error)
   expect(other.clock.slept).toEqual([])

@@ -43,7 +43,7 @@ test('a relay that ran and failed after the maximum event age is restarted', () 
   expect(isWorthRestarting(failure('Sandbox.Timedout', {}, 'EventAgeExceeded', 1))).toBe(true)
 })
 
-test('a restart needs a slot from the database, and a ring stays a ring', async () => {
+test('a restart needs a slot from the database, and a doorbell invocation restarts as one', async () => {
   const invoke = vi.fn<Invoke>().mockResolvedValue()
   const telemetry = new RecordingTelemetry()
   const restart = (takeSlot: OutboxStore['takeSlot']) =>

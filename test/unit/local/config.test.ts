@@ -11,12 +11,12 @@ describe('the configuration file of a deployment, in the local stack', () => {
   beforeAll(async () => void (directory = await mkdtemp(join(tmpdir(), 'outbox-config-test-'))))
   afterAll(() => rm(directory, { recursive: true }))
 
-  it.each(readdirSync('examples/config'))('is taken as it is: examples/config/%s', (name) => {
+  it.each(readdirSync('examples/config'))('examples/config/%s is accepted unchanged', (name) => {
     const { routing } = readLocalConfig(join('examples/config', name))
     expect(routing.routes.length).toBeGreaterThan(0)
   })
 
-  it('sets source, schema, retention and the numbers of the relay; what is missing has its default', () => {
+  it("sets source, schema, retention and the relay's tuning, with defaults for the rest", () => {
     const file = { installation: 'shop', cluster: { create: {}, database: 'shop' }, schema: 'billing', retentionDays: 1 }
     expect(readLocalConfig({ ...file, relay: { maxAttempts: 3 } })).toMatchObject({
       source: 'shop',
@@ -72,7 +72,7 @@ describe('the configuration file of a deployment, in the local stack', () => {
       { destinations: { a: { type: 'sqs' } } },
       'destinations.a needs queueArn (for an existing resource) or create (for a new one). Add one of them',
     ],
-  ])('is refused in one line that begins with its name, if it %s', async (_, content, message) => {
+  ])('is rejected with one line that starts with its name if it %s', async (_, content, message) => {
     const file = join(directory, 'outbox.json')
     await writeFile(file, typeof content === 'string' ? content : JSON.stringify(content))
     let refusal = ''

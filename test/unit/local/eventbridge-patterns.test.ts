@@ -23,7 +23,7 @@ const matches = (pattern: unknown) => compilePattern(JSON.stringify(pattern))(ev
 const detail = (field: string, ...list: unknown[]) => matches({ detail: { [field]: list } })
 
 describe('an event pattern', () => {
-  it('compares values exactly, and asks for all of its fields', () => {
+  it('compares values exactly, and requires all its fields', () => {
     expect(matches({ source: ['other', 'shop.orders'] })).toBe(true)
     expect(matches({ source: ['Shop.orders'] })).toBe(false)
     expect(matches({ source: ['shop.orders'], 'detail-type': ['OrderPaid'] })).toBe(false)
@@ -71,14 +71,14 @@ describe('an event pattern', () => {
     expect(detail(field, matcher)).toBe(expected)
   })
 
-  it('looks into lists, and takes each object of a list as a whole', () => {
+  it('matches inside arrays, and treats each object of an array as a whole', () => {
     expect(matches({ resources: ['arn:b'] })).toBe(true)
     expect(matches({ resources: ['arn:c'] })).toBe(false)
     expect(matches({ detail: { lines: { sku: ['b'], n: [2] } } })).toBe(true)
     expect(matches({ detail: { lines: { sku: ['a'], n: [2] } } })).toBe(false)
   })
 
-  it('joins alternatives with $or, beside what must hold anyway', () => {
+  it('combines $or alternatives with the other conditions', () => {
     const alternatives = [{ detail: { state: ['OLD'] } }, { detail: { cents: [{ numeric: ['>', 1000] }] } }]
     expect(matches({ source: ['shop.orders'], $or: alternatives })).toBe(true)
     expect(matches({ source: ['other'], $or: alternatives })).toBe(false)

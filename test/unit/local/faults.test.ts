@@ -23,7 +23,7 @@ function faults(setting: FaultSetting, nowMs: () => number = () => 0): Faults {
 }
 
 describe('fault rules', () => {
-  it('strike the same requests again with the same seed, others with another', () => {
+  it('hit the same requests with the same seed, and others with another seed', () => {
     const rule = { service: 'sqs', rate: 0.5, fault: { kind: 'reset' } } as const
     const struck = (seed: number) => {
       const made = faults({ seed, rules: [rule] })
@@ -35,13 +35,13 @@ describe('fault rules', () => {
     expect(struck(7).filter(Boolean).length).toBeLessThan(48)
   })
 
-  it('throw dice for each entry of its own, not for the request', () => {
+  it('draw a random number for each entry, not for the request', () => {
     const made = faults({ seed: 3, rules: [{ service: 'sqs', rate: 0.5, fault: { kind: 'entry-missing' } }] })
     const sizes = Array.from({ length: 20 }, () => made.plan(batch('a', 'b', 'c', 'd', 'e', 'f')).decisions.size)
     expect(new Set(sizes).size).toBeGreaterThan(2)
   })
 
-  it('rest after `times` hits, and count them', () => {
+  it('stop after `times` hits, and count them', () => {
     const made = faults({ rules: [{ service: 'sqs', times: 3, fault: { kind: 'entry-error', code: 'X' } }] })
     expect(made.plan(batch('a', 'b')).decisions.size).toBe(2)
     expect(made.plan(batch('a', 'b')).decisions.size).toBe(1)
@@ -49,7 +49,7 @@ describe('fault rules', () => {
     expect(made.get().rules[0]).toMatchObject({ hits: 3, times: 3, rate: 1 })
   })
 
-  it('look only at their service, operation, destination and text', () => {
+  it('match only their service, operation, destination and text', () => {
     const made = faults({
       rules: [
         { service: 'sqs', operation: 'SendMessageBatch', destination: 'fifo', match: 'poison', fault: { kind: 'swallow' } },
@@ -62,7 +62,7 @@ describe('fault rules', () => {
     expect(made.get().rules[0]!.hits).toBe(1)
   })
 
-  it('refuse a request with the first rule that does, and charge no entry rule for it', () => {
+  it('fail a request by the first matching rule, without counting a hit for entry rules', () => {
     const made = faults({
       rules: [
         { service: 'sqs', fault: { kind: 'entry-missing' } },
@@ -75,7 +75,7 @@ describe('fault rules', () => {
     expect(made.get().rules.map(({ hits }) => hits)).toEqual([0, 1, 1, 0])
   })
 
-  it('cannot make the one message of a single send missing, nor take anything out of a call that sends nothing', () => {
+  it('apply no entry-missing fault to a single send, or to a call that sends nothing', () => {
     const rules = [
       { service: 'sqs', fault: { kind: 'entry-missing' } } as const,
       { service: 'sqs', fault: { kind: 'swallow' } } as const,
@@ -87,7 +87,7 @@ describe('fault rules', () => {
     expect(made.plan({ ...batch('a'), operation: 'ReceiveMessage', takes: 'none' }).decisions.size).toBe(0)
   })
 
-  it('let a database resume from the first call on, once', () => {
+  it('simulate a resuming database once, from the first call', () => {
     let now = 1000
     const made = faults({ rules: [{ service: 'rds-data', fault: { kind: 'resuming', seconds: 20 } }] }, () => now)
     const refused = () => made.plan(statement('select 1')).refusal !== undefined
@@ -102,7 +102,7 @@ describe('fault rules', () => {
     expect(made.get().rules[0]!.hits).toBe(1)
   })
 
-  it('are gone after clear, and count from 0 when set again', () => {
+  it('are removed by clear, and count from 0 when they are set again', () => {
     const made = faults({ rules: [{ service: 'sqs', fault: { kind: 'reset' } }] })
     made.plan(batch('a'))
     made.set({ rules: [{ service: 'sqs', fault: { kind: 'reset' } }] })

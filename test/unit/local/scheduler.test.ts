@@ -4,7 +4,7 @@ import { startScheduler } from '../../../src/local/scheduler/scheduler.js'
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
 
-it('the scheduler invokes every period, whether or not the one before has ended, until it is stopped', () => {
+it('the scheduler invokes in every period until it is stopped, even if the previous invocation still runs', () => {
   const never = vi.fn(() => new Promise<void>(() => undefined))
   const hourly = vi.fn(() => Promise.resolve())
   const stop = startScheduler([
@@ -22,7 +22,7 @@ it('the scheduler invokes every period, whether or not the one before has ended,
   expect(never).toHaveBeenCalledTimes(60)
 })
 
-it('the scheduler invokes late by its share of the jitter, and not at all once it is stopped', () => {
+it('the scheduler delays an invocation by its jitter, and drops it once it is stopped', () => {
   const invoke = vi.fn(() => Promise.resolve())
   const shares = [0.5, 1, 0.25]
   const stop = startScheduler([{ periodSeconds: 60, jitterSeconds: 10, invoke }], () => shares.shift()!)

@@ -12,7 +12,7 @@ describe('parameters of a statement', () => {
     ['SELECT f(name := :a)', ['a']],
     [':a', ['a']],
     ['', []],
-  ])('%s has %j', (sql, names) => {
+  ])('%s has the parameters %j', (sql, names) => {
     const { pieces, names: found } = parseSqlText(sql)
     expect(found).toEqual(names)
     expect(pieces.reduce((text, piece, index) => `${text}:${found[index - 1] ?? ''}${piece}`)).toBe(sql)
@@ -34,7 +34,7 @@ describe('parameters of a statement', () => {
     `SELECT payload::json`,
     `SELECT a::b::c`,
     `SELECT '$$', ':a', '$$'`,
-  ])('%s has none', (sql) => {
+  ])('%s has no parameters', (sql) => {
     expect(parseSqlText(sql)).toMatchObject({ names: [], pieces: [sql] })
   })
 
@@ -48,24 +48,24 @@ describe('parameters of a statement', () => {
     [`SELECT 1 /* ' */, :a`, ['a']],
     [`SELECT 1 - -:a`, ['a']],
     [`SELECT 4 / :a * 2`, ['a']],
-  ])('%s is not mistaken: %j', (sql, names) => {
+  ])('%s has exactly the parameters %j', (sql, names) => {
     expect(parseSqlText(sql).names).toEqual(names)
   })
 
   it.each([`SELECT 'open :a`, `SELECT "open`, `SELECT $x$ :a`, `SELECT /* /* :a */`, `SELECT E'\\`])(
-    '%s, which never ends, is left to PostgreSQL',
+    'the unterminated text %s is left to PostgreSQL',
     (sql) => {
       expect(() => parseSqlText(sql)).not.toThrow()
     },
   )
 
-  it('takes a text of the greatest length at once', () => {
+  it('parses SQL of the maximum length', () => {
     const quoted = `SELECT E'${`\\'`.repeat(16_000)}', '${`''`.repeat(16_000)}', :a`
     expect(parseSqlText(quoted).names).toEqual(['a'])
   })
 })
 
-describe('what else matters about a statement', () => {
+describe('the syntax checks of a statement', () => {
   it.each([
     ['SELECT $1', '$1'],
     ['SELECT a$1', undefined],

@@ -52,7 +52,7 @@ function problems(state: Partial<DeliveryState>, schema = 'outbox'): string[] {
   return checkDeliveries(whole, schema).flatMap((check) => (check.ok ? [] : [`${check.name} ${checkLine(check)}`]))
 }
 
-test('an outage is one problem, with its cause, how many wait, since when, the last error, and what helps', () => {
+test('an outage is one problem, with its cause, backlog, age, last error and remedy', () => {
   const causes = [
     { ...cause, errorCode: 'AccessDenied', events: 4, behind: 200 },
     { ...cause, events: 1000 },
@@ -69,7 +69,7 @@ test('an outage is one problem, with its cause, how many wait, since when, the l
   ])
 })
 
-test('a failed event with those that it holds up is one problem, which names it and offers the retry first', () => {
+test('a failed event and the events that it blocks are one problem, which names it and offers the retry first', () => {
   const failed = { ...cause, failed: true, errorCode: 'InternalError', error: 'gave up after 10 charged attempts', behind: 200 }
   expect(problems({ causes: [failed] })).toEqual([
     `failed problem: InternalError at "orders": event ${id} failed 3 hours ago, and 200 later events of its ordering key wait behind it. ` +
@@ -85,7 +85,7 @@ test('a failed event with those that it holds up is one problem, which names it 
   ])
 })
 
-test('the error of an event that is refused while its destination is up is told at once, not after the third request', () => {
+test('a rejection at a destination that is up is reported at once, not after the third request', () => {
   const refused = { ...cause, errorCode: 'AccessDenied', error: 'no', oldestMs: nowMs - 120_000 }
   expect(problems({ causes: [refused] })).toEqual([
     `overdue problem: AccessDenied at "orders": event ${id} is rejected repeatedly, for 2 minutes. The last error: no. ` +
@@ -101,7 +101,7 @@ test('the error of an event that is refused while its destination is up is told 
   expect(problems({ causes: [{ ...refused, oldestMs: nowMs - 50_000 }] })).toEqual([])
 })
 
-test('what waits for a relay is the trouble of the relay, if that is dead or killed', () => {
+test('a backlog is attributed to the relay if that is stopped or was killed', () => {
   const causes = [{ ...cause, events: 7, oldestMs: nowMs - 180_000 }]
   expect(problems({ causes, life: { relay: pass(hour), cleanup: pass(0) } })).toEqual([
     'relay problem: the last relay pass ended 60 minutes ago, and the relay has no heartbeat: 7 events wait, the oldest for 3 minutes. ' +
@@ -113,7 +113,7 @@ test('what waits for a relay is the trouble of the relay, if that is dead or kil
   ])
 })
 
-test('a misspelt destination is named with the one that was meant', () => {
+test('a misspelt destination is reported with a suggestion', () => {
   const destinations = [up, { ...up, destination: 'ordres', target: null, configured: false, due: 1 }]
   expect(problems({ destinations, causes: [{ ...cause, destination: 'ordres' }] })).toEqual([
     'unrouted problem: "ordres" is not configured: 1 event waits, for 3 hours. Action required: configure it again, ' +
@@ -121,7 +121,7 @@ test('a misspelt destination is named with the one that was meant', () => {
   ])
 })
 
-test('a backlog that grows is told with its numbers and what to turn, one that shrinks with the time that it takes', () => {
+test('a growing backlog is reported with its rates and the setting to change, and a shrinking one with its time to drain', () => {
   const causes = [{ ...cause, events: 4000 }]
   const waits = '4000 events wait, the oldest for 3 hours'
   expect(problems({ causes, traffic: traffic(1200, 800) })).toEqual([
@@ -176,7 +176,7 @@ test.each([
     ).toContain(advice)
 })
 
-test('the oldest holder of the horizon is named, with what ends it', () => {
+test('the oldest holder of the horizon is named, with the statement that ends it', () => {
   const session = { kind: 'session', name: '4711', user: 'ann', application: 'psql', seconds: 10_800, transactions: 9 } as const
   const slot = {
     kind: 'replication-slot',
@@ -220,7 +220,7 @@ describe('a backlog that is older than its alarm allows', () => {
       'behind an event that was just retried',
       { destinations: [{ ...up, ageSeconds: 300 }], causes: [{ ...cause, behind: 39, oldestMs: nowMs }] },
     ],
-  ])('requires action: one %s', (_, state) => {
+  ])('requires action for an event %s', (_, state) => {
     for (const alarmAgeSeconds of [null, 299]) {
       expect(problems({ ...state, alarmAgeSeconds })).toEqual([expect.stringContaining('. Action required: ')])
     }
@@ -234,7 +234,7 @@ describe('a backlog that is older than its alarm allows', () => {
   })
 })
 
-test('a destination that rejects all it gets is reported with what the rejected events have in common', () => {
+test('a rejecting destination is reported with what the rejected events have in common', () => {
   const rejected: Cause = { ...cause, errorCode: 'InternalError', events: 30, typeRange: ['OrderPaid', 'OrderPaid'] }
   const report = (...others: Partial<Cause>[]): string =>
     problems({

@@ -5,7 +5,7 @@ import type { PublishAnswer } from '../../../src/core/model/outcome.js'
 import type { Message } from '../../../src/core/ports/index.js'
 
 describe('bisecting', () => {
-  it('fails every culprit and nothing else, sends each good message exactly once to effect, and ends', async () => {
+  it('terminates, fails exactly the invalid messages, and delivers each valid one once', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(fc.boolean(), { maxLength: 12 }), async (poison) => {
         const messages = poison.map((_, index): Message<number> => ({ eventId: String(index), bytes: 1, entry: index }))
@@ -30,7 +30,7 @@ describe('bisecting', () => {
     )
   })
 
-  it('gives each message one answer in its place, wherever the destination fails', async () => {
+  it('returns one result for each message in its position, wherever the destination fails', async () => {
     await fc.assert(
       fc.asyncProperty(fc.integer({ min: 1, max: 10 }), fc.infiniteStream(fc.nat(3)), async (count, replies) => {
         const messages = Array.from({ length: count }, (_, index): Message<number> => ({

@@ -37,8 +37,8 @@ const database = createDataApiDatabase({
 const roundTrip = async (it: string | bigint | number | boolean | null) =>
   (await database.execute({ sql: 'SELECT :it', parameters: { it }, repeatable: true })).rows[0]?.['it']
 
-describe('A parameter and its column are the same value', () => {
-  test('for every 64-bit integer', async () => {
+describe('Data API values', () => {
+  test('every 64-bit integer survives a round trip', async () => {
     await fc.assert(
       fc.asyncProperty(fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }), async (value) => {
         expect(await roundTrip(value)).toBe(value)
@@ -47,7 +47,7 @@ describe('A parameter and its column are the same value', () => {
     )
   })
 
-  test('for every safe integer given as a number', async () => {
+  test('every safe integer that is given as a number survives a round trip', async () => {
     await fc.assert(
       fc.asyncProperty(fc.maxSafeInteger(), async (value) => {
         expect(await roundTrip(value)).toBe(BigInt(value))
@@ -55,7 +55,7 @@ describe('A parameter and its column are the same value', () => {
     )
   })
 
-  test('for every text, boolean and null', async () => {
+  test('every text, boolean and null survives a round trip', async () => {
     const values = fc.oneof(fc.string({ unit: 'binary' }), fc.string({ unit: 'grapheme' }), fc.boolean(), fc.constant(null))
     // a text that looks like a parameter on the wire would only fool the echo
     await fc.assert(

@@ -99,7 +99,7 @@ async function dispatch({ plans, limits, requestsInFlight, keepsKeyOrder, releas
   return { requests, written, outcomes: outcomes.sort(([a], [b]) => a - b) }
 }
 
-describe('a dispatcher, whatever its destination answers', () => {
+describe('a dispatcher with arbitrary responses', () => {
   it('writes each key in order without gaps, and releases everything behind its first undelivered event', async () => {
     await fc.assert(
       fc.asyncProperty(scenarios, async (scenario) => {

@@ -18,8 +18,8 @@ const policies = fc.record({
 })
 const randoms = fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }).map((value) => ({ next: () => value }))
 
-describe('decisions', () => {
-  it('deliver what was accepted and nothing else; charge and fail an event only for what it causes', () => {
+describe("the retry policy's decisions", () => {
+  it('deliver only accepted events, and charge or fail an event only for its own faults', () => {
     fc.assert(
       fc.property(answers, events, fc.boolean(), policies, randoms, (answer, event, othersAccepted, policy, random) => {
         const outcome = decide(answer, event, othersAccepted, policy, random)
@@ -35,7 +35,7 @@ describe('decisions', () => {
     )
   })
 
-  it('wait whole milliseconds, between 1 and the cap', () => {
+  it('use delays of whole milliseconds between 1 and the cap', () => {
     fc.assert(
       fc.property(answers, events, fc.boolean(), policies, randoms, (answer, event, othersAccepted, policy, random) => {
         const outcome = decide(answer, event, othersAccepted, policy, random)
@@ -49,7 +49,7 @@ describe('decisions', () => {
 })
 
 describe('delays', () => {
-  it('grow with every attempt and every failure; a destination is paused for a minute at most', () => {
+  it("grow with every attempt and failure, and a destination's backoff is at most a minute", () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 2000 }), policies, randoms, (n, policy, random) => {
         expect(retryDelayMs(n + 1, policy, random)).toBeGreaterThanOrEqual(retryDelayMs(n, policy, random))

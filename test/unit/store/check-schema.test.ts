@@ -6,25 +6,25 @@ const expectation = { relayVersion: '0.10.2', installation: 'orders', schema: 'p
 const meta = { schemaVersion, minRelayVersion: '0.10.0', installation: 'orders' }
 const reason = (check: ReturnType<typeof checkSchema>) => (check.ok ? null : check.reason)
 
-describe('a relay runs on', () => {
+describe('the schema check of a compatible outbox', () => {
   test.each([
     ['its own schema', meta],
     ['an outbox that nobody serves yet', { ...meta, installation: null }],
     ['a later schema that admits it', { ...meta, schemaVersion: schemaVersion + 7 }],
     ['a schema that asks for exactly this release', { ...meta, minRelayVersion: '0.10.2' }],
     ['a schema that asks for a release with a smaller number, however it sorts as text', { ...meta, minRelayVersion: '0.9.11' }],
-  ])('%s', (_, found) => {
+  ])('accepts %s', (_, found) => {
     expect(checkSchema(found, expectation)).toEqual({ ok: true })
   })
 
-  test('the schema of the release that it leads up to', () => {
+  test('accepts the schema of the release for which this is a prerelease', () => {
     expect(checkSchema({ ...meta, minRelayVersion: '0.10.2' }, { ...expectation, relayVersion: '0.10.2-dev' })).toEqual({
       ok: true,
     })
   })
 })
 
-describe('a relay refuses, in one line that says what to do,', () => {
+describe('the schema check of an incompatible outbox', () => {
   test.each([
     [
       'no outbox',
@@ -51,7 +51,7 @@ describe('a relay refuses, in one line that says what to do,', () => {
       { ...meta, installation: 'billing' },
       'the outbox in schema "public" is served by installation "billing", so "orders" must not deliver from it',
     ],
-  ])('%s', (_, found, line) => {
+  ])('rejects %s with one line of advice', (_, found, line) => {
     expect(reason(checkSchema(found, expectation))).toBe(line)
   })
 
@@ -59,15 +59,15 @@ describe('a relay refuses, in one line that says what to do,', () => {
     meta: () => Promise.reject(new SqlError('permanent', 'no', { errorName: 'DatabaseErrorException', sqlState })),
   })
 
-  test.each(['42P01', '3F000'])('a table that is not there (%s)', async (sqlState) => {
+  test.each(['42P01', '3F000'])('reports a missing table with one line of advice (%s)', async (sqlState) => {
     expect(await readSchemaCheck(failing(sqlState), expectation)).toEqual(checkSchema(null, expectation))
   })
 
-  test('an outbox that it may not read', async () => {
+  test('reports an unreadable outbox with one line of advice', async () => {
     expect(reason(await readSchemaCheck(failing('42501'), expectation))).toMatch(/^the database user may not read the outbox/)
   })
 
-  test.each(['28P01', undefined])('but any other failure is thrown (%s)', async (sqlState) => {
+  test.each(['28P01', undefined])('rethrows any other failure (%s)', async (sqlState) => {
     await expect(readSchemaCheck(failing(sqlState), expectation)).rejects.toThrow(SqlError)
   })
 })

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { migrate } from '../../../src/store/migrate/migrator.js'
 
-test('The migration refuses MariaDB by name before it changes anything', async () => {
+test('the migration refuses MariaDB by name before it changes anything', async () => {
   const version = '11.4.2-MariaDB'
   const database = {
     serverVersion: () => Promise.resolve(version),

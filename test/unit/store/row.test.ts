@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest'
 import { bigint, boolean, integer, integerOrNull, single, text, textOrNull } from '../../../src/store/shared/row.js'
 
-describe('a column of an answer', () => {
+describe('a result column', () => {
   const row = { id: 'a', seq: 2n ** 60n, tries: 3, skips: false, destination: null }
 
-  test('is read as what it is', () => {
+  test('is read with its expected type', () => {
     expect([text(row, 'id'), bigint(row, 'seq'), bigint(row, 'tries'), integer(row, 'tries'), boolean(row, 'skips')]).toEqual([
       'a',
       2n ** 60n,
@@ -22,7 +22,7 @@ describe('a column of an answer', () => {
     [() => boolean(row, 'gone'), 'column "gone" of the answer is missing, not a boolean'],
     [() => single([]), 'the answer has 0 rows, not 1'],
     [() => single([row, row]), 'the answer has 2 rows, not 1'],
-  ])('that is something else fails for good, and says which one', (read, message) => {
+  ])('fails permanently with its name if it has another type', (read, message) => {
     expect(read).toThrow(expect.objectContaining({ message, kind: 'permanent', errorName: 'UnexpectedAnswer' }))
   })
 })

@@ -76,7 +76,7 @@ describe("PostgreSQL's functions", () => {
     expect(creations.filter(({ sql }) => !sql.startsWith('CREATE OR REPLACE')).map(({ name }) => name)).toEqual([])
   })
 
-  test('run with the privileges of the owner only where the path is their own', () => {
+  test('are SECURITY DEFINER only with a fixed search path', () => {
     for (const { sql } of files.flatMap(({ statements }) => statements).filter((one) => one.sql.includes('SECURITY DEFINER'))) {
       expect(sql).toContain('SET search_path FROM CURRENT')
     }
@@ -90,7 +90,7 @@ describe("PostgreSQL's functions", () => {
   })
 })
 
-describe('statements are split', () => {
+describe('splitting SQL into statements', () => {
   test.each([
     ['a string', `SELECT 'a;''b;'`],
     ['a quoted name', `SELECT 1 AS "a;""b;"`],
@@ -98,11 +98,11 @@ describe('statements are split', () => {
     ['a tagged body with another one in it', `DO $a$ SELECT $$;$$; $b$ ;$a$`],
     ['a string with a comment sign', `SELECT '--;', 1 - 2 / 3`],
     ['a body with an apostrophe in its comment', `DO $$ -- it's; done\n; $$`],
-  ])('never inside %s', (_, sql) => {
+  ])('never splits inside %s', (_, sql) => {
     expect(splitStatements(`${sql}\n;${sql}\n;`)).toEqual([sql, sql])
   })
 
-  test('and lose their comments, whatever these hold', () => {
+  test('removes comments, whatever they contain', () => {
     expect(splitStatements("-- it's first; really\nSELECT 1/* a; b */+ 2;\n\n SELECT 3 ;-- end;\n")).toEqual([
       'SELECT 1 + 2',
       'SELECT 3',

@@ -10,7 +10,7 @@ describe('a SCRAM verifier', () => {
     )
   })
 
-  it('has a salt of its own each time', () => {
+  it('has a new salt each time', () => {
     expect(scramVerifier('pencil')).not.toBe(scramVerifier('pencil'))
   })
 })
@@ -24,14 +24,14 @@ describe('a new password', () => {
     expect(passwords.every(isPlainPassword)).toBe(true)
   })
 
-  it('may be of printable ASCII, where nothing is to be prepared before it is hashed', () => {
+  it('may be any printable ASCII, which needs no SASLprep before hashing', () => {
     expect(isPlainPassword('a b~!"\\')).toBe(true)
     for (const password of ['', 'café', 'a\nb', '\u00a0']) expect(isPlainPassword(password)).toBe(false)
   })
 })
 
 describe("a function's database user", () => {
-  it('takes turns with another, whose name is as long as the databases allow where that of the installation is', () => {
+  it("alternates with a second user, whose name fits the databases' length limit", () => {
     expect(alternateName('orders_relay')).toBe('orders_relay_2')
     expect(alternateName('orders_relay_2')).toBe('orders_relay')
     const installation = 'o'.repeat(MAX_INSTALLATION_CHARACTERS)

@@ -24,7 +24,7 @@ test('every metric of the catalogue is valid in the text format, whatever a dest
   ])
 })
 
-test('many scrapes read the database once in 15 s, and a reading that failed is a 503', async () => {
+test('many scrapes read the database once in 15 s, and a failed read returns 503', async () => {
   let nowMs = 0
   let readings = 0
   const read = () => (++readings === 2 ? Promise.reject(new Error('no database')) : Promise.resolve(`reading ${readings}\n`))

@@ -23,7 +23,7 @@ describe('metrics', () => {
     vi.useRealTimers()
   })
 
-  it('cost one line a second for each destination, whatever happens in it', () => {
+  it('write one line a second for each destination, however many events it has', () => {
     for (let ms = 0; ms < 5000; ms += 100) {
       delivered(ms)
       telemetry.metric('Retried', 2, { destination: 'orders' })
@@ -34,13 +34,13 @@ describe('metrics', () => {
     expect(sums().get('Retried')).toBe(100)
   })
 
-  it('cost nothing while nothing happens', () => {
+  it('write nothing while the relay is idle', () => {
     vi.advanceTimersByTime(60_000)
     telemetry.flush()
     expect(lines).toEqual([])
   })
 
-  it('are all written when an invocation ends, and not again', () => {
+  it('are flushed once when an invocation ends', () => {
     delivered(7)
     telemetry.flush()
     expect(lines).toHaveLength(1)

@@ -232,7 +232,7 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
     expect(await doctor(schema)).toMatchObject({ ok: true })
   })
 
-  test('altered tables are left alone and named with a cure that works, and additions are kept', async () => {
+  test('altered tables are left alone and reported with a fix that works, and additions are kept', async () => {
     const schema = await install()
     await query(`ALTER TABLE ${schema}.events ADD COLUMN tenant TEXT`)
     await query(`ALTER TABLE ${schema}.passes DROP COLUMN totals`)

@@ -37,7 +37,7 @@ const moments: readonly (readonly [moment: string, fault: InjectedFault])[] = [
   ['before it is executed', { kind: 'reset', meanwhile: failOver }],
 ]
 
-describe.each(['claim', 'settle'])('PostgreSQL killed under a relay, at a call of %s', (name) => {
+describe.each(['claim', 'settle'])("a PostgreSQL crash during a relay's call of %s", (name) => {
   it.each(moments)('%s: every event is delivered once and recorded once, in order', async (_, fault) => {
     const queue = new ScriptedPublisher()
     await rig.write(`SELECT 'Made', '{"i": ' || i || '}', 'key-' || i % 9, NULL FROM generate_series(1, 200) i`)
@@ -53,7 +53,7 @@ describe.each(['claim', 'settle'])('PostgreSQL killed under a relay, at a call o
   })
 })
 
-it('PostgreSQL killed while a claim is being executed leaves nothing of it: its repeat claims', async () => {
+it('a claim that a PostgreSQL crash interrupts leaves no lease, and its retry succeeds', async () => {
   const queue = new ScriptedPublisher()
   await rig.write(`SELECT 'Made', '{}', 'key-' || i % 9, NULL FROM generate_series(1, 200) i`)
   const blocker = await rig.api.db.connect()
@@ -68,7 +68,7 @@ it('PostgreSQL killed while a claim is being executed leaves nothing of it: its 
   expect(queue.order.violations).toEqual([])
 })
 
-it('a lease that ended while PostgreSQL was down is held against none of its events', async () => {
+it('a lease that expired while PostgreSQL was down makes none of its events a suspect', async () => {
   const queue = new ScriptedPublisher()
   await rig.write(`SELECT 'Made', '{}', NULL, NULL FROM generate_series(1, 20)`)
   const lease = { token: randomUUID(), sendBy: { remainingMs: () => 0 } }
@@ -80,7 +80,7 @@ it('a lease that ended while PostgreSQL was down is held against none of its eve
   expect(queue.accepted.map(({ crashes }) => crashes)).toEqual(Array.from({ length: 20 }, () => 0))
 })
 
-describe('PostgreSQL killed under a writer', () => {
+describe("a PostgreSQL crash during a writer's transaction", () => {
   const database = createDataApiDatabase({ resourceArn, secretArn, database: name, client: createRdsDataClient(clientConfig) })
   const outbox = createOutbox()
   const points: readonly (readonly [what: string, rule: Omit<FaultRule, 'fault'>])[] = [
@@ -90,7 +90,7 @@ describe('PostgreSQL killed under a writer', () => {
     ['its commit', { operation: 'CommitTransaction' }],
   ]
   describe.each(points)('at %s', (_, rule) => {
-    it.each(moments)('%s: order and event are there once, and its relay delivers', async (__, fault) => {
+    it.each(moments)('%s: the order and its event are stored once, and delivered', async (__, fault) => {
       const id = randomUUID()
       rig.api.inject({ ...rule, fault })
       const ids = await database.transaction(async (tx) => {
@@ -105,7 +105,7 @@ describe('PostgreSQL killed under a writer', () => {
     })
   })
 
-  it('at its commit, which worked: what was delivered and cleaned up before the writer asks is not written again', async () => {
+  it('an event that was committed, delivered and cleaned up before the writer checks is not written again', async () => {
     let lateMs = 0
     const clock = { ...systemClock, nowMs: () => systemClock.nowMs() + lateMs }
     const client = createRdsDataClient(clientConfig)
@@ -172,7 +172,7 @@ describe('PostgreSQL killed under a writer', () => {
     return { id, ids, isReused: later.includes(own) }
   }
   it.each(crashes)(
-    'before its commit is executed, %s, and its transaction id is given to another: it is not taken for the other',
+    'a commit that never ran (%s) is not confused with another transaction that reuses its id',
     async (_, crash, outcome) => {
       let order = await placeInCrash(crash)
       // the number is free again only if nothing of the transaction had reached the log, which is chance

@@ -50,7 +50,7 @@ async function passThatGivesUp(name: string, queue: ScriptedPublisher): Promise<
 }
 
 describe('a claim that arrives late', () => {
-  it('while the events of its repeat are being sent brings the same ones, and nobody else gets them', async () => {
+  it('returns the same events as its retry while those are in flight, and no other relay gets them', async () => {
     const queue = new ScriptedPublisher()
     const { script, open } = gate()
     queue.script = script
@@ -64,7 +64,7 @@ describe('a claim that arrives late', () => {
     await eachOnce(40, queue)
   })
 
-  it('when these are settled leases nothing: a relay finds all that is written since at once', async () => {
+  it('leases nothing once its events are settled, so newer events can be claimed at once', async () => {
     const queue = new ScriptedPublisher()
     await write(40)
     const arrives = holdBack('claim')
@@ -75,7 +75,7 @@ describe('a claim that arrives late', () => {
     await eachOnce(80, queue)
   })
 
-  it('when its lease is over long since holds up what it takes for one lease, and no longer; nothing is lost or doubled', async () => {
+  it('delays its events for at most one lease if its own lease is long over, without loss or duplicates', async () => {
     const queue = new ScriptedPublisher()
     await write(40)
     const arrives = holdBack('claim')
@@ -90,7 +90,7 @@ describe('a claim that arrives late', () => {
 })
 
 describe('a settlement that arrives late', () => {
-  it('when its repeat was answered, and other events of these keys are being sent, changes nothing', async () => {
+  it('changes nothing if its retry succeeded and later events of the keys are in flight', async () => {
     const [queue, next] = [new ScriptedPublisher(), new ScriptedPublisher()]
     await write(40)
     const arrives = holdBack('settle')
@@ -117,7 +117,7 @@ describe('a settlement that arrives late', () => {
     return arrives
   }
 
-  it('when the relay gave it up, and before its lease is over, records what was sent: nothing is sent again', async () => {
+  it('is recorded if the relay gave up on it but the lease is still valid, so nothing is sent again', async () => {
     const queue = new ScriptedPublisher()
     const arrives = await giveUp(queue)
     const sent = queue.accepted.length
@@ -130,7 +130,7 @@ describe('a settlement that arrives late', () => {
     expect(queue.order.violations).toEqual([])
   })
 
-  it('when its lease was over and another relay took over changes nothing; what it sent is doubled, in order', async () => {
+  it('changes nothing after another relay took over, and its events are duplicated in order', async () => {
     const queue = new ScriptedPublisher()
     const arrives = await giveUp(queue)
     const sent = queue.accepted.length

@@ -10,7 +10,7 @@ beforeEach(() => rig.reset())
 
 const events = 60
 
-describe.each(['claim', 'payload_chunks', 'settle', 'record_pass'])('a call of %s that', (name) => {
+describe.each(['claim', 'payload_chunks', 'settle', 'record_pass'])("a relay's call of %s that", (name) => {
   it.each(callFailures)('%s leaves every event delivered once, recorded once, in order', async (_, fault) => {
     const [a, b] = [new ScriptedPublisher(), new ScriptedPublisher()]
     await rig.configure(['a', 'b'], [{ eventType: '*', to: ['a', 'b'] }])

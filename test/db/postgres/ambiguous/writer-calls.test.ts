@@ -77,14 +77,14 @@ describe.each(points)('%s that', (_, point) => {
   )
 })
 
-test('A commit that is sent twice without telling is known by what it wrote: it is neither called lost nor repeated', async () => {
+test('a commit that is silently sent twice is recognised by its events, and neither reported as lost nor repeated', async () => {
   service.server.inject({ operation: 'CommitTransaction', fault: { kind: 'twice' } })
   const ids = await placeOrder()
   expect(begun()).toBe(1)
   await expectOnce(ids)
 })
 
-test('An insert and a commit that are both sent twice without telling leave each event once, with the ids that are returned', async () => {
+test('an insert and a commit that are both silently sent twice store each event once, with the returned ids', async () => {
   service.server.inject({ match: 'INSERT INTO "outbox".events', fault: { kind: 'twice' } })
   service.server.inject({ operation: 'CommitTransaction', fault: { kind: 'twice' } })
   const ids = await placeOrder()
@@ -92,19 +92,19 @@ test('An insert and a commit that are both sent twice without telling leave each
   await expectOnce(ids)
 })
 
-test('A commit without an event that is sent twice without telling is ambiguous: it is not repeated', async () => {
+test('a commit without events that is silently sent twice is ambiguous, and is not repeated', async () => {
   service.server.inject({ operation: 'CommitTransaction', fault: { kind: 'twice' } })
   const placed = service.database.transaction((tx) => tx.execute('INSERT INTO orders (id) VALUES (:id)', { id: 1 }))
   await expect(placed).rejects.toMatchObject({ kind: 'ambiguous' })
   expect(begun()).toBe(1)
 })
 
-test('A begin that nobody answers is no commit in doubt', async () => {
+test('a begin without a response is not reported as an ambiguous commit', async () => {
   service.server.inject({ operation: 'BeginTransaction', times: 1000, fault: { kind: 'reset' } })
   await expect(placeOrder(impatient())).rejects.toMatchObject({ kind: 'transaction-lost' })
 })
 
-test('A commit that is sent twice without telling, and cannot be looked up, is ambiguous: it is not repeated', async () => {
+test('a commit that is silently sent twice and cannot be looked up is ambiguous, and is not repeated', async () => {
   service.server.inject({ operation: 'CommitTransaction', fault: { kind: 'twice' } })
   const fault = { kind: 'error', name: 'AccessDeniedException', status: 403 } as const
   service.server.inject({ operation: 'Execute', match: 'AS outcome', times: 100, fault })
@@ -112,7 +112,7 @@ test('A commit that is sent twice without telling, and cannot be looked up, is a
   expect(begun()).toBe(1)
 })
 
-describe('A call that arrives late', () => {
+describe('a call that arrives late', () => {
   const heldBack = (rule: Omit<FaultRule, 'fault'>) => {
     let arrive = (): void => undefined
     let heard: (answer: ServiceResponse) => void = () => undefined
@@ -126,7 +126,7 @@ describe('A call that arrives late', () => {
   }
 
   test.each(points.slice(1))(
-    '%s, after its transaction was given up and its work is committed by another, changes nothing',
+    '%s changes nothing after its transaction was abandoned and its retry has committed',
     async (_, point) => {
       const arrives = heldBack(point)
       const ids = await placeOrder()
@@ -136,7 +136,7 @@ describe('A call that arrives late', () => {
     },
   )
 
-  test('a commit, after nothing was answered to any of its sendings and the transaction was rolled back, changes nothing', async () => {
+  test('a commit changes nothing after all its attempts timed out and the transaction was rolled back', async () => {
     const arrives = heldBack({ operation: 'CommitTransaction' })
     service.server.inject({ operation: 'CommitTransaction', times: 1000, fault: { kind: 'reset' } })
     const ids = await placeOrder(impatient(), () => {
@@ -148,8 +148,8 @@ describe('A call that arrives late', () => {
   })
 })
 
-describe('A transaction that the database has ended', () => {
-  test('because nobody used it for too long is begun again, whole', async () => {
+describe('a transaction that the database has ended', () => {
+  test('is retried from the start after an idle timeout', async () => {
     let waits = 0
     const ids = await placeOrder(service.database, () => {
       if (++waits === 1) idleTimers.expire()
@@ -158,7 +158,7 @@ describe('A transaction that the database has ended', () => {
     await expectOnce(ids)
   })
 
-  test('because a statement of it ran into the statement timeout is begun again, whole', async () => {
+  test('is retried from the start after a statement timeout', async () => {
     let tries = 0
     const placed = service.database.transaction(async (tx) => {
       await tx.execute('INSERT INTO orders (id) VALUES (:id)', { id: 1 })
@@ -172,7 +172,7 @@ describe('A transaction that the database has ended', () => {
     await expectOnce(ids)
   })
 
-  test('because an answer was too large is not tried again, and leaves nothing', async () => {
+  test('is not retried after an oversized response, and leaves nothing', async () => {
     const placed = service.database.transaction(async (tx) => {
       await outbox.write(tx, [{ eventType: 'OrderCreated', payload: {}, idempotencyKey: 'a' }])
       await tx.execute(`SELECT repeat('x', 70000)`)
@@ -182,7 +182,7 @@ describe('A transaction that the database has ended', () => {
     expect(begun()).toBe(1)
   })
 
-  test('because its connection was cut is begun again, whole', async () => {
+  test('is retried from the start after its connection was cut', async () => {
     let tries = 0
     const ids = await placeOrder(service.database, async () => {
       if (++tries > 1) return
