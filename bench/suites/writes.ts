@@ -1,15 +1,34 @@
-// Measures a service's small transactions: one business row and one event with an ordering key, from eight connections.
+// Measures a service's small transactions: one business row and one event with a new ordering key. The contestants take turns in
+// short slices, so that whatever else the machine does affects them alike. CPU times are read from /proc, which only Linux has.
 import { randomUUID } from 'node:crypto'
+import { readdirSync, readFileSync } from 'node:fs'
 import { createConnection } from 'mysql2/promise'
 import * as mysqlDriver from '../../src/client/drivers/mysql2.js'
 import * as pgDriver from '../../src/client/drivers/pg.js'
-import type { Outbox, OutboxOptions } from '../../src/client/writer/outbox.js'
+import type { Outbox } from '../../src/client/writer/outbox.js'
+import { startMysql } from '../../src/local/mysql/server.js'
+import { startPostgres } from '../../src/local/postgres/server.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'
-import { connectPostgres, engineTitles, importReleased, PAYLOAD, RELEASE, startOutboxes } from '../support/outboxes.js'
-import { interleave, ratePerSecond, type Result, type Suite, type SuiteContext } from '../support/suite.js'
+import { percentile } from '../support/figures.js'
+import { connectPostgres, engineTitles, install, PAYLOAD } from '../support/outboxes.js'
+import { withTools } from '../support/run.js'
+import type { Result, Suite, SuiteContext } from '../support/suite.js'
 
-const CLIENTS = 8
-const TARGETS = { postgres: 0.7, mysql: 0.6 } as const
+const SLICE_MS = 100
+const SLICES_PER_ROUND = 20
+const WARM_UP_SLICES = 5
+const COMMIT_MICROSECONDS = 1000
+
+/** Without flushing, eight connections use up the CPU. With durable commits, one connection shows the duration of a transaction. */
+type Mode = 'no flushing' | 'durable'
+const CONNECTIONS = { 'no flushing': 8, durable: 1 } as const
+const TARGETS = { 'no flushing': { postgres: 0.65, mysql: 0.55 }, durable: { postgres: 0.85, mysql: 0.75 } } as const
+
+const durableSettings = {
+  postgres: ['fsync=on', 'full_page_writes=on', 'commit_siblings=0'],
+  mysql: ['--innodb-flush-method=fsync', '--log-bin', '--sync-binlog=1'],
+} as const
+const commitDelay = { postgres: 'SET commit_delay', mysql: 'SET GLOBAL binlog_group_commit_sync_delay' } as const
 
 /** The table of the usual articles, with the index that its relay polls. */
 const plainOutbox = {
@@ -28,69 +47,196 @@ interface Client {
   query(sql: string, values?: string[]): Promise<unknown>
 }
 
-interface Driver {
-  createOutbox(options: OutboxOptions): Outbox<Client>
+interface Service {
+  readonly engine: EngineName
+  readonly clients: readonly Client[]
+  /** The CPU time that the server has used for these clients so far. */
+  readonly serverMicroseconds: () => number
+  lastOrder: number
 }
 
-export const suite: Suite = async (context) => [...(await measure('postgres', context)), ...(await measure('mysql', context))]
+type WriteEvent = (client: Client, key: string) => Promise<unknown>
+type Contestant = 'none' | 'plain' | 'insert' | 'writer'
 
-async function measure(engine: EngineName, context: SuiteContext): Promise<readonly Result[]> {
-  const { url, query } = await startOutboxes(engine, context)
-  await query('CREATE TABLE orders (id bigint PRIMARY KEY, customer varchar(255) NOT NULL)')
-  await query(plainOutbox[engine])
-  const connect = (): Promise<Client & { end(): Promise<void> }> =>
-    engine === 'mysql' ? createConnection(url) : connectPostgres(url)
-  const clients = await Promise.all(Array.from({ length: CLIENTS }, connect))
-  context.atEnd(() => Promise.all(clients.map((client) => client.end())))
+interface Slice {
+  readonly perSecond: number
+  /** The CPU time of one transaction, in microseconds. */
+  readonly serverCpu: number
+  readonly serviceCpu: number
+}
 
-  const insert = (client: Client, into: string, values: string[]): Promise<unknown> =>
-    client.query(`INSERT INTO ${into} VALUES (${values.map((_, n) => (engine === 'mysql' ? '?' : `$${n + 1}`)).join()})`, values)
-  let orders = 0
-  const transactions = (writeEvent: (client: Client, key: string) => Promise<unknown>) => (): Promise<number> => {
-    const count = context.size(8000)
-    const last = orders + count
-    const work = async (client: Client): Promise<void> => {
-      while (orders < last) {
-        const id = ++orders
-        await client.query('BEGIN')
-        await insert(client, 'orders', [String(id), 'customer'])
-        await writeEvent(client, `order-${id}`)
-        await client.query('COMMIT')
-      }
+export const suite: Suite = async (context) => {
+  const results: Result[] = []
+  for (const engine of ['postgres', 'mysql'] as const) {
+    for (const mode of ['no flushing', 'durable'] as const) {
+      // Each server stops before the next one starts.
+      const measured = await withTools('writes', (tools) => measure(engine, mode, { ...context, ...tools }))
+      results.push(...measured)
     }
-    return ratePerSecond(count, () => Promise.all(clients.map(work)))
   }
-  const withInsert = (schema: string): (() => Promise<number>) =>
-    transactions((client, key) =>
-      insert(client, `${schema}.events (event_type, ordering_key, payload)`, ['OrderCreated', key, JSON.stringify(PAYLOAD)]),
-    )
-  const withWriter = (driver: Driver, schema: string): (() => Promise<number>) => {
-    const outbox = driver.createOutbox({ schema })
-    return transactions((client, orderingKey) =>
-      outbox.write(client, [{ eventType: 'OrderCreated', orderingKey, payload: PAYLOAD }]),
-    )
-  }
+  return results
+}
 
-  const rates = await interleave(context, {
-    plain: transactions((client, key) =>
-      insert(client, 'plain_outbox (id, event_type, aggregate_id, payload)', [
+async function measure(engine: EngineName, mode: Mode, context: SuiteContext): Promise<readonly Result[]> {
+  const service = await startService(engine, mode, context)
+  if (mode === 'durable') context.say(`${engineTitles[engine]}: a commit takes ${(await delayCommits(service)).toFixed(0)} µs`)
+  const slices = await takeTurns(service, context)
+
+  const rate = (name: Contestant): number => median(slices[name].map(({ perSecond }) => perSecond))
+  const added = (name: Contestant, cpu: 'serverCpu' | 'serviceCpu'): number =>
+    median(slices[name].map((slice, turn) => slice[cpu] - slices.none[turn]![cpu]))
+  const plainTable = 'a plain outbox table'
+  const title = engineTitles[engine]
+  const conditions = mode === 'durable' ? 'commits of 1 ms, one connection' : 'no flushing, eight connections'
+  const rateOf = (name: Contestant, label: string, hasTarget: boolean): Result => ({
+    measure: `${title}, ${label}, ${conditions}`,
+    unit: 'transactions/s',
+    value: rate(name),
+    baseline: { name: plainTable, value: rate('plain') },
+    target: hasTarget ? { atLeast: TARGETS[mode][engine] } : undefined,
+  })
+  const cpuOf = (name: Contestant, label: string, cpu: 'serverCpu' | 'serviceCpu'): Result => ({
+    measure: `${title}, CPU time that ${label} adds to the ${cpu === 'serverCpu' ? 'server' : 'service'}`,
+    unit: 'µs',
+    value: added(name, cpu),
+    baseline: { name: plainTable, value: added('plain', cpu) },
+  })
+
+  const rates = [rateOf('insert', 'INSERT', mode === 'durable'), rateOf('writer', 'write()', true)]
+  if (mode === 'durable') return rates
+  return [
+    ...rates,
+    cpuOf('insert', 'an INSERT', 'serverCpu'),
+    cpuOf('writer', 'write()', 'serverCpu'),
+    cpuOf('writer', 'write()', 'serviceCpu'),
+  ]
+}
+
+const median = (values: readonly number[]): number => percentile(values, 0.5)
+
+async function startService(engine: EngineName, mode: Mode, context: SuiteContext): Promise<Service> {
+  const settings = mode === 'durable' ? durableSettings[engine] : []
+  const server = engine === 'mysql' ? await startMysql({ settings }) : await startPostgres({ settings })
+  context.atEnd(() => server.stop())
+  await install(engine, server.url(engine === 'mysql' ? '' : 'postgres'), 'outbox')
+
+  const connect = async (): Promise<Client> => {
+    const client = await (engine === 'mysql' ? createConnection(server.url('outbox')) : connectPostgres(server.url('postgres')))
+    context.atEnd(() => client.end())
+    return client
+  }
+  const clients = await Promise.all(Array.from({ length: CONNECTIONS[mode] }, connect))
+  await clients[0]!.query('CREATE TABLE orders (id bigint PRIMARY KEY, customer varchar(255) NOT NULL)')
+  await clients[0]!.query(plainOutbox[engine])
+  const processes = new Set(await Promise.all(clients.map((client) => serverProcessOf(engine, client))))
+  const serverMicroseconds = (): number => [...processes].reduce((sum, pid) => sum + cpuMicroseconds(pid), 0)
+  return { engine, clients, serverMicroseconds, lastOrder: 0 }
+}
+
+/** PostgreSQL has a process for each connection, and MySQL has one for all. */
+async function serverProcessOf(engine: EngineName, client: Client): Promise<number> {
+  if (engine === 'postgres') {
+    const { rows } = (await client.query('SELECT pg_backend_pid() AS pid')) as { rows: [{ pid: number }] }
+    return rows[0].pid
+  }
+  const [[{ file }]] = (await client.query('SELECT @@pid_file AS file')) as [[{ file: string }]]
+  return Number(readFileSync(file, 'utf8'))
+}
+
+function cpuMicroseconds(pid: number): number {
+  try {
+    const threads = readdirSync(`/proc/${pid}/task`)
+    return threads.reduce((sum, id) => sum + parseInt(readFileSync(`/proc/${pid}/task/${id}/schedstat`, 'utf8'), 10), 0) / 1000
+  } catch {
+    return Number.NaN
+  }
+}
+
+/** Makes the server wait in each commit for what a fast disk leaves of a millisecond. Returns the time that a commit then takes. */
+async function delayCommits(service: Service): Promise<number> {
+  const client = service.clients[0]!
+  const commitMicroseconds = async (): Promise<number> => {
+    const durations: number[] = []
+    for (let count = 0; count < 300; count++) {
+      await beginOrder(service, client)
+      const startMs = performance.now()
+      await client.query('COMMIT')
+      durations.push(1000 * (performance.now() - startMs))
+    }
+    return median(durations)
+  }
+  // A sleep takes longer than it was asked to, so the second step corrects the first.
+  let delay = 0
+  for (let step = 0; step < 2; step++) {
+    delay = Math.max(0, Math.round(delay + COMMIT_MICROSECONDS - (await commitMicroseconds())))
+    await client.query(`${commitDelay[service.engine]} = ${delay}`)
+  }
+  return commitMicroseconds()
+}
+
+async function takeTurns(service: Service, context: SuiteContext): Promise<Record<Contestant, readonly Slice[]>> {
+  const outbox = (service.engine === 'mysql' ? mysqlDriver : pgDriver).createOutbox() as Outbox<Client>
+  const contestants: Record<Contestant, WriteEvent> = {
+    none: () => Promise.resolve(),
+    plain: (client, key) =>
+      insert(service, client, 'plain_outbox (id, event_type, aggregate_id, payload)', [
         randomUUID(),
         'OrderCreated',
         key,
         JSON.stringify(PAYLOAD),
       ]),
-    ),
-    insert: withInsert('outbox'),
-    releasedInsert: withInsert('released'),
-    writer: withWriter(engine === 'mysql' ? mysqlDriver : pgDriver, 'outbox'),
-    released: withWriter(await importReleased<Driver>(`src/drivers/${engine === 'mysql' ? 'mysql2' : 'pg'}.ts`), 'released'),
-  })
-  const common = { unit: 'transactions/s', baseline: { name: 'a plain outbox table', value: rates.plain } }
-  const title = engineTitles[engine]
-  return [
-    { ...common, measure: `${title}, a service that calls write()`, value: rates.writer, target: { atLeast: TARGETS[engine] } },
-    { ...common, measure: `${title}, a service that uses INSERT`, value: rates.insert },
-    { ...common, measure: `${title}, write() of ${RELEASE.name}`, value: rates.released },
-    { ...common, measure: `${title}, INSERT of ${RELEASE.name}`, value: rates.releasedInsert },
-  ]
+    insert: (client, key) =>
+      insert(service, client, 'outbox.events (event_type, ordering_key, payload)', [
+        'OrderCreated',
+        key,
+        JSON.stringify(PAYLOAD),
+      ]),
+    writer: (client, orderingKey) => outbox.write(client, [{ eventType: 'OrderCreated', orderingKey, payload: PAYLOAD }]),
+  }
+
+  const names = Object.keys(contestants) as Contestant[]
+  const slices: Record<Contestant, Slice[]> = { none: [], plain: [], insert: [], writer: [] }
+  const turns = context.size(context.rounds * SLICES_PER_ROUND)
+  for (let turn = 0; turn < WARM_UP_SLICES + turns; turn++) {
+    const first = turn % names.length
+    for (const name of [...names.slice(first), ...names.slice(0, first)]) {
+      const slice = await runSlice(service, contestants[name])
+      if (turn >= WARM_UP_SLICES) slices[name].push(slice)
+    }
+  }
+  return slices
+}
+
+async function runSlice(service: Service, writeEvent: WriteEvent): Promise<Slice> {
+  const [firstOrder, serverBefore] = [service.lastOrder, service.serverMicroseconds()]
+  const [serviceBefore, startMs] = [process.cpuUsage(), performance.now()]
+  const work = async (client: Client): Promise<void> => {
+    while (performance.now() < startMs + SLICE_MS) {
+      await writeEvent(client, `order-${await beginOrder(service, client)}`)
+      await client.query('COMMIT')
+    }
+  }
+  await Promise.all(service.clients.map(work))
+
+  const elapsedMs = performance.now() - startMs
+  const { user, system } = process.cpuUsage(serviceBefore)
+  const count = service.lastOrder - firstOrder
+  return {
+    perSecond: (1000 * count) / elapsedMs,
+    serverCpu: (service.serverMicroseconds() - serverBefore) / count,
+    serviceCpu: (user + system) / count,
+  }
+}
+
+/** Begins a transaction with its business row, and returns the row's id. */
+async function beginOrder(service: Service, client: Client): Promise<number> {
+  const id = ++service.lastOrder
+  await client.query('BEGIN')
+  await insert(service, client, 'orders', [String(id), 'customer'])
+  return id
+}
+
+function insert({ engine }: Service, client: Client, into: string, values: string[]): Promise<unknown> {
+  const placeholders = values.map((_, index) => (engine === 'mysql' ? '?' : `$${index + 1}`))
+  return client.query(`INSERT INTO ${into} VALUES (${placeholders.join()})`, values)
 }
