@@ -1,15 +1,12 @@
-import type { Connection, Pool, ResultSetHeader } from 'mysql2/promise'
+import type { Connection, Pool } from 'mysql2/promise'
 import { inboxOf, type InboxOptions, type PrunableInbox } from '../inbox/inbox.js'
 import type { Driver } from '../../store/shared/writing-port.js'
 import { outboxOf, type Outbox, type OutboxOptions } from '../writer/outbox.js'
+import { isInTransaction } from './mysql2-status.js'
 import { numbered, rowsOf, taggedDriver } from './tagged.js'
 import { noTransaction } from './no-transaction.js'
 
 export * from './exports.js'
-
-/** The server reports this status flag in every OK packet. */
-const IN_TRANSACTION = 1
-const AUTOCOMMIT = 2
 
 const driver: Driver<Connection> = {
   ...taggedDriver<Connection>(
@@ -22,9 +19,7 @@ const driver: Driver<Connection> = {
   engineOf: async (tx) => {
     if (typeof tx.query !== 'function' || 'getConnection' in tx)
       throw noTransaction('pass the connection that pool.getConnection() returned')
-    const [{ serverStatus }] = await tx.query<ResultSetHeader>('DO 0')
-    if ((serverStatus & (IN_TRANSACTION | AUTOCOMMIT)) === AUTOCOMMIT)
-      throw noTransaction('await connection.beginTransaction() first')
+    if (!(await isInTransaction(tx))) throw noTransaction('await connection.beginTransaction() first')
     return 'mysql'
   },
 }

@@ -1,0 +1,66 @@
+import type { Connection, ResultSetHeader } from 'mysql2/promise'
+
+/** The server reports these status flags in every OK packet. */
+const IN_TRANSACTION = 1
+const AUTOCOMMIT = 2
+
+/** These members of mysql2's inner connection are not documented, and older versions lack `serverStatus`. */
+interface InnerConnection {
+  readonly serverStatus: number
+  /** The command that is running, if any. */
+  readonly _command: unknown
+  handlePacket(packet?: { isError?(): boolean }): void
+}
+
+interface ErrorCount {
+  /** The errors that the server has sent. */
+  sent: number
+  /** The value of `sent` when the server was last asked for its status. */
+  checked?: number
+}
+
+const errorCounts = new WeakMap<InnerConnection, ErrorCount>()
+
+/**
+ * Tells whether the next statement would run in a transaction.
+ *
+ * Asking the server costs a round trip, so this uses the status of the previous response where it can. An error carries no status,
+ * and a deadlock ends the transaction, so the server is asked again after any error.
+ */
+export async function isInTransaction(tx: Connection): Promise<boolean> {
+  const inner = innerConnectionOf(tx)
+  if (inner === undefined) return askServer(tx)
+
+  const errors = errorCounts.get(inner) ?? countErrors(inner)
+  const { sent } = errors
+  if (errors.checked === sent && !inner._command && isOpen(inner.serverStatus)) return true
+  const answer = await askServer(tx)
+  errors.checked = sent
+  return answer
+}
+
+const isOpen = (serverStatus: number): boolean => (serverStatus & (IN_TRANSACTION | AUTOCOMMIT)) !== AUTOCOMMIT
+
+async function askServer(tx: Connection): Promise<boolean> {
+  const [{ serverStatus }] = await tx.query<ResultSetHeader>('DO 0')
+  return isOpen(serverStatus)
+}
+
+/** Returns undefined if this version of mysql2 lacks one of the members. */
+function innerConnectionOf(tx: Connection): InnerConnection | undefined {
+  const { connection } = tx as { readonly connection?: Partial<InnerConnection> }
+  const isUsable = typeof connection?.serverStatus === 'number' && typeof connection.handlePacket === 'function'
+  return isUsable && '_command' in connection ? (connection as InnerConnection) : undefined
+}
+
+/** mysql2 passes an error only to the statement's caller, so this looks at the packets on their way. It changes none. */
+function countErrors(inner: InnerConnection): ErrorCount {
+  const errors: ErrorCount = { sent: 0 }
+  const handlePacket = inner.handlePacket.bind(inner)
+  inner.handlePacket = (packet) => {
+    if (packet !== undefined && packet.isError?.() !== false) errors.sent++
+    handlePacket(packet)
+  }
+  errorCounts.set(inner, errors)
+  return errors
+}
