@@ -128,9 +128,9 @@ export const tableComments: Readonly<Record<string, TableComments>> = {
   },
   key_locks: {
     table:
-      'On PostgreSQL, the lock on an ordering key, which other transactions never see. On MySQL, only transactions that began ' +
-      'before the upgrade from 0.1.0 use it.',
-    columns: { ordering_key: 'The locked key.', slot: "One of 1,024 locks, chosen by the key's CRC32." },
+      'On PostgreSQL, the lock on an ordering key while a bulk writer is open. Other transactions never see it. On MySQL, only ' +
+      'transactions that began before the upgrade from 0.1.0 use it.',
+    columns: { ordering_key: 'An epoch, a colon and the locked key.', slot: "One of 1,024 locks, chosen by the key's CRC32." },
   },
   writer_locks: {
     table: 'The lock row and the guard row of each ordering key and idempotency key in use. It must have no secondary index.',
@@ -145,6 +145,10 @@ export const tableComments: Readonly<Record<string, TableComments>> = {
   snapshot_probe: {
     table: 'Always empty. Reading it fails in a transaction whose snapshot is older than writer_locks.',
     columns: { id: 'Unused.' },
+  },
+  trigger_version: {
+    table: 'One row, which tells the trigger enqueue that the trigger of an earlier release is gone.',
+    columns: { one: 'Always true.', version: 'Triggers from before this schema version have been dropped.' },
   },
   debezium_feed: {
     table: "A Kafka record. It is deleted by the transaction that inserts it, so it shows only in the database's log.",

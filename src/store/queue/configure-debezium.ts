@@ -29,14 +29,14 @@ export async function configureDebezium(
 }
 
 /**
- * Replaces the trigger with the stored settings if an upgrade has outdated it. A migration without a configuration calls this,
- * because on MySQL the trigger would otherwise keep calling the routines of the earlier release.
+ * Creates the trigger again from the stored settings if an upgrade has dropped or outdated it. A migration without a configuration
+ * calls this, because on MySQL the trigger would otherwise be missing, or keep calling the routines of the earlier release.
  */
 export async function renewDebeziumTrigger(context: MigrationContext): Promise<void> {
   const { database, schema } = context
   const { debezium, quoted } = await engineOf(database, context)
   const [trigger] = (await database.execute(debezium.trigger(schema), context)).rows
-  if (trigger === undefined || text(trigger, 'definition') !== '') return
+  if (trigger !== undefined && text(trigger, 'definition') !== '') return
   const sql = `SELECT DISTINCT name, topic, source, max_bytes FROM ${quoted(schema)}.debezium_destinations`
   const { rows } = await database.execute({ sql, repeatable: true }, context)
   const stored = rows.map((row) => ({

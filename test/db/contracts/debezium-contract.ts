@@ -1,9 +1,12 @@
 import { randomUUID } from 'node:crypto'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { runCli } from '../../../src/cli/main.js'
+import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import type { MessageFormat } from '../../../src/core/model/event.js'
 import { openDatabase } from '../../../src/db/open-database.js'
+import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { connect } from '../../../src/destinations/debezium/connect.js'
+import { renewDebeziumTrigger } from '../../../src/store/queue/configure-debezium.js'
 import { createDebeziumStore } from '../../../src/store/queue/debezium-store.js'
 import type { DebeziumRig } from '../../support/debezium-rig.js'
 import { fakeTerminal } from '../../support/fake-terminal.js'
@@ -187,6 +190,14 @@ export async function handOverContract(rig: DebeziumRig): Promise<void> {
       await rig.query('DELETE FROM outbox.debezium_destinations')
       await rig.write('Made')
       await rig.deploy({ cdc })
+      const restored = await rig.write('Made')
+      expect(await fed()).toEqual(restored)
+    })
+
+    it('is restored by a migration without a configuration, after an upgrade has dropped it', async () => {
+      await rig.query(rig.engine === 'mysql' ? 'DROP TRIGGER outbox.hand_over' : 'DROP TRIGGER hand_over ON outbox.events')
+      const deadline = deadlineAfter(systemClock, 60_000)
+      await renewDebeziumTrigger({ database: rig.database, schema: 'outbox', clock: systemClock, deadline })
       const restored = await rig.write('Made')
       expect(await fed()).toEqual(restored)
     })

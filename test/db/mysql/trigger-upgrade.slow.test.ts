@@ -9,9 +9,11 @@ import { ids, startQueueRig } from '../../support/queue-rig.js'
 const statementsOf = (root: string, file: string): string[] =>
   readFileSync(join(root, 'src/store/mysql', file), 'utf8').split(/^\/\/$/m)
 const [releasedTrigger = ''] = statementsOf(await buildRelease('506ee93'), 'functions/enqueue.sql')
-const createTables = statementsOf('.', 'migrations/0004-key-locks.sql')
-const [beginUpgrade = '', createTrigger = '', endUpgrade = ''] = statementsOf('.', 'functions/enqueue.sql')
-const steps = [...createTables, beginUpgrade, createTrigger, 'DROP TRIGGER outbox.enqueue_released', endUpgrade]
+const createTables = ['0004-key-locks', '0016-writes'].flatMap((name) => statementsOf('.', `migrations/${name}.sql`))
+const replaceTrigger = statementsOf('.', 'functions/enqueue.sql').flatMap((sql) =>
+  /^CREATE TRIGGER/m.test(sql) ? [sql, 'DROP TRIGGER outbox.enqueue_released'] : [sql],
+)
+const steps = [...createTables, ...replaceTrigger]
 
 const rig = await startQueueRig('trigger_upgrade')
 const [a, b, alsoOld] = [await rig.openSession(), await rig.openSession(), await rig.openSession()]
@@ -21,7 +23,8 @@ beforeEach(async () => {
   await rig.reset(['a', 'b'], [{ eventType: '*', to: ['a', 'b'] }])
   const triggers = await rig.query<{ Trigger: string }>(`SHOW TRIGGERS FROM outbox LIKE 'events'`)
   for (const { Trigger } of triggers) await rig.query(`DROP TRIGGER outbox.${Trigger}`)
-  await rig.query('DROP TABLE outbox.writer_locks, outbox.snapshot_probe')
+  await rig.query('DROP TABLE outbox.writer_locks, outbox.snapshot_probe, outbox.trigger_version')
+  await rig.query('UPDATE outbox.meta SET schema_version = 3')
   await rig.query(releasedTrigger.replace('outbox.enqueue', 'outbox.enqueue_released'))
 })
 afterEach(() => a.query('ROLLBACK'))
@@ -38,6 +41,21 @@ test('after each step of the upgrade, a key stays in order and other keys do not
     await a.query('COMMIT')
     const written = [...first, ...other, ...second, ...(await last)]
     for (const destination of ['a', 'b']) expect(ids(await drain(rig, destination))).toEqual(written)
+  }
+})
+
+test('after each step of the upgrade, an event is handed to Debezium or queued, but not both', async () => {
+  await rig.query(`CREATE TRIGGER outbox.hand_over AFTER INSERT ON outbox.events FOR EACH ROW
+    BEGIN
+      DELETE FROM queue WHERE event_id = NEW.id AND destination = 'a';
+      SET @handed_over = ROW_COUNT();
+    END`)
+  for (const step of steps) {
+    await rig.query(step)
+    await a.query('SET @handed_over = 0')
+    await a.write('A', 'k')
+    const [row] = await a.query<{ events: number }>('SELECT @handed_over AS events')
+    expect(Number(row?.events) + (await drain(rig)).length).toBe(1)
   }
 })
 

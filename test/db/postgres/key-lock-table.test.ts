@@ -2,18 +2,28 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
 import { add, count, emptyOutbox, outboxDatabase, pagesOf, sqlStateOf, type Session } from '../../support/outbox-sql.js'
 
-// The table key_locks exists in this form only on PostgreSQL. key-locks.test.ts has what holds on both engines.
+// On PostgreSQL a key has an advisory lock, or a row in key_locks. key-locks.test.ts has what holds on both engines.
 
 const database = await outboxDatabase('key_locks')
-const [observer, first, second] = [await database.open(), await database.open(), await database.open()]
+const observer = await database.open()
+const [first, second, third] = [await database.open(), await database.open(), await database.open()]
 
 beforeEach(async () => {
-  for (const session of [first, second]) await session.query('ROLLBACK')
+  for (const session of [first, second, third]) await session.query('ROLLBACK')
   await emptyOutbox(observer)
 })
 
 const insert = (type: string, key: string, schema = 'outbox'): string =>
   `INSERT INTO ${schema}.events (event_type, ordering_key, payload) VALUES ('${type}', '${key}', '{}')`
+
+/** Returns enough keys to make their transaction a bulk writer, and to make it forget its earlier keys. */
+const manyKeys = (prefix: string): string[] => Array.from({ length: 40 }, (_, index) => `${prefix}-${index}`)
+
+/** Writes one event for each key, in one statement, and returns its SQLSTATE. */
+const write = (session: Session, keys: readonly string[]): Promise<string> =>
+  sqlStateOf(
+    session.query(`INSERT INTO outbox.events (event_type, ordering_key, payload) SELECT 'A', unnest($1::text[]), '{}'`, [keys]),
+  )
 
 async function expectWaitingWriter(): Promise<void> {
   const sql = `SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`
@@ -30,6 +40,105 @@ test("an open import does not fill the server's lock table, and leaves no lock r
   expect(await count(observer, 'key_locks')).toBe(0)
 })
 
+test('neither does a transaction that writes its keys one by one', async () => {
+  await first.query('BEGIN')
+  for (const key of manyKeys('one')) await write(first, [key])
+  expect(await lockCount(first)).toBeLessThan(30)
+})
+
+describe.each(['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE'])('beside bulk writers under %s', (level) => {
+  beforeEach(async () => {
+    for (const session of [first, second, third]) await session.query(`BEGIN ISOLATION LEVEL ${level}; SELECT 1`)
+  })
+
+  /** Expects that `second` gets these keys only when `first` commits, and that it can then commit too. */
+  async function expectSecondToWait(keys: readonly string[], meanwhile?: () => Promise<void>): Promise<void> {
+    const waiting = write(second, keys)
+    await expectWaitingWriter()
+    await meanwhile?.()
+    await first.query('COMMIT')
+    expect(await waiting).toBe('ok')
+    await second.query('COMMIT')
+    const locks = `SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid()`
+    expect([await first.one(locks), await second.one(locks)]).toEqual([0, 0])
+  }
+
+  test('writers of different keys all commit', async () => {
+    await observer.query('VACUUM ANALYZE outbox.key_locks')
+    const states: string[] = []
+    for (const round of [1, 2]) {
+      states.push(await write(first, manyKeys(`first-${round}`)), await write(second, manyKeys(`second-${round}`)))
+      states.push(await write(third, [`third-${round}`]))
+    }
+    for (const session of [first, second, third]) states.push(await sqlStateOf(session.query('COMMIT')))
+    expect(new Set(states)).toEqual(new Set(['ok']))
+  })
+
+  test('a small writer waits for a bulk writer, which can write the key again', async () => {
+    await write(first, ['k:1', ...manyKeys('a')])
+    await expectSecondToWait(['k:1'], async () => {
+      await write(first, manyKeys('b'))
+      expect(await write(first, ['k:1', ...manyKeys('c')])).toBe('ok')
+    })
+  })
+
+  test('a bulk writer waits for a small writer, which can write the key again and a later one', async () => {
+    await write(first, ['k:1'])
+    await expectSecondToWait(['z', 'k:1', ...manyKeys('a')], async () => {
+      expect([await write(first, ['k:1']), await write(first, ['z'])]).toEqual(['ok', 'ok'])
+    })
+  })
+
+  test('a bulk writer waits for the first statement of another', async () => {
+    await write(first, ['k', ...manyKeys('a')])
+    await write(first, manyKeys('b'))
+    await expectSecondToWait(['k', ...manyKeys('c')])
+  })
+
+  test.each([
+    ['a small', ['k']],
+    ['a bulk', ['k', ...manyKeys('b')]],
+  ])('%s writer waits for a key that was locked beside a bulk writer that has ended', async (_, keys) => {
+    await write(third, manyKeys('a'))
+    await write(first, ['k'])
+    await third.query('COMMIT')
+    await expectSecondToWait(keys)
+  })
+
+  test('a rollback to a savepoint releases keys, and they can be locked again', async () => {
+    await first.query('SAVEPOINT before')
+    await write(first, ['k'])
+    await write(first, manyKeys('a'))
+    await first.query('ROLLBACK TO before')
+    expect(await write(third, ['k', ...manyKeys('a')])).toBe('ok')
+    await third.query('COMMIT')
+    await write(first, ['k'])
+    await expectSecondToWait(['k'])
+  })
+})
+
+test('small and bulk writers never hold a key together, and never deadlock', async () => {
+  const keys = manyKeys('key')
+  const held = new Set<string>()
+  const faults: string[] = []
+  const work = async (session: Session, writer: number): Promise<void> => {
+    for (let round = 0; round < 60; round++) {
+      const step = (round + writer) % 5 === 0 ? 2 : 13
+      const own = keys.filter((_, index) => (index + round) % step === 0)
+      await session.query('BEGIN')
+      const state = await write(session, own)
+      if (state !== 'ok') faults.push(state)
+      faults.push(...own.filter((key) => held.has(key)))
+      for (const key of own) held.add(key)
+      await session.query('SELECT 1').catch(() => undefined)
+      for (const key of own) held.delete(key)
+      await session.query('COMMIT')
+    }
+  }
+  await Promise.all([observer, first, second, third].map(work))
+  expect(faults).toEqual([])
+})
+
 test('each outbox of a database has its own locks', async () => {
   await observer.query(schemaSql({ schema: 'other' }))
   await first.query(`BEGIN; ${insert('A', 'k')}`)
@@ -43,33 +152,42 @@ test('each outbox of a database has its own locks', async () => {
 
 describe('the pages that an INSERT reads', async () => {
   // EXPLAIN counts the pages of a trigger only if the INSERT runs inside a function.
-  await observer.query(`CREATE FUNCTION write(k text) RETURNS void LANGUAGE plpgsql AS
-    $$ BEGIN INSERT INTO outbox.events (event_type, ordering_key, payload) VALUES ('A', k, '{}'); END $$`)
-  // Other test files can make this session reload its catalogue at any time, so the least of several calls counts.
-  const pages = async (key: string): Promise<number> => {
+  await observer.query(`CREATE FUNCTION write(prefix text, keys integer) RETURNS void LANGUAGE plpgsql AS $$
+    BEGIN
+      INSERT INTO outbox.events (event_type, ordering_key, payload) SELECT 'A', prefix || i, '{}' FROM generate_series(1, keys) i;
+    END $$`)
+
+  /** Other test files can make this session reload its catalogue at any time, so the least of several calls counts. */
+  async function pagesPerEvent(prefix: string, keys: number): Promise<number> {
     const counts: number[] = []
-    for (let call = 0; call < 5; call++) counts.push(await pagesOf(first, `SELECT write('${key}')`))
-    return Math.min(...counts)
+    for (let call = 0; call < 5; call++) counts.push(await pagesOf(first, `SELECT write('${prefix}', ${keys})`))
+    return Math.min(...counts) / keys
   }
 
-  test('do not grow while a transaction writes the same keys again and again', async () => {
-    await first.query(`BEGIN; SELECT write('k' || i % 3) FROM generate_series(1, 900) i`)
-    expect(await pages('k1')).toBeLessThan(50)
+  test.each([1, 20])('do not grow while a transaction writes the same keys again and again, %i at a time', async (keys) => {
+    await first.query(`BEGIN; SELECT write('k', ${keys}) FROM generate_series(1, 300)`)
+    expect(await pagesPerEvent('k', keys)).toBeLessThan(40)
   })
 
-  test('grow under a held snapshot only for the key that was written, and recover when it ends', async () => {
+  test.each([1, 20])('do not grow under a held snapshot, with %i keys in each transaction', async (keys) => {
     await second.query('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1')
-    await first.query(`DO $$ BEGIN FOR i IN 1 .. 300 LOOP PERFORM write('hot'); COMMIT; END LOOP; END $$`)
-    expect(await pages('cold')).toBeLessThan(50)
-    expect(await pages('hot')).toBeLessThan(50 + 300)
-    await second.query('COMMIT')
-    await expect.poll(() => pages('hot'), { timeout: 100_000 }).toBeLessThan(50)
+    // Other keys keep the dead rows of one key on different pages.
+    await first.query(`DO $$ BEGIN
+      FOR i IN 1 .. 100 LOOP
+        PERFORM write('hot', ${keys});
+        COMMIT;
+        INSERT INTO outbox.key_locks SELECT i || repeat('x', 200) || n FROM generate_series(1, 40) n;
+        DELETE FROM outbox.key_locks;
+        COMMIT;
+      END LOOP;
+    END $$`)
+    expect(await pagesPerEvent('hot', keys)).toBeLessThan(40)
   })
 })
 
 test('a publication of all tables neither rejects nor publishes the locks', async () => {
   await first.query('BEGIN; CREATE PUBLICATION everything FOR ALL TABLES')
-  await first.query(insert('A', 'k'))
+  expect(await write(first, manyKeys('k'))).toBe('ok')
   const published = await first.one<string[]>('SELECT json_agg(tablename) FROM pg_publication_tables')
   expect(published).toContain('events')
   expect(published).not.toContain('key_locks')

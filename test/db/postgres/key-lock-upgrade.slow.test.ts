@@ -1,37 +1,41 @@
 import { readFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { buildRelease } from '../../rigs/releases/build-release.js'
-import { add, outboxDatabase } from '../../support/outbox-sql.js'
+import { add, emptyOutbox, outboxDatabase } from '../../support/outbox-sql.js'
 
 const FILE = 'src/store/postgres/functions/enqueue.sql'
 const database = await outboxDatabase('key_lock_upgrade')
 
-test('a transaction that is open during the switch to key locks keeps its place in the order', async () => {
-  const [observer, migrator] = [await database.open(), await database.open()]
-  const [early, late] = [await database.open(), await database.open()]
-  const waiting = (): Promise<number> =>
-    observer.one(`SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`)
-  const key = `'k'`
-  await migrator.query('SET search_path = outbox, pg_temp')
-  await migrator.query(await readFile(`${await buildRelease('506ee93')}/${FILE}`, 'utf8'))
+test.each(['506ee93', '095ff58'])(
+  'a transaction that is open during the upgrade from %s keeps its place in the order',
+  async (commit) => {
+    const [observer, migrator] = [await database.open(), await database.open()]
+    const [early, late] = [await database.open(), await database.open()]
+    const waiting = (): Promise<number> =>
+      observer.one(`SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`)
+    const key = `'k'`
+    await emptyOutbox(observer)
+    await migrator.query('SET search_path = outbox, pg_temp')
+    await migrator.query(await readFile(`${await buildRelease(commit)}/${FILE}`, 'utf8'))
 
-  // The late writer has cached the old trigger function, and its snapshot is older than the new one.
-  await add(late, 1, { key, type: '1' })
-  await late.query('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1')
-  await early.query('BEGIN')
-  await add(early, 1, { key, type: '2' })
+    // The late writer has cached the old trigger function, and its snapshot is older than the new one.
+    await add(late, 1, { key, type: '1' })
+    await late.query('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1')
+    await early.query('BEGIN')
+    await add(early, 1, { key, type: '2' })
 
-  const upgrade = migrator.query(await readFile(new URL(`../../../${FILE}`, import.meta.url), 'utf8'))
-  await expect.poll(waiting).toBe(1)
-  const lateWrite = add(late, 1, { key, type: '4' })
-  await expect.poll(waiting).toBe(2)
-  await add(early, 1, { key, type: '3' })
-  await early.query('COMMIT')
-  await Promise.all([upgrade, lateWrite])
+    const upgrade = migrator.query(await readFile(new URL(`../../../${FILE}`, import.meta.url), 'utf8'))
+    await expect.poll(waiting).toBe(1)
+    const lateWrite = add(late, 1, { key, type: '4' })
+    await expect.poll(waiting).toBe(2)
+    await add(early, 1, { key, type: '3' })
+    await early.query('COMMIT')
+    await Promise.all([upgrade, lateWrite])
 
-  const lastWrite = add(early, 1, { key, type: '5' })
-  await expect.poll(waiting).toBe(1)
-  await late.query('COMMIT')
-  await lastWrite
-  expect(await observer.one(`SELECT string_agg(event_type, '' ORDER BY seq) FROM outbox.queue`)).toBe('12345')
-})
+    const lastWrite = add(early, 1, { key, type: '5' })
+    await expect.poll(waiting).toBe(1)
+    await late.query('COMMIT')
+    await lastWrite
+    expect(await observer.one(`SELECT string_agg(event_type, '' ORDER BY seq) FROM outbox.queue`)).toBe('12345')
+  },
+)

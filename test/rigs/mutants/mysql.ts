@@ -11,6 +11,22 @@ export const mutantsOfMysql: readonly Mutant[] = [
     killers: [{ file: 'test/db/mysql/imports.test.ts', test: 'writes each new ordering key twice' }],
   },
   {
+    name: 'mysql-hand-over-between-two-triggers',
+    breaks: 'an upgrade queues an event that was handed to Debezium',
+    file: 'src/store/mysql/functions/enqueue.sql',
+    find: 'DROP TRIGGER IF EXISTS outbox.hand_over',
+    replace: 'DROP TRIGGER IF EXISTS outbox.none',
+    killers: [{ file: 'test/db/mysql/trigger-upgrade.slow.test.ts', test: 'handed to Debezium or queued' }],
+  },
+  {
+    name: 'mysql-trust-the-status-after-an-error',
+    breaks: 'an event is committed on its own after a deadlock has rolled back its transaction',
+    file: 'src/client/drivers/mysql2-status.ts',
+    find: 'errors.checked === sent &&',
+    replace: '',
+    killers: [{ file: 'test/db/mysql/transaction-status.test.ts', test: 'after a deadlock that the service ignored' }],
+  },
+  {
     name: 'mysql-store-a-repeat',
     breaks: 'a repeated idempotency key is stored and undone, which leaves a gap lock that blocks all writers',
     file: 'src/store/mysql/functions/prepare_event.sql',

@@ -1,8 +1,8 @@
 import type { Mutant } from './mutant.js'
 
 const ENQUEUE = 'src/store/postgres/functions/enqueue.sql'
-const LOCK_KEYS = 'src/store/postgres/functions/lock_keys.sql'
-const LOCKS = 'test/db/races/key-locks.test.ts'
+const ADVISORY = 'src/store/postgres/functions/lock_ordering_keys.sql'
+const ROWS = 'src/store/postgres/functions/lock_key_rows.sql'
 const LOCK_TABLE = 'test/db/postgres/key-lock-table.test.ts'
 const FLOORS = 'test/db/postgres/floors.test.ts'
 const SETTINGS = 'test/db/postgres/database-settings.slow.test.ts'
@@ -14,18 +14,82 @@ export const mutantsOfPostgres: readonly Mutant[] = [
   {
     name: 'scan-the-key-locks',
     breaks: 'SERIALIZABLE writers of different keys fail each other',
-    file: LOCK_KEYS,
+    file: ROWS,
     find: 'SET enable_seqscan = off',
     replace: '',
-    killers: [{ file: LOCKS, test: 'interleaved writers of different keys both commit' }],
+    killers: [{ file: LOCK_TABLE, test: 'writers of different keys all commit' }],
   },
   {
     name: 'lock-a-held-key-again',
     breaks: 'a transaction that repeats a key takes quadratic time',
-    file: LOCK_KEYS,
+    file: ROWS,
     find: 'WHERE wanted.ordering_key <> ALL (v_remembered)',
     replace: '',
     killers: [{ file: LOCK_TABLE, test: 'do not grow while a transaction writes the same keys' }],
+  },
+  {
+    name: 'advisory-locks-without-a-limit',
+    breaks: "an import fills the server's lock table",
+    file: ADVISORY,
+    find: 'cardinality(v_held_keys) + cardinality(v_new_keys) >',
+    replace: 'cardinality(v_new_keys) >',
+    killers: [{ file: LOCK_TABLE, test: 'writes its keys one by one' }],
+  },
+  {
+    name: 'overlook-a-bulk-writer',
+    breaks: 'a small writer takes a key whose row a bulk writer holds',
+    file: ADVISORY,
+    find: 'PERFORM pg_advisory_xact_lock_shared(c_bulk_lock);',
+    replace: '',
+    killers: [{ file: LOCK_TABLE, test: 'a small writer waits for a bulk writer' }],
+  },
+  {
+    name: 'overlook-a-small-writer',
+    breaks: 'a bulk writer takes a key whose advisory lock a small writer holds',
+    file: 'src/store/postgres/functions/wait_for_advisory_lock.sql',
+    find: 'PERFORM pg_advisory_xact_lock(p_lock);',
+    replace: '',
+    killers: [{ file: LOCK_TABLE, test: 'a bulk writer waits for a small writer' }],
+  },
+  {
+    name: 'lock-an-advisory-key-again',
+    breaks: 'a small writer that repeats a key deadlocks with a waiting bulk writer',
+    file: ADVISORY,
+    find: 'WHERE wanted.ordering_key <> ALL (v_held_keys)',
+    replace: '',
+    killers: [{ file: LOCK_TABLE, test: 'a bulk writer waits for a small writer' }],
+  },
+  {
+    name: 'only-the-row-beside-a-bulk-writer',
+    breaks: 'a key is unlocked for small writers once the bulk writer has ended',
+    file: ADVISORY,
+    find: 'ARRAY[v_key]);\n      PERFORM pg_advisory_xact_lock(v_lock);',
+    replace: 'ARRAY[v_key]);',
+    killers: [{ file: LOCK_TABLE, test: 'beside a bulk writer that has ended' }],
+  },
+  {
+    name: 'advance-the-epoch-under-a-holder',
+    breaks: 'two bulk writers lock one key in different epochs',
+    file: ROWS,
+    find: 'PERFORM pg_advisory_xact_lock_shared(c_epoch_lock);',
+    replace: '',
+    killers: [{ file: LOCK_TABLE, test: 'waits for the first statement of another' }],
+  },
+  {
+    name: 'advance-the-own-epoch',
+    breaks: "a bulk writer's second statement unlocks the keys of its first",
+    file: ROWS,
+    find: "NULLIF(current_setting(c_setting, true), '')",
+    replace: 'NULL',
+    killers: [{ file: LOCK_TABLE, test: 'waits for the first statement of another' }],
+  },
+  {
+    name: 'never-advance-the-epoch',
+    breaks: 'bulk writers slow down under a held snapshot',
+    file: ROWS,
+    find: "PERFORM nextval('key_lock_epoch');",
+    replace: '',
+    killers: [{ file: LOCK_TABLE, test: 'do not grow under a held snapshot' }],
   },
   {
     name: 'publish-the-key-locks',

@@ -60,6 +60,16 @@ describe('each release that changes SQL', () => {
     }
   })
 
+  test("raises the version in MySQL's trigger enqueue if it changes that trigger", () => {
+    const name = 'functions/enqueue.sql'
+    const changed = manifest.releases.findLastIndex((release) => Object.hasOwn(release.files.mysql, name))
+    const text = readFunctions('mysql').find((file) => file.name === name)?.text ?? ''
+    const versions = new Set([...text.matchAll(/(?:version >?= |VALUES \()(\d+)/g)].map(([, version]) => Number(version)))
+    expect(versions.size).toBe(1)
+    expect(Math.max(...versions)).toBeGreaterThan(manifest.releases[changed - 1]!.schemaVersion)
+    expect(Math.max(...versions)).toBeLessThanOrEqual(manifest.releases[changed]!.schemaVersion)
+  })
+
   test('keeps its MySQL routines in every later release', () => {
     const installed = routinesIn(readFunctions('mysql').map(({ text }) => text))
     expect(installed.map((routine) => `${routine.name} ${shortHashOf(routine)}`).sort()).toEqual(

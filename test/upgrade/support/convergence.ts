@@ -116,12 +116,12 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
     expect(await doctor(schema)).toMatchObject({ ok: true })
   })
 
-  test.each(['9c13445', '095ff58'] as const)('a printed upgrade from %s leaves the unchanged triggers alone', async (commit) => {
+  test.each(['9c13445', '095ff58'] as const)('a printed upgrade from %s leaves nothing for the migrator', async (commit) => {
     const schema = newSchema()
     const release = await loadRelease(commit)
     await release.migrate(database, context(schema))
     const script = schemaSql({ schema, engine, from: release.schemaVersion })
-    expect(script).not.toContain('-- functions/enqueue.sql')
+    expect(script).not.toContain('-- functions/prepare_event.sql')
     await runScript(script)
     expect(await converge(schema)).toMatchObject({ applied: [], schemaVersion })
   })

@@ -63,9 +63,21 @@ BEGIN
   ELSE
     -- Such rows remain if a writer held them, or if events were deleted by hand or by the cleanup of release 0.1.0.
     WITH sample AS (
-      (SELECT kind, lock_key FROM writer_locks WHERE is_lock AND bucket >= v_random_bucket ORDER BY bucket LIMIT c_sample_rows)
+      (
+        SELECT kind, lock_key
+        FROM writer_locks
+        WHERE is_lock AND bucket >= v_random_bucket
+        ORDER BY bucket
+        LIMIT c_sample_rows
+      )
       UNION ALL
-      (SELECT kind, lock_key FROM writer_locks WHERE is_lock AND bucket < v_random_bucket ORDER BY bucket DESC LIMIT c_sample_rows)
+      (
+        SELECT kind, lock_key
+        FROM writer_locks
+        WHERE is_lock AND bucket < v_random_bucket
+        ORDER BY bucket DESC
+        LIMIT c_sample_rows
+      )
     )
     SELECT JSON_ARRAYAGG(JSON_ARRAY(kind, lock_key))
     INTO v_unused

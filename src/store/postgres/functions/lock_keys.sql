@@ -1,4 +1,5 @@
--- Locks ordering keys until the transaction ends. p_outbox tells the outboxes of one database apart.
+-- Locks ordering keys for the trigger of release 0.2.0, which runs until an upgrade has replaced it. The current trigger calls
+-- lock_ordering_keys(), whose locks do not exclude these.
 --
 -- A key is inserted into key_locks and deleted at once. Until this transaction ends, another insert of the same key waits on
 -- the unique index, at every isolation level. The server's lock table is not used, so the number of keys has no limit.
