@@ -26,7 +26,7 @@ const TARGETS = { 'no flushing': { postgres: 0.65, mysql: 0.55 }, durable: { pos
 
 const durableSettings = {
   postgres: ['fsync=on', 'full_page_writes=on', 'commit_siblings=0'],
-  mysql: ['--innodb-flush-method=fsync', '--log-bin', '--sync-binlog=1'],
+  mysql: ['--innodb-flush-method=fsync', '--log-bin', '--sync-binlog=1', '--log-bin-trust-function-creators=1'],
 } as const
 const commitDelay = { postgres: 'SET commit_delay', mysql: 'SET GLOBAL binlog_group_commit_sync_delay' } as const
 
