@@ -111,6 +111,7 @@ describe("the migration's checks of the MySQL server", async () => {
   it.each(['TRIGGER', 'GRANT OPTION', 'CREATE ROLE'])(
     'the missing privilege %s is reported before anything is created',
     async (privilege) => {
+      await owner.query('SET GLOBAL log_bin_trust_function_creators = 1')
       await owner.query(`REVOKE ${privilege} ON *.* FROM master`)
       const { database } = migrationContext(server.url('').replace('root:', 'master:'), 'unprivileged')
       await expect(migrate(database, within('unprivileged'))).rejects.toThrow(new RegExp(`lacks privileges.*${privilege}`))
