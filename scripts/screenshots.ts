@@ -33,7 +33,7 @@ try {
   await save('event')
 
   await show('#/events?status=pending&destination=billing', 'All 184 events')
-  await page.getByRole('button', { name: 'Send now' }).click()
+  await page.getByRole('button', { name: 'Retry' }).click()
   await page.getByLabel('Reason', { exact: true }).fill('the policy of the queue is corrected')
   await save('action')
 } finally {
