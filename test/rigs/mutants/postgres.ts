@@ -9,7 +9,7 @@ const SETTINGS = 'test/db/postgres/database-settings.slow.test.ts'
 
 const postgresFunction = (name: string): string => `src/store/postgres/functions/${name}.sql`
 
-/** These break the key locks and floors of PostgreSQL, and the handling of its settings. Only these need no twin on MySQL. */
+/** These break the key locks, floors, shortcuts and settings of PostgreSQL. Only these need no twin on MySQL. */
 export const mutantsOfPostgres: readonly Mutant[] = [
   {
     name: 'scan-the-key-locks',
@@ -122,6 +122,14 @@ export const mutantsOfPostgres: readonly Mutant[] = [
     find: "current_setting('synchronous_commit') = 'off'",
     replace: 'false',
     killers: [{ file: SETTINGS, test: 'an event that was claimed survives a crash' }],
+  },
+  {
+    name: 'claim-leased-events-without-keys',
+    breaks: 'a claim takes events without keys that another relay holds',
+    file: postgresFunction('choose_unkeyed'),
+    find: 'WHERE front.event_id NOT IN (SELECT unnest(p_leased))',
+    replace: '',
+    killers: [{ file: FLOORS, test: 'across a renewal of the floors' }],
   },
   {
     name: 'no-floors',
