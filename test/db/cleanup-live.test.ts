@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { expect, it } from 'vitest'
-import { again, delivered, startQueueRig } from '../support/queue-rig.js'
+import { retryAfter, delivered, startQueueRig } from '../support/queue-rig.js'
 
 // Promise 13, while everybody else is at work.
 
@@ -43,7 +43,7 @@ it(`cleanup deletes exactly the finished ones of ${events} events, in bounded tr
       // A claim returns no type for an event that was deleted while it was queued.
       expect(taken.filter(({ eventType }) => eventType === null)).toEqual([])
       const putOff = taken.filter(({ attempts, seq, orderingKey }) => orderingKey === null && attempts === 0 && seq % 10n === 0n)
-      await settle(destination, putOff, again(1))
+      await settle(destination, putOff, retryAfter(1))
       await settle(
         destination,
         taken.filter((event) => !putOff.includes(event)),

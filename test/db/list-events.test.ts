@@ -4,7 +4,7 @@ import type { EventFilter } from '../../src/store/shared/engine-port.js'
 import { startPlanRig } from '../support/plan-rig.js'
 
 const rig = await startPlanRig('list_events')
-const { query, executor, measure, words } = rig.session
+const { query, executor, measure, dialect } = rig.session
 
 /** 10,000 events are delivered, 10,000 wait, and one of those has failed. */
 beforeAll(async () => {
@@ -17,7 +17,7 @@ beforeAll(async () => {
     FROM outbox.queue`)
   await query('TRUNCATE outbox.queue')
   await query(events, ['New'])
-  await query(`UPDATE outbox.queue SET failed_at = ${words.now}, last_error_code = 'X'
+  await query(`UPDATE outbox.queue SET failed_at = ${dialect.now}, last_error_code = 'X'
     WHERE event_id IN (SELECT id FROM outbox.events WHERE aggregate_id = 'order-5000')`)
   await rig.analyze()
 })

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { startPlanRig, type MeasuredSession } from '../support/plan-rig.js'
-import { again, delivered } from '../support/queue-rig.js'
+import { retryAfter, delivered } from '../support/queue-rig.js'
 
 // Promise 12: what a call reads depends on what it changes, and on nothing else that is there, whatever the statistics say.
 
@@ -8,7 +8,7 @@ const many = Number(process.env['OUTBOX_PLAN_EVENTS'] ?? 20_000)
 
 const rig = await startPlanRig('plans')
 const { session, series, uuid } = rig
-const { query, words } = session
+const { query, dialect } = session
 
 /** Afterwards the statistics say that nothing is there. */
 async function startEmpty(): Promise<void> {
@@ -21,14 +21,14 @@ beforeEach(startEmpty)
 function fill(values: { next?: string; failed?: string; destination?: string; key?: string }, count = many): Promise<unknown> {
   const { destination = `'q'`, next = aSecondAgo, failed = 'NULL', key = 'NULL' } = values
   return query(`INSERT INTO outbox.queue (event_id, destination, seq, next_at, failed_at, ordering_key, due_at, skips, bytes)
-    SELECT ${uuid}, ${destination}, i, ${next}, ${failed}, ${key}, ${words.now}, false, 300
+    SELECT ${uuid}, ${destination}, i, ${next}, ${failed}, ${key}, ${dialect.now}, false, 300
     FROM ${series(count)}`)
 }
-const aSecondAgo = `${words.now} - ${words.ms(1000)}`
+const aSecondAgo = `${dialect.now} - ${dialect.ms(1000)}`
 
 const addReceipts = (): Promise<unknown> =>
   query(`INSERT INTO outbox.receipts (event_id, destination, at, outcome, attempts)
-    SELECT ${uuid}, 'q', ${words.now}, 'delivered', 1
+    SELECT ${uuid}, 'q', ${dialect.now}, 'delivered', 1
     FROM ${series(many)}`)
 
 /** Writes 200 events, half of them with keys, and claims 200. Twenty are retried later, and the others are delivered. */
@@ -41,7 +41,7 @@ async function deliver({ claim, settle, measure }: MeasuredSession) {
   const retried = claimed.result.filter(({ orderingKey }) => orderingKey === null).slice(0, 20)
   const others = claimed.result.filter((event) => !retried.includes(event))
   const settled = await measure(async () => {
-    await settle('q', retried, again(3_600_000))
+    await settle('q', retried, retryAfter(3_600_000))
     await settle('q', others, delivered)
   })
   expect([claimed.tableScans, settled.tableScans].filter(Boolean)).toEqual([])
@@ -61,10 +61,10 @@ const backlogs: readonly (readonly [string, () => Promise<unknown>])[] = [
   ['pending events of another destination', () => fill({ destination: `'other'` })],
   [
     'events that are parked behind a failed one of their key',
-    () => fill({ key: `'hot'`, next: 'NULL', failed: `CASE WHEN i = 1 THEN ${words.now} END` }),
+    () => fill({ key: `'hot'`, next: 'NULL', failed: `CASE WHEN i = 1 THEN ${dialect.now} END` }),
   ],
-  ['events that wait for their time', () => fill({ next: `${words.now} + ${words.ms(3_600_000)}` })],
-  ['failed events', () => fill({ next: 'NULL', failed: words.now })],
+  ['events that wait for their time', () => fill({ next: `${dialect.now} + ${dialect.ms(3_600_000)}` })],
+  ['failed events', () => fill({ next: 'NULL', failed: dialect.now })],
   ['events without a route', () => fill({ destination: `''`, next: 'NULL' })],
   [
     'events at a paused destination',

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { writeEvents } from '../support/mysql-writers.js'
 import { planTables, startPlanRig } from '../support/plan-rig.js'
-import { again, delivered, failed, ids } from '../support/queue-rig.js'
+import { retryAfter, delivered, failed, ids } from '../support/queue-rig.js'
 
 // The work of a call depends on its batch, and not on the size of the tables, whatever the planner believes about them.
 
@@ -10,15 +10,15 @@ const BATCH = 100
 
 const rig = await startPlanRig('statistics')
 const { analyze, series, uuid } = rig
-const { query, words } = rig.session
+const { query, dialect } = rig.session
 
 const addReceipts = (id: string, from: string): Promise<unknown> =>
   query(`INSERT INTO outbox.receipts (event_id, destination, at, outcome, attempts)
-    SELECT ${id}, 'other', ${words.now} + ${words.ms(3_600_000)}, 'delivered', 1
+    SELECT ${id}, 'other', ${dialect.now} + ${dialect.ms(3_600_000)}, 'delivered', 1
     FROM ${from}`)
 
 /** Adds events, by default two pending ones for each key, and as many recent receipts. The options are SQL. */
-async function addBacklog({ key = `CONCAT('k', FLOOR(i / 2))`, destination = 'NULL', at = words.now } = {}): Promise<void> {
+async function addBacklog({ key = `CONCAT('k', FLOOR(i / 2))`, destination = 'NULL', at = dialect.now } = {}): Promise<void> {
   await query(`INSERT INTO outbox.events (event_type, payload, ordering_key, destination, available_at)
     SELECT 'A', '{}', ${key}, ${destination}, ${at}
     FROM ${series(BACKLOG)}`)
@@ -32,7 +32,7 @@ async function deleteAllBut(rows: number): Promise<void> {
 }
 
 type Histories = Readonly<Record<string, readonly (() => Promise<unknown>)[]>>
-const addScheduled = () => addBacklog({ key: 'NULL', at: `${words.now} + ${words.ms(86_400_000)}` })
+const addScheduled = () => addBacklog({ key: 'NULL', at: `${dialect.now} + ${dialect.ms(86_400_000)}` })
 const addOneKeyElsewhere = () => addBacklog({ key: `'hot'`, destination: `'elsewhere'` })
 
 /** Only PostgreSQL's statistics can be missing, count pages and list the values of a column. */
@@ -69,7 +69,7 @@ test.each(Object.entries(histories))('no hot statement scans a table when the st
   expect(events).toHaveLength(BATCH)
   await bounded('settle deliveries', () => settle('q', events.slice(0, 51), delivered))
   await bounded('settle failures', () => settle('q', events.slice(51, 61), failed))
-  await bounded('settle retries', () => settle('q', events.slice(61), again(3_600_000)))
+  await bounded('settle retries', () => settle('q', events.slice(61), retryAfter(3_600_000)))
 
   // The batch ended between the two events of a key, so the second one is blocked now.
   const expiring = await bounded('claim beside a blocked key', () => claim('q', { maxRows: BATCH, leaseMs: 0 }))
@@ -109,7 +109,7 @@ async function measureLifecycle(): Promise<Map<string, number>> {
   await measure('settle of a hot key', () => session.settle('q', ofHotKey, delivered))
   await setHeadOfQueue('NULL')
 
-  const day = words.ms(86_400_000)
+  const day = dialect.ms(86_400_000)
   await query(`UPDATE outbox.events SET created_at = created_at - ${day} WHERE idempotency_key IS NOT NULL`)
   await query(`UPDATE outbox.receipts SET at = at - ${day} WHERE destination = 'q'`)
   expect(await measure('cleanup', () => session.store.cleanup(3600, 1000))).toBe(40)

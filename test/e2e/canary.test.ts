@@ -1,8 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { startLocalStack, type LocalStack } from '../../src/local/stack.js'
-import { backlogOf } from '../support/backlog.js'
-import { outboxClients, type OutboxClients } from '../support/outbox-clients.js'
-import { patient } from '../support/relay-process.js'
+import { backlogOf, outboxClients, type OutboxClients } from '../support/outbox-clients.js'
+import { longTimeouts } from '../support/relay-process.js'
 
 /** Seconds that `CanaryAge` has, by destination, in the order in which the canary printed them. */
 function ages(lines: readonly string[]): { readonly destination: string; readonly seconds: number }[] {
@@ -23,7 +22,7 @@ describe('the canary of a local stack', () => {
       destinations: { bus, raw: { ...bus, format: 'raw' }, queue: { type: 'sqs', create: {} } },
       routes: [{ eventType: '*', to: 'queue' }],
       source: 'shop',
-      relay: patient,
+      relay: longTimeouts,
     } as const
     stack = await startLocalStack({ port: 0, relays: 0, config, log: (line) => lines.push(line) })
     clients = outboxClients(stack.description)

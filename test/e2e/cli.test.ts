@@ -5,7 +5,7 @@ import { CreateSecretCommand, SecretsManagerClient } from '@aws-sdk/client-secre
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { ann, operatorRig } from '../support/operator-rig.js'
 import { runOutbox } from '../support/outbox-command.js'
-import { again, delivered, failed, unsent } from '../support/queue-rig.js'
+import { retryAfter, delivered, failed, unsent } from '../support/queue-rig.js'
 
 const rig = await operatorRig()
 const { run, json, write, claim, settle, query, store, api, environment } = rig
@@ -168,7 +168,7 @@ describe('outbox show', () => {
       [payload],
     )
     await settle('bus', await claim('bus'), delivered)
-    await settle('queue', await claim('queue'), again(3_600_000))
+    await settle('queue', await claim('queue'), retryAfter(3_600_000))
     await json('reroute', '--id', id, '--destination', 'queue', '--to', 'bus', '--reason', 'the queue is full')
     const { out } = await run('show', id)
     expect(out).toMatch(/^type +Both, version 1$/m)
@@ -207,7 +207,7 @@ describe('outbox show', () => {
     expect(await history()).toEqual(['written', failure])
 
     await json('retry', '--id', id, '--reason', 'once')
-    await settle('queue', await claim('queue'), again(3_600_000))
+    await settle('queue', await claim('queue'), retryAfter(3_600_000))
     await json('retry', '--id', id, '--reason', 'twice')
     expect(await history()).toEqual([
       'written',

@@ -1,16 +1,16 @@
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import type { LocalStackDescription } from '../../src/local/stack.js'
 import { startOutbox, type RunningCommand } from '../support/outbox-command.js'
-import { descendantsOf, ownTemporary, stillAlive, type OwnTemporary, type Process } from '../support/remains.js'
+import { descendantsOf, createTmpdir, stillAlive, type Tmpdir, type Process } from '../support/leftovers.js'
 
 /** The demo takes 35 s on two cores that have nothing else to do. */
 const timeoutMs = 240_000
 
-let temporary: OwnTemporary
+let temporary: Tmpdir
 const running: RunningCommand[] = []
 
 beforeEach(async () => {
-  temporary = await ownTemporary()
+  temporary = await createTmpdir()
 })
 
 afterEach(async () => {

@@ -15,7 +15,7 @@ import { startLocalStack, type LocalStack } from '../../src/local/stack.js'
 import { handlerProcess } from '../support/handler-process.js'
 import { sdkOptions } from '../support/local-services.js'
 import { outboxClients, type OutboxClients } from '../support/outbox-clients.js'
-import { patient } from '../support/relay-process.js'
+import { longTimeouts } from '../support/relay-process.js'
 
 const EventBusName = 'bus'
 
@@ -24,7 +24,7 @@ let clients: OutboxClients
 let events: EventBridgeClient
 
 beforeAll(async () => {
-  stack = await startLocalStack({ port: 0, relays: 0, config: { relay: patient } })
+  stack = await startLocalStack({ port: 0, relays: 0, config: { relay: longTimeouts } })
   clients = outboxClients(stack.description)
   events = new EventBridgeClient(sdkOptions(stack.description.endpoint))
 })

@@ -3,7 +3,7 @@ import { withDatabase } from '../../src/cli/commands/command.js'
 import { checkHealth } from '../../src/operations/diagnostics/health.js'
 import type { Check } from '../../src/operations/format/checks.js'
 import { ann, operatorRig } from '../support/operator-rig.js'
-import { again, delivered, failed, ids, unsent } from '../support/queue-rig.js'
+import { retryAfter, delivered, failed, ids, unsent } from '../support/queue-rig.js'
 
 const rig = await operatorRig()
 const { run, write, claim, settle, query, store, api, environment } = rig
@@ -41,7 +41,7 @@ test('doctor passes a healthy outbox, and lists its checks', async () => {
 
 test('status reports a rejection at once, before the relays back off', async () => {
   await write('OrderPaid')
-  await settle('queue', await claim('queue'), again(60_000))
+  await settle('queue', await claim('queue'), retryAfter(60_000))
   expect((await run('status')).out).toMatch(/^queue .* retrying: X$/m)
 })
 

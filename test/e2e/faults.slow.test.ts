@@ -2,16 +2,15 @@ import { CommitTransactionCommand, BeginTransactionCommand, ExecuteStatementComm
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import type { FaultSetting } from '../../src/local/faults/rules.js'
 import { startLocalStack, type LocalStack } from '../../src/local/stack.js'
-import { backlogOf } from '../support/backlog.js'
-import { outboxClients, type OutboxClients } from '../support/outbox-clients.js'
-import { patient } from '../support/relay-process.js'
+import { backlogOf, outboxClients, type OutboxClients } from '../support/outbox-clients.js'
+import { longTimeouts } from '../support/relay-process.js'
 
 let stack: LocalStack
 let clients: OutboxClients
 
 beforeAll(async () => {
   // no schedule: a relay pass runs when a test invokes it, so what faults do to it is seen one pass at a time
-  stack = await startLocalStack({ port: 0, relays: 0, config: { relay: { ...patient, retryBaseMs: 50 } } })
+  stack = await startLocalStack({ port: 0, relays: 0, config: { relay: { ...longTimeouts, retryBaseMs: 50 } } })
   clients = outboxClients(stack.description)
 })
 afterEach(() => stack.faults.clear())

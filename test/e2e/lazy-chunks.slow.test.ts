@@ -5,7 +5,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { build } from '../../scripts/build.mjs'
 import { startLocalStack } from '../../src/local/stack.js'
 import { outboxClients } from '../support/outbox-clients.js'
-import { ownTemporary } from '../support/remains.js'
+import { createTmpdir } from '../support/leftovers.js'
 
 const unused = [
   'pg',
@@ -32,7 +32,7 @@ function recordModules(file: string): string {
 }
 
 it('the functions of a deployment with the Data API and SQS load no database driver and no other client', async () => {
-  const temporary = await ownTemporary()
+  const temporary = await createTmpdir()
   onTestFinished(() => temporary.remove())
   const record = path.join(temporary.directory, 'modules')
   const config = { destinations: { queue: { type: 'sqs', create: {} } } } as const

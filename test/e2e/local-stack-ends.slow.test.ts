@@ -5,14 +5,14 @@ import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import type { LocalStackDescription } from '../../src/local/stack.js'
-import { descendantsOf, ownTemporary, stillAlive, type OwnTemporary } from '../support/remains.js'
+import { descendantsOf, createTmpdir, stillAlive, type Tmpdir } from '../support/leftovers.js'
 
 const command = fileURLToPath(new URL('../../dist/esm/bin/outbox.js', import.meta.url))
-let temporary: OwnTemporary
+let temporary: Tmpdir
 let group: number
 
 beforeEach(async () => {
-  temporary = await ownTemporary()
+  temporary = await createTmpdir()
   const programs = path.join(temporary.directory, 'service/node_modules/.bin')
   await mkdir(programs, { recursive: true })
   await symlink(command, path.join(programs, 'aurora-outbox-relay'))

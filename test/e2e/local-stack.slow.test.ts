@@ -4,11 +4,10 @@ import { join } from 'node:path'
 import pg from 'pg'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { startLocalStack, type LocalStack, type LocalState } from '../../src/local/stack.js'
-import { discardLocalProcesses, startLocalProcess } from '../support/local-process.js'
 import { isAlive } from '../../src/local/server/processes.js'
-import { backlogOf } from '../support/backlog.js'
-import { descendantsOf } from '../support/remains.js'
-import { outboxClients, type OutboxClients } from '../support/outbox-clients.js'
+import { discardLocalProcesses, startLocalProcess } from '../support/local-process.js'
+import { backlogOf, outboxClients, type OutboxClients } from '../support/outbox-clients.js'
+import { descendantsOf } from '../support/leftovers.js'
 
 interface Invoked {
   readonly result: object | null

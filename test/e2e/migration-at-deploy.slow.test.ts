@@ -1,16 +1,19 @@
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { startLocalStack, type LocalStack } from '../../src/local/stack.js'
-import { deploymentRequest, startDeploymentAnswers, type DeploymentAnswers } from '../support/deployment-answers.js'
-import { backlogOf } from '../support/backlog.js'
-import { outboxClients, type OutboxClients } from '../support/outbox-clients.js'
+import {
+  deploymentRequest,
+  startCloudFormationEndpoint,
+  type CloudFormationEndpoint,
+} from '../support/cloudformation-endpoint.js'
+import { backlogOf, outboxClients, type OutboxClients } from '../support/outbox-clients.js'
 
 /** The bundled migrate handler, asked as CloudFormation asks it. */
 let stack: LocalStack
 let clients: OutboxClients
-let cloudFormation: DeploymentAnswers
+let cloudFormation: CloudFormationEndpoint
 
 beforeAll(async () => {
-  cloudFormation = await startDeploymentAnswers()
+  cloudFormation = await startCloudFormationEndpoint()
   stack = await startLocalStack({ port: 0, relays: 0 })
   clients = outboxClients(stack.description)
 }, 120_000)

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
 import { ann, operatorRig } from '../support/operator-rig.js'
-import { again, delivered, failed, ids, unsent } from '../support/queue-rig.js'
+import { retryAfter, delivered, failed, ids, unsent } from '../support/queue-rig.js'
 
 const rig = await operatorRig()
 const { run, json, write, claim, settle, query, api } = rig
@@ -19,7 +19,7 @@ describe('outbox retry', () => {
   test('takes failed events and those that wait for their next attempt, but no scheduled ones', async () => {
     const [failedId] = await writeFailed('OrderPaid')
     const [rejectedId] = await write('OrderPaid')
-    await settle('queue', await claim('queue'), again(60_000))
+    await settle('queue', await claim('queue'), retryAfter(60_000))
     await write('OrderPaid', null, 1, { inMs: 60_000 })
 
     const preview = (...flags: string[]) => json('retry', '--destination', 'queue', '--dry-run', ...flags)
@@ -33,7 +33,7 @@ describe('outbox retry', () => {
   test('applies one limit to failed and waiting events, and prints the bound that makes a repetition end', async () => {
     await writeFailed('OrderPaid', null, 2)
     await write('OrderPaid')
-    await settle('queue', await claim('queue'), again(60_000))
+    await settle('queue', await claim('queue'), retryAfter(60_000))
     const first = await run('retry', '--all', '--limit', '2', '--reason', 'r')
     expect(first.out).toBe('2 events queued for retry\n')
     const [, until = ''] = /repeat the command with --until (\S+)\n$/.exec(first.err) ?? []
@@ -221,7 +221,7 @@ describe('every operator action', () => {
 test('send never overtakes an earlier event of its key, and says so', async () => {
   const [first, second] = await write('OrderPaid', 'k', 2)
   const taken = await claim('queue')
-  await settle('queue', taken.slice(0, 1), again(3_600_000))
+  await settle('queue', taken.slice(0, 1), retryAfter(3_600_000))
   await settle('queue', taken.slice(1), unsent)
   expect(await claim('queue')).toEqual([])
   const { code, err } = await run('send', '--id', second!, '--reason', 'r')
@@ -233,7 +233,12 @@ test('send never overtakes an earlier event of its key, and says so', async () =
 
 test('send makes an event due now, and ends the backoff of its destination', async () => {
   const [id] = await write('OrderPaid')
-  await settle('queue', await claim('queue'), again(3_600_000), { failures: 0, pauseMs: 60_000, code: 'Down', reason: 'down' })
+  await settle('queue', await claim('queue'), retryAfter(3_600_000), {
+    failures: 0,
+    pauseMs: 60_000,
+    code: 'Down',
+    reason: 'down',
+  })
   expect(await claim('queue')).toEqual([])
   expect((await run('send', '--id', id!, '--reason', 'r')).out).toBe('1 event queued for immediate delivery\n')
   expect(ids(await claim('queue'))).toEqual([id])

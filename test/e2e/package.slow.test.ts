@@ -16,7 +16,7 @@ import {
   type PackedPackage,
   type Project,
 } from '../support/packed-package.js'
-import { ownTemporary, type OwnTemporary } from '../support/remains.js'
+import { createTmpdir, type Tmpdir } from '../support/leftovers.js'
 
 interface Manifest {
   readonly exports: object
@@ -28,13 +28,13 @@ const dependencies = Object.keys(manifest.dependencies)
 const peers = Object.keys(manifest.peerDependencies)
 const kinds: readonly ModuleKind[] = ['esm', 'cjs']
 
-let temporary: OwnTemporary
+let temporary: Tmpdir
 let packed: PackedPackage
 /** With the Data API's client alone; with the dependencies; with all peers too. */
 let least: Project, plain: Project, full: Project
 
 beforeAll(async () => {
-  temporary = await ownTemporary()
+  temporary = await createTmpdir()
   packed = await packPackage(temporary.directory)
   const create = async (name: string, installed: readonly string[]) => {
     await mkdir(path.join(temporary.directory, name))

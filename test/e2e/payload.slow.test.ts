@@ -1,8 +1,14 @@
 import type { Message } from '@aws-sdk/client-sqs'
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import { PAYLOAD_DESTINATIONS, type PayloadDestination } from '../support/payload-destinations.js'
+import {
+  PAYLOAD_DESTINATIONS,
+  type PayloadDestination,
+  asSent,
+  headersOf,
+  payloadOf,
+  type Alphabet,
+} from '../support/payloads.js'
 import { startPayloadStack, type EventState, type PayloadStack, type SizedEvents } from '../support/payload-stack.js'
-import { asSent, headersOf, payloadOf, type Alphabet } from '../support/payloads.js'
 
 /** Around what comes with a claim (48,000), the limits of the Data API's row and of a topic, and the largest that is promised. */
 const SIZES = [1, 47_999, 48_000, 48_001, 65_536, 262_144, 1_000_000]

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import pg from 'pg'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { LocalState } from '../../src/local/stack.js'
-import { backlogOf } from '../support/backlog.js'
+import { backlogOf } from '../support/outbox-clients.js'
 import { discardLocalProcesses, startLocalProcess, type LocalProcess } from '../support/local-process.js'
 import { readQueue } from '../support/queue-reader.js'
 

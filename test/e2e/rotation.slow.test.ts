@@ -11,7 +11,7 @@ import { SecretVersions } from '../../src/local/secrets/version-stages.js'
 import { startLocalStack, type LocalStack } from '../../src/local/stack.js'
 import { sdkOptions } from '../support/local-services.js'
 import { outboxClients, type OutboxClients } from '../support/outbox-clients.js'
-import { patient } from '../support/relay-process.js'
+import { longTimeouts } from '../support/relay-process.js'
 
 const bound = { timeout: 60_000, interval: 100 }
 
@@ -22,7 +22,7 @@ describe("the rotation of a database user's secret, while the relay runs", () =>
   let database: pg.Client
   const lines: string[] = []
   beforeAll(async () => {
-    stack = await startLocalStack({ port: 0, relays: 1, config: { relay: patient }, log: (line) => lines.push(line) })
+    stack = await startLocalStack({ port: 0, relays: 1, config: { relay: longTimeouts }, log: (line) => lines.push(line) })
     clients = outboxClients(stack.description)
     secrets = new SecretsManagerClient(sdkOptions(stack.description.endpoint))
     database = new pg.Client(stack.description.databaseUrl)

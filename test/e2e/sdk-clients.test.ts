@@ -1,13 +1,12 @@
-import { GetQueueAttributesCommand } from '@aws-sdk/client-sqs'
 import { execFile, spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { promisify } from 'node:util'
+import { GetQueueAttributesCommand } from '@aws-sdk/client-sqs'
 import pg from 'pg'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { LocalState } from '../../src/local/stack.js'
 import { discardLocalProcesses, startLocalProcess, type LocalProcess } from '../support/local-process.js'
-import { backlogOf } from '../support/backlog.js'
-import { outboxClients, type OutboxClients } from '../support/outbox-clients.js'
+import { backlogOf, outboxClients, type OutboxClients } from '../support/outbox-clients.js'
 
 let local: LocalProcess
 let clients: OutboxClients

@@ -4,9 +4,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { startLocalStack, type LocalStack } from '../../src/local/stack.js'
 import { received, sdkOptions } from '../support/local-services.js'
 import { outboxClients, type OutboxClients } from '../support/outbox-clients.js'
-import { patient } from '../support/relay-process.js'
+import { longTimeouts } from '../support/relay-process.js'
 
-const quiet = { port: 0, relays: 0, config: { relay: patient } } as const
+const quiet = { port: 0, relays: 0, config: { relay: longTimeouts } } as const
 
 interface Logged {
   readonly logId?: string
@@ -98,7 +98,7 @@ describe('a local stack whose topic and queue have low size limits', () => {
 describe('a relay that may not read the limit of its topic', () => {
   it('logs that once, and still delivers each event once and in order to a FIFO topic', async () => {
     const news = { type: 'sns', topicArn: 'arn:aws:sns:us-east-1:111122223333:news.fifo', format: 'raw' } as const
-    const stack = await startLocalStack({ ...quiet, config: { destinations: { news }, relay: patient } })
+    const stack = await startLocalStack({ ...quiet, config: { destinations: { news }, relay: longTimeouts } })
     const clients = outboxClients(stack.description)
     try {
       const denied = { kind: 'error', name: 'AuthorizationError', status: 403 } as const

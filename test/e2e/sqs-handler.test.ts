@@ -21,8 +21,8 @@ import {
 import { startLocalStack, type LocalStack } from '../../src/local/stack.js'
 import { sdkOptions } from '../support/local-services.js'
 import { outboxClients, type OutboxClients } from '../support/outbox-clients.js'
-import { invokeWithQueue } from '../support/queue-event-source.js'
-import { patient } from '../support/relay-process.js'
+import { invokeWithQueue } from '../support/queue-reader.js'
+import { longTimeouts } from '../support/relay-process.js'
 
 const account = 'arn:aws:sns:us-east-1:111122223333'
 const bus = 'arn:aws:events:us-east-1:111122223333:event-bus'
@@ -48,7 +48,7 @@ let clients: OutboxClients
 let pool: pg.Pool
 let inbox: Inbox<pg.ClientBase>
 beforeAll(async () => {
-  stack = await startLocalStack({ port: 0, relays: 0, config: { destinations, relay: patient } })
+  stack = await startLocalStack({ port: 0, relays: 0, config: { destinations, relay: longTimeouts } })
   clients = outboxClients(stack.description)
   pool = new pg.Pool({ connectionString: stack.description.databaseUrl })
   inbox = createInbox({ consumer: 'stock', database: pool })

@@ -7,13 +7,13 @@ import { builtFile } from '../../src/local/lambda/package-root.js'
 import { RESOURCE_ARN, loginSecretArn } from '../../src/local/setup/database.js'
 import { startLocalStack, type LocalStack } from '../../src/local/stack.js'
 import { outboxClients, type OutboxClients } from '../support/outbox-clients.js'
-import { patient } from '../support/relay-process.js'
+import { longTimeouts } from '../support/relay-process.js'
 
 describe('a relay that is started with a wrong configuration', () => {
   let stack: LocalStack
   let clients: OutboxClients
   beforeAll(async () => {
-    stack = await startLocalStack({ port: 0, relays: 0, config: { relay: patient } })
+    stack = await startLocalStack({ port: 0, relays: 0, config: { relay: longTimeouts } })
     clients = outboxClients(stack.description)
   }, 120_000)
   afterAll(async () => {

@@ -1,7 +1,7 @@
 import { afterAll, beforeEach, expect, inject, it, onTestFinished } from 'vitest'
 import { startOutbox } from '../support/outbox-command.js'
 import { freshDatabase } from '../support/postgres.js'
-import { insertEvents, patient, startProcessRig } from '../support/relay-process.js'
+import { insertEvents, longTimeouts, startProcessRig } from '../support/relay-process.js'
 import { startTcpProxy } from '../support/tcp-proxy.js'
 
 const proxy = await startTcpProxy(Number(new URL(inject('postgresUrl')).port))
@@ -38,7 +38,7 @@ it('a process survives a database that is down at startup or hangs later, and is
 })
 
 it('a process exits at the end of its grace period while the database and the destination hang', async () => {
-  const { database, rig, start } = await freshRig(patient)
+  const { database, rig, start } = await freshRig(longTimeouts)
   rig.respond = () => new Promise(() => undefined)
   await database.query(insertEvents([1]))
   const relay = start('--grace-seconds', '1')

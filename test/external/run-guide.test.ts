@@ -7,11 +7,11 @@ import manifest from '../../package.json' with { type: 'json' }
 import { startMysql } from '../../src/local/mysql/server.js'
 import { startPostgres } from '../../src/local/postgres/server.js'
 import { createProject, packPackage } from '../support/packed-package.js'
-import { ownTemporary } from '../support/remains.js'
+import { createTmpdir } from '../support/leftovers.js'
 
 const guide = await readFile('docs/guide/run-as-a-process.md', 'utf8')
 const fromGuide = (pattern: RegExp): string => pattern.exec(guide)![1]!
-const temporary = await ownTemporary()
+const temporary = await createTmpdir()
 afterAll(() => temporary.remove())
 const { tarball } = await packPackage(temporary.directory)
 const long = { timeout: 120_000 }

@@ -1,16 +1,15 @@
 import { Client } from 'pg'
 import { expect, vi } from 'vitest'
+import type { Template } from 'aws-cdk-lib/assertions'
 import type { AlarmName } from '../../lib/monitoring/alarm-catalogue.js'
-import type { InvocationResult, LocalStack } from '../../src/local/stack.js'
+import { type InvocationResult, type LocalStack, startLocalStack } from '../../src/local/stack.js'
 import { lambdaEnvironment } from '../../src/local/lambda/environment.js'
 import { LocalFunction } from '../../src/local/lambda/local-function.js'
 import { builtFile, handlerBundle } from '../../src/local/lambda/package-root.js'
-import { startLocalStack } from '../../src/local/stack.js'
-import { watch, type AlarmDefinition, type AlarmState, type MetricValue } from '../support/alarm-evaluator.js'
+import { watch, type AlarmDefinition, type AlarmState, type MetricValue, emittedValues } from '../support/alarm-evaluator.js'
 import { outboxClients, type OutboxClients } from '../support/outbox-clients.js'
-import { definition } from './alarm-definition.js'
-import { emittedValues } from './emitted-values.js'
-import { patient } from '../support/relay-process.js'
+import { longTimeouts } from '../support/relay-process.js'
+import { exampleTemplate, resource } from './synthesis.js'
 
 export type RigHandler = 'relay' | 'monitor' | 'cleanup' | 'canary' | 'migrate'
 
@@ -56,7 +55,7 @@ export class AlarmRig {
     const stack = await startLocalStack({
       port: 0,
       relays: 0,
-      config: { relay: patient },
+      config: { relay: longTimeouts },
       // the rig invokes, and nobody beside it
       periods: { monitor: DAY, cleanup: DAY },
       log: (line) => late.rig?.hear(line),
@@ -216,4 +215,26 @@ function dimensionsOf({ Dimensions }: AlarmDefinition): Readonly<Record<string, 
       typeof Value === 'string' ? Value : (Value as { readonly Ref: string }).Ref.replace(/[0-9A-F]{8}$/, ''),
     ]),
   )
+}
+
+/** The destinations of the local stack, as a configuration for an account names them, and its installation. */
+const configuration = {
+  installation: 'local',
+  destinations: {
+    bus: { type: 'eventbridge', eventBusArn: 'arn:aws:events:eu-central-1:111122223333:event-bus/bus' },
+    queue: { type: 'sqs', queueArn: 'arn:aws:sqs:eu-central-1:111122223333:queue' },
+    fifo: { type: 'sqs', queueArn: 'arn:aws:sqs:eu-central-1:111122223333:fifo.fifo' },
+    topic: { type: 'sns', topicArn: 'arn:aws:sns:eu-central-1:111122223333:topic' },
+  },
+  routes: [{ eventType: '*', to: 'bus' }],
+  canary: 'on',
+}
+let template: Template | undefined
+export const rigTemplate = (): Template => (template ??= exampleTemplate(configuration))
+
+/** An alarm as it was synthesised; of those that a destination has, that of `bus` unless it is said. */
+export function definition(name: AlarmName, destination = 'bus'): AlarmDefinition {
+  const isOfDestination = name === 'backlogAge' || name === 'canaryMissing'
+  const id = `Outbox${name.charAt(0).toUpperCase()}${name.slice(1)}Alarm${isOfDestination ? destination : ''}`
+  return resource(rigTemplate(), 'AWS::CloudWatch::Alarm', id).Properties as unknown as AlarmDefinition
 }

@@ -1,7 +1,6 @@
 import { CreateQueueCommand, DeleteQueueCommand } from '@aws-sdk/client-sqs'
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import { definition } from './alarm-definition.js'
-import { AlarmRig } from './alarm-rig.js'
+import { definition, AlarmRig } from './alarm-rig.js'
 import { environmentOf, exampleTemplate } from './synthesis.js'
 
 let rig: AlarmRig

@@ -1,6 +1,8 @@
 import type { Template } from 'aws-cdk-lib/assertions'
 import { describe, expect, it } from 'vitest'
-import { environmentOf, exampleTemplate, type Resource, resourcesOf } from './synthesis.js'
+import { Queue } from 'aws-cdk-lib/aws-sqs'
+import { environmentOf, exampleTemplate, type Resource, resourcesOf, exampleStack, resource } from './synthesis.js'
+import { type AlarmDefinition, evaluate } from '../support/alarm-evaluator.js'
 
 const withDestination = (destination: Readonly<Record<string, unknown>>): Template =>
   exampleTemplate({ destinations: { work: destination }, routes: [] })
@@ -130,4 +132,26 @@ describe('a bus that the stack creates', () => {
 
 it('the stack has no output for an existing destination', () => {
   expect(Object.keys(exampleTemplate().findOutputs('*')).filter((name) => name.startsWith('Destination'))).toEqual([])
+})
+
+it('a created queue has an alarm that fires while its dead-letter queue holds a message', () => {
+  const template = exampleTemplate({ destinations: { mail: { type: 'sqs', create: {} } }, routes: undefined })
+  const alarm = resource(template, 'AWS::CloudWatch::Alarm', 'OutboxDeadLettersAlarmmail')
+    .Properties as unknown as AlarmDefinition
+  expect(alarm).toMatchObject({
+    Namespace: 'AWS/SQS',
+    MetricName: 'ApproximateNumberOfMessagesVisible',
+    Dimensions: [{ Value: { 'Fn::GetAtt': [expect.stringMatching(/^DestinationmailDeadLetters/), 'QueueName'] } }],
+    AlarmActions: [{ Ref: expect.stringMatching(/^OutboxAlarmTopic/) as string }],
+  })
+  expect(evaluate(alarm, [null, null], 'INSUFFICIENT_DATA')).toBe('OK')
+  expect(evaluate(alarm, [0, 1], 'OK')).toBe('ALARM')
+  expect(evaluate(alarm, [1, 0], 'ALARM')).toBe('OK')
+})
+
+it('an alarm for an unknown destination is refused', () => {
+  const stack = exampleStack()
+  expect(() => stack.outbox.addDeadLetterAlarm('biling', new Queue(stack, 'Dead'))).toThrow(
+    'destination is "biling", but must be one of: bus, billing',
+  )
 })

@@ -12,7 +12,7 @@ import { builtFile, handlerBundle } from '../../src/local/lambda/package-root.js
 import { type HandlerName, type LocalStack, startLocalStack } from '../../src/local/stack.js'
 import { loginSecretArn, USER_SECRETS } from '../../src/local/setup/database.js'
 import type { Login } from '../../src/secrets/login.js'
-import { deploymentRequest, startDeploymentAnswers } from './deployment-answers.js'
+import { deploymentRequest, startCloudFormationEndpoint } from './cloudformation-endpoint.js'
 import { sdkOptions } from './local-services.js'
 import { outboxClients, type OutboxClients } from './outbox-clients.js'
 
@@ -113,7 +113,7 @@ export function testDirectHandlers(engine: 'postgres' | 'mysql'): void {
   })
 
   it('restore the routes when CloudFormation rolls back a migration that had succeeded', async () => {
-    const cloudFormation = await startDeploymentAnswers()
+    const cloudFormation = await startCloudFormationEndpoint()
     onTestFinished(() => cloudFormation.stop())
     const Settings = {
       OUTBOX_DESTINATIONS: JSON.stringify({ added: { type: 'sqs', queueUrl: stack.description.queues['queue'] } }),

@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { childrenOf, isAlive } from '../../src/local/server/processes.js'
 import type { LocalStackDescription } from '../../src/local/stack.js'
-import { descendantsOf, stillAlive } from './remains.js'
+import { descendantsOf, stillAlive } from './leftovers.js'
 
 /** `outbox local --json`, as a user starts it. */
 export interface LocalProcess {

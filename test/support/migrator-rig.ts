@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { afterEach } from 'vitest'
+import { afterEach, onTestFinished } from 'vitest'
 import { deadlineAfter } from '../../src/core/model/deadline.js'
 import { createRdsDataClient } from '../../src/db/data-api/client.js'
 import { createDataApiDatabase } from '../../src/db/data-api/database.js'
@@ -10,6 +10,11 @@ import { insertEventsStatement } from '../../src/store/postgres/writing.js'
 import { createOutboxStore } from '../../src/store/queue/outbox-store.js'
 import { readFunctions, readMigrations } from '../../src/store/schema-files.js'
 import { schemaSql } from '../../src/store/migrate/schema-sql.js'
+import { debeziumSettingsOf, targetsOf } from '../../src/config/destinations.js'
+import { openDatabase } from '../../src/db/open-database.js'
+import type { Destinations } from '../../src/destinations/kinds.js'
+import { installOutbox, type InstallReport } from '../../src/operations/install/install-outbox.js'
+import type { MigrationContext } from '../../src/store/schema/port.js'
 import { startTestDataApi } from './data-api.js'
 
 /** What a migration applies to an empty schema, by name. */
@@ -70,4 +75,23 @@ export async function migratorRig() {
   }
 
   return { api, database, databaseAs, emptySchema, installed, within, describeSchema, deliverOne }
+}
+
+/** Opens a direct connection that is closed after the current test. */
+export function migrationContext(url: string, schema: string): MigrationContext {
+  const database = openDatabase({ kind: 'direct', url })
+  onTestFinished(() => database.close())
+  return { database, schema, clock: systemClock, deadline: deadlineAfter(systemClock, 110_000) }
+}
+
+/** Does what `outbox migrate` does for the installation `shop`. Every event is routed to all destinations. */
+export function install(context: MigrationContext, destinations?: Destinations): Promise<InstallReport> {
+  const names = Object.keys(destinations ?? {})
+  const routing = destinations && {
+    destinations: names,
+    routes: [{ eventType: '*', to: names }],
+    targets: targetsOf(destinations),
+    debezium: debeziumSettingsOf(destinations),
+  }
+  return installOutbox(context, { installation: 'shop', routing, readUsers: () => Promise.resolve([]) })
 }

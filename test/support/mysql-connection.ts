@@ -63,7 +63,7 @@ export function mysqlCalls(connection: Pick<mysql.Connection, 'query'>): MysqlCo
   }
   return {
     executor,
-    words: {
+    dialect: {
       now: 'UTC_TIMESTAMP(3)',
       ms: (count) => `INTERVAL ${count * 1000} MICROSECOND`,
       secondsUntil: (column) => `CAST(ROUND(TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), ${column}) / 1000000) AS SIGNED)`,

@@ -1,6 +1,6 @@
 import { ExecuteStatementCommand, RDSDataClient, type ExecuteStatementCommandOutput } from '@aws-sdk/client-rds-data'
 import { DeleteMessageCommand, GetQueueAttributesCommand, SQSClient } from '@aws-sdk/client-sqs'
-import type { LocalStackDescription } from '../../src/local/stack.js'
+import type { LocalStackDescription, LocalState } from '../../src/local/stack.js'
 import { received, sdkOptions } from './local-services.js'
 
 /** A service and a consumer that know no more than what `outbox local` prints. */
@@ -68,4 +68,10 @@ export function outboxClients({ endpoint, resourceArn, secretArn, database, queu
       sqs.destroy()
     },
   }
+}
+
+/** Events of all destinations together: `due` are neither delivered nor failed. */
+export function backlogOf({ backlog }: LocalState): { readonly due: number; readonly failed: number } {
+  const sum = (field: 'due' | 'failed') => backlog.reduce((events, one) => events + one[field], 0)
+  return { due: sum('due'), failed: sum('failed') }
 }

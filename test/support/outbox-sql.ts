@@ -1,4 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
+import { readFileSync } from 'node:fs'
 import pg from 'pg'
 import { afterAll } from 'vitest'
 import { schemaSql } from '../../src/store/migrate/schema-sql.js'
@@ -100,4 +101,12 @@ export async function pagesOf(session: Session, sql: string, values: readonly un
   const [row] = await session.query(`EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) ${sql}`, values)
   const [{ Plan: plan }] = row!['QUERY PLAN'] as [{ Plan: Record<string, number> }]
   return plan['Shared Hit Blocks']! + plan['Shared Read Blocks']!
+}
+
+/** The first SQL below a heading of a document, for an outbox in `schema`. */
+export function documentSql(document: string, heading: string, schema = 'outbox'): string {
+  const [, below] = readFileSync(document, 'utf8').split(`\n${heading}\n`)
+  const sql = /^```sql\n([^]*?)^```$/m.exec(below ?? '')?.[1]
+  if (sql === undefined) throw new Error(`${document} has no SQL below "${heading}"`)
+  return sql.replaceAll('outbox.', `${schema}.`)
 }

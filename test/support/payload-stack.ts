@@ -3,8 +3,8 @@ import pg from 'pg'
 import { startLocalStack } from '../../src/local/stack.js'
 import { received, sdkOptions } from './local-services.js'
 import { eventually } from './outbox-sql.js'
-import { PAYLOAD_DESTINATIONS, type PayloadDestination } from './payload-destinations.js'
-import { patient } from './relay-process.js'
+import { PAYLOAD_DESTINATIONS, type PayloadDestination } from './payloads.js'
+import { longTimeouts } from './relay-process.js'
 
 export interface SizedEvents {
   readonly type: string
@@ -46,7 +46,7 @@ export interface Relayed {
 const RELAY_TIMEOUT_MS = 90_000
 
 export async function startPayloadStack(): Promise<PayloadStack> {
-  const stack = await startLocalStack({ port: 0, relays: 0, config: { relay: patient } })
+  const stack = await startLocalStack({ port: 0, relays: 0, config: { relay: longTimeouts } })
   const { endpoint, queues, databaseUrl } = stack.description
   const sqs = new SQSClient(sdkOptions(endpoint))
   const db = new pg.Client({ connectionString: databaseUrl })

@@ -13,15 +13,20 @@ import { applyAction } from '../../src/store/queue/actions.js'
 import type { OperatorAction } from '../../src/store/shared/engine-port.js'
 import { schemaSql } from '../../src/store/migrate/schema-sql.js'
 import { nextEventId } from '../../src/client/writer/event-id.js'
-import type { Connections, ServiceConnection, TestConnection } from './connection.js'
+import { type Connections, type ServiceConnection, type TestConnection, postgresConnection } from './connection.js'
 import { mysqlConnection } from './mysql-connection.js'
 import { freshDatabase } from './postgres.js'
-import { postgresConnection } from './postgres-connection.js'
 
 export const delivered: Outcome = { kind: 'delivered', messageId: 'm' }
 export const failed: Outcome = { kind: 'failed', charge: true, errorCode: 'X', error: 'x' }
 export const unsent: Outcome = { kind: 'unsent' }
-export const again = (delayMs: number, charge = true): Outcome => ({ kind: 'retry', delayMs, charge, errorCode: 'X', error: 'x' })
+export const retryAfter = (delayMs: number, charge = true): Outcome => ({
+  kind: 'retry',
+  delayMs,
+  charge,
+  errorCode: 'X',
+  error: 'x',
+})
 
 export const ids = (events: readonly ClaimedEvent[]): string[] => events.map(({ id }) => id)
 
@@ -127,7 +132,7 @@ function rigOn(
     openSession: async () => {
       const { end, ...session } = await own()
       afterAll(end)
-      const [row] = await session.query<{ id: number }>(`SELECT ${session.words.backend} AS id`)
+      const [row] = await session.query<{ id: number }>(`SELECT ${session.dialect.backend} AS id`)
       return { ...callsOn(session), backend: Number(row?.id) }
     },
     configure: (destinations, routes) => configure(calls.executor, 'outbox', { destinations, routes }),
@@ -150,7 +155,7 @@ function rigOn(
 export const queueCalls = (connection: Pick<pg.Pool, 'query'>): QueueCalls => callsOn(postgresConnection(connection))
 
 function callsOn(connection: TestConnection): QueueCalls {
-  const { executor, words, query } = connection
+  const { executor, dialect, query } = connection
   const store = createOutboxStore(executor, { schema: 'outbox' })
   return {
     ...connection,
@@ -158,7 +163,7 @@ function callsOn(connection: TestConnection): QueueCalls {
     write: async (type, key = null, count = 1, { destination = null, inMs } = {}) => {
       const ids = Array.from({ length: count }, () => nextEventId())
       if (count === 0) return ids
-      const availableAt = inMs === undefined ? 'NULL' : `${words.now} + ${words.ms(inMs)}`
+      const availableAt = inMs === undefined ? 'NULL' : `${dialect.now} + ${dialect.ms(inMs)}`
       const rows = ids.map((id) => `('${id}', $1, $2, $3, '{}', ${availableAt})`)
       const columns = '(id, event_type, ordering_key, destination, payload, available_at)'
       await query(`INSERT INTO outbox.events ${columns} VALUES ${rows.join(', ')}`, [type, key, destination])

@@ -19,9 +19,9 @@ export interface ProcessRig {
 }
 
 /** With this tuning, no request or lease times out on a busy machine. */
-export const patient = { leaseSeconds: 300, requestTimeoutMs: 30_000 }
+export const longTimeouts = { leaseSeconds: 300, requestTimeoutMs: 30_000 }
 
-export async function startProcessRig(databaseUrl: string, relay: object = patient): Promise<ProcessRig> {
+export async function startProcessRig(databaseUrl: string, relay: object = longTimeouts): Promise<ProcessRig> {
   const server = createServer((request, response) => {
     let payload = ''
     request.setEncoding('utf8').on('data', (text: string) => (payload += text))

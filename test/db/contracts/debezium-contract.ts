@@ -139,7 +139,7 @@ export async function handOverContract(rig: DebeziumRig): Promise<void> {
       const large = await insert({ ...LARGE, ordering_key: key }, other)
       const writing = one.write('Made', key, 2)
       await expect
-        .poll(() => rig.query(rig.words.lockWait, [one.backend]), { interval: rig.words.lockWaitEveryMs })
+        .poll(() => rig.query(rig.dialect.lockWait, [one.backend]), { interval: rig.dialect.lockWaitEveryMs })
         .toHaveLength(1)
       await other.query('COMMIT')
       const later = await writing

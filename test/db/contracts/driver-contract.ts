@@ -16,8 +16,8 @@ export interface DriverUnderTest<Tx> {
   /** The library's own. */
   transaction<Value>(work: (tx: Tx) => Promise<Value>): Promise<Value>
   run(tx: Tx, sql: string): Promise<unknown>
-  /** What somebody in a hurry gives in place of a transaction, as far as it can be told apart. */
-  readonly mistaken: readonly unknown[]
+  /** Objects that a caller might pass instead of a transaction, and that the driver can recognise. */
+  readonly nonTransactions: readonly unknown[]
   /** Whether the transaction can be ended by plain SQL, behind the library's back. */
   readonly endsBySql: boolean
 }
@@ -118,7 +118,7 @@ export function describeDriver<Tx>(name: string, database: DriverDatabase, open:
 
     test('an argument that is not a transaction is rejected before anything is written', async () => {
       const refused = { code: 'Configuration', message: expect.stringMatching(/^tx is not an open transaction: /) as string }
-      for (const mistaken of driver.mistaken as readonly Tx[]) {
+      for (const mistaken of driver.nonTransactions as readonly Tx[]) {
         await expect(outbox.write(mistaken, [created(1)])).rejects.toMatchObject(refused)
         await expect(inbox.once(mistaken, 'e1', () => Promise.resolve())).rejects.toMatchObject(refused)
       }

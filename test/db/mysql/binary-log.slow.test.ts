@@ -9,7 +9,7 @@ import { throughDataApi } from '../contracts/database-contract.js'
 import { topicContract } from '../contracts/debezium-topics.js'
 import { serveDataApi } from '../../support/data-api.js'
 import { startDebeziumRig } from '../../support/debezium-rig.js'
-import { install, migrationContext } from '../../support/install.js'
+import { install, migrationContext } from '../../support/migrator-rig.js'
 import { MYSQL_FOR_DEBEZIUM } from '../../support/kafka-connect.js'
 import { delivered, ids } from '../../support/queue-rig.js'
 

@@ -17,7 +17,7 @@ it('a deployment that waits for a SERIALIZABLE writer holds up neither relays no
   await rig.deploy({ old: queue })
 
   const deploying = rig.deploy({ old: queue, next: queue }, [{ eventType: '*', to: 'next' }])
-  await expect.poll(() => rig.query(rig.words.waiting)).not.toEqual([])
+  await expect.poll(() => rig.query(rig.dialect.waiting)).not.toEqual([])
   const written = await writer.write('Made')
   expect(ids(await rig.claim('old'))).toEqual(written)
 

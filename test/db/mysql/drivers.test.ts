@@ -9,7 +9,7 @@ import * as onKysely from '../../../src/client/drivers/kysely.js'
 import * as onMysql2 from '../../../src/client/drivers/mysql2.js'
 import * as onSql from '../../../src/client/drivers/sql.js'
 import { describeDriver } from '../contracts/driver-contract.js'
-import { startMysqlServiceDatabase } from '../../support/mysql-service-database.js'
+import { startMysqlServiceDatabase } from '../../support/mysql.js'
 
 const { asRoot, connection } = await startMysqlServiceDatabase()
 const callbacks = createPool({ ...connection, connectionLimit: 5, allowPublicKeyRetrieval: true })
@@ -39,7 +39,7 @@ describeDriver('mysql2', asRoot, () => ({
   createInbox: (options) => onMysql2.createInbox({ database: pool, ...options }),
   transaction,
   run: (tx, sql) => tx.query(sql),
-  mistaken: [pool, idle],
+  nonTransactions: [pool, idle],
   endsBySql: true,
 }))
 
@@ -48,7 +48,7 @@ describeDriver('anything with query(sql, parameters), on MySQL', asRoot, () => (
   createInbox: (options) => onSql.createInbox({ database: { transaction }, ...options }),
   transaction,
   run: (tx, sql) => Promise.resolve(tx.query(sql, [])),
-  mistaken: [{ query: () => Promise.resolve([]), transaction }],
+  nonTransactions: [{ query: () => Promise.resolve([]), transaction }],
   endsBySql: true,
 }))
 
@@ -58,7 +58,7 @@ describeDriver('Drizzle on MySQL', asRoot, () => ({
   createInbox: (options) => onDrizzle.createInbox({ database: db, ...options }),
   transaction: (work) => db.transaction(work),
   run: async (tx, sql) => await tx.execute(drizzleSql.raw(sql)),
-  mistaken: [db],
+  nonTransactions: [db],
   endsBySql: true,
 }))
 
@@ -68,6 +68,6 @@ describeDriver('Kysely on MySQL', asRoot, () => ({
   createInbox: (options) => onKysely.createInbox({ database: kysely, ...options }),
   transaction: (work) => kysely.transaction().execute(work),
   run: (tx, sql) => kyselySql.raw(sql).execute(tx),
-  mistaken: [kysely],
+  nonTransactions: [kysely],
   endsBySql: true,
 }))

@@ -6,11 +6,10 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { stackEnvironment } from '../../../src/cli/output/local-text.js'
 import { findMysqld } from '../../../src/local/mysql/mysqld.js'
 import type { LocalStackDescription, LocalState } from '../../../src/local/stack.js'
-import { backlogOf } from '../../support/backlog.js'
+import { backlogOf, outboxClients } from '../../support/outbox-clients.js'
 import { discardLocalProcesses, startLocalProcess } from '../../support/local-process.js'
 import { runOutbox } from '../../support/outbox-command.js'
-import { outboxClients } from '../../support/outbox-clients.js'
-import { descendantsOf, stillAlive } from '../../support/remains.js'
+import { descendantsOf, stillAlive } from '../../support/leftovers.js'
 
 const hasMysqld = await findMysqld().then(
   () => true,

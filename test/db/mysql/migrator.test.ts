@@ -11,7 +11,7 @@ import { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'
 import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
 import { readFunctions, readInboxMigrations, readMigrations } from '../../../src/store/schema-files.js'
 import { cannotInstall } from '../../../src/store/mysql/privileges.js'
-import { migrationContext } from '../../support/install.js'
+import { migrationContext } from '../../support/migrator-rig.js'
 import { mysqlConnection } from '../../support/mysql-connection.js'
 import { startMysqlDataApi } from '../../support/mysql.js'
 

@@ -5,7 +5,7 @@ import { createRdsDataClient } from '../../../src/db/data-api/client.js'
 import { createDataApiDatabase } from '../../../src/db/data-api/database.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { migrate } from '../../../src/store/migrate/migrator.js'
-import { documentSql } from '../../support/document-sql.js'
+import { documentSql } from '../../support/outbox-sql.js'
 import { startMysqlDataApi } from '../../support/mysql.js'
 
 const schema = `move_${randomUUID().slice(0, 8)}`

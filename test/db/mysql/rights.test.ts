@@ -7,7 +7,7 @@ import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { migrate } from '../../../src/store/migrate/migrator.js'
 import { createOutboxStore } from '../../../src/store/queue/outbox-store.js'
 import { checkUser, makeUsers } from '../../../src/store/migrate/users.js'
-import { documentSql } from '../../support/document-sql.js'
+import { documentSql } from '../../support/outbox-sql.js'
 import { startMysqlDataApi } from '../../support/mysql.js'
 
 const schema = `rights_${randomUUID().slice(0, 8)}`

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { afterAll, expect, inject, it, onTestFinished } from 'vitest'
 import { openOutbox } from '../../../src/runtime/outbox.js'
 import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
-import { install, migrationContext } from '../../support/install.js'
+import { install, migrationContext } from '../../support/migrator-rig.js'
 import { mysqlConnection } from '../../support/mysql-connection.js'
 import { released } from '../../upgrade/support/released.js'
 

@@ -56,6 +56,7 @@ describe.each(refusals)('an event that its destination always rejects (%s)', (_,
       for (let n = 0; n < 5; n++) await write('Good')
       await pass
     }
+    expect(await status()).toBe('failed')
     expect(await rig.status(`event_type = 'Good' AND status = 'failed'`)).toEqual([])
   })
 

@@ -15,7 +15,7 @@ import type { MigrationContext } from '../../../src/store/schema/port.js'
 import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
 import { serveDataApi, type ServedDataApi } from '../../support/data-api.js'
 import { add, connect, count, type Session } from '../../support/outbox-sql.js'
-import { again, delivered, ids, queueCalls } from '../../support/queue-rig.js'
+import { retryAfter, delivered, ids, queueCalls } from '../../support/queue-rig.js'
 import { format1, format2 } from '../../upgrade/format1-rig.js'
 import type { SqlDatabase } from '../../../src/core/ports/index.js'
 
@@ -126,7 +126,7 @@ test.each(
   const afterMs = Date.now()
   await write('Later', null, 1, { inMs: 600_000 })
   await beginPass(session)
-  await settle('q', await claim('q'), again(0))
+  await settle('q', await claim('q'), retryAfter(0))
   const events = await claim('q')
   expect(ids(events)).toEqual(written)
   expect(events[0]).toMatchObject({ orderingKey: key, chargedAttempts: 1 })

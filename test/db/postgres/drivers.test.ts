@@ -12,7 +12,7 @@ import * as onKysely from '../../../src/client/drivers/kysely.js'
 import * as onPg from '../../../src/client/drivers/pg.js'
 import * as onSql from '../../../src/client/drivers/sql.js'
 import { inboxSql } from '../../../src/store/migrate/schema-sql.js'
-import { startServiceDatabase } from '../../support/outbox-data-api.js'
+import { startServiceDatabase } from '../../support/service-database.js'
 import { describeDriver } from '../contracts/driver-contract.js'
 
 const { server, database, client: rdsClient, resourceArn, secretArn } = await startServiceDatabase()
@@ -25,7 +25,7 @@ describeDriver('the RDS Data API', server.db, () => ({
   createInbox: (options) => dataApi.createInbox({ database, ...options }),
   transaction: (work) => database.transaction(work, { maxAttempts: 1 }),
   run: (tx, sql) => tx.execute(sql),
-  mistaken: [database],
+  nonTransactions: [database],
   endsBySql: false,
 }))
 
@@ -54,7 +54,7 @@ describeDriver('pg', server.db, () => ({
   createInbox: (options) => onPg.createInbox({ database: pool, ...options }),
   transaction,
   run: (tx, sql) => tx.query(sql),
-  mistaken: [pool, idle],
+  nonTransactions: [pool, idle],
   endsBySql: true,
 }))
 
@@ -77,7 +77,7 @@ describeDriver('anything with query(sql, parameters), on PostgreSQL', server.db,
   createInbox: (options) => onSql.createInbox({ database: { transaction }, ...options }),
   transaction,
   run: (tx, sql) => Promise.resolve(tx.query(sql, [])),
-  mistaken: [{ query: () => Promise.resolve([]), transaction }],
+  nonTransactions: [{ query: () => Promise.resolve([]), transaction }],
   endsBySql: true,
 }))
 
@@ -101,7 +101,7 @@ describeDriver('postgres.js', server.db, () => ({
   createInbox: (options) => onSql.createInbox({ database: postgresJsDatabase, ...options }),
   transaction: (work) => postgresJsDatabase.transaction(work),
   run: async (tx, sql) => await tx.query(sql, []),
-  mistaken: [],
+  nonTransactions: [],
   endsBySql: true,
 }))
 
@@ -116,7 +116,7 @@ for (const [name, db] of Object.entries(drizzleDatabases)) {
     createInbox: (options) => onDrizzle.createInbox({ database: db, ...options }),
     transaction: (work) => db.transaction(work),
     run: async (tx, sql) => await tx.execute(drizzleSql.raw(sql)),
-    mistaken: [db],
+    nonTransactions: [db],
     endsBySql: name !== 'the RDS Data API',
   }))
 }
@@ -127,6 +127,6 @@ describeDriver('Kysely on PostgreSQL', server.db, () => ({
   createInbox: (options) => onKysely.createInbox({ database: kysely, ...options }),
   transaction: (work) => kysely.transaction().execute(work),
   run: (tx, sql) => kyselySql.raw(sql).execute(tx),
-  mistaken: [kysely],
+  nonTransactions: [kysely],
   endsBySql: true,
 }))

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { eventually } from '../../support/outbox-sql.js'
-import { again, delivered, ids, startQueueRig, type ClaimOptions, type QueueCalls } from '../../support/queue-rig.js'
+import { retryAfter, delivered, ids, startQueueRig, type ClaimOptions, type QueueCalls } from '../../support/queue-rig.js'
 
 // Every test runs under a held snapshot, with floors. No test waits for them to expire: `setFloorsAge` decides when they do.
 
@@ -140,7 +140,7 @@ test('a parked event that is older than the floor is claimed as soon as it is th
 
 test('a retry keeps its place at the floor of its key', async () => {
   const first = await rig.write('A', 'k')
-  await rig.settle('q', await claim(), again(3_600_000))
+  await rig.settle('q', await claim(), retryAfter(3_600_000))
   const second = await rig.write('A', 'k')
   expect(await claim()).toEqual([])
   await rig.act('send', { ids: first })

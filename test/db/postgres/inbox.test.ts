@@ -7,7 +7,7 @@ import {
   type Inbox,
 } from '../../../src/client/drivers/data-api.js'
 import { inboxSql } from '../../../src/store/migrate/schema-sql.js'
-import { startServiceDatabase, type ServiceDatabase } from '../../support/outbox-data-api.js'
+import { startServiceDatabase, type ServiceDatabase } from '../../support/service-database.js'
 import { TestClock } from '../../support/test-clock.js'
 
 let service: ServiceDatabase

@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest'
-import { documentSql } from '../../support/document-sql.js'
-import { outboxDatabase } from '../../support/outbox-sql.js'
+import { documentSql, outboxDatabase } from '../../support/outbox-sql.js'
 
 const database = await outboxDatabase('move')
 

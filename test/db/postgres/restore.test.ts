@@ -3,7 +3,7 @@ import { startPostgres } from '../../../src/local/postgres/server.js'
 import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
 import { outboxDatabase } from '../../support/outbox-sql.js'
 import { freshDatabase } from '../../support/postgres.js'
-import { again, delivered, failed, queueCalls, type QueueCalls } from '../../support/queue-rig.js'
+import { retryAfter, delivered, failed, queueCalls, type QueueCalls } from '../../support/queue-rig.js'
 
 // What a dump and its restore, a copy of the cluster or a promoted replica leave: the same rows in a server whose transaction
 // ids, log positions and sessions are others.
@@ -52,7 +52,7 @@ test('a restored database delivers pending and new events in order, although its
   }
   await write(source)
   await deliver(source, 25) // a and b are through, c is half way
-  await source.settle('q', await source.claim('q', { maxRows: 1 }), again(100))
+  await source.settle('q', await source.claim('q', { maxRows: 1 }), retryAfter(100))
   await source.settle('q', await source.claim('q', { maxRows: 1 }), failed)
   expect(await source.claim('q', { maxRows: 1, leaseMs: 500 })).toHaveLength(1)
 

@@ -4,7 +4,7 @@ import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-
 import { readMetrics } from '../../../src/operations/diagnostics/metrics.js'
 import { checkDeliveries, checkLine } from '../../../src/operations/format/checks.js'
 import { startDebeziumRig } from '../../support/debezium-rig.js'
-import { install, migrationContext } from '../../support/install.js'
+import { install, migrationContext } from '../../support/migrator-rig.js'
 import { ids } from '../../support/queue-rig.js'
 
 const server = await startPostgres({ settings: ['wal_level=replica'] })

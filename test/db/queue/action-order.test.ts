@@ -4,14 +4,14 @@ import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import { cleanupPass } from '../../../src/core/relay/cleanup-pass.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { countQueued, previewAction } from '../../../src/store/queue/actions.js'
-import { again, delivered, failed, ids, startQueueRig, unsent } from '../../support/queue-rig.js'
+import { retryAfter, delivered, failed, ids, startQueueRig, unsent } from '../../support/queue-rig.js'
 import { RecordingTelemetry } from '../../support/recording-telemetry.js'
 import { drain } from '../races/sessions.js'
 
 // Promises 3 and 14: an action keeps the order of a key, and an action in batches comes to an end.
 
 const rig = await startQueueRig('action_order')
-const { write, claim, settle, act, query, executor, words, store } = rig
+const { write, claim, settle, act, query, executor, dialect, store } = rig
 
 const destinations = ['a', 'b', 'c']
 const routes = [
@@ -32,7 +32,7 @@ describe('a reroute', () => {
     expect(await countQueued(executor, 'outbox', filter)).toMatchObject([{ pending: 4, held: 4 }])
     expect(ids(await drain(rig, 'c'))).toEqual(others)
 
-    await settle('a', probe, again(60_000))
+    await settle('a', probe, retryAfter(60_000))
     expect(await act('reroute', filter)).toBe(4)
     expect(ids(await drain(rig, 'c'))).toEqual(written)
   })
@@ -86,7 +86,7 @@ describe('a replay', () => {
 
 test.each([
   ['redrive', failed],
-  ['send', again(60_000)],
+  ['send', retryAfter(60_000)],
 ])('a retry in batches reaches every event, although each is rejected again: %s', async (action, outcome) => {
   const written = await write('A', null, 6)
   await settle('a', await claim('a'), outcome)
@@ -106,12 +106,12 @@ test('cleanup ends although events keep passing their retention', async () => {
   // Two events are past a retention of one hour. After them, one expires each minute.
   for (const [index, id] of written.entries()) {
     const ageMs = 3_600_000 + 90_000 - index * 60_000
-    await query(`UPDATE outbox.receipts SET at = ${words.now} - ${words.ms(ageMs)} WHERE event_id = '${id}'`)
+    await query(`UPDATE outbox.receipts SET at = ${dialect.now} - ${dialect.ms(ageMs)} WHERE event_id = '${id}'`)
   }
   let nowMs = 0
   const cleanupThatTakesAMinute: typeof store.cleanup = async (...call) => {
     const deleted = await store.cleanup(...call)
-    await query(`UPDATE outbox.receipts SET at = at - ${words.ms(60_000)}`)
+    await query(`UPDATE outbox.receipts SET at = at - ${dialect.ms(60_000)}`)
     nowMs += 60_000
     return deleted
   }

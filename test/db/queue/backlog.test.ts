@@ -2,13 +2,13 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import { measureBacklog } from '../../../src/core/relay/monitor-checks.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
-import { again, delivered, failed, startQueueRig, unsent } from '../../support/queue-rig.js'
+import { retryAfter, delivered, failed, startQueueRig, unsent } from '../../support/queue-rig.js'
 import { RecordingTelemetry } from '../../support/recording-telemetry.js'
 
 // Promise 15: the age of the backlog, for each destination, counts from when its oldest event was due.
 
 const rig = await startQueueRig('backlog')
-const { write, claim, settle, act, query, words } = rig
+const { write, claim, settle, act, query, dialect } = rig
 
 beforeEach(() =>
   rig.reset(
@@ -21,7 +21,7 @@ beforeEach(() =>
 )
 
 const hour = 3600
-const hours = (count: number) => words.ms(count * hour * 1000)
+const hours = (count: number) => dialect.ms(count * hour * 1000)
 /** All events that are there now have been due for an hour more. */
 const grow = () => query(`UPDATE outbox.queue SET due_at = due_at - ${hours(1)}, failed_at = failed_at - ${hours(1)}`)
 const backlogOf = async (name: string) => (await rig.store.backlog()).find(({ destination }) => destination === name)
@@ -30,7 +30,7 @@ const ageOf = async (name: string) => Math.floor((await backlogOf(name))!.ageSec
 
 describe('the backlog age', () => {
   test.each([
-    ['backs off', again(9 * hour * 1000), null],
+    ['backs off', retryAfter(9 * hour * 1000), null],
     ['waits for its destination, which is paused', unsent, { failures: 0, pauseMs: 60_000, code: 'Down', reason: 'down' }],
   ])('counts the oldest due event although it %s, and nothing can be claimed', async (_, outcome, pause) => {
     await write('A1')

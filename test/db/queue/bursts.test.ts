@@ -13,7 +13,7 @@ import { acceptAll, fault, perEntry, ScriptedPublisher, type Script } from '../.
 // Promise 20, with relays on a real database. A pause lasts until the test ends it, so pauses are counted and not timed.
 
 const rig = await startQueueRig('bursts')
-const { write, query, words } = rig
+const { write, query, dialect } = rig
 
 beforeEach(() => rig.clear(['a'], [{ eventType: '*', to: 'a' }]))
 
@@ -49,8 +49,8 @@ function drain(publisher: Publisher): Promise<unknown> {
 
 /** Ends the pause, and the backoff of the events that have not been rejected on their own. */
 async function endPause(): Promise<void> {
-  await query(`UPDATE outbox.destinations SET paused_until = ${words.now}`)
-  await query(`UPDATE outbox.queue SET next_at = ${words.now} WHERE tries > 0 AND priority = 0`)
+  await query(`UPDATE outbox.destinations SET paused_until = ${dialect.now}`)
+  await query(`UPDATE outbox.queue SET next_at = ${dialect.now} WHERE tries > 0 AND priority = 0`)
 }
 
 type Accepts = (event: OutboundEvent) => boolean
@@ -82,7 +82,7 @@ describe.each([
     expect(publisher.accepted).toEqual([])
     await endPause()
     await Promise.all([drain(publisher), drain(publisher)])
-    await query(`UPDATE outbox.queue SET next_at = ${words.now} WHERE tries > 0 AND priority = 0`)
+    await query(`UPDATE outbox.queue SET next_at = ${dialect.now} WHERE tries > 0 AND priority = 0`)
     await drain(publisher)
     expect(publisher.acceptedIds().sort()).toEqual([...acceptable].sort())
     expect(await query('SELECT seq FROM outbox.queue WHERE tries = 0 OR failed_at IS NOT NULL')).toEqual([])

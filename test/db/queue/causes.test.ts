@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { readCauses } from '../../../src/store/queries/causes.js'
-import { again, failed, startQueueRig, unsent } from '../../support/queue-rig.js'
+import { retryAfter, failed, startQueueRig, unsent } from '../../support/queue-rig.js'
 
 const rig = await startQueueRig('causes')
 const { write, claim, settle, act, query } = rig
@@ -17,7 +17,7 @@ describe('the causes of a backlog', () => {
     await settle('a', train, unsent)
     const refused = (await write('E', 'refused', 3))[0]
     const [next, ...others] = await claim('a')
-    await settle('a', [next!], again(3_600_000))
+    await settle('a', [next!], retryAfter(3_600_000))
     await settle('a', others, unsent)
     await write('E', null, 5)
     await write('E', 'fresh', 2)
@@ -53,7 +53,7 @@ describe('the causes of a backlog', () => {
     await settle('a', await claim('a'), failed)
     await act('release', { orderingKey: 'tenant-7/b' })
     await write('Paid', null, 3)
-    await settle('a', await claim('a'), again(3_600_000))
+    await settle('a', await claim('a'), retryAfter(3_600_000))
     expect(await causes()).toMatchObject([
       { failed: false, typeRange: ['Paid', 'Paid'], keyRange: ['', ''] },
       { failed: true, typeRange: ['Paid', 'Shipped'], keyRange: ['tenant-7/a', 'tenant-7/b'] },

@@ -1,10 +1,10 @@
 import { beforeEach, expect, test } from 'vitest'
-import { again, delivered, failed, ids, startQueueRig, unsent } from '../../support/queue-rig.js'
+import { retryAfter, delivered, failed, ids, startQueueRig, unsent } from '../../support/queue-rig.js'
 
 // Promises 1, 6 and 9: events without a way wait, and destinations do not get in each other's way.
 
 const rig = await startQueueRig('destinations')
-const { write, claim, settle, query, configure, words } = rig
+const { write, claim, settle, query, configure, dialect } = rig
 const routes = [
   { eventType: 'Both', to: ['a', 'b'] },
   { eventType: 'A*', to: 'a' },
@@ -60,7 +60,7 @@ test('a destination that is down is skipped, then probed with one event, and the
   await settle('a', taken, unsent, fault) // another relay, which did not know
   expect(await query(`SELECT failures FROM outbox.destinations WHERE name = 'a'`)).toEqual([{ failures: 1 }])
   expect(await claim('a')).toEqual([])
-  await query(`UPDATE outbox.destinations SET paused_until = paused_until - ${words.ms(60_000)} WHERE name = 'a'`)
+  await query(`UPDATE outbox.destinations SET paused_until = paused_until - ${dialect.ms(60_000)} WHERE name = 'a'`)
   let tried: Awaited<ReturnType<typeof claim>> = []
   await expect.poll(async () => (tried = await claim('a'))).toHaveLength(1)
   expect(await claim('a')).toEqual([])
@@ -115,7 +115,7 @@ test.each([
 
 test('a destination that is down is probed with the least rejected event', async () => {
   await write('A1')
-  await settle('a', await claim('a'), again(0))
+  await settle('a', await claim('a'), retryAfter(0))
   const [fresh] = await write('A1')
   await query(`UPDATE outbox.destinations SET failures = 1 WHERE name = 'a'`)
   expect(ids(await claim('a'))).toEqual([fresh])
@@ -125,15 +125,15 @@ test('a claim reports whether the destination accepted another event since the l
   const [refused] = await write('A1')
   const accepted = async () => {
     const [event] = (await claim('a')).filter(({ id }) => id === refused)
-    await settle('a', event === undefined ? [] : [event], again(0))
+    await settle('a', event === undefined ? [] : [event], retryAfter(0))
     return event?.othersAccepted
   }
   expect(await accepted()).toBe(false)
   expect(await accepted()).toBe(false)
-  await query(`UPDATE outbox.queue SET next_at = ${words.now} + ${words.ms(60_000)}`)
+  await query(`UPDATE outbox.queue SET next_at = ${dialect.now} + ${dialect.ms(60_000)}`)
   await write('A1')
   await settle('a', await claim('a'), delivered)
-  await query(`UPDATE outbox.queue SET next_at = ${words.now}`)
+  await query(`UPDATE outbox.queue SET next_at = ${dialect.now}`)
   expect(await accepted()).toBe(true)
   expect(await accepted()).toBe(false)
 })

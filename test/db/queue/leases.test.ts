@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto'
 import { beforeEach, expect, test } from 'vitest'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
-import { again, delivered, failed, ids, startQueueRig, unsent } from '../../support/queue-rig.js'
+import { retryAfter, delivered, failed, ids, startQueueRig, unsent } from '../../support/queue-rig.js'
 
 // Promises 5 and 9: what a relay holds, and what becomes of it when the relay dies or is late.
 
 const rig = await startQueueRig('leases')
-const { write, claim, settle, act, query, words } = rig
+const { write, claim, settle, act, query, dialect } = rig
 
 beforeEach(() =>
   rig.reset(
@@ -25,7 +25,7 @@ const dies = async (destination = 'a') => {
   await claim([], {})
   return events
 }
-const bringForward = () => query(`UPDATE outbox.queue SET next_at = ${words.now} WHERE next_at IS NOT NULL`)
+const bringForward = () => query(`UPDATE outbox.queue SET next_at = ${dialect.now} WHERE next_at IS NOT NULL`)
 
 test('a retried claim returns the same events, or fewer if the response was too large', async () => {
   const all = await write('A1', null, 10)
@@ -38,7 +38,7 @@ test('a retried claim returns the same events, or fewer if the response was too 
 
 test.each([
   ['delivered', delivered],
-  ['to be sent again', again(60_000)],
+  ['to be sent again', retryAfter(60_000)],
   ['failed', failed],
   ['not sent', unsent],
 ])('a repeated settlement of events that are %s changes nothing, and reports success', async (_, outcome) => {
@@ -61,7 +61,7 @@ test('a late settlement changes no event that another relay holds, and reports t
   await bringForward()
   const now = await claim('a', { suspects: 'all' })
   expect(ids(now)).toEqual(ids(old))
-  expect((await settle('a', old, again(0))).sort()).toEqual(ids(old).sort())
+  expect((await settle('a', old, retryAfter(0))).sort()).toEqual(ids(old).sort())
   expect(await claim('a', { suspects: 'all' })).toEqual([])
   expect(await settle('a', now, delivered)).toEqual([])
 })
@@ -100,7 +100,7 @@ test('suspects back off for 5 s after the first crash and a minute after the sec
   await systemClock.sleep(5)
   await claim('a') // ends the lease
   const waits = await query<{ seconds: number }>(
-    `SELECT ${words.secondsUntil('next_at')} AS seconds FROM outbox.queue ORDER BY seq`,
+    `SELECT ${dialect.secondsUntil('next_at')} AS seconds FROM outbox.queue ORDER BY seq`,
   )
   const elapsedSeconds = Math.round((performance.now() - startedMs) / 1000)
   for (const [index, seconds] of [5, 60, 120, 240, 480, 960, 1920, 3600, 3600, 3600, 3600, 3600].entries()) {
@@ -133,6 +133,6 @@ test("any settled outcome clears an event's suspect status", async () => {
   await bringForward()
   const suspects = await claim('a', { suspects: 'all' })
   expect(suspects.map(({ crashes }) => crashes)).toEqual([1])
-  await settle('a', suspects, again(0))
+  await settle('a', suspects, retryAfter(0))
   expect((await claim('a')).map(({ crashes }) => crashes)).toEqual([0])
 })

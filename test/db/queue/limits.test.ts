@@ -4,7 +4,7 @@ import { delivered, ids, startQueueRig, unsent } from '../../support/queue-rig.j
 // Promise 22: each destination has its own limits in a claim.
 
 const rig = await startQueueRig('limits')
-const { write, claim, settle, query, words } = rig
+const { write, claim, settle, query, dialect } = rig
 
 beforeEach(() =>
   rig.clear(
@@ -18,7 +18,7 @@ beforeEach(() =>
 
 describe('maxPerSecond', () => {
   const limits = { maxPerSecond: 20 }
-  const usedUntil = (ms: number) => query(`UPDATE outbox.destinations SET rate_used_until = ${words.now} + ${words.ms(ms)}`)
+  const usedUntil = (ms: number) => query(`UPDATE outbox.destinations SET rate_used_until = ${dialect.now} + ${dialect.ms(ms)}`)
 
   test('lets a claim take only a small part of a second, however long the destination was idle', async () => {
     await write('A', null, 100)
@@ -69,7 +69,7 @@ test('extraLeaseMs lengthens the lease of its own destination', async () => {
   await write('A')
   await write('B')
   await claim(['a', 'b'], { leaseMs: 30_000, limits: { extraLeaseMs: 600_000, only: 'a' } })
-  const long = await query(`SELECT destination FROM outbox.leases WHERE until > ${words.now} + ${words.ms(300_000)}`)
+  const long = await query(`SELECT destination FROM outbox.leases WHERE until > ${dialect.now} + ${dialect.ms(300_000)}`)
   expect(long).toEqual([{ destination: 'a' }])
 })
 

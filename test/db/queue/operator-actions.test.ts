@@ -6,10 +6,10 @@ import { searchAuditLog, readAuditedEventIds } from '../../../src/store/queries/
 import { readOperatorPauses, setPaused } from '../../../src/store/queue/pause.js'
 import { openPayload, streamPayload } from '../../../src/store/queries/read-payload.js'
 import { readTraffic } from '../../../src/store/queries/traffic.js'
-import { again, delivered, failed, ids, startQueueRig } from '../../support/queue-rig.js'
+import { retryAfter, delivered, failed, ids, startQueueRig } from '../../support/queue-rig.js'
 
 const rig = await startQueueRig('operator_actions')
-const { write, claim, settle, act, query, executor, words, store } = rig
+const { write, claim, settle, act, query, executor, dialect, store } = rig
 
 const destinations = ['a', 'b', 'c']
 const routes = [
@@ -30,7 +30,7 @@ describe('pause and resume', () => {
     const waiting = await write('Both', 'k', 3)
 
     await settle('a', inFlight.slice(0, 1), delivered)
-    await settle('a', inFlight.slice(1), again(60_000), { ...outage, failures: 1, pauseMs: 0 })
+    await settle('a', inFlight.slice(1), retryAfter(60_000), { ...outage, failures: 1, pauseMs: 0 })
     expect(await act('send', { destination: 'a' })).toBe(0)
     await rig.configure(destinations, routes)
 
@@ -63,7 +63,7 @@ describe('pause and resume', () => {
 
 test('the backlog can be measured after a send at a destination that is down', async () => {
   await write('E')
-  await settle('a', await claim('a'), again(0, false), outage)
+  await settle('a', await claim('a'), retryAfter(0, false), outage)
   expect(await act('send', { destination: 'a' })).toBe(1)
   expect((await store.backlog())[0]).toMatchObject({ due: 1, paused: { seconds: 0, errorCode: 'ServiceUnavailable' } })
 })
@@ -109,7 +109,7 @@ test('a new event does not overtake one that is behind a full batch of unrouted 
 test('the write rate and the newest events do not depend on the kind of id', async () => {
   const insert = (id: string, type: string, ageMs: number): Promise<unknown> =>
     query(`INSERT INTO outbox.events (id, event_type, payload, created_at)
-      VALUES ('${id}', '${type}', '{}', ${words.now} - ${words.ms(ageMs)})`)
+      VALUES ('${id}', '${type}', '{}', ${dialect.now} - ${dialect.ms(ageMs)})`)
   await insert('ffffffff-0000-4000-8000-000000000000', 'E1', 3_600_000)
   await settle('a', await claim('a'), delivered)
   await insert('eeeeeeee-0000-4000-8000-000000000000', 'E2', 1_800_000)

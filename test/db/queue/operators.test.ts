@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { beforeEach, expect, test } from 'vitest'
 import type { ActionFilter } from '../../../src/store/shared/engine-port.js'
-import { again, delivered, failed, ids, startQueueRig, unsent } from '../../support/queue-rig.js'
+import { retryAfter, delivered, failed, ids, startQueueRig, unsent } from '../../support/queue-rig.js'
 
 // Promise 14: people can act on every event.
 
@@ -55,7 +55,7 @@ test('a discarded event gets a receipt with the actor and the reason, and its ke
 test('a pending event can be sent now, but never before an earlier one of its key', async () => {
   const [first, second] = await write('A1', 'k', 2)
   const taken = await claim('a')
-  await settle('a', taken.slice(0, 1), again(60_000))
+  await settle('a', taken.slice(0, 1), retryAfter(60_000))
   await settle('a', taken.slice(1), unsent)
   expect(await claim('a')).toEqual([])
   expect(await act('send', { ids: [second] })).toBe(0)

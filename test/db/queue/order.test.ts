@@ -1,12 +1,12 @@
 import { beforeEach, expect, test } from 'vitest'
-import { again, delivered, failed, ids, startQueueRig, unsent } from '../../support/queue-rig.js'
+import { retryAfter, delivered, failed, ids, startQueueRig, unsent } from '../../support/queue-rig.js'
 
 // Promises 3, 7 and 8: the order of a key at each destination, and what interrupts it.
 
 const rig = await startQueueRig('order')
-const { write, claim, settle, act, query, words } = rig
+const { write, claim, settle, act, query, dialect } = rig
 const letMinutePass = () =>
-  query(`UPDATE outbox.queue SET next_at = next_at - ${words.ms(60_000)}, due_at = due_at - ${words.ms(60_000)}`)
+  query(`UPDATE outbox.queue SET next_at = next_at - ${dialect.ms(60_000)}, due_at = due_at - ${dialect.ms(60_000)}`)
 
 beforeEach(() =>
   rig.reset(
@@ -48,7 +48,7 @@ test('a claim shares its rows among the keys', async () => {
 test('an event that waits for a retry blocks its own key only', async () => {
   const all = await write('A1', 'k', 3)
   const taken = await claim('a')
-  await settle('a', taken.slice(0, 1), again(60_000))
+  await settle('a', taken.slice(0, 1), retryAfter(60_000))
   await settle('a', taken.slice(1), unsent)
   expect(await claim('a')).toEqual([])
   await letMinutePass()

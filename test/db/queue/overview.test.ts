@@ -6,12 +6,12 @@ import { readGroups } from '../../../src/store/queries/queued-groups.js'
 import { throughputOf } from '../../../src/operations/diagnostics/throughput.js'
 import { readPaces } from '../../../src/store/queries/destinations.js'
 import { readTraffic } from '../../../src/store/queries/traffic.js'
-import { again, delivered, failed, startQueueRig, unsent } from '../../support/queue-rig.js'
+import { retryAfter, delivered, failed, startQueueRig, unsent } from '../../support/queue-rig.js'
 
 // What people see of many events at once, and what an act of theirs would do, and did.
 
 const rig = await startQueueRig('overview')
-const { write, claim, settle, act, query, executor, words } = rig
+const { write, claim, settle, act, query, executor, dialect } = rig
 
 const routes = [
   { eventType: 'Both', to: ['a', 'b'] },
@@ -37,14 +37,14 @@ describe('traffic', () => {
   test('predicts the time to drain from the last ten seconds, not from the burst that made the backlog', async () => {
     await write('E', null, 300)
     await settle('a', await claim('a', { maxRows: 100 }), delivered)
-    await query(`UPDATE outbox.events SET created_at = created_at - ${words.ms(11_000)}`)
+    await query(`UPDATE outbox.events SET created_at = created_at - ${dialect.ms(11_000)}`)
     // The deliveries stay within the last ten seconds, however slow the machine is.
-    await query(`UPDATE outbox.receipts SET at = at + ${words.ms(120_000)}`)
+    await query(`UPDATE outbox.receipts SET at = at + ${dialect.ms(120_000)}`)
     expect(throughputOf(await at('a'), { due: 200, ageSeconds: 11 })).toEqual({ written: 0, delivered: 600, secondsLeft: 20 })
 
     await write('E', 'new', 150)
-    await query(`UPDATE outbox.events SET created_at = created_at + ${words.ms(120_000)} WHERE ordering_key = 'new'`)
-    await query(`UPDATE outbox.queue SET due_at = due_at + ${words.ms(120_000)}`)
+    await query(`UPDATE outbox.events SET created_at = created_at + ${dialect.ms(120_000)} WHERE ordering_key = 'new'`)
+    await query(`UPDATE outbox.queue SET due_at = due_at + ${dialect.ms(120_000)}`)
     expect(throughputOf(await at('a'), { due: 350, ageSeconds: 11 })).toEqual({ written: 900, delivered: 600, secondsLeft: null })
   })
 
@@ -52,7 +52,7 @@ describe('traffic', () => {
     for (const minutes of [61, 59, 30, 30, 4]) {
       const [id] = await write('E')
       await settle('a', await claim('a'), delivered)
-      await query(`UPDATE outbox.receipts SET at = at - ${words.ms(minutes * 60_000 + 5000)} WHERE event_id = $1`, [id])
+      await query(`UPDATE outbox.receipts SET at = at - ${dialect.ms(minutes * 60_000 + 5000)} WHERE event_id = $1`, [id])
     }
     const { deliveredByMinute, deliveredPerMinute } = await at('a')
     expect(deliveredByMinute.flatMap((events, nth) => (events === 0 ? [] : [[59 - nth, events]]))).toEqual([
@@ -84,8 +84,8 @@ describe('traffic', () => {
 test("the overview has a destination's rate limit, and whether it is unavailable or rejecting", async () => {
   await write('Both')
   const pause = { failures: 0, pauseMs: 60_000, code: 'X', reason: 'x' }
-  await settle('a', await claim('a', { limits: { maxPerSecond: 20 } }), again(0, false), pause)
-  await settle('b', await claim('b'), again(0, false), { ...pause, rejecting: true })
+  await settle('a', await claim('a', { limits: { maxPerSecond: 20 } }), retryAfter(0, false), pause)
+  await settle('b', await claim('b'), retryAfter(0, false), { ...pause, rejecting: true })
   expect(await readPaces(executor, 'outbox')).toEqual([
     { destination: 'a', maxPerSecond: 20, rejectsAll: false },
     { destination: 'b', maxPerSecond: null, rejectsAll: true },
@@ -165,7 +165,7 @@ describe('the outcome of an action', () => {
     await settle('a', redriven.slice(2, 4), failed)
     expect(await outcome(first, second)).toEqual({ delivered: 2, failed: 2, waiting: 1, refused: 0, gone: 0 })
     expect(await outcome(second)).toEqual({ delivered: 0, failed: 1, waiting: 1, refused: 0, gone: 0 })
-    await settle('a', redriven.slice(4), again(60_000))
+    await settle('a', redriven.slice(4), retryAfter(60_000))
     expect(await outcome(second)).toEqual({ delivered: 0, failed: 1, waiting: 0, refused: 1, gone: 0 })
   })
 

@@ -5,12 +5,12 @@ import { listEvents } from '../../../src/store/queries/events.js'
 import { searchAuditLog, type AuditSearch } from '../../../src/store/queries/audit-log.js'
 import type { EventSearch } from '../../../src/store/shared/engine-port.js'
 import { openPayload } from '../../../src/store/queries/read-payload.js'
-import { again, delivered, failed, startQueueRig, unsent } from '../../support/queue-rig.js'
+import { retryAfter, delivered, failed, startQueueRig, unsent } from '../../support/queue-rig.js'
 
 // What people find when they look for an event, or for what somebody did.
 
 const rig = await startQueueRig('people')
-const { write, claim, settle, act, query, executor, words } = rig
+const { write, claim, settle, act, query, executor, dialect } = rig
 
 beforeEach(() =>
   rig.reset(
@@ -33,7 +33,7 @@ const life = async (id: string | undefined) => (await readEventDetails(executor,
 describe('the history of an event', () => {
   test('keeps the earlier failure after a redrive, while the event is pending again', async () => {
     const [id] = await write('E')
-    await settle('a', await claim('a'), again(0))
+    await settle('a', await claim('a'), retryAfter(0))
     await settle('a', await claim('a'), failed)
     await act('redrive', {})
     expect(await life(id)).toMatchObject({
@@ -56,7 +56,7 @@ describe('the history of an event', () => {
 
   test('keeps the earlier errors of a delivered event', async () => {
     const [id] = await write('E')
-    await settle('a', await claim('a'), again(0))
+    await settle('a', await claim('a'), retryAfter(0))
     await settle('a', await claim('a'), delivered)
     expect(await life(id)).toMatchObject({
       destinations: [{ status: 'delivered', lastErrorCode: null }],
@@ -80,7 +80,7 @@ describe('the history of an event', () => {
   test('has the time and reason of the last rejection of a retried event', async () => {
     const [id] = await write('E')
     expect((await life(id)).destinations).toMatchObject([{ triedAtMs: null, lastErrorCode: null }])
-    await settle('a', await claim('a'), again(60_000))
+    await settle('a', await claim('a'), retryAfter(60_000))
     const [place] = (await life(id)).destinations
     expect(place).toMatchObject({ attempts: 1, lastErrorCode: 'X', lastError: 'x' })
     expect(Math.abs(Date.now() - place!.triedAtMs!)).toBeLessThan(60_000)
@@ -101,7 +101,7 @@ describe('a list of events', () => {
 
   test('is in delivery order for an ordering key, whenever the transactions began', async () => {
     const ids = await write('E', 'k', 4)
-    await query(`UPDATE outbox.events SET created_at = created_at + ${words.ms(1000)} WHERE id = $1`, [ids[0]])
+    await query(`UPDATE outbox.events SET created_at = created_at + ${dialect.ms(1000)} WHERE id = $1`, [ids[0]])
     await settle('a', (await claim('a', { maxRows: 2 })).slice(0, 2), delivered)
     const found = await list({ orderingKey: 'k', order: 'oldest' })
     expect(found.map(({ id }) => id)).toEqual(ids)

@@ -2,12 +2,12 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import type { ClaimedEvent } from '../../../src/core/model/event.js'
 import type { Outcome } from '../../../src/core/model/outcome.js'
 import type { Pause } from '../../../src/core/ports/index.js'
-import { again, delivered, failed, ids, startQueueRig, unsent } from '../../support/queue-rig.js'
+import { retryAfter, delivered, failed, ids, startQueueRig, unsent } from '../../support/queue-rig.js'
 
 // Promise 20: what claims and settlements do so that an acceptable event does not wait behind rejected ones.
 
 const rig = await startQueueRig('rejections')
-const { write, claim, settle, act, query, words } = rig
+const { write, claim, settle, act, query, dialect } = rig
 
 beforeEach(() => rig.clear(['a'], [{ eventType: '*', to: 'a' }]))
 
@@ -73,17 +73,17 @@ describe('after a destination has accepted a probe', () => {
     await write('Bad', null, 30)
     await pause(unavailable())
     await settle('a', await claim('a'), delivered)
-    await query(`UPDATE outbox.queue SET next_at = next_at - ${words.ms(2000)}`)
-    await query(`UPDATE outbox.destinations SET recovered_at = recovered_at - ${words.ms(1000)} WHERE name = 'a'`)
+    await query(`UPDATE outbox.queue SET next_at = next_at - ${dialect.ms(2000)}`)
+    await query(`UPDATE outbox.destinations SET recovered_at = recovered_at - ${dialect.ms(1000)} WHERE name = 'a'`)
     const [rerouted] = await write('Bad')
-    await query(`UPDATE outbox.queue SET due_at = due_at - ${words.ms(60_000)} WHERE event_id = '${rerouted}'`)
+    await query(`UPDATE outbox.queue SET due_at = due_at - ${dialect.ms(60_000)} WHERE event_id = '${rerouted}'`)
     expect((await claim('a')).map(({ othersAccepted }) => othersAccepted)).toEqual([...Array<boolean>(29).fill(true), false])
   })
 
   test('earlier rejections at another relay start no backoff', async () => {
     await write('Bad', null, 30)
     const stale = await claim('a', { maxRows: 3 })
-    await query(`UPDATE outbox.leases SET taken_at = taken_at - ${words.ms(1000)}`)
+    await query(`UPDATE outbox.leases SET taken_at = taken_at - ${dialect.ms(1000)}`)
     await pause(unavailable())
     await settle('a', await claim('a'), delivered)
     await settle('a', stale, rejected(60_000), rejecting())
@@ -133,10 +133,10 @@ describe('the retries of rejected events', () => {
 
   test('do not include an event until its second failure, if the first may not have been about it', async () => {
     await write('Good')
-    await settle('a', await claim('a'), again(0))
+    await settle('a', await claim('a'), retryAfter(0))
     const second = await claim('a', { limits: { maxRetries: 0 } })
     expect(second).toHaveLength(1)
-    await settle('a', second, again(0))
+    await settle('a', second, retryAfter(0))
     expect(await claim('a', { limits: { maxRetries: 0 } })).toEqual([])
   })
 
@@ -147,10 +147,10 @@ describe('the retries of rejected events', () => {
     expect(retried).toHaveLength(10)
     await settle('a', retried, rejected())
     const [paused] = await query<{ seconds: number }>(
-      `SELECT ${words.secondsUntil('retries_paused_until')} AS seconds FROM outbox.destinations WHERE name = 'a'`,
+      `SELECT ${dialect.secondsUntil('retries_paused_until')} AS seconds FROM outbox.destinations WHERE name = 'a'`,
     )
     expect(paused?.seconds).toBeLessThanOrEqual(10)
-    await query(`UPDATE outbox.destinations SET retries_paused_until = retries_paused_until + ${words.ms(60_000)}`)
+    await query(`UPDATE outbox.destinations SET retries_paused_until = retries_paused_until + ${dialect.ms(60_000)}`)
     expect(await claim('a')).toEqual([])
 
     const good = await write('Good')
@@ -163,7 +163,7 @@ describe('the retries of rejected events', () => {
   test('do not end the wait of an idle claim while they back off', async () => {
     await write('Bad', null, 30)
     await settle('a', await claim('a'), rejected())
-    await query(`UPDATE outbox.destinations SET retries_paused_until = ${words.now} + ${words.ms(60_000)}`)
+    await query(`UPDATE outbox.destinations SET retries_paused_until = ${dialect.now} + ${dialect.ms(60_000)}`)
     const startedMs = performance.now()
     expect(await claim('a', { waitMs: 300 })).toEqual([])
     expect(performance.now() - startedMs).toBeGreaterThan(290)
@@ -192,7 +192,7 @@ describe("an operator's send", () => {
   test('takes effect once while the retries back off', async () => {
     const [, , sent] = await write('Bad', null, 30)
     await settle('a', await claim('a'), rejected())
-    await query(`UPDATE outbox.destinations SET retries_paused_until = ${words.now} + ${words.ms(60_000)}`)
+    await query(`UPDATE outbox.destinations SET retries_paused_until = ${dialect.now} + ${dialect.ms(60_000)}`)
     await act('send', { ids: [sent] })
     const taken = await claim('a')
     expect(ids(taken)).toEqual([sent])

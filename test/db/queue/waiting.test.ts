@@ -4,7 +4,7 @@ import { delivered, failed, ids, startQueueRig, type QueueCalls } from '../../su
 // A claim waits in the database while nothing is due.
 
 const rig = await startQueueRig('waiting')
-const { write, claim, settle, query, configure, act, words } = rig
+const { write, claim, settle, query, configure, act, dialect } = rig
 const routes = [
   { eventType: 'A', to: 'a' },
   { eventType: 'B', to: 'b' },
@@ -24,7 +24,7 @@ async function inTime<Result>(call: Promise<Result>): Promise<Result> {
 /** Begins claims, one for each list of destinations, and resolves when all of them wait. */
 async function waiting(...destinations: readonly (readonly string[])[]) {
   const claims = destinations.map((names) => claim(names, { waitMs }))
-  await expect.poll(() => query(words.waiting), { interval: 5 }).toHaveLength(claims.length)
+  await expect.poll(() => query(dialect.waiting), { interval: 5 }).toHaveLength(claims.length)
   return { claimed: (): ReturnType<QueueCalls['claim']> => inTime(Promise.all(claims).then((all) => all.flat())) }
 }
 

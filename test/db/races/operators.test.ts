@@ -3,7 +3,7 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import type { Outcome } from '../../../src/core/model/outcome.js'
 import { repairPage } from '../../../src/store/queries/doctor.js'
 import { setPaused } from '../../../src/store/queue/pause.js'
-import { again, delivered, failed, ids, startQueueRig, type Session } from '../../support/queue-rig.js'
+import { retryAfter, delivered, failed, ids, startQueueRig, type Session } from '../../support/queue-rig.js'
 import { drain, sqlStateOf, waitsForLock } from './sessions.js'
 
 const rig = await startQueueRig('operators')
@@ -83,8 +83,8 @@ describe('an operator action', () => {
     ['by its type', { eventType: 'A' }, 1],
   ])('applies its filter again to an event that failed while it waited: %s', async (_, filter, discarded) => {
     await write('A')
-    await rig.settle('a', await rig.claim('a'), again(0))
-    await query(`UPDATE outbox.queue SET due_at = due_at - ${rig.words.ms(86_400_000)}`)
+    await rig.settle('a', await rig.claim('a'), retryAfter(0))
+    await query(`UPDATE outbox.queue SET due_at = due_at - ${rig.dialect.ms(86_400_000)}`)
     const failAnew = async () => a.settle('a', await a.claim('a'), { ...failed, errorCode: 'Y' } as Outcome)
     expect(await actAfter(failAnew, 'discard', filter)).toBe(discarded)
   })
@@ -165,7 +165,7 @@ describe('replay and cleanup', () => {
   const deliveredBefore = async () => {
     await write('A', 'k', 30)
     const all = ids(await drain(rig))
-    await query(`UPDATE outbox.receipts SET at = at - ${rig.words.ms(864_000_000)}`)
+    await query(`UPDATE outbox.receipts SET at = at - ${rig.dialect.ms(864_000_000)}`)
     return all
   }
 

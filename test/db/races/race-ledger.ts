@@ -32,15 +32,15 @@ export class RaceLedger {
   }
 
   /** Lists the violations, once the queues are empty. */
-  async judge({ query, words }: QueueCalls): Promise<readonly string[]> {
+  async judge({ query, dialect }: QueueCalls): Promise<readonly string[]> {
     const events = await query<{ id: string; type: EventType; key: string | null }>(
       'SELECT id, event_type AS type, ordering_key AS "key" FROM outbox.events',
     )
     const receipts = await query<Receipt>(
-      `SELECT r.event_id AS id, r.destination, r.outcome, r.broker_message_id, r.replay_id, ${words.part('a.filter', 'to')} AS sent_to
+      `SELECT r.event_id AS id, r.destination, r.outcome, r.broker_message_id, r.replay_id, ${dialect.part('a.filter', 'to')} AS sent_to
          FROM outbox.receipts r LEFT JOIN outbox.audit a ON a.id = r.act_id ORDER BY r.at`,
     )
-    const released = await query<{ id: string }>(`SELECT x.id FROM (${words.acted}) x WHERE x.action = 'release'`)
+    const released = await query<{ id: string }>(`SELECT x.id FROM (${dialect.acted}) x WHERE x.action = 'release'`)
     const free = new Set(released.map(({ id }) => id))
     for (const { id, outcome } of receipts) if (outcome === 'discarded' || outcome === 'rerouted') free.add(id)
     const byId = new Map(events.map((event) => [event.id, event]))

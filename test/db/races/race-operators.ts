@@ -3,7 +3,7 @@ import type { Race } from './race.js'
 
 /** What an operator, a deployment and a cleanup do beside the relays, one thing at a time. */
 export async function operate(race: Race): Promise<void> {
-  const { random } = race.rig.words
+  const { random } = race.rig.dialect
   await act(race, 'discard', { ids: [...race.poison] }, 0.05)
   const failed = await idsOf(
     race,

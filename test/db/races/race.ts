@@ -152,7 +152,7 @@ async function drain(race: Race, hasFailed: () => boolean): Promise<boolean> {
 }
 
 /** Each query finds the events that break an invariant which holds between any two transactions. */
-const invariantQueries = ({ held }: QueueRig['words']) => ({
+const invariantQueries = ({ held }: QueueRig['dialect']) => ({
   'is parked, though it is the head of its key': `SELECT q.event_id AS id FROM outbox.queue q
     WHERE q.next_at IS NULL AND q.failed_at IS NULL AND q.destination <> ''
       AND NOT EXISTS (SELECT 1 FROM outbox.queue b WHERE b.destination = q.destination AND b.ordering_key = q.ordering_key AND b.seq < q.seq)`,
@@ -162,6 +162,6 @@ const invariantQueries = ({ held }: QueueRig['words']) => ({
 })
 
 async function checkInvariants(race: Race): Promise<void> {
-  for (const [what, sql] of Object.entries(invariantQueries(race.rig.words)))
+  for (const [what, sql] of Object.entries(invariantQueries(race.rig.dialect)))
     for (const id of await idsOf(race, sql)) race.violations.add(`${what}: ${id}`)
 }

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { again, delivered, failed, ids, startQueueRig, unsent } from '../../support/queue-rig.js'
+import { retryAfter, delivered, failed, ids, startQueueRig, unsent } from '../../support/queue-rig.js'
 import { drain, sqlStateOf, waitsForLock } from './sessions.js'
 
 // Forced interleavings: a session keeps its transaction open, so that two calls meet in a chosen order.
@@ -34,7 +34,7 @@ describe('a claim', () => {
     const taken = await a.claim('a')
     await a.query('BEGIN')
     await a.settle('a', taken.slice(0, 2), delivered)
-    await a.settle('a', taken.slice(2, 3), again(60_000))
+    await a.settle('a', taken.slice(2, 3), retryAfter(60_000))
     await a.settle('a', taken.slice(3), unsent)
     const second = b.claim('a')
     await waitsForLock(rig, b)
@@ -89,7 +89,7 @@ describe('a settlement', () => {
     await rig.query('UPDATE outbox.leases SET until = taken_at')
     await b.query('BEGIN')
     await b.claim('a') // ends the lease
-    await b.query(`UPDATE outbox.queue SET next_at = ${rig.words.now}`)
+    await b.query(`UPDATE outbox.queue SET next_at = ${rig.dialect.now}`)
     const taken = await b.claim('a', { suspects: 'all' })
     const settling = a.settle('a', late, failed)
     await waitsForLock(rig, a)

@@ -14,10 +14,10 @@ export async function drain({ claim, settle }: QueueCalls, destination = 'a'): P
 }
 
 /** Resolves when that session waits for a lock. */
-export async function waitsForLock({ query, words }: QueueCalls, { backend }: Session): Promise<void> {
+export async function waitsForLock({ query, dialect }: QueueCalls, { backend }: Session): Promise<void> {
   // MySQL caches its list of transactions, so an immediate read could show the session's previous wait.
-  await new Promise((resolve) => setTimeout(resolve, words.lockWaitEveryMs))
-  await expect.poll(() => query(words.lockWait, [backend]), { interval: words.lockWaitEveryMs }).toHaveLength(1)
+  await new Promise((resolve) => setTimeout(resolve, dialect.lockWaitEveryMs))
+  await expect.poll(() => query(dialect.lockWait, [backend]), { interval: dialect.lockWaitEveryMs }).toHaveLength(1)
 }
 
 /** What MySQL calls the same. */

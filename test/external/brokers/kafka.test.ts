@@ -2,7 +2,7 @@ import { afterAll, afterEach, describe, expect, it, onTestFinished, vi } from 'v
 import { freePort } from '../../rigs/deploy-check/ministack.js'
 import { connect } from '../../../src/destinations/kafka/connect.js'
 import { publisherContract } from '../../e2e/publishers/publisher-contract.js'
-import { kafkaPublisher, publishEvents } from '../../support/kafka-publisher.js'
+import { kafkaPublisher, publishEvents } from '../../support/open-publisher.js'
 import { startKafka } from '../../support/kafka.js'
 import { startTcpProxy } from '../../support/tcp-proxy.js'
 

@@ -4,7 +4,7 @@ import { afterAll, expect, test } from 'vitest'
 import * as onPrisma from '../../../src/client/drivers/prisma.js'
 import * as onSql from '../../../src/client/drivers/sql.js'
 import { describeDriver } from '../../db/contracts/driver-contract.js'
-import { startMysqlServiceDatabase } from '../../support/mysql-service-database.js'
+import { startMysqlServiceDatabase } from '../../support/mysql.js'
 import { PrismaClient, type Prisma } from './generated/mysql/client.js'
 
 const { asRoot, connection } = await startMysqlServiceDatabase()
@@ -17,7 +17,7 @@ describeDriver<Prisma.TransactionClient>('Prisma on MySQL', asRoot, () => ({
   createInbox: (options) => onPrisma.createInbox({ database: prisma, ...options }),
   transaction: (work) => prisma.$transaction(work),
   run: (tx, sql) => tx.$executeRawUnsafe(sql),
-  mistaken: [prisma],
+  nonTransactions: [prisma],
   endsBySql: true,
 }))
 
@@ -44,6 +44,6 @@ describeDriver<EntityManager>('TypeORM on MySQL', asRoot, () => ({
   createInbox: (options) => onSql.createInbox({ database: typeorm, ...options }),
   transaction: (work) => typeorm.transaction(work),
   run: (manager, sql) => manager.query(sql),
-  mistaken: [typeorm, typeorm.manager],
+  nonTransactions: [typeorm, typeorm.manager],
   endsBySql: true,
 }))

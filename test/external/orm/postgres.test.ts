@@ -5,7 +5,7 @@ import * as onPrisma from '../../../src/client/drivers/prisma.js'
 import * as onSql from '../../../src/client/drivers/sql.js'
 import { inboxSql } from '../../../src/store/migrate/schema-sql.js'
 import { describeDriver } from '../../db/contracts/driver-contract.js'
-import { startServiceDatabase } from '../../support/outbox-data-api.js'
+import { startServiceDatabase } from '../../support/service-database.js'
 import { PrismaClient, type Prisma } from './generated/postgres/client.js'
 
 const { server } = await startServiceDatabase()
@@ -24,7 +24,7 @@ describeDriver<Prisma.TransactionClient>('Prisma on PostgreSQL', server.db, () =
   createInbox: (options) => onPrisma.createInbox({ database: prisma, ...options }),
   transaction: (work) => prisma.$transaction(work),
   run: (tx, sql) => tx.$executeRawUnsafe(sql),
-  mistaken: [prisma],
+  nonTransactions: [prisma],
   endsBySql: true,
 }))
 
@@ -53,6 +53,6 @@ describeDriver<EntityManager>('TypeORM on PostgreSQL', server.db, () => ({
   createInbox: (options) => onSql.createInbox({ database: typeorm, ...options }),
   transaction: (work) => typeorm.transaction(work),
   run: (manager, sql) => manager.query(sql),
-  mistaken: [typeorm, typeorm.manager],
+  nonTransactions: [typeorm, typeorm.manager],
   endsBySql: true,
 }))

@@ -17,6 +17,6 @@ export const mutantsOfTheDoorbell: readonly Mutant[] = [
     file: 'lambdas/relay/index.ts',
     find: 'drain: isRing(event)',
     replace: 'drain: isRing(event) && false',
-    killers: [{ file: 'test/e2e/doorbell.test.ts', test: 'wakes a relay that exits when nothing is due' }],
+    killers: [{ file: 'test/e2e/local-stack.test.ts', test: 'wakes a relay that exits when nothing is due' }],
   },
 ]

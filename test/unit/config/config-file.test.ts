@@ -4,10 +4,10 @@ import path from 'node:path'
 import { CloudEvent } from 'cloudevents'
 import { afterAll, describe, expect, it } from 'vitest'
 import { z } from 'zod'
-import { configSchema } from '../../../scripts/config-schema.js'
-import { parsePartialConfig, type PartialConfig } from '../../../src/config/file/parse.js'
+import { parsePartialConfig, type PartialConfig, parseStackConfig } from '../../../src/config/file/parse.js'
 import { useConfigFile } from '../../../src/config/file/read.js'
 import { findLikelyMistakes } from '../../../src/config/likely-mistakes.js'
+import { configSchema } from '../../../scripts/config-schema.js'
 
 const folder = mkdtempSync(path.join(tmpdir(), 'outbox-config-'))
 const file = path.join(folder, 'outbox.json')
@@ -107,4 +107,9 @@ describe('config.schema.json', () => {
     for (const mistake of [{ rout: [] }, { relay: { maxAttempts: 0 } }, { destinations: { a: { type: 'unknown' } } }])
       expect(schema.safeParse(mistake).success).toBe(false)
   })
+})
+
+it("a stack refuses a relay process's file, which has no cluster", () => {
+  const config = { installation: 'shop', destinations: { orders: { type: 'sqs', create: {} } } }
+  expect(() => parseStackConfig(config)).toThrow(/^cluster is missing/)
 })

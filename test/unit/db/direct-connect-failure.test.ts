@@ -31,3 +31,17 @@ it.each([
   expect(error.kind).toBe('permanent')
   expect(error.message).toContain(advice)
 })
+
+it.each([
+  ["Plugin 'mysql_native_password' is not loaded", 1524, 'HY000', 'permanent', 'briefly'],
+  ['Account is locked', 3118, 'HY000', 'permanent', 'never'],
+  ['Too many connections', 1040, undefined, 'not-executed', 'backoff'],
+  ['the database system is starting up', undefined, '57P03', 'not-executed', 'backoff'],
+])('classifies the login error "%s"', (message, errorNumber, sqlState, kind, pace) => {
+  const url = parseDatabaseUrl('mysql://localhost/shop')
+  const target = { url, credentials: createCredentials(url, 'secret') }
+  expect(classifyConnectFailure(new ServerError(message, { errorNumber, sqlState }), target)).toMatchObject({
+    error: { kind },
+    pace,
+  })
+})

@@ -3,17 +3,21 @@ import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { answeringCloudFormation, hasOtherRouting } from '../../../lambdas/migrate/cloudformation.js'
 import type { Environment } from '../../../lambdas/stored-settings.js'
 import { SchemaError } from '../../../src/core/model/errors.js'
-import { deploymentRequest, startDeploymentAnswers, type DeploymentAnswers } from '../../support/deployment-answers.js'
+import {
+  deploymentRequest,
+  startCloudFormationEndpoint,
+  type CloudFormationEndpoint,
+} from '../../support/cloudformation-endpoint.js'
 
 const context = { logGroupName: 'orders-migrate', logStreamName: 'stream-1' } as Context
 const settings = { OUTBOX_SCHEMA: 'outbox', OUTBOX_ROUTES: '[]' }
 const properties = { ServiceToken: 'arn', Release: 'one', Settings: settings }
 
-let cloudFormation: DeploymentAnswers
+let cloudFormation: CloudFormationEndpoint
 let calls: unknown[]
 
 beforeAll(async () => {
-  cloudFormation = await startDeploymentAnswers()
+  cloudFormation = await startCloudFormationEndpoint()
 })
 beforeEach(() => {
   cloudFormation.received.length = 0

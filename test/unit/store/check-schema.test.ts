@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { SqlError } from '../../../src/core/model/errors.js'
 import { checkSchema, readSchemaCheck, schemaVersion } from '../../../src/store/shared/check-schema.js'
+import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { migrate } from '../../../src/store/migrate/migrator.js'
 
 const expectation = { relayVersion: '0.10.2', installation: 'orders', schema: 'public' }
 const meta = { schemaVersion, minRelayVersion: '0.10.0', installation: 'orders' }
@@ -70,4 +72,15 @@ describe('the schema check of an incompatible outbox', () => {
   test.each(['28P01', undefined])('rethrows any other failure (%s)', async (sqlState) => {
     await expect(readSchemaCheck(failing(sqlState), expectation)).rejects.toThrow(SqlError)
   })
+})
+
+test('the migration refuses MariaDB by name before it changes anything', async () => {
+  const version = '11.4.2-MariaDB'
+  const database = {
+    serverVersion: () => Promise.resolve(version),
+    execute: () => Promise.resolve({ rows: [{ version }], updatedRows: 0, repeated: false }),
+    begin: () => Promise.reject(new Error('The migration began a transaction.')),
+  }
+  const options = { schema: 'outbox', clock: systemClock, deadline: { remainingMs: () => 60_000 } }
+  await expect(migrate(database, options)).rejects.toThrow('MariaDB is not supported')
 })

@@ -21,7 +21,7 @@ import { readRoleNames } from '../../../src/store/migrate/users.js'
 import { configure } from '../../../src/store/queue/configure.js'
 import { createOutboxStore } from '../../../src/store/queue/outbox-store.js'
 import type { ServedDataApi } from '../../support/data-api.js'
-import { documentSql } from '../../support/document-sql.js'
+import { documentSql } from '../../support/outbox-sql.js'
 import { interruptAtEachStatement } from './interruptions.js'
 import { loadRelease, released } from './released.js'
 

@@ -17,7 +17,7 @@ import { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'
 import { createOutboxStore } from '../../../src/store/queue/outbox-store.js'
 import { handlerProcess, repeat } from '../../support/handler-process.js'
 import { sdkOptions } from '../../support/local-services.js'
-import { again, delivered, failed } from '../../support/queue-rig.js'
+import { retryAfter, delivered, failed } from '../../support/queue-rig.js'
 import { interruptAtEachStatement } from './interruptions.js'
 import { loadRelease, schemaVersions, type ClientLibrary, type Release, type ReleasedCommit } from './released.js'
 import { startTraffic } from './traffic.js'
@@ -227,7 +227,7 @@ async function storeEventsInEveryState({ database, query, oldCli }: Awaited<Retu
     Replayed: delivered,
     Failed: failed,
     Discarded: failed,
-    Retrying: again(3_600_000),
+    Retrying: retryAfter(3_600_000),
     Leased: null,
   }
   for (const [type, outcome] of Object.entries(outcomes)) {

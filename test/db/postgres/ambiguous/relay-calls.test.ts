@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest'
-import { callFailures } from '../../../support/call-failures.js'
+import { callFailures } from '../../../support/data-api.js'
 import { relayRig } from '../../../support/relay.js'
 import { ScriptedPublisher } from '../../../support/scripted-publisher.js'
 

@@ -3,7 +3,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 
 /** What a custom resource answers CloudFormation. */
-export interface DeploymentAnswer {
+export interface CustomResourceResponse {
   readonly Status: 'SUCCESS' | 'FAILED'
   readonly PhysicalResourceId: string
   readonly Reason?: string
@@ -13,17 +13,21 @@ export interface DeploymentAnswer {
 }
 
 /** The address that CloudFormation hands to custom resources. */
-export interface DeploymentAnswers {
+export interface CloudFormationEndpoint {
   readonly url: string
   /** In the order they came. */
-  readonly received: { readonly answer: DeploymentAnswer; readonly bytes: number; readonly contentType: string | undefined }[]
+  readonly received: {
+    readonly answer: CustomResourceResponse
+    readonly bytes: number
+    readonly contentType: string | undefined
+  }[]
   /** Cuts so many of the connections that come next. */
   cut(connections: number): void
   stop(): Promise<void>
 }
 
-export async function startDeploymentAnswers(): Promise<DeploymentAnswers> {
-  const received: DeploymentAnswers['received'] = []
+export async function startCloudFormationEndpoint(): Promise<CloudFormationEndpoint> {
+  const received: CloudFormationEndpoint['received'] = []
   let cuts = 0
   const server = createServer((request, response) => {
     if (cuts > 0) {
@@ -35,7 +39,7 @@ export async function startDeploymentAnswers(): Promise<DeploymentAnswers> {
     request.on('data', (chunk: Buffer) => chunks.push(chunk))
     request.on('end', () => {
       const body = Buffer.concat(chunks)
-      const answer = JSON.parse(body.toString()) as DeploymentAnswer
+      const answer = JSON.parse(body.toString()) as CustomResourceResponse
       received.push({ answer, bytes: body.length, contentType: request.headers['content-type'] })
       response.end()
     })

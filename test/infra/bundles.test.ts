@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { gzipSync } from 'node:zlib'
 import { expect, it } from 'vitest'
+import { thirdParty } from '../../scripts/third-party.mjs'
 
 it("the console's page is smaller than 60 kB compressed, and loads nothing from other origins", async () => {
   const names = ['index.html', 'app.js', 'app.css']
@@ -9,4 +10,8 @@ it("the console's page is smaller than 60 kB compressed, and loads nothing from 
   const addresses = files.flatMap((file) => file.toString().match(/\b(?:https?:)?\/\/[\w.-]+\.[a-z]+[^\s"'`)]*/g) ?? [])
   // names of SVG's and MathML's elements, which nobody loads
   expect(addresses.filter((address) => !address.startsWith('http://www.w3.org/'))).toEqual([])
+})
+
+it('THIRD-PARTY.md lists the packages in the bundles (to update it: node scripts/third-party.mjs)', async () => {
+  expect(await readFile('THIRD-PARTY.md', 'utf8')).toBe(await thirdParty())
 })

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 
 /** A temporary directory of its own for a command under test, so that what it leaves behind can be told from others' files. */
-export interface OwnTemporary {
+export interface Tmpdir {
   /** To be given as TMPDIR. */
   readonly directory: string
   /** Names of what is in it. */
@@ -12,7 +12,7 @@ export interface OwnTemporary {
   readonly remove: () => Promise<void>
 }
 
-export async function ownTemporary(): Promise<OwnTemporary> {
+export async function createTmpdir(): Promise<Tmpdir> {
   const directory = await mkdtemp(path.join(tmpdir(), 'outbox-test-'))
   await chmod(directory, 0o755) // PostgreSQL runs as another user when the tests run as root
   return {

@@ -1,0 +1,190 @@
+import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
+import {
+  BatchExecuteStatementCommand,
+  BeginTransactionCommand,
+  CommitTransactionCommand,
+  ExecuteStatementCommand,
+  RDSDataClient,
+  RollbackTransactionCommand,
+} from '@aws-sdk/client-rds-data'
+import { CreateSecretCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager'
+import pg from 'pg'
+import { startLocalStack, type LocalStack } from '../../src/local/stack.js'
+import { stackEnvironment } from '../../src/cli/output/local-text.js'
+import { ringEvent } from '../../src/core/model/invocation.js'
+import { createDoorbell } from '../../src/client/doorbell/doorbell.js'
+import { outboxClients, type OutboxClients } from '../support/outbox-clients.js'
+import { longTimeouts } from '../support/relay-process.js'
+import { consolePage, send, type ConsolePage } from '../support/console-page.js'
+import { sdkOptions } from '../support/local-services.js'
+import { handlerProcess } from '../support/handler-process.js'
+
+// These features share one local stack, because its start takes longer than their tests. No schedule invokes its relay.
+
+let stack: LocalStack
+let clients: OutboxClients
+beforeAll(async () => {
+  const config = {
+    destinations: { queue: { type: 'sqs', create: {} }, mail: { type: 'sqs', create: {} } },
+    routes: [
+      { eventType: 'Mail*', to: 'mail', onFailure: 'skip' },
+      { eventType: '*', to: 'queue' },
+    ],
+    relay: longTimeouts,
+  } as const
+  stack = await startLocalStack({ port: 0, relays: 0, config })
+  clients = outboxClients(stack.description)
+})
+afterAll(async () => {
+  clients.destroy()
+  await stack.stop()
+})
+
+describe("a route's onFailure, from the configuration to the queue", () => {
+  beforeAll(() => {
+    // Both queues permanently reject an entry that contains this word.
+    const fault = { kind: 'entry-error', code: 'InvalidMessageContents', senderFault: true } as const
+    stack.faults.set({ seed: 1, rules: [{ service: 'sqs', match: 'refused', fault }] })
+  })
+  afterEach(async () => {
+    await clients.execute('TRUNCATE outbox.events, outbox.queue, outbox.receipts')
+  })
+
+  const write = (type: string, ...payloads: readonly string[]) =>
+    clients.execute(
+      `INSERT INTO outbox.events (event_type, ordering_key, payload) SELECT :type, 'k', json_array_elements_text(CAST(:payloads AS json))`,
+      { type, payloads: JSON.stringify(payloads.map((payload) => JSON.stringify({ n: payload }))) },
+    )
+  const relay = async () => expect((await stack.invoke('relay')).error).toBeNull()
+  const take = async (queue: string, count: number) =>
+    (await clients.take(queue, count)).map((body) => (JSON.parse(body) as { data: { n: string } }).data.n)
+
+  it('block, the default: a failed event blocks its key at that destination only, until an operator acts', async () => {
+    await write('OrderPaid', 'refused', '1', '2')
+    await write('MailWritten', '3')
+    await relay()
+    expect(await take('mail', 1)).toEqual(['3'])
+    expect(await clients.waiting('queue')).toBe(0)
+    await clients.execute(
+      `SELECT outbox.act('release', '{"orderingKey":"k"}', 10, 'ann', 'the first may be missing', gen_random_uuid())`,
+    )
+    await relay()
+    expect(await take('queue', 2)).toEqual(['1', '2'])
+  })
+
+  it('skip: the key goes on in order as soon as the failure is settled', async () => {
+    await write('MailWritten', '1', 'refused', '3')
+    await relay()
+    expect(await take('mail', 2)).toEqual(['1', '3'])
+  })
+})
+
+describe('the console of the local stack', () => {
+  let address: string
+  let page: ConsolePage
+  beforeAll(() => {
+    address = `${stack.description.endpoint}/_local/console/`
+    page = consolePage(address)
+  })
+
+  it('allows actions from this machine without a login', async () => {
+    const { status, headers, text } = await send('GET', address)
+    expect([status, headers['content-type']]).toEqual([200, 'text/html; charset=utf-8'])
+    // relative, or the page would ask the services of the stack
+    expect(text).not.toMatch(/(src|href)="\//)
+    expect((await page.call('now', {})).answer).toMatchObject({
+      installation: 'local',
+      actor: 'arn:aws:iam::000000000000:user/local',
+      mayWrite: true,
+    })
+  })
+
+  it('is served without the trailing slash too', async () => {
+    const { status, headers } = await send('GET', address.slice(0, -1))
+    expect([status, headers['location']]).toEqual([308, '/_local/console/'])
+  })
+
+  it('rejects foreign origins and host names', async () => {
+    expect((await page.refused('now', {}, { origin: 'http://example.com' }))[0]).toBe(403)
+    const host = `example.com:${new URL(address).port}`
+    expect((await page.refused('now', {}, { host, origin: `http://${host}` }))[0]).toBe(403)
+  })
+
+  it('keeps its page from calling the rest of the endpoint', async () => {
+    const origin = new URL(address).origin
+    const state = await send('GET', `${origin}/_local/state`, { origin })
+    expect([state.status, state.text]).toEqual([403, '{"message":"requests of web pages (with an Origin header) are refused"}'])
+  })
+})
+
+describe('a service with the calls that grantWrite gives, and a database user that is a member of outbox_writer', () => {
+  let rds: RDSDataClient
+  let place: { readonly resourceArn: string; readonly secretArn: string; readonly database: string }
+  beforeAll(async () => {
+    const database = new pg.Client(stack.description.databaseUrl)
+    await database.connect()
+    await database.query(`CREATE ROLE order_service LOGIN PASSWORD 'of-its-own'`)
+    await database.query('GRANT outbox_writer TO order_service')
+    await database.end()
+    const secrets = new SecretsManagerClient(sdkOptions(stack.description.endpoint))
+    const SecretString = '{"username":"order_service","password":"of-its-own"}'
+    const { ARN } = await secrets.send(new CreateSecretCommand({ Name: 'order-service', SecretString }))
+    secrets.destroy()
+    rds = new RDSDataClient(sdkOptions(stack.description.endpoint))
+    place = { resourceArn: stack.description.resourceArn, secretArn: ARN!, database: stack.description.database }
+    await clients.insert('Secretive', '{"card":"of somebody else"}', 'queue')
+  }, 120_000)
+  afterAll(() => rds.destroy())
+
+  const execute = (sql: string, transactionId?: string) =>
+    rds.send(new ExecuteStatementCommand({ ...place, sql, ...(transactionId === undefined ? {} : { transactionId }) }))
+  const insert = (n: number) =>
+    `INSERT INTO outbox.events (event_type, payload, destination) VALUES ('OrderCreated', '{"n":${n}}', 'queue')`
+
+  it('writes events, in transactions and in batches, and they are delivered', async () => {
+    const { transactionId } = await rds.send(new BeginTransactionCommand(place))
+    await execute(`${insert(1)} RETURNING id`, transactionId)
+    await rds.send(new CommitTransactionCommand({ ...place, transactionId }))
+    const { transactionId: given } = await rds.send(new BeginTransactionCommand(place))
+    await execute(insert(2), given)
+    await rds.send(new RollbackTransactionCommand({ ...place, transactionId: given }))
+    await rds.send(new BatchExecuteStatementCommand({ ...place, sql: insert(3), parameterSets: [[], []] }))
+
+    expect((await stack.invoke('relay')).error).toBeNull()
+    const events = (await clients.take('queue', 4)).map((body) => /"data":(.*)\}$/.exec(body)?.[1])
+    expect(events.sort()).toEqual(['{"card":"of somebody else"}', '{"n":1}', '{"n":3}', '{"n":3}'])
+  })
+
+  it.each([
+    'SELECT payload FROM outbox.events',
+    `${insert(4)} RETURNING payload`,
+    `SELECT * FROM outbox.claim(gen_random_uuid(), 'x', '["queue"]', 0, 10, 1000, 1000, 0)`,
+    'SET ROLE outbox_relay',
+  ])('may not: %s', async (sql) => {
+    await expect(execute(sql)).rejects.toMatchObject({
+      message: expect.stringMatching(/permission denied.*SQLState: 42501/s) as string,
+    })
+  })
+})
+
+describe('a service that rings after its commit', () => {
+  afterEach(() => vi.unstubAllEnvs())
+
+  it('has its event delivered between two ticks of the relay', async () => {
+    for (const [name, value] of Object.entries(stackEnvironment(stack.description))) vi.stubEnv(name, value)
+    await clients.insert('OrderCreated', '{"n":1}', 'queue')
+    await createDoorbell().ring()
+    expect((await clients.take('queue', 1))[0]).toContain('"data":{"n":1}')
+  })
+
+  it('wakes a relay that exits when nothing is due, even with the profile continuous', async () => {
+    const { endpoint, queues } = stack.description
+    const settings = { profile: 'continuous', passSeconds: 60 }
+    const destinations = { queue: { type: 'sqs', queueUrl: queues['queue']! } } as const
+    const relay = handlerProcess({ handler: 'relay', endpoint, installation: 'local', destinations, settings })
+    const { error, durationMs } = await relay.invoke(ringEvent)
+    await relay.stop()
+    expect(error).toBeNull()
+    expect(durationMs).toBeLessThan(30_000)
+  })
+})
