@@ -14,11 +14,18 @@ import { prepareRelays, type Relays } from '../relays.js'
 import { readResponses, type EventResponse } from '../responses.js'
 import { openLog, waitFor, watchStalls, type Verdict } from '../script.js'
 import { addDeadRows, dumpAndRestore, hasFloor, readQueued, stepClockBack } from './database.js'
-import { DESTINATION, Service, type ExpectedEvent } from './service.js'
+import { DESTINATION, MOVED_MARK, Service, type ExpectedEvent } from './service.js'
 
 type Options = Omit<ChaosOptions, 'scenario'>
 
-const relay = { leaseSeconds: 8, passSeconds: 20, requestTimeoutMs: 3000, retryBaseMs: 100, retryCapMs: 500 } as const
+const relay = {
+  maxAttempts: 50,
+  leaseSeconds: 8,
+  passSeconds: 20,
+  requestTimeoutMs: 3000,
+  retryBaseMs: 100,
+  retryCapMs: 500,
+} as const
 const config = { relay, destinations: { [DESTINATION]: { type: 'sqs', queueArn: queueArn(DESTINATION) } } } as const
 /** A floor may delay an event by five seconds, and its delivery takes less than one. */
 const ALLOWED_MS = 6000
@@ -176,8 +183,12 @@ class SnapshotRun {
   /** Lets the services write for this time, while deployments add routes. Some events are rejected, which parks their keys. */
   async #write(ms: number): Promise<void> {
     const { faults } = this.#bench.stack
-    const fault = { kind: 'entry-error', code: 'InternalError' } as const
-    faults.set({ seed: this.options.seed, rules: [{ service: 'sqs', operation: 'SendMessageBatch', rate: 0.02, fault }] })
+    const reject = { service: 'sqs', fault: { kind: 'entry-error', code: 'InternalError' } } as const
+    const rules = [
+      { ...reject, rate: 0.5, match: MOVED_MARK },
+      { ...reject, rate: 0.02 },
+    ]
+    faults.set({ seed: this.options.seed, rules })
     const signal = AbortSignal.timeout(ms)
     const deploy = async (): Promise<void> => {
       while (await pause(ROUTE_INTERVAL_MS, true, { signal }).catch(() => false)) await this.#addRoute()

@@ -10,6 +10,8 @@ import type { Random } from '../random.js'
 export const DESTINATION = 'orders'
 /** This destination is not configured, so its events wait there until an operator reroutes them. */
 const RETIRED = 'retired'
+/** The payload of an event that will be moved to the destination has this text. */
+export const MOVED_MARK = 'moved-later'
 const KEYS = 10
 const MEAN_GAP_MS = 100
 const LATE_COMMIT_CHANCE = 0.03
@@ -80,6 +82,10 @@ export class Service {
     if (result.events !== events.length) throw new Error(`a reroute of ${events.length} events gave ${JSON.stringify(result)}`)
     this.#retired = this.#retired.filter((event) => !events.includes(event))
     this.#expect(events, 'rerouted')
+    // If a floor hides a rerouted event that was rejected, the next event of its key overtakes it.
+    const followers = events.map(({ key }) => ({ ...this.#newEvent('direct'), key }))
+    await this.#insert(followers)
+    this.#expect(followers, 'ordinary')
   }
 
   async #transaction(): Promise<void> {
@@ -127,7 +133,10 @@ export class Service {
 
   async #insert(events: readonly NewEvent[]): Promise<void> {
     const literal = (text: string | null): string => (text === null ? 'NULL' : `'${text}'`)
-    const rows = events.map(({ id, key, type, destination }) => `(${[id, key, type, destination, '{}'].map(literal).join()})`)
+    const rows = events.map(({ id, key, type, destination }) => {
+      const payload = destination === DESTINATION ? '[]' : `["${MOVED_MARK}"]`
+      return `(${[id, key, type, destination, payload].map(literal).join()})`
+    })
     await this.options.connection.query(
       `INSERT INTO outbox.events (id, ordering_key, event_type, destination, payload) VALUES ${rows.join()}`,
     )
