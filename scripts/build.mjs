@@ -169,15 +169,15 @@ async function bundlePage() {
 }
 
 /** Reads a source file. The module that imports package.json is replaced, so that nothing reads that file at run time. */
-async function readSource(file) {
+function readSource(file) {
   const isVersion = file === path.join(root, versionModule)
-  return isVersion ? `export const relayVersion = ${JSON.stringify(manifest.version)}` : readFile(file, 'utf8')
+  return isVersion ? `export const relayVersion = ${JSON.stringify(manifest.version)}` : readFileSync(file, 'utf8')
 }
 
 const withVersionInlined = {
   name: 'with-version-inlined',
   setup({ onLoad }) {
-    onLoad({ filter: /[\\/]version\.ts$/ }, async ({ path: file }) => ({ contents: await readSource(file), loader: 'ts' }))
+    onLoad({ filter: /[\\/]version\.ts$/ }, ({ path: file }) => ({ contents: readSource(file), loader: 'ts' }))
   },
 }
 
@@ -231,7 +231,7 @@ async function transpileTree() {
  * @param {import('esbuild').TransformOptions} options
  */
 export async function transpile(source, options) {
-  const text = await readSource(path.join(root, source))
+  const text = readSource(path.join(root, source))
   // With this platform, a CommonJS file declares its named exports to `import()`.
   return (await transform(text, { loader: 'ts', platform: 'node', target, sourcefile: source, ...options })).code
 }

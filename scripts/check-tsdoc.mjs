@@ -50,8 +50,10 @@ function checkComment(symbol) {
 function checkMembers(type) {
   if (visited.has(type)) return
   visited.add(type)
-  if (type.isUnion()) return type.types.forEach(checkMembers)
-  if (checker.isArrayType(type)) return checker.getTypeArguments(type).forEach(checkMembers)
+  if (type.isUnion() || checker.isArrayType(type)) {
+    for (const part of type.isUnion() ? type.types : checker.getTypeArguments(type)) checkMembers(part)
+    return
+  }
   for (const member of type.getProperties().filter((one) => isOurs(one) && !isPrivate(one))) {
     const memberType = checker.getTypeOfSymbol(member)
     // A member with only one value, such as `type: 'sqs'`, tells the variants of a union apart and explains itself.

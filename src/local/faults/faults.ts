@@ -24,7 +24,7 @@ export interface FaultPlan {
 
 interface ActiveRule {
   readonly rule: FaultRule
-  readonly dice: () => number
+  readonly random: () => number
   hits: number
   /** The time at which the database is awake again, for a `resuming` rule. */
   awakeAtMs: number | undefined
@@ -64,7 +64,7 @@ export class Faults {
     const { seed, rules } = faultsSchema.parse(setting)
     this.#seed = seed
     // Each rule has its own random generator, so that one rule does not affect another.
-    this.#rules = rules.map((rule, index) => ({ rule, dice: seededRandom(seed + index * 7919), hits: 0, awakeAtMs: undefined }))
+    this.#rules = rules.map((rule, index) => ({ rule, random: seededRandom(seed + index * 7919), hits: 0, awakeAtMs: undefined }))
   }
 
   /** Returns the rules in force, with their hits. */
@@ -133,7 +133,7 @@ export class Faults {
 }
 
 function strikes(state: ActiveRule, times = state.rule.times ?? Infinity): boolean {
-  if (state.hits >= times || state.dice() >= state.rule.rate) return false
+  if (state.hits >= times || state.random() >= state.rule.rate) return false
   state.hits += 1
   return true
 }
@@ -162,8 +162,8 @@ function decisionOf(fault: Fault): Decision | undefined {
  * here.
  *
  * @example
- * const dice = seededRandom(7)
- * dice() < 0.3
+ * const random = seededRandom(7)
+ * random() < 0.3
  */
 export function seededRandom(seed: number): () => number {
   let state = seed >>> 0
