@@ -113,15 +113,15 @@ describe('the demo', () => {
 })
 
 describe('the local stack', () => {
-  it.each(['SIGINT', 'SIGTERM'] as const)(
-    'stops on %s with exit code 0, together with its child processes',
-    async (signal) => {
+  it(
+    'stops on Ctrl-C with exit code 0, together with its child processes',
+    async () => {
       const command = start('local', '--port', '0', '--relays', '1', '--json')
       const description = JSON.parse(await command.firstLine) as LocalStackDescription
       const { relays } = (await (await fetch(`${description.endpoint}/_local/state`)).json()) as { relays: { pid: number }[] }
       const processes = descendantsOf(command.pid)
       expect(processes.map(({ pid }) => pid)).toEqual(expect.arrayContaining(relays.map(({ pid }) => pid)))
-      command.signal(signal, signal === 'SIGINT' ? 'group' : 'itself')
+      command.signal('SIGINT', 'group')
       const { code, out } = await command.ended
       expect(out.trimEnd().split('\n')).toHaveLength(1)
       expect(code).toBe(0)
@@ -131,12 +131,15 @@ describe('the local stack', () => {
   )
 
   it(
-    'prints the environment variables to paste into a shell',
+    'prints the environment variables to paste into a shell, and stops on SIGTERM together with its child processes',
     async () => {
-      const command = start('local', '--port', '0', '--relays', '0')
+      const command = start('local', '--port', '0', '--relays', '1')
       await command.seen('OUTBOX_CLUSTER_ARN')
-      command.signal('SIGTERM')
-      const { out } = await command.ended
+      const processes = descendantsOf(command.pid)
+      command.signal('SIGTERM', 'itself')
+      const { code, out } = await command.ended
+      expect(code).toBe(0)
+      await expectNothingLeft(processes)
       const endpoint = /ready at (http:\S+)\. Ctrl-C stops it/.exec(out)?.[1] ?? 'none'
       expect(out).toContain(`\nexport AWS_ENDPOINT_URL=${endpoint}\n`)
       expect(out).toMatch(/^export DATABASE_URL=postgres:.+$/m)

@@ -37,7 +37,7 @@ export function describeDriver<Tx>(name: string, database: DriverDatabase, open:
   })
   const count = async (table: string) => (await database.query(`SELECT * FROM ${table}`)).length
 
-  describe(`${name}`, () => {
+  describe(name, () => {
     let driver: DriverUnderTest<Tx>
     let outbox: Outbox<Tx>
     let inbox: Inbox<Tx>

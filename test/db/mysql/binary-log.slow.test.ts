@@ -148,7 +148,7 @@ describe('a replica', () => {
     expect(await position()).toEqual(before)
   })
 
-  it('that accepts writes gets a warning', async () => {
+  it('gets a warning if it accepts writes', async () => {
     expect(await checkPlacement(rig.database, 'outbox')).toEqual([])
     await rig.query(`CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = ${server.port}`)
     // The applier alone connects to no source.

@@ -18,7 +18,7 @@ const rabbitmq = { type: 'rabbitmq', url: 'amqps://example.com', exchange: 'orde
 
 afterEach(() => void vi.unstubAllEnvs())
 
-describe('a wrong destination is refused without quoting a credential', () => {
+describe('an invalid destination', () => {
   it.each([
     [{ ...webhook, url: 'http://example.com/private' }, 'url must be an https:// URL'],
     [{ ...webhook, url: 'http://127.0.0.1.example.com?private' }, 'url must be an https:// URL'],
@@ -35,13 +35,13 @@ describe('a wrong destination is refused without quoting a credential', () => {
     [{ ...rabbitmq, url: 'amqps://example.com//private' }, 'as %2F'],
     [{ ...rabbitmq, routingKey: 'é'.repeat(128) }, 'routingKey must have at most 255 bytes'],
     [rabbitmq, 'needs secretArn or secretEnv'],
-  ])('in the file: %j', (partner, message) => {
+  ])('is rejected in the file without quoting a credential: %j', (partner, message) => {
     const parse = (): unknown => parsePartialConfig({ destinations: { partner } })
     expect(parse).toThrow(message)
     expect(parse).not.toThrow('private')
   })
 
-  it('in the environment', () => {
+  it('is rejected in the environment without quoting a credential', () => {
     const { destinations } = relaySettings
     const environment = { [destinations.env]: JSON.stringify({ partner: { ...webhook, format: 'xml' } }) }
     expect(() => parseSettings({ destinations }, environment)).toThrow('"url":"https://example.com/***"')
