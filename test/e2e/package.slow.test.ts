@@ -58,8 +58,8 @@ describe('the tarball', () => {
         !/^dist\/(lambdas\/(relay|cleanup|monitor|migrate|canary)\/(index|chunk-\w+)|local\/(lambda-host|fauxqs))\.mjs(\.map)?$/.test(
           file,
         ) &&
-        !/^dist\/((esm|cjs)\/src|lambdas\/migrate)\/.+\.sql$/.test(file) &&
-        !/^(docs\/.+\.(md|png|svg)|examples\/.+|[A-Z-]+\.md|LICENSE|(package|config\.schema)\.json|dist\/cjs\/package\.json)$/.test(
+        !/^dist\/((esm|cjs)\/src|lambdas\/migrate)\/(.+\.sql|.*manifest\.json)$/.test(file) &&
+        !/^(docs\/.+\.(md|png|sql|svg)|examples\/.+|[A-Z-]+\.md|LICENSE|(package|config\.schema)\.json|dist\/cjs\/package\.json)$/.test(
           file,
         ),
     )
