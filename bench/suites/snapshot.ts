@@ -33,8 +33,11 @@ type Count = (server: Server, history: number, tools: BenchTools) => Promise<num
 
 export const suite: Suite = async (context) => {
   const compare = async (measure: string, count: Count, history: number): Promise<Result> => {
-    const run = (isHeld: boolean): Promise<number> =>
-      withTools('snapshot', async (tools) => count(await startServer(isHeld, tools), history, tools))
+    const run = async (isHeld: boolean): Promise<number> => {
+      const buffers = await withTools('snapshot', async (tools) => count(await startServer(isHeld, tools), history, tools))
+      context.say(`${measure}, ${isHeld ? 'held' : 'no'} snapshot: ${formatNumber(buffers)} buffers`)
+      return buffers
+    }
     return {
       measure: `${measure} after ${formatNumber(history)} deliveries under a held snapshot`,
       unit: 'buffers',
