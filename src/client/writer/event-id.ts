@@ -4,19 +4,17 @@ export function createEventIds(epochMs: () => number = Date.now): () => string {
   let counter = 0
   return () => {
     const nowMs = epochMs()
+    // Node.js draws the random bytes of UUIDs in bulk, which is much cheaper than a call of getRandomValues().
+    const random = crypto.randomUUID()
     counter++
     if (nowMs > lastMs || counter > 0xfff) {
-      // the lower half only, so that a millisecond has room for at least 2,048 ids
-      const [start = 0] = crypto.getRandomValues(new Uint16Array(1))
-      counter = start & 0x7ff
+      // The counter starts in the lower half, so that a millisecond has room for at least 2,048 ids.
+      counter = parseInt(random.slice(0, 3), 16) & 0x7ff
       lastMs = Math.max(nowMs, lastMs + 1)
     }
-    const [high = 0, low = 0] = crypto.getRandomValues(new Uint32Array(2))
     const time = hex(lastMs, 12)
-    // version 7 before the counter, variant 10 before the random part
-    const variant = hex(0x8000 | (high & 0x3fff), 4)
-    const tail = hex(high >>> 16, 4) + hex(low, 8)
-    return `${time.slice(0, 8)}-${time.slice(8)}-7${hex(counter, 3)}-${variant}-${tail}`
+    // The last two groups of a random UUID are the variant and 62 random bits, as in version 7.
+    return `${time.slice(0, 8)}-${time.slice(8)}-7${hex(counter, 3)}-${random.slice(19)}`
   }
 }
 
