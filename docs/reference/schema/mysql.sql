@@ -501,7 +501,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- configure(p_destinations longtext, p_routes longtext)
 --   Source: released/configure.sql. Only earlier releases call it.
 --
--- configure_adaa6343(p_destinations longtext, p_routes longtext)
+-- configure_5612c861(p_destinations longtext, p_routes longtext)
 --   Source: functions/configure.sql.
 --
 -- configure_v2(p_destinations longtext, p_routes longtext)

@@ -13,7 +13,7 @@ export const mysqlRoutines = {
   choose_out_of_turn: 'choose_out_of_turn_ae9fa035',
   claim: 'claim_2733782c',
   cleanup: 'cleanup_1bc2dc53',
-  configure: 'configure_adaa6343',
+  configure: 'configure_5612c861',
   doctor: 'doctor',
   done_before: 'done_before_cedf0da4',
   expire_leases: 'expire_leases_372eda88',

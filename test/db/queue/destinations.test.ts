@@ -21,6 +21,20 @@ test("an unrouted event waits, and follows the next configuration's route with i
   expect(await query('SELECT DISTINCT seq, due_at FROM outbox.queue')).toEqual(before)
 })
 
+test.each(['parked', 'not yet seen'])(
+  'an unrouted event that is %s keeps its place in its key after the clock has stepped back, and a scheduled one stays scheduled',
+  async (state) => {
+    const [first] = await write('Lost', 'k')
+    await write('Lost', 'k', 1, { inMs: 3_600_000 })
+    if (state === 'parked') expect(await claim('a')).toEqual([])
+    const step = dialect.ms(600_000)
+    await query(`UPDATE outbox.queue SET due_at = due_at + ${step}, next_at = next_at + ${step}`)
+    await configure(['a'], [{ eventType: 'Lost', to: 'a' }])
+    const [second] = await write('Lost', 'k')
+    expect(ids(await claim('a'))).toEqual([first, second])
+  },
+)
+
 test('an unrouted event whose row was deleted manually follows its new route too, where a relay can fail it', async () => {
   const [id] = await write('Lost')
   await query('DELETE FROM outbox.events')

@@ -85,19 +85,21 @@ BEGIN
   ON DUPLICATE KEY UPDATE configured = TRUE, target = COALESCE(given.target, destinations.target);
 
   -- This wakes the unrouted events, so that reroute() tries the new routes. Updating them by primary key locks no gap.
+  -- An event with an ordering key is never scheduled. If the clock has stepped back, it must not wait outside its new queue, where
+  -- later events of its key would overtake it.
   SELECT JSON_ARRAYAGG(seq)
   INTO v_parked
   FROM queue FORCE INDEX (queue_next)
   WHERE destination = ''
     AND suspect = FALSE
-    AND next_at IS NULL
+    AND (next_at IS NULL OR (ordering_key IS NOT NULL AND next_at > UTC_TIMESTAMP(3)))
     AND failed_at IS NULL;
 
   UPDATE JSON_TABLE(v_parked, '$[*]' COLUMNS (seq BIGINT PATH '$')) parked
   STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
     ON queued.seq = parked.seq
     AND queued.destination = ''
-  SET queued.next_at = queued.due_at;
+  SET queued.next_at = IF(queued.ordering_key IS NULL, queued.due_at, LEAST(queued.due_at, UTC_TIMESTAMP(3)));
 
   COMMIT;
 END
