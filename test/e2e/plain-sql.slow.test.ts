@@ -75,16 +75,13 @@ describe('outbox local --data', () => {
     const again = await connect(second, 'shop')
     expect((await again.query('SELECT id FROM shop.orders ORDER BY id')).rows).toEqual([{ id: '1' }, { id: '2' }, { id: '3' }])
     await expect(again.query('SELECT payload FROM outbox.events')).rejects.toMatchObject({ code: '42501' })
-    expect(await second.end('SIGTERM')).toEqual({ code: 0, signal: null })
-
-    const third = await startLocalProcess('--relays', '0', '--data', data)
-    const reader = await connect(third)
+    const reader = await connect(second)
     const { rows } = await reader.query('SELECT destination, status, count(*) FROM outbox.status GROUP BY 1, 2 ORDER BY 1')
     expect(rows).toEqual([
       { destination: 'bus', status: 'delivered', count: '1' },
       { destination: 'fifo', status: 'delivered', count: '3' },
     ])
-    expect(await third.end('SIGTERM')).toEqual({ code: 0, signal: null })
-    expect(await third.leftovers()).toEqual([])
+    expect(await second.end('SIGTERM')).toEqual({ code: 0, signal: null })
+    expect(await second.leftovers()).toEqual([])
   })
 })

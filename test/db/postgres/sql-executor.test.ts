@@ -10,6 +10,8 @@ import { holdTimers } from '../../support/held-timers.js'
 import { sleepingSessions } from '../../support/postgres.js'
 import { TestClock } from '../../support/test-clock.js'
 
+// These tests cover what is particular to the Data API. contracts/database-contract.ts has what every connection must do.
+
 const idleTimers = holdTimers(DATA_API_LIMITS.transactionIdleMs)
 const statementTimers = holdTimers(DATA_API_LIMITS.statementTimeoutMs)
 let server: TestDataApi
@@ -56,26 +58,6 @@ const write = (id: number): SqlStatement => ({
 const ids = async () => (await server.db.query<{ id: string }>('SELECT id FROM ledger ORDER BY id')).map((row) => Number(row.id))
 
 describe('result values', () => {
-  test('int2 and int4 are numbers, int8 is a bigint, and other values are strings, booleans or null', async () => {
-    const { rows } = await database.execute(
-      read(`SELECT CAST(1 AS smallint) AS small, 2 AS whole, CAST(9223372036854775807 AS bigint) AS big, 'x' AS word, true AS yes, CAST(NULL AS text) AS none,
-        CAST(1.5 AS numeric) AS price, CAST('{"a": 12345678901234567890}' AS json) AS doc, CAST(1.5 AS float8) AS real`),
-    )
-    expect(rows).toEqual([
-      {
-        small: 1,
-        whole: 2,
-        big: 9_223_372_036_854_775_807n,
-        word: 'x',
-        yes: true,
-        none: null,
-        price: '1.5',
-        doc: '{"a": 12345678901234567890}',
-        real: 1.5,
-      },
-    ])
-  })
-
   test('any 64-bit integer keeps every digit', async () => {
     await fc.assert(
       fc.asyncProperty(fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }), async (value) => {
@@ -109,17 +91,6 @@ describe('result values', () => {
 })
 
 describe('a statement', () => {
-  test('reports how many rows it changed', async () => {
-    await database.execute(write(1))
-    await database.execute(write(2))
-    expect(await database.execute(read(`UPDATE ledger SET note = 'x'`))).toMatchObject({
-      updatedRows: 2,
-      rows: [],
-      repeated: false,
-    })
-    expect(await database.execute(read('SELECT * FROM ledger WHERE false'))).toMatchObject({ updatedRows: 0, rows: [] })
-  })
-
   test.each<[string, string, string]>([
     ['23505', 'permanent', 'INSERT INTO ledger (id) VALUES (1), (1)'],
     ['42P01', 'permanent', 'SELECT * FROM nowhere'],
@@ -130,13 +101,6 @@ describe('a statement', () => {
     expect(error).toMatchObject({ code: 'Sql', kind, sqlState })
     expect((error as Error).message).toMatch(new RegExp(`^DatabaseErrorException ${sqlState}: [^\\n]+$`))
     expect((error as Error).message).not.toContain('s3cret')
-  })
-
-  test('fails permanently if it contains several statements', async () => {
-    await expect(database.execute(read('SELECT 1; SELECT 2'))).rejects.toMatchObject({
-      kind: 'permanent',
-      errorName: 'ValidationException',
-    })
   })
 
   test('is classified as oversize if its response is too large', async () => {
@@ -177,22 +141,6 @@ describe('a statement', () => {
 })
 
 describe('lost responses', () => {
-  test('a repeatable statement is retried', async () => {
-    server.inject({ operation: 'Execute', fault: { kind: 'drop-reply' } })
-    expect(await database.execute(read('INSERT INTO ledger (id) VALUES (1) ON CONFLICT DO NOTHING'))).toMatchObject({
-      updatedRows: 0,
-      repeated: true,
-    })
-    expect(await ids()).toEqual([1])
-  })
-
-  test('any other statement is sent once, and is ambiguous', async () => {
-    server.inject({ operation: 'Execute', fault: { kind: 'drop-reply' } })
-    await expect(database.execute(write(1))).rejects.toMatchObject({ kind: 'ambiguous' })
-    expect(server.requests).toHaveLength(1)
-    expect(await ids()).toEqual([1])
-  })
-
   test('a lost response to a begin leaves only an unused transaction', async () => {
     server.inject({ operation: 'BeginTransaction', fault: { kind: 'drop-reply' } })
     const tx = await database.begin()
@@ -200,15 +148,6 @@ describe('lost responses', () => {
     await tx.commit()
     expect(await ids()).toEqual([1])
     idleTimers.expire()
-    expect(server.dataApi.openTransactions()).toEqual([])
-  })
-
-  test('a lost response inside a transaction loses it, and nothing is committed', async () => {
-    server.inject({ operation: 'Execute', fault: { kind: 'drop-reply' } })
-    const tx = await database.begin()
-    await expect(tx.execute(write(1))).rejects.toMatchObject({ kind: 'transaction-lost' })
-    await tx.rollback()
-    expect(await ids()).toEqual([])
     expect(server.dataApi.openTransactions()).toEqual([])
   })
 
@@ -231,24 +170,6 @@ describe('lost responses', () => {
 })
 
 describe('a transaction', () => {
-  test('is invisible until it commits, and then visible as a whole', async () => {
-    const tx = await database.begin()
-    const slow = { sql: 'INSERT INTO ledger (id) SELECT 1 FROM pg_sleep(0.1)', repeatable: false }
-    await Promise.all([tx.execute(slow), tx.execute(write(2)), tx.execute(write(3))])
-    // had two been under way at once, the service would have refused the second
-    expect(server.requests.map((request) => request.operation)).toEqual(['BeginTransaction', 'Execute', 'Execute', 'Execute'])
-    expect(await ids()).toEqual([])
-    await tx.commit()
-    expect(await ids()).toEqual([1, 2, 3])
-  })
-
-  test('leaves nothing when rolled back', async () => {
-    const tx = await database.begin()
-    await tx.execute(write(1))
-    await tx.rollback()
-    expect(await ids()).toEqual([])
-  })
-
   test('can be joined if another client began it', async () => {
     const begun = await database.begin()
     await database.joinTransaction(begun.transactionId).execute(write(1))
@@ -263,23 +184,6 @@ describe('a transaction', () => {
     expect(server.dataApi.openTransactions()).toEqual([])
     await expect(tx.commit()).rejects.toMatchObject({ kind: 'transaction-lost' })
     expect(await ids()).toEqual([])
-  })
-
-  test('is reported as rolled back after a deadlock', async () => {
-    await server.db.query('INSERT INTO ledger (id) VALUES (1), (2)')
-    const update = (id: number): SqlStatement => ({
-      sql: `UPDATE ledger SET note = 'x' WHERE id = :id`,
-      parameters: { id },
-      repeatable: false,
-    })
-    const [one, two] = [await database.begin(), await database.begin()]
-    await one.execute(update(1))
-    await two.execute(update(2))
-    const outcomes = await Promise.allSettled([one.execute(update(2)), two.execute(update(1))])
-    const failed = outcomes.filter((outcome) => outcome.status === 'rejected')
-    expect(failed).toHaveLength(1)
-    expect(failed[0]?.reason).toMatchObject({ kind: 'rolled-back', sqlState: '40P01' })
-    await Promise.all([one.rollback(), two.rollback()])
   })
 })
 
