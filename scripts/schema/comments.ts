@@ -78,6 +78,7 @@ export const tableComments: Readonly<Record<string, TableComments>> = {
       floor_next_at: 'While an old snapshot keeps dead rows, scans of its queue start at this next_at.',
       floor_taken_at: 'None of its leases is older, so scans of the leases start here.',
       floors_set_at: 'When its floors were last renewed. It is null while it has none.',
+      floor_period: 'A random id of the time in which it has had floors without a break.',
     },
   },
   routes: {
@@ -123,6 +124,8 @@ export const tableComments: Readonly<Record<string, TableComments>> = {
     columns: {
       destination: 'Refers to destinations.name.',
       ordering_key: 'The key.',
+      slot: "The key's CRC32 modulo 16,384.",
+      fingerprint: 'A hash of the key and of the conditions under which the floor is valid.',
       seq: 'No event of the key is queued with a lower seq. The highest of its floors counts.',
     },
   },

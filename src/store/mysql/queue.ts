@@ -1,4 +1,4 @@
-import { claimFields, MAX_INLINE_PAYLOAD_BYTES, type ClaimField } from '../shared/claim-fields.js'
+import { claimFields, MAX_INLINE_PAYLOAD_BYTES } from '../shared/claim-fields.js'
 import type { Engine } from '../shared/engine-port.js'
 import { onWriter, withSettingsCheck } from './settings.js'
 import { quotedSchema, routine, type RoutineName } from './sql-name.js'
@@ -6,7 +6,7 @@ import { quotedSchema, routine, type RoutineName } from './sql-name.js'
 /** Without it, a text column of JSON_TABLE takes its character set from the session. */
 const UTF8 = 'CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_bin'
 
-/** These fields of a claimed event are read from `events`. The routine `claim` returns the others, under their names. */
+/** These fields of a claimed event are read from `events`. The routine `claim` returns all that come before them, in their order. */
 const eventFields: Readonly<Record<string, string>> = {
   event_type: 'event.event_type',
   event_version: 'event.event_version',
@@ -17,13 +17,10 @@ const eventFields: Readonly<Record<string, string>> = {
   payload_bytes: 'OCTET_LENGTH(event.payload)',
 }
 
-const claimedColumns = claimFields
-  .filter(({ column }) => !(column in eventFields))
-  .map(({ column, type }) => `${column} ${type === 'text' ? `VARCHAR(255) ${UTF8}` : 'BIGINT'} PATH '$.${column}' ERROR ON EMPTY`)
+const eventValues = claimFields.flatMap(({ column }) => eventFields[column] ?? []).join(', ')
 
-/** A JSON number could lose the last digits of a `bigint`. */
-const valueOf = ({ column, type }: ClaimField): string =>
-  eventFields[column] ?? (type === 'bigint' ? `CAST(claimed.${column} AS CHAR)` : `claimed.${column}`)
+/** Joins the two arrays as text, which is much faster than JSON_MERGE_PRESERVE. */
+const allFields = `CONCAT(TRIM(TRAILING ']' FROM claimed.fields), ', ', SUBSTR(JSON_ARRAY(${eventValues}), 2))`
 
 const checkedCall = (schema: string, name: RoutineName, parameters: string): string =>
   withSettingsCheck(schema, `${routine(schema, name)}(${parameters})`)
@@ -38,12 +35,17 @@ export const queue: Engine['queue'] = {
   // FORCE INDEX prevents a scan of `events` when its statistics are stale.
   claim: (schema, { lease, leaseMs, relay, limitsJson, maxCrashes, maxRows, maxBytes }) => ({
     sql: `SELECT
-        CONVERT(JSON_ARRAY(${claimFields.map(valueOf).join(', ')}) USING utf8mb4) AS fields,
+        CONVERT(${allFields} USING utf8mb4) AS fields,
         event.headers,
         IF(OCTET_LENGTH(event.payload) <= ${MAX_INLINE_PAYLOAD_BYTES}, event.payload, NULL) AS payload
       FROM JSON_TABLE(
         ${checkedCall(schema, 'claim', ':token, :relay, :destinations, :crashes, :max_rows, :max_bytes, :lease_ms')},
-        '$[*]' COLUMNS (${claimedColumns.join(', ')})
+        '$[*]' COLUMNS (
+          id CHAR(36) ${UTF8} PATH '$[0]',
+          destination VARCHAR(255) ${UTF8} PATH '$[1]',
+          seq BIGINT PATH '$[2]',
+          fields JSON PATH '$'
+        )
       ) claimed
       LEFT JOIN ${quotedSchema(schema)}.events event FORCE INDEX (PRIMARY)
         ON event.id = claimed.id

@@ -4,6 +4,7 @@ import { mutantsOfConsumers } from './consumers.js'
 import { mutantsOfDebezium } from './debezium.js'
 import { mutantsOfKafka } from './kafka.js'
 import { mutantsOfKeyBatches } from './key-batches.js'
+import { mutantsOfMysqlFloors } from './mysql-floors.js'
 import { mutantsOfMysql } from './mysql.js'
 import { mutantsOfOperators } from './operators.js'
 import { mutantsOfRejections } from './rejections.js'
@@ -25,6 +26,7 @@ export const mutants: readonly Mutant[] = [
   ...mutantsOfTheQueue,
   ...mutantsOfRejections,
   ...mutantsOfMysql,
+  ...mutantsOfMysqlFloors,
   ...mutantsOfRelays,
   ...mutantsOfWaiting,
   ...mutantsOfKeyBatches,

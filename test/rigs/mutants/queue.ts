@@ -19,7 +19,12 @@ export const rulesOfTheQueue = [
     find: 'ranked.ordering_key IS NULL',
     replace: 'true',
     killers: [{ file: ORDER, test: 'an event that waits for a retry blocks its own key only' }],
-    mysql: { file: mysqlFunction('take'), find: 'WHERE head_seq = seq', replace: '' },
+    mysql: {
+      file: mysqlFunction('choose_runs'),
+      find: 'AND firsts.seq = COALESCE((',
+      replace: 'AND firsts.seq >= COALESCE((',
+      also: { find: 'LIMIT v_run_length', replace: 'LIMIT 0' },
+    },
   },
   {
     name: 'seq-without-the-lock-of-its-key',
@@ -107,9 +112,10 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
       },
     ],
     mysql: {
-      file: mysqlFunction('take'),
-      find: 'WHERE run_is_unbroken',
-      replace: 'WHERE run_is_unbroken AND seq > ALL (SELECT receipts.seq FROM receipts)',
+      file: mysqlFunction('fit_claim'),
+      find: 'MIN(is_ready AND crashes = 0 AND seq < p_horizon)',
+      also: { find: 'WHERE run_is_unbroken', replace: 'WHERE run_is_unbroken AND seq > ALL (SELECT receipts.seq FROM receipts)' },
+      replace: 'MIN(FALSE)',
       killers: [{ file: 'test/db/races/services.test.ts', test: 'commits after later ones were delivered' }],
     },
   },
@@ -120,7 +126,7 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     find: 'v_scan_rows + c_max_sleepers',
     replace: '1000000',
     killers: [{ file: 'test/db/plans.test.ts', test: 'a claim behind one in flight reads no more' }],
-    mysql: { file: mysqlFunction('take'), find: 'v_scan_rows + c_max_parked_rows', replace: '1000000' },
+    mysql: { file: mysqlFunction('park_followers'), find: 'p_scan_rows + c_max_parked_rows', replace: '1000000' },
   },
   {
     name: 'retry-without-delay',
@@ -211,7 +217,7 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     find: 'OR NOT v_is_probe',
     replace: 'OR true',
     killers: [{ file: DESTINATIONS, test: 'a destination that is down is skipped' }],
-    mysql: { file: mysqlFunction('take'), find: 'OR NOT v_is_probe', replace: 'OR TRUE' },
+    mysql: { file: mysqlFunction('choose_runs'), find: 'OR NOT v_is_probe', replace: 'OR TRUE' },
   },
   {
     name: 'pause-counted-twice',
@@ -235,10 +241,10 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
       },
     ],
     mysql: {
-      file: mysqlFunction('take'),
+      file: mysqlFunction('fit_claim'),
       find: 'OR most_crashes > 1',
       replace: '',
-      also: { find: 'THEN c_max_rows_after_one_crash', replace: 'THEN p_rows_left' },
+      also: { find: 'THEN c_max_rows_after_one_crash', replace: 'THEN total_rows' },
     },
   },
   {

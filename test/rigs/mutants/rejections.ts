@@ -103,7 +103,7 @@ export const mutantsOfRejections: readonly Mutant[] = [
     find: 'front.next_at <= v_state.recovered_at',
     replace: 'false',
     killers: [{ file: REJECTIONS, test: 'the older events are attempted even if younger ones start a new backoff' }],
-    mysql: { file: mysqlFunction('take'), find: 'front.next_at <= v_recovered_at', replace: 'FALSE' },
+    mysql: { file: mysqlFunction('choose_runs'), find: 'front.next_at <= v_recovered_at', replace: 'FALSE' },
   },
   {
     name: 'retries-among-first-tries',
@@ -211,6 +211,6 @@ export const mutantsOfRejections: readonly Mutant[] = [
     find: "WHEN v_out_of_turn <> '{}'",
     replace: 'WHEN false',
     killers: [{ file: REJECTIONS, test: 'bring only a few events of their keys' }],
-    mysql: { file: mysqlFunction('take'), find: 'JSON_LENGTH(v_out_of_turn) > 0', replace: 'FALSE' },
+    mysql: { file: mysqlFunction('choose_runs'), find: 'JSON_LENGTH(p_out_of_turn) > 0', replace: 'FALSE' },
   },
 ]

@@ -4,7 +4,7 @@
 -- The choice is varied, because many of these events may be rejected for the same reason, and an acceptable one must not wait for
 -- them. It takes turns between the newest event, the rarest type and the oldest event, and chooses the rest at random.
 --
--- Call it under the destination lock. take.sql explains the index hints.
+-- Call it under the destination lock. take.sql explains the hints.
 CREATE PROCEDURE outbox.choose_heads(
   p_destination VARCHAR(255),
   p_priority INT,
@@ -25,7 +25,7 @@ search: BEGIN
   DECLARE v_is_due BOOLEAN;
   DECLARE v_heads, v_followers JSON;
 
-  SELECT p_count > 0 AND has_due_priority(p_destination, p_priority)
+  SELECT p_count > 0 AND first_due_at(p_destination, p_priority, NULL) IS NOT NULL
   INTO v_is_due;
 
   IF NOT v_is_due THEN

@@ -13,7 +13,8 @@
 --
 -- A repeated call with the same token returns the same events, cut to p_max_rows for each queue.
 --
--- Returns a JSON array with one object for each event, or NULL if there is none. The caller joins it with the table events.
+-- Returns a JSON array with one array for each event, or NULL if there is none. Each begins the fields of claim-fields.ts, in their
+-- order, and the caller appends those from the table events. Objects with names would take three times as long to build.
 CREATE FUNCTION outbox.claim(
   p_token CHAR(36),
   p_relay VARCHAR(255),
@@ -27,6 +28,7 @@ RETURNS JSON
 MODIFIES SQL DATA
 BEGIN
   DECLARE c_unrouted VARCHAR(255) DEFAULT '';
+  DECLARE c_epoch DATETIME DEFAULT '1970-01-01';
 
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
   DECLARE v_destinations JSON DEFAULT JSON_KEYS(p_destinations);
@@ -35,20 +37,25 @@ BEGIN
   DECLARE v_bytes_left INT DEFAULT p_max_bytes;
   DECLARE v_destination VARCHAR(255);
   DECLARE v_max_crashes INT;
-  DECLARE v_is_repeat, v_no_more_queues BOOLEAN DEFAULT FALSE;
+  DECLARE v_is_repeat, v_has_floor, v_no_more_queues BOOLEAN DEFAULT FALSE;
   DECLARE v_claimed JSON;
 
   -- Suspects come first. Destinations take turns, beginning with the one that was claimed from longest ago.
   DECLARE due_queues CURSOR FOR
-    SELECT destination.name, lane.max_crashes
+    SELECT destination.name, lane.max_crashes, destination.floor_next_at IS NOT NULL
     FROM destinations destination
     CROSS JOIN (SELECT 0 AS max_crashes UNION SELECT p_max_crashes) lane
     WHERE destination.name MEMBER OF (v_destinations)
       AND destination.paused_until <= v_now
-      AND has_due_events(destination.name, lane.max_crashes > 0)
+      AND has_due_events(destination.name, lane.max_crashes > 0, destination.floor_next_at)
     ORDER BY
       lane.max_crashes DESC,
-      (SELECT MAX(lease.taken_at) FROM leases lease WHERE lease.destination = destination.name),
+      -- This spares a relay with one destination a scan of its leases.
+      IF(
+        JSON_LENGTH(v_destinations) = 1,
+        NULL,
+        (SELECT MAX(lease.taken_at) FROM leases lease WHERE lease.destination = destination.name)
+      ),
       destination.name;
   DECLARE CONTINUE HANDLER FOR NOT FOUND SET v_no_more_queues = TRUE;
 
@@ -78,10 +85,11 @@ BEGIN
     CALL reroute();
     CALL expire_leases(v_destinations);
     CALL reset_idle_destinations(v_destinations);
+    CALL renew_floors(v_destinations, p_max_crashes > 1);
 
     OPEN due_queues;
     fill_claim: LOOP
-      FETCH due_queues INTO v_destination, v_max_crashes;
+      FETCH due_queues INTO v_destination, v_max_crashes, v_has_floor;
       IF v_no_more_queues THEN
         LEAVE fill_claim;
       END IF;
@@ -89,6 +97,10 @@ BEGIN
       SET v_limits = JSON_EXTRACT(p_destinations, CONCAT('$.', JSON_QUOTE(v_destination)));
       IF v_max_crashes > 0 AND JSON_CONTAINS(v_limits, '{"noSuspects": true}') THEN
         ITERATE fill_claim;
+      END IF;
+
+      IF NOT v_has_floor THEN
+        CALL renew_floor(v_destination);
       END IF;
 
       CALL take(p_token, p_relay, v_destination, v_max_crashes, v_rows_left, v_bytes_left, p_lease_ms, v_limits);
@@ -101,23 +113,23 @@ BEGIN
     CLOSE due_queues;
   END IF;
 
-  SELECT JSON_ARRAYAGG(JSON_OBJECT(
-    'id', queued.event_id,
-    'destination', queued.destination,
-    'seq', queued.seq,
-    'attempts', queued.attempts,
-    'tries', queued.tries,
-    'crashes', queued.crashes,
-    -- An untried event is marked if it is older than the last recovery.
-    'others_accepted', CASE
+  SELECT JSON_ARRAYAGG(JSON_ARRAY(
+    queued.event_id,
+    queued.destination,
+    CAST(queued.seq AS CHAR), -- A JSON number could lose its last digits.
+    queued.attempts,
+    queued.tries,
+    queued.crashes,
+    -- This is others_accepted. An untried event is marked if it is older than the last recovery.
+    CASE
       WHEN queued.tries > 0 THEN IF(destination.accepted_at > queued.tried_at, 1, 0)
       ELSE IF(COALESCE(queued.next_at, queued.due_at) <= destination.recovered_at, 1, 0)
     END,
-    'skips', queued.skips,
-    'replay_id', queued.replay_id,
-    'again', queued.again,
-    'due_at_ms', TIMESTAMPDIFF(MICROSECOND, '1970-01-01', queued.due_at) DIV 1000,
-    'failures', destination.failures
+    queued.skips,
+    queued.replay_id,
+    queued.again,
+    TIMESTAMPDIFF(MICROSECOND, c_epoch, queued.due_at) DIV 1000,
+    destination.failures
   ))
   INTO v_claimed
   FROM leases lease

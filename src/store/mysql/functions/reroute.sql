@@ -14,8 +14,8 @@ BEGIN
   DECLARE v_batch, v_moves JSON;
 
   WITH batch AS (
-    SELECT queued.seq, queued.event_type
-    FROM queue queued FORCE INDEX (queue_next) -- A queue's statistics are always stale.
+    SELECT /*+ NO_ICP(queued) */ queued.seq, queued.event_type
+    FROM queue queued FORCE INDEX (queue_next) -- take.sql explains the hints.
     WHERE queued.destination = c_unrouted
       AND queued.suspect = FALSE
       AND queued.next_at <= v_now

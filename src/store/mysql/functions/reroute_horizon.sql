@@ -8,8 +8,8 @@ BEGIN
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
 
   WITH first_of_type AS (
-    SELECT q.event_type, MIN(q.seq) AS seq
-    -- This index skips the events that are known to have no route.
+    SELECT /*+ NO_ICP(q) */ q.event_type, MIN(q.seq) AS seq
+    -- This index skips the events that are known to have no route. take.sql explains NO_ICP.
     FROM queue q FORCE INDEX (queue_next)
     WHERE q.destination = ''
       AND q.suspect = FALSE

@@ -12,7 +12,7 @@ BEGIN
   WHERE destination.name MEMBER OF (p_destinations)
     AND IF(
       destination.failures > 0 AND destination.paused_until <= UTC_TIMESTAMP(3),
-      NOT has_events_to_send(destination.name) AND NOT has_due_events(destination.name, TRUE),
+      NOT has_events_to_send(destination.name) AND NOT has_due_events(destination.name, TRUE, NULL),
       FALSE
     );
 

@@ -14,8 +14,8 @@ BEGIN
   DECLARE v_token CHAR(36) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_report, '$.lease'));
   DECLARE v_reports_pause BOOLEAN DEFAULT JSON_CONTAINS_PATH(p_report, 'one', '$.pause.code');
   DECLARE v_taken_at, v_lease_until, v_retry_after DATETIME(3);
-  DECLARE v_leased, v_settled, v_deliveries, v_refusals, v_keys JSON;
-  DECLARE v_delivered_count INT;
+  DECLARE v_leased, v_outcomes, v_settled, v_refusals, v_keys JSON;
+  DECLARE v_delivered_count, v_keyed_count INT;
 
   -- The aggregates return NULL if the lease is gone.
   SELECT MAX(lease.taken_at), MAX(lease.until), JSON_EXTRACT(JSON_ARRAYAGG(lease.events), '$[0]')
@@ -41,10 +41,10 @@ BEGIN
   )
   SELECT
     JSON_ARRAYAGG(queued.seq),
-    JSON_ARRAYAGG(IF(reported.message_id IS NULL, NULL, JSON_ARRAY(queued.seq, reported.message_id))),
-    JSON_ARRAYAGG(IF(queued.ordering_key IS NULL, NULL, JSON_OBJECT('destination', v_destination, 'key', queued.ordering_key))),
-    COUNT(reported.message_id)
-  INTO v_settled, v_deliveries, v_keys, v_delivered_count
+    JSON_ARRAYAGG(JSON_ARRAY(queued.seq, reported.message_id, queued.ordering_key)),
+    COUNT(reported.message_id),
+    COUNT(queued.ordering_key)
+  INTO v_settled, v_outcomes, v_delivered_count, v_keyed_count
   FROM JSON_TABLE(p_report, '$.outcomes[*]' COLUMNS (
     id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$.id',
     message_id VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.messageId'
@@ -63,7 +63,7 @@ BEGIN
     SELECT
       queued.event_id,
       queued.destination,
-      v_now + INTERVAL ROW_NUMBER() OVER (ORDER BY queued.seq) MICROSECOND, -- Distinct times let a replay keep the order.
+      v_now + INTERVAL delivery.position MICROSECOND, -- Distinct times let a replay keep the order.
       'delivered',
       queued.tries + 1,
       queued.replay_id,
@@ -73,19 +73,28 @@ BEGIN
       queued.seq,
       queued.event_type,
       queued.ordering_key
-    FROM JSON_TABLE(v_deliveries, '$[*]' COLUMNS (
-      seq BIGINT PATH '$[0]',
-      message_id VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$[1]'
-    )) delivery
+    FROM (
+      -- The rows are numbered before the join, while they are narrow.
+      SELECT outcome.seq, outcome.message_id, ROW_NUMBER() OVER (ORDER BY outcome.seq) AS position
+      FROM JSON_TABLE(v_outcomes, '$[*]' COLUMNS (
+        seq BIGINT PATH '$[0]',
+        message_id VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$[1]'
+      )) outcome
+      WHERE outcome.message_id IS NOT NULL
+    ) delivery
     STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
       ON queued.seq = delivery.seq
       AND queued.destination = v_destination;
 
     DELETE queued
-    FROM JSON_TABLE(v_deliveries, '$[*]' COLUMNS (seq BIGINT PATH '$[0]')) delivery
+    FROM JSON_TABLE(v_outcomes, '$[*]' COLUMNS (
+      seq BIGINT PATH '$[0]',
+      message_id VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$[1]'
+    )) delivery
     STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
       ON queued.seq = delivery.seq
-      AND queued.destination = v_destination;
+      AND queued.destination = v_destination
+    WHERE delivery.message_id IS NOT NULL;
 
     -- The destination is up. If this lease held probes, it has recovered.
     UPDATE destinations destination
@@ -166,6 +175,25 @@ BEGIN
     )
     WHERE lease.destination = v_destination
       AND lease.token = v_token;
+  END IF;
+
+  IF v_keyed_count > 0 THEN
+    SELECT JSON_ARRAYAGG(JSON_OBJECT(
+      'destination', v_destination,
+      'key', settled.ordering_key,
+      'from', IF(destination.floor_next_at IS NULL, NULL, settled.seq)
+    ))
+    INTO v_keys
+    FROM (
+      SELECT outcome.ordering_key, MIN(outcome.seq) AS seq
+      FROM JSON_TABLE(v_outcomes, '$[*]' COLUMNS (
+        seq BIGINT PATH '$[0]',
+        ordering_key VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$[2]'
+      )) outcome
+      GROUP BY outcome.ordering_key
+    ) settled
+    LEFT JOIN destinations destination
+      ON destination.name = v_destination;
 
     CALL wake(v_keys);
   END IF;

@@ -31,11 +31,14 @@ BEGIN
         OR (destination.name MEMBER OF (v_destinations) AND destination.paused_until <= UTC_TIMESTAMP(3))
       )
       AND CASE
-        WHEN has_due_events(destination.name, TRUE) THEN TRUE
+        -- The claim renews the floor, and finds the events below it.
+        WHEN destination.floors_set_at IS NOT NULL AND has_floor_expired(destination.floors_set_at) THEN TRUE
+        WHEN has_due_events(destination.name, TRUE, NULL) THEN TRUE
         -- Retries that are paused must not end the wait.
         WHEN destination.failures = 0 AND destination.retries_paused_until > UTC_TIMESTAMP(3)
-          THEN has_due_priority(destination.name, 0) OR has_due_priority(destination.name, 1)
-        ELSE has_due_events(destination.name, FALSE)
+          THEN COALESCE(first_due_at(destination.name, 0, destination.floor_next_at), first_due_at(destination.name, 1, NULL))
+            IS NOT NULL
+        ELSE has_due_events(destination.name, FALSE, destination.floor_next_at)
       END;
   UNTIL v_due_queues > 0 OR v_now >= v_deadline OR SLEEP(v_poll_seconds)
   END REPEAT;

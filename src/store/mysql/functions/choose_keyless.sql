@@ -1,0 +1,62 @@
+-- Chooses the first p_rows due events of a queue that are not in p_in_flight, if none of them has an ordering key. They then need
+-- no search for heads and runs. p_candidates is a list for fit_claim(), or NULL if choose_runs() has to decide.
+--
+-- Call it under the destination lock. take.sql explains the hints.
+CREATE PROCEDURE outbox.choose_keyless(
+  p_destination VARCHAR(255),
+  p_from DATETIME(3),
+  p_rows INT,
+  p_in_flight JSON,
+  OUT p_candidates JSON
+)
+READS SQL DATA
+BEGIN
+  DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
+  -- Events in flight are still due in the index, so the scan has to read past them.
+  DECLARE v_scan_rows INT DEFAULT p_rows + COALESCE(JSON_LENGTH(p_in_flight), 0);
+  DECLARE v_starts_keyless BOOLEAN;
+
+  -- This spares a queue with keys the scan below.
+  SELECT (
+    SELECT /*+ NO_ICP(queued) */ queued.ordering_key IS NULL
+    FROM queue queued FORCE INDEX (queue_priority)
+    WHERE queued.destination = p_destination
+      AND queued.suspect = FALSE
+      AND queued.priority = 0
+      AND queued.next_at BETWEEN p_from AND v_now
+    ORDER BY queued.next_at, queued.seq
+    LIMIT 1
+  )
+  INTO v_starts_keyless;
+
+  IF v_starts_keyless THEN
+    WITH in_flight AS (
+      -- DISTINCT makes MySQL materialise the list and index it.
+      SELECT DISTINCT leased.seq
+      FROM JSON_TABLE(p_in_flight, '$[*]' COLUMNS (seq BIGINT PATH '$')) leased
+    ),
+    front AS (
+      SELECT /*+ NO_ICP(queued) */ queued.seq, queued.next_at, queued.bytes, queued.ordering_key IS NOT NULL AS has_key
+      FROM queue queued FORCE INDEX (queue_priority)
+      WHERE queued.destination = p_destination
+        AND queued.suspect = FALSE
+        AND queued.priority = 0
+        AND queued.next_at BETWEEN p_from AND v_now
+      ORDER BY queued.next_at, queued.seq
+      LIMIT v_scan_rows
+    ),
+    available AS (
+      SELECT front.*
+      FROM front
+      LEFT JOIN in_flight
+        ON in_flight.seq = front.seq
+      WHERE in_flight.seq IS NULL
+      ORDER BY front.next_at, front.seq
+      LIMIT p_rows
+    )
+    -- The time serves as the number of the run.
+    SELECT IF(MAX(has_key), NULL, JSON_ARRAYAGG(JSON_ARRAY(seq, TIMESTAMPDIFF(MICROSECOND, v_now, next_at), bytes, 0, 1)))
+    INTO p_candidates
+    FROM available;
+  END IF;
+END

@@ -1,0 +1,26 @@
+-- Returns the earliest next_at among the due events of this priority that are no suspects, or NULL if there is none. The search
+-- starts at p_floor, unless that is NULL. has_due_events.sql explains why this is a function, and take.sql explains the hints.
+CREATE FUNCTION outbox.first_due_at(p_destination VARCHAR(255), p_priority INT, p_floor DATETIME(3))
+RETURNS DATETIME(3)
+READS SQL DATA
+BEGIN
+  DECLARE v_from DATETIME(3) DEFAULT COALESCE(p_floor, '1000-01-01');
+  DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
+  DECLARE v_first DATETIME(3);
+
+  -- MIN() would ignore the end of the range, and read on through the dead records behind it.
+  SELECT (
+    SELECT /*+ NO_ICP(queued) */ queued.next_at
+    FROM queue queued FORCE INDEX (queue_priority)
+    WHERE queued.destination = p_destination
+      AND queued.suspect = FALSE
+      AND queued.priority = p_priority
+      AND queued.next_at BETWEEN v_from AND v_now
+      AND queued.bytes >= 0 -- take.sql explains this condition.
+    ORDER BY queued.next_at
+    LIMIT 1
+  )
+  INTO v_first;
+
+  RETURN v_first;
+END

@@ -1,0 +1,19 @@
+-- Returns a seq below which a key has no event in this queue, and will get none. raise_key_floors.sql has the rule.
+CREATE FUNCTION outbox.key_floor(p_destination VARCHAR(255), p_key VARCHAR(255), p_epoch VARCHAR(100))
+RETURNS BIGINT
+READS SQL DATA
+BEGIN
+  DECLARE c_no_floor BIGINT DEFAULT -9223372036854775807;
+  DECLARE c_slots INT DEFAULT 16384;
+
+  DECLARE v_floor BIGINT;
+
+  SELECT COALESCE(MAX(known.seq), c_no_floor)
+  INTO v_floor
+  FROM key_floors known
+  WHERE known.destination = p_destination
+    AND known.slot = CRC32(p_key) % c_slots
+    AND known.fingerprint = SHA2(CONCAT(p_epoch, p_key), 256);
+
+  RETURN v_floor;
+END

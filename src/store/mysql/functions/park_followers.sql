@@ -1,0 +1,87 @@
+-- Parks those events of p_blocked_keys, a JSON array, that are not the heads of their keys. Only the front of the queue is
+-- searched, from p_from on. Otherwise a blocked key with few events would cost a scan of the whole backlog.
+--
+-- Call it under the destination lock. take.sql explains the other parameters, and the hints.
+CREATE PROCEDURE outbox.park_followers(
+  p_destination VARCHAR(255),
+  p_max_crashes INT,
+  p_from DATETIME(3),
+  p_scan_rows INT,
+  p_blocked_keys JSON,
+  p_epoch VARCHAR(100)
+)
+MODIFIES SQL DATA
+BEGIN
+  -- This bounds the time for which the destination lock is held.
+  DECLARE c_max_parked_rows INT DEFAULT 2000;
+
+  DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
+  DECLARE v_suspects BOOLEAN DEFAULT p_max_crashes > 0;
+  DECLARE v_front_rows INT DEFAULT p_scan_rows + c_max_parked_rows;
+  DECLARE v_followers JSON;
+
+  -- An UPDATE with this search would lock gaps and wait for writers. So read first, and update by primary key.
+  WITH front AS (
+    (
+      SELECT /*+ NO_ICP(queued) */ queued.seq, queued.ordering_key
+      FROM queue queued FORCE INDEX (queue_priority)
+      WHERE NOT v_suspects
+        AND queued.destination = p_destination
+        AND queued.suspect = FALSE
+        AND queued.priority = 0
+        AND queued.next_at BETWEEN p_from AND v_now
+      ORDER BY queued.next_at, queued.seq
+      LIMIT v_front_rows
+    )
+    UNION ALL
+    (
+      SELECT /*+ NO_ICP(queued) */ queued.seq, queued.ordering_key
+      FROM queue queued FORCE INDEX (queue_next)
+      WHERE v_suspects
+        AND queued.destination = p_destination
+        AND queued.suspect = TRUE
+        AND queued.crashes <= p_max_crashes
+        AND queued.next_at <= v_now
+      ORDER BY queued.next_at, queued.seq
+      LIMIT v_front_rows
+    )
+  ),
+  heads AS (
+    -- DISTINCT makes MySQL materialise the list and index it.
+    SELECT DISTINCT
+      blocked.ordering_key,
+      CAST(IF(
+        p_epoch IS NULL,
+        (
+          SELECT head.seq
+          FROM queue head FORCE INDEX (queue_key)
+          WHERE head.destination = p_destination
+            AND head.ordering_key = blocked.ordering_key
+          ORDER BY head.destination, head.ordering_key, head.seq
+          LIMIT 1
+        ),
+        JSON_EXTRACT(
+          events_of_key(p_destination, blocked.ordering_key, key_floor(p_destination, blocked.ordering_key, p_epoch), 1),
+          '$[0]'
+        )
+      ) AS SIGNED) AS seq
+    FROM JSON_TABLE(p_blocked_keys, '$[*]' COLUMNS (ordering_key VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$')) blocked
+  ),
+  followers AS (
+    SELECT front.seq
+    FROM front
+    STRAIGHT_JOIN heads
+      ON heads.ordering_key = front.ordering_key
+    WHERE front.seq > heads.seq
+    LIMIT c_max_parked_rows
+  )
+  SELECT JSON_ARRAYAGG(followers.seq)
+  INTO v_followers
+  FROM followers;
+
+  UPDATE JSON_TABLE(v_followers, '$[*]' COLUMNS (seq BIGINT PATH '$')) follower
+  STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
+    ON queued.seq = follower.seq
+    AND queued.destination = p_destination
+  SET queued.next_at = NULL;
+END

@@ -1,0 +1,52 @@
+-- Sets a queue's floor if many dead index records precede its first due event, and removes the floor otherwise. InnoDB keeps
+-- those records while an older snapshot exists. Call it under the destination lock.
+--
+-- Searches for due events of ordinary priority start at the floor. It is only a hint: an event can appear below it, for example
+-- if its transaction was long. Such an event is found when the floor has expired, and claim() calls this procedure again.
+CREATE PROCEDURE outbox.renew_floor(p_destination VARCHAR(255))
+MODIFIES SQL DATA
+BEGIN
+  -- A routine cannot count the records that InnoDB skips, so the search is timed. This is the time for about 20,000 of them.
+  DECLARE c_slow_search_us INT DEFAULT 2000;
+  -- One slow search may only have waited for the CPU or the disk.
+  DECLARE c_searches_for_new_floor INT DEFAULT 3;
+  -- This leaves time for ordinary transactions to commit.
+  DECLARE c_slack_seconds INT DEFAULT 1;
+  -- After a longer break, the database may have been restored.
+  DECLARE c_max_break_seconds INT DEFAULT 10;
+
+  DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
+  DECLARE v_has_floor, v_continues_period, v_is_slow BOOLEAN;
+  DECLARE v_searches INT DEFAULT 0;
+  DECLARE v_started_at DATETIME(6);
+  DECLARE v_first_due_at DATETIME(3);
+
+  SELECT floor_next_at IS NOT NULL, v_now BETWEEN floors_set_at AND floors_set_at + INTERVAL c_max_break_seconds SECOND
+  INTO v_has_floor, v_continues_period
+  FROM destinations
+  WHERE name = p_destination;
+
+  REPEAT
+    -- SYSDATE is the only clock that advances during a statement.
+    SET v_started_at = SYSDATE(6);
+    SELECT first_due_at(p_destination, 0, NULL)
+    INTO v_first_due_at;
+    SET v_is_slow = TIMESTAMPDIFF(MICROSECOND, v_started_at, SYSDATE(6)) > c_slow_search_us;
+    SET v_searches = v_searches + 1;
+  UNTIL v_has_floor OR NOT v_is_slow OR v_searches = c_searches_for_new_floor
+  END REPEAT;
+
+  IF v_is_slow THEN
+    UPDATE destinations destination
+    SET destination.floor_next_at = LEAST(COALESCE(v_first_due_at, v_now), v_now - INTERVAL c_slack_seconds SECOND),
+        destination.floors_set_at = v_now,
+        destination.floor_period = IF(v_continues_period, destination.floor_period, UUID())
+    WHERE destination.name = p_destination;
+  ELSEIF v_has_floor THEN
+    UPDATE destinations destination
+    SET destination.floor_next_at = NULL,
+        destination.floors_set_at = NULL,
+        destination.floor_period = NULL
+    WHERE destination.name = p_destination;
+  END IF;
+END

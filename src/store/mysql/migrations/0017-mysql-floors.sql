@@ -1,0 +1,15 @@
+-- While an old snapshot keeps the index records of delivered events, searches start at a floor instead of reading them again.
+-- functions/renew_floor.sql and functions/raise_key_floors.sql have the rules.
+ALTER TABLE outbox.destinations ADD COLUMN floor_next_at DATETIME(3), ALGORITHM=INSTANT
+//
+ALTER TABLE outbox.destinations ADD COLUMN floors_set_at DATETIME(3), ALGORITHM=INSTANT
+//
+ALTER TABLE outbox.destinations ADD COLUMN floor_period CHAR(36), ALGORITHM=INSTANT
+//
+CREATE TABLE IF NOT EXISTS outbox.key_floors (
+  destination VARCHAR(255) NOT NULL,
+  slot        SMALLINT     NOT NULL,
+  fingerprint CHAR(64)     NOT NULL,
+  seq         BIGINT       NOT NULL,
+  PRIMARY KEY (destination, slot)
+)

@@ -1,0 +1,1 @@
+-- Both engines share their version numbers. On PostgreSQL this version changes nothing.

@@ -1,0 +1,207 @@
+import { randomUUID } from 'node:crypto'
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { routine } from '../../../src/store/mysql/sql-name.js'
+import { retryAfter, delivered, ids, startQueueRig, type Session } from '../../support/queue-rig.js'
+
+// While an old snapshot keeps dead index records, searches start at floors. All sessions here have a clock that stands still,
+// so a floor expires only when a test says so.
+
+const rig = await startQueueRig('mysql_floors')
+const [relay, other] = [await rig.openSession(), await rig.openSession()]
+const { write, claim, settle, act, query } = relay
+
+const START_SECONDS = 1_900_000_000
+const routes = [{ eventType: 'A', to: 'a' }]
+
+const setClock = (session: Session, seconds: number): Promise<unknown> =>
+  session.query(`SET timestamp = ${START_SECONDS + seconds}`)
+
+/** Gives the queue `a` a floor, as if it had many dead records. */
+const setFloor = (): Promise<unknown> =>
+  query(`UPDATE outbox.destinations
+    SET floor_next_at = UTC_TIMESTAMP(3) - INTERVAL 1 SECOND, floors_set_at = UTC_TIMESTAMP(3), floor_period = UUID()
+    WHERE name = 'a'`)
+
+const keyFloors = async (): Promise<number> => (await query('SELECT 1 FROM outbox.key_floors')).length
+
+async function deliver(expected: readonly string[]): Promise<void> {
+  const events = await claim('a')
+  expect(ids(events)).toEqual(expected)
+  await settle('a', events, delivered)
+}
+
+/** Returns the id of a delivered event. Its replay locks the next record of queue_event, so that must not be a writer's. */
+async function deliverForReplay(): Promise<string> {
+  const written = await write('A', 'k')
+  await write('A', null, 1, { destination: 'b' })
+  await deliver(written)
+  return written[0]!
+}
+
+beforeEach(async () => {
+  await rig.clear(['a', 'b'], routes)
+  await query('DELETE FROM outbox.key_floors')
+  for (const session of [relay, other]) await setClock(session, 0)
+})
+afterEach(() => other.query('ROLLBACK'))
+
+describe("an event that is committed below a queue's floor", () => {
+  let late: string[]
+  beforeEach(async () => {
+    await setFloor()
+    await setClock(other, -60)
+    late = await other.write('A', 'k')
+    expect(await claim('a')).toEqual([])
+  })
+
+  test('is claimed after three seconds', async () => {
+    await setClock(relay, 3)
+    expect(ids(await claim('a'))).toEqual(late)
+  })
+
+  test('is claimed at once if the clock was set back', async () => {
+    await setClock(relay, -15)
+    expect(ids(await claim('a'))).toEqual(late)
+  })
+
+  test('is found by the claim with which a pass would end', async () => {
+    expect(ids(await claim('a', { suspects: 'all' }))).toEqual(late)
+  })
+
+  test('ends a wait when the floor has expired', async () => {
+    await setClock(relay, 3)
+    // The wait's deadline never comes on this clock, so it polls until it is interrupted.
+    const waiting = query(`CALL ${routine('outbox', 'wait')}('["a"]', 1000)`).then(() => 'ended')
+    const giveUp = setTimeout(() => void rig.query(`KILL QUERY ${relay.backend}`), 20_000)
+    expect(await waiting.catch(() => 'interrupted')).toBe('ended')
+    clearTimeout(giveUp)
+  })
+
+  test('is not overtaken by a later event of its key', async () => {
+    const later = await write('A', 'k')
+    expect(await claim('a')).toEqual([])
+    await setClock(relay, 3)
+    await deliver([...late, ...later])
+  })
+})
+
+test('a parked event that is older than the floor is claimed as soon as it is the head', async () => {
+  const written = await write('A', 'k', 3)
+  const head = await claim('a', { maxRows: 1 })
+  expect(await claim('a')).toEqual([])
+  await setClock(relay, 10)
+  await setFloor()
+  await settle('a', head, delivered)
+  await deliver(written.slice(1))
+})
+
+describe("a key's floor hides no event", () => {
+  beforeEach(setFloor)
+
+  test('that an operator reroutes to its old position', async () => {
+    const [first] = await write('A', 'k', 1, { destination: 'b' })
+    await deliver(await write('A', 'k'))
+    expect(await keyFloors()).toBe(1)
+    await write('A', 'k')
+    expect(await act('reroute', { destination: 'b', to: 'a' })).toBe(1)
+    await query(`UPDATE outbox.queue SET next_at = next_at + INTERVAL 1 MINUTE WHERE event_id = '${first}'`)
+    expect(await claim('a')).toEqual([])
+  })
+
+  test('that gets a route', async () => {
+    const [first] = await write('Unrouted', 'k')
+    await deliver(await write('A', 'k'))
+    // The table is changed directly, so that only the move itself could make the floor invalid.
+    await query(`UPDATE outbox.routes SET event_type = '%'`)
+    await query(`UPDATE outbox.queue SET next_at = due_at WHERE destination = ''`)
+    const head = await claim('a')
+    expect(ids(head)).toEqual([first])
+    await settle('a', head, retryAfter(60_000))
+    await write('A', 'k')
+    expect(await claim('a')).toEqual([])
+  })
+
+  test('of a replay that commits after a later event was delivered, and after a later action', async () => {
+    const first = await deliverForReplay()
+    await other.query('BEGIN')
+    await replay(other, first)
+    await query(`INSERT INTO outbox.audit (actor, action, reason, filter, request, events)
+      VALUES ('test', 'pause', 'test', '{}', UUID(), 0)`)
+    await deliver(await write('A', 'k'))
+    await other.query('COMMIT')
+    await query(`UPDATE outbox.queue SET next_at = next_at + INTERVAL 1 MINUTE WHERE event_id = '${first}'`)
+    await write('A', 'k')
+    expect(await claim('a')).toEqual([])
+  })
+
+  test('of a writer that commits after a replay was delivered', async () => {
+    const replayed = await deliverForReplay()
+    await other.query('BEGIN')
+    const [first] = await other.write('A', 'k')
+    // Two receipts of one event need different times.
+    await setClock(relay, 0.5)
+    await replay(relay, replayed)
+    await deliver([replayed])
+    await other.query('COMMIT')
+    await query(`UPDATE outbox.queue SET next_at = next_at + INTERVAL 1 MINUTE WHERE event_id = '${first}'`)
+    await write('A', 'k')
+    expect(await claim('a')).toEqual([])
+  })
+
+  test('if it is from an earlier time with floors', async () => {
+    const [first] = await write('A', 'k', 1, { destination: 'b' })
+    await deliver(await write('A', 'k'))
+    // A restore that sets seq back also leaves an event below the key's floor without an entry in the audit log.
+    await query(`UPDATE outbox.queue SET destination = 'a', next_at = next_at + INTERVAL 1 MINUTE WHERE event_id = '${first}'`)
+    await setFloor()
+    await write('A', 'k')
+    expect(await claim('a')).toEqual([])
+  })
+})
+
+test('under a held snapshot, a claim and its settlement read about as many pages as without one', async () => {
+  const series = (count: number): string =>
+    `JSON_TABLE(CONCAT('[0', REPEAT(',0', ${count - 1}), ']'), '$[*]' COLUMNS (i FOR ORDINALITY)) numbers`
+  const pageReads = async (): Promise<number> =>
+    Number((await query(`SHOW GLOBAL STATUS LIKE 'Innodb_buffer_pool_read_requests'`))[0]?.['Value'])
+  const pagesOfDelivery = async (): Promise<number> => {
+    await query(
+      `INSERT INTO outbox.events (event_type, ordering_key, payload) SELECT 'A', CONCAT('k', i), '{}' FROM ${series(2)}`,
+    )
+    const before = await pageReads()
+    const events = await claim('a')
+    expect(events).toHaveLength(2)
+    await settle('a', events, delivered)
+    return (await pageReads()) - before
+  }
+  // The counter belongs to the whole server, so the snapshot is held from the start: it keeps the purge from adding to it.
+  await other.query('START TRANSACTION WITH CONSISTENT SNAPSHOT')
+  const fewestPages = async (): Promise<number> => Math.min(await pagesOfDelivery(), await pagesOfDelivery())
+  const usual = await fewestPages()
+
+  await query(`INSERT INTO outbox.queue (event_id, destination, next_at, due_at, ordering_key, skips, bytes)
+    SELECT LPAD(i, 36, '0'), 'a', UTC_TIMESTAMP(), UTC_TIMESTAMP(), CONCAT('k', 1 + i % 2), FALSE, 300
+    FROM ${series(100_000)}`)
+  await query('DELETE FROM outbox.queue')
+  await setClock(relay, 10)
+  expect(await fewestPages()).toBeLessThan(2.5 * usual)
+
+  // The key floors outlast a renewal, but not a break in which the database may have been restored.
+  const periodAt = async (seconds: number): Promise<unknown> => {
+    await setClock(relay, seconds)
+    await claim('a')
+    return (await query(`SELECT floor_period FROM outbox.destinations WHERE name = 'a'`))[0]?.['floor_period']
+  }
+  const period = await periodAt(10)
+  expect(await periodAt(14)).toBe(period)
+  expect(await periodAt(60)).not.toBe(period)
+  await other.query('ROLLBACK')
+  await query('TRUNCATE outbox.queue')
+})
+
+function replay(session: Session, id: string): Promise<unknown> {
+  const events = JSON.stringify([{ id, destination: 'a' }])
+  return session.query(
+    `SELECT ${routine('outbox', 'replay')}('${events}', UUID(), FALSE, '{}', 'test', 'test', '${randomUUID()}')`,
+  )
+}

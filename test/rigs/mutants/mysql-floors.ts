@@ -1,0 +1,103 @@
+import { mysqlFunction, type Mutant } from './mutant.js'
+
+const FLOORS = 'test/db/mysql/floors.test.ts'
+
+/** The floors at which MySQL's searches start under a held snapshot. */
+export const mutantsOfMysqlFloors: readonly Mutant[] = [
+  {
+    name: 'mysql-floor-never-expires',
+    breaks: 'an event that is committed below the floor waits for as long as the snapshot is held',
+    file: mysqlFunction('has_floor_expired'),
+    find: 'c_life_seconds INT DEFAULT 3',
+    replace: 'c_life_seconds INT DEFAULT 3000',
+    killers: [{ file: FLOORS, test: 'is claimed after three seconds' }],
+  },
+  {
+    name: 'mysql-floor-outlives-a-clock-step',
+    breaks: 'after the clock was set back, new events wait until it has caught up',
+    file: mysqlFunction('has_floor_expired'),
+    find: 'c_max_lead_seconds INT DEFAULT 1',
+    replace: 'c_max_lead_seconds INT DEFAULT 1000',
+    killers: [{ file: FLOORS, test: 'if the clock was set back' }],
+  },
+  {
+    name: 'mysql-pass-ends-above-the-floor',
+    breaks: 'a pass that drains leaves an event below the floor to the next pass',
+    file: mysqlFunction('claim'),
+    find: 'p_max_crashes > 1',
+    replace: 'FALSE',
+    killers: [{ file: FLOORS, test: 'with which a pass would end' }],
+  },
+  {
+    name: 'mysql-wait-past-the-floor',
+    breaks: 'an idle relay does not notice that the floor has expired',
+    file: mysqlFunction('wait'),
+    find: 'has_floor_expired(destination.floors_set_at)',
+    replace: 'FALSE',
+    killers: [{ file: FLOORS, test: 'ends a wait when the floor has expired' }],
+  },
+  {
+    name: 'mysql-wake-below-the-floor',
+    breaks: 'a busy key waits for the renewal of the floor after each run',
+    file: mysqlFunction('wake'),
+    find: 'WHERE destination.floor_next_at > woken.due_at',
+    replace: 'WHERE FALSE',
+    killers: [{ file: FLOORS, test: 'as soon as it is the head' }],
+  },
+  {
+    name: 'mysql-any-event-is-a-head-above-the-floor',
+    breaks: 'while a queue has a floor, an event passes an earlier one of its key',
+    file: mysqlFunction('run_above_floor'),
+    find: 'IF(v_floor <= p_seq, v_floor, c_no_floor)',
+    replace: 'p_seq',
+    killers: [{ file: FLOORS, test: 'is not overtaken by a later event of its key' }],
+  },
+  {
+    name: 'mysql-key-floor-outlives-an-action',
+    breaks: 'an event passes an earlier one that an operator has rerouted',
+    file: mysqlFunction('key_floor_epoch'),
+    find: 'SUM(recent.id)',
+    replace: 'MIN(0)',
+    killers: [{ file: FLOORS, test: 'that an operator reroutes' }],
+  },
+  {
+    name: 'mysql-key-floor-misses-a-late-replay',
+    breaks: 'an event passes a replay that committed after a later action',
+    file: mysqlFunction('key_floor_epoch'),
+    find: 'SUM(recent.id)',
+    replace: 'MAX(recent.id)',
+    killers: [{ file: FLOORS, test: 'of a replay that commits after' }],
+  },
+  {
+    name: 'mysql-key-floor-outlives-a-restore',
+    breaks: 'a key floor from before a restore hides events',
+    file: mysqlFunction('key_floor_epoch'),
+    find: "CONCAT(v_epoch, '/',",
+    replace: "CONCAT('/',",
+    killers: [{ file: FLOORS, test: 'from an earlier time with floors' }],
+  },
+  {
+    name: 'mysql-key-floor-above-unrouted',
+    breaks: 'an event passes an earlier one that has just got a route',
+    file: mysqlFunction('raise_key_floors'),
+    find: 'WHERE unrouted.destination = c_unrouted',
+    replace: 'WHERE FALSE',
+    killers: [{ file: FLOORS, test: 'that gets a route' }],
+  },
+  {
+    name: 'mysql-key-floor-at-a-replay',
+    breaks: 'an event passes one whose writer was open during a replay',
+    file: mysqlFunction('raise_key_floors'),
+    find: 'WHERE changed.event_id = head.event_id',
+    replace: 'WHERE FALSE',
+    killers: [{ file: FLOORS, test: 'of a writer that commits after' }],
+  },
+  {
+    name: 'mysql-no-key-floors',
+    breaks: 'under a held snapshot, each claim reads all dead records of its keys',
+    file: mysqlFunction('take'),
+    find: 'CALL raise_key_floors(p_destination, v_epoch, v_taken);',
+    replace: 'DO 0;',
+    killers: [{ file: FLOORS, test: 'about as many pages' }],
+  },
+]
