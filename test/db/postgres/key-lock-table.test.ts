@@ -30,20 +30,21 @@ async function expectWaitingWriter(): Promise<void> {
   await expect.poll(() => observer.one(sql)).toBe(1)
 }
 
-const lockCount = (session: Session): Promise<number> => session.one('SELECT count(*) FROM pg_locks WHERE pid = pg_backend_pid()')
+const lockCount = (session: Session): Promise<number> =>
+  session.one(`SELECT count(*) FROM pg_locks WHERE pid = pg_backend_pid() AND locktype <> 'relation'`)
 
 test("an open import does not fill the server's lock table, and leaves no lock row", async () => {
   await first.query('BEGIN')
   await add(first, 3000, { key: `'import-' || i` })
-  expect(await lockCount(first)).toBeLessThan(30)
+  expect(await lockCount(first)).toBeLessThan(25)
   await first.query('COMMIT')
   expect(await count(observer, 'key_locks')).toBe(0)
 })
 
-test('neither does a transaction that writes its keys one by one', async () => {
+test('a transaction that writes its keys one by one does not fill the lock table', async () => {
   await first.query('BEGIN')
   for (const key of manyKeys('one')) await write(first, [key])
-  expect(await lockCount(first)).toBeLessThan(30)
+  expect(await lockCount(first)).toBeLessThan(25)
 })
 
 describe.each(['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE'])('beside bulk writers under %s', (level) => {
