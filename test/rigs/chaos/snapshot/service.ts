@@ -96,16 +96,24 @@ export class Service {
     )
     await connection.query('BEGIN')
     await this.#insert(events)
-    if (isLate) {
-      // The replay gets a later position than the open transaction's events, and is delivered before they are visible.
-      for (const { key } of events) if (key !== null) await this.#replay(key)
-      await pause(random.between(1500, 8000))
+    const commit = async (): Promise<void> => {
+      if (isLate) await pause(random.between(1500, 8000))
+      await connection.query('COMMIT')
+      this.#expectCommitted(events, isLate ? 'late-commit' : 'ordinary')
     }
-    await connection.query('COMMIT')
+    // A replay gets a later position than the open transaction's events, and is delivered before they are visible. On MySQL it
+    // may wait for that transaction instead, so the commit must not wait for the replay.
+    const replay = async (): Promise<void> => {
+      for (const { key } of events) if (isLate && key !== null) await this.#replay(key)
+    }
+    await Promise.all([commit(), replay()])
+  }
+
+  #expectCommitted(events: readonly NewEvent[], kind: ExpectedEvent['kind']): void {
     for (const event of events) {
       if (event.destination === RETIRED) this.#retired = [...this.#retired, event]
       else if (event.destination === null) this.#expect([event], 'unrouted')
-      else this.#expect([event], isLate ? 'late-commit' : 'ordinary')
+      else this.#expect([event], kind)
     }
   }
 
