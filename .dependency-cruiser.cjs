@@ -67,7 +67,7 @@ module.exports = {
     ),
     only(
       'drivers',
-      '^src/client/drivers/([^/.]+)',
+      '^src/client/drivers/([a-z0-9]+)',
       ['^src/(client|core|db|store/shared)/', '^src/store/writing\\.ts$', '^node_modules/(@types/)?$1'],
       'each driver loads only its own library',
     ),
