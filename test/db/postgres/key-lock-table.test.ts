@@ -90,6 +90,13 @@ describe.each(['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE'])('beside bul
     })
   })
 
+  test('a bulk writer keeps its keys when it resets its settings', async () => {
+    await write(first, ['k', ...manyKeys('a')])
+    await first.query('RESET ALL')
+    await write(first, manyKeys('b'))
+    await expectSecondToWait(['k'])
+  })
+
   test('a bulk writer waits for the first statement of another', async () => {
     await write(first, ['k', ...manyKeys('a')])
     await write(first, manyKeys('b'))

@@ -1,5 +1,5 @@
--- Chooses up to p_rows events of a queue: the heads of the keys in p_out_of_turn and at the front of the queue, each with a run of
--- the events directly behind it. p_candidates is a list for fit_claim().
+-- Chooses up to p_rows events of a queue: the heads of the keys in p_out_of_turn and at the front of the queue, each with a run
+-- of the events directly behind it. p_candidates is a list for fit_claim().
 --
 -- It passes over p_blocked_keys. p_newly_blocked_keys lists the other keys that it has found, whose head is not available.
 -- Call it under the destination lock. take.sql explains the other parameters, and the hints.

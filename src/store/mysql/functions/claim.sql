@@ -13,8 +13,8 @@
 --
 -- A repeated call with the same token returns the same events, cut to p_max_rows for each queue.
 --
--- Returns a JSON array with one array for each event, or NULL if there is none. Each begins the fields of claim-fields.ts, in their
--- order, and the caller appends those from the table events. Objects with names would take three times as long to build.
+-- Returns a JSON array with one array for each event, or NULL if there is none. Each begins the fields of claim-fields.ts, in
+-- their order, and the caller appends those from the table events. Objects with names would take three times as long to build.
 CREATE FUNCTION outbox.claim(
   p_token CHAR(36),
   p_relay VARCHAR(255),

@@ -85,8 +85,8 @@ BEGIN
   ON DUPLICATE KEY UPDATE configured = TRUE, target = COALESCE(given.target, destinations.target);
 
   -- This wakes the unrouted events, so that reroute() tries the new routes. Updating them by primary key locks no gap.
-  -- An event with an ordering key is never scheduled. If the clock has stepped back, it must not wait outside its new queue, where
-  -- later events of its key would overtake it.
+  -- An event with an ordering key is never scheduled. If the clock has stepped back, it must not wait outside its new queue,
+  -- where later events of its key would overtake it.
   SELECT JSON_ARRAYAGG(seq)
   INTO v_parked
   FROM queue FORCE INDEX (queue_next)

@@ -12,10 +12,10 @@
 -- Floors: while an old snapshot keeps many dead index records, scans start at the queue's floor (renew_floor.sql), and searches
 -- for a head at that of its key (raise_key_floors.sql). The epoch is NULL at all other times.
 --
--- Hints: a queue's statistics are always stale, so each read of it names its index. If they say that it is empty, MySQL would scan
--- all of an index that answers a search alone, so such a search also tests bytes >= 0, which is always true. With index condition
--- pushdown, InnoDB would miss the end of a range among dead records, so NO_ICP turns it off. ORDER BY lists all columns of
--- queue_key, because MySQL would otherwise read and sort all events of the key.
+-- Hints: a queue's statistics are always stale, so each read of it names its index. If they say that it is empty, MySQL would
+-- scan all of an index that answers a search alone, so such a search also tests bytes >= 0, which is always true. With index
+-- condition pushdown, InnoDB would miss the end of a range among dead records, so NO_ICP turns it off. ORDER BY lists all columns
+-- of queue_key, because MySQL would otherwise read and sort all events of the key.
 CREATE PROCEDURE outbox.take(
   p_token CHAR(36),
   p_relay VARCHAR(255),

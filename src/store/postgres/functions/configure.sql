@@ -39,8 +39,8 @@ BEGIN
   ON CONFLICT DO NOTHING;
 
   -- This wakes the unrouted events, so that reroute() tries the new routes.
-  -- An event with an ordering key is never scheduled. If the clock has stepped back, it must not wait outside its new queue, where
-  -- later events of its key would overtake it.
+  -- An event with an ordering key is never scheduled. If the clock has stepped back, it must not wait outside its new queue,
+  -- where later events of its key would overtake it.
   UPDATE queue
   SET next_at = CASE WHEN ordering_key IS NULL THEN due_at ELSE least(due_at, clock_timestamp()) END
   WHERE destination = c_unrouted

@@ -3,8 +3,8 @@
 -- A key is inserted into key_locks and deleted at once. Until this transaction ends, another insert of the same key waits on
 -- the unique index, at every isolation level.
 --
--- An insert steps over the deleted rows of its value, and an old snapshot keeps them all. So the value begins with an epoch, which
--- advances whenever a transaction finds that no other holds a row.
+-- An insert steps over the deleted rows of its value, and an old snapshot keeps them all. So the value begins with an epoch,
+-- which advances whenever a transaction finds that no other holds a row.
 CREATE OR REPLACE FUNCTION lock_key_rows(p_outbox bigint, p_keys text[])
 RETURNS void
 LANGUAGE plpgsql
@@ -30,7 +30,16 @@ BEGIN
   IF v_remembered IS NULL THEN
     BEGIN
       IF pg_try_advisory_xact_lock(c_epoch_lock) THEN
-        PERFORM nextval('key_lock_epoch');
+        -- RESET ALL can make a later call look like the first, so this asks the server.
+        PERFORM nextval('key_lock_epoch')
+        WHERE NOT EXISTS (
+          SELECT
+          FROM pg_locks
+          WHERE pid = pg_backend_pid()
+            AND locktype = 'advisory'
+            AND mode = 'ShareLock'
+            AND CAST(classid AS bigint) << 32 | CAST(objid AS bigint) = c_epoch_lock
+        );
         -- The exception releases the lock, and does not undo nextval().
         RAISE SQLSTATE 'OBUND';
       END IF;

@@ -1,7 +1,7 @@
 -- Locks ordering keys until the transaction ends. p_outbox tells the outboxes of one database apart.
 --
--- The first keys of a transaction get advisory locks, which are cheap and leave no dead rows. The server's lock table is small, so
--- a bulk writer locks its further keys with lock_key_rows(). While one is open, everybody else takes both kinds of lock.
+-- The first keys of a transaction get advisory locks, which are cheap and leave no dead rows. The server's lock table is small,
+-- so a bulk writer locks its further keys with lock_key_rows(). While one is open, everybody else takes both kinds of lock.
 --
 -- The trigger has set the search path, and a SET clause would cost each write.
 CREATE OR REPLACE FUNCTION lock_ordering_keys(p_outbox bigint, p_keys text[])
