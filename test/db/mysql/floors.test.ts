@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { routine } from '../../../src/store/mysql/sql-name.js'
-import { retryAfter, delivered, ids, startQueueRig, type Session } from '../../support/queue-rig.js'
+import { delivered, ids, startQueueRig, type Session } from '../../support/queue-rig.js'
 
 // While an old snapshot keeps dead index records, searches start at floors. All sessions here have a clock that stands still,
 // so a floor expires only when a test says so.
@@ -109,16 +109,15 @@ describe("a key's floor hides no event", () => {
   })
 
   test('that gets a route', async () => {
-    const [first] = await write('Unrouted', 'k')
+    await setClock(other, -60)
+    await other.write('Unrouted', 'k')
     await deliver(await write('A', 'k'))
-    // The table is changed directly, so that only the move itself could make the floor invalid.
+    // Unlike a deployment, this writes no audit log. The event is moved to below the queue's floor, where no scan sees it.
     await query(`UPDATE outbox.routes SET event_type = '%'`)
     await query(`UPDATE outbox.queue SET next_at = due_at WHERE destination = ''`)
-    const head = await claim('a')
-    expect(ids(head)).toEqual([first])
-    await settle('a', head, retryAfter(60_000))
     await write('A', 'k')
     expect(await claim('a')).toEqual([])
+    expect(await query(`SELECT 1 FROM outbox.queue WHERE destination = 'a'`)).toHaveLength(2)
   })
 
   test('of a replay that commits after a later event was delivered, and after a later action', async () => {
@@ -166,7 +165,7 @@ test('under a held snapshot, a claim and its settlement read about as many pages
     Number((await query(`SHOW GLOBAL STATUS LIKE 'Innodb_buffer_pool_read_requests'`))[0]?.['Value'])
   const pagesOfDelivery = async (): Promise<number> => {
     await query(
-      `INSERT INTO outbox.events (event_type, ordering_key, payload) SELECT 'A', CONCAT('k', i), '{}' FROM ${series(2)}`,
+      `INSERT INTO outbox.events (event_type, ordering_key, payload) SELECT 'A', LPAD(i, 100, 'k'), '{}' FROM ${series(2)}`,
     )
     const before = await pageReads()
     const events = await claim('a')
@@ -180,7 +179,7 @@ test('under a held snapshot, a claim and its settlement read about as many pages
   const usual = await fewestPages()
 
   await query(`INSERT INTO outbox.queue (event_id, destination, next_at, due_at, ordering_key, skips, bytes)
-    SELECT LPAD(i, 36, '0'), 'a', UTC_TIMESTAMP(), UTC_TIMESTAMP(), CONCAT('k', 1 + i % 2), FALSE, 300
+    SELECT LPAD(i, 36, '0'), 'a', UTC_TIMESTAMP(), UTC_TIMESTAMP(), LPAD(1 + i % 2, 100, 'k'), FALSE, 300
     FROM ${series(100_000)}`)
   await query('DELETE FROM outbox.queue')
   await setClock(relay, 10)
