@@ -25,7 +25,7 @@ const command = new Command('npm run bench --')
   .option('--scale <factor>', 'multiplies the number of events', positive, 1)
   .option('--rounds <number>', 'interleaved rounds, of which the median counts', positive, 3)
   .option('--json <file>', 'also writes the results as JSON')
-  .option('--chart <file>', 'also writes a chart as SVG')
+  .option('--chart <file>', 'also draws the relay beside its peers, as SVG')
   .parse()
 const { scale, rounds, json, chart } = command.opts<Options>()
 

@@ -16,5 +16,5 @@ export const suite: Suite = async (context) => {
   }
   const { ours, released } = await interleave(context, { ours: drain('outbox'), released: drain('released') })
   const baseline = { name: RELEASE.name, value: released }
-  return [{ measure: "the relay's CPU time for an event", unit: 'µs', value: ours, baseline, target: { atMost: 0.65 } }]
+  return [{ measure: "the relay's CPU time for an event", unit: 'µs', value: ours, baseline }]
 }

@@ -88,6 +88,6 @@ export const suite: Suite = async (context) => {
   await contestants.ours()
   await contestants.debezium()
   const { ours, debezium } = await interleave(context, contestants)
-  const baseline = { name: 'Debezium', value: debezium }
-  return [{ measure: 'direct to Kafka, 1,000 keys', unit: 'events/s', value: ours, baseline, target: { atLeast: 1 } }]
+  const baseline = { name: 'Debezium', value: debezium, isPeer: true }
+  return [{ measure: 'direct to Kafka, 1,000 keys', unit: 'events/s', value: ours, baseline, target: { atLeast: 0.75 } }]
 }

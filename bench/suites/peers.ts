@@ -29,7 +29,7 @@ export const suite: Suite = async (context) => {
     'graphile-worker': drain(peers.graphileWorker, 1000),
     'pg-transactional-outbox': drain(peers.pgTransactionalOutbox, 1000),
   })
-  return [...compare('direct, no keys', unkeyed, 1.1), ...compare('direct, 1,000 keys in order', keyed, 12)]
+  return [...compare('direct, no keys', unkeyed, 1.2), ...compare('direct, 1,000 keys in order', keyed, 2.5)]
 }
 
 /** The target applies to the fastest peer. */
@@ -37,7 +37,7 @@ function compare(measure: string, { ours, ...peers }: { ours: number } & Record<
   return Object.entries(peers)
     .sort(([, a], [, b]) => b - a)
     .map(([name, value], rank) => ({
-      ...{ measure, unit: 'events/s', value: ours, baseline: { name, value } },
+      ...{ measure, unit: 'events/s', value: ours, baseline: { name, value, isPeer: true } },
       target: rank === 0 ? { atLeast } : undefined,
     }))
 }

@@ -1,41 +1,46 @@
-import { formatNumber, isMissed, scoreOf } from './report.js'
+import { formatNumber } from './report.js'
 import type { Result } from './suite.js'
 
-const WIDTH = 920
+const WIDTH = 760
+const MARGIN = 12
 const ROW_HEIGHT = 24
-const TOP = 56
-const BARS_X = 500
-/** A result that just meets its target has a bar of this length. Bars are cut at twice that. */
-const TARGET_WIDTH = 150
+const BARS_X = 190
+const LONGEST_BAR = 440
+const OURS = 'Outbox Relay'
 
-/** Draws each ratio that has a target as a bar, relative to that target. A longer bar is always better. */
+interface Bar {
+  readonly name: string
+  readonly value: number
+}
+
+/** Draws the relay beside its peers, with one group of bars for each measure. Each group has its own scale. */
 export function asChart(results: readonly Result[]): string {
-  const rows = results.flatMap((result) => {
-    const { target, baseline } = result
-    if (target === undefined || baseline === undefined) return []
-    return [{ result, share: 'atLeast' in target ? scoreOf(result) / target.atLeast : target.atMost / scoreOf(result) }]
-  })
-  const height = TOP + rows.length * ROW_HEIGHT + 12
-  const targetX = BARS_X + TARGET_WIDTH
-  const bars = rows.flatMap(({ result, share }, index) => {
-    const y = TOP + index * ROW_HEIGHT
-    const width = Math.round(TARGET_WIDTH * Math.min(2, share))
-    const [colour, note] = isMissed(result) ? ['#c2410c', ' (missed)'] : ['#2563eb', '']
-    return [
-      `<text x="${BARS_X - 8}" y="${y + 13}" text-anchor="end">${escapeXml(result.measure)}</text>`,
-      `<rect x="${BARS_X}" y="${y}" width="${width}" height="16" fill="${colour}"/>`,
-      `<text x="${Math.max(BARS_X + width, targetX) + 6}" y="${y + 13}">${formatNumber(Math.round(100 * share))} %${note}</text>`,
-    ]
-  })
+  const withPeers = results.filter(({ baseline }) => baseline?.isPeer === true)
+  const elements: string[] = []
+  let y = MARGIN
+  for (const measure of new Set(withPeers.map((result) => result.measure))) {
+    const group = withPeers.filter((result) => result.measure === measure)
+    const { unit, value } = group[0]!
+    const bars = [{ name: OURS, value }, ...group.flatMap(({ baseline }) => baseline ?? [])].sort((a, b) => b.value - a.value)
+    elements.push(`<text x="${MARGIN}" y="${y + 13}" font-weight="bold">${escapeXml(`${measure} (${unit})`)}</text>`)
+    elements.push(...bars.flatMap((bar, index) => drawBar(bar, bars[0]!.value, y + (index + 1) * ROW_HEIGHT)))
+    y += (bars.length + 1) * ROW_HEIGHT + MARGIN
+  }
   return [
-    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${height}" font-family="sans-serif" font-size="13">`,
-    `<rect width="${WIDTH}" height="${height}" fill="#fff"/>`,
-    '<text x="12" y="22" font-weight="bold">Each result relative to its target. Longer is better, and bars end at 200 %.</text>',
-    ...bars,
-    `<path d="M${targetX} ${TOP - 8}V${height - 12}" stroke="#000" stroke-dasharray="3"/>`,
-    `<text x="${targetX}" y="${TOP - 12}" text-anchor="middle">target</text>`,
+    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${y}" font-family="sans-serif" font-size="13">`,
+    `<rect width="${WIDTH}" height="${y}" fill="#fff"/>`,
+    ...elements,
     '</svg>\n',
   ].join('\n')
+}
+
+function drawBar({ name, value }: Bar, largest: number, y: number): readonly string[] {
+  const width = Math.round((LONGEST_BAR * value) / largest)
+  return [
+    `<text x="${BARS_X - 8}" y="${y + 13}" text-anchor="end">${escapeXml(name)}</text>`,
+    `<rect x="${BARS_X}" y="${y}" width="${width}" height="16" fill="${name === OURS ? '#2563eb' : '#94a3b8'}"/>`,
+    `<text x="${BARS_X + width + 6}" y="${y + 13}">${formatNumber(value)}</text>`,
+  ]
 }
 
 function escapeXml(text: string): string {

@@ -6,7 +6,7 @@ import { CALL_MS } from './handlers.js'
 import type { LedgerSink } from '../../test/rigs/ledger/sink.js'
 import { DESTINATION, numbers, PAYLOAD } from './outboxes.js'
 import type { BenchTools } from './run.js'
-import { startBenchStack, until } from './stack.js'
+import { startBenchStack, until, type StartStack } from './stack.js'
 
 const ROWS_PER_INSERT = 2000
 
@@ -25,12 +25,13 @@ export interface Deployment {
 export async function startDeployment(
   tools: BenchTools,
   sink: LedgerSink,
-  { engine = 'postgres' }: { readonly engine?: EngineName } = {},
+  { engine = 'postgres', startStack }: { readonly engine?: EngineName; readonly startStack?: StartStack } = {},
 ): Promise<Deployment> {
   const relayPids = new Set<number>()
   const lines: string[] = []
   const { stack } = await startBenchStack(tools, {
     engine,
+    startStack,
     config: { destinations: { [DESTINATION]: { type: 'sqs', create: {} } } },
     environment: {
       AWS_ENDPOINT_URL_SQS: await sink.listen(tools),

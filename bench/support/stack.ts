@@ -6,7 +6,11 @@ import { createDataApiDatabase, type DataApiDatabase } from '../../src/db/data-a
 import { startLocalStack, type LocalStack, type LocalStackOptions } from '../../src/local/stack.js'
 import type { BenchTools } from './run.js'
 
+export type StartStack = typeof startLocalStack
+
 export interface BenchStackOptions extends Omit<LocalStackOptions, 'port' | 'log'> {
+  /** Starts the stack of another release. Default: that of this checkout. */
+  readonly startStack?: StartStack | undefined
   /** Gets every line that the stack and its functions log. Default: nobody. */
   readonly onLog?: (line: string) => void
 }
@@ -27,14 +31,17 @@ export interface BenchStack {
 
 let built: Promise<unknown> | undefined
 
-export async function startBenchStack(tools: BenchTools, { onLog, ...options }: BenchStackOptions): Promise<BenchStack> {
+export async function startBenchStack(
+  tools: BenchTools,
+  { onLog, startStack = startLocalStack, ...options }: BenchStackOptions,
+): Promise<BenchStack> {
   await (built ??= build())
   let failed = 0
   const log = (line: string) => {
     onLog?.(line)
     if (/^\S+ invocation \S+ failed: /.test(line)) failed += 1
   }
-  const stack = await startLocalStack({ ...options, port: 0, log })
+  const stack = await startStack({ ...options, port: 0, log })
   const { endpoint, region, resourceArn, secretArn, database: name, databaseUrl } = stack.description
   const client = createRdsDataClient({ endpoint, region, credentials: { accessKeyId: 'local', secretAccessKey: 'local' } })
   const pool = new pg.Pool({ connectionString: databaseUrl, max: 2 })

@@ -1,13 +1,20 @@
 import { percentile } from './figures.js'
 import type { BenchTools } from './run.js'
 
+export interface Baseline {
+  readonly name: string
+  readonly value: number
+  /** Marks the rate of another product, which the chart shows beside ours. */
+  readonly isPeer?: boolean
+}
+
 /** A figure beside the one that it is compared with. Both come from the same run, and a target applies to their ratio. */
 export interface Result {
   readonly measure: string
   readonly unit: string
   readonly value: number
   /** Without a baseline, a target applies to the value itself. */
-  readonly baseline?: { readonly name: string; readonly value: number }
+  readonly baseline?: Baseline
   readonly target?: { readonly atLeast: number } | { readonly atMost: number } | undefined
 }
 

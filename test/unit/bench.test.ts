@@ -21,8 +21,11 @@ test.each([
   expect(asTable([{ ...result, ...change }]).includes('MISSED')).toBe(isMissed)
 })
 
-test('the chart shows a result above an upper limit as a short bar', () => {
-  expect(asChart([{ ...result, target: { atMost: 1 } }])).toMatch(/a &lt; b.*width="75".*50 % \(missed\)/s)
+test('the chart shows the relay beside its peers, and no other comparison', () => {
+  const withPeer = (name: string, value: number) => ({ ...result, baseline: { name, value, isPeer: true } })
+  const chart = asChart([withPeer('slow', 2), withPeer('fast', 8), { ...result, baseline: { name: 'an old release', value: 1 } }])
+  expect(chart).toMatch(/a &lt; b.*>fast<.*width="440".*>Outbox Relay<.*width="220".*>slow<.*width="110"/s)
+  expect(chart).not.toContain('an old release')
 })
 
 test('rounds alternate the order of the contestants, and the median counts', async () => {
