@@ -87,8 +87,8 @@ export const mutantsOfPostgres: readonly Mutant[] = [
     name: 'never-advance-the-epoch',
     breaks: 'bulk writers slow down under a held snapshot',
     file: ROWS,
-    find: "PERFORM nextval('key_lock_epoch');",
-    replace: '',
+    find: "PERFORM nextval('key_lock_epoch')",
+    replace: 'PERFORM',
     killers: [{ file: LOCK_TABLE, test: 'do not grow under a held snapshot' }],
   },
   {
