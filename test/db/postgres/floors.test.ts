@@ -233,6 +233,39 @@ test('a delivery ends a backoff, however recent the last one was', async () => {
 })
 
 // This test comes last, because it ends the snapshot.
+test('cleanup deletes the floors of the events that it deletes, and no others', async () => {
+  await rig.write('A', 'gone')
+  await deliver()
+  await rig.write('A', 'kept')
+  await claim()
+  const keys = (): Promise<unknown> => rig.query('SELECT ordering_key FROM outbox.key_floors ORDER BY 1')
+  expect(await keys()).toEqual([{ ordering_key: 'gone' }, { ordering_key: 'kept' }])
+  await rig.store.cleanup(0, 100)
+  expect(await keys()).toEqual([{ ordering_key: 'kept' }])
+})
+
+test('no floors are set while an upgrade may have left earlier functions in place', async () => {
+  await slow.query('BEGIN')
+  await slow.query('UPDATE outbox.meta SET schema_version = 9')
+  await slow.query(`UPDATE outbox.destinations SET floors_set_at = '-infinity' WHERE name = 'q'`)
+  await slow.claim('q')
+  expect(await slow.query('SELECT name FROM outbox.destinations WHERE isfinite(floor_next_at)')).toEqual([])
+})
+
+test('a claim does not go on waiting with the lock of a destination that changed before it got that lock', async () => {
+  const waitMs = 20_000
+  await setFloorsAge(LONGEST_LIFE_SECONDS)
+  await slow.query('BEGIN')
+  await slow.query(`UPDATE outbox.destinations SET paused_until = now() + interval '1 hour' WHERE name = 'q'`)
+  const claiming = rig.claim('q', { waitMs })
+  const blocked = `SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`
+  await expect.poll(() => rig.query(blocked)).toHaveLength(1)
+  await slow.query('COMMIT')
+  const startedAt = performance.now()
+  expect(await claiming).toEqual([])
+  expect(performance.now() - startedAt).toBeLessThan(waitMs / 2)
+})
+
 test('all floors go away with the snapshot', async () => {
   await rig.write('A', 'k')
   await deliver()

@@ -54,7 +54,28 @@ BEGIN
   WITH deleted_receipts AS (
     DELETE FROM receipts
     WHERE event_id = ANY (v_ids)
-    RETURNING event_id
+    RETURNING event_id, destination, ordering_key, seq
+  ),
+  -- Floors hold ordering keys, and a destination that is paused, or always under some snapshot, never removes its own.
+  deleted_floors AS (
+    DELETE FROM key_floors
+    WHERE ctid = ANY (ARRAY(
+      SELECT passed.ctid
+      FROM (
+        SELECT destination, ordering_key, max(seq) AS seq
+        FROM deleted_receipts
+        WHERE EXISTS (SELECT FROM key_floors)
+        GROUP BY destination, ordering_key
+      ) AS last_deleted
+      CROSS JOIN LATERAL (
+        SELECT ctid
+        FROM key_floors
+        WHERE destination = last_deleted.destination
+          AND ordering_key = last_deleted.ordering_key
+          AND seq <= last_deleted.seq
+        FOR UPDATE SKIP LOCKED
+      ) AS passed
+    ))
   )
   SELECT count(DISTINCT event_id)
   INTO deleted

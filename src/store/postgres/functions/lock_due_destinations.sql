@@ -24,7 +24,7 @@ DECLARE
   );
   v_now              timestamptz;
   v_rerouted         boolean;
-  v_locked           text[];
+  v_due              text[];
 BEGIN
   LOOP
     v_now := clock_timestamp();
@@ -34,7 +34,7 @@ BEGIN
       PERFORM reroute();
     END IF;
 
-    v_locked := ARRAY(
+    v_due := ARRAY(
       SELECT name
       FROM destinations
       WHERE name = ANY (p_destinations)
@@ -48,12 +48,10 @@ BEGIN
             THEN has_due_priority(name, 0, floor_next_at) OR has_due_priority(name, 1, floor_next_at)
           ELSE first_due_at(name, floor_next_at) IS NOT NULL
         END
-      ORDER BY name
-      FOR UPDATE
     );
 
-    -- Never sleep while holding a destination lock. reroute() takes one too.
-    EXIT WHEN v_rerouted OR v_locked <> '{}' OR v_now >= c_wait_until;
+    -- Never sleep while holding a destination lock, which reroute() takes.
+    EXIT WHEN v_rerouted OR v_due <> '{}' OR v_now >= c_wait_until;
 
     PERFORM pg_sleep(least(
       c_min_poll_seconds + c_backoff_factor * extract(epoch FROM clock_timestamp() - v_now),
@@ -62,5 +60,13 @@ BEGIN
     ));
   END LOOP;
 
-  RETURN v_locked;
+  -- This is outside the loop, because a row stays locked even if it no longer matches when the wait for its lock ends.
+  RETURN ARRAY(
+    SELECT name
+    FROM destinations
+    WHERE name = ANY (v_due)
+      AND v_now >= paused_until
+    ORDER BY name
+    FOR UPDATE
+  );
 END $$;

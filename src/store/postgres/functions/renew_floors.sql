@@ -15,12 +15,14 @@ DECLARE
   c_commit_margin CONSTANT interval := '1 second';
   -- This bounds the time for which the destination is locked.
   c_max_deletes   CONSTANT integer := 10000;
+  c_first_version CONSTANT integer := 15;
   v_started_at    timestamptz := clock_timestamp();
   v_scanned       bigint := entries_scanned();
   v_first_due_at  timestamptz := first_due_at(p_destination, '-infinity');
   v_first_lease   timestamptz;
 BEGIN
-  IF has_met_dead_rows(v_scanned) THEN
+  -- Until an upgrade has raised the version, functions that know nothing of floors may still move events.
+  IF has_met_dead_rows(v_scanned) AND (SELECT schema_version FROM meta) >= c_first_version THEN
     SELECT taken_at
     INTO v_first_lease
     FROM leases
@@ -40,7 +42,14 @@ BEGIN
   END IF;
 
   DELETE FROM key_floors
-  WHERE ctid = ANY (ARRAY(SELECT ctid FROM key_floors WHERE destination = p_destination LIMIT c_max_deletes));
+  WHERE ctid = ANY (ARRAY(
+    SELECT ctid
+    FROM key_floors
+    WHERE destination = p_destination
+    LIMIT c_max_deletes
+    -- reroute() may be deleting some, and its claim will then wait for our destination lock.
+    FOR UPDATE SKIP LOCKED
+  ));
 
   UPDATE destinations
   SET

@@ -4,6 +4,9 @@ DO $$
 DECLARE
   c_batch_rows CONSTANT integer := 5000;
 BEGIN
+  -- These rows get their seq without the locks of their keys.
+  PERFORM hold_key_floors();
+
   WITH oldest AS (
     SELECT head.event_id
     -- Only the primary key (shard, lane, seq) has the order, so each shard and lane is read by itself.
