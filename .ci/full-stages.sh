@@ -1,8 +1,13 @@
 # The stages of `npm run check:full`, which take too long for each commit. They run one after another, with random seeds.
-FULL_STAGES=(versions old-releases package deploy-more external examples mutants long-chaos soak benchmarks)
+FULL_STAGES=(long-tests versions old-releases package deploy-more external examples mutants long-chaos soak benchmarks)
 
 random_seed() { echo $((RANDOM << 15 | RANDOM)); }
 node_24() { npx -y node@24 --import tsx "$@"; }
+
+stage_long_tests() {
+  need mysql-8.4 postgres-18
+  check npx vitest run "${LONG_TESTS[@]}"
+}
 
 stage_versions() {
   need php
@@ -28,6 +33,7 @@ stage_package() {
 stage_deploy_more() {
   need ministack
   check npm run --silent deploy-check -- --only iam --only example --only upgrade
+  check npx tsx test/rigs/deploy-check/with-ministack.ts npx vitest run --no-file-parallelism --project e2e test/e2e/publishers
 }
 
 stage_external() {

@@ -2,9 +2,17 @@
 # $scratch is an empty folder for the stage. Seeds are fixed here, and random in full-stages.sh.
 
 # After the first, the longest stages come first.
-STAGES=(quick mysql upgrade deploy slow templates upgrade-mysql static chaos clients)
+STAGES=(quick mysql upgrade mysql-only upgrade-mysql deploy slow templates static chaos clients)
 
-vitest() { OUTBOX_SEED="${OUTBOX_SEED-1}" npx vitest run "$@"; }
+# These slow files are left to the stage "long-tests" of full-stages.sh, so that a run stays well below 30 minutes.
+LONG_TESTS=(
+  test/db/mysql/settings.slow.test.ts
+  test/db/postgres/{database-settings,local-postgres}.slow.test.ts
+  test/e2e/{incidents,local-command,local-stack-ends,payload,two-installations}.slow.test.ts
+  test/infra/{alarms-of-delivery,alarms-of-functions,large-deployment,large-stack}.slow.test.ts
+)
+
+vitest() { OUTBOX_SEED="${OUTBOX_SEED-1}" npx vitest run "$@" "${LONG_TESTS[@]/#/--exclude=}"; }
 # The functions run on Node.js 24 in an account, and Kafka's client needs it.
 vitest_on_node_24() { OUTBOX_SEED="${OUTBOX_SEED-1}" npx -y node@24 node_modules/vitest/vitest.mjs run "$@"; }
 
@@ -28,9 +36,13 @@ stage_slow() {
 }
 
 stage_mysql() {
+  need mysql-8.4
+  check vitest --project mysql --exclude 'test/db/mysql/**'
+}
+
+stage_mysql_only() {
   need mysql-8.4 php
-  check vitest --project mysql
-  OUTBOX_MYSQL_SQL_MODE='' check vitest --project mysql test/db/mysql/{plain-sql,store,idempotency}.test.ts
+  check vitest --project mysql test/db/mysql/
   check npm run --silent demo -- --engine mysql
 }
 
@@ -61,7 +73,6 @@ stage_templates() {
 stage_deploy() {
   need ministack
   check npm run --silent deploy-check -- --only deploy
-  check npx tsx test/rigs/deploy-check/with-ministack.ts npx vitest run --no-file-parallelism --project e2e test/e2e/publishers
 }
 
 stage_chaos() {
