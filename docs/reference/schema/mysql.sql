@@ -507,7 +507,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --     int) RETURNS json
 --   Source: released/claim.sql. Only earlier releases call it. Granted to outbox_relay.
 --
--- claim_761d7971(p_token char(36), p_relay varchar(255), p_destinations longtext, p_max_crashes int, p_max_rows int,
+-- claim_3aa6a46a(p_token char(36), p_relay varchar(255), p_destinations longtext, p_max_crashes int, p_max_rows int,
 --     p_max_bytes int, p_lease_ms int) RETURNS json
 --   Source: functions/claim.sql. Granted to outbox_relay.
 --
@@ -684,13 +684,13 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- reroute()
 --   Source: released/reroute.sql. Only earlier releases call it.
 --
--- reroute_8d447760()
+-- reroute_114cdbbf()
 --   Source: functions/reroute.sql.
 --
 -- reroute_horizon(p_destination varchar(255), OUT p_horizon bigint)
 --   Source: released/reroute_horizon.sql. Only earlier releases call it.
 --
--- reroute_horizon_beef3738(p_destination varchar(255), OUT p_horizon bigint)
+-- reroute_horizon_7c88dca5(p_destination varchar(255), OUT p_horizon bigint)
 --   Source: functions/reroute_horizon.sql.
 --
 -- reset_idle_destinations_096afa53(p_destinations json)
@@ -733,7 +733,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --     p_lease_ms int)
 --   Source: released/take.sql. Only earlier releases call it.
 --
--- take_f545362f(p_token char(36), p_relay varchar(255), p_destination varchar(255), p_max_crashes int, INOUT p_rows_left int,
+-- take_55888c59(p_token char(36), p_relay varchar(255), p_destination varchar(255), p_max_crashes int, INOUT p_rows_left int,
 --     INOUT p_bytes_left int, p_lease_ms int, p_limits json)
 --   Source: functions/take.sql.
 --

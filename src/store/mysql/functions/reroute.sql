@@ -11,6 +11,9 @@ BEGIN
   DECLARE c_batch_size INT DEFAULT 5000;
 
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
+  -- The clock stands still from the start of the claim, which may have waited for its locks since. An event with an ordering key
+  -- is never scheduled, so it is due even if it was written or woken during that wait.
+  DECLARE v_keyed_until DATETIME(3) DEFAULT v_now + INTERVAL 1 MINUTE;
   DECLARE v_batch, v_moves JSON;
 
   WITH batch AS (
@@ -18,7 +21,8 @@ BEGIN
     FROM queue queued FORCE INDEX (queue_next) -- take.sql explains the hints.
     WHERE queued.destination = c_unrouted
       AND queued.suspect = FALSE
-      AND queued.next_at <= v_now
+      AND queued.next_at <= v_keyed_until
+      AND (queued.next_at <= v_now OR queued.ordering_key IS NOT NULL)
     ORDER BY queued.next_at, queued.seq
     LIMIT c_batch_size
   )

@@ -5,7 +5,7 @@ CREATE PROCEDURE outbox.reroute_horizon(p_destination VARCHAR(255), OUT p_horizo
 READS SQL DATA
 BEGIN
   DECLARE c_no_horizon BIGINT DEFAULT 9223372036854775807;
-  DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
+  DECLARE v_keyed_until DATETIME(3) DEFAULT UTC_TIMESTAMP(3) + INTERVAL 1 MINUTE; -- reroute.sql has the reason.
 
   WITH first_of_type AS (
     SELECT /*+ NO_ICP(q) */ q.event_type, MIN(q.seq) AS seq
@@ -13,7 +13,7 @@ BEGIN
     FROM queue q FORCE INDEX (queue_next)
     WHERE q.destination = ''
       AND q.suspect = FALSE
-      AND q.next_at <= v_now
+      AND q.next_at <= v_keyed_until
       AND q.ordering_key IS NOT NULL
     GROUP BY q.event_type
   )
