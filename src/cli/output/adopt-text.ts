@@ -15,7 +15,7 @@ export function mappingLines({ table, fields }: Adoption): readonly string[] {
 }
 
 /** Says what follows from the options that were given, and from those that were not. */
-export function notesOf({ table, fields, mark, pending }: Adoption, change: Change): readonly string[] {
+export function notesOf({ table, fields, mark, markConstraints, pending }: Adoption, change: Change): readonly string[] {
   const isMapped = (name: string): boolean => fields.some(({ field }) => field === name)
   const hasIdFromKey = fields.some(({ field, columns }) => field === 'id' && columns.join() === table.key.join())
   const suggestions = eventFields.flatMap((field) => {
@@ -24,6 +24,7 @@ export function notesOf({ table, fields, mark, pending }: Adoption, change: Chan
     return column === undefined || fields.some(({ columns }) => columns.includes(column)) ? [] : [`--map ${field}=${column}`]
   })
   const orderingFlag = `--map ordering_key=${suggestColumn(table, 'ordering_key') ?? '<column>'}`
+  const unchecked = markConstraints.filter(({ isCheck }) => !isCheck).map(({ name }) => name)
   const isMoving = change.record.state === 'moving'
   return [
     isMapped('ordering_key')
@@ -37,6 +38,7 @@ export function notesOf({ table, fields, mark, pending }: Adoption, change: Chan
     change.mayRepeatRows &&
       'Rows that were sent earlier without --mark look pending. Those whose events have been cleaned up are sent again.',
     mark.length === 0 && 'Rows are not marked, because --mark is not given. An old poller would send them again.',
+    unchecked.length > 0 && `--mark sets a column of ${unchecked.join(' and ')}. An INSERT fails if the marked row breaks that.`,
     suggestions.length > 0 && `Other columns might fit: ${suggestions.join(' ')}`,
   ].flatMap((note) => (note === false ? [] : [printable(note)]))
 }

@@ -48,7 +48,8 @@ export function decideChange(
   const startsMove = pending !== undefined && earlier?.state !== 'moving' && isMoveDue
   const state = startsMove || earlier?.state === 'moving' ? 'moving' : 'forwarding'
 
-  const used = [...fields, ...mark].flatMap(({ columns }) => columns).concat(mark.map(({ target }) => target.name))
+  const checks = adoption.markConstraints.filter(({ isCheck }) => isCheck)
+  const used = [...fields, ...mark, ...checks].flatMap(({ columns }) => columns).concat(mark.map(({ target }) => target.name))
   const columns = Object.fromEntries(
     table.columns.filter(({ name }) => used.includes(name)).map(({ name, type }) => [name, type]),
   )

@@ -16,7 +16,7 @@ import { isPermissionDenied, schemaVersion } from '../../store/shared/check-sche
 import { integer, single } from '../../store/shared/row.js'
 import { countOf } from '../format/text.js'
 import { mapFields, parseMark, suggestColumn, unknownColumn } from './mapping.js'
-import { findColumn, splitSql, unquoted } from './sql-text.js'
+import { columnsIn, findColumn, splitSql, unquoted } from './sql-text.js'
 
 /** The options of `outbox adopt`, as the user wrote them. */
 export interface AdoptRequest {
@@ -71,7 +71,7 @@ export async function planAdoption(context: AdoptionContext, request: AdoptReque
   for (const mapped of mapFields(engine, table, request.map ?? [])) fields.push(await withKind(context, table, mapped))
   const mark = request.mark === undefined ? [] : parseMark(engine, table, fields, request.mark)
   const pending = planPending(context, table, fields, request)
-  const adoption = { schema, table, fields, mark, pending }
+  const adoption = { schema, table, fields, mark, markConstraints: await findMarkConstraints(context, table, mark), pending }
 
   if (pending !== undefined) {
     const select = `SELECT 1 AS one FROM ${tableSql(engine, table)}`
@@ -81,6 +81,19 @@ export async function planAdoption(context: AdoptionContext, request: AdoptReque
   }
   if (mark.length > 0) await probe(context, table, '--mark', (run) => runAll(run, engine.probeMark(adoption)))
   return adoption
+}
+
+async function findMarkConstraints(
+  context: AdoptionContext,
+  table: SourceTable,
+  mark: Adoption['mark'],
+): Promise<Adoption['markConstraints']> {
+  if (mark.length === 0) return []
+  const { engine } = context
+  const constraints = await probe(context, table, '--mark', (run) => engine.readConstraints(run, table))
+  return constraints
+    .map((constraint) => ({ ...constraint, columns: columnsIn(engine.name, table.columns, constraint.sql) }))
+    .filter(({ columns }) => mark.some(({ target }) => columns.includes(target.name)))
 }
 
 async function withKind(context: AdoptionContext, table: SourceTable, mapped: MappedField): Promise<MappedField> {

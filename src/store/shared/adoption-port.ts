@@ -74,6 +74,14 @@ export interface MarkAssignment extends MappedValue {
   readonly target: SourceColumn
 }
 
+export interface TableConstraint {
+  readonly name: string
+  /** The condition of a check. For any other constraint, a text that names its columns. */
+  readonly sql: string
+  /** Whether a trigger can evaluate it on one row. */
+  readonly isCheck: boolean
+}
+
 /** Says which existing rows are moved, and in which order. */
 export interface PendingRows {
   readonly condition: string
@@ -89,6 +97,8 @@ export interface Adoption {
   readonly table: SourceTable
   readonly fields: readonly MappedField[]
   readonly mark: readonly MarkAssignment[]
+  /** The constraints that read a marked column. */
+  readonly markConstraints: readonly (TableConstraint & Pick<MappedValue, 'columns'>)[]
   readonly pending: PendingRows | undefined
 }
 
@@ -140,6 +150,8 @@ export interface AdoptionEngine {
   readonly readTable: (executor: SqlExecutor, schema: string | undefined, name: string) => Promise<SourceTable | undefined>
   /** Throws the database's error if the expression is invalid. */
   readonly readKind: (run: RunSql, schema: string, table: TableName, sql: string) => Promise<ValueKind>
+  /** Returns the checks, foreign keys, unique indexes and exclusion constraints. */
+  readonly readConstraints: (run: RunSql, table: TableName) => Promise<readonly TableConstraint[]>
   readonly readTriggers: (executor: SqlExecutor) => Promise<readonly InstalledTrigger[]>
   readonly readTableState: (executor: SqlExecutor, schema: string, table: TableName) => Promise<TableState>
   /** Returns the privileges that the user lacks. Where an engine cannot tell in advance, its errors name them. */

@@ -56,6 +56,15 @@ export const mutantsOfAdoption: readonly Mutant[] = [
     killers: inMove('ends a move only when'),
   },
   {
+    name: 'adopt-mark-breaks-a-check',
+    breaks: "a mark that breaks a CHECK constraint fails the service's INSERT",
+    file: 'src/store/postgres/adoption/triggers.ts',
+    find: 'IS FALSE FROM',
+    replace: 'AND false FROM',
+    killers: inTrigger('stores a row as it was written if the mark would break'),
+    mysql: { file: 'src/store/mysql/adoption/triggers.ts', find: '...checks, ', replace: '' },
+  },
+  {
     name: 'adopt-drop-refused-rows',
     breaks: 'a row that events would refuse is lost',
     file: postgresFunction('send_row'),

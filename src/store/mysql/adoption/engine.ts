@@ -10,7 +10,7 @@ import {
 import { integer, single } from '../../shared/row.js'
 import { openSession, resetSession } from '../script.js'
 import { quotedSchema, routine } from '../sql-name.js'
-import { readKind, readTable, readTableState, readTriggers } from './table.js'
+import { readConstraints, readKind, readTable, readTableState, readTriggers } from './table.js'
 import { createTriggers, dropTrigger, triggerNames } from './triggers.js'
 import { asText, quotedTable, quoteName, quoteText } from './values.js'
 
@@ -52,6 +52,7 @@ export const mysqlAdoption: AdoptionEngine = {
 
   readTable,
   readKind,
+  readConstraints,
   readTriggers,
   readTableState,
   findMissingPrivileges: () => Promise.resolve([]),

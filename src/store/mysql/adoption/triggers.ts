@@ -23,9 +23,9 @@ export const triggerNames: AdoptionEngine['triggerNames'] = (schema, table, revi
   ['send', ...(isMarked ? ['mark'] : [])].map((purpose) => `${triggerPrefix(schema, table)}${revision}_${purpose}`)
 
 /** An expression names columns without NEW, so it reads them from a derived table. */
-function fromNewRow(table: TableName, { columns }: MappedValue): string {
+function fromNewRow(table: TableName, { columns }: Pick<MappedValue, 'columns'>, valueOf = newValue): string {
   if (columns.length === 0) return ''
-  return ` FROM (SELECT ${columns.map((name) => `${newValue(name)} AS ${quoteName(name)}`).join(', ')}) AS ${quoteName(table.name)}`
+  return ` FROM (SELECT ${columns.map((name) => `${valueOf(name)} AS ${quoteName(name)}`).join(', ')}) AS ${quoteName(table.name)}`
 }
 
 /** Each field has a statement of its own, so that one that fails leaves the others intact. */
@@ -67,7 +67,7 @@ END`
 }
 
 /** A row that cannot be marked stays as it was written. A failed assignment would change it, so variables get the values first. */
-function markBody({ schema, table, mark }: Adoption, revision: string): string {
+function markBody({ schema, table, mark, markConstraints }: Adoption, revision: string): string {
   const declarations = mark.map(({ target: { type, collation } }, index) => {
     const characterSet = collation === null ? '' : ` CHARACTER SET ${collation.split('_')[0]} COLLATE ${collation}`
     return `DECLARE outbox_${index} ${type}${characterSet};`
@@ -76,6 +76,13 @@ function markBody({ schema, table, mark }: Adoption, revision: string): string {
     `SELECT ${assignment.sql} INTO outbox_${index}${fromNewRow(table, assignment)};`,
     ...(assignment.target.isNullable ? [] : [`IF outbox_${index} IS NULL THEN LEAVE mark_row; END IF;`]),
   ])
+  const markedValue = (column: string): string => {
+    const index = mark.findIndex(({ target }) => target.name === column)
+    return index === -1 ? newValue(column) : `outbox_${index}`
+  }
+  const checks = markConstraints
+    .filter(({ isCheck }) => isCheck)
+    .map((check) => `IF (SELECT (${check.sql}) IS FALSE${fromNewRow(table, check, markedValue)}) THEN LEAVE mark_row; END IF;`)
   const assignments = mark.map(({ target }, index) => `SET ${newValue(target.name)} = outbox_${index};`)
   return `IF ${routine(schema, 'adoption_state')}(${quoteText(sourceOf(table))}, '${revision}') IS NOT NULL THEN
   mark_row: BEGIN
@@ -83,7 +90,7 @@ function markBody({ schema, table, mark }: Adoption, revision: string): string {
     ${PASS_ON}
     DECLARE EXIT HANDLER FOR SQLEXCEPTION, SQLWARNING BEGIN END;
 
-    ${[...computations, ...assignments].join('\n    ')}
+    ${[...computations, ...checks, ...assignments].join('\n    ')}
   END mark_row;
 END IF`
 }

@@ -1,6 +1,6 @@
 import type { Adoption, AdoptionEngine } from '../../shared/adoption-port.js'
 import { quotedIdentifier, quotedSchema } from '../sql-name.js'
-import { findMissingPrivileges, readKind, readTable, readTableState, readTriggers } from './table.js'
+import { findMissingPrivileges, readConstraints, readKind, readTable, readTableState, readTriggers } from './table.js'
 import { createTriggers, dropFunctions, dropTrigger, mapFunction, searchPathOf, triggerNames } from './triggers.js'
 import { asText, quotedTable, quoteText } from './values.js'
 
@@ -45,6 +45,7 @@ export const postgresAdoption: AdoptionEngine = {
 
   readTable,
   readKind,
+  readConstraints,
   readTriggers,
   readTableState,
   findMissingPrivileges,

@@ -95,17 +95,21 @@ END`
 
 /** A row that cannot be marked is stored as the service wrote it. */
 function markFunction(adoption: Adoption): string {
-  const { schema, table, mark } = adoption
+  const { schema, table, mark, markConstraints } = adoption
+  const alias = quotedIdentifier(table.name)
   const targetOf = (name: string): string => `outbox_marked.${quotedIdentifier(name)}`
-  const nullChecks = mark
-    .filter(({ target }) => !target.isNullable)
-    .map(({ target }) => `\n  IF ${targetOf(target.name)} IS NULL THEN RETURN NEW; END IF;`)
+  const violations = [
+    ...mark.filter(({ target }) => !target.isNullable).map(({ target }) => `${targetOf(target.name)} IS NULL`),
+    ...markConstraints
+      .filter(({ isCheck }) => isCheck)
+      .map(({ sql }) => `(SELECT (${sql}) IS FALSE FROM (SELECT outbox_marked.*) AS ${alias})`),
+  ]
   const body = `DECLARE
   outbox_marked record := NEW;
 BEGIN
   SELECT ${mark.map(({ sql }) => `(${sql})`).join(', ')}
   INTO ${mark.map(({ target }) => targetOf(target.name)).join(', ')}
-  FROM (SELECT NEW.*) AS ${quotedIdentifier(table.name)};${nullChecks.join('')}
+  FROM (SELECT NEW.*) AS ${alias};${violations.map((sql) => `\n  IF ${sql} THEN RETURN NEW; END IF;`).join('')}
   RETURN outbox_marked;
 EXCEPTION
   ${PASS_ON}
