@@ -181,6 +181,45 @@ describe('what an erasure leaves', () => {
     expect([await tablesWith(MARKER), await tablesWith('not JSON')]).toEqual([[], ['held_rows', 'refused_rows']])
   })
 
+  test.each([
+    ['orderingKey', 'ordering_key'],
+    ['aggregateId', 'aggregate_id'],
+  ])('a row whose %s could not be read is erased if its columns have the value as a word', async (field, column) => {
+    const sourceRow = (id: string): string => JSON.stringify({ payload: `${'x '.repeat(200_000)}{"customer": "${id}"` })
+    const rows = [
+      ['erased', null, sourceRow('c-42')],
+      ['longer id', null, sourceRow('c-421 ac-42')],
+      ['other key', 'c-7', sourceRow('c-42')],
+      ['no key', null, null],
+    ]
+    for (const row of rows) {
+      const columns = `source, reason, source_id, ${column}, source_row, payload`
+      const values = `'shop.outbox', 'failed', $1, $2, $3, 'c-42'`
+      await rig.query(`INSERT INTO outbox.refused_rows (${columns}, event_id) VALUES (${values}, $4)`, [...row, randomUUID()])
+      await rig.query(`INSERT INTO outbox.held_rows (${columns}) VALUES (${values})`, row)
+    }
+    const type = field === 'aggregateId' ? { aggregateType: 'Customer' } : {}
+    expect(await erase({ [field]: 'c-42', ...type })).toMatchObject({ erased: 2 })
+    for (const table of ['refused_rows', 'held_rows']) {
+      const left = await rig.query<{ source_id: string }>(`SELECT source_id FROM outbox.${table} ORDER BY source_id`)
+      expect(left.map((row) => row.source_id)).toEqual(['longer id', 'no key', 'other key'])
+    }
+  })
+
+  test('the audit log forgets the id of a refused row, unless another event has that id', async () => {
+    const [own, shared] = [randomUUID(), await insert({})]
+    for (const id of [own, shared]) {
+      const refused = `INSERT INTO outbox.refused_rows (source, event_id, reason, payload) VALUES ('shop.outbox', $1, 'payload', $2)`
+      await rig.query(refused, [id, MARKER])
+      await rig.executor.execute(
+        engines[rig.engine].operations.openPayload('outbox', { id, actor: 'test', request: randomUUID() }),
+      )
+    }
+    expect(await erase({ containing: MARKER })).toMatchObject({ erased: 2 })
+    expect(await tablesWith(own)).toEqual([])
+    expect(await tablesWith(shared)).toContain('audit')
+  })
+
   test('a held row is erased by the id that its event would get', async () => {
     const [id, other] = [randomUUID(), randomUUID()]
     for (const sourceId of [id.toUpperCase(), other])

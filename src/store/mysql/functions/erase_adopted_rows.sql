@@ -1,9 +1,9 @@
--- Deletes the rows that find_adopted_rows() finds, and sets p_rows to their number. One that becomes an event meanwhile is found by
--- the search that follows.
+-- Deletes the rows that find_adopted_rows() finds, and sets p_rows to their number. One that becomes an event meanwhile is found
+-- by the search that follows.
 CREATE PROCEDURE outbox.erase_adopted_rows(p_selector JSON, OUT p_rows INT)
 MODIFIES SQL DATA
 BEGIN
-  DECLARE v_refused, v_held JSON;
+  DECLARE v_refused, v_held, v_ids JSON;
 
   CALL find_adopted_rows(p_selector, v_refused, v_held);
 
@@ -17,6 +17,16 @@ BEGIN
   IF p_rows < JSON_LENGTH(v_held) THEN
     CALL find_adopted_rows(p_selector, v_refused, v_held);
   END IF;
+
+  -- A row may have been refused because another event has its id.
+  SELECT JSON_ARRAYAGG(refused.event_id)
+  INTO v_ids
+  FROM JSON_TABLE(v_refused, '$[*]' COLUMNS (id BIGINT PATH '$')) item
+  STRAIGHT_JOIN refused_rows refused FORCE INDEX (PRIMARY)
+    ON refused.id = item.id
+  WHERE (SELECT COUNT(*) FROM events event FORCE INDEX (PRIMARY) WHERE event.id = refused.event_id) = 0;
+
+  CALL forget_audited_events(v_ids);
 
   DELETE refused
   FROM JSON_TABLE(v_refused, '$[*]' COLUMNS (id BIGINT PATH '$')) item

@@ -1,7 +1,8 @@
 -- Deletes the events of the JSON array p_ids from every table, and lets their keys continue. The caller is erase_step().
 --
 -- An event that is in flight, or that a writer has locked, is left whole and counted as held. Removing an event cannot change the
--- order of the others. STRAIGHT_JOIN and FORCE INDEX make each join one lookup for each event, because a scan would wait for writers.
+-- order of the others. STRAIGHT_JOIN and FORCE INDEX make each join one lookup for each event, because a scan would wait for
+-- writers.
 CREATE PROCEDURE outbox.erase_events(p_ids JSON, p_selector JSON, OUT p_erased INT, OUT p_undelivered INT, OUT p_held INT)
 MODIFIES SQL DATA
 BEGIN

@@ -1,5 +1,6 @@
--- Deletes the rows in one page of writer_locks that have the value of a selector from read_selector(), and no event. p_held becomes
--- the number of those that a writer holds. p_after is NULL at first, and is moved for the next call. It is NULL again at the end.
+-- Deletes the rows in one page of writer_locks that have the value of a selector from read_selector(), and no event. p_held
+-- becomes the number of those that a writer holds. p_after is NULL at first, and is moved for the next call. It is NULL again at
+-- the end.
 CREATE PROCEDURE outbox.erase_writer_locks(p_selector JSON, INOUT p_after TEXT, OUT p_held INT)
 MODIFIES SQL DATA
 BEGIN
@@ -23,7 +24,8 @@ BEGIN
       AND is_lock
       AND CASE
         WHEN LOCATE(LOWER(v_value), LOWER(lock_key)) = 0 THEN FALSE
-        WHEN kind = 'ordering' AND (SELECT 1 FROM events FORCE INDEX (events_key) WHERE ordering_key = lock_key LIMIT 1) THEN FALSE
+        WHEN kind = 'ordering' AND (SELECT 1 FROM events FORCE INDEX (events_key) WHERE ordering_key = lock_key LIMIT 1)
+          THEN FALSE
         WHEN kind = 'idempotency' AND (SELECT 1 FROM events FORCE INDEX (events_idempotency_key) WHERE idempotency_key = lock_key)
           THEN FALSE
         ELSE redact(lock_key, p_selector) <> lock_key

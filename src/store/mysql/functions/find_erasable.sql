@@ -55,12 +55,15 @@ BEGIN
         SELECT
           id,
           payload,
-          CONCAT_WS(CHAR(10 USING utf8mb4), headers, event_type, aggregate_type, aggregate_id, ordering_key, idempotency_key) AS rest
+          CONCAT_WS(
+            CHAR(10 USING utf8mb4), headers, event_type, aggregate_type, aggregate_id, ordering_key, idempotency_key
+          ) AS rest
         FROM events FORCE INDEX (PRIMARY)
         WHERE id >= v_page_end
           AND id < v_after_id
       ) page
-      WHERE IF(LOCATE(c_backslash, page.payload) > 0, mentions(page.payload, v_value), LOCATE(LOWER(v_value), LOWER(page.payload)))
+      WHERE
+        IF(LOCATE(c_backslash, page.payload) > 0, mentions(page.payload, v_value), LOCATE(LOWER(v_value), LOWER(page.payload)))
         OR IF(LOCATE(c_backslash, page.rest) > 0, mentions(page.rest, v_value), LOCATE(LOWER(v_value), LOWER(page.rest)));
 
       SET p_ids = COALESCE(JSON_MERGE_PRESERVE(p_ids, v_found), p_ids, v_found);

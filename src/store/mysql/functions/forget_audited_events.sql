@@ -1,5 +1,5 @@
--- Removes the erased events of the JSON array p_ids from the audit entries that changed them. Such an entry also loses the aggregate
--- or the ordering key by which it chose them, whatever the erasure's own selector was. It keeps its count.
+-- Removes the erased events of the JSON array p_ids from the audit entries that changed them. Such an entry also loses the
+-- aggregate or the ordering key by which it chose them, whatever the erasure's own selector was. It keeps its count.
 CREATE PROCEDURE outbox.forget_audited_events(p_ids JSON)
 MODIFIES SQL DATA
 BEGIN

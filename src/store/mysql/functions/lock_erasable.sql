@@ -1,5 +1,5 @@
--- Locks the events of the JSON array p_ids for erase_events(), without waiting for a writer. p_free becomes an array of those that
--- can be erased now, or NULL, and p_locks one of the rows of writer_locks that may go with them.
+-- Locks the events of the JSON array p_ids for erase_events(), without waiting for a writer. p_free becomes an array of those
+-- that can be erased now, or NULL, and p_locks one of the rows of writer_locks that may go with them.
 --
 -- STRAIGHT_JOIN and FORCE INDEX make each join and subquery one lookup for each event, whatever the statistics say.
 CREATE PROCEDURE outbox.lock_erasable(p_ids JSON, p_selector JSON, OUT p_free JSON, OUT p_locks JSON)

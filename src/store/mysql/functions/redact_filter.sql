@@ -1,5 +1,5 @@
--- Returns the filter of an audit entry without the value of a selector from read_selector(), and without the ids in the JSON array
--- p_ids. The nil UUID takes the place of each id, so that the list keeps its length.
+-- Returns the filter of an audit entry without the value of a selector from read_selector(), and without the ids in the JSON
+-- array p_ids. The nil UUID takes the place of each id, so that the list keeps its length.
 CREATE FUNCTION outbox.redact_filter(p_filter JSON, p_selector JSON, p_ids JSON)
 RETURNS JSON
 NO SQL

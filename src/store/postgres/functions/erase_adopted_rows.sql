@@ -8,6 +8,7 @@ AS $$
 DECLARE
   v_found record := find_adopted_rows(p_selector);
   v_rows  integer;
+  v_ids   uuid[];
 BEGIN
   -- A held row may move to refused_rows. This waits for such a move, and the second search sees its result.
   DELETE FROM held_rows
@@ -21,11 +22,15 @@ BEGIN
   WITH deleted AS (
     DELETE FROM refused_rows
     WHERE id = ANY (v_found.refused)
-    RETURNING id
+    RETURNING event_id
   )
-  SELECT v_rows + count(*)
-  INTO v_rows
+  -- A row may have been refused because another event has its id.
+  SELECT v_rows + count(*), array_agg(event_id) FILTER (WHERE NOT EXISTS (SELECT FROM events WHERE id = event_id OFFSET 0))
+  INTO v_rows, v_ids
   FROM deleted;
+
+  PERFORM forget_audited_events(v_ids)
+  WHERE v_ids IS NOT NULL;
 
   RETURN v_rows;
 END $$;

@@ -1,5 +1,7 @@
 -- Finds the rows of adopted tables that match a selector from read_selector(), and that are not events yet: the ids of refused
 -- rows, and the positions of held ones.
+--
+-- A row has a source_row only if an expression failed for it. A key that is then null is looked for in all of its columns.
 CREATE OR REPLACE FUNCTION find_adopted_rows(p_selector jsonb, OUT refused bigint[], OUT held bigint[])
 LANGUAGE sql
 STABLE
@@ -23,9 +25,12 @@ AS $$
   ) AS adopted
   WHERE CASE p_selector ->> 'by'
     WHEN 'ids' THEN event_id IN (SELECT CAST(jsonb_array_elements_text(p_selector -> 'ids') AS uuid))
-    WHEN 'orderingKey' THEN ordering_key = p_selector ->> 'value'
-    WHEN 'aggregateId' THEN aggregate_id = p_selector ->> 'value'
-      AND (p_selector ->> 'aggregateType' IS NULL OR aggregate_type = p_selector ->> 'aggregateType')
+    WHEN 'orderingKey' THEN COALESCE(ordering_key = p_selector ->> 'value', source_row ~* (p_selector ->> 'pattern'))
+    WHEN 'aggregateId' THEN COALESCE(aggregate_id = p_selector ->> 'value', source_row ~* (p_selector ->> 'pattern'))
+      AND (
+        p_selector ->> 'aggregateType' IS NULL
+        OR COALESCE(aggregate_type = p_selector ->> 'aggregateType', source_row IS NOT NULL)
+      )
     ELSE mentions(
       concat_ws(chr(10), payload, source_row, other_columns, aggregate_type, aggregate_id, ordering_key),
       p_selector ->> 'value'

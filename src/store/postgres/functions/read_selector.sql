@@ -34,7 +34,8 @@ BEGIN
   END;
 
   v_problem := CASE
-    WHEN v_by IS NULL OR v_fields NOT IN ('{ids}', '{aggregateId}', '{aggregateId,aggregateType}', '{orderingKey}', '{containing}')
+    WHEN v_by IS NULL
+      OR v_fields NOT IN ('{ids}', '{aggregateId}', '{aggregateId,aggregateType}', '{orderingKey}', '{containing}')
       THEN 'the selector must be a JSON object with exactly one of ids, aggregateId, orderingKey and containing'
     WHEN v_by = 'ids'
       THEN CASE WHEN (cardinality(v_values) BETWEEN 1 AND c_max_ids AND array_position(v_values, NULL) IS NULL) IS NOT TRUE

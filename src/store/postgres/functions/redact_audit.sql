@@ -26,7 +26,10 @@ BEGIN
     reason = redact(reason, p_selector),
     filter = redact_filter(CAST(filter AS jsonb), p_selector, v_ids)
   WHERE id = ANY (v_page)
-    AND (redact(reason, p_selector) <> reason OR redact_filter(CAST(filter AS jsonb), p_selector, v_ids) <> CAST(filter AS jsonb));
+    AND (
+      redact(reason, p_selector) <> reason
+      OR redact_filter(CAST(filter AS jsonb), p_selector, v_ids) <> CAST(filter AS jsonb)
+    );
 
   -- Cleanup may have deleted these events before, and left their ids.
   PERFORM forget_audited_events(v_ids)

@@ -1,0 +1,26 @@
+-- Deletes the rows that find_adopted_rows() finds, and sets p_rows to their number. One that becomes an event meanwhile is found by
+-- the search that follows.
+CREATE PROCEDURE outbox.erase_adopted_rows_51913543(p_selector JSON, OUT p_rows INT)
+MODIFIES SQL DATA
+BEGIN
+  DECLARE v_refused, v_held JSON;
+
+  CALL find_adopted_rows_29a6b814(p_selector, v_refused, v_held);
+
+  -- A held row may move to refused_rows. This waits for such a move, and the second search sees its result.
+  DELETE held
+  FROM JSON_TABLE(v_held, '$[*]' COLUMNS (position BIGINT PATH '$')) item
+  STRAIGHT_JOIN held_rows held FORCE INDEX (held_rows_position)
+    ON held.position = item.position;
+  SET p_rows = ROW_COUNT();
+
+  IF p_rows < JSON_LENGTH(v_held) THEN
+    CALL find_adopted_rows_29a6b814(p_selector, v_refused, v_held);
+  END IF;
+
+  DELETE refused
+  FROM JSON_TABLE(v_refused, '$[*]' COLUMNS (id BIGINT PATH '$')) item
+  STRAIGHT_JOIN refused_rows refused FORCE INDEX (PRIMARY)
+    ON refused.id = item.id;
+  SET p_rows = p_rows + ROW_COUNT();
+END
