@@ -1,6 +1,7 @@
 -- The outbox table of OwnTableOrderService, on PostgreSQL. Stop its poller, and adopt it:
 --
---   outbox adopt --table outbox_messages --map event_type=type --map ordering_key=customer --pending "sent_at IS NULL" --mark "sent_at = now()"
+--   outbox adopt --table outbox_messages --map event_type=type --map ordering_key=customer \
+--     --pending "sent_at IS NULL" --mark "sent_at = now()"
 CREATE TABLE outbox_messages (
   id         uuid        PRIMARY KEY,
   type       text        NOT NULL,

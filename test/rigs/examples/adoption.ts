@@ -111,7 +111,7 @@ export function checkAdoption(name: string, example: OwnTableExample): Promise<v
 
 /** Returns the arguments of the command `outbox adopt` in a comment, as a shell would split them. */
 function commandIn(script: string): readonly string[] {
-  const [, line] = /^--\s+outbox (adopt .*)$/m.exec(script) ?? assert.fail('the SQL file has no command')
+  const [, line] = /^--\s+outbox (adopt .*)$/m.exec(script.replaceAll('\\\n--', '')) ?? assert.fail('the SQL file has no command')
   return Array.from(line?.matchAll(/"([^"]*)"|\S+/g) ?? [], ([word, quoted]) => quoted ?? word)
 }
 
