@@ -13,7 +13,7 @@ export interface ClientLibrary {
 }
 
 /** The schema version of each release of format 2, by its commit. */
-export const schemaVersions = { '506ee93': 3, '9c13445': 8, '095ff58': 9, '6734059': 17 } as const
+export const schemaVersions = { '506ee93': 3, '9c13445': 8, '095ff58': 9, '6734059': 17, bbef017: 19 } as const
 
 export type ReleasedCommit = keyof typeof schemaVersions
 export type Release = Awaited<ReturnType<typeof loadRelease>>

@@ -100,6 +100,10 @@ export function testTwoReleases(engine: EngineName) {
       await site.oldCli('redrive', '--destination', 'queue', '--reason', 'after the rollback')
 
       expect(await migrate(database, within())).toMatchObject({ applied: [], schemaVersion })
+      await query(
+        `INSERT INTO outbox.events (event_type, ordering_key, destination, payload) VALUES ('A', 'c-42', 'queue', '{}')`,
+      )
+      expect((await site.newCli('erase', '--key', 'c-42', '--reason', 'beside the old relay')).stdout).toMatch(/^1 event erased/)
       const lastRelay = site.startRelay()
       await oldRelay.stop()
       await deliveriesGoOn()
@@ -122,7 +126,30 @@ export function testTwoReleases(engine: EngineName) {
     },
   )
 
-  test.each(['506ee93', '6734059'] as const)(
+  test('a table that 0.4.0 has adopted is forwarded after an upgrade, and this release takes its triggers over', async () => {
+    const released = await loadRelease('bbef017')
+    const { database, query, oldCli, newCli } = await startSite(engine, released, released.startLocalStack)
+    await query(`CREATE TABLE box (id int PRIMARY KEY, event_type text, payload text, sent boolean NOT NULL DEFAULT false)`)
+    const insert = (id: number, payload = '{}') => query(`INSERT INTO box VALUES (${id}, 'Type${id}', '${payload}', false)`)
+    const adopt = ['adopt', '--table', 'box', '--pending', 'NOT sent', '--mark', 'sent = true']
+    await insert(1)
+    await oldCli(...adopt)
+    await insert(2, 'not JSON')
+
+    await migrate(database, within())
+    await insert(3)
+    await newCli('refused', 'send', '--all', '--wrap', 'text', '--reason', 'after the upgrade')
+    await newCli(...adopt)
+    await insert(4)
+    await newCli('adopt', '--undo', '--table', 'box')
+    await insert(5)
+
+    const events = await query('SELECT event_type FROM outbox.events ORDER BY event_type')
+    expect(events.map((row) => row['event_type'])).toEqual(['Type1', 'Type2', 'Type3', 'Type4'])
+    expect(await query('SELECT id FROM box WHERE NOT sent')).toEqual([{ id: 5 }])
+  })
+
+  test.each(['506ee93', '095ff58', 'bbef017'] as const)(
     'the relay, writer and command line of %s work on a new installation',
     async (commit) => {
       const released = await loadRelease(commit)
@@ -168,18 +195,20 @@ async function startSite(engine: EngineName, released: Release, start: typeof st
   await query('CREATE TABLE effects (id VARCHAR(36))')
   for (const table of ['effects', 'outbox.inbox']) await query(`GRANT SELECT, INSERT ON ${table} TO shop`)
 
-  const oldCli = (...args: string[]) =>
-    promisify(execFile)(process.execPath, [released.cli, ...args], {
-      env: {
-        ...process.env,
-        AWS_ENDPOINT_URL: endpoint,
-        AWS_ACCESS_KEY_ID: 'local',
-        AWS_SECRET_ACCESS_KEY: 'local',
-        OUTBOX_CLUSTER_ARN: resourceArn,
-        OUTBOX_SECRET_ARN: secretArn,
-        OUTBOX_DATABASE: stack.description.database,
-      },
-    })
+  const cli =
+    (file: string) =>
+    (...args: string[]) =>
+      promisify(execFile)(process.execPath, [file, ...args], {
+        env: {
+          ...process.env,
+          AWS_ENDPOINT_URL: endpoint,
+          AWS_ACCESS_KEY_ID: 'local',
+          AWS_SECRET_ACCESS_KEY: 'local',
+          OUTBOX_CLUSTER_ARN: resourceArn,
+          OUTBOX_SECRET_ARN: secretArn,
+          OUTBOX_DATABASE: stack.description.database,
+        },
+      })
   const startRelay = (modulePath?: string) => {
     const destinations = { fifo: { type: 'sqs', queueUrl: queues['fifo']! } } as const
     const relay = handlerProcess({
@@ -199,7 +228,7 @@ async function startSite(engine: EngineName, released: Release, start: typeof st
       },
     }
   }
-  return { stack, database, query, oldCli, startRelay }
+  return { stack, database, query, oldCli: cli(released.cli), newCli: cli('dist/esm/bin/outbox.js'), startRelay }
 }
 
 async function claim(store: ReturnType<typeof createOutboxStore>, maxRows: number, releasedFields: object = {}) {
