@@ -54,3 +54,13 @@ test('outbox metrics serves what the monitor measures, until it is stopped, and 
   expect(code).toBe(0)
   expect(parsePrometheus(out)).toHaveLength(series.length)
 })
+
+test('outbox metrics says what it cannot measure in an older schema, and does not report that as zero', async () => {
+  await query('UPDATE outbox.meta SET schema_version = schema_version - 1')
+  const { code, out, err } = await run('metrics', '--once')
+  await query('UPDATE outbox.meta SET schema_version = schema_version + 1')
+  expect(code).toBe(0)
+  expect(out).toContain('outbox_backlog_depth')
+  expect(out).not.toContain('outbox_refused_rows')
+  expect(err).toMatch(/lost events and refused rows are not measured.*run "outbox migrate"/)
+})

@@ -4,6 +4,7 @@ import type { SqlDatabase } from '../../core/ports/index.js'
 import { readMetrics } from '../../operations/diagnostics/metrics.js'
 import { type HttpReply, metricsReply, serveHttp } from '../../runtime/process/http-server.js'
 import { readMeta } from '../../store/queries/meta.js'
+import { schemaVersion } from '../../store/shared/check-schema.js'
 import { addConnectionOptions, readConnection, type ConnectionOptions } from '../options/connection.js'
 import { integerBetween } from '../options/option.js'
 import { describeFailure } from '../output/failure.js'
@@ -37,7 +38,11 @@ export function metricsCommand({ terminal }: CommandContext): Command {
       const { schema } = connection
       const stop = terminal.stopSignal()
       await withDatabase(connection, async (database: SqlDatabase) => {
-        const { installation } = await readMeta(database, schema)
+        const { installation, schemaVersion: installed } = await readMeta(database, schema)
+        if (installed < schemaVersion) {
+          const cause = `the schema has version ${installed}, and this release needs ${schemaVersion}`
+          terminal.err(`outbox: lost events and refused rows are not measured, because ${cause}: run "outbox migrate"\n`)
+        }
         const read = () => readMetrics(database, schema, installation ?? '')
         if (options.once === true) {
           terminal.out(await read())

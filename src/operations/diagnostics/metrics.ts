@@ -28,16 +28,18 @@ export async function readMetrics(database: SqlDatabase, schema: string, install
   const store = createOutboxStore(database, { schema })
   const deadline = deadlineAfter(systemClock, limitMs)
   const backlogs = await measureBacklog({ store, telemetry, deadline })
+  let areRefusedRowsCounted = false
   if (await isSchemaCurrent(store)) {
     await checkDebeziumLog({ store, backlogs, telemetry, deadline })
     // Moving the scan is left to the monitor, so that a scrape changes nothing.
     telemetry.metric('LostEvents', (await store.findLostEvents({ deadline })).events)
     // A role of the user's own does not get the grants that a release adds.
-    await checkRefusedRows(store, telemetry, deadline).catch(nullIfUnreadable)
+    areRefusedRowsCounted = (await checkRefusedRows(store, telemetry, deadline).catch(nullIfUnreadable)) !== null
   }
   await checkReplicationSlot({ store, backlogs, telemetry, deadline })
   await checkHorizon(store, telemetry, deadline).catch(nullIfUnreadable)
   const { ended } = (await readHeartbeats(database, schema)).cleanup
   if (ended !== null) telemetry.metric('CleanupBehind', ended.totals['behind'] === true ? 1 : 0)
-  return prometheusText(withZeros(samples), installation)
+  const measured = withZeros(samples).filter(({ name }) => name !== 'RefusedRows' || areRefusedRowsCounted)
+  return prometheusText(measured, installation)
 }
