@@ -1,13 +1,16 @@
 import { checkSelector, type ErasureSelector, type SelectorNames } from '../../core/model/erasure.js'
 import { ConfigurationError } from '../../core/model/errors.js'
 import type { SqlExecutor } from '../../core/ports/index.js'
+import { schemaVersion } from '../../store/shared/check-schema.js'
 import { resolveEventIds } from '../input/event-ids.js'
+import { requireVersion } from './execute.js'
 
 /**
  * Checks a selector, and returns it with the ids as the database stores them. Resolve it once for all steps of an erasure,
  * because the result depends on which events exist.
  *
  * @throws ConfigurationError naming the field, but not its value
+ * @throws SchemaError if the outbox lacks this release's routines
  */
 export async function resolveSelector(
   executor: SqlExecutor,
@@ -16,6 +19,7 @@ export async function resolveSelector(
   names?: SelectorNames,
 ): Promise<ErasureSelector> {
   checkSelector(selector, names)
+  await requireVersion(executor, schema, 'erase', schemaVersion)
   if (selector.ids === undefined) return selector
   const field = names?.ids ?? 'ids'
   try {

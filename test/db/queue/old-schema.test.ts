@@ -1,0 +1,52 @@
+import mysql from 'mysql2/promise'
+import pg from 'pg'
+import { afterAll, expect, inject, onTestFinished, test } from 'vitest'
+import { runCli } from '../../../src/cli/main.js'
+import * as mysqlDriver from '../../../src/client/drivers/mysql2.js'
+import * as pgDriver from '../../../src/client/drivers/pg.js'
+import { handleCall } from '../../../src/console/handlers.js'
+import { usingDatabase } from '../../../src/db/open-database.js'
+import { schemaVersion } from '../../../src/store/shared/check-schema.js'
+import { fakeTerminal } from '../../support/fake-terminal.js'
+import { freshDatabase } from '../../support/postgres.js'
+import { mysqlQueueRig, queueRig } from '../../support/queue-rig.js'
+
+const mysqlUrl = inject('mysqlUrl') as string | undefined
+const url = mysqlUrl ?? (await freshDatabase('old_schema')).url()
+const rig = mysqlUrl === undefined ? queueRig(url) : mysqlQueueRig(url)
+
+// An outbox of 0.3.0 has this version, and none of the routines and tables that these commands use.
+const SCHEMA = 'outbox_of_0_3_0'
+await rig.query(`CREATE SCHEMA ${SCHEMA}`)
+afterAll(() => rig.query(`DROP SCHEMA ${SCHEMA}${rig.engine === 'postgres' ? ' CASCADE' : ''}`))
+await rig.query(
+  `CREATE TABLE ${SCHEMA}.meta AS SELECT 17 AS schema_version, '0.1.0' AS min_relay_version, 'shop' AS installation`,
+)
+
+const ADVICE = `needs schema version ${schemaVersion}, and "${SCHEMA}" has 17: run "outbox migrate"`
+
+test.each(['erase --key jane --dry-run', 'erase --key jane --reason asked', 'refused'])(
+  'outbox %s says to migrate an old schema',
+  async (command) => {
+    const terminal = fakeTerminal({ environment: { OUTBOX_DATABASE_URL: url } })
+    expect(await runCli([...command.split(' '), '--schema', SCHEMA, '--timeout', '2'], terminal)).toBe(4)
+    expect(terminal.errText()).toContain(ADVICE)
+  },
+)
+
+test("the console's preview of an erasure says to migrate an old schema", async () => {
+  const outbox = { databaseName: 'shop', schema: SCHEMA, actor: 'test', mayWrite: true }
+  const request = { selector: { orderingKey: 'jane' } }
+  const previewing = usingDatabase({ kind: 'direct', url }, (database) =>
+    handleCall({ ...outbox, database }, 'previewErasure', request),
+  )
+  await expect(previewing).rejects.toThrow(ADVICE)
+})
+
+test("a service's erasure says to migrate an old schema", async () => {
+  const pool = rig.engine === 'mysql' ? mysql.createPool(url) : new pg.Pool({ connectionString: url })
+  onTestFinished(() => pool.end())
+  const options = { orderingKey: 'jane', actor: 'job', reason: 'asked', schema: SCHEMA }
+  const erasing = pool instanceof pg.Pool ? pgDriver.eraseEvents(pool, options) : mysqlDriver.eraseEvents(pool, options)
+  await expect(erasing).rejects.toThrow(/run "outbox migrate", and grant .*outbox_eraser/)
+})
