@@ -62,6 +62,8 @@ function toError(issue: z.core.$ZodIssue, seen: unknown, name: string): Configur
   const mustBe = whatItMustBe(issue)
   if (seen === undefined) return error(setting, ` is missing. It ${mustBe}`)
   if (/(^|\.)url$/.test(setting) && typeof seen === 'string') return error(setting, ` ${mustBe}. Seen: ${show(redactUrl(seen))}`)
+  // These variables may hold a collector's key.
+  if (issue.path[0] === 'openTelemetry') return error(setting, ` ${mustBe}`)
   // somebody may have written the secret itself
   const isHidden = /secret(Arn|Env)?$/i.test(setting) && typeof seen === 'string' && !seen.startsWith('arn:')
   return error(setting, ` ${mustBe}. Seen: ${isHidden ? 'a string' : show(seen)}`)

@@ -113,3 +113,11 @@ it("a stack refuses a relay process's file, which has no cluster", () => {
   const config = { installation: 'shop', destinations: { orders: { type: 'sqs', create: {} } } }
   expect(() => parseStackConfig(config)).toThrow(/^cluster is missing/)
 })
+
+it.each([
+  [{ OTEL_EXPORTER_OTLP_HEADERS: { 'api-key': 'private' } }, 'openTelemetry.OTEL_EXPORTER_OTLP_HEADERS must be a string'],
+  [['OTEL_EXPORTER_OTLP_HEADERS=api-key=private'], 'openTelemetry must be an object'],
+])("an error about openTelemetry %j does not repeat the collector's key", (openTelemetry, problem) => {
+  expect(() => parsePartialConfig({ openTelemetry })).toThrow(problem)
+  expect(() => parsePartialConfig({ openTelemetry })).not.toThrow('private')
+})
