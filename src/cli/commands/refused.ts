@@ -157,7 +157,7 @@ async function send(selection: Selection, correction: Correction, audit: Audit |
   if (stillRefused.length === 0) return
   finish(exitCode.usage)
   if (options.json === true) return
-  const lines = sampleLines(stillRefused, ({ row, column, reason }) => `row ${row}: ${reason} (${flagsThatCorrect(column)})`)
+  const lines = sampleLines(stillRefused, (one) => `row ${one.row}: ${one.reason} (${flagsThatCorrect(one, correction)})`)
   terminal.err(`outbox: still refused, and unchanged: ${countOf(stillRefused.length, 'row')}\n${lines.join('\n')}\n`)
 }
 

@@ -1,3 +1,4 @@
+import type { Correction } from '../../operations/actions/refused-rows.js'
 import { printable } from '../../operations/format/escape.js'
 import type { RefusedRow, RefusedValues } from '../../store/queries/refused-rows.js'
 import { countOf, fieldLines, formatTimestamp, relativeText, shortened, tableLines } from './text.js'
@@ -40,9 +41,13 @@ export function sampleLines(rows: readonly RefusedRow[], describe: (row: Refused
   return [...rows.slice(0, SAMPLE_ROWS).map((row) => printable(describe(row))), ...others]
 }
 
-/** Names the flags that correct a column. */
-export function flagsThatCorrect(column: string): string {
+/** Names the flags that could correct a row which `tried` has not corrected. */
+export function flagsThatCorrect({ column, reason }: RefusedRow, tried: Correction): string {
   if (column === 'event_id') return '--new-id'
-  if (column === 'payload') return '--unquote, --wrap <field> or --payload-file <file>'
-  return column === 'event_type' ? '--set event_type=<text>' : `--set ${column}=<text> or --unset ${column}`
+  if (column === 'event_type') return '--set event_type=<text>'
+  if (column !== 'payload') return `--set ${column}=<text> or --unset ${column}`
+  const isString = reason.startsWith('payload is a bare JSON string')
+  // Any other reason means that no payload was kept.
+  if (!isString && reason !== 'payload is not JSON') return '--payload-file <file>'
+  return `${isString && tried.unquote === undefined ? '--unquote, ' : ''}--wrap <field> or --payload-file <file>`
 }

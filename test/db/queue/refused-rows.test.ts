@@ -167,7 +167,9 @@ test('a row that is still invalid stays as it was, and the others are sent in or
     const { code, out, err } = await send('--all', '--unquote', ...flags)
     expect([code, out]).toEqual([2, expect.stringMatching(/^2 rows/)])
     expect(err).toContain(`still refused, and unchanged: 1 row\nrow ${row}: payload is not JSON`)
+    expect(err).toContain('(--wrap <field> or --payload-file <file>)')
   }
+  expect((await send('--row', row)).err).toContain('(--unquote, --wrap <field> or --payload-file <file>)')
   expect(await stored()).toEqual([invalid])
   expect((await queued()).map(({ payload }) => payload)).toEqual(['{"n": 1, "text": "a\\"📦"}', '[2]'])
 })
