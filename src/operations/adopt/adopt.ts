@@ -43,15 +43,24 @@ export async function previewChange(context: AdoptionContext, adoption: Adoption
 const recordOf = (records: readonly AdoptionRecord[], table: TableName): AdoptionRecord | undefined =>
   records.find(({ definition }) => sourceOf(definition.table) === sourceOf(table))
 
-/** Triggers stay on a table that is renamed. */
+/**
+ * Triggers stay on a table that is renamed.
+ *
+ * @throws ConfigurationError if they are copies, because undoing their adoption would stop the events of the original table
+ */
 function adoptionOfTriggers(
   schema: string,
   records: readonly AdoptionRecord[],
   installed: readonly InstalledTrigger[],
   table: TableName,
 ): AdoptionRecord | undefined {
-  const names = installed.filter((trigger) => sourceOf(trigger.table) === sourceOf(table)).map(({ name }) => name)
-  return records.find(({ definition }) => names.some((name) => name.startsWith(triggerPrefix(schema, definition.table))))
+  const hasTriggersOf = (holder: TableName, adopted: TableName): boolean =>
+    installed.some((one) => sourceOf(one.table) === sourceOf(holder) && one.name.startsWith(triggerPrefix(schema, adopted)))
+  const record = records.find(({ definition }) => hasTriggersOf(table, definition.table))
+  const original = record?.definition.table
+  if (original === undefined || sourceOf(original) === sourceOf(table) || !hasTriggersOf(original, original)) return record
+  const problem = `${sourceOf(table)} has a copy of the trigger of ${sourceOf(original)}`
+  throw new ConfigurationError('--table', `${problem}. To remove it, repeat outbox adopt for ${sourceOf(original)}`)
 }
 
 export async function requirePrivileges({ engine, database, schema }: AdoptionContext, table: TableName): Promise<void> {
