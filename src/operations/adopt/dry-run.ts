@@ -74,7 +74,9 @@ export async function dryRun(context: AdoptionContext, adoption: Adoption): Prom
   const unknown = hasDestination
     ? await query(`SELECT DISTINCT LEFT(destination, 255) AS name
         FROM ${rowsOf(`${fieldSql(engine, adoption, 'destination')} AS destination`)}
-        WHERE destination <> '' AND NOT EXISTS (SELECT 1 FROM ${engine.ownTable(schema, 'destinations')} AS known WHERE known.name = destination)
+        WHERE destination <> '' AND NOT EXISTS (
+          SELECT 1 FROM ${engine.ownTable(schema, 'destinations')} AS known WHERE known.name = destination AND known.configured
+        )
         ORDER BY 1
         LIMIT 20`)
     : []

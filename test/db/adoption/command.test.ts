@@ -43,6 +43,7 @@ it('says that no existing row is sent, and that events are not ordered', async (
 
 it('shows an example and what would not fit in a dry run', async () => {
   await rig.createTable()
+  await admin.query(`INSERT INTO outbox.destinations (name, configured) VALUES ('a.b', false)`)
   await admin.query(
     `INSERT INTO box (event_type, k, payload) VALUES ('A', 'q', '{'), ('B', 'a.b', '[1]'), ('A', 'q', 'x'), ('', 'q', '1')`,
   )
