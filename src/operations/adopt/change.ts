@@ -58,12 +58,15 @@ export function decideChange(
     return { record: earlier, installs: false, startsMove, mayRepeatRows: false }
   }
 
+  // The earlier move does not cover the rows that were written while there was no trigger.
+  const hasGap = earlier?.state === 'undone' || (earlier?.state === 'forwarding' && wasAlwaysMarked && !isIntact)
+  const earlierMove = hasGap ? undefined : before?.pending
   const revision = shortHash(checksum + (earlier?.revision ?? ''))
   const definition: StoredDefinition = {
     table: { schema: table.schema, name: table.name },
     map,
     mark: Object.fromEntries(mark.map(({ target, sql }) => [target.name, sql])),
-    pending: startsMove ? pending : before?.pending,
+    pending: startsMove ? pending : earlierMove,
     wasAlwaysMarked: wasAlwaysMarked && mark.length > 0,
     columns,
     triggers: engine.triggerNames(schema, table, revision, mark.length > 0),

@@ -12,7 +12,7 @@ export interface StoredDefinition {
   /** The column or expression of each field. */
   readonly map: Readonly<Record<string, string>>
   readonly mark: Readonly<Record<string, string>>
-  /** The condition and the order of the latest move. */
+  /** The condition and the order of the latest move, unless rows may have been missed since. */
   readonly pending?: { readonly condition: string; readonly orderBy: string } | undefined
   /** Whether every row that was ever forwarded or moved was marked, so that none of them can look pending. */
   readonly wasAlwaysMarked: boolean

@@ -41,6 +41,17 @@ it('says that no existing row is sent, and that events are not ordered', async (
   expect(await rig.events()).toEqual([])
 })
 
+it('moves the rows that were written after --undo, also if --pending was first forgotten', async () => {
+  await rig.createTable()
+  const request = { pending: 'NOT sent', mark: 'sent = true' }
+  await rig.adopt(request)
+  await adopt('--undo')
+  await admin.query(insert)
+  await rig.adopt({ mark: request.mark })
+  await rig.adopt(request)
+  expect(await rig.sourceIds()).toEqual(['1'])
+})
+
 it('shows an example and what would not fit in a dry run', async () => {
   await rig.createTable()
   await admin.query(`INSERT INTO outbox.destinations (name, configured) VALUES ('a.b', false)`)
