@@ -10,6 +10,7 @@ import {
   type ValueColumn,
   valueColumns,
 } from '../../store/queries/refused-rows.js'
+import { ALSO_FAILED } from '../../store/shared/adoption-port.js'
 import { integer, single, text } from '../../store/shared/row.js'
 import { explainLostReply } from './execute.js'
 
@@ -48,8 +49,9 @@ export async function sendRefusedRows(
   const sent: RefusedRow[] = []
   const stillRefused: RefusedRow[] = []
   for (const row of rows) {
-    if (leavesFault(correction, row.column)) {
-      stillRefused.push(row)
+    const uncorrected = columnsAtFault(row).find((column) => leavesFault(correction, column))
+    if (uncorrected !== undefined) {
+      stillRefused.push({ ...row, column: uncorrected })
       continue
     }
     const request = randomUUID()
@@ -62,8 +64,10 @@ export async function sendRefusedRows(
   return { sent, stillRefused }
 }
 
+const columnsAtFault = ({ column, reason }: RefusedRow): readonly string[] => [column, ...reason.split(ALSO_FAILED).slice(1)]
+
 /**
- * Tells whether a correction leaves the column at fault as it is. No check of the values can replace this: a column whose
+ * Tells whether a correction leaves a column at fault as it is. No check of the values can replace this: a column whose
  * expression failed is null, so the event would be valid, but would lack its destination or ordering key.
  */
 function leavesFault({ values, newId, unquote, wrap }: Correction, column: string): boolean {

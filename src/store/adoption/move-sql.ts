@@ -1,5 +1,6 @@
 // The statements that list, check and move the pending rows of an adopted table.
 import {
+  ALSO_FAILED,
   eventFields,
   MAPPING_FAILED,
   sourceOf,
@@ -38,13 +39,14 @@ export function fieldSql(engine: AdoptionEngine, { fields }: Adoption, field: Ev
 
 /** Returns the columns of the relation `mapped`. The `failed` fields are left out, which refuses the row. */
 export function mappedColumns(engine: AdoptionEngine, adoption: Adoption, failed: readonly EventField[] = []): string {
-  const [first] = failed
+  const [first, ...others] = failed.map(storedName)
+  const reason = [`${first}${MAPPING_FAILED}`, ...others].join(ALSO_FAILED)
   return [
     `${engine.quoteText(sourceOf(adoption.table))} AS source`,
     ...eventFields.map(
       (field) => `${failed.includes(field) ? 'NULL' : fieldSql(engine, adoption, field)} AS ${storedName(field)}`,
     ),
-    `${first === undefined ? 'NULL' : `'${storedName(first)}${MAPPING_FAILED}'`} AS reason`,
+    `${first === undefined ? 'NULL' : `'${reason}'`} AS reason`,
     `${first === undefined ? 'NULL' : engine.sourceRow(adoption)} AS source_row`,
   ].join(',\n      ')
 }

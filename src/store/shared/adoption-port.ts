@@ -213,3 +213,6 @@ export const triggerPrefix = (schema: string, table: TableName): string =>
 
 /** The reason of a row whose mapping failed follows the field's name. */
 export const MAPPING_FAILED = ' could not be read: its column has changed, or its expression fails for this row'
+
+/** In the same reason, this precedes each further field whose mapping failed. */
+export const ALSO_FAILED = '. Nor could '

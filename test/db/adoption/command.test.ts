@@ -52,6 +52,16 @@ it('moves the rows that were written after --undo, also if --pending was first f
   expect(await rig.sourceIds()).toEqual(['1'])
 })
 
+it('does not send a pending row until each column whose expression failed is corrected', async () => {
+  await rig.createTable()
+  await admin.query(insert)
+  const failing = 'CAST(k AS json)'
+  await rig.adopt({ map: [`aggregate_id=${failing}`, `destination=${failing}`], pending: 'true' })
+  const send = (...flags: string[]) => rig.cli(['refused', 'send', '--all', '--reason', 'corrected', '--set', ...flags])
+  expect(await send('aggregate_id=7')).toMatchObject({ code: 2, err: like('--set destination=<text>') })
+  expect(await send('aggregate_id=7', 'destination=q')).toMatchObject({ code: 0 })
+})
+
 it('shows an example and what would not fit in a dry run', async () => {
   await rig.createTable()
   await admin.query(`INSERT INTO outbox.destinations (name, configured) VALUES ('a.b', false)`)

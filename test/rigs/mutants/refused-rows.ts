@@ -30,7 +30,7 @@ export const mutantsOfRefusedRows: readonly Mutant[] = [
     name: 'send-a-row-without-its-failed-column',
     breaks: 'a row whose mapping failed is sent without its ordering key',
     file: 'src/operations/actions/refused-rows.ts',
-    find: 'if (leavesFault(correction, row.column)) {',
+    find: 'if (uncorrected !== undefined) {',
     replace: 'if (false) {',
     killers: killedBy('a row whose mapping failed'),
   },
