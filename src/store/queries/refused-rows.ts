@@ -1,6 +1,7 @@
 // Reads the rows of adopted tables that did not become events. Both engines share these statements.
 import type { SqlCallOptions, SqlExecutor, SqlParameter, SqlRow, UnsentRows } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
+import { eventFields } from '../shared/adoption-port.js'
 import { boolean, integer, integerOrNull, single, text, textOrNull } from '../shared/row.js'
 
 /** A broken service may write millions of such rows, so counts stop here. */
@@ -9,19 +10,7 @@ export const MAX_COUNTED_ROWS = 10_000
 export const MAX_HELD_SECONDS = 900
 
 /** These columns of a refused row hold what its event would have had. */
-export const valueColumns = [
-  'event_type',
-  'event_version',
-  'aggregate_type',
-  'aggregate_id',
-  'ordering_key',
-  'destination',
-  'headers',
-  'payload',
-  'idempotency_key',
-  'available_at',
-  'created_at',
-] as const
+export const valueColumns = eventFields.filter((field) => field !== 'id')
 export type ValueColumn = (typeof valueColumns)[number]
 
 /** A row must match every field that is given. */
