@@ -9,6 +9,12 @@ const tableSql = `SELECT CAST(n.nspname AS text) AS schema_name, CAST(c.relname 
       WHEN c.relkind NOT IN ('r', 'p') THEN 'is not a table'
       WHEN c.relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid)
         THEN 'has child tables, which would not inherit the trigger. Adopt each child instead'
+      WHEN EXISTS (
+        SELECT
+        FROM pg_partition_tree(c.oid) part
+        JOIN pg_trigger t ON t.tgrelid = part.relid AND starts_with(t.tgname, 'outbox_adopt_')
+        WHERE (part.relid = c.oid) = (t.tgparentid <> 0)
+      ) THEN 'has an adopted parent or partition, so its rows would be sent twice. Undo that adoption first'
     END AS obstacle,
     CASE WHEN c.relkind = 'p' THEN CAST(pg_get_userbyid(c.relowner) AS text) END AS partition_owner,
     CAST(to_json(current_schemas(false)) AS text) AS search_path,
