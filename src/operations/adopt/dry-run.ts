@@ -2,7 +2,7 @@
 import { ConfigurationError } from '../../core/model/errors.js'
 import type { SqlRow } from '../../core/ports/index.js'
 import type { AdoptionContext } from '../../store/adoption/context.js'
-import { fieldSql, mappedColumns, orderSql, tableSql } from '../../store/adoption/move-sql.js'
+import { fieldsThatMayFail, fieldSql, mappedColumns, orderSql, tableSql } from '../../store/adoption/move-sql.js'
 import { eventFields, type Adoption, type EventField } from '../../store/shared/adoption-port.js'
 import { integer, single, text, textOrNull } from '../../store/shared/row.js'
 import { checkPendingRows, probe } from './plan.js'
@@ -44,7 +44,7 @@ export async function dryRun(context: AdoptionContext, adoption: Adoption): Prom
 
   const problems: RowProblem[] = []
   const failed: EventField[] = []
-  for (const { field } of adoption.fields.filter(({ isExpression, kind }) => isExpression || kind === 'binary')) {
+  for (const field of fieldsThatMayFail(adoption)) {
     try {
       await probe(context, table, `--map ${field}`, async (run) => {
         await run(`SELECT MAX(LENGTH(value)) AS longest FROM ${rowsOf(`${fieldSql(engine, adoption, field)} AS value`)}`)

@@ -3,6 +3,7 @@ import { SqlError } from '../../core/model/errors.js'
 import { inTransaction, retrying, runAll, type AdoptionContext } from '../../store/adoption/context.js'
 import {
   evaluateStatement,
+  fieldsThatMayFail,
   finishBatchStatements,
   listStatements,
   lockRowsStatement,
@@ -46,8 +47,8 @@ export async function movePendingRows(
   onProgress: OnProgress,
 ): Promise<MoveTotals> {
   const { clock, engine } = context
-  const { table, fields, mark } = move.adoption
-  const mayFail = fields.filter(({ isExpression, kind }) => isExpression || kind === 'binary').map(({ field }) => field)
+  const { table, mark } = move.adoption
+  const mayFail = fieldsThatMayFail(move.adoption)
   const totals: MoveTotals = { sent: 0, refused: 0, duplicate: 0, new: 0, gone: 0 }
   let size = FIRST_BATCH_ROWS
   let broken: { readonly after: number; readonly fields: readonly EventField[] } | undefined

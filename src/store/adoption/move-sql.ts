@@ -37,6 +37,10 @@ export function fieldSql(engine: AdoptionEngine, { fields }: Adoption, field: Ev
   return mapped === undefined ? 'NULL' : engine.asText(field, mapped.kind, mapped.sql)
 }
 
+/** An expression can fail for a row, and so can the conversion of bytes to text. */
+export const fieldsThatMayFail = ({ fields }: Adoption): readonly EventField[] =>
+  fields.filter(({ isExpression, kind }) => isExpression || kind === 'binary').map(({ field }) => field)
+
 /** Returns the columns of the relation `mapped`. The `failed` fields are left out, which refuses the row. */
 export function mappedColumns(engine: AdoptionEngine, adoption: Adoption, failed: readonly EventField[] = []): string {
   const [first, ...others] = failed.map(storedName)
