@@ -52,14 +52,28 @@ it('moves the rows that were written after --undo, also if --pending was first f
   expect(await rig.sourceIds()).toEqual(['1'])
 })
 
-it('does not send a pending row until each column whose expression failed is corrected', async () => {
+it('sends neither a pending nor a new row until each column whose expression failed is corrected', async () => {
   await rig.createTable()
   await admin.query(insert)
   const failing = 'CAST(k AS json)'
   await rig.adopt({ map: [`aggregate_id=${failing}`, `destination=${failing}`], pending: 'true' })
+  await admin.query(insert)
   const send = (...flags: string[]) => rig.cli(['refused', 'send', '--all', '--reason', 'corrected', '--set', ...flags])
   expect(await send('aggregate_id=7')).toMatchObject({ code: 2, err: like('--set destination=<text>') })
+  expect(await rig.events()).toEqual([])
   expect(await send('aggregate_id=7', 'destination=q')).toMatchObject({ code: 0 })
+  expect(await rig.sourceIds()).toEqual(['1', '2'])
+})
+
+it.skipIf(rig.isMysql).each([
+  ['box', 'box_1'],
+  ['box_1', 'box'],
+])('refuses to forward the rows of %s a second time through %s', async (first, second) => {
+  await admin.script(`CREATE TABLE box (id int, event_type text, payload text) PARTITION BY LIST (id);
+    CREATE TABLE box_1 PARTITION OF box FOR VALUES IN (1)`)
+  await rig.adopt({ table: first })
+  await expect(rig.adopt({ table: second })).rejects.toThrow(/would be sent twice/)
+  await expect(rig.adopt({ table: first })).resolves.toMatchObject({ change: { installs: false } })
 })
 
 it('shows an example and what would not fit in a dry run', async () => {

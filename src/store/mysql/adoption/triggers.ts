@@ -1,6 +1,7 @@
 // Generates the triggers on an adopted table. They run with the privileges of the user who creates them, and do nothing until
 // `adoptions` has their revision: see functions/adoption_state.sql.
 import {
+  ALSO_FAILED,
   eventFields,
   MAPPING_FAILED,
   sourceOf,
@@ -48,12 +49,14 @@ function sendBody({ schema, table, fields }: Adoption, revision: string): string
   BEGIN
     ${PASS_ON}
     DECLARE CONTINUE HANDLER FOR SQLEXCEPTION, SQLWARNING
-      SET outbox_reason = COALESCE(outbox_reason, CONCAT(outbox_field, '${MAPPING_FAILED}'));
+      SET outbox_reason = COALESCE(
+        CONCAT(outbox_reason, '${ALSO_FAILED}', outbox_field), outbox_reason, CONCAT(outbox_field, '${MAPPING_FAILED}')
+      );
 
     ${assignments.join('\n    ')}
 
     IF outbox_reason IS NOT NULL THEN
-      SET outbox_row = '{}';
+      SET outbox_row = '{}', outbox_field = NULL;
       ${keepColumns.join('\n      ')}
     END IF;
   END;

@@ -1,6 +1,7 @@
 // Generates the triggers on an adopted table. The generated functions run with the privileges of the service, and name nothing in
 // the outbox's schema. They leave the mapped row in a setting for functions/forward_row.sql, which is the next trigger.
 import {
+  ALSO_FAILED,
   MAPPING_FAILED,
   sourceOf,
   storedName,
@@ -40,7 +41,7 @@ $outbox$`
 }
 
 /**
- * The blocks that catch errors write nothing, so their subtransactions get no ids. The second attempt finds the field at fault. It
+ * The blocks that catch errors write nothing, so their subtransactions get no ids. The second attempt finds the fields at fault. It
  * plans each expression anew, which also serves a session whose plan is older than a column's type.
  */
 export function mapFunction(adoption: Adoption, state: 'moving' | 'forwarding'): string {
@@ -77,10 +78,13 @@ BEGIN
         EXCEPTION
           ${PASS_ON}
           WHEN OTHERS THEN
-            outbox_found := jsonb_build_object(
-              'reason', outbox_field.column1 || '${MAPPING_FAILED}',
+            outbox_found := outbox_found || jsonb_build_object(
+              'reason', COALESCE(
+                (outbox_found ->> 'reason') || '${ALSO_FAILED}' || outbox_field.column1,
+                outbox_field.column1 || '${MAPPING_FAILED}'
+              ),
               'source_row', CAST(to_json(NEW) AS text)
-            ) || outbox_found;
+            );
         END;
       END LOOP;
       outbox_fields := outbox_found;
