@@ -133,7 +133,8 @@ it('stores a row as it was written if the mark would break a CHECK constraint', 
     ['k', 2],
     [null, 0],
   ]
-  for (const row of rows) await service.query(`INSERT INTO box (event_type, payload, k, tries) VALUES ('A', '{}', $1, $2)`, row)
+  const sql = `INSERT INTO box (event_type, payload, k, tries) VALUES ('A', '{}', $1, $2)`
+  for (const row of rows) await expect(service.query(sql, row)).resolves.toBeDefined()
   const states = await admin.query('SELECT state FROM box ORDER BY id')
   expect(states.map(({ state }) => state)).toEqual(['sent', 'new', 'new', 'sent'])
   expect(await rig.events()).toHaveLength(4)
