@@ -25,6 +25,8 @@ it(`the queue does not grow: ${waves} times ${waveEvents} events beside ${schedu
     [scheduledEvents],
   )
   await query('VACUUM ANALYZE outbox.queue')
+  // An ANALYZE overwrites the count of dead rows, and so loses those that a wave adds while it runs.
+  await query('ALTER TABLE outbox.queue SET (autovacuum_analyze_threshold = 1000000)')
   const look = async () => {
     const [row] = await query<{ vacuums: number; pages: number }>(
       `SELECT autovacuum_count::int AS vacuums, (pg_total_relation_size(relid) / 8192)::int AS pages FROM pg_stat_user_tables
