@@ -77,7 +77,7 @@ export interface QueueRig extends QueueCalls {
   readonly openSession: () => Promise<Session>
   /** An empty outbox with these destinations and routes. */
   readonly reset: (destinations: readonly string[], routes: readonly Route[]) => Promise<void>
-  /** Does the same faster, for tests that leave the schema as it is. */
+  /** Does the same without installing the schema again, which takes seconds on MySQL. Use it unless a test changes the schema. */
   readonly clear: (destinations: readonly string[], routes: readonly Route[]) => Promise<void>
   readonly configure: (destinations: readonly string[], routes: readonly Route[]) => ReturnType<typeof configure>
 }
@@ -117,6 +117,12 @@ export function queueRig(url: string, sql: (schema: string) => string = (text) =
   })
 }
 
+const tablesOfBoth = [
+  ...['leases', 'queue', 'receipts', 'events', 'key_floors', 'event_scan', 'refused_rows', 'held_rows'],
+  ...['audit', 'passes', 'slots'],
+]
+const tablesToClear = { postgres: tablesOfBoth, mysql: ['audit_events', 'writer_locks', ...tablesOfBoth] }
+
 function rigOn(
   connection: TestConnection,
   engine: QueueRig['engine'],
@@ -143,7 +149,7 @@ function rigOn(
     },
     clear: async (destinations, routes) => {
       if (!isInstalled) return rig.reset(destinations, routes)
-      for (const table of ['leases', 'queue', 'receipts', 'events']) await calls.query(`DELETE FROM outbox.${table}`)
+      for (const table of tablesToClear[engine]) await calls.query(`DELETE FROM outbox.${table}`)
       await calls.query(`DELETE FROM outbox.destinations WHERE name <> ''`)
       await rig.configure(destinations, routes)
     },

@@ -40,7 +40,6 @@ async function deliverForReplay(): Promise<string> {
 
 beforeEach(async () => {
   await rig.clear(['a', 'b'], routes)
-  await query('DELETE FROM outbox.key_floors')
   for (const session of [relay, other]) await setClock(session, 0)
 })
 afterEach(() => other.query('ROLLBACK'))

@@ -69,7 +69,6 @@ const hasFloors = async (): Promise<boolean> =>
 beforeEach(async () => {
   await slow.query('ROLLBACK')
   await rig.clear(DESTINATIONS, ROUTES)
-  await rig.query('DELETE FROM outbox.key_floors')
   await rig.write('A')
   await deliver()
   expect(await hasFloors()).toBe(true)

@@ -11,7 +11,7 @@ const rig = await startQueueRig('backlog')
 const { write, claim, settle, act, query, dialect } = rig
 
 beforeEach(() =>
-  rig.reset(
+  rig.clear(
     ['a', 'b'],
     [
       { eventType: 'A*', to: 'a' },

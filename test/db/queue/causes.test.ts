@@ -5,7 +5,7 @@ import { retryAfter, failed, startQueueRig, unsent } from '../../support/queue-r
 const rig = await startQueueRig('causes')
 const { write, claim, settle, act, query } = rig
 
-beforeEach(() => rig.reset(['a', 'b'], [{ eventType: '*', to: 'a' }]))
+beforeEach(() => rig.clear(['a', 'b'], [{ eventType: '*', to: 'a' }]))
 
 const causes = () => readCauses(rig.executor, 'outbox')
 

@@ -10,7 +10,7 @@ const routes = [
   { eventType: 'A*', to: 'a' },
 ]
 
-beforeEach(() => rig.reset(['a', 'b'], routes))
+beforeEach(() => rig.clear(['a', 'b'], routes))
 
 test("an unrouted event waits, and follows the next configuration's route with its position and age", async () => {
   const [lost] = await write('Lost', 'k')

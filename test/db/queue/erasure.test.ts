@@ -28,8 +28,6 @@ beforeEach(async () => {
       { eventType: 'Made', to: 'a' },
     ],
   )
-  const tables = ['audit', 'refused_rows', 'held_rows', 'key_floors', ...(isMysql ? ['audit_events', 'writer_locks'] : [])]
-  for (const table of tables) await rig.query(`DELETE FROM outbox.${table}`)
 })
 
 async function insert(columns: Readonly<Record<string, string>>, connection: TestConnection = rig): Promise<string> {

@@ -9,7 +9,7 @@ const rig = await startQueueRig('leases')
 const { write, claim, settle, act, query, dialect } = rig
 
 beforeEach(() =>
-  rig.reset(
+  rig.clear(
     ['a', 'b'],
     [
       { eventType: 'A*', to: 'a' },

@@ -17,7 +17,7 @@ const routes = [
   { eventType: 'E*', to: 'a' },
 ]
 const outage = { failures: 0, pauseMs: 60_000, code: 'ServiceUnavailable', reason: 'down' }
-beforeEach(() => rig.reset(destinations, routes))
+beforeEach(() => rig.clear(destinations, routes))
 
 describe('pause and resume', () => {
   const change = (action: 'pause' | 'resume', request = randomUUID()): Promise<boolean> =>

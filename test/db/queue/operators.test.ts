@@ -9,7 +9,7 @@ const rig = await startQueueRig('operators')
 const { write, claim, settle, act, query } = rig
 
 beforeEach(() =>
-  rig.reset(
+  rig.clear(
     ['a', 'b'],
     [
       { eventType: 'Both', to: ['a', 'b'] },

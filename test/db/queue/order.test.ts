@@ -9,7 +9,7 @@ const letMinutePass = () =>
   query(`UPDATE outbox.queue SET next_at = next_at - ${dialect.ms(60_000)}, due_at = due_at - ${dialect.ms(60_000)}`)
 
 beforeEach(() =>
-  rig.reset(
+  rig.clear(
     ['a', 'b'],
     [
       { eventType: 'Both', to: ['a', 'b'] },

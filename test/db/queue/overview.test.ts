@@ -17,7 +17,7 @@ const routes = [
   { eventType: 'Both', to: ['a', 'b'] },
   { eventType: '*', to: 'a' },
 ]
-beforeEach(() => rig.reset(['a', 'b'], routes))
+beforeEach(() => rig.clear(['a', 'b'], routes))
 
 describe('traffic', () => {
   const at = async (name: string) =>

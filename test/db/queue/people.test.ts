@@ -13,7 +13,7 @@ const rig = await startQueueRig('people')
 const { write, claim, settle, act, query, executor, dialect } = rig
 
 beforeEach(() =>
-  rig.reset(
+  rig.clear(
     ['a', 'b'],
     [
       { eventType: 'Both', to: ['a', 'b'] },

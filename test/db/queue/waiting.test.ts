@@ -11,7 +11,7 @@ const routes = [
 ]
 const waitMs = 40_000
 
-beforeEach(() => rig.reset(['a', 'b'], routes))
+beforeEach(() => rig.clear(['a', 'b'], routes))
 
 /** What a call returns, long before a claim ends its wait by itself. */
 async function inTime<Result>(call: Promise<Result>): Promise<Result> {

@@ -10,7 +10,7 @@ const [first, second] = [await rig.openSession(), await rig.openSession()]
 if (rig.engine === 'mysql') await second.query('SET innodb_lock_wait_timeout = 5')
 
 beforeEach(async () => {
-  await rig.reset(['a'], [{ eventType: '*', to: 'a' }])
+  await rig.clear(['a'], [{ eventType: '*', to: 'a' }])
   // With these statistics the planner would prefer a table scan.
   await rig.query(rig.engine === 'postgres' ? 'VACUUM ANALYZE outbox.key_locks' : 'ANALYZE TABLE outbox.writer_locks')
 })

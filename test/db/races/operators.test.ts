@@ -11,7 +11,7 @@ const [a, b, c] = [await rig.openSession(), await rig.openSession(), await rig.o
 const { write, query } = rig
 
 beforeEach(() =>
-  rig.reset(
+  rig.clear(
     ['a', 'b'],
     [
       { eventType: 'B', to: 'b' },

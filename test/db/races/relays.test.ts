@@ -9,7 +9,7 @@ const [a, b, blocker] = [await rig.openSession(), await rig.openSession(), await
 const { write } = rig
 
 beforeEach(() =>
-  rig.reset(
+  rig.clear(
     ['a', 'b'],
     [
       { eventType: 'Both', to: ['a', 'b'] },
@@ -142,7 +142,7 @@ test.runIf(rig.engine === 'postgres')(
   'a transaction that spans a new route and commits during a claim stays in order',
   async () => {
     const routes = [{ eventType: 'A', to: 'a' }]
-    await rig.reset(['a'], routes)
+    await rig.clear(['a'], routes)
     const other = await write('A')
     await a.query('BEGIN')
     const older = await a.write('Late', 'k')
