@@ -44,7 +44,8 @@ const upgradedCommits = (Object.keys(schemaVersions) as ReleasedCommit[])
 export function testTwoReleases(engine: EngineName) {
   test.each(upgradedCommits)(
     'an upgrade from %s that is interrupted again and again and rolled back fails no write, and loses, reorders and repeats nothing',
-    { timeout: 600_000 },
+    // The number of interruptions grows with each release since the old one.
+    { timeout: 1_800_000 },
     async (commit) => {
       const released = await loadRelease(commit)
       const site = await startSite(engine, released, released.startLocalStack)
