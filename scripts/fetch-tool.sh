@@ -79,6 +79,8 @@ if [ ! -x "$prefix/bin/$program" ]; then
   command -v micromamba > /dev/null || { echo "Installing $tool needs micromamba on the PATH." >&2; exit 1; }
   micromamba create --yes --quiet --prefix "$prefix" --override-channels --channel conda-forge "${packages[@]}" >&2
 fi
+# This build looks for its components in the prefix itself.
+[ "$tool" != mysql-8.0 ] || ln -sf lib/plugin/component_validate_password.so "$prefix"
 # rabbitmq-server has no --version, and would start.
 [ "$tool" = rabbitmq ] || "$prefix/bin/$program" --version >&2
 echo "$prefix/bin"
