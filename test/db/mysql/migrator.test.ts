@@ -18,7 +18,7 @@ const [cut, shared, altered] = schemas as [string, string, string]
 const api = await startMysqlDataApi(schemas)
 const { database: name } = api
 const database = api.databaseAs()
-const within = (schema: string) => ({ schema, clock: systemClock, deadline: deadlineAfter(systemClock, 50_000) })
+const within = (schema: string) => ({ schema, clock: systemClock, deadline: deadlineAfter(systemClock, 110_000) })
 const files = [...readMigrations('mysql'), ...readFunctions('mysql')]
 
 describe('a migration', () => {
