@@ -74,7 +74,7 @@ export default defineConfig({
           present: hasMysql,
           advice: "MySQL's tests are left out: there is no mysqld on the PATH (scripts/fetch-tool.sh gets one).",
         },
-        project('mysql', [...onBothEngines, 'test/db/mysql/**/*.test.ts'], { ...mysql, ...serial }),
+        project('mysql', [...onBothEngines, 'test/db/mysql/**/*.test.ts'], { ...mysql, ...sharedModules, ...serial }),
         project('upgrade-mysql', ['test/upgrade/mysql*.test.ts'], { ...mysql, ...serial, ...long }),
       ),
       ...needing(

@@ -5,7 +5,7 @@ random_seed() { echo $((RANDOM << 15 | RANDOM)); }
 node_24() { npx -y node@24 --import tsx "$@"; }
 
 stage_long_tests() {
-  need mysql-8.4 postgres-18
+  need mysql-8.4 postgres-18 python
   check npx vitest run "${LONG_TESTS[@]}"
 }
 
@@ -27,7 +27,7 @@ stage_versions() {
 
 stage_old_releases() {
   need mysql-8.4 postgres-18
-  OUTBOX_TEST_ALL_RELEASES=1 check npx vitest run two-releases
+  OUTBOX_TEST_ALL_RELEASES=1 check npx vitest run two-releases baseline.slow
 }
 
 stage_package() {

@@ -7,10 +7,13 @@ STAGES=(quick mysql upgrade mysql-only upgrade-mysql deploy slow templates stati
 # These slow files are left to the stage "long-tests" of full-stages.sh, so that a run stays well below 30 minutes.
 LONG_TESTS=(
   test/db/adoption/load.slow.test.ts
-  test/db/mysql/settings.slow.test.ts
+  test/db/mysql/{binary-log,password-policy,settings}.slow.test.ts
   test/db/postgres/{database-settings,local-postgres}.slow.test.ts
-  test/e2e/{incidents,local-command,local-stack-ends,payload,two-installations}.slow.test.ts
+  test/db/statistics.slow.test.ts
+  test/e2e/{boto3,hosting,incidents,local-command,local-stack-ends}.slow.test.ts
+  test/e2e/{payload,rotation,two-installations,wrong-starts}.slow.test.ts
   test/infra/{alarms-of-delivery,alarms-of-functions,large-deployment,large-stack}.slow.test.ts
+  test/upgrade/format1-{layouts,local}.slow.test.ts
 )
 
 vitest() { OUTBOX_SEED="${OUTBOX_SEED-1}" npx vitest run "$@" "${LONG_TESTS[@]/#/--exclude=}"; }
@@ -30,7 +33,7 @@ stage_static() {
 }
 
 stage_slow() {
-  need postgres-18 python chromium
+  need postgres-18 chromium
   # The stage "templates" runs local-stack, and the stage "package" runs the other two.
   check vitest .slow.test.ts --project postgres --project e2e --project browser --maxWorkers 2 \
     --exclude 'test/e2e/{local-stack,package,public-types}.slow.test.ts'

@@ -3,6 +3,7 @@ import { entryPoints } from '../../scripts/build.mjs'
 import { readBaselines, sections } from '../rigs/releases/baseline/baseline.js'
 import { findBrokenExports, type Declarations } from '../rigs/releases/baseline/declarations.js'
 import { findBrokenFacts } from '../rigs/releases/baseline/facts.js'
+import { releasesToTest } from './support/releases.js'
 
 it.each([
   ['JSON fields, exit codes, columns and function signatures', 'behavior'],
@@ -12,7 +13,10 @@ it.each([
   for (const { release, baseline } of readBaselines()) expect(findBrokenFacts(baseline[section], current), release).toEqual([])
 })
 
-it.each(readBaselines())('the exports of $release keep compatible types', ({ baseline }) => {
+// The latest release has the exports of all earlier ones.
+const typedBaselines = readBaselines().filter(({ release }) => releasesToTest().some((commit) => commit === release))
+
+it.each(typedBaselines)('the exports of $release keep compatible types', ({ baseline }) => {
   expect(findBrokenExports(baseline.declarations, { entryPoints, files: {} })).toEqual([])
 })
 

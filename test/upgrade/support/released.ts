@@ -6,16 +6,13 @@ import type { startLocalStack } from '../../../src/local/stack.js'
 import type { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'
 import type { createOutboxStore } from '../../../src/store/queue/outbox-store.js'
 import type { inboxSql, schemaSql } from '../../../src/store/migrate/schema-sql.js'
+import { schemaVersions, type ReleasedCommit } from './releases.js'
 
 export interface ClientLibrary {
   readonly createOutbox: typeof createOutbox
   readonly createInbox: typeof createInbox
 }
 
-/** The schema version of each release of format 2, by its commit. */
-export const schemaVersions = { '506ee93': 3, '9c13445': 8, '095ff58': 9, '6734059': 17, bbef017: 19 } as const
-
-export type ReleasedCommit = keyof typeof schemaVersions
 export type Release = Awaited<ReturnType<typeof loadRelease>>
 
 /** Builds a release from git, and loads its code. */

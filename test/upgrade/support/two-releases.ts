@@ -19,7 +19,8 @@ import { handlerProcess, repeat } from '../../support/handler-process.js'
 import { sdkOptions } from '../../support/local-services.js'
 import { retryAfter, delivered, failed } from '../../support/queue-rig.js'
 import { interruptAtEachStatement } from './interruptions.js'
-import { loadRelease, schemaVersions, type ClientLibrary, type Release, type ReleasedCommit } from './released.js'
+import { loadRelease, type ClientLibrary, type Release } from './released.js'
+import { releasesToTest } from './releases.js'
 import { startTraffic } from './traffic.js'
 
 const within = () => ({ schema: 'outbox', clock: systemClock, deadline: deadlineAfter(systemClock, 120_000) })
@@ -35,14 +36,9 @@ const changesOfTheSchema = {
     ) || createHash('sha256').update(step).digest().readUInt8() < 16,
 }
 
-/** Each interrupted upgrade takes minutes, so only `npm run check:full` starts from other releases than the latest. */
-const upgradedCommits = (Object.keys(schemaVersions) as ReleasedCommit[])
-  .sort((a, b) => schemaVersions[a] - schemaVersions[b])
-  .slice(process.env['OUTBOX_TEST_ALL_RELEASES'] === '1' ? 0 : -1)
-
 /** Runs each release together with this one: during an upgrade and its rollback, and on a new installation. */
 export function testTwoReleases(engine: EngineName) {
-  test.each(upgradedCommits)(
+  test.each(releasesToTest())(
     'an upgrade from %s that is interrupted again and again and rolled back fails no write, and loses, reorders and repeats nothing',
     // The number of interruptions grows with each release since the old one.
     { timeout: 1_800_000 },
@@ -150,7 +146,7 @@ export function testTwoReleases(engine: EngineName) {
     expect(await query('SELECT id FROM box WHERE NOT sent')).toEqual([{ id: 5 }])
   })
 
-  test.each(['506ee93', '095ff58', 'bbef017'] as const)(
+  test.each(releasesToTest(['506ee93', '095ff58']))(
     'the relay, writer and command line of %s work on a new installation',
     async (commit) => {
       const released = await loadRelease(commit)

@@ -1,0 +1,12 @@
+// Lists the releases of format 2. Unlike released.ts, it builds none of them.
+
+/** The schema version of each release, by its commit. */
+export const schemaVersions = { '506ee93': 3, '9c13445': 8, '095ff58': 9, '6734059': 17, bbef017: 19 } as const
+
+export type ReleasedCommit = keyof typeof schemaVersions
+
+const commits = (Object.keys(schemaVersions) as ReleasedCommit[]).sort((a, b) => schemaVersions[a] - schemaVersions[b])
+
+/** Returns the releases for a slow test: all of them in `npm run check:full`, and otherwise the given ones or the latest. */
+export const releasesToTest = (inCi: readonly ReleasedCommit[] = commits.slice(-1)): readonly ReleasedCommit[] =>
+  process.env['OUTBOX_TEST_ALL_RELEASES'] === '1' ? commits : inCi
