@@ -20,7 +20,7 @@ import { sdkOptions } from '../../support/local-services.js'
 import { retryAfter, delivered, failed } from '../../support/queue-rig.js'
 import { interruptAtEachStatement } from './interruptions.js'
 import { loadRelease, type ClientLibrary, type Release } from './released.js'
-import { releasesToTest } from './releases.js'
+import { releasesToTest, schemaVersions } from './releases.js'
 import { startTraffic } from './traffic.js'
 
 const within = () => ({ schema: 'outbox', clock: systemClock, deadline: deadlineAfter(systemClock, 120_000) })
@@ -123,8 +123,9 @@ export function testTwoReleases(engine: EngineName) {
     },
   )
 
-  test('a table that 0.4.0 has adopted is forwarded after an upgrade, and this release takes its triggers over', async () => {
-    const released = await loadRelease('bbef017')
+  const adopters = releasesToTest().filter((commit) => schemaVersions[commit] >= schemaVersions.bbef017)
+  test.each(adopters)('a table that %s has adopted is forwarded after an upgrade, and can be adopted again', async (commit) => {
+    const released = await loadRelease(commit)
     const { database, query, oldCli, newCli } = await startSite(engine, released, released.startLocalStack)
     await query(`CREATE TABLE box (id int PRIMARY KEY, event_type text, payload text, sent boolean NOT NULL DEFAULT false)`)
     const insert = (id: number, payload = '{}') => query(`INSERT INTO box VALUES (${id}, 'Type${id}', '${payload}', false)`)
