@@ -3,6 +3,7 @@ import type { AdoptResult } from '../../operations/adopt/adopt.js'
 import type { Change } from '../../operations/adopt/change.js'
 import type { DryRun } from '../../operations/adopt/dry-run.js'
 import { suggestColumn } from '../../operations/adopt/mapping.js'
+import { describeConstraint } from '../../operations/adopt/mark.js'
 import { printable } from '../../operations/format/escape.js'
 import { eventFields, sourceOf, type Adoption } from '../../store/shared/adoption-port.js'
 import { countOf, fieldLines } from './text.js'
@@ -24,7 +25,8 @@ export function notesOf({ table, fields, mark, markConstraints, pending }: Adopt
     return column === undefined || fields.some(({ columns }) => columns.includes(column)) ? [] : [`--map ${field}=${column}`]
   })
   const orderingFlag = `--map ordering_key=${suggestColumn(table, 'ordering_key') ?? '<column>'}`
-  const unchecked = markConstraints.filter(({ isCheck }) => !isCheck).map(({ name }) => name)
+  const guarded = markConstraints.filter(({ kind, guard }) => kind !== 'check' && guard !== undefined).map(describeConstraint)
+  const breakable = markConstraints.filter(({ isBreakable }) => isBreakable).map(describeConstraint)
   const isMoving = change.record.state === 'moving'
   return [
     isMapped('ordering_key')
@@ -38,7 +40,8 @@ export function notesOf({ table, fields, mark, markConstraints, pending }: Adopt
     change.mayRepeatRows &&
       'Rows that were sent earlier without --mark look pending. Those whose events have been cleaned up are sent again.',
     mark.length === 0 && 'Rows are not marked, because --mark is not given. An old poller would send them again.',
-    unchecked.length > 0 && `--mark sets a column of ${unchecked.join(' and ')}. An INSERT fails if the marked row breaks that.`,
+    guarded.length > 0 && `A row is stored without the mark if that could break ${guarded.join(' or ')}.`,
+    breakable.length > 0 && `An INSERT fails if the mark breaks ${breakable.join(' or ')}. Mark another column instead.`,
     suggestions.length > 0 && `Other columns might fit: ${suggestions.join(' ')}`,
   ].flatMap((note) => (note === false ? [] : [printable(note)]))
 }

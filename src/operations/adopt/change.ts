@@ -9,6 +9,7 @@ import {
   type AdoptionEngine,
   type InstalledTrigger,
 } from '../../store/shared/adoption-port.js'
+import { describeConstraint } from './mark.js'
 
 export interface Change {
   readonly record: AdoptionRecord
@@ -25,7 +26,7 @@ export function decideChange(
   earlier: AdoptionRecord | undefined,
   installed: readonly InstalledTrigger[],
 ): Change {
-  const { schema, table, fields, mark } = adoption
+  const { schema, table, fields, mark, generated, markConstraints } = adoption
   const before = earlier?.definition
   const pending = adoption.pending && { condition: adoption.pending.condition, orderBy: adoption.pending.orderBy }
   const map = Object.fromEntries(fields.map(({ field, sql }) => [field, sql]))
@@ -38,6 +39,8 @@ export function decideChange(
     )
   }
 
+  refuseBreakingMark(adoption, earlier)
+
   const isInPlace = (name: string): boolean =>
     installed.some((one) => one.name === name && one.isEnabled && sourceOf(one.table) === sourceOf(table))
   const isIntact = earlier?.state !== 'undone' && before?.triggers.every(isInPlace) === true
@@ -48,12 +51,17 @@ export function decideChange(
   const startsMove = pending !== undefined && earlier?.state !== 'moving' && isMoveDue
   const state = startsMove || earlier?.state === 'moving' ? 'moving' : 'forwarding'
 
-  const checks = adoption.markConstraints.filter(({ isCheck }) => isCheck)
-  const used = [...fields, ...mark, ...checks].flatMap(({ columns }) => columns).concat(mark.map(({ target }) => target.name))
+  const used = [
+    ...[...fields, ...mark, ...generated].flatMap(({ columns }) => columns),
+    ...[...mark, ...generated].map(({ target }) => target.name),
+    ...markConstraints.flatMap(({ guard }) => guard?.columns ?? []),
+  ]
   const columns = Object.fromEntries(
     table.columns.filter(({ name }) => used.includes(name)).map(({ name, type }) => [name, type]),
   )
-  const checksum = shortHash(JSON.stringify([engine.createTriggers(adoption, { revision: '', isMoving: false }, []), columns]))
+  const constraints = markConstraints.map(({ name }) => name)
+  const triggersSql = engine.createTriggers(adoption, { revision: '', isMoving: false }, [])
+  const checksum = shortHash(JSON.stringify([triggersSql, columns, ...(mark.length > 0 ? [constraints] : [])]))
   if (earlier !== undefined && isIntact && !startsMove && checksum === before.checksum) {
     return { record: earlier, installs: false, startsMove, mayRepeatRows: false }
   }
@@ -65,14 +73,30 @@ export function decideChange(
   const definition: StoredDefinition = {
     table: { schema: table.schema, name: table.name },
     map,
-    mark: Object.fromEntries(mark.map(({ target, sql }) => [target.name, sql])),
+    mark: storedMark(adoption),
     pending: startsMove ? pending : earlierMove,
     wasAlwaysMarked: wasAlwaysMarked && mark.length > 0,
     columns,
+    constraints,
     triggers: engine.triggerNames(schema, table, revision, mark.length > 0),
     checksum,
   }
   return { record: { state, revision, definition }, installs: true, startsMove, mayRepeatRows: startsMove && !wasAlwaysMarked }
+}
+
+const storedMark = ({ mark }: Adoption): StoredDefinition['mark'] =>
+  Object.fromEntries(mark.map(({ target, sql }) => [target.name, sql]))
+
+/** Earlier releases accepted such a mark. Where one is installed, its command can still be repeated. */
+function refuseBreakingMark(adoption: Adoption, earlier: AdoptionRecord | undefined): void {
+  const isInstalled =
+    earlier?.state !== 'undone' && JSON.stringify(earlier?.definition.mark) === JSON.stringify(storedMark(adoption))
+  const isAccepted = (name: string): boolean => isInstalled && (earlier?.definition.constraints?.includes(name) ?? true)
+  const broken = adoption.markConstraints.find(({ isBreakable, name }) => isBreakable && !isAccepted(name))
+  if (broken === undefined) return
+  const problem = `--mark could break ${describeConstraint(broken)} of ${sourceOf(adoption.table)}`
+  const advice = broken.kind === 'foreign key' ? 'Give a value that the other table has' : 'Mark a column that is not part of it'
+  throw new ConfigurationError('--mark', `${problem}, which would fail the service's INSERT. ${advice}, or omit --mark`)
 }
 
 /** Returns the triggers of this adoption that its record no longer needs. */

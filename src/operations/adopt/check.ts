@@ -1,11 +1,21 @@
 // The checks of `outbox doctor` on adopted tables.
 import { inSchema } from '../../config/problem.js'
+import { SqlError } from '../../core/model/errors.js'
 import type { SqlDatabase } from '../../core/ports/index.js'
 import { adoptionEngineOf } from '../../store/adoption/context.js'
 import { readRecords, type AdoptionRecord } from '../../store/adoption/records.js'
 import { readMeta } from '../../store/queries/meta.js'
-import { sourceOf, triggerPrefix, type InstalledTrigger, type TableState } from '../../store/shared/adoption-port.js'
+import {
+  sourceOf,
+  triggerPrefix,
+  type AdoptionEngine,
+  type InstalledTrigger,
+  type RunSql,
+  type TableState,
+} from '../../store/shared/adoption-port.js'
+import { isPermissionDenied } from '../../store/shared/check-schema.js'
 import type { Check } from '../format/checks.js'
+import { describeConstraint, readMarking, touchedConstraints } from './mark.js'
 
 const FIRST_SCHEMA_VERSION = 18
 
@@ -19,7 +29,8 @@ export async function checkAdoptions(database: SqlDatabase, schema: string): Pro
     const source = sourceOf(record.definition.table)
     const problem =
       findProblem(record, await engine.readTableState(database, schema, record.definition.table), schema) ??
-      findTriggerProblem(record, await engine.readTriggers(database), schema)
+      findTriggerProblem(record, await engine.readTriggers(database), schema) ??
+      (await findNewConstraint(engine, database, record))
     checks.push(
       problem === undefined
         ? { name: 'adoption', ok: true, text: `${source} is forwarded` }
@@ -57,6 +68,29 @@ function findProblem(
   return {
     text: 'has pending rows that are still being moved, and new rows with an ordering key wait behind them',
     help: 'if outbox adopt is no longer running, run it again with the same options',
+  }
+}
+
+/** A user who may not read the table's definition cannot tell. */
+async function findNewConstraint(
+  engine: AdoptionEngine,
+  database: SqlDatabase,
+  { definition: { table: name, mark, constraints: known } }: AdoptionRecord,
+): Promise<Pick<Check, 'text' | 'help'> | undefined> {
+  const marked = Object.keys(mark)
+  const table = marked.length > 0 ? await engine.readTable(database, name.schema, name.name) : undefined
+  if (table === undefined || known === undefined) return undefined
+  const run: RunSql = async (sql) => (await database.execute({ sql, repeatable: true })).rows
+  try {
+    const added = touchedConstraints(await readMarking(engine, run, table, marked)).filter((one) => !known.includes(one.name))
+    if (added.length === 0) return undefined
+    return {
+      text: `has gained ${added.map(describeConstraint).join(' and ')}, so its mark may fail an INSERT`,
+      help: 'run outbox adopt again with the same options, which checks the mark',
+    }
+  } catch (error) {
+    if (error instanceof SqlError && isPermissionDenied(error)) return undefined
+    throw error
   }
 }
 

@@ -16,7 +16,8 @@ import { isPermissionDenied, schemaVersion } from '../../store/shared/check-sche
 import { integer, single } from '../../store/shared/row.js'
 import { countOf } from '../format/text.js'
 import { mapFields, parseMark, suggestColumn, unknownColumn } from './mapping.js'
-import { columnsIn, findColumn, splitSql, unquoted } from './sql-text.js'
+import { planMark, readMarking } from './mark.js'
+import { findColumn, splitSql, unquoted } from './sql-text.js'
 
 /** The options of `outbox adopt`, as the user wrote them. */
 export interface AdoptRequest {
@@ -71,7 +72,7 @@ export async function planAdoption(context: AdoptionContext, request: AdoptReque
   for (const mapped of mapFields(engine, table, request.map ?? [])) fields.push(await withKind(context, table, mapped))
   const mark = request.mark === undefined ? [] : parseMark(engine, table, fields, request.mark)
   const pending = planPending(context, table, fields, request)
-  const adoption = { schema, table, fields, mark, markConstraints: await findMarkConstraints(context, table, mark), pending }
+  const adoption: Adoption = { schema, table, fields, mark, markConstraints: [], generated: [], pending }
 
   if (pending !== undefined) {
     const select = `SELECT 1 AS one FROM ${tableSql(engine, table)}`
@@ -79,21 +80,13 @@ export async function planAdoption(context: AdoptionContext, request: AdoptReque
     const ordered = `SELECT ROW_NUMBER() OVER (ORDER BY ${pending.orderBy}) AS one FROM ${tableSql(engine, table)} LIMIT 0`
     await probe(context, table, '--order-by', (run) => run(ordered))
   }
-  if (mark.length > 0) await probe(context, table, '--mark', (run) => runAll(run, engine.probeMark(adoption)))
-  return adoption
-}
-
-async function findMarkConstraints(
-  context: AdoptionContext,
-  table: SourceTable,
-  mark: Adoption['mark'],
-): Promise<Adoption['markConstraints']> {
-  if (mark.length === 0) return []
-  const { engine } = context
-  const constraints = await probe(context, table, '--mark', (run) => engine.readConstraints(run, table))
-  return constraints
-    .map((constraint) => ({ ...constraint, columns: columnsIn(engine.name, table.columns, constraint.sql) }))
-    .filter(({ columns }) => mark.some(({ target }) => columns.includes(target.name)))
+  if (mark.length === 0) return adoption
+  await probe(context, table, '--mark', (run) => runAll(run, engine.probeMark(adoption)))
+  const marked = mark.map(({ target }) => target.name)
+  const checks = await probe(context, table, '--mark', async (run) =>
+    planMark(await readMarking(engine, run, table, marked), run, mark),
+  )
+  return { ...adoption, ...checks }
 }
 
 async function withKind(context: AdoptionContext, table: SourceTable, mapped: MappedField): Promise<MappedField> {

@@ -18,6 +18,8 @@ export interface StoredDefinition {
   readonly wasAlwaysMarked: boolean
   /** The type of each column that the triggers use. */
   readonly columns: Readonly<Record<string, string>>
+  /** The names of the constraints that read a marked column. Releases before 0.4.2 did not record them. */
+  readonly constraints?: readonly string[]
   readonly triggers: readonly string[]
   /** A hash of the triggers' SQL. */
   readonly checksum: string

@@ -75,11 +75,27 @@ export interface MarkAssignment extends MappedValue {
 }
 
 export interface TableConstraint {
+  readonly kind: 'check' | 'policy' | 'foreign key' | 'unique key' | 'exclusion constraint'
   readonly name: string
-  /** The condition of a check. For any other constraint, a text that names its columns. */
-  readonly sql: string
-  /** Whether a trigger can evaluate it on one row. */
-  readonly isCheck: boolean
+  /** The columns or expressions of a key. A check or policy has none. */
+  readonly parts: readonly string[]
+  /** Whether it leaves out a row in which a part is null. */
+  readonly skipsNulls: boolean
+  /** SQL over one row, which keeps the constraint unless this is false. An index has it only if it is partial. */
+  readonly condition: string | null
+}
+
+export interface TableRules {
+  readonly constraints: readonly TableConstraint[]
+  /** The expression of each generated column, in the order of the table. */
+  readonly generated: ReadonlyMap<string, string>
+}
+
+export interface MarkConstraint extends Pick<TableConstraint, 'kind' | 'name'> {
+  /** If this is false for the marked row, the trigger stores the row without the mark. */
+  readonly guard?: Pick<MappedValue, 'sql' | 'columns'>
+  /** True if only the table's other rows tell whether the mark breaks it. */
+  readonly isBreakable: boolean
 }
 
 /** Says which existing rows are moved, and in which order. */
@@ -98,7 +114,9 @@ export interface Adoption {
   readonly fields: readonly MappedField[]
   readonly mark: readonly MarkAssignment[]
   /** The constraints that read a marked column. */
-  readonly markConstraints: readonly (TableConstraint & Pick<MappedValue, 'columns'>)[]
+  readonly markConstraints: readonly MarkConstraint[]
+  /** The generated columns that the trigger computes to check the mark. */
+  readonly generated: readonly MarkAssignment[]
   readonly pending: PendingRows | undefined
 }
 
@@ -150,8 +168,7 @@ export interface AdoptionEngine {
   readonly readTable: (executor: SqlExecutor, schema: string | undefined, name: string) => Promise<SourceTable | undefined>
   /** Throws the database's error if the expression is invalid. */
   readonly readKind: (run: RunSql, schema: string, table: TableName, sql: string) => Promise<ValueKind>
-  /** Returns the checks, foreign keys, unique indexes and exclusion constraints. */
-  readonly readConstraints: (run: RunSql, table: TableName) => Promise<readonly TableConstraint[]>
+  readonly readRules: (run: RunSql, table: TableName) => Promise<TableRules>
   readonly readTriggers: (executor: SqlExecutor) => Promise<readonly InstalledTrigger[]>
   readonly readTableState: (executor: SqlExecutor, schema: string, table: TableName) => Promise<TableState>
   /** Returns the privileges that the user lacks. Where an engine cannot tell in advance, its errors name them. */
@@ -165,6 +182,8 @@ export interface AdoptionEngine {
 
   /** Converts a value to the text that our routines take. */
   readonly asText: (field: EventField, kind: ValueKind, sql: string) => string
+  /** Converts a value so that it compares as it would in the column. */
+  readonly asColumn: (column: SourceColumn, sql: string) => string
   /** Returns the columns that the mapping reads, as JSON text. */
   readonly sourceRow: (adoption: Adoption) => string
   /** Calls `send_row` or `find_row_problem` on the relation `mapped`, which has a column for each field. */

@@ -112,41 +112,6 @@ it('keeps the columns of a row whose expression fails, or whose bytes are not UT
   expect(await rig.events()).toMatchObject([{ event_type: 'Ä', payload: '[2]' }])
 })
 
-it('stores a row as it was written if the mark fails for it', async () => {
-  await rig.createTable(`event_type text, payload text, k text, state varchar(4) NOT NULL DEFAULT 'new'`)
-  await rig.adopt({ mark: 'state = k' })
-  const service = await rig.service()
-  for (const k of ['sent', 'too long', null])
-    await service.query(`INSERT INTO box (event_type, payload, k) VALUES ('A', '{}', $1)`, [k])
-  expect(await admin.query('SELECT state FROM box ORDER BY id')).toEqual(['sent', 'new', 'new'].map((state) => ({ state })))
-  expect(await rig.events()).toHaveLength(3)
-})
-
-it('stores a row as it was written if the mark would break a CHECK constraint', async () => {
-  await rig.createTable(`event_type text, payload text, k text, state varchar(4) NOT NULL DEFAULT 'new', tries int DEFAULT 0,
-    CHECK (state = 'new' OR k <> 'it''s größer'), CHECK (tries < 3)`)
-  await rig.adopt({ mark: "state = 'sent', tries = tries + 1" })
-  const service = await rig.service()
-  const rows = [
-    ['k', 0],
-    ["it's größer", 0],
-    ['k', 2],
-    [null, 0],
-  ]
-  const sql = `INSERT INTO box (event_type, payload, k, tries) VALUES ('A', '{}', $1, $2)`
-  for (const row of rows) await expect(service.query(sql, row)).resolves.toBeDefined()
-  const states = await admin.query('SELECT state FROM box ORDER BY id')
-  expect(states.map(({ state }) => state)).toEqual(['sent', 'new', 'new', 'sent'])
-  expect(await rig.events()).toHaveLength(4)
-})
-
-it('names the constraints on a marked column that the trigger cannot check', async () => {
-  await rig.createTable(`event_type varchar(9), payload text, k varchar(9), sent boolean, CHECK (sent IS NOT NULL),
-    CONSTRAINT one_sent UNIQUE (k, sent), CONSTRAINT one_type UNIQUE (event_type)`)
-  const { out } = await rig.cli(['adopt', '--table', 'box', '--mark', 'sent = true', '--dry-run'])
-  expect(out).toContain('--mark sets a column of one_sent. An INSERT fails if the marked row breaks that.')
-})
-
 it('sends bytes as base64, a null payload as null, and times in UTC', async () => {
   await rig.createTable(
     `event_type text, payload ${on('bytea', 'MEDIUMBLOB')}, headers json, created_at ${on('timestamptz', 'TIMESTAMP(3)')}, available_at text`,

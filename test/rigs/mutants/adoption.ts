@@ -3,6 +3,7 @@ import { mysqlFunction, type Killer, type Mutant } from './mutant.js'
 const postgresFunction = (name: string): string => `src/store/postgres/functions/${name}.sql`
 const inMove = (test: string): readonly Killer[] => [{ file: 'test/db/adoption/move.slow.test.ts', test }]
 const inTrigger = (test: string): readonly Killer[] => [{ file: 'test/db/adoption/trigger.slow.test.ts', test }]
+const inMark = (test: string): readonly Killer[] => [{ file: 'test/db/adoption/mark.slow.test.ts', test }]
 
 /** The rules by which an adopted table loses, repeats and reorders no row. */
 export const mutantsOfAdoption: readonly Mutant[] = [
@@ -59,10 +60,18 @@ export const mutantsOfAdoption: readonly Mutant[] = [
     name: 'adopt-mark-breaks-a-check',
     breaks: "a mark that breaks a CHECK constraint fails the service's INSERT",
     file: 'src/store/postgres/adoption/triggers.ts',
-    find: 'IS FALSE FROM',
-    replace: 'AND false FROM',
-    killers: inTrigger('stores a row as it was written if the mark would break'),
+    find: ') IS FALSE ',
+    replace: ') AND false ',
+    killers: inMark('stores a row as it was written if the mark would break'),
     mysql: { file: 'src/store/mysql/adoption/triggers.ts', find: '...checks, ', replace: '' },
+  },
+  {
+    name: 'adopt-mark-collides',
+    breaks: "two marked rows collide in a unique key, which fails the service's INSERT",
+    file: 'src/operations/adopt/mark.ts',
+    find: '{ isBreakable: true }',
+    replace: '{ isBreakable: false }',
+    killers: inMark('refuses a mark that puts'),
   },
   {
     name: 'adopt-drop-refused-rows',

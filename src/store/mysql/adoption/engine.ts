@@ -10,7 +10,8 @@ import {
 import { integer, single } from '../../shared/row.js'
 import { openSession, resetSession } from '../script.js'
 import { quotedSchema, routine } from '../sql-name.js'
-import { readConstraints, readKind, readTable, readTableState, readTriggers } from './table.js'
+import { readRules } from './constraints.js'
+import { readKind, readTable, readTableState, readTriggers } from './table.js'
 import { createTriggers, dropTrigger, triggerNames } from './triggers.js'
 import { asText, quotedTable, quoteName, quoteText } from './values.js'
 
@@ -21,13 +22,17 @@ const mappedValues = eventFields.map((field) => `mapped.${storedName(field)}`).j
 const assignments = ({ table, mark }: Adoption): string =>
   mark.map(({ target, sql }) => `${quoteName(table.name)}.${quoteName(target.name)} = (${sql})`).join(', ')
 
+const asColumn: AdoptionEngine['asColumn'] = ({ collation }, sql) =>
+  collation === null ? `(${sql})` : `CONVERT((${sql}) USING ${collation.split('_')[0]}) COLLATE ${collation}`
+
 /** The value must have the column's type and collation, or MySQL would not use the index. */
-function decodeKey({ kind, type, collation }: SourceColumn, text: string): string {
+function decodeKey(column: SourceColumn, text: string): string {
+  const { kind, type } = column
   if (kind === 'binary') return `UNHEX(${text})`
   if (kind === 'integer') return `CAST(${text} AS ${type.includes('unsigned') ? 'UNSIGNED' : 'SIGNED'})`
   if (kind === 'instant' || kind === 'time') return `CAST(${text} AS DATETIME(6))`
   if (type.startsWith('decimal')) return `CAST(${text} AS ${type.slice(0, type.indexOf(')') + 1)})`
-  return collation === null ? text : `CONVERT(${text} USING ${collation.split('_')[0]}) COLLATE ${collation}`
+  return asColumn(column, text)
 }
 
 export const mysqlAdoption: AdoptionEngine = {
@@ -52,7 +57,7 @@ export const mysqlAdoption: AdoptionEngine = {
 
   readTable,
   readKind,
-  readConstraints,
+  readRules,
   readTriggers,
   readTableState,
   findMissingPrivileges: () => Promise.resolve([]),
@@ -81,6 +86,7 @@ LIMIT ${maxRows}`,
   },
 
   asText,
+  asColumn,
   sourceRow: ({ fields }) => {
     const columns = new Set(fields.flatMap((field) => field.columns))
     return `CAST(JSON_OBJECT(${[...columns].map((name) => `${quoteText(name)}, ${quoteName(name)}`).join(', ')}) AS CHAR)`

@@ -54,17 +54,6 @@ export const readKind: AdoptionEngine['readKind'] = async (run, schema, table, s
   return kindOf(type)
 }
 
-/** `information_schema` garbles the strings in a check. A check that is not enforced ends with a comment, and is left out. */
-export const readConstraints: AdoptionEngine['readConstraints'] = async (run, table) => {
-  const definition = text(single(await run(`SHOW CREATE TABLE ${quotedTable(table)}`)), 'Create Table')
-  const constraint = /^ {2}(?:CONSTRAINT|UNIQUE KEY) `((?:[^`]|``)+)` (?:CHECK (\(.+\)),?$|FOREIGN KEY (.+) REFERENCES |(\(.+))/gm
-  return Array.from(definition.matchAll(constraint), ([, name = '', check, foreignKey, uniqueKey = '']) => ({
-    name: name.replaceAll('``', '`'),
-    sql: check ?? foreignKey ?? uniqueKey,
-    isCheck: check !== undefined,
-  }))
-}
-
 export const readTriggers: AdoptionEngine['readTriggers'] = async (executor) => {
   const sql = `SELECT CONVERT(t.trigger_name USING utf8mb4) AS name, CONVERT(t.event_object_schema USING utf8mb4) AS schema_name,
       CONVERT(t.event_object_table USING utf8mb4) AS table_name, CONVERT(t.definer USING utf8mb4) AS account

@@ -70,22 +70,23 @@ END`
 }
 
 /** A row that cannot be marked stays as it was written. A failed assignment would change it, so variables get the values first. */
-function markBody({ schema, table, mark, markConstraints }: Adoption, revision: string): string {
-  const declarations = mark.map(({ target: { type, collation } }, index) => {
+function markBody({ schema, table, mark, generated, markConstraints }: Adoption, revision: string): string {
+  const computed = [...mark, ...generated]
+  const declarations = computed.map(({ target: { type, collation } }, index) => {
     const characterSet = collation === null ? '' : ` CHARACTER SET ${collation.split('_')[0]} COLLATE ${collation}`
     return `DECLARE outbox_${index} ${type}${characterSet};`
   })
-  const computations = mark.flatMap((assignment, index) => [
-    `SELECT ${assignment.sql} INTO outbox_${index}${fromNewRow(table, assignment)};`,
-    ...(assignment.target.isNullable ? [] : [`IF outbox_${index} IS NULL THEN LEAVE mark_row; END IF;`]),
-  ])
   const markedValue = (column: string): string => {
-    const index = mark.findIndex(({ target }) => target.name === column)
+    const index = computed.findIndex(({ target }) => target.name === column)
     return index === -1 ? newValue(column) : `outbox_${index}`
   }
-  const checks = markConstraints
-    .filter(({ isCheck }) => isCheck)
-    .map((check) => `IF (SELECT (${check.sql}) IS FALSE${fromNewRow(table, check, markedValue)}) THEN LEAVE mark_row; END IF;`)
+  const computations = computed.flatMap((value, index) => [
+    `SELECT ${value.sql} INTO outbox_${index}${fromNewRow(table, value, index < mark.length ? newValue : markedValue)};`,
+    ...(value.target.isNullable ? [] : [`IF outbox_${index} IS NULL THEN LEAVE mark_row; END IF;`]),
+  ])
+  const checks = markConstraints.flatMap(({ guard }) =>
+    guard ? [`IF (SELECT (${guard.sql}) IS FALSE${fromNewRow(table, guard, markedValue)}) THEN LEAVE mark_row; END IF;`] : [],
+  )
   const assignments = mark.map(({ target }, index) => `SET ${newValue(target.name)} = outbox_${index};`)
   return `IF ${routine(schema, 'adoption_state')}(${quoteText(sourceOf(table))}, '${revision}') IS NOT NULL THEN
   mark_row: BEGIN

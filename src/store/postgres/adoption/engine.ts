@@ -1,6 +1,7 @@
 import type { Adoption, AdoptionEngine } from '../../shared/adoption-port.js'
 import { quotedIdentifier, quotedSchema } from '../sql-name.js'
-import { findMissingPrivileges, readConstraints, readKind, readTable, readTableState, readTriggers } from './table.js'
+import { readRules } from './constraints.js'
+import { findMissingPrivileges, readKind, readTable, readTableState, readTriggers } from './table.js'
 import { createTriggers, dropFunctions, dropTrigger, mapFunction, searchPathOf, triggerNames } from './triggers.js'
 import { asText, quotedTable, quoteText } from './values.js'
 
@@ -45,7 +46,7 @@ export const postgresAdoption: AdoptionEngine = {
 
   readTable,
   readKind,
-  readConstraints,
+  readRules,
   readTriggers,
   readTableState,
   findMissingPrivileges,
@@ -63,6 +64,7 @@ WHERE ctid = ANY (ARRAY(SELECT place FROM outbox_sample))
   AND (tableoid, ctid) IN (SELECT part, place FROM outbox_sample)`,
 
   asText,
+  asColumn: ({ type }, sql) => `CAST((${sql}) AS ${type})`,
   sourceRow: ({ table }) => `CAST(to_json(${quotedIdentifier(table.name)}.*) AS text)`,
   sendRow: ({ schema }) => `${ownTable(schema, 'send_row')}(${asRefusedRow(schema)}, 'pending')`,
   findRowProblem: (schema) => `${ownTable(schema, 'find_row_problem')}(${asRefusedRow(schema)})`,

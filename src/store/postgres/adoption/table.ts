@@ -2,7 +2,7 @@
 import type { AdoptionEngine, SourceColumn } from '../../shared/adoption-port.js'
 import { boolean, single, text, textOrNull } from '../../shared/row.js'
 import { quotedIdentifier, quotedSchema } from '../sql-name.js'
-import { kindOf, quotedTable, quoteText } from './values.js'
+import { kindOf, quotedTable } from './values.js'
 
 const tableSql = `SELECT CAST(n.nspname AS text) AS schema_name, CAST(c.relname AS text) AS name,
     CASE
@@ -80,23 +80,6 @@ export const readTable: AdoptionEngine['readTable'] = async (executor, schema, n
 export const readKind: AdoptionEngine['readKind'] = async (run, _schema, table, sql) => {
   const value = `SELECT COALESCE((${sql}), NULL) FROM ${quotedTable(table)} WHERE (${sql}) IS NULL LIMIT 0`
   return kindOf(text(single(await run(`SELECT CAST(pg_typeof((${value})) AS text) AS type`)), 'type'))
-}
-
-/** The quotes around the generated functions must not occur in their text. */
-export const readConstraints: AdoptionEngine['readConstraints'] = async (run, table) => {
-  const oid = `CAST(${quoteText(quotedTable(table))} AS regclass)`
-  const rows = await run(`SELECT CAST(conname AS text) AS name,
-      COALESCE(pg_get_expr(conbin, conrelid), split_part(pg_get_constraintdef(oid), ' REFERENCES ', 1)) AS definition,
-      contype = 'c' AND strpos(pg_get_constraintdef(oid), '$outbox$') = 0 AS is_check
-    FROM pg_constraint
-    WHERE conrelid = ${oid} AND contype IN ('c', 'f')
-    UNION ALL
-    SELECT CAST(c.relname AS text), substring(pg_get_indexdef(i.indexrelid) FROM ' USING (.*)'), false
-    FROM pg_index i
-    JOIN pg_class c ON c.oid = i.indexrelid
-    WHERE i.indrelid = ${oid} AND (i.indisunique OR i.indisexclusion)
-    ORDER BY name`)
-  return rows.map((row) => ({ name: text(row, 'name'), sql: text(row, 'definition'), isCheck: boolean(row, 'is_check') }))
 }
 
 /** A trigger counts as enabled only if it is so on every partition. */

@@ -3,11 +3,13 @@
 import {
   ALSO_FAILED,
   MAPPING_FAILED,
+  shortHash,
   sourceOf,
   storedName,
   triggerPrefix,
   type Adoption,
   type AdoptionEngine,
+  type MarkAssignment,
   type TableName,
 } from '../../shared/adoption-port.js'
 import { quotedIdentifier, quotedSchema } from '../sql-name.js'
@@ -30,14 +32,15 @@ export const triggerNames: AdoptionEngine['triggerNames'] = (schema, table, _rev
 export const searchPathOf = (schemas: readonly string[]): string => [...schemas.map(quotedIdentifier), 'pg_temp'].join(', ')
 
 function triggerFunction({ schema, table }: Adoption, name: string, body: string): string {
+  const quote = body.includes('$outbox$') ? `$outbox_${shortHash(body)}$` : '$outbox$'
   return `CREATE OR REPLACE FUNCTION ${quotedSchema(schema)}.${name}()
 RETURNS trigger
 LANGUAGE plpgsql
 SET search_path = ${searchPathOf(table.searchPath)}
-AS $outbox$
+AS ${quote}
 #variable_conflict use_column
 ${body}
-$outbox$`
+${quote}`
 }
 
 /**
@@ -97,23 +100,28 @@ END`
   return triggerFunction(adoption, namesOf(schema, table).map, body)
 }
 
-/** A row that cannot be marked is stored as the service wrote it. */
+/** A row that cannot be marked is stored as the service wrote it. PostgreSQL computes generated columns again. */
 function markFunction(adoption: Adoption): string {
-  const { schema, table, mark, markConstraints } = adoption
-  const alias = quotedIdentifier(table.name)
-  const targetOf = (name: string): string => `outbox_marked.${quotedIdentifier(name)}`
+  const { schema, table, mark, generated, markConstraints } = adoption
+  const rowOf = (record: string): string => `FROM (SELECT ${record}.*) AS ${quotedIdentifier(table.name)}`
+  const targetOf = ({ target }: MarkAssignment): string => `outbox_marked.${quotedIdentifier(target.name)}`
+  const assign = (assignments: readonly MarkAssignment[], record: string): string =>
+    `SELECT ${assignments.map(({ sql }) => `(${sql})`).join(', ')}
+  INTO ${assignments.map(targetOf).join(', ')}
+  ${rowOf(record)};`
   const violations = [
-    ...mark.filter(({ target }) => !target.isNullable).map(({ target }) => `${targetOf(target.name)} IS NULL`),
-    ...markConstraints
-      .filter(({ isCheck }) => isCheck)
-      .map(({ sql }) => `(SELECT (${sql}) IS FALSE FROM (SELECT outbox_marked.*) AS ${alias})`),
+    ...[...mark, ...generated].filter(({ target }) => !target.isNullable).map((assignment) => `${targetOf(assignment)} IS NULL`),
+    ...markConstraints.flatMap(({ guard }) => (guard ? [`(SELECT (${guard.sql}) IS FALSE ${rowOf('outbox_marked')})`] : [])),
+  ]
+  const statements = [
+    assign(mark, 'NEW'),
+    ...(generated.length > 0 ? [assign(generated, 'outbox_marked')] : []),
+    ...violations.map((sql) => `IF ${sql} THEN RETURN NEW; END IF;`),
   ]
   const body = `DECLARE
   outbox_marked record := NEW;
 BEGIN
-  SELECT ${mark.map(({ sql }) => `(${sql})`).join(', ')}
-  INTO ${mark.map(({ target }) => targetOf(target.name)).join(', ')}
-  FROM (SELECT NEW.*) AS ${alias};${violations.map((sql) => `\n  IF ${sql} THEN RETURN NEW; END IF;`).join('')}
+  ${statements.join('\n  ')}
   RETURN outbox_marked;
 EXCEPTION
   ${PASS_ON}

@@ -1,0 +1,127 @@
+// Finds the constraints that a mark touches, and how the trigger keeps each of them, so that no mark fails an INSERT.
+import type {
+  Adoption,
+  AdoptionEngine,
+  MarkAssignment,
+  MarkConstraint,
+  RunSql,
+  SourceTable,
+  TableConstraint,
+  TableRules,
+} from '../../store/shared/adoption-port.js'
+import { boolean, single } from '../../store/shared/row.js'
+import { columnsIn, findColumn } from './sql-text.js'
+
+/** A table's rules, as they bear on some marked columns. */
+export interface Marking extends TableRules {
+  readonly engine: AdoptionEngine
+  readonly table: SourceTable
+  /** The marked columns, and the generated ones that follow them. */
+  readonly changed: ReadonlySet<string>
+}
+
+/** SQL that is not false for a row that keeps a constraint, whatever other rows the table has. */
+interface Proof {
+  readonly sql: string
+  readonly columns: readonly string[]
+}
+
+const LITERAL = /^(?:'(?:[^']|'')*'|-?\d+|true|false|null)$/i
+
+export const describeConstraint = ({ kind, name }: Pick<TableConstraint, 'kind' | 'name'>): string => `the ${kind} ${name}`
+
+const columnsOf = ({ engine, table }: Pick<Marking, 'engine' | 'table'>, ...sql: readonly string[]): readonly string[] =>
+  columnsIn(engine.name, table.columns, sql.join(', '))
+
+export async function readMarking(
+  engine: AdoptionEngine,
+  run: RunSql,
+  table: SourceTable,
+  marked: readonly string[],
+): Promise<Marking> {
+  const rules = await engine.readRules(run, table)
+  const changed = new Set(marked)
+  for (const [name, sql] of rules.generated) {
+    if (columnsOf({ engine, table }, sql).some((column) => changed.has(column))) changed.add(name)
+  }
+  return { ...rules, engine, table, changed }
+}
+
+/** The condition of a foreign key also names the columns of another table. */
+const columnsOfConstraint = (marking: Marking, { kind, parts, condition }: TableConstraint): readonly string[] =>
+  columnsOf(marking, ...parts, kind === 'foreign key' ? '' : (condition ?? ''))
+
+export const touchedConstraints = (marking: Marking): readonly TableConstraint[] =>
+  marking.constraints.filter((constraint) => columnsOfConstraint(marking, constraint).some((name) => marking.changed.has(name)))
+
+export async function planMark(
+  marking: Marking,
+  run: RunSql,
+  mark: readonly MarkAssignment[],
+): Promise<Pick<Adoption, 'markConstraints' | 'generated'>> {
+  const markConstraints: MarkConstraint[] = []
+  for (const constraint of touchedConstraints(marking)) {
+    const { kind, name } = constraint
+    markConstraints.push({ kind, name, ...(await protect(marking, run, mark, constraint)) })
+  }
+  const needed = new Set([...marking.changed, ...markConstraints.flatMap(({ guard }) => guard?.columns ?? [])])
+  const generated = [...marking.generated].flatMap(([name, sql]) => {
+    const target = findColumn(marking.table.columns, name)
+    return target !== undefined && needed.has(name) ? [{ target, sql, columns: columnsOf(marking, sql), isExpression: true }] : []
+  })
+  return { markConstraints, generated }
+}
+
+/** A proof that reads only constants of the mark is the same for every row, so the database decides it now. */
+async function protect(
+  marking: Marking,
+  run: RunSql,
+  mark: readonly MarkAssignment[],
+  constraint: TableConstraint,
+): Promise<Pick<MarkConstraint, 'guard' | 'isBreakable'>> {
+  if (hasUnmarkedKey(marking, constraint)) return { isBreakable: false }
+  const open: Proof[] = []
+  for (const proof of proofsOf(marking, mark, constraint)) {
+    const constants = mark.filter(({ target, columns }) => columns.length === 0 && proof.columns.includes(target.name))
+    const isDecidable = constraint.parts.length > 0 && constants.length === proof.columns.length
+    if (isDecidable && !(await holdsFor(marking, run, proof, constants))) continue
+    if (isDecidable && constants.every(({ sql }) => LITERAL.test(sql))) return { isBreakable: false }
+    open.push(proof)
+  }
+  if (open.length === 0) return { isBreakable: true }
+  const columns = [...new Set(open.flatMap((proof) => proof.columns))]
+  return { isBreakable: false, guard: { sql: open.map(({ sql }) => sql).join(' OR '), columns } }
+}
+
+/** Two rows that collide in such a key collide without the mark too. */
+function hasUnmarkedKey(marking: Marking, { kind, parts, skipsNulls }: TableConstraint): boolean {
+  const touched = touchedConstraints(marking)
+  const isCompared = (part: string): boolean =>
+    parts.includes(part) && (skipsNulls || findColumn(marking.table.columns, part)?.isNullable === false)
+  const keys = marking.constraints.filter((key) => key.kind === 'unique key' && key.condition === null && !touched.includes(key))
+  return kind === 'unique key' && keys.some((key) => key.parts.every(isCompared))
+}
+
+function proofsOf(marking: Marking, mark: readonly MarkAssignment[], constraint: TableConstraint): readonly Proof[] {
+  const { kind, parts, skipsNulls, condition } = constraint
+  const proof = (sql: string): Proof => ({ sql, columns: columnsOf(marking, sql) })
+  const nulls = (of: readonly string[]): readonly Proof[] => (skipsNulls ? of.map((part) => proof(`(${part}) IS NULL`)) : [])
+  if (kind === 'foreign key') return [...nulls(parts), { sql: condition ?? '', columns: columnsOf(marking, ...parts) }]
+  // A key counts only if the mark itself takes rows out of it. Otherwise hardly any row would be marked.
+  const isCopied = (part: string): boolean =>
+    mark.some(({ target, columns }) => columns.length > 0 && target === findColumn(marking.table.columns, part))
+  return [...nulls(parts.filter((part) => !isCopied(part))), ...(condition === null ? [] : [proof(condition)])].filter(
+    ({ columns }) => columns.some((name) => marking.changed.has(name)),
+  )
+}
+
+async function holdsFor(
+  { engine, table }: Marking,
+  run: RunSql,
+  proof: Proof,
+  constants: readonly MarkAssignment[],
+): Promise<boolean> {
+  const values = constants.map(({ target, sql }) => `${engine.asColumn(target, sql)} AS ${engine.quoteName(target.name)}`)
+  const sql = `SELECT ${proof.sql} AS holds FROM (SELECT ${values.join(', ')}) AS ${engine.quoteName(table.name)}`
+  return boolean(single(await run(sql)), 'holds')
+}

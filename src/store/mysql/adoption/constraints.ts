@@ -1,0 +1,59 @@
+// Reads what a row of a service's table must satisfy from SHOW CREATE TABLE, because `information_schema` garbles strings.
+import type { AdoptionEngine, TableConstraint, TableName } from '../../shared/adoption-port.js'
+import { single, text } from '../../shared/row.js'
+import { quotedTable, quoteName } from './values.js'
+
+const NAME = '`(?:[^`]|``)+`'
+const NAMES = `${NAME}(?:, ${NAME})*`
+/** A check that is not enforced ends with a comment, and does not match. */
+const checkLine = new RegExp(`^CONSTRAINT (${NAME}) CHECK (\\(.+\\)),?$`)
+const foreignKeyLine = new RegExp(
+  `^CONSTRAINT (${NAME}) FOREIGN KEY \\((${NAMES})\\) REFERENCES (${NAME}\\.)?(${NAME}) \\((${NAMES})\\)`,
+)
+const uniqueKeyLine = new RegExp(`^(?:PRIMARY KEY|UNIQUE KEY (${NAME})) \\((.+)`)
+const generatedLine = new RegExp(`^(${NAME}) .+? GENERATED ALWAYS AS (\\(.+\\)) (?:VIRTUAL|STORED)`)
+const token = new RegExp(`${NAME}|'(?:[^'\\\\]|\\\\.)*'|.`, 'g')
+
+const unquoted = (name: string): string => name.slice(1, -1).replaceAll('``', '`')
+
+export const readRules: AdoptionEngine['readRules'] = async (run, table) => {
+  const definition = text(single(await run(`SHOW CREATE TABLE ${quotedTable(table)}`)), 'Create Table')
+  const lines = definition.split('\n').map((line) => line.trim())
+  const generated = lines.flatMap((line) => {
+    const [, name, sql = ''] = generatedLine.exec(line) ?? []
+    return name === undefined ? [] : [[unquoted(name), sql] as const]
+  })
+  return { constraints: lines.flatMap((line) => parseConstraint(table, line) ?? []), generated: new Map(generated) }
+}
+
+function parseConstraint(table: TableName, line: string): TableConstraint | undefined {
+  const [, check, sql] = checkLine.exec(line) ?? []
+  if (check !== undefined) return { kind: 'check', name: unquoted(check), parts: [], skipsNulls: false, condition: `(${sql})` }
+
+  const [, foreignKey, own = '', schema = `${quoteName(table.schema)}.`, parent, other] = foreignKeyLine.exec(line) ?? []
+  if (foreignKey !== undefined) {
+    const condition = `((${own}) IN (SELECT ${other} FROM ${schema}${parent})) IS TRUE`
+    return { kind: 'foreign key', name: unquoted(foreignKey), parts: splitKey(own), skipsNulls: true, condition }
+  }
+
+  const [, key = '`PRIMARY`', parts] = uniqueKeyLine.exec(line) ?? []
+  if (parts === undefined) return undefined
+  return { kind: 'unique key', name: unquoted(key), parts: splitKey(parts), skipsNulls: true, condition: null }
+}
+
+/** Returns each part as an expression. The list ends at a bracket that it did not open. */
+function splitKey(list: string): readonly string[] {
+  const parts = ['']
+  let depth = 0
+  for (const one of list.match(token) ?? []) {
+    if (one === '(') depth++
+    if (one === ')' && --depth < 0) break
+    parts.push(one === ',' && depth === 0 ? '' : `${parts.pop()}${one}`)
+  }
+  return parts.map((part) =>
+    part
+      .trim()
+      .replace(/ DESC$/, '')
+      .replace(/^(`.+`)\((\d+)\)$/, 'LEFT($1, $2)'),
+  )
+}

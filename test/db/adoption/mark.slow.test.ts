@@ -1,0 +1,168 @@
+// A mark never fails the service's INSERT: the trigger leaves the row as it is, or `outbox adopt` refuses the mark.
+import { expect, it } from 'vitest'
+import { like, startAdoptionRig } from '../../support/adoption-rig.js'
+
+const rig = await startAdoptionRig()
+const { admin, on, isMysql } = rig
+const columns = `event_type text, payload text, k varchar(9), state varchar(9) DEFAULT 'new', sent_at ${on('timestamp', 'DATETIME')}`
+const adopt = (mark: string, ...flags: string[]) => rig.cli(['adopt', '--table', 'box', '--mark', mark, ...flags])
+
+/** Inserts a row for each key in one statement, and tells which were marked. */
+async function write(...keys: (string | null)[]): Promise<boolean[]> {
+  const service = await rig.service()
+  const values = keys.map((_, index) => `('A', '{}', $${index + 1})`).join()
+  await expect(service.query(`INSERT INTO box (event_type, payload, k) VALUES ${values}`, keys)).resolves.toBeDefined()
+  const rows = await admin.query('SELECT state, sent_at FROM box ORDER BY id')
+  expect(await rig.events()).toHaveLength(rows.length)
+  return rows.map(({ state, sent_at }) => state !== 'new' || sent_at !== null)
+}
+
+async function createStates(): Promise<void> {
+  await admin.query('DROP TABLE IF EXISTS states')
+  await admin.query('CREATE TABLE states (id varchar(9) UNIQUE, k varchar(9), code varchar(9), UNIQUE (k, code))')
+  await admin.query(`INSERT INTO states VALUES ('new', 'a', 'new'), ('sent', 'a', 'sent'), (NULL, 'b', 'new')`)
+}
+
+it('stores a row as it was written if the mark fails for it', async () => {
+  await rig.createTable(`event_type text, payload text, k text, state varchar(4) NOT NULL DEFAULT 'new'`)
+  await rig.adopt({ mark: 'state = k' })
+  const service = await rig.service()
+  for (const k of ['sent', 'too long', null])
+    await service.query(`INSERT INTO box (event_type, payload, k) VALUES ('A', '{}', $1)`, [k])
+  expect(await admin.query('SELECT state FROM box ORDER BY id')).toEqual(['sent', 'new', 'new'].map((state) => ({ state })))
+  expect(await rig.events()).toHaveLength(3)
+})
+
+it('stores a row as it was written if the mark would break a CHECK constraint', async () => {
+  await rig.createTable(`event_type text, payload text, k text, state varchar(4) NOT NULL DEFAULT 'new', tries int DEFAULT 0,
+    CHECK (state = 'new' OR k <> 'it''s größer'), CHECK (tries < 3)`)
+  await rig.adopt({ mark: "state = 'sent', tries = tries + 1" })
+  const service = await rig.service()
+  const rows = [
+    ['k', 0],
+    ["it's größer", 0],
+    ['k', 2],
+    [null, 0],
+  ]
+  const sql = `INSERT INTO box (event_type, payload, k, tries) VALUES ('A', '{}', $1, $2)`
+  for (const row of rows) await expect(service.query(sql, row)).resolves.toBeDefined()
+  const states = await admin.query('SELECT state FROM box ORDER BY id')
+  expect(states.map(({ state }) => state)).toEqual(['sent', 'new', 'new', 'sent'])
+  expect(await rig.events()).toHaveLength(4)
+})
+
+it('takes account of generated columns that read a marked one', async () => {
+  await rig.createTable(`${columns},
+    label varchar(8) GENERATED ALWAYS AS (${on('state || k', 'CONCAT(state, k)')}) STORED,
+    size int GENERATED ALWAYS AS (char_length(k)) STORED,
+    other varchar(9) GENERATED ALWAYS AS (CASE WHEN state = 'new' OR k <> 'ö' THEN 'x' END) STORED NOT NULL,
+    CHECK (label <> 'sentb'), CHECK (state = 'new' OR size <> 2)`)
+  await rig.adopt({ mark: "state = 'sent'" })
+  expect(await write('a', 'b', 'cc', 'ddddd', 'ö')).toEqual([true, false, false, false, false])
+})
+
+it.each([
+  ['a time', 'sent_at = now()', 'CONSTRAINT once UNIQUE (k, sent_at)'],
+  ['a constant', "state = 'sent'", 'CONSTRAINT once UNIQUE (k, state)'],
+  ['another column', 'state = k', 'CONSTRAINT once UNIQUE (state)'],
+])('refuses a mark that puts %s into a unique key', async (_, mark, constraint) => {
+  await rig.createTable(`${columns}, ${constraint}`)
+  for (const flags of [[], ['--dry-run'], ['--print']]) {
+    expect(await adopt(mark, ...flags)).toMatchObject({ code: 2, err: like(/--mark could break the unique key once of .*box/) })
+  }
+  expect(await admin.query('SELECT source FROM outbox.adoptions')).toEqual([])
+})
+
+it('marks a column of a unique key that has the primary key in it, or that the mark makes null', async () => {
+  await rig.createTable(`${columns}, owner varchar(9), UNIQUE (state, id), UNIQUE (k, owner)`)
+  await rig.adopt({ mark: "state = 'sent', owner = NULL" })
+  expect(await write('a', 'a')).toEqual([true, true])
+})
+
+it.each(['expression', 'generated column'])('marks only the rows that a unique key on %s then leaves out', async (form) => {
+  const value = `(CASE WHEN sent_at IS NOT NULL AND k LIKE 'ü,)%' THEN k END)`
+  const isGenerated = form !== 'expression'
+  await rig.createTable(`${columns}${isGenerated ? `, part varchar(9) GENERATED ALWAYS AS ${value} STORED` : ''}`)
+  await admin.query(
+    `CREATE UNIQUE INDEX once ON box (${isGenerated ? 'part' : value} DESC, ${on('event_type', 'event_type(5)')})`,
+  )
+  const { out } = await adopt('sent_at = now()')
+  expect(out).toContain('A row is stored without the mark if that could break the unique key once.')
+  expect(await write('a', 'a', 'ü,)', 'ü,)')).toEqual([true, true, false, false])
+})
+
+it('requires a constant to exist in the table that a foreign key names, which the service need not read', async () => {
+  await createStates()
+  if (!isMysql) await admin.query(`REVOKE ALL ON states FROM ${rig.user}`)
+  await rig.createTable(`${columns}, CONSTRAINT known FOREIGN KEY (state) REFERENCES states (id)`)
+  expect(await adopt("state = 'done'")).toMatchObject({ code: 2, err: like('--mark could break the foreign key known') })
+  await rig.adopt({ mark: "state = 'sent'" })
+  expect(await write('a')).toEqual([true])
+})
+
+it.each([
+  ["state = 'sent'", '(k, state) REFERENCES states (k, code)', ['a', 'b', null], [true, false, true]],
+  ['state = k', '(state) REFERENCES states (id)', ['sent', 'done', null], [true, false, true]],
+])('looks up each row for the mark %s and the foreign key %s', async (mark, foreignKey, keys, marked) => {
+  await createStates()
+  await rig.createTable(`${columns}, FOREIGN KEY ${foreignKey}`)
+  await rig.adopt({ mark })
+  expect(await write(...keys)).toEqual(marked)
+})
+
+it('has doctor report a constraint that the trigger does not know, until adopt has checked it', async () => {
+  await rig.createTable(columns)
+  await rig.adopt({ mark: "state = 'sent'" })
+  const doctor = async (): Promise<unknown> => {
+    const { checks } = JSON.parse((await rig.cli(['doctor', '--json'])).out) as { checks: { name: string }[] }
+    return checks.find(({ name }) => name === 'adoption')
+  }
+  await admin.query('CREATE UNIQUE INDEX other ON box (k)')
+  expect(await doctor()).toMatchObject({ ok: true })
+  await admin.query('CREATE UNIQUE INDEX harmless ON box (k, state)')
+  expect(await doctor()).toMatchObject({ ok: false, text: like('the unique key harmless') })
+  await rig.adopt({ mark: "state = 'sent'" })
+  expect(await doctor()).toMatchObject({ ok: true })
+  await admin.query('CREATE UNIQUE INDEX once ON box (state)')
+  await expect(rig.adopt({ mark: "state = 'sent'" })).rejects.toThrow('could break the unique key once')
+})
+
+it('repeats a mark that an earlier release accepted, with a warning', async () => {
+  await rig.createTable(columns)
+  await rig.adopt({ mark: "state = 'sent'" })
+  await admin.query('CREATE UNIQUE INDEX once ON box (k, state)')
+  await admin.query(`UPDATE outbox.adoptions SET definition = REPLACE(definition, '"constraints":[],', '')`)
+  for (let round = 0; round < 2; round++) {
+    const warning = 'An INSERT fails if the mark breaks the unique key once.'
+    expect(await adopt("state = 'sent'")).toMatchObject({ code: 0, out: like(warning) })
+  }
+  expect(await adopt("state = 'done'")).toMatchObject({ code: 2 })
+})
+
+it.skipIf(isMysql).each([
+  ['CREATE UNIQUE INDEX ON box (k) WHERE sent_at IS NULL', [true, true]],
+  ['CREATE UNIQUE INDEX ON box (k) INCLUDE (sent_at) WHERE false', [true, true]],
+  ["ALTER TABLE box ADD CHECK (sent_at IS NULL OR k <> '$outbox$')", [false, false]],
+  ['ALTER TABLE box ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON box USING (sent_at IS NULL)', [false, false]],
+  [
+    `ALTER TABLE box ENABLE ROW LEVEL SECURITY; CREATE POLICY service ON box USING (true);
+     CREATE POLICY poller ON box TO pg_monitor USING (sent_at IS NULL)`,
+    [true, true],
+  ],
+])('accepts a mark after %s', async (sql, marked) => {
+  await rig.createTable(columns)
+  await admin.script(sql)
+  await rig.adopt({ mark: 'sent_at = now()' })
+  expect(await write('$outbox$', '$outbox$')).toEqual(marked)
+})
+
+it
+  .skipIf(isMysql)
+  .each([
+    'CREATE UNIQUE INDEX once ON box_1 (k) WHERE sent_at IS NOT NULL',
+    'ALTER TABLE box_1 ADD CONSTRAINT once EXCLUDE (k WITH =, sent_at WITH =)',
+  ])('refuses a mark after %s', async (sql) => {
+  await admin.script(`CREATE TABLE box (id int PRIMARY KEY, ${columns}) PARTITION BY RANGE (id);
+    CREATE TABLE box_1 PARTITION OF box DEFAULT; ${sql}`)
+  await expect(rig.adopt({ mark: 'sent_at = now()' })).rejects.toThrow(/could break the .* once of/)
+})
