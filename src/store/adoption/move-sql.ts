@@ -83,14 +83,18 @@ WHERE ${ofSource}`,
 const inBatch = ({ engine, adoption }: Move, { after, size }: Batch): string =>
   `${isSource({ engine, schema: adoption.schema }, adoption.table)} AND position > ${after} AND position <= ${after + size}`
 
+/** These names have a space, because a service's table may well have a column `outbox_key`. */
+const listedPosition = ({ engine }: Move): string => engine.quoteName('outbox position')
+const listedKey = ({ engine }: Move): string => engine.quoteName('outbox key')
+
 /** The columns are renamed, so that they cannot hide those that an expression means. */
 const listed = (move: Move, batch: Batch): string => `(
-      SELECT position AS outbox_position, row_key AS outbox_key
+      SELECT position AS ${listedPosition(move)}, row_key AS ${listedKey(move)}
       FROM ${move.engine.ownTable(move.adoption.schema, 'pending_rows')}
       WHERE ${inBatch(move, batch)}
     ) AS outbox_listed`
 
-const hasListedKey = ({ engine, pending }: Move): string => engine.matchesKey(pending.key, 'outbox_key')
+const hasListedKey = (move: Move): string => move.engine.matchesKey(move.pending.key, listedKey(move))
 
 const fromBatch = (move: Move, batch: Batch): string => `FROM ${listed(move, batch)}
     JOIN ${tableSql(move.engine, move.adoption.table)} ON ${hasListedKey(move)}`
@@ -98,7 +102,7 @@ const fromBatch = (move: Move, batch: Batch): string => `FROM ${listed(move, bat
 /** Without this lock, a poller could make a row pending between the statement that sends and the one that marks. */
 export const lockRowsStatement = (move: Move, batch: Batch): string => `SELECT COUNT(*) AS locked
 FROM (
-    SELECT outbox_position
+    SELECT ${listedPosition(move)}
     ${fromBatch(move, batch)}
     FOR UPDATE OF ${move.engine.quoteName(move.adoption.table.name)}
 ) AS locked_rows`
@@ -131,7 +135,7 @@ FROM (
     SELECT ${mappedColumns(engine, adoption, failed)}
     ${fromBatch(move, batch)}
     WHERE (${pending.condition})
-    ORDER BY outbox_position
+    ORDER BY ${listedPosition(move)}
     ${unlimited}
   ) AS mapped
   ${unlimited}

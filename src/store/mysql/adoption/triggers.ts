@@ -29,42 +29,46 @@ function fromNewRow(table: TableName, { columns }: Pick<MappedValue, 'columns'>,
   return ` FROM (SELECT ${columns.map((name) => `${valueOf(name)} AS ${quoteName(name)}`).join(', ')}) AS ${quoteName(table.name)}`
 }
 
+/** A variable hides a column of the same name from an expression, so its name has a space. */
+const variable = (name: string): string => quoteName(`outbox ${name}`)
+
 /** Each field has a statement of its own, so that one that fails leaves the others intact. */
 function sendBody({ schema, table, fields }: Adoption, revision: string): string {
+  const [current, reason, row, outcome] = ['field', 'reason', 'row', 'outcome'].map(variable)
   const assignments = fields.map((mapped) => {
     const { field, kind, sql, isExpression } = mapped
     const assignment = isExpression
-      ? `SELECT ${asText(field, kind, sql)} INTO outbox_${field}${fromNewRow(table, mapped)};`
-      : `SET outbox_${field} = ${asText(field, kind, `NEW.${sql}`)};`
-    return `SET outbox_field = '${storedName(field)}';\n    ${assignment}`
+      ? `SELECT ${asText(field, kind, sql)} INTO ${variable(field)}${fromNewRow(table, mapped)};`
+      : `SET ${variable(field)} = ${asText(field, kind, `NEW.${sql}`)};`
+    return `SET ${current} = '${storedName(field)}';\n    ${assignment}`
   })
   const keepColumns = [...new Set(fields.flatMap(({ columns }) => columns))].map(
-    (name) => `SET outbox_row = JSON_MERGE_PRESERVE(outbox_row, JSON_OBJECT(${quoteText(name)}, ${newValue(name)}));`,
+    (name) => `SET ${row} = JSON_MERGE_PRESERVE(${row}, JSON_OBJECT(${quoteText(name)}, ${newValue(name)}));`,
   )
-  const values = eventFields.map((field) => (fields.some((mapped) => mapped.field === field) ? `outbox_${field}` : 'NULL'))
+  const values = eventFields.map((field) => (fields.some((mapped) => mapped.field === field) ? variable(field) : 'NULL'))
   return `BEGIN
-  DECLARE ${fields.map(({ field }) => `outbox_${field}`).join(', ')},
-    outbox_field, outbox_reason, outbox_row, outbox_outcome LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_bin;
+  DECLARE ${fields.map(({ field }) => variable(field)).join(', ')},
+    ${current}, ${reason}, ${row}, ${outcome} LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_bin;
 
   BEGIN
     ${PASS_ON}
     DECLARE CONTINUE HANDLER FOR SQLEXCEPTION, SQLWARNING
-      SET outbox_reason = COALESCE(
-        CONCAT(outbox_reason, '${ALSO_FAILED}', outbox_field), outbox_reason, CONCAT(outbox_field, '${MAPPING_FAILED}')
+      SET ${reason} = COALESCE(
+        CONCAT(${reason}, '${ALSO_FAILED}', ${current}), ${reason}, CONCAT(${current}, '${MAPPING_FAILED}')
       );
 
     ${assignments.join('\n    ')}
 
-    IF outbox_reason IS NOT NULL THEN
-      SET outbox_row = '{}', outbox_field = NULL;
+    IF ${reason} IS NOT NULL THEN
+      SET ${row} = '{}', ${current} = NULL;
       ${keepColumns.join('\n      ')}
     END IF;
   END;
 
-  SET outbox_outcome = ${routine(schema, 'forward_row')}(
+  SET ${outcome} = ${routine(schema, 'forward_row')}(
     '${revision}', ${quoteText(sourceOf(table))},
     ${values.join(', ')},
-    outbox_reason, outbox_row
+    ${reason}, ${row}
   );
 END`
 }
