@@ -18,3 +18,18 @@ it('reads columns whose names begin with outbox_', async () => {
   await write(2)
   expect(await rig.events()).toMatchObject([1, 2].map((id) => ({ sourceId: `o${id}`, payload: `[${id}]`, event_type: 'a' })))
 })
+
+it.each([
+  ['bit(1)', "b'0'", "b'1'"],
+  ['bit(8)', "b'00110001'", "b'11111111'"],
+  [on('real', 'float'), '0.1', '1.2345678'],
+])('moves and marks the rows whose key has a %s', async (type, first, second) => {
+  await admin.query(`CREATE TABLE box (n int, part ${type}, event_type text, payload text, sent boolean, PRIMARY KEY (n, part))`)
+  const write = (n: number) =>
+    admin.query(`INSERT INTO box VALUES (${n}, ${first}, 'A', '${n}', false), (${n}, ${second}, 'B', '${n}', false)`)
+  await write(1)
+  await rig.adopt({ pending: 'NOT sent', mark: 'sent = true' })
+  await write(2)
+  expect((await rig.events()).map((event) => event.event_type + event.payload)).toEqual(['A1', 'B1', 'A2', 'B2'])
+  expect(await admin.query('SELECT n FROM box WHERE NOT sent')).toEqual([])
+})

@@ -25,9 +25,16 @@ const assignments = ({ table, mark }: Adoption): string =>
 const asColumn: AdoptionEngine['asColumn'] = ({ collation }, sql) =>
   collation === null ? `(${sql})` : `CONVERT((${sql}) USING ${collation.split('_')[0]}) COLLATE ${collation}`
 
+/** The text of a FLOAT has only six digits, which would not find the row again. */
+function encodeKey({ name, kind, type }: SourceColumn): string {
+  if (kind === 'binary') return `HEX(${quoteName(name)})`
+  return `CAST(${type.startsWith('float') ? `CAST(${quoteName(name)} AS DOUBLE)` : quoteName(name)} AS CHAR)`
+}
+
 /** The value must have the column's type and collation, or MySQL would not use the index. */
 function decodeKey(column: SourceColumn, text: string): string {
   const { kind, type } = column
+  if (type.startsWith('bit')) return `CAST(CONV(${text}, 16, 10) AS UNSIGNED)`
   if (kind === 'binary') return `UNHEX(${text})`
   if (kind === 'integer') return `CAST(${text} AS ${type.includes('unsigned') ? 'UNSIGNED' : 'SIGNED'})`
   if (kind === 'instant' || kind === 'time') return `CAST(${text} AS DATETIME(6))`
@@ -95,12 +102,7 @@ LIMIT ${maxRows}`,
     `${routine(schema, 'send_row')}('pending', NULL, mapped.source, ${mappedValues}, mapped.reason, mapped.source_row)`,
   findRowProblem: (schema) => `${routine(schema, 'find_row_problem')}(${mappedValues})`,
   call: (schema, name, args) => `${routine(schema, name)}(${args.join(', ')})`,
-  encodeKey(key) {
-    const values = key.map(({ name, kind }) =>
-      kind === 'binary' ? `HEX(${quoteName(name)})` : `CAST(${quoteName(name)} AS CHAR)`,
-    )
-    return `JSON_ARRAY(${values.join(', ')})`
-  },
+  encodeKey: (key) => `JSON_ARRAY(${key.map(encodeKey).join(', ')})`,
   matchesKey: (key, encoded) =>
     key
       .map(

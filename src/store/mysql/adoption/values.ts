@@ -9,7 +9,7 @@ export const quotedTable = ({ schema, name }: TableName): string => `${quoteName
 export const quoteText = (text: string): string => `'${text.replaceAll(/['\\]/g, '$&$&')}'`
 
 export function kindOf(type: string): ValueKind {
-  if (/^(\w*blob|(var)?binary)\b/.test(type)) return 'binary'
+  if (/^(\w*blob|(var)?binary|bit)\b/.test(type)) return 'binary'
   if (/^(tiny|small|medium|big)?int\b/.test(type)) return 'integer'
   if (type.startsWith('timestamp')) return 'instant'
   if (type.startsWith('date')) return 'time'
