@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { startAdoptionRig } from '../../support/adoption-rig.js'
 
 const rig = await startAdoptionRig()
-const { admin, on } = rig
+const { admin, on, isMysql } = rig
 
 it('reads columns whose names begin with outbox_', async () => {
   const columns = 'outbox_id, outbox_payload, outbox_key, outbox_position, outbox_reason'
@@ -32,4 +32,18 @@ it.each([
   await write(2)
   expect((await rig.events()).map((event) => event.event_type + event.payload)).toEqual(['A1', 'B1', 'A2', 'B2'])
   expect(await admin.query('SELECT n FROM box WHERE NOT sent')).toEqual([])
+})
+
+it.runIf(isMysql).each(['direct', 'data-api'] as const)('refuses no row for deprecated syntax (%s)', async (through) => {
+  await admin.query(`CREATE TABLE box (id varchar(9) PRIMARY KEY, event_type text, payload text, v text, state varchar(9))
+    CHARACTER SET utf8mb3`)
+  const write = (id: string, version = '1') => admin.query(`INSERT INTO box VALUES ('${id}', 'A', '{}', '${version}', 'new')`)
+  await write('a')
+  await write('b', 'no number')
+  const map = ['event_type=CONVERT(event_type USING utf8)', 'event_version=CAST(v AS SIGNED)']
+  await rig.adopt({ map, pending: "BINARY state = 'new' && true", mark: "state = 'sent'" }, { through })
+  await write('c')
+  expect(await rig.sourceIds()).toEqual(['a', 'c'])
+  expect(await rig.refused()).toMatchObject([{ source_id: 'b', event_type: 'A' }])
+  expect(await admin.query("SELECT id FROM box WHERE state = 'new'")).toEqual([])
 })

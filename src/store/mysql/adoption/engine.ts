@@ -19,6 +19,9 @@ const ownTable: AdoptionEngine['ownTable'] = (schema, name) => `${quotedSchema(s
 
 const mappedValues = eventFields.map((field) => `mapped.${storedName(field)}`).join(', ')
 
+/** These warnings are about a statement's text, such as `utf8mb3` or `BINARY name`, and not about a row. */
+const deprecations: readonly number[] = [1287, 1681, 3719, 3720, 3778]
+
 const assignments = ({ table, mark }: Adoption): string =>
   mark.map(({ target, sql }) => `${quoteName(table.name)}.${quoteName(target.name)} = (${sql})`).join(', ')
 
@@ -88,7 +91,9 @@ WHERE (${condition})
 LIMIT ${maxRows}`,
 
   async requireNoWarning(run) {
-    if (integer(single(await run('SELECT @@warning_count AS warnings')), 'warnings') === 0) return
+    // SHOW comes first, because any other statement clears the list. The list may be cut short, and the count is not.
+    const harmless = (await run('SHOW WARNINGS')).filter((row) => deprecations.includes(integer(row, 'Code')))
+    if (integer(single(await run('SELECT @@warning_count AS warnings')), 'warnings') <= harmless.length) return
     throw new SqlError('permanent', 'a value could not be converted', { errorName: 'Warning', sqlState: '22000' })
   },
 
