@@ -1,9 +1,10 @@
 // Tables whose columns have unusual names, types or defaults.
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
 import { startAdoptionRig } from '../../support/adoption-rig.js'
 
 const rig = await startAdoptionRig()
 const { admin, on, isMysql } = rig
+const insert = `INSERT INTO box (event_type, payload) VALUES ('A', '{}')`
 
 it('reads columns whose names begin with outbox_', async () => {
   const columns = 'outbox_id, outbox_payload, outbox_key, outbox_position, outbox_reason'
@@ -46,4 +47,24 @@ it.runIf(isMysql).each(['direct', 'data-api'] as const)('refuses no row for depr
   expect(await rig.sourceIds()).toEqual(['a', 'c'])
   expect(await rig.refused()).toMatchObject([{ source_id: 'b', event_type: 'A' }])
   expect(await admin.query("SELECT id FROM box WHERE state = 'new'")).toEqual([])
+})
+
+it.runIf(isMysql)('marks a column whose default is the zero date', async () => {
+  await admin.query("SET sql_mode = ''")
+  onTestFinished(async () => void (await admin.query('SET sql_mode = DEFAULT')))
+  await rig.createTable("event_type text, payload text, sent_at datetime NOT NULL DEFAULT '0000-00-00 00:00:00'")
+  await admin.query(insert)
+  await rig.adopt({ pending: 'sent_at = 0', mark: 'sent_at = now()' })
+  await admin.query(insert)
+  expect(await rig.sourceIds()).toEqual(['1', '2'])
+  expect(await admin.query('SELECT id FROM box WHERE sent_at = 0')).toEqual([])
+})
+
+it.runIf(isMysql)('tries the mark on a server that requires primary keys', async () => {
+  await admin.query('SET GLOBAL sql_require_primary_key = ON')
+  onTestFinished(async () => void (await admin.query('SET GLOBAL sql_require_primary_key = DEFAULT')))
+  await rig.createTable()
+  const adopt = (mark: string) => rig.cli(['adopt', '--table', 'box', '--mark', mark])
+  expect((await adopt('sent = NULL')).err).toContain("Column 'sent' cannot be null")
+  expect(await adopt('sent = true')).toMatchObject({ code: 0 })
 })

@@ -28,6 +28,10 @@ const assignments = ({ table, mark }: Adoption): string =>
 const asColumn: AdoptionEngine['asColumn'] = ({ collation }, sql) =>
   collation === null ? `(${sql})` : `CONVERT((${sql}) USING ${collation.split('_')[0]}) COLLATE ${collation}`
 
+/** The default is left out, because our SQL mode may refuse it, as it does the zero date. */
+const columnDefinition = ({ name, type, collation, isNullable }: SourceColumn): string =>
+  `${quoteName(name)} ${type}${collation === null ? '' : ` COLLATE ${collation}`} ${isNullable ? 'NULL' : 'NOT NULL'}`
+
 /** The text of a FLOAT has only six digits, which would not find the row again. */
 function encodeKey({ name, kind, type }: SourceColumn): string {
   if (kind === 'binary') return `HEX(${quoteName(name)})`
@@ -72,14 +76,15 @@ export const mysqlAdoption: AdoptionEngine = {
   readTableState,
   findMissingPrivileges: () => Promise.resolve([]),
 
-  // The copy of the columns shows a value that does not fit, also when the table is empty.
+  // The copy of the columns shows a value that does not fit, also when the table is empty. A server may require a key.
   probeMark(adoption) {
     const probe = ownTable(adoption.schema, 'adoption_probe')
     const constants = adoption.mark.filter(({ columns }) => columns.length === 0)
     const targets = constants.map(({ target }) => quoteName(target.name)).join(', ')
+    const columns = constants.map(({ target }) => columnDefinition(target)).join(', ')
     const copy = [
       `DROP TEMPORARY TABLE IF EXISTS ${probe}`,
-      `CREATE TEMPORARY TABLE ${probe} SELECT ${targets} FROM ${quotedTable(adoption.table)} LIMIT 0`,
+      `CREATE TEMPORARY TABLE ${probe} (${quoteName('outbox key')} SERIAL PRIMARY KEY, ${columns})`,
       `INSERT INTO ${probe} (${targets}) VALUES (${constants.map(({ sql }) => `(${sql})`).join(', ')})`,
       `DROP TEMPORARY TABLE ${probe}`,
     ]
