@@ -68,3 +68,18 @@ it.runIf(isMysql)('tries the mark on a server that requires primary keys', async
   expect((await adopt('sent = NULL')).err).toContain("Column 'sent' cannot be null")
   expect(await adopt('sent = true')).toMatchObject({ code: 0 })
 })
+
+it('sends what the reference says for a UUID in bytes, and for an empty payload', async () => {
+  const uuid = '0197f3a2-7c1e-7d33-9a3b-6f0c8a1b2c00'
+  const bytes = Buffer.from(uuid.replaceAll('-', ''), 'hex')
+  await admin.query(
+    `CREATE TABLE box (id ${on('bytea', 'BINARY(255)')}, aggregate_id ${on('bytea', 'BINARY(16)')}, payload text)`,
+  )
+  const asUuid = on(
+    ["aggregate_id=CAST(encode(aggregate_id, 'hex') AS uuid)"],
+    ['aggregate_id=BIN_TO_UUID(aggregate_id)', 'id=LEFT(id, 16)'],
+  )
+  await rig.adopt({ map: ["event_type='A'", "payload=NULLIF(payload, '')", ...asUuid] })
+  await admin.query("INSERT INTO box VALUES ($1, $2, '')", [bytes, bytes])
+  expect(await rig.events()).toMatchObject([{ id: uuid, aggregate_id: uuid, payload: 'null' }])
+})
