@@ -108,6 +108,7 @@ export function mapFields(engine: AdoptionEngine, table: SourceTable, entries: r
   const missing = (['event_type', 'payload'] as const).filter((field) => !fields.some((one) => one.field === field))
   if (missing.length === 0) {
     refuseLargeObject(table, fields)
+    refuseVirtualColumn(table, fields)
     return fields
   }
   const flags = missing.map((field) => `--map ${field}=${suggestColumn(table, field) ?? '<column>'}`).join(' ')
@@ -126,6 +127,15 @@ function refuseLargeObject(table: SourceTable, fields: readonly MappedField[]): 
   const content = `lo_get(${/^[a-z_]+$/.test(column.name) ? column.name : payload.sql.replaceAll('"', '\\"')})`
   const advice = `Give --map "payload=convert_from(${content}, 'UTF8')" for text, or --map "payload=${content}" for bytes`
   throw new ConfigurationError('--map', `the column ${column.name} holds only the number of a large object. ${advice}`)
+}
+
+function refuseVirtualColumn(table: SourceTable, fields: readonly MappedField[]): void {
+  for (const { field, columns } of fields) {
+    const column = table.columns.find(({ name, virtualSql }) => virtualSql !== undefined && columns.includes(name))
+    if (column === undefined) continue
+    const advice = `In --map ${field}, give its expression instead: ${column.virtualSql}`
+    throw new ConfigurationError('--map', `the column ${column.name} is virtual, so a trigger cannot read it. ${advice}`)
+  }
 }
 
 export function parseMark(

@@ -40,6 +40,8 @@ export interface SourceColumn {
   /** Whether the database numbers the rows in this column. */
   readonly isSerial: boolean
   readonly isPartitionKey: boolean
+  /** On PostgreSQL, the expression of a virtual column, which is null in a trigger. */
+  readonly virtualSql?: string | undefined
   /** On MySQL, the collation of a text column. */
   readonly collation: string | null
 }

@@ -64,7 +64,7 @@ it.runIf(isMysql)('tries the mark on a server that requires primary keys', async
   await admin.query('SET GLOBAL sql_require_primary_key = ON')
   onTestFinished(async () => void (await admin.query('SET GLOBAL sql_require_primary_key = DEFAULT')))
   await rig.createTable()
-  const adopt = (mark: string) => rig.cli(['adopt', '--table', 'box', '--mark', mark])
+  const adopt = (mark: string) => rig.cli(['adopt', '--table', 'box', '--map', 'event_type=lower(k)', '--mark', mark])
   expect((await adopt('sent = NULL')).err).toContain("Column 'sent' cannot be null")
   expect(await adopt('sent = true')).toMatchObject({ code: 0 })
 })
@@ -82,4 +82,23 @@ it('sends what the reference says for a UUID in bytes, and for an empty payload'
   await rig.adopt({ map: ["event_type='A'", "payload=NULLIF(payload, '')", ...asUuid] })
   await admin.query("INSERT INTO box VALUES ($1, $2, '')", [bytes, bytes])
   expect(await rig.events()).toMatchObject([{ id: uuid, aggregate_id: uuid, payload: 'null' }])
+})
+
+it.skipIf(isMysql)('refuses a virtual column, which is null in a trigger, and takes its expression', async ({ skip }) => {
+  const [server] = await admin.query("SELECT current_setting('server_version_num') AS version")
+  skip(Number(server?.['version']) < 180_000)
+  await rig.createTable("event_type text, body jsonb, payload text GENERATED ALWAYS AS (body ->> 'data') VIRTUAL")
+  const { code, err } = await rig.cli(['adopt', '--table', 'box'])
+  expect(code).toBe(2)
+  await rig.adopt({ map: [`payload=${/instead: (.+)/.exec(err)?.[1]}`] })
+  await admin.query(`INSERT INTO box (event_type, body) VALUES ('A', '{"data":[1]}')`)
+  expect(await rig.events()).toMatchObject([{ payload: '[1]' }])
+})
+
+it.skipIf(isMysql)('sends the bytes of a domain over a domain', async () => {
+  await admin.script('CREATE DOMAIN bytes AS bytea; CREATE DOMAIN avro AS bytes')
+  await rig.createTable('event_type text, payload avro')
+  await rig.adopt()
+  await admin.query(insert)
+  expect(await rig.events()).toMatchObject([{ payload: '{"base64":"e30="}' }])
 })

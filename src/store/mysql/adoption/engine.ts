@@ -1,15 +1,9 @@
 import { SqlError } from '../../../core/model/errors.js'
-import {
-  eventFields,
-  sourceOf,
-  storedName,
-  type Adoption,
-  type AdoptionEngine,
-  type SourceColumn,
-} from '../../shared/adoption-port.js'
+import { eventFields, sourceOf, storedName, type Adoption, type AdoptionEngine } from '../../shared/adoption-port.js'
 import { integer, single } from '../../shared/row.js'
 import { openSession, resetSession } from '../script.js'
 import { quotedSchema, routine } from '../sql-name.js'
+import { asColumn, columnDefinition, decodeKey, encodeKey } from './columns.js'
 import { readRules } from './constraints.js'
 import { readKind, readTable, readTableState, readTriggers } from './table.js'
 import { createTriggers, dropTrigger, triggerNames } from './triggers.js'
@@ -24,30 +18,6 @@ const deprecations: readonly number[] = [1287, 1681, 3719, 3720, 3778]
 
 const assignments = ({ table, mark }: Adoption): string =>
   mark.map(({ target, sql }) => `${quoteName(table.name)}.${quoteName(target.name)} = (${sql})`).join(', ')
-
-const asColumn: AdoptionEngine['asColumn'] = ({ collation }, sql) =>
-  collation === null ? `(${sql})` : `CONVERT((${sql}) USING ${collation.split('_')[0]}) COLLATE ${collation}`
-
-/** The default is left out, because our SQL mode may refuse it, as it does the zero date. */
-const columnDefinition = ({ name, type, collation, isNullable }: SourceColumn): string =>
-  `${quoteName(name)} ${type}${collation === null ? '' : ` COLLATE ${collation}`} ${isNullable ? 'NULL' : 'NOT NULL'}`
-
-/** The text of a FLOAT has only six digits, which would not find the row again. */
-function encodeKey({ name, kind, type }: SourceColumn): string {
-  if (kind === 'binary') return `HEX(${quoteName(name)})`
-  return `CAST(${type.startsWith('float') ? `CAST(${quoteName(name)} AS DOUBLE)` : quoteName(name)} AS CHAR)`
-}
-
-/** The value must have the column's type and collation, or MySQL would not use the index. */
-function decodeKey(column: SourceColumn, text: string): string {
-  const { kind, type } = column
-  if (type.startsWith('bit')) return `CAST(CONV(${text}, 16, 10) AS UNSIGNED)`
-  if (kind === 'binary') return `UNHEX(${text})`
-  if (kind === 'integer') return `CAST(${text} AS ${type.includes('unsigned') ? 'UNSIGNED' : 'SIGNED'})`
-  if (kind === 'instant' || kind === 'time') return `CAST(${text} AS DATETIME(6))`
-  if (type.startsWith('decimal')) return `CAST(${text} AS ${type.slice(0, type.indexOf(')') + 1)})`
-  return asColumn(column, text)
-}
 
 export const mysqlAdoption: AdoptionEngine = {
   name: 'mysql',

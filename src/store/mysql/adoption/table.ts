@@ -48,7 +48,9 @@ function obstacleOf(engine: string | null): string | null {
 export const readKind: AdoptionEngine['readKind'] = async (run, schema, table, sql) => {
   const probe = `${quotedSchema(schema)}.adoption_probe`
   await run(`DROP TEMPORARY TABLE IF EXISTS ${probe}`)
-  await run(`CREATE TEMPORARY TABLE ${probe} SELECT (${sql}) AS value FROM ${quotedTable(table)} WHERE (${sql}) IS NULL LIMIT 0`)
+  // A server may require a key.
+  await run(`CREATE TEMPORARY TABLE ${probe} (\`outbox key\` SERIAL PRIMARY KEY)
+    SELECT (${sql}) AS value FROM ${quotedTable(table)} WHERE (${sql}) IS NULL LIMIT 0`)
   const type = text(single(await run(`SHOW COLUMNS FROM ${probe} LIKE 'value'`)), 'Type')
   await run(`DROP TEMPORARY TABLE ${probe}`)
   return kindOf(type)

@@ -36,7 +36,13 @@ const tableSql = `SELECT CAST(n.nspname AS text) AS schema_name, CAST(c.relname 
 
 /** A partition key has an internal dependency on its table, also inside an expression. */
 const columnsSql = `SELECT CAST(a.attname AS text) AS name, format_type(a.atttypid, a.atttypmod) AS type,
-    format_type(COALESCE(NULLIF(t.typbasetype, 0), t.oid), NULL) AS base_type, NOT a.attnotnull AS is_nullable,
+    (
+      WITH RECURSIVE chain (oid, base) AS (
+        SELECT t.oid, t.typbasetype UNION ALL SELECT b.oid, b.typbasetype FROM chain JOIN pg_type b ON b.oid = chain.base
+      )
+      SELECT format_type(oid, NULL) FROM chain WHERE base = 0
+    ) AS base_type, NOT a.attnotnull AS is_nullable,
+    CASE WHEN a.attgenerated = 'v' THEN pg_get_expr(d.adbin, d.adrelid) END AS virtual_sql,
     a.attidentity <> '' OR COALESCE(starts_with(pg_get_expr(d.adbin, d.adrelid), 'nextval('), false) AS is_serial,
     EXISTS (
       SELECT
@@ -64,6 +70,7 @@ export const readTable: AdoptionEngine['readTable'] = async (executor, schema, n
     isNullable: boolean(column, 'is_nullable'),
     isSerial: boolean(column, 'is_serial'),
     isPartitionKey: boolean(column, 'is_partition_key'),
+    virtualSql: textOrNull(column, 'virtual_sql') ?? undefined,
     collation: null,
   }))
   return {
