@@ -1,7 +1,8 @@
 import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { chmod, mkdir, mkdtemp, rename, rm, symlink } from 'node:fs/promises'
+import { chmod, mkdir, mkdtemp, readdir, rename, rm, symlink } from 'node:fs/promises'
 import path from 'node:path'
+import { setTimeout } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 
@@ -21,10 +22,12 @@ export async function buildRelease(revision: string): Promise<string> {
   const folder = path.join(cache, commit)
   if (existsSync(folder)) return folder
 
-  // Concurrent callers each build in a folder of their own, and the first rename wins. A killed build leaves no lock behind.
+  // Each caller has a folder of its own, and the first rename wins.
   await mkdir(cache, { recursive: true })
-  const staging = await mkdtemp(path.join(cache, 'staging-'))
+  const staging = await mkdtemp(path.join(cache, `staging-${commit}-${Date.now()}-`))
   try {
+    await waitForEarlierBuild(staging, `staging-${commit}-`)
+    if (existsSync(folder)) return folder
     await chmod(staging, 0o755)
     await extractCommit(commit, staging)
     await symlink(path.relative(staging, path.join(root, 'node_modules')), path.join(staging, 'node_modules'))
@@ -36,6 +39,13 @@ export async function buildRelease(revision: string): Promise<string> {
   } finally {
     await rm(staging, { recursive: true, force: true })
   }
+}
+
+/** The wait has a limit, because a build that was killed leaves its folder behind. */
+async function waitForEarlierBuild(staging: string, prefix: string): Promise<void> {
+  const isAhead = (name: string): boolean =>
+    name.startsWith(prefix) && name < path.basename(staging) && Date.now() - parseInt(name.slice(prefix.length)) < 90_000
+  while ((await readdir(cache)).some(isAhead)) await setTimeout(200)
 }
 
 async function resolveCommit(revision: string): Promise<string> {

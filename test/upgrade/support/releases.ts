@@ -1,4 +1,5 @@
 // Lists the releases of format 2. Unlike released.ts, it builds none of them.
+import { schemaVersion } from '../../../src/store/shared/check-schema.js'
 
 /** The schema version of each release, by its commit. */
 export const schemaVersions = { '506ee93': 3, '9c13445': 8, '095ff58': 9, '6734059': 17, bbef017: 19, b8deb88: 20 } as const
@@ -6,6 +7,9 @@ export const schemaVersions = { '506ee93': 3, '9c13445': 8, '095ff58': 9, '67340
 export type ReleasedCommit = keyof typeof schemaVersions
 
 const commits = (Object.keys(schemaVersions) as ReleasedCommit[]).sort((a, b) => schemaVersions[a] - schemaVersions[b])
+
+/** The releases that a migration changes, from the oldest. */
+export const olderSchemas = commits.filter((commit) => schemaVersions[commit] < schemaVersion)
 
 /** Returns the releases for a slow test: all of them in `npm run check:full`, and otherwise the given ones or the latest. */
 export const releasesToTest = (inCi: readonly ReleasedCommit[] = commits.slice(-1)): readonly ReleasedCommit[] =>

@@ -20,7 +20,7 @@ import { sdkOptions } from '../../support/local-services.js'
 import { retryAfter, delivered, failed } from '../../support/queue-rig.js'
 import { interruptAtEachStatement } from './interruptions.js'
 import { loadRelease, type ClientLibrary, type Release } from './released.js'
-import { releasesToTest, schemaVersions } from './releases.js'
+import { olderSchemas, releasesToTest, schemaVersions } from './releases.js'
 import { startTraffic } from './traffic.js'
 
 const within = () => ({ schema: 'outbox', clock: systemClock, deadline: deadlineAfter(systemClock, 120_000) })
@@ -38,7 +38,8 @@ const changesOfTheSchema = {
 
 /** Runs each release together with this one: during an upgrade and its rollback, and on a new installation. */
 export function testTwoReleases(engine: EngineName) {
-  test.each(releasesToTest())(
+  const upgraded = releasesToTest(olderSchemas.slice(-1))
+  test.each(upgraded.filter((commit) => olderSchemas.includes(commit)))(
     'an upgrade from %s that is interrupted again and again and rolled back fails no write, and loses, reorders and repeats nothing',
     // The number of interruptions grows with each release since the old one.
     { timeout: 1_800_000 },
@@ -123,7 +124,7 @@ export function testTwoReleases(engine: EngineName) {
     },
   )
 
-  const adopters = releasesToTest().filter((commit) => schemaVersions[commit] >= schemaVersions.bbef017)
+  const adopters = upgraded.filter((commit) => schemaVersions[commit] >= schemaVersions.bbef017)
   test.each(adopters)('a table that %s has adopted is forwarded after an upgrade, and can be adopted again', async (commit) => {
     const released = await loadRelease(commit)
     const { database, query, oldCli, newCli } = await startSite(engine, released, released.startLocalStack)
