@@ -6,7 +6,9 @@ node_24() { npx -y node@24 --import tsx "$@"; }
 
 stage_long_tests() {
   need mysql-8.4 postgres-18 python
-  check npx vitest run "${LONG_TESTS[@]}"
+  mkdir "$scratch/templates"
+  OUTBOX_SYNTH="$scratch/templates" check npx vitest run "${LONG_TESTS[@]}" test/infra/{bus-v2,paging}.test.ts
+  check cfn_lint "$scratch"/templates/*.json/*.template.json
 }
 
 stage_adoption() {

@@ -4,21 +4,24 @@
 # After the first, the longest stages come first.
 STAGES=(quick mysql upgrade mysql-only upgrade-mysql deploy slow templates static terraform chaos clients)
 
-# These slow files are left to the stage "long-tests" of full-stages.sh, so that a run stays well below 30 minutes.
+# These slow files are left to the stage "long-tests" of full-stages.sh, so that a run stays below 30 minutes.
 LONG_TESTS=(
   test/db/adoption/load.slow.test.ts
-  test/db/mysql/{binary-log,password-policy,settings}.slow.test.ts
+  test/db/mysql/{binary-log,hosting,password-policy,settings}.slow.test.ts
+  test/db/mysql/local-stack.test.ts
   test/db/postgres/{database-settings,local-postgres}.slow.test.ts
   test/db/statistics.slow.test.ts
-  test/e2e/{boto3,hosting,incidents,local-command,local-stack-ends}.slow.test.ts
-  test/e2e/{payload,rotation,two-installations,wrong-starts}.slow.test.ts
-  test/infra/{alarms-of-delivery,alarms-of-functions,large-deployment,large-stack}.slow.test.ts
+  test/e2e/{boto3,demo,hosting,incidents,local-command,local-stack-ends,own-database}.slow.test.ts
+  test/e2e/{payload,plain-sql,rotation,scaling,two-installations,wrong-starts}.slow.test.ts
+  test/infra/{alarms-of-delivery,alarms-of-functions,app,direct-connection,large-deployment,large-stack}.slow.test.ts
   test/upgrade/format1-{layouts,local}.slow.test.ts
 )
 
 vitest() { OUTBOX_SEED="${OUTBOX_SEED-1}" npx vitest run "$@" "${LONG_TESTS[@]/#/--exclude=}"; }
 # The functions run on Node.js 24 in an account, and Kafka's client needs it.
 vitest_on_node_24() { OUTBOX_SEED="${OUTBOX_SEED-1}" npx -y node@24 node_modules/vitest/vitest.mjs run "$@"; }
+# W3005: the CDK names dependencies that a reference already implies.
+cfn_lint() { "$tools/python/bin/cfn-lint" --ignore-checks W3005 -- "$@"; }
 
 stage_quick() {
   need postgres-18
@@ -37,6 +40,7 @@ stage_slow() {
   # The stage "templates" runs local-stack, and the stage "package" runs the other two.
   check vitest .slow.test.ts --project postgres --project e2e --project browser --maxWorkers 2 \
     --exclude 'test/e2e/{local-stack,package,public-types}.slow.test.ts'
+  check npm run --silent demo
 }
 
 stage_mysql() {
@@ -63,14 +67,12 @@ stage_upgrade_mysql() {
 stage_templates() {
   need python promtool amtool kubernetes-validate
   check vitest --project external test/external/{kubernetes,paging}.test.ts
-  mkdir "$scratch/templates"
-  OUTBOX_SYNTH="$scratch/templates" check vitest .slow.test.ts --project infra --maxWorkers 2
-  # W3005: the CDK names dependencies that a reference already implies.
-  check "$tools/python/bin/cfn-lint" --ignore-checks W3005 -- "$scratch"/templates/*.json/*.template.json
+  check vitest .slow.test.ts --project infra
 
   # The handlers run as they would be uploaded. With the canary, the stack has all of them.
   node -p 'JSON.stringify({ ...require("./examples/config/existing-cluster.json"), canary: "on" })' > "$scratch/config.json"
   check npm run --silent synth -- -c config="$scratch/config.json" --output "$scratch/assembly"
+  check cfn_lint "$scratch"/assembly/*.template.json
   check node scripts/handlers-from-cdk-out.mjs "$scratch/assembly" "$scratch/handlers"
   OUTBOX_HANDLERS="$scratch/handlers" check vitest_on_node_24 --project e2e test/e2e/{local-stack.slow,sdk-clients,sns}.test.ts
 }
