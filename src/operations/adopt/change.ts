@@ -87,15 +87,22 @@ export function decideChange(
 const storedMark = ({ mark }: Adoption): StoredDefinition['mark'] =>
   Object.fromEntries(mark.map(({ target, sql }) => [target.name, sql]))
 
+export const isMarkInstalled = (adoption: Adoption, { state, definition }: AdoptionRecord): boolean =>
+  state !== 'undone' &&
+  sourceOf(definition.table) === sourceOf(adoption.table) &&
+  JSON.stringify(definition.mark) === JSON.stringify(storedMark(adoption))
+
 /** Earlier releases accepted such a mark. Where one is installed, its command can still be repeated. */
 function refuseBreakingMark(adoption: Adoption, earlier: AdoptionRecord | undefined): void {
-  const isInstalled =
-    earlier?.state !== 'undone' && JSON.stringify(earlier?.definition.mark) === JSON.stringify(storedMark(adoption))
-  const isAccepted = (name: string): boolean => isInstalled && (earlier?.definition.constraints?.includes(name) ?? true)
+  const isInstalled = earlier !== undefined && isMarkInstalled(adoption, earlier)
+  const isAccepted = (name: string): boolean => isInstalled && (earlier.definition.constraints?.includes(name) ?? true)
   const broken = adoption.markConstraints.find(({ isBreakable, name }) => isBreakable && !isAccepted(name))
   if (broken === undefined) return
   const problem = `--mark could break ${describeConstraint(broken)} of ${sourceOf(adoption.table)}`
-  const advice = broken.kind === 'foreign key' ? 'Give a value that the other table has' : 'Mark a column that is not part of it'
+  const advice =
+    broken.kind === 'foreign key'
+      ? 'Give a value that the other table has and let this user read that table'
+      : 'Mark a column that is not part of it'
   throw new ConfigurationError('--mark', `${problem}, which would fail the service's INSERT. ${advice}, or omit --mark`)
 }
 

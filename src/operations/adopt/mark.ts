@@ -1,14 +1,18 @@
 // Finds the constraints that a mark touches, and how the trigger keeps each of them, so that no mark fails an INSERT.
+import { ConfigurationError, SqlError } from '../../core/model/errors.js'
+import { tableSql } from '../../store/adoption/move-sql.js'
 import type {
   Adoption,
   AdoptionEngine,
   MarkAssignment,
   MarkConstraint,
   RunSql,
+  SourceColumn,
   SourceTable,
   TableConstraint,
   TableRules,
 } from '../../store/shared/adoption-port.js'
+import { isPermissionDenied } from '../../store/shared/check-schema.js'
 import { boolean, single } from '../../store/shared/row.js'
 import { columnsIn, findColumn } from './sql-text.js'
 
@@ -54,6 +58,7 @@ const columnsOfConstraint = (marking: Marking, { kind, parts, condition }: Table
 export const touchedConstraints = (marking: Marking): readonly TableConstraint[] =>
   marking.constraints.filter((constraint) => columnsOfConstraint(marking, constraint).some((name) => marking.changed.has(name)))
 
+/** `run` must give each statement a transaction of its own, because one may fail. */
 export async function planMark(
   marking: Marking,
   run: RunSql,
@@ -62,7 +67,12 @@ export async function planMark(
   const markConstraints: MarkConstraint[] = []
   for (const constraint of touchedConstraints(marking)) {
     const { kind, name } = constraint
-    markConstraints.push({ kind, name, ...(await protect(marking, run, mark, constraint)) })
+    try {
+      markConstraints.push({ kind, name, ...(await protect(marking, run, mark, constraint)) })
+    } catch (error) {
+      if (!(kind === 'foreign key' && error instanceof SqlError && isPermissionDenied(error))) throw error
+      markConstraints.push({ kind, name, isBreakable: true })
+    }
   }
   const needed = new Set([...marking.changed, ...markConstraints.flatMap(({ guard }) => guard?.columns ?? [])])
   const generated = [...marking.generated].flatMap(([name, sql]) => {
@@ -82,15 +92,35 @@ async function protect(
   if (hasUnmarkedKey(marking, constraint)) return { isBreakable: false }
   const open: Proof[] = []
   for (const proof of proofsOf(marking, mark, constraint)) {
-    const constants = mark.filter(({ target, columns }) => columns.length === 0 && proof.columns.includes(target.name))
-    const isDecidable = constraint.parts.length > 0 && constants.length === proof.columns.length
-    if (isDecidable && !(await holdsFor(marking, run, proof, constants))) continue
-    if (isDecidable && constants.every(({ sql }) => LITERAL.test(sql))) return { isBreakable: false }
+    const constants = constantsOf(marking, mark, proof)
+    const isLiteral = constants?.every(({ sql }) => LITERAL.test(sql)) === true
+    if (constraint.kind === 'check' && isLiteral && !(await holdsFor(marking, run, proof, constants))) {
+      throw new ConfigurationError('--mark', `--mark breaks ${describeConstraint(constraint)}, so no row could be marked`)
+    }
+    if (constraint.parts.length > 0 && constants !== undefined) {
+      if (!(await holdsFor(marking, run, proof, constants))) continue
+      if (isLiteral) return { isBreakable: false }
+    }
     open.push(proof)
   }
   if (open.length === 0) return { isBreakable: true }
-  const columns = [...new Set(open.flatMap((proof) => proof.columns))]
-  return { isBreakable: false, guard: { sql: open.map(({ sql }) => sql).join(' OR '), columns } }
+  const guard = { sql: open.map(({ sql }) => sql).join(' OR '), columns: [...new Set(open.flatMap(({ columns }) => columns))] }
+  // A trigger that may not read the other table would mark no row.
+  if (constraint.kind === 'foreign key')
+    await run(`SELECT ${guard.sql} AS holds FROM ${tableSql(marking.engine, marking.table)} LIMIT 0`)
+  return { isBreakable: false, guard }
+}
+
+/** Returns the constants of the mark that a proof reads, also through a generated column, or undefined if it reads more. */
+function constantsOf(marking: Marking, mark: readonly MarkAssignment[], proof: Proof): readonly MarkAssignment[] | undefined {
+  const sources = new Set(
+    proof.columns.flatMap((name) => {
+      const generated = marking.generated.get(name)
+      return generated === undefined ? name : columnsOf(marking, generated)
+    }),
+  )
+  const constants = mark.filter(({ target, columns }) => columns.length === 0 && sources.has(target.name))
+  return constants.length > 0 && constants.length === sources.size ? constants : undefined
 }
 
 /** Two rows that collide in such a key collide without the mark too. */
@@ -116,12 +146,18 @@ function proofsOf(marking: Marking, mark: readonly MarkAssignment[], constraint:
 }
 
 async function holdsFor(
-  { engine, table }: Marking,
+  { engine, table, generated }: Marking,
   run: RunSql,
   proof: Proof,
   constants: readonly MarkAssignment[],
 ): Promise<boolean> {
-  const values = constants.map(({ target, sql }) => `${engine.asColumn(target, sql)} AS ${engine.quoteName(target.name)}`)
-  const sql = `SELECT ${proof.sql} AS holds FROM (SELECT ${values.join(', ')}) AS ${engine.quoteName(table.name)}`
+  const alias = engine.quoteName(table.name)
+  const asColumn = (column: SourceColumn, sql: string): string =>
+    `${engine.asColumn(column, sql)} AS ${engine.quoteName(column.name)}`
+  const marked = `(SELECT ${constants.map(({ target, sql }) => asColumn(target, sql)).join(', ')}) AS ${alias}`
+  const values = table.columns
+    .filter(({ name }) => proof.columns.includes(name))
+    .map((column) => asColumn(column, generated.get(column.name) ?? engine.quoteName(column.name)))
+  const sql = `SELECT (${proof.sql}) IS NOT FALSE AS holds FROM (SELECT ${values.join(', ')} FROM ${marked}) AS ${alias}`
   return boolean(single(await run(sql)), 'holds')
 }

@@ -2,6 +2,7 @@
 import { ConfigurationError, SchemaError, SqlError } from '../../core/model/errors.js'
 import { inTransaction, retrying, runAll, type AdoptionContext } from '../../store/adoption/context.js'
 import { fieldSql, tableSql } from '../../store/adoption/move-sql.js'
+import { readRecords } from '../../store/adoption/records.js'
 import { readMeta } from '../../store/queries/meta.js'
 import {
   sourceOf,
@@ -15,6 +16,7 @@ import {
 import { isPermissionDenied, schemaVersion } from '../../store/shared/check-schema.js'
 import { integer, single } from '../../store/shared/row.js'
 import { countOf } from '../format/text.js'
+import { isMarkInstalled } from './change.js'
 import { mapFields, parseMark, suggestColumn, unknownColumn } from './mapping.js'
 import { planMark, readMarking } from './mark.js'
 import { findColumn, splitSql, unquoted } from './sql-text.js'
@@ -81,12 +83,15 @@ export async function planAdoption(context: AdoptionContext, request: AdoptReque
     await probe(context, table, '--order-by', (run) => run(ordered))
   }
   if (mark.length === 0) return adoption
-  await probe(context, table, '--mark', (run) => runAll(run, engine.probeMark(adoption)))
+  const statements = [...engine.probeMark(adoption)]
+  // The last statement marks an existing row. That may be one which the trigger rightly left unmarked.
+  if ((await readRecords(context)).some((record) => isMarkInstalled(adoption, record))) {
+    statements.splice(-1, 1, engine.markSomeRows(adoption, 'false', 1))
+  }
+  await probe(context, table, '--mark', (run) => runAll(run, statements))
+  const runApart: RunSql = (sql) => probe(context, table, '--mark', (run) => run(sql))
   const marked = mark.map(({ target }) => target.name)
-  const checks = await probe(context, table, '--mark', async (run) =>
-    planMark(await readMarking(engine, run, table, marked), run, mark),
-  )
-  return { ...adoption, ...checks }
+  return { ...adoption, ...(await planMark(await readMarking(engine, runApart, table, marked), runApart, mark)) }
 }
 
 async function withKind(context: AdoptionContext, table: SourceTable, mapped: MappedField): Promise<MappedField> {

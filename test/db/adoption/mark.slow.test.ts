@@ -1,5 +1,5 @@
 // A mark never fails the service's INSERT: the trigger leaves the row as it is, or `outbox adopt` refuses the mark.
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
 import { like, startAdoptionRig } from '../../support/adoption-rig.js'
 
 const rig = await startAdoptionRig()
@@ -11,7 +11,8 @@ const adopt = (mark: string, ...flags: string[]) => rig.cli(['adopt', '--table',
 async function write(...keys: (string | null)[]): Promise<boolean[]> {
   const service = await rig.service()
   const values = keys.map((_, index) => `('A', '{}', $${index + 1})`).join()
-  await expect(service.query(`INSERT INTO box (event_type, payload, k) VALUES ${values}`, keys)).resolves.toBeDefined()
+  const sql = `INSERT INTO box (event_type, payload, k) VALUES ${values} ${on('RETURNING id', '')}`
+  await expect(service.query(sql, keys)).resolves.toBeDefined()
   const rows = await admin.query('SELECT state, sent_at FROM box ORDER BY id')
   expect(await rig.events()).toHaveLength(rows.length)
   return rows.map(({ state, sent_at }) => state !== 'new' || sent_at !== null)
@@ -49,6 +50,36 @@ it('stores a row as it was written if the mark would break a CHECK constraint', 
   const states = await admin.query('SELECT state FROM box ORDER BY id')
   expect(states.map(({ state }) => state)).toEqual(['sent', 'new', 'new', 'sent'])
   expect(await rig.events()).toHaveLength(4)
+})
+
+it('repeats the command although the table has a row that the trigger could not mark', async () => {
+  await rig.createTable(`${columns}, CHECK (state = 'new' OR k <> 'b')`)
+  await rig.adopt({ mark: "state = 'sent'" })
+  expect(await write('b')).toEqual([false])
+  expect(await adopt("state = 'sent'")).toMatchObject({ code: 0 })
+  expect(await adopt("state = 'done'")).toMatchObject({ code: 2, err: like('--mark fails') })
+})
+
+it('refuses a constant that a CHECK constraint allows for no row, also in an empty table', async () => {
+  await rig.createTable(`${columns}, CONSTRAINT known CHECK (state IN ('new', 'sent')), CHECK (k <> '')`)
+  expect(await adopt("state = 'snet'")).toMatchObject({ code: 2, err: like('--mark breaks the check known') })
+  await rig.adopt({ mark: "state = 'sent', k = NULL" })
+  expect(await write('a')).toEqual([true])
+})
+
+it('decides a unique key on a generated column as it would on a marked one', async () => {
+  await rig.createTable(`${columns}, CONSTRAINT once UNIQUE (k, phase),
+    phase int GENERATED ALWAYS AS (CASE state WHEN 'new' THEN 1 WHEN 'taken' THEN 2 END) STORED`)
+  expect(await adopt("state = 'taken'")).toMatchObject({ code: 2, err: like('could break the unique key once') })
+  await rig.adopt({ mark: "state = 'sent'" })
+  expect(await write('a', 'a')).toEqual([true, true])
+})
+
+it.runIf(isMysql)('does not take the comment of a column for its expression', async () => {
+  await rig.createTable(`${columns}, note text COMMENT 'was GENERATED ALWAYS AS (state x) STORED',
+    label varchar(20) AS (CONCAT(state, k)) COMMENT 'not (yet) STORED', CHECK (label <> 'sentb')`)
+  await rig.adopt({ mark: "state = 'sent'" })
+  expect(await write('a', 'b')).toEqual([true, false])
 })
 
 it('takes account of generated columns that read a marked one', async () => {
@@ -110,6 +141,33 @@ it.each([
   expect(await write(...keys)).toEqual(marked)
 })
 
+it.skipIf(isMysql)('looks a row up without reading all of the other table', async () => {
+  await createStates()
+  await admin.script(`INSERT INTO states SELECT NULL, n, 'sent' FROM generate_series(1, 5000) n; ANALYZE states`)
+  await rig.createTable(`${columns}, FOREIGN KEY (k, state) REFERENCES states (k, code)`)
+  await rig.adopt({ mark: "state = 'sent'" })
+  const service = await rig.service()
+  await service.script(`BEGIN; INSERT INTO box (event_type, payload, k) VALUES ('A', '{}', '5000')`)
+  const scans = await service.query(`SELECT state, seq_scan FROM box, pg_stat_xact_user_tables WHERE relname = 'states'`)
+  expect(scans).toEqual([{ state: 'sent', seq_scan: '0' }])
+})
+
+it.each(["state = 'sent'", 'state = k'])('repeats the mark %s for a user who cannot read the other table', async (mark) => {
+  await createStates()
+  await rig.createTable(`${columns}, CONSTRAINT known FOREIGN KEY (state) REFERENCES states (id)`)
+  const user = `${rig.user}_adopts`
+  await admin.query(on(`CREATE ROLE ${user} LOGIN PASSWORD 'any'`, `CREATE USER ${user} IDENTIFIED BY 'any'`))
+  onTestFinished(async () => void (await admin.script(on(`DROP OWNED BY ${user}; DROP ROLE ${user}`, `DROP USER ${user}`))))
+  await admin.query(`GRANT SELECT, UPDATE, TRIGGER ON box TO ${user}`)
+  for (const objects of on(['SCHEMA outbox', 'ALL TABLES IN SCHEMA outbox'], ['outbox.*'])) {
+    await admin.query(`GRANT ALL ON ${objects} TO ${user}`)
+  }
+  const print = () => rig.cli(['adopt', '--table', 'box', '--mark', mark, '--print'], user)
+  expect(await print()).toMatchObject({ code: 2, err: like(/the foreign key known .* let this user read that table/) })
+  await rig.adopt({ mark })
+  expect(await print()).toMatchObject({ code: 0, out: expect.not.stringContaining('states') as unknown })
+})
+
 it('has doctor report a constraint that the trigger does not know, until adopt has checked it', async () => {
   await rig.createTable(columns)
   await rig.adopt({ mark: "state = 'sent'" })
@@ -149,9 +207,20 @@ it.skipIf(isMysql).each([
      CREATE POLICY poller ON box TO pg_monitor USING (sent_at IS NULL)`,
     [true, true],
   ],
+  ['ALTER TABLE box ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON box USING (sent_at IS NULL) WITH CHECK (true)', [false, false]],
+  [
+    `ALTER TABLE box ENABLE ROW LEVEL SECURITY; CREATE POLICY service ON box TO $service USING (k IS NOT NULL);
+     CREATE POLICY pending ON box FOR SELECT USING (sent_at IS NULL)`,
+    [true, true],
+  ],
+  [
+    `ALTER TABLE box ENABLE ROW LEVEL SECURITY; CREATE POLICY service ON box USING (true);
+     CREATE POLICY pending ON box AS RESTRICTIVE FOR INSERT WITH CHECK (sent_at IS NULL)`,
+    [false, false],
+  ],
 ])('accepts a mark after %s', async (sql, marked) => {
   await rig.createTable(columns)
-  await admin.script(sql)
+  await admin.script(sql.replace('$service', rig.user))
   await rig.adopt({ mark: 'sent_at = now()' })
   expect(await write('$outbox$', '$outbox$')).toEqual(marked)
 })
@@ -165,4 +234,11 @@ it
   await admin.script(`CREATE TABLE box (id int PRIMARY KEY, ${columns}) PARTITION BY RANGE (id);
     CREATE TABLE box_1 PARTITION OF box DEFAULT; ${sql}`)
   await expect(rig.adopt({ mark: 'sent_at = now()' })).rejects.toThrow(/could break the .* once of/)
+})
+
+it.skipIf(isMysql)('keeps a NOT NULL that only a partition has', async () => {
+  await admin.script(`CREATE TABLE box (id serial PRIMARY KEY, ${columns}) PARTITION BY RANGE (id);
+    CREATE TABLE box_1 PARTITION OF box (state NOT NULL) DEFAULT`)
+  await rig.adopt({ mark: 'state = k' })
+  expect(await write('sent', null)).toEqual([true, false])
 })

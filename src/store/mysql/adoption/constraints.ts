@@ -11,7 +11,7 @@ const foreignKeyLine = new RegExp(
   `^CONSTRAINT (${NAME}) FOREIGN KEY \\((${NAMES})\\) REFERENCES (${NAME}\\.)?(${NAME}) \\((${NAMES})\\)`,
 )
 const uniqueKeyLine = new RegExp(`^(?:PRIMARY KEY|UNIQUE KEY (${NAME})) \\((.+)`)
-const generatedLine = new RegExp(`^(${NAME}) .+? GENERATED ALWAYS AS (\\(.+\\)) (?:VIRTUAL|STORED)`)
+const generatedLine = new RegExp(`^(${NAME}) (?:[^']|'[^']*')+? GENERATED ALWAYS AS \\((.+)`)
 const token = new RegExp(`${NAME}|'(?:[^'\\\\]|\\\\.)*'|.`, 'g')
 
 const unquoted = (name: string): string => name.slice(1, -1).replaceAll('``', '`')
@@ -20,8 +20,8 @@ export const readRules: AdoptionEngine['readRules'] = async (run, table) => {
   const definition = text(single(await run(`SHOW CREATE TABLE ${quotedTable(table)}`)), 'Create Table')
   const lines = definition.split('\n').map((line) => line.trim())
   const generated = lines.flatMap((line) => {
-    const [, name, sql = ''] = generatedLine.exec(line) ?? []
-    return name === undefined ? [] : [[unquoted(name), sql] as const]
+    const [, name, rest = ''] = generatedLine.exec(line) ?? []
+    return name === undefined ? [] : [[unquoted(name), `(${splitKey(rest).join()})`] as const]
   })
   return { constraints: lines.flatMap((line) => parseConstraint(table, line) ?? []), generated: new Map(generated) }
 }

@@ -3,8 +3,8 @@ import type { AdoptionEngine, TableConstraint, TableName } from '../../shared/ad
 import { boolean, text, textOrNull } from '../../shared/row.js'
 import { quotedTable, quoteText } from './values.js'
 
-const columnsOf = (table: string, numbers: string): string => `ARRAY(
-      SELECT quote_ident(a.attname)
+const columnsOf = (table: string, numbers: string, prefix = "''"): string => `ARRAY(
+      SELECT ${prefix} || quote_ident(a.attname)
       FROM unnest(${numbers}) WITH ORDINALITY AS k (attnum, position)
       JOIN pg_attribute a ON a.attrelid = ${table} AND a.attnum = k.attnum
       ORDER BY k.position
@@ -21,13 +21,22 @@ const checks = `SELECT 'check' AS kind, CAST(conname AS text) AS name, '[]' AS p
   FROM pg_constraint
   WHERE conrelid IN (TABLE tables) AND contype = 'c' AND (conrelid = (TABLE adopted) OR coninhcount = 0)`
 
-const foreignKeys = `SELECT 'foreign key', conname, CAST(to_json(own) AS text), confmatchtype <> 'f' OR cardinality(own) = 1,
+const notNullsOfPartitions = `SELECT DISTINCT 'check', own.attname || ' IS NOT NULL', '[]', false,
+    format('(%I IS NOT NULL)', own.attname)
+  FROM pg_attribute own
+  JOIN pg_attribute parent ON parent.attrelid = (TABLE adopted) AND parent.attname = own.attname
+  WHERE own.attrelid IN (TABLE tables) AND own.attnotnull AND NOT parent.attnotnull`
+
+/** With IN, PostgreSQL would read the whole of the other table for each row. */
+const foreignKeys = `SELECT 'foreign key', conname, CAST(to_json(${columnsOf('conrelid', 'conkey')}) AS text),
+    confmatchtype <> 'f' OR cardinality(conkey) = 1,
     format(
-      '((%s) IN (SELECT %s FROM %s)) IS TRUE',
-      array_to_string(own, ', '), array_to_string(other, ', '), CAST(confrelid AS regclass)
+      'EXISTS (SELECT FROM %s AS outbox_other WHERE (%s) = (%s))',
+      CAST(confrelid AS regclass),
+      array_to_string(${columnsOf('confrelid', 'confkey', "'outbox_other.'")}, ', '),
+      array_to_string(${columnsOf('conrelid', 'conkey', "alias || '.'")}, ', ')
     )
-  FROM pg_constraint,
-    LATERAL (SELECT ${columnsOf('conrelid', 'conkey')} AS own, ${columnsOf('confrelid', 'confkey')} AS other) names
+  FROM pg_constraint, (SELECT quote_ident(relname) AS alias FROM pg_class WHERE oid = (TABLE adopted)) own
   WHERE conrelid IN (TABLE tables) AND contype = 'f'
     AND conparentid NOT IN (SELECT oid FROM pg_constraint WHERE conrelid IN (TABLE tables))`
 
@@ -41,18 +50,31 @@ const indexes = `SELECT CASE WHEN i.indisexclusion THEN 'exclusion constraint' E
     AND (i.indrelid = (TABLE adopted) OR NOT c.relispartition)`
 
 /** An INSERT that returns its row must also pass the policies for SELECT. */
-const policies = `SELECT 'policy', polname, '[]', false,
-    format(
-      '(NOT (row_security_active(%L) AND (%s)) OR (%s) IS TRUE)',
-      CAST(polrelid AS regclass),
-      (
-        SELECT string_agg(CASE id WHEN 0 THEN 'true' ELSE format('pg_has_role(%L, ''USAGE'')', pg_get_userbyid(id)) END, ' OR ')
-        FROM unnest(polroles) id
-      ),
-      pg_get_expr(COALESCE(polwithcheck, polqual), polrelid)
-    )
-  FROM pg_policy
-  WHERE polrelid = (TABLE adopted) AND polcmd IN ('*', 'a', 'r') AND COALESCE(polwithcheck, polqual) IS NOT NULL`
+const clauses = `SELECT polname, polpermissive, polroles, command,
+      format(
+        'row_security_active(%L) AND (%s)',
+        CAST(polrelid AS regclass),
+        (
+          SELECT string_agg(CASE id WHEN 0 THEN 'true' ELSE format('pg_has_role(%L, ''USAGE'')', pg_get_userbyid(id)) END, ' OR ')
+          FROM unnest(polroles) id
+        )
+      ) AS applies,
+      pg_get_expr(clause, polrelid) AS passes
+    FROM pg_policy, LATERAL (VALUES ('a', COALESCE(polwithcheck, polqual)), ('r', polqual)) AS clauses (command, clause)
+    WHERE polrelid = (TABLE adopted) AND CAST(polcmd AS text) IN ('*', command) AND clause IS NOT NULL`
+
+/** Of the permissive policies that apply to a role, a row must pass only one. */
+const policies = `(WITH clauses AS (${clauses})
+  SELECT 'policy', polname, '[]', false,
+    '(' || string_agg(format('(NOT (%s) OR %s)', applies, passes_one), ' AND ' ORDER BY command) || ')'
+  FROM clauses own, LATERAL (
+    SELECT string_agg(format('(%s AND (%s) IS TRUE)', other.applies, other.passes), ' OR ' ORDER BY other.polname) AS passes_one
+    FROM clauses other
+    WHERE other.command = own.command
+      AND (other.polname = own.polname OR other.polpermissive AND own.polpermissive)
+      AND (other.polroles && own.polroles OR 0 = ANY (other.polroles || own.polroles))
+  ) alternatives
+  GROUP BY polname)`
 
 const generatedColumns = `SELECT CAST(a.attname AS text) AS name, pg_get_expr(d.adbin, d.adrelid) AS expression
   FROM pg_attribute a
@@ -61,7 +83,9 @@ const generatedColumns = `SELECT CAST(a.attname AS text) AS name, pg_get_expr(d.
   ORDER BY a.attnum`
 
 export const readRules: AdoptionEngine['readRules'] = async (run, table) => {
-  const rows = await run(`${withTables(table)} ${[checks, foreignKeys, indexes, policies].join(' UNION ALL ')} ORDER BY name`)
+  const rows = await run(
+    `${withTables(table)} ${[checks, notNullsOfPartitions, foreignKeys, indexes, policies].join(' UNION ALL ')} ORDER BY name`,
+  )
   const constraints = rows.map((row): TableConstraint => ({
     kind: text(row, 'kind') as TableConstraint['kind'],
     name: text(row, 'name'),
