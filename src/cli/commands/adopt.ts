@@ -95,9 +95,9 @@ async function adopt(context: AdoptionContext, options: AdoptOptions, terminal: 
   }
   const result = await adoptTable(context, adoption, moveProgress(terminal))
   if (options.json !== true) return toText(resultLines(adoption, result))
-  const { sent = 0, refused = 0, duplicate = 0, gone = 0 } = result.totals ?? {}
+  const { sent = 0, refused = 0, duplicate = 0, gone = 0, unmarked = 0 } = result.totals ?? {}
   const changed = result.change.installs || result.totals !== undefined
-  return { ...facts, changed, moved: sent, refused, skipped: duplicate + gone }
+  return { ...facts, changed, moved: sent, refused, skipped: duplicate + gone, unmarked }
 }
 
 /** Returns a function that prints a line now and then. A move can take many minutes, so a log gets these lines too. */

@@ -53,6 +53,8 @@ export function resultLines({ table }: Adoption, { change, totals }: AdoptResult
       : [
           `Moved ${countOf(totals.sent, 'pending row')}.`,
           totals.refused > 0 && `Refused ${countOf(totals.refused, 'row')}. To see why, run: outbox refused`,
+          totals.unmarked > 0 &&
+            `Could not mark ${countOf(totals.unmarked, 'row')}. Such a row is moved, but still looks pending.`,
           totals.duplicate > 0 && `Skipped ${countOf(totals.duplicate, 'row')} that the outbox has already.`,
           totals.gone > 0 &&
             `Skipped ${countOf(totals.gone, 'row')} that somebody else sent or deleted meanwhile. Is the old poller still running?`,

@@ -152,6 +152,7 @@ export function parseMark(
     if (name === undefined || sql === undefined) return refuse(`has ${JSON.stringify(assignment)}. It must be column = value`)
     const target = findColumn(table.columns, name)
     if (target === undefined) throw unknownColumn(table, '--mark', name)
+    if (/^default$/i.test(sql)) refuse(`sets ${target.name} to DEFAULT, which a trigger cannot read. Give the value itself`)
     if (target.isPartitionKey)
       refuse(`sets ${target.name}, which chooses the partition. A trigger cannot change it, so omit --mark`)
     if (table.key.includes(target.name)) refuse(`sets ${target.name}, which is part of the table's key`)

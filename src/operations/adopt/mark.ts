@@ -103,12 +103,29 @@ async function protect(
     }
     open.push(proof)
   }
-  if (open.length === 0) return { isBreakable: true }
-  const guard = { sql: open.map(({ sql }) => sql).join(' OR '), columns: [...new Set(open.flatMap(({ columns }) => columns))] }
+  const entry = entryOf(marking, constraint)
+  if (open.length === 0 && entry.length === 0) return { isBreakable: true }
+  const columns = [...new Set([...open.flatMap((proof) => proof.columns), ...columnsOf(marking, ...entry)])]
+  const guard = { sql: open.map(({ sql }) => sql).join(' OR ') || 'false', columns, entry }
   // A trigger that may not read the other table would mark no row.
   if (constraint.kind === 'foreign key')
     await run(`SELECT ${guard.sql} AS holds FROM ${tableSql(marking.engine, marking.table)} LIMIT 0`)
   return { isBreakable: false, guard }
+}
+
+/**
+ * Returns the expressions by which the mark could change a row's entry in an index, if it may also leave them as they are. On
+ * PostgreSQL, the unmarked row has no values for its generated columns yet.
+ */
+function entryOf(marking: Marking, { kind, parts, condition }: TableConstraint): readonly string[] {
+  if (kind !== 'unique key' && kind !== 'exclusion constraint') return []
+  const isChanged = (name: string): boolean => marking.changed.has(name)
+  const values = parts
+    .filter((part) => columnsOf(marking, part).some(isChanged))
+    .map((part) => marking.generated.get(findColumn(marking.table.columns, part)?.name ?? '') ?? part)
+  const entry = condition === null ? values : [...values, condition]
+  const isSetByMark = (sql: string): boolean => columnsOf(marking, sql).every(isChanged)
+  return values.some(isSetByMark) || columnsOf(marking, ...entry).some((name) => marking.generated.has(name)) ? [] : entry
 }
 
 /** Returns the constants of the mark that a proof reads, also through a generated column, or undefined if it reads more. */

@@ -7,12 +7,14 @@ import {
   finishBatchStatements,
   listStatements,
   lockRowsStatement,
+  markStatement,
   sendStatement,
   type Batch,
   type Move,
 } from '../../store/adoption/move-sql.js'
 import { lockAdoption, type AdoptionRecord } from '../../store/adoption/records.js'
 import type { EventField, RunSql } from '../../store/shared/adoption-port.js'
+import { isPermissionDenied } from '../../store/shared/check-schema.js'
 import { integer, text } from '../../store/shared/row.js'
 import { FIRST_BATCH_ROWS, isStillMoving, nextSize } from './batches.js'
 
@@ -26,13 +28,16 @@ export interface MoveTotals {
   new: number
   /** Somebody else sent or deleted them after they were listed. */
   gone: number
+  /** The mark failed for them. Each is also in one of the other counts. */
+  unmarked: number
 }
 
 export type OnProgress = (moved: number, listed: number) => void
 
-/** An expression failed for some row of a batch. */
-class MappingFailure extends Error {
+/** An expression of the mapping or the mark failed for some row of a batch. */
+class RowFailure extends Error {
   constructor(
+    readonly step: 'map' | 'mark',
     readonly batch: Batch,
     override readonly cause: SqlError,
   ) {
@@ -49,9 +54,11 @@ export async function movePendingRows(
   const { clock, engine } = context
   const { table, mark } = move.adoption
   const mayFail = fieldsThatMayFail(move.adoption)
-  const totals: MoveTotals = { sent: 0, refused: 0, duplicate: 0, new: 0, gone: 0 }
+  const totals: MoveTotals = { sent: 0, refused: 0, duplicate: 0, new: 0, gone: 0, unmarked: 0 }
   let size = FIRST_BATCH_ROWS
   let broken: { readonly after: number; readonly fields: readonly EventField[] } | undefined
+  let unmarkableAfter: number | undefined
+  const isUnmarkable = (batch: Batch): boolean => batch.after === unmarkableAfter && batch.size === 1
 
   const step = async (
     run: RunSql,
@@ -68,6 +75,7 @@ export async function movePendingRows(
     if (mark.length > 0) await run(lockRowsStatement(move, batch))
     if (failed.length === 0) await evaluate(run, move, batch, mayFail)
     const rows = await run(sendStatement(move, batch, failed))
+    if (mark.length > 0 && !isUnmarkable(batch)) await markRows(run, move, batch)
     await runAll(run, finishBatchStatements(move, batch))
     return { batch, listed, counts: rows.map((row) => [text(row, 'outcome') as keyof MoveTotals, integer(row, 'total')]) }
   }
@@ -81,13 +89,15 @@ export async function movePendingRows(
       const { batch, listed, counts } = result
       for (const [outcome, count] of counts) totals[outcome] += count
       totals.gone += Math.max(0, batch.size - counts.reduce((sum, [, count]) => sum + count, 0))
+      if (isUnmarkable(batch)) totals.unmarked++
       onProgress(batch.after + batch.size, listed)
       size = nextSize(size, clock.nowMs() - startedMs)
     } catch (error) {
-      if (!(error instanceof MappingFailure)) throw error
+      if (!(error instanceof RowFailure)) throw error
       size = Math.ceil(error.batch.size / 2)
-      if (error.batch.size === 1)
-        broken = { after: error.batch.after, fields: await findBrokenFields(context, move, error, mayFail) }
+      if (error.batch.size > 1) continue
+      if (error.step === 'mark') unmarkableAfter = error.batch.after
+      else broken = { after: error.batch.after, fields: await findBrokenFields(context, move, error, mayFail) }
     }
   }
 }
@@ -100,14 +110,24 @@ async function evaluate(run: RunSql, move: Move, batch: Batch, fields: readonly 
     await run(evaluateStatement(move, batch, fields))
     await move.engine.requireNoWarning?.(run)
   } catch (error) {
-    throw error instanceof SqlError && error.kind === 'permanent' ? new MappingFailure(batch, error) : error
+    throw error instanceof SqlError && error.kind === 'permanent' ? new RowFailure('map', batch, error) : error
+  }
+}
+
+/** A row that cannot be marked must not stop the move, behind which new rows wait. */
+async function markRows(run: RunSql, move: Move, batch: Batch): Promise<void> {
+  try {
+    await run(markStatement(move, batch))
+  } catch (error) {
+    const isAboutRow = error instanceof SqlError && error.kind === 'permanent' && !isPermissionDenied(error)
+    throw isAboutRow ? new RowFailure('mark', batch, error) : error
   }
 }
 
 async function findBrokenFields(
   context: AdoptionContext,
   move: Move,
-  { batch, cause }: MappingFailure,
+  { batch, cause }: RowFailure,
   candidates: readonly EventField[],
 ): Promise<readonly EventField[]> {
   const broken: EventField[] = []
@@ -117,7 +137,7 @@ async function findBrokenFields(
         inTransaction(context, move.adoption.table.searchPath, (run) => evaluate(run, move, batch, [field])),
       )
     } catch (error) {
-      if (!(error instanceof MappingFailure)) throw error
+      if (!(error instanceof RowFailure)) throw error
       broken.push(field)
     }
   }

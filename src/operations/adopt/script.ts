@@ -5,6 +5,7 @@ import {
   finishBatchStatements,
   listStatements,
   lockRowsStatement,
+  markStatement,
   releaseStatement,
   sendStatement,
 } from '../../store/adoption/move-sql.js'
@@ -54,6 +55,7 @@ export async function adoptionScript(context: AdoptionContext, adoption: Adoptio
         ...listStatements(move),
         ...(mark.length > 0 ? [lockRowsStatement(move, batch)] : []),
         sendStatement(move, batch, []),
+        ...(mark.length > 0 ? [markStatement(move, batch)] : []),
         ...finishBatchStatements(move, batch),
         release,
       ]),

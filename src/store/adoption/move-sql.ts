@@ -143,13 +143,14 @@ FROM (
 GROUP BY 1`
 }
 
-/** Marks the rows of a batch, and records that it is done. */
+export const markStatement = (move: Move, batch: Batch): string =>
+  move.engine.markRows(move.adoption, listed(move, batch), `${hasListedKey(move)} AND (${move.pending.condition})`)
+
+/** Records that a batch is done. */
 export function finishBatchStatements(move: Move, batch: Batch): readonly string[] {
-  const { engine, adoption, pending } = move
+  const { engine, adoption } = move
   const { schema, table } = adoption
-  const isPending = `${hasListedKey(move)} AND (${pending.condition})`
   return [
-    ...(adoption.mark.length > 0 ? [engine.markRows(adoption, listed(move, batch), isPending)] : []),
     `DELETE FROM ${engine.ownTable(schema, 'pending_rows')} WHERE ${inBatch(move, batch)}`,
     `UPDATE ${engine.ownTable(schema, 'adoption_moves')}
 SET moved = LEAST(listed, ${batch.after + batch.size})

@@ -93,9 +93,14 @@ export interface TableRules {
   readonly generated: ReadonlyMap<string, string>
 }
 
+/** The trigger stores a row without the mark if `sql` is false for the marked row. */
+export interface MarkGuard extends Pick<MappedValue, 'sql' | 'columns'> {
+  /** If there are any, the row is marked all the same when the mark changes none of these expressions. */
+  readonly entry: readonly string[]
+}
+
 export interface MarkConstraint extends Pick<TableConstraint, 'kind' | 'name'> {
-  /** If this is false for the marked row, the trigger stores the row without the mark. */
-  readonly guard?: Pick<MappedValue, 'sql' | 'columns'>
+  readonly guard?: MarkGuard
   /** True if only the table's other rows tell whether the mark breaks it. */
   readonly isBreakable: boolean
 }

@@ -51,7 +51,9 @@ it.runIf(isMysql).each(['direct', 'data-api'] as const)('refuses no row for depr
 
 it.runIf(isMysql)('marks a column whose default is the zero date', async () => {
   await admin.query("SET sql_mode = ''")
-  onTestFinished(async () => void (await admin.query('SET sql_mode = DEFAULT')))
+  onTestFinished(async () => {
+    await admin.query('SET sql_mode = DEFAULT')
+  })
   await rig.createTable("event_type text, payload text, sent_at datetime NOT NULL DEFAULT '0000-00-00 00:00:00'")
   await admin.query(insert)
   await rig.adopt({ pending: 'sent_at = 0', mark: 'sent_at = now()' })
@@ -62,7 +64,9 @@ it.runIf(isMysql)('marks a column whose default is the zero date', async () => {
 
 it.runIf(isMysql)('tries the mark on a server that requires primary keys', async () => {
   await admin.query('SET GLOBAL sql_require_primary_key = ON')
-  onTestFinished(async () => void (await admin.query('SET GLOBAL sql_require_primary_key = DEFAULT')))
+  onTestFinished(async () => {
+    await admin.query('SET GLOBAL sql_require_primary_key = DEFAULT')
+  })
   await rig.createTable()
   const adopt = (mark: string) => rig.cli(['adopt', '--table', 'box', '--map', 'event_type=lower(k)', '--mark', mark])
   expect((await adopt('sent = NULL')).err).toContain("Column 'sent' cannot be null")

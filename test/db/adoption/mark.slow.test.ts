@@ -122,6 +122,35 @@ it.each(['expression', 'generated column'])('marks only the rows that a unique k
   expect(await write('a', 'a', 'ü,)', 'ü,)')).toEqual([true, true, false, false])
 })
 
+it.each(on(['partial index', 'generated column'], ['expression', 'generated column']))(
+  'marks a row whose entry in a unique key stays the same, with the %s',
+  async (form) => {
+    const value = `(CASE WHEN state <> 'failed' THEN k END)`
+    await rig.createTable(`${columns}, part varchar(9) GENERATED ALWAYS AS ${value} STORED`)
+    const key = { 'partial index': "(k) WHERE state <> 'failed'", expression: `(${value})` }[form] ?? '(part)'
+    await admin.query(`CREATE UNIQUE INDEX once ON box ${key}`)
+    await rig.adopt({ mark: "state = 'sent'" })
+    expect(await write('a', 'b')).toEqual([true, true])
+    await admin.query(`INSERT INTO box (event_type, payload, k, state) VALUES ('A', '{}', 'a', 'failed')`)
+    expect(await admin.query(`SELECT state FROM box WHERE k = 'a' ORDER BY id`)).toEqual([{ state: 'sent' }, { state: 'failed' }])
+  },
+)
+
+it('moves a pending row that cannot be marked, and says so', async () => {
+  await rig.createTable(`${columns}, CHECK (state = 'new' OR k <> 'b')`)
+  const keys = Array.from({ length: 1004 }, (_, index) => (index === 1001 ? 'b' : 'a'))
+  await admin.query(`INSERT INTO box (event_type, payload, k) VALUES ${keys.map((k) => `('A', '{}', '${k}')`).join()}`)
+  const result = await adopt("state = 'sent'", '--pending', "state = 'new'", '--map', 'ordering_key=lower(k)')
+  expect(result).toMatchObject({ code: 0, out: like('Could not mark 1 row') })
+  expect(await rig.sourceIds()).toEqual(keys.map((_, index) => String(index + 1)))
+  expect(await admin.query(`SELECT k FROM box WHERE state = 'new'`)).toEqual([{ k: 'b' }])
+})
+
+it('asks for a value in place of DEFAULT', async () => {
+  await rig.createTable(columns)
+  expect(await adopt('state = default')).toMatchObject({ code: 2, err: like('sets state to DEFAULT') })
+})
+
 it('requires a constant to exist in the table that a foreign key names, which the service need not read', async () => {
   await createStates()
   if (!isMysql) await admin.query(`REVOKE ALL ON states FROM ${rig.user}`)
@@ -157,7 +186,9 @@ it.each(["state = 'sent'", 'state = k'])('repeats the mark %s for a user who can
   await rig.createTable(`${columns}, CONSTRAINT known FOREIGN KEY (state) REFERENCES states (id)`)
   const user = `${rig.user}_adopts`
   await admin.query(on(`CREATE ROLE ${user} LOGIN PASSWORD 'any'`, `CREATE USER ${user} IDENTIFIED BY 'any'`))
-  onTestFinished(async () => void (await admin.script(on(`DROP OWNED BY ${user}; DROP ROLE ${user}`, `DROP USER ${user}`))))
+  onTestFinished(async () => {
+    await admin.script(on(`DROP OWNED BY ${user}; DROP ROLE ${user}`, `DROP USER ${user}`))
+  })
   await admin.query(`GRANT SELECT, UPDATE, TRIGGER ON box TO ${user}`)
   for (const objects of on(['SCHEMA outbox', 'ALL TABLES IN SCHEMA outbox'], ['outbox.*'])) {
     await admin.query(`GRANT ALL ON ${objects} TO ${user}`)
@@ -228,7 +259,7 @@ it.skipIf(isMysql).each([
 it
   .skipIf(isMysql)
   .each([
-    'CREATE UNIQUE INDEX once ON box_1 (k) WHERE sent_at IS NOT NULL',
+    'CREATE UNIQUE INDEX once ON box_1 (k, sent_at) WHERE sent_at IS NOT NULL',
     'ALTER TABLE box_1 ADD CONSTRAINT once EXCLUDE (k WITH =, sent_at WITH =)',
   ])('refuses a mark after %s', async (sql) => {
   await admin.script(`CREATE TABLE box (id int PRIMARY KEY, ${columns}) PARTITION BY RANGE (id);

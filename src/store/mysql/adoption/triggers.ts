@@ -10,6 +10,7 @@ import {
   type Adoption,
   type AdoptionEngine,
   type MappedValue,
+  type MarkGuard,
   type TableName,
 } from '../../shared/adoption-port.js'
 import { routine } from '../sql-name.js'
@@ -88,9 +89,12 @@ function markBody({ schema, table, mark, generated, markConstraints }: Adoption,
     `SELECT ${value.sql} INTO outbox_${index}${fromNewRow(table, value, index < mark.length ? newValue : markedValue)};`,
     ...(value.target.isNullable ? [] : [`IF outbox_${index} IS NULL THEN LEAVE mark_row; END IF;`]),
   ])
-  const checks = markConstraints.flatMap(({ guard }) =>
-    guard ? [`IF (SELECT (${guard.sql}) IS FALSE${fromNewRow(table, guard, markedValue)}) THEN LEAVE mark_row; END IF;`] : [],
-  )
+  const violationOf = (guard: MarkGuard): string => {
+    const [marked, unmarked] = [fromNewRow(table, guard, markedValue), fromNewRow(table, guard)]
+    const same = guard.entry.map((one) => `(SELECT ${one}${marked}) <=> (SELECT ${one}${unmarked})`)
+    return `(SELECT (${guard.sql}) IS FALSE${marked})${same.length > 0 ? ` AND NOT (${same.join(' AND ')})` : ''}`
+  }
+  const checks = markConstraints.flatMap(({ guard }) => (guard ? [`IF ${violationOf(guard)} THEN LEAVE mark_row; END IF;`] : []))
   const assignments = mark.map(({ target }, index) => `SET ${newValue(target.name)} = outbox_${index};`)
   return `IF ${routine(schema, 'adoption_state')}(${quoteText(sourceOf(table))}, '${revision}') IS NOT NULL THEN
   mark_row: BEGIN

@@ -10,6 +10,7 @@ import {
   type Adoption,
   type AdoptionEngine,
   type MarkAssignment,
+  type MarkGuard,
   type TableName,
 } from '../../shared/adoption-port.js'
 import { quotedIdentifier, quotedSchema } from '../sql-name.js'
@@ -109,9 +110,15 @@ function markFunction(adoption: Adoption): string {
     `SELECT ${assignments.map(({ sql }) => `(${sql})`).join(', ')}
   INTO ${assignments.map(targetOf).join(', ')}
   ${rowOf(record)};`
+  const violationOf = ({ sql, entry }: MarkGuard): string => {
+    const changes = entry.map(
+      (one) => `(SELECT ${one} ${rowOf('outbox_marked')}) IS DISTINCT FROM (SELECT ${one} ${rowOf('NEW')})`,
+    )
+    return `(SELECT (${sql}) IS FALSE ${rowOf('outbox_marked')})${entry.length > 0 ? ` AND (${changes.join(' OR ')})` : ''}`
+  }
   const violations = [
     ...[...mark, ...generated].filter(({ target }) => !target.isNullable).map((assignment) => `${targetOf(assignment)} IS NULL`),
-    ...markConstraints.flatMap(({ guard }) => (guard ? [`(SELECT (${guard.sql}) IS FALSE ${rowOf('outbox_marked')})`] : [])),
+    ...markConstraints.flatMap(({ guard }) => (guard ? [violationOf(guard)] : [])),
   ]
   const statements = [
     assign(mark, 'NEW'),
