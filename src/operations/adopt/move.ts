@@ -117,10 +117,10 @@ async function evaluate(run: RunSql, move: Move, batch: Batch, fields: readonly 
 /** A row that cannot be marked must not stop the move, behind which new rows wait. */
 async function markRows(run: RunSql, move: Move, batch: Batch): Promise<void> {
   try {
-    await run(markStatement(move, batch))
+    await runAll(run, [markStatement(move, batch), ...move.engine.checkDeferred])
   } catch (error) {
-    const isAboutRow = error instanceof SqlError && error.kind === 'permanent' && !isPermissionDenied(error)
-    throw isAboutRow ? new RowFailure('mark', batch, error) : error
+    const isFromDatabase = error instanceof SqlError && error.kind === 'permanent' && error.sqlState !== undefined
+    throw isFromDatabase && !isPermissionDenied(error) ? new RowFailure('mark', batch, error) : error
   }
 }
 

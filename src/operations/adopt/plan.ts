@@ -85,7 +85,7 @@ export async function planAdoption(context: AdoptionContext, request: AdoptReque
   if (mark.length === 0) return adoption
   const statements = [...engine.probeMark(adoption)]
   // The last statement marks an existing row. That may be one which the trigger rightly left unmarked.
-  if ((await readRecords(context)).some((record) => isMarkInstalled(adoption, record))) {
+  if (await hasThisMark(context, adoption)) {
     statements.splice(-1, 1, engine.markSomeRows(adoption, 'false', 1))
   }
   await probe(context, table, '--mark', (run) => runAll(run, statements))
@@ -93,6 +93,9 @@ export async function planAdoption(context: AdoptionContext, request: AdoptReque
   const marked = mark.map(({ target }) => target.name)
   return { ...adoption, ...(await planMark(await readMarking(engine, runApart, table, marked), runApart, mark)) }
 }
+
+const hasThisMark = async (context: AdoptionContext, adoption: Adoption): Promise<boolean> =>
+  (await readRecords(context)).some((record) => isMarkInstalled(adoption, record))
 
 async function withKind(context: AdoptionContext, table: SourceTable, mapped: MappedField): Promise<MappedField> {
   const { field, sql, isExpression } = mapped
@@ -180,10 +183,13 @@ function findOrder(
   throw new ConfigurationError('--order-by', `${problem}: add --order-by ${time ?? '<column>'}`)
 }
 
-/** Counts the rows of a move, and tries the mark on some, because a constraint may refuse it for these alone. */
+/**
+ * Counts the rows of a move, and tries a new mark on some, because a constraint may refuse it for these alone. A mark that is
+ * installed has left just such rows pending.
+ */
 export async function checkPendingRows(context: AdoptionContext, adoption: Adoption, pending: PendingRows): Promise<number> {
   const total = await countPending(context, adoption, pending)
-  if (total > 0 && adoption.mark.length > 0) {
+  if (total > 0 && adoption.mark.length > 0 && !(await hasThisMark(context, adoption))) {
     const statement = context.engine.markSomeRows(adoption, pending.condition, MARK_SAMPLE_ROWS)
     await probe(context, adoption.table, '--mark', (run) => runAll(run, [context.engine.limitIdleTime, statement]))
   }

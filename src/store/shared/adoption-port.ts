@@ -208,6 +208,8 @@ export interface AdoptionEngine {
   /** Orders rows that `orderBy` leaves equal. */
   readonly tieBreaker: (adoption: Adoption, key: readonly SourceColumn[]) => string
   readonly markRows: (adoption: Adoption, listed: string, condition: string) => string
+  /** Checks the constraints that would otherwise fail only the commit. */
+  readonly checkDeferred: readonly string[]
   readonly afterListing: (schema: string) => readonly string[]
   readonly insertIfAbsent: (table: string, values: Readonly<Record<string, string>>) => string
 

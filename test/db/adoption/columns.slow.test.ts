@@ -106,3 +106,19 @@ it.skipIf(isMysql)('sends the bytes of a domain over a domain', async () => {
   await admin.query(insert)
   expect(await rig.events()).toMatchObject([{ payload: '{"base64":"e30="}' }])
 })
+
+it.skipIf(isMysql)('rounds no float and keeps each backslash, whatever the settings of the sessions', async () => {
+  await admin.query(`ALTER DATABASE ${rig.databaseName} SET extra_float_digits = 0`)
+  onTestFinished(async () => {
+    await admin.query(`ALTER DATABASE ${rig.databaseName} RESET extra_float_digits`)
+  })
+  await admin.query('CREATE TABLE box (id real PRIMARY KEY, event_type text, note text)')
+  await admin.query(`INSERT INTO box VALUES (123456.79, 'A')`)
+  const map = String.raw`payload=json_build_array(id, length('\t'))`
+  await rig.cli(['adopt', '--table', 'box', '--pending', 'true', '--map', map, '--mark', String.raw`note = '\t'`])
+  const service = await rig.service()
+  await service.query('SET standard_conforming_strings = off')
+  await service.query(`INSERT INTO box VALUES (223456.78, 'A')`)
+  expect((await rig.events()).map(({ payload }) => payload)).toEqual(['[123456.79, 2]', '[223456.78, 2]'])
+  expect(await admin.query('SELECT DISTINCT note FROM box')).toEqual([{ note: String.raw`\t` }])
+})

@@ -1,5 +1,6 @@
 // A mark never fails the service's INSERT: the trigger leaves the row as it is, or `outbox adopt` refuses the mark.
 import { expect, it, onTestFinished } from 'vitest'
+import { SqlError } from '../../../src/core/model/errors.js'
 import { like, startAdoptionRig } from '../../support/adoption-rig.js'
 
 const rig = await startAdoptionRig()
@@ -144,6 +145,41 @@ it('moves a pending row that cannot be marked, and says so', async () => {
   expect(result).toMatchObject({ code: 0, out: like('Could not mark 1 row') })
   expect(await rig.sourceIds()).toEqual(keys.map((_, index) => String(index + 1)))
   expect(await admin.query(`SELECT k FROM box WHERE state = 'new'`)).toEqual([{ k: 'b' }])
+})
+
+it.skipIf(isMysql).each(['direct', 'data-api'] as const)(
+  'moves a row whose mark breaks a deferred constraint (%s)',
+  async (through) => {
+    await createStates()
+    await rig.createTable(`${columns}, FOREIGN KEY (k, state) REFERENCES states (k, code) INITIALLY DEFERRED`)
+    await admin.query(`INSERT INTO box (event_type, payload, k) VALUES ('A', '{}', 'a'), ('A', '{}', 'b'), ('A', '{}', 'a')`)
+    const { totals } = await rig.adopt({ pending: "state = 'new'", mark: "state = 'sent'" }, { through })
+    expect(totals).toMatchObject({ sent: 3, unmarked: 1 })
+    expect(await admin.query(`SELECT k FROM box WHERE state = 'new'`)).toEqual([{ k: 'b' }])
+  },
+)
+
+it('moves the rows that a lost trigger missed, although an earlier row could not be marked', async () => {
+  await rig.createTable(`${columns}, CHECK (state = 'new' OR k <> 'b')`)
+  const request = { pending: "state = 'new'", mark: "state = 'sent'" }
+  await rig.adopt(request)
+  await write('b')
+  const { engine, database } = await rig.contextOf()
+  for (const trigger of await engine.readTriggers(database)) await admin.query(engine.dropTrigger(trigger))
+  await admin.query(`INSERT INTO box (event_type, payload, k) VALUES ('A', '{}', 'a')`)
+  expect((await rig.adopt(request)).totals).toMatchObject({ sent: 1, duplicate: 1, unmarked: 1 })
+  expect(await rig.sourceIds()).toEqual(['1', '2'])
+})
+
+it('does not leave a row unmarked for an error that is not from the database', async () => {
+  await rig.createTable(columns)
+  await admin.query(`INSERT INTO box (event_type, payload) VALUES ('A', '{}')`)
+  const request = { pending: "state = 'new'", mark: "state = 'sent'" }
+  const before = (sql: string): void => {
+    if (/^UPDATE.*outbox_listed/s.test(sql)) throw new SqlError('permanent', 'expired', { errorName: 'ExpiredToken' })
+  }
+  await expect(rig.adopt(request, { before })).rejects.toThrow('expired')
+  expect((await rig.adopt(request)).totals).toMatchObject({ sent: 1, unmarked: 0 })
 })
 
 it('asks for a value in place of DEFAULT', async () => {

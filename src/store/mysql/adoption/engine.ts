@@ -95,6 +95,7 @@ LIMIT ${maxRows}`,
 STRAIGHT_JOIN ${quotedTable(adoption.table)}
 SET ${assignments(adoption)}
 WHERE ${condition}`,
+  checkDeferred: [],
   afterListing: () => [],
   insertIfAbsent: (table, values) =>
     `INSERT IGNORE INTO ${table} (${Object.keys(values).join(', ')}) VALUES (${Object.values(values).join(', ')})`,

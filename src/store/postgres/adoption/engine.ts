@@ -3,7 +3,7 @@ import { quotedIdentifier, quotedSchema } from '../sql-name.js'
 import { readRules } from './constraints.js'
 import { findMissingPrivileges, readKind, readTable, readTableState, readTriggers } from './table.js'
 import { createTriggers, dropFunctions, dropTrigger, mapFunction, searchPathOf, triggerNames } from './triggers.js'
-import { asText, quotedTable, quoteText } from './values.js'
+import { asText, exactSettings, quotedTable, quoteText } from './values.js'
 
 const ownTable: AdoptionEngine['ownTable'] = (schema, name) => `${quotedSchema(schema)}.${name}`
 
@@ -22,7 +22,7 @@ const settings: Readonly<Record<string, string>> = {
   row_security: 'off',
   // Keys are stored as text.
   datestyle: 'ISO',
-  standard_conforming_strings: 'on',
+  ...exactSettings,
   jit: 'off',
 }
 
@@ -81,6 +81,7 @@ WHERE ctid = ANY (ARRAY(SELECT place FROM outbox_sample))
 SET ${assignments(adoption)}
 FROM ${listed}
 WHERE ${condition}`,
+  checkDeferred: ['SET CONSTRAINTS ALL IMMEDIATE'],
   afterListing: (schema) => [`ANALYZE ${ownTable(schema, 'pending_rows')}`],
   insertIfAbsent: (table, values) =>
     `INSERT INTO ${table} (${Object.keys(values).join(', ')}) VALUES (${Object.values(values).join(', ')}) ON CONFLICT DO NOTHING`,

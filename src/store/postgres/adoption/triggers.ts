@@ -14,7 +14,7 @@ import {
   type TableName,
 } from '../../shared/adoption-port.js'
 import { quotedIdentifier, quotedSchema } from '../sql-name.js'
-import { asText, quotedTable, quoteText } from './values.js'
+import { asText, exactSettings, quotedTable, quoteText } from './values.js'
 
 /** These errors are not about the row, and the service must see them. */
 const PASS_ON = 'WHEN transaction_rollback OR lock_not_available OR insufficient_resources OR operator_intervention THEN RAISE;'
@@ -34,10 +34,11 @@ export const searchPathOf = (schemas: readonly string[]): string => [...schemas.
 
 function triggerFunction({ schema, table }: Adoption, name: string, body: string): string {
   const quote = body.includes('$outbox$') ? `$outbox_${shortHash(body)}$` : '$outbox$'
+  const settings = Object.entries({ search_path: searchPathOf(table.searchPath), ...exactSettings })
   return `CREATE OR REPLACE FUNCTION ${quotedSchema(schema)}.${name}()
 RETURNS trigger
 LANGUAGE plpgsql
-SET search_path = ${searchPathOf(table.searchPath)}
+${settings.map(([setting, value]) => `SET ${setting} = ${value}`).join('\n')}
 AS ${quote}
 #variable_conflict use_column
 ${body}

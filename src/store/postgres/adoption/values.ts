@@ -7,6 +7,9 @@ export const quotedTable = ({ schema, name }: TableName): string => `${quotedIde
 /** The result means the same whatever `standard_conforming_strings` says. */
 export const quoteText = (text: string): string => `${text.includes('\\') ? 'E' : ''}'${text.replaceAll(/['\\]/g, '$&$&')}'`
 
+/** With other values, a float is rounded when it becomes text, and a backslash in a user's SQL begins an escape. */
+export const exactSettings: Readonly<Record<string, string>> = { extra_float_digits: '1', standard_conforming_strings: 'on' }
+
 export function kindOf(type: string): ValueKind {
   if (type === 'bytea') return 'binary'
   if (/^(smallint|integer|bigint)$/.test(type)) return 'integer'
