@@ -25,7 +25,11 @@ export function notesOf({ table, fields, mark, markConstraints, pending }: Adopt
     return column === undefined || fields.some(({ columns }) => columns.includes(column)) ? [] : [`--map ${field}=${column}`]
   })
   const orderingFlag = `--map ordering_key=${suggestColumn(table, 'ordering_key') ?? '<column>'}`
-  const guarded = markConstraints.filter(({ kind, guard }) => kind !== 'check' && guard !== undefined).map(describeConstraint)
+  const guarded = markConstraints.flatMap(({ kind, name, guard }) => {
+    if (kind === 'check' || guard === undefined) return []
+    const effect = guard.entry.length > 0 ? 'would give it a new entry in' : 'could break'
+    return `A row is stored without the mark, and still looks pending, if the mark ${effect} ${describeConstraint({ kind, name })}.`
+  })
   const breakable = markConstraints.filter(({ isBreakable }) => isBreakable).map(describeConstraint)
   const isMoving = change.record.state === 'moving'
   return [
@@ -40,7 +44,7 @@ export function notesOf({ table, fields, mark, markConstraints, pending }: Adopt
     change.mayRepeatRows &&
       'Rows that were sent earlier without --mark look pending. Those whose events have been cleaned up are sent again.',
     mark.length === 0 && 'Rows are not marked, because --mark is not given. An old poller would send them again.',
-    guarded.length > 0 && `A row is stored without the mark if that could break ${guarded.join(' or ')}.`,
+    ...guarded,
     breakable.length > 0 && `An INSERT fails if the mark breaks ${breakable.join(' or ')}. Mark another column instead.`,
     suggestions.length > 0 && `Other columns might fit: ${suggestions.join(' ')}`,
   ].flatMap((note) => (note === false ? [] : [printable(note)]))

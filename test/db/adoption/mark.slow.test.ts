@@ -119,7 +119,7 @@ it.each(['expression', 'generated column'])('marks only the rows that a unique k
     `CREATE UNIQUE INDEX once ON box (${isGenerated ? 'part' : value} DESC, ${on('event_type', 'event_type(5)')})`,
   )
   const { out } = await adopt('sent_at = now()')
-  expect(out).toContain('A row is stored without the mark if that could break the unique key once.')
+  expect(out).toContain('still looks pending, if the mark would give it a new entry in the unique key once.')
   expect(await write('a', 'a', 'ü,)', 'ü,)')).toEqual([true, true, false, false])
 })
 
