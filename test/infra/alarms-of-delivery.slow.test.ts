@@ -99,7 +99,8 @@ describe('the alarm on refused rows', () => {
     await rig.periods(2, both)
     rig.expectStates('refusedRows', ['OK', 'ALARM'])
     await rig.database.query('DELETE FROM outbox.refused_rows')
-    await rig.periods(4, both)
+    // The metric is absent while it would be 0, so its last value must leave CloudWatch's whole range.
+    await rig.periods(9, both)
     rig.expectStates('refusedRows', ['OK', 'ALARM', 'OK'])
   }, 120_000)
 })
