@@ -10,7 +10,7 @@ import type { ActionIntent } from '../actions/catalogue.js'
 import type { DeliveryState } from './delivery-state.js'
 import type { AffectedEvents, BlockingEvents, DeliveryError, Diagnostic, Bottleneck } from './diagnostic.js'
 import { sharedTraitsOf } from './shared-traits.js'
-import { isGrowing, throughputOf, hotKey, type Throughput } from './throughput.js'
+import { isGrowing, isLevel, throughputOf, hotKey, type Throughput } from './throughput.js'
 
 /** Lists what is wrong at one destination. */
 export function diagnoseDestination(backlog: Backlog, state: DeliveryState): readonly Diagnostic[] {
@@ -113,7 +113,7 @@ function diagnoseBacklog(
   if (throughput === null || isRejecting) return late
   const bottleneck = findBottleneck(cause, throughput, state)
   if (isGrowing(throughput)) return { cause: 'backlog-growing', ...common, throughput, bottleneck, heals: false }
-  return throughput.secondsLeft ? { ...late, bottleneck } : late
+  return throughput.secondsLeft || isLevel(throughput) ? { ...late, bottleneck } : late
 }
 
 function diagnoseRetrying(cause: Cause, error: DeliveryError, { isOverdue }: { readonly isOverdue: boolean }): Diagnostic {

@@ -96,7 +96,7 @@ type Finding =
       readonly cause: 'backlog-late'
       readonly destination: string
       readonly throughput: Throughput | null
-      /** This is present if the backlog drains, and the destination rejects nothing. */
+      /** This is present if the backlog drains or stays level under load, and the destination rejects nothing. */
       readonly bottleneck?: Bottleneck
     }
   | {

@@ -117,13 +117,14 @@ export function describeDiagnostic(diagnostic: Diagnostic, nowMs: number): Diagn
     }
     case 'backlog-late': {
       const { throughput, bottleneck, heals } = diagnostic
-      const faster = heals || bottleneck === undefined ? '' : `, which is too late for its alarm; ${adviseOn(bottleneck)}`
+      const remedy = heals || bottleneck === undefined ? undefined : adviseOn(bottleneck)
+      const faster = remedy === undefined ? '' : `, which is too late for its alarm; ${remedy}`
       return {
         title: `late at ${place}`,
         detail: throughput === null ? undefined : describeThroughput(throughput),
         advice: throughput?.secondsLeft
           ? `it drains in ${formatAge(throughput.secondsLeft)}${faster}`
-          : 'look at what the pending events wait for',
+          : (remedy ?? 'look at what the pending events wait for'),
       }
     }
     case 'backlog-growing':

@@ -136,6 +136,13 @@ test('a growing backlog is reported with its rates and the setting to change, an
   ])
 })
 
+test('a backlog that stays level under load gets the advice of a growing one', () => {
+  const causes = [{ ...cause, events: 4000 }]
+  expect(problems({ causes, traffic: traffic(960, 960) })).toEqual([
+    expect.stringContaining('960 a minute are delivered and 960 written. Action required: run more relays'),
+  ])
+})
+
 test.each([
   [2000, /the destination is slow, with a latency of 2000 ms a request: raise relay.requestsInFlight, then run more relays$/],
   [30, /the destination answers in 30 ms, so give the relay more CPU/],
