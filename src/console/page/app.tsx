@@ -1,5 +1,5 @@
 import { render } from 'preact'
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useState } from 'preact/hooks'
 import { type ActionIntent, isPauseIntent } from '../../operations/actions/catalogue.js'
 import { Drawer } from './action/drawer.js'
 import { PauseDrawer } from './action/pause-drawer.js'
@@ -34,8 +34,8 @@ function App() {
   })
   // Each page opens at its top.
   useEffect(() => scrollTo(0, 0), [address.page])
-  // Navigating away closes the drawer.
-  useEffect(() => plan(null), [location.hash])
+  // Navigating away closes the drawer. A deferred effect could close one that was opened on the new page.
+  useLayoutEffect(() => plan(null), [location.hash])
 
   return (
     <OutboxContext.Provider value={{ now: answer, plan }}>

@@ -7,7 +7,7 @@ import { ReasonField } from './action/reason.js'
 import { call, messageOf } from './shared/call.js'
 import { CommandLine } from './shared/components.js'
 import { countText, numberText } from './shared/format.js'
-import { useOutbox, useSchemaFlag } from './shared/outbox.js'
+import { useMayWrite, useSchemaFlag } from './shared/outbox.js'
 
 type Preview = Calls['previewErasure']['answer']
 
@@ -98,7 +98,7 @@ interface ConfirmationProps {
 
 function Confirmation({ preview, isBusy, setBusy, setError }: ConfirmationProps): JSX.Element {
   const { selector, events, undelivered, queued } = preview
-  const mayWrite = useOutbox().now?.mayWrite === true
+  const mayWrite = useMayWrite()
   const schemaFlag = useSchemaFlag()
   const [reason, setReason] = useState('')
   const [typedCount, setTypedCount] = useState('')

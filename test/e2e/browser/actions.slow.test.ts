@@ -49,10 +49,14 @@ test('retries with the keyboard and shows the outcome: failed again, then delive
   }
   await act('another try')
   await page.getByText('1 queued for retry: 1 failed again').waitFor()
+  // The page behind the drawer must not go on offering the actions of a pending event.
+  await page.locator('h2', { hasText: 'blocks this key failed' }).waitFor()
   await page.keyboard.press('Enter')
   await page.getByRole('dialog').waitFor({ state: 'detached' })
 
   incident.heal()
+  // A late reply from the time when the event was pending could still replace the focused button.
+  await page.reload()
   await act('the queue takes it now')
   await page.getByText('1 queued for retry: 1 delivered').waitFor()
   await page.keyboard.press('Escape')
@@ -97,6 +101,33 @@ test('the drawer traps the focus, and Escape restores it', async () => {
   await page.keyboard.press('Escape')
   await page.getByRole('dialog').waitFor({ state: 'detached' })
   expect(await page.evaluate('document.activeElement.textContent')).toBe('Replay…')
+})
+
+test('a drawer stays open if it is opened right after a change of page', async () => {
+  await open('#/acts')
+  await page.getByRole('heading', { name: 'Audit log' }).waitFor()
+  await page.evaluate(`new MutationObserver((_, observer) => {
+    observer.disconnect()
+    document.querySelector('[aria-label="Actions"] button').click()
+  }).observe(document.querySelector('main'), { childList: true })
+  location.hash = '#/events?status=delivered'`)
+  await expect.poll(() => page.getByLabel('Reason', { exact: true }).isVisible()).toBe(true)
+  await page.keyboard.press('Escape')
+  await page.getByRole('dialog').waitFor({ state: 'detached' })
+})
+
+test('an action is offered although the overview cannot be read', async () => {
+  const tab = await browser.newPage()
+  onTestFinished(() => tab.close())
+  await tab.route('**/api/now', (route) => route.abort())
+  await open('#/events?status=delivered', tab)
+  await tab.getByRole('button', { name: 'Replay…' }).click()
+  await tab.getByLabel('Reason', { exact: true }).waitFor()
+  expect(await tab.getByRole('dialog').getByRole('button').allInnerTexts()).toEqual([
+    'Close',
+    expect.stringMatching(/^Replay \d+ events$/),
+    'Copy',
+  ])
 })
 
 test('a destination is paused from its row, and resumed from its card', async () => {

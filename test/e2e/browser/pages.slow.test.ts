@@ -207,6 +207,7 @@ describe("the console's accessibility", () => {
         await page.goto(`${server.address}#/events?status=failed`)
         await page.getByRole('button', { name: 'Retry' }).click()
         const drawer = page.getByRole('dialog')
+        await drawer.getByText('This console is read-only.').waitFor()
         await drawer.getByText('outbox retry --status failed --reason "..."').waitFor()
         expect(await drawer.getByRole('button').allInnerTexts()).toEqual(['Close', 'Copy'])
         expect(await page.evaluate("fetch('api/pause', { method: 'POST', body: '{}' }).then(({ status }) => status)")).toBe(403)

@@ -3,7 +3,7 @@ import { describeAction } from '../../../operations/actions/catalogue.js'
 import { commandLine } from '../../../operations/format/command-line.js'
 import type { Calls, Intent } from '../../contract.js'
 import { eventAddress } from '../shared/address.js'
-import { useOutbox, useSchemaFlag } from '../shared/outbox.js'
+import { useMayWrite, useSchemaFlag } from '../shared/outbox.js'
 import { countText, numberText, destinationLabel } from '../shared/format.js'
 import { CommandLine } from '../shared/components.js'
 import { labelsOf } from './labels.js'
@@ -25,7 +25,7 @@ interface Props {
 /** Shows the preview of an action, and asks for a reason and a confirmation. */
 export function Form({ intent, preview, reason, setReason, begin }: Props) {
   const { events, keys, destinations, sample, filter, overtaking } = preview
-  const mayWrite = useOutbox().now?.mayWrite === true
+  const mayWrite = useMayWrite()
   const [typed, setTyped] = useState('')
   const [rate, setRate] = useState(rates[1] ?? null)
   const { action } = intent

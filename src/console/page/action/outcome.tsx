@@ -4,6 +4,7 @@ import type { ActionProgress } from '../../../store/queue/actions.js'
 import { call, messageOf } from '../shared/call.js'
 import { ErrorBanner } from '../shared/components.js'
 import { numberText } from '../shared/format.js'
+import { refreshAll } from '../shared/polling.js'
 
 /** Polling lasts long enough for the next relay pass and a few retries. */
 const watchForMs = 3 * 60_000
@@ -35,7 +36,11 @@ export function OutcomeSummary({
         if (isCancelled) return
         setOutcome(answer)
         setError(null)
-        if (answer.waiting + answer.refused === 0) return
+        if (answer.waiting + answer.refused === 0) {
+          // The page behind the drawer still shows these events as pending.
+          refreshAll()
+          return
+        }
       } catch (failure) {
         if (!isCancelled) setError(messageOf(failure))
       }

@@ -3,7 +3,7 @@ import { useRef, useState } from 'preact/hooks'
 import { pauseDescriptions, type PauseIntent } from '../../../operations/actions/catalogue.js'
 import { commandLine } from '../../../operations/format/command-line.js'
 import { call, messageOf } from '../shared/call.js'
-import { useOutbox, useSchemaFlag } from '../shared/outbox.js'
+import { useMayWrite, useOutbox, useSchemaFlag } from '../shared/outbox.js'
 import { refreshAll } from '../shared/polling.js'
 import { countText } from '../shared/format.js'
 import { CommandLine } from '../shared/components.js'
@@ -15,6 +15,7 @@ import { ReasonField } from './reason.js'
 export function PauseDrawer({ intent, close }: { readonly intent: PauseIntent; readonly close: () => void }): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null)
   const { now } = useOutbox()
+  const mayWrite = useMayWrite()
   const schemaFlag = useSchemaFlag()
   const [reason, setReason] = useState('')
   const [error, setError] = useState<string | null>(null)
@@ -27,7 +28,7 @@ export function PauseDrawer({ intent, close }: { readonly intent: PauseIntent; r
 
   const submit = async (event: Event): Promise<void> => {
     event.preventDefault()
-    if (now?.mayWrite !== true) return
+    if (!mayWrite) return
     try {
       await call('pause', { action, destination, reason, request })
       dialog.current?.close()
@@ -51,7 +52,7 @@ export function PauseDrawer({ intent, close }: { readonly intent: PauseIntent; r
             {error}
           </p>
         )}
-        {now?.mayWrite === true ? (
+        {mayWrite ? (
           <button type="submit" class="main" disabled={reason.trim() === ''}>
             {heading}
           </button>

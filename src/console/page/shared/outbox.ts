@@ -14,6 +14,9 @@ export interface Outbox {
 export const OutboxContext = createContext<Outbox>({ now: null, plan: () => undefined })
 export const useOutbox = () => useContext(OutboxContext)
 
+/** Tells whether to offer actions. They are offered until the overview says otherwise, since the server refuses them too. */
+export const useMayWrite = (): boolean => useOutbox().now?.mayWrite !== false
+
 /** Returns the current time by the database's clock, which all ages are based on. */
 export const useNowMs = () => Date.now() + (useOutbox().now?.aheadMs ?? 0)
 
