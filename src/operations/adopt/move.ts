@@ -9,14 +9,16 @@ import {
   lockRowsStatement,
   markStatement,
   sendStatement,
+  tableSql,
   type Batch,
   type Move,
 } from '../../store/adoption/move-sql.js'
-import { lockAdoption, type AdoptionRecord } from '../../store/adoption/records.js'
+import { isSource, lockAdoption, type AdoptionRecord } from '../../store/adoption/records.js'
 import type { EventField, RunSql } from '../../store/shared/adoption-port.js'
 import { isPermissionDenied } from '../../store/shared/check-schema.js'
-import { integer, text } from '../../store/shared/row.js'
+import { integer, single, text } from '../../store/shared/row.js'
 import { FIRST_BATCH_ROWS, isStillMoving, nextSize } from './batches.js'
+import { columnsIn } from './sql-text.js'
 
 /** Counts the listed rows that this command handled. */
 export interface MoveTotals {
@@ -28,7 +30,7 @@ export interface MoveTotals {
   new: number
   /** Somebody else sent or deleted them after they were listed. */
   gone: number
-  /** The mark failed for them. Each is also in one of the other counts. */
+  /** The mark failed for them, or left them pending. Each is also in one of the other counts. */
   unmarked: number
 }
 
@@ -60,9 +62,7 @@ export async function movePendingRows(
   let unmarkableAfter: number | undefined
   const isUnmarkable = (batch: Batch): boolean => batch.after === unmarkableAfter && batch.size === 1
 
-  const step = async (
-    run: RunSql,
-  ): Promise<{ readonly batch: Batch; readonly listed: number; readonly counts: Counts } | 'listed' | 'done'> => {
+  const step = async (run: RunSql): Promise<MovedBatch | 'listed' | 'done'> => {
     const locked = await lockAdoption(context, run, table)
     if (!isStillMoving(locked, record)) return 'done'
     const { listed, moved } = locked
@@ -75,9 +75,10 @@ export async function movePendingRows(
     if (mark.length > 0) await run(lockRowsStatement(move, batch))
     if (failed.length === 0) await evaluate(run, move, batch, mayFail)
     const rows = await run(sendStatement(move, batch, failed))
-    if (mark.length > 0 && !isUnmarkable(batch)) await markRows(run, move, batch)
+    const unmarked = isUnmarkable(batch) ? 1 : await markRows(run, move, batch)
     await runAll(run, finishBatchStatements(move, batch))
-    return { batch, listed, counts: rows.map((row) => [text(row, 'outcome') as keyof MoveTotals, integer(row, 'total')]) }
+    const counts: Counts = rows.map((row) => [text(row, 'outcome') as keyof MoveTotals, integer(row, 'total')])
+    return { batch, listed, counts, unmarked }
   }
 
   for (;;) {
@@ -86,10 +87,10 @@ export async function movePendingRows(
       const result = await retrying(context, () => inTransaction(context, table.searchPath, step))
       if (result === 'done') return totals
       if (result === 'listed') continue
-      const { batch, listed, counts } = result
+      const { batch, listed, counts, unmarked } = result
       for (const [outcome, count] of counts) totals[outcome] += count
       totals.gone += Math.max(0, batch.size - counts.reduce((sum, [, count]) => sum + count, 0))
-      if (isUnmarkable(batch)) totals.unmarked++
+      totals.unmarked += unmarked
       onProgress(batch.after + batch.size, listed)
       size = nextSize(size, clock.nowMs() - startedMs)
     } catch (error) {
@@ -104,6 +105,13 @@ export async function movePendingRows(
 
 type Counts = readonly (readonly [keyof MoveTotals, number])[]
 
+interface MovedBatch {
+  readonly batch: Batch
+  readonly listed: number
+  readonly counts: Counts
+  readonly unmarked: number
+}
+
 async function evaluate(run: RunSql, move: Move, batch: Batch, fields: readonly EventField[]): Promise<void> {
   if (fields.length === 0) return
   try {
@@ -114,14 +122,33 @@ async function evaluate(run: RunSql, move: Move, batch: Batch, fields: readonly 
   }
 }
 
-/** A row that cannot be marked must not stop the move, behind which new rows wait. */
-async function markRows(run: RunSql, move: Move, batch: Batch): Promise<void> {
+/** Returns how many rows stay pending. A row that cannot be marked must not stop the move, behind which new rows wait. */
+async function markRows(run: RunSql, move: Move, batch: Batch): Promise<number> {
+  if (move.adoption.mark.length === 0) return 0
   try {
     await runAll(run, [markStatement(move, batch), ...move.engine.checkDeferred])
+    return await countStillPending(run, move, batch)
   } catch (error) {
     const isFromDatabase = error instanceof SqlError && error.kind === 'permanent' && error.sqlState !== undefined
     throw isFromDatabase && !isPermissionDenied(error) ? new RowFailure('mark', batch, error) : error
   }
+}
+
+/** A rule or trigger may cancel the mark without an error. Only a condition that reads a marked column shows that. */
+async function countStillPending(run: RunSql, { engine, adoption, pending }: Move, { after, size }: Batch): Promise<number> {
+  const { schema, table, mark, generated } = adoption
+  const read = columnsIn(engine.name, table.columns, pending.condition)
+  if (![...mark, ...generated].some(({ target }) => read.includes(target.name))) return 0
+  const key = engine.quoteName('outbox key')
+  const sql = `SELECT COUNT(*) AS total
+    FROM (
+      SELECT row_key AS ${key}
+      FROM ${engine.ownTable(schema, 'pending_rows')}
+      WHERE ${isSource({ engine, schema }, table)} AND position > ${after} AND position <= ${after + size}
+    ) AS outbox_listed
+    JOIN ${tableSql(engine, table)} ON ${engine.matchesKey(pending.key, key)}
+    WHERE (${pending.condition})`
+  return integer(single(await run(sql)), 'total')
 }
 
 async function findBrokenFields(

@@ -19,6 +19,9 @@ async function write(...keys: (string | null)[]): Promise<boolean[]> {
   return rows.map(({ state, sent_at }) => state !== 'new' || sent_at !== null)
 }
 
+const writePending = (...keys: string[]): Promise<unknown> =>
+  admin.query(`INSERT INTO box (event_type, payload, k) VALUES ${keys.map((k) => `('A', '{}', '${k}')`).join()}`)
+
 async function createStates(): Promise<void> {
   await admin.query('DROP TABLE IF EXISTS states')
   await admin.query('CREATE TABLE states (id varchar(9) UNIQUE, k varchar(9), code varchar(9), UNIQUE (k, code))')
@@ -140,11 +143,45 @@ it.each(on(['partial index', 'generated column'], ['expression', 'generated colu
 it('moves a pending row that cannot be marked, and says so', async () => {
   await rig.createTable(`${columns}, CHECK (state = 'new' OR k <> 'b')`)
   const keys = Array.from({ length: 1004 }, (_, index) => (index === 1001 ? 'b' : 'a'))
-  await admin.query(`INSERT INTO box (event_type, payload, k) VALUES ${keys.map((k) => `('A', '{}', '${k}')`).join()}`)
+  await writePending(...keys)
   const result = await adopt("state = 'sent'", '--pending', "state = 'new'", '--map', 'ordering_key=lower(k)')
   expect(result).toMatchObject({ code: 0, out: like('Could not mark 1 row') })
   expect(await rig.sourceIds()).toEqual(keys.map((_, index) => String(index + 1)))
   expect(await admin.query(`SELECT k FROM box WHERE state = 'new'`)).toEqual([{ k: 'b' }])
+})
+
+it.each(
+  on(
+    [
+      ['a rule', `CREATE RULE keep AS ON UPDATE TO box WHERE OLD.k = 'b' DO INSTEAD NOTHING`],
+      [
+        'a trigger',
+        `CREATE FUNCTION skip() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
+         CREATE TRIGGER keep BEFORE UPDATE ON box FOR EACH ROW WHEN (OLD.k = 'b') EXECUTE FUNCTION skip()`,
+      ],
+    ],
+    [
+      [
+        'a trigger',
+        `CREATE TRIGGER keep BEFORE UPDATE ON box FOR EACH ROW SET NEW.state = IF(OLD.k = 'b', OLD.state, NEW.state)`,
+      ],
+    ],
+  ),
+)('counts the moved rows that %s keeps from being marked', async (_, sql) => {
+  await rig.createTable(columns)
+  await admin.query(sql)
+  await writePending('b', ...Array<string>(100).fill('a'), 'b')
+  expect(await adopt("state = 'sent'", '--pending', "state = 'new'")).toMatchObject({
+    code: 0,
+    out: like('Could not mark 2 rows'),
+  })
+  expect(await rig.events()).toHaveLength(102)
+})
+
+it('does not count a marked row as unmarked if --pending reads no marked column', async () => {
+  await rig.createTable(columns)
+  await writePending('a')
+  expect((await rig.adopt({ pending: 'id > 0', mark: "state = 'sent'" })).totals).toMatchObject({ sent: 1, unmarked: 0 })
 })
 
 it.skipIf(isMysql).each(['direct', 'data-api'] as const)(
