@@ -1,6 +1,9 @@
 // A mark never fails the service's INSERT: the trigger leaves the row as it is, or `outbox adopt` refuses the mark.
 import { expect, it, onTestFinished } from 'vitest'
 import { SqlError } from '../../../src/core/model/errors.js'
+import type { SqlDatabase } from '../../../src/core/ports/index.js'
+import { adoptTable } from '../../../src/operations/adopt/adopt.js'
+import { planAdoption } from '../../../src/operations/adopt/plan.js'
 import { like, startAdoptionRig } from '../../support/adoption-rig.js'
 
 const rig = await startAdoptionRig()
@@ -206,6 +209,58 @@ it('moves the rows that a lost trigger missed, although an earlier row could not
   await admin.query(`INSERT INTO box (event_type, payload, k) VALUES ('A', '{}', 'a')`)
   expect((await rig.adopt(request)).totals).toMatchObject({ sent: 1, duplicate: 1, unmarked: 1 })
   expect(await rig.sourceIds()).toEqual(['1', '2'])
+})
+
+it.each([
+  ['a crash before the commit', 'direct', false, new Error('crash')],
+  ['a crash after the commit', 'direct', true, new Error('crash')],
+  ['a lost reply to the commit', 'data-api', true, new SqlError('ambiguous', 'lost', { errorName: 'TimeoutError' })],
+] as const)('sends each row once and in order after %s of a row that cannot be marked', async (_, through, commits, error) => {
+  await rig.createTable(`${columns}, CHECK (state = 'new' OR k <> 'b')`)
+  const request = { map: [`ordering_key='k'`], pending: "state = 'new'", mark: "state = 'sent'" }
+  // An installed mark is not tried on the pending rows, so a few rows are enough.
+  await rig.adopt({ mark: request.mark })
+  await writePending('a', 'a', 'a', 'a')
+  await rig.cleanUp()
+  await admin.query(`UPDATE box SET state = 'new', k = CASE id WHEN 2 THEN 'b' ELSE k END`)
+
+  // Without the events, the outbox cannot tell a repeated row from a new one.
+  const delivered: string[] = []
+  const deliver = async (): Promise<void> => {
+    delivered.push(...(await rig.sourceIds()))
+    await rig.cleanUp()
+  }
+  const context = await rig.contextOf({ through })
+  let interruptions = 0
+  const begin: SqlDatabase['begin'] = async (options) => {
+    const transaction = await context.database.begin(options)
+    let isAtRow = false
+    const interrupt = async (): Promise<never> => {
+      interruptions++
+      await transaction[commits ? 'commit' : 'rollback']()
+      await writePending('a')
+      await deliver()
+      throw error
+    }
+    return {
+      ...transaction,
+      execute(statement) {
+        isAtRow ||= /^DELETE.*position > 1 AND position <= 2$/.test(statement.sql)
+        return isAtRow && !commits ? interrupt() : transaction.execute(statement)
+      },
+      commit: () => (isAtRow ? interrupt() : transaction.commit()),
+    }
+  }
+  const adoption = await planAdoption(context, { table: 'box', ...request })
+  const first = adoptTable({ ...context, database: { ...context.database, begin } }, adoption, () => undefined)
+  // The command repeats a step whose reply is lost, and ends with a crash.
+  expect(await first.then(() => undefined).catch((thrown: unknown) => thrown)).toBe(error instanceof SqlError ? undefined : error)
+  expect([interruptions, delivered]).toEqual([1, commits ? ['1', '2'] : ['1']])
+
+  await rig.adopt(request, { through })
+  await deliver()
+  expect(delivered).toEqual(['1', '2', '3', '4', '5'])
+  expect(await admin.query(`SELECT k FROM box WHERE state = 'new'`)).toEqual([{ k: 'b' }])
 })
 
 it('does not leave a row unmarked for an error that is not from the database', async () => {
