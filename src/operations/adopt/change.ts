@@ -87,14 +87,14 @@ export function decideChange(
 const storedMark = ({ mark }: Adoption): StoredDefinition['mark'] =>
   Object.fromEntries(mark.map(({ target, sql }) => [target.name, sql]))
 
-export const isMarkInstalled = (adoption: Adoption, { state, definition }: AdoptionRecord): boolean =>
-  state !== 'undone' &&
+/** Tells whether a record, which may be undone, has this table and this mark. */
+export const isSameMark = (adoption: Adoption, { definition }: AdoptionRecord): boolean =>
   sourceOf(definition.table) === sourceOf(adoption.table) &&
   JSON.stringify(definition.mark) === JSON.stringify(storedMark(adoption))
 
 /** Earlier releases accepted such a mark. Where one is installed, its command can still be repeated. */
 function refuseBreakingMark(adoption: Adoption, earlier: AdoptionRecord | undefined): void {
-  const isInstalled = earlier !== undefined && isMarkInstalled(adoption, earlier)
+  const isInstalled = earlier !== undefined && earlier.state !== 'undone' && isSameMark(adoption, earlier)
   const isAccepted = (name: string): boolean => isInstalled && (earlier.definition.constraints?.includes(name) ?? true)
   const broken = adoption.markConstraints.find(({ isBreakable, name }) => isBreakable && !isAccepted(name))
   if (broken === undefined) return

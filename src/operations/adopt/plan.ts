@@ -16,7 +16,7 @@ import {
 import { isPermissionDenied, schemaVersion } from '../../store/shared/check-schema.js'
 import { integer, single } from '../../store/shared/row.js'
 import { countOf } from '../format/text.js'
-import { isMarkInstalled } from './change.js'
+import { isSameMark } from './change.js'
 import { mapFields, parseMark, suggestColumn, unknownColumn } from './mapping.js'
 import { planMark, readMarking } from './mark.js'
 import { findColumn, splitSql, unquoted } from './sql-text.js'
@@ -85,7 +85,7 @@ export async function planAdoption(context: AdoptionContext, request: AdoptReque
   if (mark.length === 0) return adoption
   const statements = [...engine.probeMark(adoption)]
   // The last statement marks an existing row. That may be one which the trigger rightly left unmarked.
-  if (await hasThisMark(context, adoption)) {
+  if (await hadThisMark(context, adoption)) {
     statements.splice(-1, 1, engine.markSomeRows(adoption, 'false', 1))
   }
   await probe(context, table, '--mark', (run) => runAll(run, statements))
@@ -94,8 +94,8 @@ export async function planAdoption(context: AdoptionContext, request: AdoptReque
   return { ...adoption, ...(await planMark(await readMarking(engine, runApart, table, marked), runApart, mark)) }
 }
 
-const hasThisMark = async (context: AdoptionContext, adoption: Adoption): Promise<boolean> =>
-  (await readRecords(context)).some((record) => isMarkInstalled(adoption, record))
+const hadThisMark = async (context: AdoptionContext, adoption: Adoption): Promise<boolean> =>
+  (await readRecords(context)).some((record) => isSameMark(adoption, record))
 
 async function withKind(context: AdoptionContext, table: SourceTable, mapped: MappedField): Promise<MappedField> {
   const { field, sql, isExpression } = mapped
@@ -185,11 +185,11 @@ function findOrder(
 
 /**
  * Counts the rows of a move, and tries a new mark on some, because a constraint may refuse it for these alone. A mark that is
- * installed has left just such rows pending.
+ * or was installed has left just such rows pending.
  */
 export async function checkPendingRows(context: AdoptionContext, adoption: Adoption, pending: PendingRows): Promise<number> {
   const total = await countPending(context, adoption, pending)
-  if (total > 0 && adoption.mark.length > 0 && !(await hasThisMark(context, adoption))) {
+  if (total > 0 && adoption.mark.length > 0 && !(await hadThisMark(context, adoption))) {
     const statement = context.engine.markSomeRows(adoption, pending.condition, MARK_SAMPLE_ROWS)
     await probe(context, adoption.table, '--mark', (run) => runAll(run, [context.engine.limitIdleTime, statement]))
   }

@@ -274,6 +274,17 @@ it('does not leave a row unmarked for an error that is not from the database', a
   expect((await rig.adopt(request)).totals).toMatchObject({ sent: 1, unmarked: 0 })
 })
 
+it('adopts a table again after --undo, although a row could not be marked', async () => {
+  await rig.createTable(`${columns}, CHECK (state = 'new' OR k <> 'b')`)
+  const request = { pending: "state = 'new'", mark: "state = 'sent'" }
+  await rig.adopt(request)
+  await write('b')
+  expect(await rig.cli(['adopt', '--table', 'box', '--undo'])).toMatchObject({ code: 0 })
+  await writePending('a')
+  expect((await rig.adopt(request)).totals).toMatchObject({ sent: 1, duplicate: 1, unmarked: 1 })
+  expect(await rig.sourceIds()).toEqual(['1', '2'])
+})
+
 it('asks for a value in place of DEFAULT', async () => {
   await rig.createTable(columns)
   expect(await adopt('state = default')).toMatchObject({ code: 2, err: like('sets state to DEFAULT') })
