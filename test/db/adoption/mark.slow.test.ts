@@ -117,6 +117,13 @@ it('marks a column of a unique key that has the primary key in it, or that the m
   expect(await write('a', 'a')).toEqual([true, true])
 })
 
+it.skipIf(isMysql)('does not rely on a unique index whose build has failed', async () => {
+  await rig.createTable(`${columns}, CONSTRAINT once UNIQUE (k, sent_at)`)
+  await writePending('a', 'a')
+  await expect(admin.query('CREATE UNIQUE INDEX CONCURRENTLY failed ON box (k)')).rejects.toThrow('could not create')
+  expect(await adopt('sent_at = now()')).toMatchObject({ code: 2, err: like('could break the unique key once') })
+})
+
 it.each(['expression', 'generated column'])('marks only the rows that a unique key on %s then leaves out', async (form) => {
   const value = `(CASE WHEN sent_at IS NOT NULL AND k LIKE 'ü,)%' THEN k END)`
   const isGenerated = form !== 'expression'

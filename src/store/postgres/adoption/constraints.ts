@@ -40,10 +40,11 @@ const foreignKeys = `SELECT 'foreign key', conname, CAST(to_json(${columnsOf('co
   WHERE conrelid IN (TABLE tables) AND contype = 'f'
     AND conparentid NOT IN (SELECT oid FROM pg_constraint WHERE conrelid IN (TABLE tables))`
 
+/** An index whose build has failed may lack any row, so it gets a condition that proves nothing. */
 const indexes = `SELECT CASE WHEN i.indisexclusion THEN 'exclusion constraint' ELSE 'unique key' END, c.relname,
     (SELECT CAST(json_agg(pg_get_indexdef(c.oid, n, false) ORDER BY n) AS text) FROM generate_series(1, i.indnkeyatts) n),
     strpos(pg_get_indexdef(c.oid), ' NULLS NOT DISTINCT') = 0,
-    '(' || pg_get_expr(i.indpred, i.indrelid) || ') IS NOT TRUE'
+    COALESCE('(' || pg_get_expr(i.indpred, i.indrelid) || ') IS NOT TRUE', CASE WHEN NOT i.indisvalid THEN 'false' END)
   FROM pg_index i
   JOIN pg_class c ON c.oid = i.indexrelid
   WHERE i.indrelid IN (TABLE tables) AND (i.indisunique OR i.indisexclusion)
