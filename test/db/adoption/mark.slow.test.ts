@@ -362,6 +362,22 @@ it('has doctor report a constraint that the trigger does not know, until adopt h
   await expect(rig.adopt({ mark: "state = 'sent'" })).rejects.toThrow('could break the unique key once')
 })
 
+it.runIf(isMysql)('reads the constraints however the server quotes names', async () => {
+  await rig.createTable(`${columns}, note text COMMENT 'a "quote'`)
+  await admin.query('CREATE UNIQUE INDEX once ON box (k, state)')
+  const { engine, database } = await rig.contextOf()
+  // The settings are those of one session, because other tests share the server.
+  const readAfter = async (...statements: string[]): Promise<unknown> => {
+    const session = await rig.service()
+    for (const sql of statements) await session.query(sql)
+    return engine.readRules(session.query, (await engine.readTable(database, undefined, 'box'))!)
+  }
+  const usual = await readAfter()
+  expect(usual).toMatchObject({ constraints: [{ name: 'PRIMARY' }, { name: 'once' }] })
+  expect(await readAfter("SET sql_mode = 'ANSI'")).toEqual(usual)
+  expect(await readAfter('SET sql_quote_show_create = 0', ...engine.opening([]))).toEqual(usual)
+})
+
 it('repeats a mark that an earlier release accepted, with a warning', async () => {
   await rig.createTable(columns)
   await rig.adopt({ mark: "state = 'sent'" })

@@ -16,9 +16,17 @@ const token = new RegExp(`${NAME}|'(?:[^'\\\\]|\\\\.)*'|.`, 'g')
 
 const unquoted = (name: string): string => name.slice(1, -1).replaceAll('``', '`')
 
+/** Under ANSI_QUOTES, names have double quotes. `outbox doctor` reads them in the server's own SQL mode. */
+const withBackticks = (definition: string): string =>
+  definition.replaceAll(/`[^`]*`|'(?:[^'\\]|\\.)*'|"((?:[^"]|"")+)"/g, (whole, name?: string) =>
+    name === undefined ? whole : quoteName(name.replaceAll('""', '"')),
+  )
+
 export const readRules: AdoptionEngine['readRules'] = async (run, table) => {
   const definition = text(single(await run(`SHOW CREATE TABLE ${quotedTable(table)}`)), 'Create Table')
-  const lines = definition.split('\n').map((line) => line.trim())
+  const lines = withBackticks(definition)
+    .split('\n')
+    .map((line) => line.trim())
   const generated = lines.flatMap((line) => {
     const [, name, rest = ''] = generatedLine.exec(line) ?? []
     return name === undefined ? [] : [[unquoted(name), `(${splitKey(rest).join()})`] as const]
