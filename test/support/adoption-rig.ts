@@ -10,6 +10,7 @@ import { openDatabase } from '../../src/db/open-database.js'
 import { systemClock } from '../../src/db/shared/system-clock.js'
 import { adoptTable, type AdoptResult } from '../../src/operations/adopt/adopt.js'
 import { planAdoption, type AdoptRequest } from '../../src/operations/adopt/plan.js'
+import type { Check } from '../../src/operations/format/checks.js'
 import { adoptionEngineOf, type AdoptionContext } from '../../src/store/adoption/context.js'
 import { schemaSql } from '../../src/store/migrate/schema-sql.js'
 import { configure } from '../../src/store/queue/configure.js'
@@ -109,6 +110,12 @@ export async function startAdoptionRig() {
     return rows.map((row) => ({ ...row, sourceId: (JSON.parse(row.headers ?? '{}') as Row)['source-id'] as string }))
   }
 
+  const cli = async (args: readonly string[], name?: string) => {
+    const terminal = fakeTerminal({ environment: { OUTBOX_DATABASE_URL: url(name) } })
+    const code = await runCli(args, terminal)
+    return { code, out: terminal.outText(), err: terminal.errText() }
+  }
+
   return {
     isMysql,
     on,
@@ -135,10 +142,11 @@ export async function startAdoptionRig() {
       const adoption = await planAdoption(await contextOf({ ...hooks, before: undefined }), { table: 'box', ...request })
       return adoptTable(await contextOf(hooks), adoption, () => undefined)
     },
-    async cli(args: readonly string[], name?: string) {
-      const terminal = fakeTerminal({ environment: { OUTBOX_DATABASE_URL: url(name) } })
-      const code = await runCli(args, terminal)
-      return { code, out: terminal.outText(), err: terminal.errText() }
+    cli,
+    /** Returns what `outbox doctor` finds about the adopted table. */
+    adoptionCheck: async (name?: string) => {
+      const { checks } = JSON.parse((await cli(['doctor', '--json'], name)).out) as { checks: Check[] }
+      return checks.find((check) => check.name === 'adoption')
     },
   }
 }

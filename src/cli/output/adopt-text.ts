@@ -33,6 +33,7 @@ export function notesOf({ table, fields, mark, markConstraints, pending }: Adopt
   const breakable = markConstraints.filter(({ isBreakable }) => isBreakable).map(describeConstraint)
   const isMoving = change.record.state === 'moving'
   return [
+    change.replacedOptions.length > 0 && `These earlier options no longer apply: ${change.replacedOptions.join(' ')}`,
     isMapped('ordering_key')
       ? 'Events are ordered by ordering_key. Transactions that write the same key wait for each other, and an INSERT can fail with a lock timeout or a deadlock.'
       : `Events are not ordered. ${orderingFlag} orders them, but makes transactions that write the same key wait for each other, with lock timeouts.`,

@@ -10,6 +10,7 @@ import {
   type InstalledTrigger,
 } from '../../store/shared/adoption-port.js'
 import { describeConstraint } from './mark.js'
+import { triggerOptions } from './options.js'
 
 export interface Change {
   readonly record: AdoptionRecord
@@ -18,6 +19,8 @@ export interface Change {
   readonly startsMove: boolean
   /** True if the move may meet rows that were forwarded earlier and not marked. */
   readonly mayRepeatRows: boolean
+  /** The options in use that this command omits or changes. */
+  readonly replacedOptions: readonly string[]
 }
 
 export function decideChange(
@@ -63,7 +66,7 @@ export function decideChange(
   const triggersSql = engine.createTriggers(adoption, { revision: '', isMoving: false }, [])
   const checksum = shortHash(JSON.stringify([triggersSql, columns, ...(mark.length > 0 ? [constraints] : [])]))
   if (earlier !== undefined && isIntact && !startsMove && checksum === before.checksum) {
-    return { record: earlier, installs: false, startsMove, mayRepeatRows: false }
+    return { record: earlier, installs: false, startsMove, mayRepeatRows: false, replacedOptions: [] }
   }
 
   // The earlier move does not cover the rows that were written while there was no trigger.
@@ -81,7 +84,14 @@ export function decideChange(
     triggers: engine.triggerNames(schema, table, revision, mark.length > 0),
     checksum,
   }
-  return { record: { state, revision, definition }, installs: true, startsMove, mayRepeatRows: startsMove && !wasAlwaysMarked }
+  const inUse = earlier === undefined || earlier.state === 'undone' ? [] : triggerOptions(engine, earlier.definition)
+  return {
+    record: { state, revision, definition },
+    installs: true,
+    startsMove,
+    mayRepeatRows: startsMove && !wasAlwaysMarked,
+    replacedOptions: inUse.filter((option) => !triggerOptions(engine, definition).includes(option)),
+  }
 }
 
 const storedMark = ({ mark }: Adoption): StoredDefinition['mark'] =>

@@ -2,7 +2,7 @@
 import { inSchema } from '../../config/problem.js'
 import { SqlError } from '../../core/model/errors.js'
 import type { SqlDatabase } from '../../core/ports/index.js'
-import { adoptionEngineOf } from '../../store/adoption/context.js'
+import { adoptionEngineOf, type AdoptionContext } from '../../store/adoption/context.js'
 import { readRecords, type AdoptionRecord } from '../../store/adoption/records.js'
 import { readMeta } from '../../store/queries/meta.js'
 import {
@@ -16,8 +16,14 @@ import {
 import { isPermissionDenied } from '../../store/shared/check-schema.js'
 import type { Check } from '../format/checks.js'
 import { describeConstraint, readMarking, touchedConstraints } from './mark.js'
+import { adoptCommandLine, tableOption } from './options.js'
 
 const FIRST_SCHEMA_VERSION = 18
+
+interface Problem {
+  readonly text: string
+  readonly help: string
+}
 
 /** Returns one check for each table that is adopted. */
 export async function checkAdoptions(database: SqlDatabase, schema: string): Promise<readonly Check[]> {
@@ -25,30 +31,42 @@ export async function checkAdoptions(database: SqlDatabase, schema: string): Pro
   const engine = await adoptionEngineOf(database)
   const checks: Check[] = []
   for (const record of await readRecords({ database, engine, schema })) {
-    if (record.state === 'undone') continue
-    const source = sourceOf(record.definition.table)
-    const problem =
-      findProblem(record, await engine.readTableState(database, schema, record.definition.table), schema) ??
-      findTriggerProblem(record, await engine.readTriggers(database), schema) ??
-      (await findNewConstraint(engine, database, record))
-    checks.push(
-      problem === undefined
-        ? { name: 'adoption', ok: true, text: `${source} is forwarded` }
-        : { name: 'adoption', ok: false, heals: false, text: `${source} ${problem.text}`, help: problem.help },
-    )
+    if (record.state !== 'undone') checks.push(await checkAdoption({ database, engine, schema }, record))
   }
   return checks
 }
 
-function findProblem(
-  { state, definition }: AdoptionRecord,
-  table: TableState,
-  schema: string,
-): Pick<Check, 'text' | 'help'> | undefined {
-  const undo = inSchema(`outbox adopt --undo --table ${sourceOf(definition.table)}`, schema)
-  if (Object.keys(table.columns).length === 0) {
-    return { text: 'was dropped or renamed, or this user cannot see it', help: `if it is gone, run ${undo}` }
+async function checkAdoption(
+  { database, engine, schema }: Pick<AdoptionContext, 'database' | 'engine' | 'schema'>,
+  record: AdoptionRecord,
+): Promise<Check> {
+  const { definition } = record
+  const source = sourceOf(definition.table)
+  const failed = (text: string, help: string): Check => ({
+    name: 'adoption',
+    ok: false,
+    heals: false,
+    text: `${source} ${text}`,
+    help,
+  })
+  const undo = inSchema(`outbox adopt --undo ${tableOption(engine, definition.table)}`, schema)
+  const table = await engine.readTableState(database, schema, definition.table)
+  const columns = Object.keys(table.columns)
+  if (columns.length === 0) return failed('was dropped or renamed, or this user cannot see it', `if it is gone, run ${undo}`)
+
+  const problem =
+    findProblem(record, table, undo) ??
+    findTriggerProblem(record, await engine.readTriggers(database), schema) ??
+    (await findNewConstraint(engine, database, record))
+  if (typeof problem === 'object') {
+    const command = inSchema(adoptCommandLine(engine, definition, columns), schema)
+    return failed(problem.text, `${problem.help}; the command in use: ${command}`)
   }
+  const limit = problem === 'unreadable' ? '; this user may not read it, so its constraints were not checked' : ''
+  return { name: 'adoption', ok: true, text: `${source} is forwarded${limit}` }
+}
+
+function findProblem({ state, definition }: AdoptionRecord, table: TableState, undo: string): Problem | undefined {
   const missing = definition.triggers.filter((name) => !table.enabledTriggers.includes(name))
   if (missing.length > 0) {
     const isRecoverable = definition.wasAlwaysMarked
@@ -62,7 +80,10 @@ function findProblem(
     return table.columns[name] === type ? [] : [`the column ${name} was ${type} and is ${table.columns[name]}`]
   })
   if (changes.length > 0) {
-    return { text: `has changed: ${changes.join(', ')}`, help: 'run outbox adopt again, with a --map that fits the table' }
+    return {
+      text: `has changed: ${changes.join(', ')}`,
+      help: 'run outbox adopt again, with every option, corrected for the change',
+    }
   }
   if (state !== 'moving') return undefined
   return {
@@ -71,15 +92,15 @@ function findProblem(
   }
 }
 
-/** A user who may not read the table's definition cannot tell. */
 async function findNewConstraint(
   engine: AdoptionEngine,
   database: SqlDatabase,
   { definition: { table: name, mark, constraints: known } }: AdoptionRecord,
-): Promise<Pick<Check, 'text' | 'help'> | undefined> {
+): Promise<Problem | 'unreadable' | undefined> {
   const marked = Object.keys(mark)
-  const table = marked.length > 0 ? await engine.readTable(database, name.schema, name.name) : undefined
-  if (table === undefined || known === undefined) return undefined
+  if (marked.length === 0 || known === undefined) return undefined
+  const table = await engine.readTable(database, name.schema, name.name)
+  if (table === undefined) return 'unreadable'
   const run: RunSql = async (sql) => (await database.execute({ sql, repeatable: true })).rows
   try {
     const added = touchedConstraints(await readMarking(engine, run, table, marked)).filter((one) => !known.includes(one.name))
@@ -89,7 +110,7 @@ async function findNewConstraint(
       help: 'run outbox adopt again with the same options, which checks the mark',
     }
   } catch (error) {
-    if (error instanceof SqlError && isPermissionDenied(error)) return undefined
+    if (error instanceof SqlError && isPermissionDenied(error)) return 'unreadable'
     throw error
   }
 }
@@ -99,7 +120,7 @@ function findTriggerProblem(
   { definition: { table } }: AdoptionRecord,
   installed: readonly InstalledTrigger[],
   schema: string,
-): Pick<Check, 'text' | 'help'> | undefined {
+): Problem | undefined {
   const triggers = installed.filter(({ name }) => name.startsWith(triggerPrefix(schema, table)))
   const again = 'run outbox adopt again with the same options'
   const copy = triggers.find((trigger) => sourceOf(trigger.table) !== sourceOf(table))

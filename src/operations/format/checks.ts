@@ -1,5 +1,6 @@
 import { inSchema } from '../../config/problem.js'
 import type { Backlog } from '../../core/model/backlog.js'
+import { MAPPING_FAILED } from '../../store/shared/adoption-port.js'
 import type { ActionName, EventFilter } from '../../store/shared/engine-port.js'
 import { type ActionIntent, type EventIntent, isPauseIntent } from '../actions/catalogue.js'
 import type { DeliveryState } from '../diagnostics/delivery-state.js'
@@ -99,10 +100,11 @@ function failedCheck(diagnostic: Diagnostic, nowMs: number, schema: string): Che
     commands.push(`to list them: ${inSchema(listCommandLine(filter), schema)}`)
   if (cause === 'events-lost') commands.push(`to queue them: ${inSchema('outbox doctor --repair --reason "..."', schema)}`)
   if (diagnostic.cause === 'rows-refused') {
-    const { table, column } = diagnostic.oldest
+    const { table, column, reason } = diagnostic.oldest
     commands.push(
       `to list them: ${inSchema(`outbox refused --table ${shellQuote(table)} --column ${shellQuote(column)}`, schema)}`,
     )
+    if (reason.includes(MAPPING_FAILED)) commands.push(`to check the table: ${inSchema('outbox doctor', schema)}`)
   }
   const remedy = actions.find((intent): intent is EventIntent => !isPauseIntent(intent))
   return {

@@ -1,10 +1,11 @@
 // What `outbox adopt` prints, and how it reports mistakes.
+import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
 import { like, startAdoptionRig } from '../../support/adoption-rig.js'
 
 const rig = await startAdoptionRig()
-const { admin, on } = rig
+const { admin, adoptionCheck, on } = rig
 const adopt = (...args: string[]) => rig.cli(['adopt', '--table', 'box', ...args])
 const insert = `INSERT INTO box (event_type, k, payload) VALUES ('A', 'k', '{}')`
 
@@ -172,4 +173,48 @@ it('names the privilege that an operator lacks, and lets that operator check the
   })
   await rig.adopt()
   expect((await rig.cli(['doctor'], rig.user)).out).toContain('box is forwarded')
+})
+
+it('tells an operator whose privileges do not reach the table', async () => {
+  await rig.createTable()
+  await rig.adopt({ mark: 'sent = true' })
+  await admin.query('ALTER TABLE box ADD CONSTRAINT late CHECK (NOT sent)')
+  const name = `${rig.user}_on_call`
+  await admin.query(`CREATE USER ${name} ${on("PASSWORD 'any' IN", "IDENTIFIED BY 'any' DEFAULT")} ROLE outbox_operator`)
+  if (rig.isMysql) await admin.query(`GRANT SHOW VIEW ON ${rig.databaseName}.* TO ${name}`)
+  onTestFinished(() => admin.query(`DROP USER ${name}`).then(() => undefined))
+  expect(await adoptionCheck(name)).toMatchObject(
+    on({ ok: false, text: like('late') }, { ok: true, text: like('may not read it, so its constraints were not checked') }),
+  )
+  expect((await rig.cli(['adopt', '--table', 'box'], name)).err).toMatch(/privileges on it|membership in the role/)
+})
+
+it('has doctor print the command in use, which changes nothing when it is repeated', async () => {
+  await admin.query(`CREATE TABLE box (a int, b int, kind text, k varchar(9), payload text, destination text, ordering_key text,
+    state text, PRIMARY KEY (a, b))`)
+  await rig.adopt({
+    map: ['event_type=kind', 'destination=NULL', 'ordering_key=NULL', "aggregate_id=CONCAT('it''s $HOME ', k)"],
+    pending: "state = 'new'",
+    orderBy: 'b, a DESC',
+    mark: "state = 'sent'",
+  })
+  await admin.query('ALTER TABLE box RENAME COLUMN kind TO type')
+  await admin.query("INSERT INTO box (a, b, type, payload) VALUES (1, 1, 'A', '{}')")
+  expect((await rig.cli(['status'])).out).toContain('to check the table: outbox doctor')
+  const [, command] = /in use: outbox (.*)$/.exec((await adoptionCheck())?.help ?? '') ?? []
+  const args = execFileSync('sh', ['-c', `printf '%s\\n' ${command}`], { encoding: 'utf8' })
+    .trimEnd()
+    .split('\n')
+
+  await admin.query('ALTER TABLE box RENAME COLUMN type TO kind')
+  const { out } = await rig.cli(args)
+  expect(out).toContain('nothing was changed')
+  expect(out).not.toContain('no longer apply')
+})
+
+it('names the earlier options that a repeated command drops', async () => {
+  await rig.createTable()
+  await rig.adopt({ map: ['ordering_key=k', 'aggregate_id=k'], mark: 'sent = true' })
+  const dropped = `no longer apply: --map 'ordering_key="k"' --mark '"sent" = true'\n`
+  expect((await adopt('--map', 'aggregate_id=k')).out).toContain(on(dropped, dropped.replaceAll('"', '`')))
 })

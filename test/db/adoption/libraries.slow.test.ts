@@ -7,11 +7,6 @@ const { admin, on, isMysql } = rig
 const adopt = (...args: string[]) => rig.cli(['adopt', '--table', 'box', ...args])
 const insert = `INSERT INTO box (event_type, payload) VALUES ('A', '{}')`
 
-async function doctor(): Promise<unknown> {
-  const { checks } = JSON.parse((await rig.cli(['doctor', '--json'])).out) as { checks: { name: string }[] }
-  return checks.find(({ name }) => name === 'adoption')
-}
-
 it.skipIf(isMysql)("sends the content of Hibernate's large object, and never its number", async () => {
   await rig.createTable('event_type text, payload oid')
   const { code, err } = await adopt()
@@ -56,12 +51,12 @@ it.runIf(isMysql)("notices that the trigger's definer is gone, and replaces the 
   await rig.cli(['adopt', '--table', 'box', '--mark', 'sent = true'], definer)
   await admin.query(`DROP USER ${definer}`)
   await expect(admin.query(insert)).rejects.toThrow('definer')
-  expect(await doctor()).toMatchObject({ ok: false, text: like(`${definer}@%`) })
+  expect(await rig.adoptionCheck()).toMatchObject({ ok: false, text: like(`${definer}@%`) })
 
   await rig.adopt({ mark: 'sent = true' })
   await admin.query(insert)
   expect(await rig.events()).toHaveLength(1)
-  expect(await doctor()).toMatchObject({ ok: true })
+  expect(await rig.adoptionCheck()).toMatchObject({ ok: true })
 })
 
 it('notices a copy of the table that has the trigger too, and removes that trigger', async () => {
@@ -79,12 +74,12 @@ it('notices a copy of the table that has the trigger too, and removes that trigg
   await admin.query(`CREATE SCHEMA ${copy}`)
   await admin.query(`CREATE TABLE ${copy}.box AS SELECT * FROM box`)
   for (const { statement } of definitions) await admin.raw(statement)
-  const found = await doctor()
+  const found = await rig.adoptionCheck()
   const onCopy = (...flags: string[]) => rig.cli(['adopt', '--table', `${copy}.box`, ...flags])
   const attempts = [await onCopy(), await onCopy('--undo')]
   await rig.adopt()
   await admin.query(insert.replace('box', `${copy}.box`))
-  const repaired = await doctor()
+  const repaired = await rig.adoptionCheck()
   await admin.query(`DROP SCHEMA ${copy} ${on('CASCADE', '')}`)
   expect(found).toMatchObject({ ok: false, text: like(`${copy}.box`) })
   expect(attempts).toMatchObject(Array(2).fill({ code: 2, err: like('has a copy of the trigger of') }))

@@ -211,34 +211,30 @@ it('fails no INSERT after the table has changed, and doctor names the change', a
   await rig.createTable('event_type varchar(20), payload text, sent boolean NOT NULL DEFAULT false')
   await rig.adopt({ mark: 'sent = true' })
   const service = await rig.service()
-  const doctor = async (): Promise<unknown> => {
-    const { checks } = JSON.parse((await rig.cli(['doctor', '--json'])).out) as { checks: { name: string }[] }
-    return checks.find(({ name }) => name === 'adoption')
-  }
   await service.query(`INSERT INTO box VALUES (1, 'A', '[1]', false)`)
-  expect(await doctor()).toMatchObject({ ok: true })
+  expect(await rig.adoptionCheck()).toMatchObject({ ok: true })
 
   await admin.query(on('ALTER TABLE box ALTER event_type TYPE text', 'ALTER TABLE box MODIFY event_type TEXT'))
   await service.query(`INSERT INTO box VALUES (2, 'A', '[2]', false)`)
-  expect(await doctor()).toMatchObject({ ok: false, text: like(/event_type was .*20.* and is text/) })
+  expect(await rig.adoptionCheck()).toMatchObject({ ok: false, text: like(/event_type was .*20.* and is text/) })
 
   await admin.query('ALTER TABLE box RENAME COLUMN payload TO body')
   await admin.query('ALTER TABLE box DROP COLUMN sent')
   await service.query(`INSERT INTO box VALUES (3, 'A', '[3]')`)
-  expect(await doctor()).toMatchObject({ ok: false, text: like('payload is gone') })
+  expect(await rig.adoptionCheck()).toMatchObject({ ok: false, text: like('payload is gone') })
   expect(await rig.refused()).toMatchObject([{ source_id: '3', event_type: 'A' }])
 
   await rig.adopt({ map: ['payload=body'] })
   await service.query(`INSERT INTO box VALUES (4, 'A', '[4]')`)
-  expect(await doctor()).toMatchObject({ ok: true })
+  expect(await rig.adoptionCheck()).toMatchObject({ ok: true })
   expect(await rig.sourceIds()).toEqual(['1', '2', '4'])
 
   await admin.query('DROP TABLE box')
-  expect(await doctor()).toMatchObject({ ok: false, text: like('dropped or renamed') })
+  expect(await rig.adoptionCheck()).toMatchObject({ ok: false, text: like('dropped or renamed') })
   await rig.createTable('event_type text, body text')
-  expect(await doctor()).toMatchObject({ ok: false, text: like('lacks the trigger') })
+  expect(await rig.adoptionCheck()).toMatchObject({ ok: false, text: like('lacks the trigger') })
   await rig.adopt({ map: ['payload=body'] })
-  expect(await doctor()).toMatchObject({ ok: true })
+  expect(await rig.adoptionCheck()).toMatchObject({ ok: true })
 })
 
 it.skipIf(isMysql)('gives no row a subtransaction with an id', async () => {

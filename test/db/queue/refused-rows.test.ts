@@ -192,7 +192,9 @@ test('a payload can be saved, edited and sent byte for byte, and reading it is a
   expect(await auditLog()).toEqual([{ action: 'read', reason: 'the payload', events: 1 }])
   const file = path.join(folder, 'event.json')
   await writeFile(file, `${payload}}\r\n`)
-  expect(await send('--row', row, '--payload-file', file)).toMatchObject({ code: 0 })
+  await refuse('payload is not JSON', { payload: 'another' })
+  expect((await outbox('refused', 'send', '--all', '--payload-file', file, '--dry-run')).err).toContain('2 rows the same payload')
+  expect(await send('--row', row, '--payload-file', file)).toMatchObject({ code: 0, err: '' })
   expect(await queued()).toMatchObject([{ payload: `${payload}}\r\n` }])
 })
 

@@ -25,6 +25,8 @@ export const readTable: AdoptionEngine['readTable'] = async (executor, schema, n
   if (row === undefined) return undefined
   const table = { schema: text(row, 'schema_name'), name: text(row, 'name') }
   const { rows } = await executor.execute({ sql: columnsSql, parameters: table, repeatable: true })
+  // A privilege such as SHOW VIEW shows the name of a table, and none of its columns.
+  if (rows.length === 0) return undefined
   const columns = rows.map((column): SourceColumn => ({
     name: text(column, 'name'),
     type: text(column, 'type'),

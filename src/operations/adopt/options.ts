@@ -1,0 +1,33 @@
+// Turns a stored definition back into the options of `outbox adopt`, quoted for a shell.
+import type { StoredDefinition } from '../../store/adoption/records.js'
+import { eventFields, type AdoptionEngine, type TableName } from '../../store/shared/adoption-port.js'
+import { shellQuote } from '../format/escape.js'
+
+type Quoting = Pick<AdoptionEngine, 'quoteName'>
+
+export function tableOption({ quoteName }: Quoting, { schema, name }: TableName): string {
+  const parts = [schema, name].map((part) => (/[."`]/.test(part) ? quoteName(part) : part))
+  return `--table ${shellQuote(parts.join('.'))}`
+}
+
+/** Returns the options that decide what the triggers do with a new row. */
+export function triggerOptions({ quoteName }: Quoting, { map, mark }: StoredDefinition): readonly string[] {
+  const assignments = Object.entries(mark).map(([name, sql]) => `${quoteName(name)} = ${sql}`)
+  return [
+    ...Object.entries(map).map(([field, sql]) => `--map ${shellQuote(`${field}=${sql}`)}`),
+    ...(assignments.length > 0 ? [`--mark ${shellQuote(assignments.join(', '))}`] : []),
+  ]
+}
+
+/** Returns the command that installs this definition on a table with these columns. */
+export function adoptCommandLine(engine: Quoting, definition: StoredDefinition, columns: readonly string[]): string {
+  const { table, map, pending } = definition
+  const mapsByItself = (field: string): boolean => field === 'id' || columns.some((name) => name.toLowerCase() === field)
+  return [
+    'outbox adopt',
+    tableOption(engine, table),
+    ...eventFields.filter((field) => map[field] === undefined && mapsByItself(field)).map((field) => `--map ${field}=NULL`),
+    ...triggerOptions(engine, definition),
+    ...(pending === undefined ? [] : [`--pending ${shellQuote(pending.condition)} --order-by ${shellQuote(pending.orderBy)}`]),
+  ].join(' ')
+}
