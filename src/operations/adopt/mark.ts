@@ -140,13 +140,14 @@ function constantsOf(marking: Marking, mark: readonly MarkAssignment[], proof: P
   return constants.length > 0 && constants.length === sources.size ? constants : undefined
 }
 
-/** Two rows that collide in such a key collide without the mark too. */
-function hasUnmarkedKey(marking: Marking, { kind, parts, skipsNulls }: TableConstraint): boolean {
+/** Two rows that collide in such a key collide without the mark too, if the unmarked key covers both. */
+function hasUnmarkedKey(marking: Marking, { kind, parts, skipsNulls, lineage = [] }: TableConstraint): boolean {
   const touched = touchedConstraints(marking)
   const isCompared = (part: string): boolean =>
     parts.includes(part) && (skipsNulls || findColumn(marking.table.columns, part)?.isNullable === false)
+  const coversItsRows = (key: TableConstraint): boolean => (key.lineage ?? []).every((id) => lineage.includes(id))
   const keys = marking.constraints.filter((key) => key.kind === 'unique key' && key.condition === null && !touched.includes(key))
-  return kind === 'unique key' && keys.some((key) => key.parts.every(isCompared))
+  return kind === 'unique key' && keys.some((key) => coversItsRows(key) && key.parts.every(isCompared))
 }
 
 function proofsOf(marking: Marking, mark: readonly MarkAssignment[], constraint: TableConstraint): readonly Proof[] {

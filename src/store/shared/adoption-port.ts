@@ -85,6 +85,8 @@ export interface TableConstraint {
   readonly skipsNulls: boolean
   /** SQL over one row, which keeps the constraint unless this is false. An index has it only if it is partial. */
   readonly condition: string | null
+  /** On PostgreSQL, for an index that only a partition has: the ids of that partition and of the tables above it. */
+  readonly lineage?: readonly string[] | undefined
 }
 
 export interface TableRules {

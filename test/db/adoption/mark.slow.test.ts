@@ -429,6 +429,37 @@ it
   await expect(rig.adopt({ mark: 'sent_at = now()' })).rejects.toThrow(/could break the .* once of/)
 })
 
+/** Each of `keys` is a table and the columns of a unique index on it. New rows go to box_1a. */
+async function createPartitions(keys: readonly string[]): Promise<void> {
+  await admin.script(`CREATE TABLE box (id serial, ${columns}) PARTITION BY LIST (k);
+    CREATE TABLE box_1 PARTITION OF box DEFAULT PARTITION BY LIST (k);
+    CREATE TABLE box_1a PARTITION OF box_1 DEFAULT;
+    CREATE TABLE box_2 PARTITION OF box FOR VALUES IN ('z');
+    ${keys.map((key) => `CREATE UNIQUE INDEX ON ${key}`).join(';')}`)
+}
+
+it.skipIf(isMysql).each([
+  ['box_2 (k)', 'box_1a (k, sent_at)'],
+  ['box_2 (k)', 'box_1 (k, sent_at)'],
+  ['box_2 (k)', 'box (k, sent_at)'],
+  ['box_1 (k)', 'box_2 (k, sent_at)'],
+])('does not let a unique key on %s vouch for one on %s', async (...keys) => {
+  await createPartitions(keys)
+  expect(await adopt('sent_at = now()')).toMatchObject({ code: 2, err: like(/could break the unique key box\w*_k_sent_at_idx/) })
+})
+
+it
+  .skipIf(isMysql)
+  .each([
+    { keys: ['box (k)', 'box_1a (k, sent_at)'] },
+    { keys: ['box_1 (k)', 'box_1a (k, sent_at)'] },
+    { keys: ['box_1a (k)', 'box_1a (k, sent_at)', 'box_2 (k)', 'box_2 (k, sent_at)'] },
+  ])('lets a unique key vouch for its own partition and those below it: $keys', async ({ keys }) => {
+  await createPartitions(keys)
+  await rig.adopt({ mark: 'sent_at = now()' })
+  expect(await write('a', 'b')).toEqual([true, true])
+})
+
 it.skipIf(isMysql)('keeps a NOT NULL that only a partition has', async () => {
   await admin.script(`CREATE TABLE box (id serial PRIMARY KEY, ${columns}) PARTITION BY RANGE (id);
     CREATE TABLE box_1 PARTITION OF box (state NOT NULL) DEFAULT`)

@@ -17,12 +17,12 @@ const withTables = (
   tables AS (TABLE adopted UNION SELECT part.relid FROM adopted, pg_partition_tree(adopted.relid) part)`
 
 const checks = `SELECT 'check' AS kind, CAST(conname AS text) AS name, '[]' AS parts, false AS skips_nulls,
-    '(' || pg_get_expr(conbin, conrelid) || ')' AS condition
+    '(' || pg_get_expr(conbin, conrelid) || ')' AS condition, CAST(NULL AS text) AS lineage
   FROM pg_constraint
   WHERE conrelid IN (TABLE tables) AND contype = 'c' AND (conrelid = (TABLE adopted) OR coninhcount = 0)`
 
 const notNullsOfPartitions = `SELECT DISTINCT 'check', own.attname || ' IS NOT NULL', '[]', false,
-    format('(%I IS NOT NULL)', own.attname)
+    format('(%I IS NOT NULL)', own.attname), NULL
   FROM pg_attribute own
   JOIN pg_attribute parent ON parent.attrelid = (TABLE adopted) AND parent.attname = own.attname
   WHERE own.attrelid IN (TABLE tables) AND own.attnotnull AND NOT parent.attnotnull`
@@ -35,7 +35,8 @@ const foreignKeys = `SELECT 'foreign key', conname, CAST(to_json(${columnsOf('co
       CAST(confrelid AS regclass),
       array_to_string(${columnsOf('confrelid', 'confkey', "'outbox_other.'")}, ', '),
       array_to_string(${columnsOf('conrelid', 'conkey', "alias || '.'")}, ', ')
-    )
+    ),
+    NULL
   FROM pg_constraint, (SELECT quote_ident(relname) AS alias FROM pg_class WHERE oid = (TABLE adopted)) own
   WHERE conrelid IN (TABLE tables) AND contype = 'f'
     AND conparentid NOT IN (SELECT oid FROM pg_constraint WHERE conrelid IN (TABLE tables))`
@@ -44,7 +45,12 @@ const foreignKeys = `SELECT 'foreign key', conname, CAST(to_json(${columnsOf('co
 const indexes = `SELECT CASE WHEN i.indisexclusion THEN 'exclusion constraint' ELSE 'unique key' END, c.relname,
     (SELECT CAST(json_agg(pg_get_indexdef(c.oid, n, false) ORDER BY n) AS text) FROM generate_series(1, i.indnkeyatts) n),
     strpos(pg_get_indexdef(c.oid), ' NULLS NOT DISTINCT') = 0,
-    COALESCE('(' || pg_get_expr(i.indpred, i.indrelid) || ') IS NOT TRUE', CASE WHEN NOT i.indisvalid THEN 'false' END)
+    COALESCE('(' || pg_get_expr(i.indpred, i.indrelid) || ') IS NOT TRUE', CASE WHEN NOT i.indisvalid THEN 'false' END),
+    (
+      SELECT string_agg(CAST(CAST(relid AS oid) AS text), ',')
+      FROM pg_partition_ancestors(i.indrelid)
+      WHERE i.indrelid <> (TABLE adopted)
+    )
   FROM pg_index i
   JOIN pg_class c ON c.oid = i.indexrelid
   WHERE i.indrelid IN (TABLE tables) AND (i.indisunique OR i.indisexclusion)
@@ -67,7 +73,7 @@ const clauses = `SELECT polname, polpermissive, polroles, command,
 /** Of the permissive policies that apply to a role, a row must pass only one. */
 const policies = `(WITH clauses AS (${clauses})
   SELECT 'policy', polname, '[]', false,
-    '(' || string_agg(format('(NOT (%s) OR %s)', applies, passes_one), ' AND ' ORDER BY command) || ')'
+    '(' || string_agg(format('(NOT (%s) OR %s)', applies, passes_one), ' AND ' ORDER BY command) || ')', NULL
   FROM clauses own, LATERAL (
     SELECT string_agg(format('(%s AND (%s) IS TRUE)', other.applies, other.passes), ' OR ' ORDER BY other.polname) AS passes_one
     FROM clauses other
@@ -93,6 +99,7 @@ export const readRules: AdoptionEngine['readRules'] = async (run, table) => {
     parts: JSON.parse(text(row, 'parts')) as string[],
     skipsNulls: boolean(row, 'skips_nulls'),
     condition: textOrNull(row, 'condition'),
+    lineage: textOrNull(row, 'lineage')?.split(','),
   }))
   const generated = await run(`${withTables(table)} ${generatedColumns}`)
   return { constraints, generated: new Map(generated.map((row) => [text(row, 'name'), text(row, 'expression')])) }
