@@ -363,19 +363,26 @@ it('has doctor report a constraint that the trigger does not know, until adopt h
 })
 
 it.runIf(isMysql)('reads the constraints however the server quotes names', async () => {
-  await rig.createTable(`${columns}, note text COMMENT 'a "quote'`)
-  await admin.query('CREATE UNIQUE INDEX once ON box (k, state)')
+  await createStates()
+  await rig.createTable(`${columns}, note text COMMENT 'a "quote', größe$ int AS (LENGTH(state)), \`order\` int,
+    CONSTRAINT once UNIQUE (k(3) DESC, state, \`order\`), CONSTRAINT \`not big\` CHECK (größe$ < 9),
+    CONSTRAINT known FOREIGN KEY (k, state) REFERENCES states (k, code)`)
   const { engine, database } = await rig.contextOf()
   // The settings are those of one session, because other tests share the server.
-  const readAfter = async (...statements: string[]): Promise<unknown> => {
+  const readAfter = async (...statements: string[]) => {
     const session = await rig.service()
     for (const sql of statements) await session.query(sql)
-    return engine.readRules(session.query, (await engine.readTable(database, undefined, 'box'))!)
+    const { constraints, generated } = await engine.readRules(
+      session.query,
+      (await engine.readTable(database, undefined, 'box'))!,
+    )
+    return { constraints, generated: [...generated] }
   }
   const usual = await readAfter()
-  expect(usual).toMatchObject({ constraints: [{ name: 'PRIMARY' }, { name: 'once' }] })
+  expect(usual.constraints.map(({ name }) => name)).toEqual(['PRIMARY', 'once', 'known', 'not big'])
   expect(await readAfter("SET sql_mode = 'ANSI'")).toEqual(usual)
-  expect(await readAfter('SET sql_quote_show_create = 0', ...engine.opening([]))).toEqual(usual)
+  const withoutQuotes = (rules: unknown): string => JSON.stringify(rules).replaceAll('`', '')
+  expect(withoutQuotes(await readAfter('SET sql_quote_show_create = 0'))).toBe(withoutQuotes(usual))
 })
 
 it('repeats a mark that an earlier release accepted, with a warning', async () => {

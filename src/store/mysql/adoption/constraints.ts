@@ -3,7 +3,8 @@ import type { AdoptionEngine, TableConstraint, TableName } from '../../shared/ad
 import { single, text } from '../../shared/row.js'
 import { quotedTable, quoteName } from './values.js'
 
-const NAME = '`(?:[^`]|``)+`'
+/** With `sql_quote_show_create = 0`, a name has quotes only if it needs them. */
+const NAME = '(?:`(?:[^`]|``)+`|[\\w$\\u0080-\\uffff]+)'
 const NAMES = `${NAME}(?:, ${NAME})*`
 /** A check that is not enforced ends with a comment, and does not match. */
 const checkLine = new RegExp(`^CONSTRAINT (${NAME}) CHECK (\\(.+\\)),?$`)
@@ -12,9 +13,10 @@ const foreignKeyLine = new RegExp(
 )
 const uniqueKeyLine = new RegExp(`^(?:PRIMARY KEY|UNIQUE KEY (${NAME})) \\((.+)`)
 const generatedLine = new RegExp(`^(${NAME}) (?:[^']|'[^']*')+? GENERATED ALWAYS AS \\((.+)`)
+const prefixPart = new RegExp(`^(${NAME})\\((\\d+)\\)$`)
 const token = new RegExp(`${NAME}|'(?:[^'\\\\]|\\\\.)*'|.`, 'g')
 
-const unquoted = (name: string): string => name.slice(1, -1).replaceAll('``', '`')
+const unquoted = (name: string): string => (name.startsWith('`') ? name.slice(1, -1).replaceAll('``', '`') : name)
 
 /** Under ANSI_QUOTES, names have double quotes. `outbox doctor` reads them in the server's own SQL mode. */
 const withBackticks = (definition: string): string =>
@@ -62,6 +64,6 @@ function splitKey(list: string): readonly string[] {
     part
       .trim()
       .replace(/ DESC$/, '')
-      .replace(/^(`.+`)\((\d+)\)$/, 'LEFT($1, $2)'),
+      .replace(prefixPart, 'LEFT($1, $2)'),
   )
 }

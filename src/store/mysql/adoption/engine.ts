@@ -31,15 +31,12 @@ export const mysqlAdoption: AdoptionEngine = {
   // would lock its gaps against the service's inserts.
   opening: () => [
     'COMMIT',
-    `${openSession}, lock_wait_timeout = 1, innodb_lock_wait_timeout = 1, sql_quote_show_create = 1`,
+    `${openSession}, lock_wait_timeout = 1, innodb_lock_wait_timeout = 1`,
     'SET TRANSACTION ISOLATION LEVEL READ COMMITTED',
     'START TRANSACTION',
   ],
   limitIdleTime: 'SET SESSION wait_timeout = 1',
-  closing: (ending) => [
-    ending.toUpperCase(),
-    `${resetSession}, innodb_lock_wait_timeout = DEFAULT, wait_timeout = DEFAULT, sql_quote_show_create = DEFAULT`,
-  ],
+  closing: (ending) => [ending.toUpperCase(), `${resetSession}, innodb_lock_wait_timeout = DEFAULT, wait_timeout = DEFAULT`],
   hasTransactionalDdl: false,
 
   readTable,
