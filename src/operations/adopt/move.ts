@@ -2,6 +2,7 @@
 import { SqlError } from '../../core/model/errors.js'
 import { inTransaction, retrying, runAll, type AdoptionContext } from '../../store/adoption/context.js'
 import {
+  countPendingStatement,
   evaluateStatement,
   fieldsThatMayFail,
   finishBatchStatements,
@@ -9,11 +10,10 @@ import {
   lockRowsStatement,
   markStatement,
   sendStatement,
-  tableSql,
   type Batch,
   type Move,
 } from '../../store/adoption/move-sql.js'
-import { isSource, lockAdoption, type AdoptionRecord } from '../../store/adoption/records.js'
+import { lockAdoption, type AdoptionRecord } from '../../store/adoption/records.js'
 import type { EventField, RunSql } from '../../store/shared/adoption-port.js'
 import { isPermissionDenied } from '../../store/shared/check-schema.js'
 import { integer, single, text } from '../../store/shared/row.js'
@@ -135,20 +135,11 @@ async function markRows(run: RunSql, move: Move, batch: Batch): Promise<number> 
 }
 
 /** A rule or trigger may cancel the mark without an error. Only a condition that reads a marked column shows that. */
-async function countStillPending(run: RunSql, { engine, adoption, pending }: Move, { after, size }: Batch): Promise<number> {
-  const { schema, table, mark, generated } = adoption
-  const read = columnsIn(engine.name, table.columns, pending.condition)
+async function countStillPending(run: RunSql, move: Move, batch: Batch): Promise<number> {
+  const { table, mark, generated } = move.adoption
+  const read = columnsIn(move.engine.name, table.columns, move.pending.condition)
   if (![...mark, ...generated].some(({ target }) => read.includes(target.name))) return 0
-  const key = engine.quoteName('outbox key')
-  const sql = `SELECT COUNT(*) AS total
-    FROM (
-      SELECT row_key AS ${key}
-      FROM ${engine.ownTable(schema, 'pending_rows')}
-      WHERE ${isSource({ engine, schema }, table)} AND position > ${after} AND position <= ${after + size}
-    ) AS outbox_listed
-    JOIN ${tableSql(engine, table)} ON ${engine.matchesKey(pending.key, key)}
-    WHERE (${pending.condition})`
-  return integer(single(await run(sql)), 'total')
+  return integer(single(await run(countPendingStatement(move, batch))), 'total')
 }
 
 async function findBrokenFields(
