@@ -16,7 +16,10 @@ export function mappingLines({ table, fields }: Adoption): readonly string[] {
 }
 
 /** Says what follows from the options that were given, and from those that were not. */
-export function notesOf({ table, fields, mark, markConstraints, pending }: Adoption, change: Change): readonly string[] {
+export function notesOf(
+  { table, fields, mark, markConstraints, markFlaw, pending }: Adoption,
+  change: Change,
+): readonly string[] {
   const isMapped = (name: string): boolean => fields.some(({ field }) => field === name)
   const hasIdFromKey = fields.some(({ field, columns }) => field === 'id' && columns.join() === table.key.join())
   const suggestions = eventFields.flatMap((field) => {
@@ -45,6 +48,7 @@ export function notesOf({ table, fields, mark, markConstraints, pending }: Adopt
     change.mayRepeatRows &&
       'Rows that were sent earlier without --mark look pending. Those whose events have been cleaned up are sent again.',
     mark.length === 0 && 'Rows are not marked, because --mark is not given. An old poller would send them again.',
+    markFlaw !== undefined && `${markFlaw}. Give a constant or another column instead.`,
     ...guarded,
     breakable.length > 0 && `An INSERT fails if the mark breaks ${breakable.join(' or ')}. Mark another column instead.`,
     suggestions.length > 0 && `Other columns might fit: ${suggestions.join(' ')}`,

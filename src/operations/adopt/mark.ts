@@ -58,12 +58,12 @@ const columnsOfConstraint = (marking: Marking, { kind, parts, condition }: Table
 export const touchedConstraints = (marking: Marking): readonly TableConstraint[] =>
   marking.constraints.filter((constraint) => columnsOfConstraint(marking, constraint).some((name) => marking.changed.has(name)))
 
-/** `run` must give each statement a transaction of its own, because one may fail. */
+/** A statement may fail, so `run` must give each a transaction of its own, and throw a ConfigurationError for invalid SQL. */
 export async function planMark(
   marking: Marking,
   run: RunSql,
   mark: readonly MarkAssignment[],
-): Promise<Pick<Adoption, 'markConstraints' | 'generated'>> {
+): Promise<Pick<Adoption, 'markConstraints' | 'generated' | 'markFlaw'>> {
   const markConstraints: MarkConstraint[] = []
   for (const constraint of touchedConstraints(marking)) {
     const { kind, name } = constraint
@@ -79,7 +79,38 @@ export async function planMark(
     const target = findColumn(marking.table.columns, name)
     return target !== undefined && needed.has(name) ? [{ target, sql, columns: columnsOf(marking, sql), isExpression: true }] : []
   })
-  return { markConstraints, generated }
+  return { markConstraints, generated, markFlaw: await findMarkFlaw(marking, run, mark) }
+}
+
+/** MySQL numbers a row after the last trigger that may change it. */
+async function findMarkFlaw(marking: Marking, run: RunSql, mark: readonly MarkAssignment[]): Promise<string | undefined> {
+  const serial = marking.table.columns.find(({ isSerial }) => isSerial)
+  if (marking.engine.name !== 'mysql' || serial === undefined) return undefined
+  for (const assignment of mark) {
+    if (!(await readsColumn(marking, run, assignment, serial))) continue
+    const source = `the AUTO_INCREMENT column ${serial.name}`
+    return `--mark sets ${assignment.target.name} from ${source}, which is still 0 when MySQL marks a new row`
+  }
+  return undefined
+}
+
+/** In a subquery, the name may mean a column of another table. So the database tries the valid expression without the column. */
+async function readsColumn(
+  { engine, table }: Marking,
+  run: RunSql,
+  { sql, columns }: MarkAssignment,
+  column: SourceColumn,
+): Promise<boolean> {
+  if (!columns.includes(column.name)) return false
+  const others = table.columns.filter((other) => other !== column).map(({ name }) => engine.quoteName(name))
+  const rows = `(SELECT ${others.join(', ')} FROM ${tableSql(engine, table)}) AS ${engine.quoteName(table.name)}`
+  try {
+    await run(`SELECT (${sql}) AS value FROM ${rows} LIMIT 0`)
+    return false
+  } catch (error) {
+    if (error instanceof ConfigurationError) return true
+    throw error
+  }
 }
 
 /** A proof that reads only constants of the mark is the same for every row, so the database decides it now. */

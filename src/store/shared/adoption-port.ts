@@ -126,6 +126,8 @@ export interface Adoption {
   readonly markConstraints: readonly MarkConstraint[]
   /** The generated columns that the trigger computes to check the mark. */
   readonly generated: readonly MarkAssignment[]
+  /** Says why new rows would get a wrong value from the mark, if they would. */
+  readonly markFlaw?: string | undefined
   readonly pending: PendingRows | undefined
 }
 

@@ -292,6 +292,22 @@ it('adopts a table again after --undo, although a row could not be marked', asyn
   expect(await rig.sourceIds()).toEqual(['1', '2'])
 })
 
+it.each(['ref = id', "state = 'sent', ref = box.ID + 0"])('warns if the mark %s cannot see the id', async (mark) => {
+  await rig.createTable(`${columns}, ref bigint`)
+  const { out } = await adopt(mark)
+  await write('a')
+  expect(out.includes('--mark sets ref from the AUTO_INCREMENT column id')).toBe(isMysql)
+  expect(await admin.query('SELECT 1 FROM box WHERE ref = id')).toHaveLength(isMysql ? 0 : 1)
+})
+
+it.each(["'sent'", 'event_type'])('accepts a mark that looks up the id of another table by %s', async (code) => {
+  await createStates()
+  await admin.query(`INSERT INTO states VALUES ('A', 'a', 'A')`)
+  await rig.createTable(columns)
+  expect((await adopt(`state = (SELECT id FROM states WHERE code = ${code})`)).out).not.toContain('AUTO_INCREMENT')
+  expect(await write('a')).toEqual([true])
+})
+
 it('asks for a value in place of DEFAULT', async () => {
   await rig.createTable(columns)
   expect(await adopt('state = default')).toMatchObject({ code: 2, err: like('sets state to DEFAULT') })
@@ -348,16 +364,12 @@ it.each(["state = 'sent'", 'state = k'])('repeats the mark %s for a user who can
 it('has doctor report a constraint that the trigger does not know, until adopt has checked it', async () => {
   await rig.createTable(columns)
   await rig.adopt({ mark: "state = 'sent'" })
-  const doctor = async (): Promise<unknown> => {
-    const { checks } = JSON.parse((await rig.cli(['doctor', '--json'])).out) as { checks: { name: string }[] }
-    return checks.find(({ name }) => name === 'adoption')
-  }
   await admin.query('CREATE UNIQUE INDEX other ON box (k)')
-  expect(await doctor()).toMatchObject({ ok: true })
+  expect(await rig.adoptionCheck()).toMatchObject({ ok: true })
   await admin.query('CREATE UNIQUE INDEX harmless ON box (k, state)')
-  expect(await doctor()).toMatchObject({ ok: false, text: like('the unique key harmless') })
+  expect(await rig.adoptionCheck()).toMatchObject({ ok: false, text: like('the unique key harmless') })
   await rig.adopt({ mark: "state = 'sent'" })
-  expect(await doctor()).toMatchObject({ ok: true })
+  expect(await rig.adoptionCheck()).toMatchObject({ ok: true })
   await admin.query('CREATE UNIQUE INDEX once ON box (state)')
   await expect(rig.adopt({ mark: "state = 'sent'" })).rejects.toThrow('could break the unique key once')
 })
