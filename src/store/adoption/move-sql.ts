@@ -146,9 +146,10 @@ GROUP BY 1`
 export const markStatement = (move: Move, batch: Batch): string =>
   move.engine.markRows(move.adoption, listed(move, batch), `${hasListedKey(move)} AND (${move.pending.condition})`)
 
-export const countPendingStatement = (move: Move, batch: Batch): string => `SELECT COUNT(*) AS total
-${fromBatch(move, batch)}
-WHERE (${move.pending.condition})`
+/** With the condition in WHERE, PostgreSQL may read the whole table for each batch. */
+export const countPendingStatement = (move: Move, batch: Batch): string =>
+  `SELECT COUNT(CASE WHEN (${move.pending.condition}) THEN 1 END) AS total
+${fromBatch(move, batch)}`
 
 /** Records that a batch is done. */
 export function finishBatchStatements(move: Move, batch: Batch): readonly string[] {
