@@ -18,6 +18,7 @@ import {
 } from '../../store/shared/adoption-port.js'
 import { decideChange, staleTriggers, type Change } from './change.js'
 import { movePendingRows, type MoveTotals, type OnProgress } from './move.js'
+import { undoCommandLine } from './options.js'
 import { checkPendingRows, findTable, parseTableName, requireCurrentSchema } from './plan.js'
 import { releaseHeldRows } from './release.js'
 
@@ -35,7 +36,7 @@ export async function previewChange(context: AdoptionContext, adoption: Adoption
   if (renamed !== undefined && sourceOf(renamed.definition.table) !== sourceOf(adoption.table)) {
     const earlier = sourceOf(renamed.definition.table)
     const problem = `${sourceOf(adoption.table)} was adopted as ${earlier}, and its rows are still forwarded`
-    throw new ConfigurationError('--table', `${problem}. Run outbox adopt --undo --table ${earlier} first`)
+    throw new ConfigurationError('--table', `${problem}. Run ${undoCommandLine(engine, schema, renamed.definition.table)} first`)
   }
   return decideChange(engine, adoption, recordOf(records, adoption.table), installed)
 }

@@ -16,7 +16,7 @@ import {
 import { isPermissionDenied } from '../../store/shared/check-schema.js'
 import type { Check } from '../format/checks.js'
 import { describeConstraint, readMarking, touchedConstraints } from './mark.js'
-import { adoptCommandLine, tableOption } from './options.js'
+import { adoptCommandLine, undoCommandLine } from './options.js'
 
 const FIRST_SCHEMA_VERSION = 18
 
@@ -49,7 +49,7 @@ async function checkAdoption(
     text: `${source} ${text}`,
     help,
   })
-  const undo = inSchema(`outbox adopt --undo ${tableOption(engine, definition.table)}`, schema)
+  const undo = undoCommandLine(engine, schema, definition.table)
   const table = await engine.readTableState(database, schema, definition.table)
   const columns = Object.keys(table.columns)
   if (columns.length === 0) return failed('was dropped or renamed, or this user cannot see it', `if it is gone, run ${undo}`)

@@ -1,14 +1,18 @@
 // Turns a stored definition back into the options of `outbox adopt`, quoted for a shell.
+import { inSchema } from '../../config/problem.js'
 import type { StoredDefinition } from '../../store/adoption/records.js'
 import { eventFields, type AdoptionEngine, type TableName } from '../../store/shared/adoption-port.js'
 import { shellQuote } from '../format/escape.js'
 
 type Quoting = Pick<AdoptionEngine, 'quoteName'>
 
-export function tableOption({ quoteName }: Quoting, { schema, name }: TableName): string {
+function tableOption({ quoteName }: Quoting, { schema, name }: TableName): string {
   const parts = [schema, name].map((part) => (/[."`]/.test(part) ? quoteName(part) : part))
   return `--table ${shellQuote(parts.join('.'))}`
 }
+
+export const undoCommandLine = (engine: Quoting, schema: string, table: TableName): string =>
+  inSchema(`outbox adopt --undo ${tableOption(engine, table)}`, schema)
 
 /** Returns the options that decide what the triggers do with a new row. */
 export function triggerOptions({ quoteName }: Quoting, { map, mark }: StoredDefinition): readonly string[] {

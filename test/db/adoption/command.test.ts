@@ -218,3 +218,11 @@ it('names the earlier options that a repeated command drops', async () => {
   const dropped = `no longer apply: --map 'ordering_key="k"' --mark '"sent" = true'\n`
   expect((await adopt('--map', 'aggregate_id=k')).out).toContain(on(dropped, dropped.replaceAll('"', '`')))
 })
+
+it('quotes the earlier name of a renamed table in the command that it suggests', async () => {
+  const earlier = on('"old box"', '`old box`')
+  await admin.query(`CREATE TABLE ${earlier} (id int PRIMARY KEY, event_type text, payload text)`)
+  await rig.adopt({ table: 'old box' })
+  await admin.query(`ALTER TABLE ${earlier} RENAME TO box`)
+  expect((await adopt()).err).toContain(`outbox adopt --undo --table '${on('public', rig.databaseName)}.old box' first`)
+})
