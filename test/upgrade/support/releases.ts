@@ -2,7 +2,15 @@
 import { schemaVersion } from '../../../src/store/shared/check-schema.js'
 
 /** The schema version of each release, by its commit. */
-export const schemaVersions = { '506ee93': 3, '9c13445': 8, '095ff58': 9, '6734059': 17, bbef017: 19, b8deb88: 20 } as const
+export const schemaVersions = {
+  '506ee93': 3,
+  '9c13445': 8,
+  '095ff58': 9,
+  '6734059': 17,
+  bbef017: 19,
+  b8deb88: 20,
+  '16d2283': 20,
+} as const
 
 export type ReleasedCommit = keyof typeof schemaVersions
 
