@@ -1,5 +1,6 @@
 // Reads from git what has been released, which the next release must keep.
 import { execFileSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
 import { withInstalledNames } from '../../src/store/mysql/routine-text.js'
 import type { Manifest } from '../../src/store/shared/manifest.js'
 import { routinesIn, type Routine } from './routines.js'
@@ -13,11 +14,13 @@ export interface Released {
 
 const git = (...args: string[]): string => execFileSync('git', args, { encoding: 'utf8', stdio: 'pipe', maxBuffer: 2 ** 26 })
 
-/** Whatever is on `main` is released. A checkout of a single commit has no branch, and counts as released itself. */
+const RELEASES_PAGE = 'docs/reference/upgrade.md'
+
+/** Returns the first commit in the table of releases, which begins with the newest. */
 export function findReleasedCommit(): string {
-  const refs = git('for-each-ref', '--format=%(refname:short)', 'refs/remotes/origin/main', 'refs/heads/main').split('\n')
-  const main = ['origin/main', 'main'].find((ref) => refs.includes(ref))
-  return main === undefined ? 'HEAD' : git('merge-base', 'HEAD', main).trim()
+  const commit = /^\| [^|]+ \| ([0-9a-f]{7,40}) \|/m.exec(readFileSync(RELEASES_PAGE, 'utf8'))?.[1]
+  if (commit === undefined) throw new Error(`The table of releases in ${RELEASES_PAGE} names no commit.`)
+  return commit
 }
 
 export function readReleased(commit: string): Released {

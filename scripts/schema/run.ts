@@ -1,6 +1,6 @@
 // Generates everything that follows from the SQL files: `npm run schema`. See docs/contributing/add-a-migration.md.
 //   --check             changes nothing, and fails if anything is stale
-//   --released <commit> names the latest release, if that is not where this branch left main
+//   --released <commit> names the latest release, if that is not the newest commit in docs/reference/upgrade.md
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
