@@ -31,7 +31,7 @@ export function dump(engine: EngineName, sources: SqlSources, installation: Inst
       const objects = snapshot.objects.filter((object) => object.kind === kind)
       return objects.length === 0
         ? []
-        : [`-- ${heading}\n--\n${objects.map((one) => renderObject(one, installation)).join('\n--\n')}`]
+        : [`-- ${heading}\n--\n${objects.map((one) => renderObject(one, sources, installation)).join('\n--\n')}`]
     }),
   ]
   return `${paragraphs.join('\n\n')}\n`
@@ -64,11 +64,12 @@ function renderTable({ name, primaryKey, isUnlogged, options }: Table, snapshot:
 }
 
 /** Lists an object with its source and the roles that may use it. The source has its body and its comments. */
-function renderObject({ kind, name, signature }: OtherObject, { effects, snapshot }: Installation): string {
+function renderObject({ kind, name, signature }: OtherObject, sources: SqlSources, { effects, snapshot }: Installation): string {
   const [source] = [...effects].findLast(([, list]) => list.some((effect) => effect.kind === kind && effect.name === name)) ?? []
+  const file = sources.functions.find(({ path }) => path === source)?.file ?? source
   const roles = snapshot.grants.filter(({ object }) => object === name).map(({ role }) => role)
   const notes = [
-    ...(source === undefined ? [] : [`Source: ${source}.`]),
+    ...(file === undefined ? [] : [`Source: ${file}.`]),
     ...(source?.startsWith('released/') === true ? ['Only earlier releases call it.'] : []),
     ...(roles.length === 0 ? [] : [`Granted to ${roles.join(', ')}.`]),
   ]

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
+import { basename, sep } from 'node:path'
 import { SchemaError } from '../core/model/errors.js'
 import type { EngineName } from './shared/engine-name.js'
 import { engines } from './engine.js'
@@ -10,8 +11,10 @@ import type { StatementEffect } from './schema/statements.js'
 
 /** The text of an SQL file, as the database gets it. */
 export interface SqlSource {
-  /** The path below the engine's folder. */
+  /** The path under which `migrations` and the manifest record it. It leaves out a function's feature, so the file may move. */
   readonly path: string
+  /** Where the file is, below the engine's folder. */
+  readonly file: string
   readonly text: string
 }
 
@@ -26,17 +29,24 @@ export const readManifest = (): Manifest => JSON.parse(readFileSync(locate('mani
 /** Reads a step of the takeover of format 1, which exists only on PostgreSQL. */
 export const readTakeoverSql = (name: string): string => readFileSync(locate(`postgres/takeover/${name}.sql`), 'utf8')
 
+/** Lists the SQL files in a folder and its subfolders, in the order of their base names. */
+const listFolder = (engine: EngineName, folder: string): readonly string[] =>
+  readdirSync(locate(`${engine}/${folder}`), { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.sql'))
+    .sort((a, b) => (basename(a) < basename(b) ? -1 : 1))
+    .map((name) => `${folder}/${name.replaceAll(sep, '/')}`)
+
+/** Lists the files of an engine's functions, such as `functions/relay/claim.sql`. */
+export const listFunctionFiles = (engine: EngineName): readonly string[] => listFolder(engine, 'functions')
+
 export function readSqlSources(engine: EngineName, routineNames: RoutineNames): SqlSources {
-  const read = (path: string): SqlSource => {
+  const read = (file: string): SqlSource => {
     // A checkout with CRLF line endings gives the same checksum.
-    const text = readFileSync(locate(`${engine}/${path}`), 'utf8').replaceAll('\r\n', '\n')
-    return { path, text: engine === 'mysql' && path.startsWith('functions/') ? withInstalledNames(text, routineNames) : text }
+    const text = readFileSync(locate(`${engine}/${file}`), 'utf8').replaceAll('\r\n', '\n')
+    if (!file.startsWith('functions/')) return { path: file, file, text }
+    return { path: `functions/${basename(file)}`, file, text: engine === 'mysql' ? withInstalledNames(text, routineNames) : text }
   }
-  const readFolder = (folder: string): readonly SqlSource[] =>
-    readdirSync(locate(`${engine}/${folder}`))
-      .filter((name) => name.endsWith('.sql'))
-      .sort()
-      .map((name) => read(`${folder}/${name}`))
+  const readFolder = (folder: string): readonly SqlSource[] => listFolder(engine, folder).map(read)
   return {
     migrations: readFolder('migrations'),
     functions: [...readFolder('functions'), ...(engine === 'mysql' ? readFolder('released') : [])],

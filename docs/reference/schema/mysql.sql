@@ -582,37 +582,37 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- backlog (destination, configured, target, paused_ms, error_code, error, oldest_due_ms, due, scheduled, retrying, suspected,
 --     acknowledged, failed, oldest_failed_ms, blocked_keys)
---   Source: functions/backlog.sql. Granted to outbox_monitor, outbox_operator.
+--   Source: functions/monitor/backlog.sql. Granted to outbox_monitor, outbox_operator.
 --
 -- destinations_of (event_id, destination, skips)
---   Source: functions/destinations_of.sql.
+--   Source: functions/write/destinations_of.sql.
 --
 -- erase_call (statement_text)
---   Source: functions/erase_call.sql.
+--   Source: functions/erasure/erase_call.sql.
 --
 -- status (id, event_type, event_version, aggregate_type, aggregate_id, ordering_key, destination, status, attempts, created_at,
 --     due_at, next_at, waits_for, last_error_code, last_error, delivered_at, broker_message_id, tried_at, seq, since)
---   Source: functions/status.sql.
+--   Source: functions/monitor/status.sql.
 --
 -- trigger_upgrade (in_progress)
---   Source: functions/enqueue.sql.
+--   Source: functions/write/enqueue.sql.
 
 -- Triggers
 --
 -- check_feed_topic BEFORE INSERT ON debezium_feed FOR EACH ROW
---   Source: functions/check_feed_topic.sql.
+--   Source: functions/debezium/check_feed_topic.sql.
 --
 -- enqueue AFTER INSERT ON events FOR EACH ROW
---   Source: functions/enqueue.sql.
+--   Source: functions/write/enqueue.sql.
 --
 -- guard_audit BEFORE INSERT ON audit FOR EACH ROW
---   Source: functions/guard_audit.sql.
+--   Source: functions/operate/guard_audit.sql.
 --
 -- keep_pause BEFORE UPDATE ON destinations FOR EACH ROW
---   Source: functions/keep_pause.sql.
+--   Source: functions/health/keep_pause.sql.
 --
 -- prepare_event BEFORE INSERT ON events FOR EACH ROW
---   Source: functions/prepare_event.sql.
+--   Source: functions/write/prepare_event.sql.
 
 -- Routines
 --
@@ -622,40 +622,40 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- act_f77acaa9(p_action varchar(20), p_events longtext, p_target varchar(255), p_filter longtext, p_actor varchar(255),
 --     p_reason longtext, p_request char(36)) RETURNS int
---   Source: functions/act.sql. Granted to outbox_operator.
+--   Source: functions/operate/act.sql. Granted to outbox_operator.
 --
 -- adopted_event_id_a153bd47(p_source varchar(255), p_source_id longtext, p_event_type longtext, p_payload longtext) RETURNS
 --     char(36)
---   Source: functions/adopted_event_id.sql.
+--   Source: functions/adoption/adopted_event_id.sql.
 --
 -- adopted_headers_1f01571f(p_headers longtext, p_source_id longtext) RETURNS longtext
---   Source: functions/adopted_headers.sql.
+--   Source: functions/adoption/adopted_headers.sql.
 --
 -- adoption_state_5f4ad530(p_source varchar(255), p_revision varchar(64)) RETURNS varchar(20)
---   Source: functions/adoption_state.sql.
+--   Source: functions/adoption/adoption_state.sql.
 --
 -- apply_action_95789d02(p_action varchar(20), p_destination varchar(255), p_seqs json, p_target varchar(255), p_audit_id bigint)
---   Source: functions/apply_action.sql.
+--   Source: functions/operate/apply_action.sql.
 --
 -- check_key_idle(p_generation varchar(64), p_id char(36), p_key varchar(255), OUT p_idle tinyint(1))
---   Source: functions/check_key_idle.sql.
+--   Source: functions/debezium/check_key_idle.sql.
 --
 -- choose_again_bc5467ea(p_action varchar(20), p_filter json, p_chosen json, OUT p_events json)
---   Source: functions/choose_again.sql.
+--   Source: functions/operate/choose_again.sql.
 --
 -- choose_heads_64931839(p_destination varchar(255), p_priority int, p_count int, p_window int, p_in_flight json, INOUT p_chosen
 --     json)
---   Source: functions/choose_heads.sql.
+--   Source: functions/relay/choose_heads.sql.
 --
 -- choose_keyless_8a602e16(p_destination varchar(255), p_from datetime(3), p_rows int, p_in_flight json, OUT p_candidates json)
---   Source: functions/choose_keyless.sql.
+--   Source: functions/relay/choose_keyless.sql.
 --
 -- choose_out_of_turn_d58e7f94(p_destination varchar(255), p_rows int, p_retries int, p_in_flight json, OUT p_chosen json)
---   Source: functions/choose_out_of_turn.sql.
+--   Source: functions/health/choose_out_of_turn.sql.
 --
 -- choose_runs_d9d9db9c(p_destination varchar(255), p_max_crashes int, p_rows int, p_heads_only tinyint(1), p_in_flight json,
 --     p_out_of_turn json, p_blocked_keys json, p_epoch varchar(100), OUT p_candidates json, OUT p_newly_blocked_keys json)
---   Source: functions/choose_runs.sql.
+--   Source: functions/relay/choose_runs.sql.
 --
 -- claim(p_token char(36), p_relay varchar(255), p_destinations longtext, p_crashes int, p_rows int, p_bytes int, p_lease_ms
 --     int) RETURNS json
@@ -663,7 +663,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- claim_3aa6a46a(p_token char(36), p_relay varchar(255), p_destinations longtext, p_max_crashes int, p_max_rows int,
 --     p_max_bytes int, p_lease_ms int) RETURNS json
---   Source: functions/claim.sql. Granted to outbox_relay.
+--   Source: functions/relay/claim.sql. Granted to outbox_relay.
 --
 -- claim_v2(p_token char(36), p_relay varchar(255), p_destinations longtext, p_max_crashes int, p_max_rows int, p_max_bytes int,
 --     p_lease_ms int) RETURNS json
@@ -673,7 +673,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: released/cleanup.sql. Only earlier releases call it. Granted to outbox_cleanup.
 --
 -- cleanup_1bc2dc53(p_retention_seconds bigint, p_max_rows int) RETURNS int
---   Source: functions/cleanup.sql. Granted to outbox_cleanup.
+--   Source: functions/cleanup/cleanup.sql. Granted to outbox_cleanup.
 --
 -- cleanup_v2(p_retention_seconds bigint, p_max_rows int) RETURNS int
 --   Source: released/cleanup_v2.sql. Only earlier releases call it. Granted to outbox_cleanup.
@@ -682,170 +682,170 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: released/configure.sql. Only earlier releases call it.
 --
 -- configure_5612c861(p_destinations longtext, p_routes longtext)
---   Source: functions/configure.sql.
+--   Source: functions/write/configure.sql.
 --
 -- configure_v2(p_destinations longtext, p_routes longtext)
 --   Source: released/configure_v2.sql. Only earlier releases call it.
 --
 -- corrected_value_aed58e79(p_values json, p_column varchar(64), p_stored longtext) RETURNS longtext
---   Source: functions/corrected_value.sql.
+--   Source: functions/adoption/corrected_value.sql.
 --
 -- delete_unused_locks_ac7c3ab2(p_taken json)
---   Source: functions/delete_unused_locks.sql.
+--   Source: functions/cleanup/delete_unused_locks.sql.
 --
 -- describe_adopted_table_f1027901(p_schema varchar(64), p_table varchar(64)) RETURNS longtext
---   Source: functions/describe_adopted_table.sql. Granted to outbox_operator.
+--   Source: functions/adoption/describe_adopted_table.sql. Granted to outbox_operator.
 --
 -- discard_failed_6e3e9c86(p_retention_seconds bigint, p_events longtext) RETURNS int
---   Source: functions/discard_failed.sql. Granted to outbox_cleanup.
+--   Source: functions/cleanup/discard_failed.sql. Granted to outbox_cleanup.
 --
 -- discard_refused_rows_8f7080b7(p_ids longtext, p_filter longtext, p_actor varchar(255), p_reason longtext, p_request char(36))
 --     RETURNS int
---   Source: functions/discard_refused_rows.sql. Granted to outbox_operator.
+--   Source: functions/adoption/discard_refused_rows.sql. Granted to outbox_operator.
 --
 -- doctor() RETURNS json
---   Source: functions/doctor.sql. Granted to outbox_operator.
+--   Source: functions/monitor/doctor.sql. Granted to outbox_operator.
 --
 -- done_before_cedf0da4(p_request char(36)) RETURNS int
---   Source: functions/done_before.sql.
+--   Source: functions/operate/done_before.sql.
 --
 -- doors(p_names json)
 --   Source: released/doors.sql. Only earlier releases call it.
 --
 -- erase(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
---   Source: functions/erase.sql. Granted to outbox_eraser, outbox_operator.
+--   Source: functions/erasure/erase.sql. Granted to outbox_eraser, outbox_operator.
 --
 -- erase_adopted_rows_51913543(p_selector json, OUT p_rows int)
 --   Source: released/erase_adopted_rows_51913543.sql. Only earlier releases call it.
 --
 -- erase_adopted_rows_b19ce72e(p_selector json, OUT p_rows int)
---   Source: functions/erase_adopted_rows.sql.
+--   Source: functions/erasure/erase_adopted_rows.sql.
 --
 -- erase_events_4f163b9f(p_ids json, p_selector json, OUT p_erased int, OUT p_undelivered int, OUT p_held int)
---   Source: functions/erase_events.sql.
+--   Source: functions/erasure/erase_events.sql.
 --
 -- erase_progress(p_request longtext) RETURNS longtext
---   Source: functions/erase_progress.sql. Granted to outbox_eraser, outbox_operator.
+--   Source: functions/erasure/erase_progress.sql. Granted to outbox_eraser, outbox_operator.
 --
 -- erase_step_4a8ac41d(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
---   Source: functions/erase_step.sql.
+--   Source: functions/erasure/erase_step.sql.
 --
 -- erase_step_cf673cf1(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
 --   Source: released/erase_step_cf673cf1.sql. Only earlier releases call it.
 --
 -- erase_writer_locks_0c012048(p_selector json, INOUT p_after text, OUT p_held int)
---   Source: functions/erase_writer_locks.sql.
+--   Source: functions/erasure/erase_writer_locks.sql.
 --
 -- events_of_key_2cfdfcfd(p_destination varchar(255), p_key varchar(255), p_from bigint, p_count int) RETURNS json
---   Source: functions/events_of_key.sql.
+--   Source: functions/relay/events_of_key.sql.
 --
 -- expire_leases(p_destinations json)
 --   Source: released/expire_leases.sql. Only earlier releases call it.
 --
 -- expire_leases_372eda88(p_destinations json)
---   Source: functions/expire_leases.sql.
+--   Source: functions/relay/expire_leases.sql.
 --
 -- feed_event(p_id char(36), p_topic varchar(255), p_source varchar(256), p_max_bytes int, OUT p_written tinyint(1))
---   Source: functions/feed_event.sql.
+--   Source: functions/debezium/feed_event.sql.
 --
 -- find_adopted_rows_29a6b814(p_selector json, OUT p_refused json, OUT p_held json)
 --   Source: released/find_adopted_rows_29a6b814.sql. Only earlier releases call it.
 --
 -- find_adopted_rows_3b3a7008(p_selector json, OUT p_refused json, OUT p_held json)
---   Source: functions/find_adopted_rows.sql.
+--   Source: functions/erasure/find_adopted_rows.sql.
 --
 -- find_erasable_98bb262a(p_selector json, INOUT p_after text, OUT p_ids json)
---   Source: functions/find_erasable.sql.
+--   Source: functions/erasure/find_erasable.sql.
 --
 -- find_expired_events(p_retention_seconds bigint, p_max_rows int, OUT p_ids json)
---   Source: functions/find_expired_events.sql.
+--   Source: functions/cleanup/find_expired_events.sql.
 --
 -- find_failed_f9c48bdc(p_retention_seconds bigint, p_max_rows int) RETURNS longtext
---   Source: functions/find_failed.sql. Granted to outbox_cleanup.
+--   Source: functions/cleanup/find_failed.sql. Granted to outbox_cleanup.
 --
 -- find_lost_events_8592dda4(p_rows int) RETURNS json
---   Source: functions/find_lost_events.sql. Granted to outbox_monitor, outbox_operator.
+--   Source: functions/monitor/find_lost_events.sql. Granted to outbox_monitor, outbox_operator.
 --
 -- find_row_problem_46397588(p_source_id longtext, p_event_type longtext, p_event_version longtext, p_aggregate_type longtext,
 --     p_aggregate_id longtext, p_ordering_key longtext, p_destination longtext, p_headers longtext, p_payload longtext,
 --     p_idempotency_key longtext, p_available_at longtext, p_created_at longtext) RETURNS varchar(255)
---   Source: functions/find_row_problem.sql.
+--   Source: functions/adoption/find_row_problem.sql.
 --
 -- first_due_at_830fc121(p_destination varchar(255), p_priority int, p_floor datetime(3)) RETURNS datetime(3)
---   Source: functions/first_due_at.sql.
+--   Source: functions/relay/first_due_at.sql.
 --
 -- fit_claim_3f9484b8(p_candidates json, p_max_bytes int, p_horizon bigint, p_is_probe tinyint(1), OUT p_taken json, OUT
 --     p_taken_bytes int)
---   Source: functions/fit_claim.sql.
+--   Source: functions/relay/fit_claim.sql.
 --
 -- forget_audited_events_bedf5fc8(p_ids json)
---   Source: functions/forget_audited_events.sql.
+--   Source: functions/erasure/forget_audited_events.sql.
 --
 -- forward_row_b4bb565b(p_revision varchar(64), p_source varchar(255), p_source_id longtext, p_event_type longtext,
 --     p_event_version longtext, p_aggregate_type longtext, p_aggregate_id longtext, p_ordering_key longtext, p_destination
 --     longtext, p_headers longtext, p_payload longtext, p_idempotency_key longtext, p_available_at longtext, p_created_at
 --     longtext, p_reason text, p_source_row longtext) RETURNS text
---   Source: functions/forward_row.sql.
+--   Source: functions/adoption/forward_row.sql.
 --
 -- hand_over_event(p_generation varchar(64), p_id char(36), p_type varchar(255), p_key varchar(255))
 --   Source: released/hand_over_event.sql. Only earlier releases call it.
 --
 -- hand_over_event_af33fa10(p_generation varchar(64), p_id char(36), p_type varchar(255), p_key varchar(255))
---   Source: functions/hand_over_event.sql.
+--   Source: functions/debezium/hand_over_event.sql.
 --
 -- hand_over_records(p_topic varchar(255), p_records longtext) RETURNS tinyint(1)
 --   Source: released/hand_over_records.sql. Only earlier releases call it. Granted to outbox_relay.
 --
 -- hand_over_records_2ae116d4(p_topic varchar(255), p_records longtext) RETURNS tinyint(1)
---   Source: functions/hand_over_records.sql. Granted to outbox_relay.
+--   Source: functions/debezium/hand_over_records.sql. Granted to outbox_relay.
 --
 -- has_due_events(p_destination varchar(255), p_suspects tinyint(1)) RETURNS tinyint(1)
 --   Source: released/has_due_events.sql. Only earlier releases call it.
 --
 -- has_due_events_2fcdce6f(p_destination varchar(255), p_suspects tinyint(1), p_floor datetime(3)) RETURNS tinyint(1)
---   Source: functions/has_due_events.sql.
+--   Source: functions/relay/has_due_events.sql.
 --
 -- has_events_to_send_7fcdd286(p_destination varchar(255)) RETURNS tinyint(1)
---   Source: functions/has_events_to_send.sql.
+--   Source: functions/health/has_events_to_send.sql.
 --
 -- has_floor_expired_769a181f(p_set_at datetime(3)) RETURNS tinyint(1)
---   Source: functions/has_floor_expired.sql.
+--   Source: functions/floors/has_floor_expired.sql.
 --
 -- has_word_8b3175f0(p_text longtext, p_word text) RETURNS tinyint(1)
---   Source: functions/has_word.sql.
+--   Source: functions/erasure/has_word.sql.
 --
 -- header_attributes(p_headers text) RETURNS text
---   Source: functions/header_attributes.sql.
+--   Source: functions/debezium/header_attributes.sql.
 --
 -- horizon_holders(p_min_seconds int) RETURNS json
---   Source: functions/horizon_holders.sql. Granted to outbox_monitor, outbox_operator.
+--   Source: functions/monitor/horizon_holders.sql. Granted to outbox_monitor, outbox_operator.
 --
 -- is_replica_1cf9b76a() RETURNS tinyint(1)
---   Source: functions/is_replica.sql. Granted to outbox_cleanup, outbox_monitor, outbox_operator, outbox_relay.
+--   Source: functions/monitor/is_replica.sql. Granted to outbox_cleanup, outbox_monitor, outbox_operator, outbox_relay.
 --
 -- key_floor_epoch_860669f7(p_destination varchar(255)) RETURNS varchar(100)
---   Source: functions/key_floor_epoch.sql.
+--   Source: functions/floors/key_floor_epoch.sql.
 --
 -- key_floor_fbbfb6ab(p_destination varchar(255), p_key varchar(255), p_epoch varchar(100)) RETURNS bigint
---   Source: functions/key_floor.sql.
+--   Source: functions/floors/key_floor.sql.
 --
 -- list_routines() RETURNS json
---   Source: functions/list_routines.sql. Granted to outbox_operator.
+--   Source: functions/monitor/list_routines.sql. Granted to outbox_operator.
 --
 -- lock_all_destinations_899d6381(OUT p_names json)
---   Source: functions/lock_all_destinations.sql.
+--   Source: functions/relay/lock_all_destinations.sql.
 --
 -- lock_destinations_07e291b5(p_names json)
---   Source: functions/lock_destinations.sql.
+--   Source: functions/relay/lock_destinations.sql.
 --
 -- lock_erasable_11cba381(p_ids json, p_selector json, OUT p_free json, OUT p_locks json)
---   Source: functions/lock_erasable.sql.
+--   Source: functions/erasure/lock_erasable.sql.
 --
 -- lock_history_40ccb089()
---   Source: functions/lock_history.sql.
+--   Source: functions/operate/lock_history.sql.
 --
 -- logs_full_rows() RETURNS tinyint(1)
---   Source: functions/logs_full_rows.sql.
+--   Source: functions/debezium/logs_full_rows.sql.
 --
 -- maintain()
 --   Source: released/maintain.sql. Only earlier releases call it.
@@ -854,80 +854,80 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: released/may_hand_over.sql. Only earlier releases call it.
 --
 -- may_hand_over_19afb9c8(p_generation varchar(64)) RETURNS tinyint(1)
---   Source: functions/may_hand_over.sql.
+--   Source: functions/debezium/may_hand_over.sql.
 --
 -- mentions_d3fddc44(p_text longtext, p_wanted text) RETURNS tinyint(1)
---   Source: functions/mentions.sql.
+--   Source: functions/erasure/mentions.sql.
 --
 -- move_event_scan_8f40355c(p_from char(36), p_to char(36)) RETURNS tinyint(1)
---   Source: functions/move_event_scan.sql. Granted to outbox_monitor.
+--   Source: functions/monitor/move_event_scan.sql. Granted to outbox_monitor.
 --
 -- open_payload(p_id char(36), p_actor varchar(255), p_request char(36)) RETURNS tinyint(1)
---   Source: functions/open_payload.sql. Granted to outbox_operator.
+--   Source: functions/operate/open_payload.sql. Granted to outbox_operator.
 --
 -- park_followers_c6cf5980(p_destination varchar(255), p_max_crashes int, p_from datetime(3), p_scan_rows int, p_blocked_keys
 --     json, p_epoch varchar(100))
---   Source: functions/park_followers.sql.
+--   Source: functions/relay/park_followers.sql.
 --
 -- parse_time_83a25080(p_text longtext) RETURNS datetime(3)
---   Source: functions/parse_time.sql.
+--   Source: functions/operate/parse_time.sql.
 --
 -- preview_erasure_23bdb9e7(p_selector longtext, p_after text) RETURNS longtext
 --   Source: released/preview_erasure_23bdb9e7.sql. Only earlier releases call it. Granted to outbox_operator.
 --
 -- preview_erasure_9ab44540(p_selector longtext, p_after text) RETURNS longtext
---   Source: functions/preview_erasure.sql. Granted to outbox_operator.
+--   Source: functions/erasure/preview_erasure.sql. Granted to outbox_operator.
 --
 -- prune_locks(p_retention_seconds bigint, p_max_rows int)
 --   Source: released/prune_locks.sql. Only earlier releases call it. Granted to outbox_cleanup.
 --
 -- prune_locks_0ca060d0(p_retention_seconds bigint, p_max_rows int)
---   Source: functions/prune_locks.sql. Granted to outbox_cleanup.
+--   Source: functions/cleanup/prune_locks.sql. Granted to outbox_cleanup.
 --
 -- raise_key_floors_110a9f1b(p_destination varchar(255), p_epoch varchar(100), p_taken json)
---   Source: functions/raise_key_floors.sql.
+--   Source: functions/floors/raise_key_floors.sql.
 --
 -- read_selector_c09d0ab9(p_selector longtext) RETURNS json
---   Source: functions/read_selector.sql.
+--   Source: functions/erasure/read_selector.sql.
 --
 -- record_pass(p_id varchar(255), p_kind varchar(20), p_version varchar(255), p_totals longtext) RETURNS int
 --   Source: released/record_pass.sql. Only earlier releases call it. Granted to outbox_cleanup, outbox_relay.
 --
 -- record_pass_d953e646(p_id varchar(255), p_kind varchar(20), p_version varchar(255), p_totals longtext) RETURNS int
---   Source: functions/record_pass.sql. Granted to outbox_cleanup, outbox_relay.
+--   Source: functions/relay/record_pass.sql. Granted to outbox_cleanup, outbox_relay.
 --
 -- redact_4bc441ff(p_text text, p_selector json) RETURNS mediumtext
---   Source: functions/redact.sql.
+--   Source: functions/erasure/redact.sql.
 --
 -- redact_audit_ae87fbef(p_selector json, INOUT p_after text)
---   Source: functions/redact_audit.sql.
+--   Source: functions/erasure/redact_audit.sql.
 --
 -- redact_destinations_4d42e8e3(p_selector json)
---   Source: functions/redact_destinations.sql.
+--   Source: functions/erasure/redact_destinations.sql.
 --
 -- redact_errors_a24bb918(p_selector json, INOUT p_after text, OUT p_orphans json)
---   Source: functions/redact_errors.sql.
+--   Source: functions/erasure/redact_errors.sql.
 --
 -- redact_filter_5a9fdb84(p_filter json, p_selector json, p_ids json) RETURNS json
---   Source: functions/redact_filter.sql.
+--   Source: functions/erasure/redact_filter.sql.
 --
 -- refuse(p_reason text) RETURNS tinyint(1)
---   Source: functions/refuse.sql. Granted to outbox_cleanup, outbox_relay.
+--   Source: functions/relay/refuse.sql. Granted to outbox_cleanup, outbox_relay.
 --
 -- release_held_rows_4b0f087c(p_source varchar(255), p_max_rows int) RETURNS int
---   Source: functions/release_held_rows.sql.
+--   Source: functions/adoption/release_held_rows.sql.
 --
 -- renew_floors_3894626b(p_destinations json, p_is_exhaustive tinyint(1))
---   Source: functions/renew_floors.sql.
+--   Source: functions/floors/renew_floors.sql.
 --
 -- renew_floor_837f7462(p_destination varchar(255))
---   Source: functions/renew_floor.sql.
+--   Source: functions/floors/renew_floor.sql.
 --
 -- repair(p_after char(36), p_scan int, p_actor varchar(255), p_reason longtext, p_request char(36)) RETURNS json
 --   Source: released/repair.sql. Only earlier releases call it. Granted to outbox_operator.
 --
 -- repair_3b938765(p_after char(36), p_scan int, p_actor varchar(255), p_reason longtext, p_request char(36)) RETURNS json
---   Source: functions/repair.sql. Granted to outbox_operator.
+--   Source: functions/operate/repair.sql. Granted to outbox_operator.
 --
 -- replay(p_events longtext, p_replay_id char(36), p_again tinyint(1), p_filter longtext, p_actor varchar(255), p_reason
 --     longtext, p_request char(36)) RETURNS int
@@ -935,57 +935,57 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- replay_e51a06fe(p_events longtext, p_replay_id char(36), p_again tinyint(1), p_filter longtext, p_actor varchar(255),
 --     p_reason longtext, p_request char(36)) RETURNS int
---   Source: functions/replay.sql. Granted to outbox_operator.
+--   Source: functions/operate/replay.sql. Granted to outbox_operator.
 --
 -- requeue(p_events json, p_replay_id char(36), p_again tinyint(1), OUT p_count int)
 --   Source: released/requeue.sql. Only earlier releases call it.
 --
 -- requeue_94f514d6(p_events json, p_replay_id char(36), p_again tinyint(1), OUT p_queued_rows int)
---   Source: functions/requeue.sql.
+--   Source: functions/operate/requeue.sql.
 --
 -- require_writer_c51abe07() RETURNS tinyint(1)
---   Source: functions/require_writer.sql. Granted to outbox_cleanup, outbox_relay.
+--   Source: functions/relay/require_writer.sql. Granted to outbox_cleanup, outbox_relay.
 --
 -- reroute()
 --   Source: released/reroute.sql. Only earlier releases call it.
 --
 -- reroute_114cdbbf()
---   Source: functions/reroute.sql.
+--   Source: functions/write/reroute.sql.
 --
 -- reroute_horizon(p_destination varchar(255), OUT p_horizon bigint)
 --   Source: released/reroute_horizon.sql. Only earlier releases call it.
 --
 -- reroute_horizon_7c88dca5(p_destination varchar(255), OUT p_horizon bigint)
---   Source: functions/reroute_horizon.sql.
+--   Source: functions/write/reroute_horizon.sql.
 --
 -- reset_idle_destinations_096afa53(p_destinations json)
---   Source: functions/reset_idle_destinations.sql.
+--   Source: functions/health/reset_idle_destinations.sql.
 --
 -- run_above_floor_b4259125(p_destination varchar(255), p_key varchar(255), p_seq bigint, p_length int, p_epoch varchar(100))
 --     RETURNS json
---   Source: functions/run_above_floor.sql.
+--   Source: functions/floors/run_above_floor.sql.
 --
 -- send_corrected_row_70898a19(p_id bigint, p_correction longtext, p_actor varchar(255), p_reason longtext, p_request char(36))
 --     RETURNS text
---   Source: functions/send_corrected_row.sql. Granted to outbox_operator.
+--   Source: functions/adoption/send_corrected_row.sql. Granted to outbox_operator.
 --
 -- send_row_6a7eaafe(p_origin varchar(20), p_event_id char(36), p_source varchar(255), p_source_id longtext, p_event_type
 --     longtext, p_event_version longtext, p_aggregate_type longtext, p_aggregate_id longtext, p_ordering_key longtext,
 --     p_destination longtext, p_headers longtext, p_payload longtext, p_idempotency_key longtext, p_available_at longtext,
 --     p_created_at longtext, p_reason text, p_source_row longtext) RETURNS text
---   Source: functions/send_row.sql.
+--   Source: functions/adoption/send_row.sql.
 --
 -- settle(p_reports longtext) RETURNS json
 --   Source: released/settle.sql. Only earlier releases call it. Granted to outbox_relay.
 --
 -- settle_4e350fad(p_reports longtext) RETURNS json
---   Source: functions/settle.sql. Granted to outbox_relay.
+--   Source: functions/relay/settle.sql. Granted to outbox_relay.
 --
 -- settle_report(p_report json, INOUT p_lost json)
 --   Source: released/settle_report.sql. Only earlier releases call it.
 --
 -- settle_report_f31c0567(p_report json, INOUT p_lost json)
---   Source: functions/settle_report.sql.
+--   Source: functions/relay/settle_report.sql.
 --
 -- settle_report_v2(p_report json, INOUT p_lost json)
 --   Source: released/settle_report_v2.sql. Only earlier releases call it.
@@ -999,10 +999,10 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- set_paused_9bae5531(p_destination varchar(255), p_paused tinyint(1), p_actor varchar(255), p_reason longtext, p_request
 --     char(36)) RETURNS tinyint(1)
---   Source: functions/set_paused.sql. Granted to outbox_operator.
+--   Source: functions/operate/set_paused.sql. Granted to outbox_operator.
 --
 -- show_binlog_filters_7e9a3c26()
---   Source: functions/show_binlog_filters.sql. Granted to outbox_monitor, outbox_operator.
+--   Source: functions/debezium/show_binlog_filters.sql. Granted to outbox_monitor, outbox_operator.
 --
 -- take(p_token char(36), p_relay varchar(255), p_destination varchar(255), p_crashes int, INOUT p_rows int, INOUT p_bytes int,
 --     p_lease_ms int)
@@ -1010,21 +1010,21 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- take_55888c59(p_token char(36), p_relay varchar(255), p_destination varchar(255), p_max_crashes int, INOUT p_rows_left int,
 --     INOUT p_bytes_left int, p_lease_ms int, p_limits json)
---   Source: functions/take.sql.
+--   Source: functions/relay/take.sql.
 --
 -- take_slot(p_kind varchar(20), p_holder varchar(255), p_reservation varchar(255), p_slots int, p_hold_ms int) RETURNS
 --     tinyint(1)
---   Source: functions/take_slot.sql. Granted to outbox_relay.
+--   Source: functions/relay/take_slot.sql. Granted to outbox_relay.
 --
 -- take_v2(p_token char(36), p_relay varchar(255), p_destination varchar(255), p_max_crashes int, INOUT p_rows_left int, INOUT
 --     p_bytes_left int, p_lease_ms int)
 --   Source: released/take_v2.sql. Only earlier releases call it.
 --
 -- take_writer_locks_99b1948a(p_keys json, OUT p_taken json, OUT p_busy json)
---   Source: functions/take_writer_locks.sql.
+--   Source: functions/cleanup/take_writer_locks.sql.
 --
 -- value_pattern_25aa77f2(p_values json, p_whole_words tinyint(1)) RETURNS longtext
---   Source: functions/value_pattern.sql.
+--   Source: functions/erasure/value_pattern.sql.
 --
 -- wait(p_destinations longtext, p_wait_ms int)
 --   Source: released/wait.sql. Only earlier releases call it. Granted to outbox_relay.
@@ -1033,10 +1033,10 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: released/waits_for.sql. Only earlier releases call it. Granted to outbox_operator.
 --
 -- waits_for_ddb1df32(p_seq bigint, p_destination varchar(255)) RETURNS varchar(1000)
---   Source: functions/waits_for.sql. Granted to outbox_operator.
+--   Source: functions/monitor/waits_for.sql. Granted to outbox_operator.
 --
 -- wait_19106720(p_destinations longtext, p_wait_ms int)
---   Source: functions/wait.sql. Granted to outbox_relay.
+--   Source: functions/relay/wait.sql. Granted to outbox_relay.
 --
 -- wait_v2(p_destinations longtext, p_wait_ms int)
 --   Source: released/wait_v2.sql. Only earlier releases call it. Granted to outbox_relay.
@@ -1045,14 +1045,14 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: released/wake.sql. Only earlier releases call it.
 --
 -- wake_579ae268(p_keys json)
---   Source: functions/wake.sql.
+--   Source: functions/relay/wake.sql.
 --
 -- write_events(p_events longtext) RETURNS tinyint(1)
---   Source: functions/write_events.sql. Granted to outbox_writer.
+--   Source: functions/write/write_events.sql. Granted to outbox_writer.
 --
 -- write_feed(p_topic varchar(255), p_key varchar(255), p_value longtext, p_content_type varchar(255), p_event_id char(36),
 --     p_event_type varchar(255), p_traceparent text)
---   Source: functions/write_feed.sql.
+--   Source: functions/debezium/write_feed.sql.
 --
 -- write_shaped_feed_31d7ed49(p_topic varchar(255), p_record json)
---   Source: functions/write_shaped_feed.sql.
+--   Source: functions/debezium/write_shaped_feed.sql.

@@ -558,12 +558,12 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- status (id, event_type, event_version, aggregate_type, aggregate_id, ordering_key, destination, status, attempts, created_at,
 --     due_at, next_at, waits_for, last_error_code, last_error, delivered_at, broker_message_id, tried_at, seq, since)
---   Source: functions/status.sql. Granted to outbox_operator.
+--   Source: functions/monitor/status.sql. Granted to outbox_operator.
 
 -- Triggers
 --
 -- enqueue AFTER INSERT ON events REFERENCING NEW TABLE AS new_events FOR EACH STATEMENT EXECUTE FUNCTION enqueue()
---   Source: functions/enqueue.sql.
+--   Source: functions/write/enqueue.sql.
 --
 -- keep_pause BEFORE UPDATE ON destinations FOR EACH ROW WHEN (old.paused_until = '9999-01-01 00:00:00+00'::timestamp with time
 --     zone AND new.error_code IS NOT NULL) EXECUTE FUNCTION keep_pause()
@@ -572,303 +572,303 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- Routines
 --
 -- act(p_action text, p_filter text, p_max_rows integer, p_actor text, p_reason text, p_request uuid) RETURNS bigint
---   Source: functions/act.sql. Granted to outbox_operator.
+--   Source: functions/operate/act.sql. Granted to outbox_operator.
 --
 -- adopted_event_id(p_source text, p_source_id text, p_event_type text, p_payload text) RETURNS uuid
---   Source: functions/adopted_event_id.sql.
+--   Source: functions/adoption/adopted_event_id.sql.
 --
 -- adopted_headers(p_headers text, p_source_id text) RETURNS text
---   Source: functions/adopted_headers.sql.
+--   Source: functions/adoption/adopted_headers.sql.
 --
 -- answer_bytes(p_payload text, p_other text) RETURNS integer
---   Source: functions/answer_bytes.sql.
+--   Source: functions/relay/answer_bytes.sql.
 --
 -- apply_action(p_action text, p_destination text, p_ids uuid[], p_target text, p_audit_id bigint) RETURNS void
---   Source: functions/apply_action.sql.
+--   Source: functions/operate/apply_action.sql.
 --
 -- backlog() RETURNS TABLE(destination text, configured boolean, target text, paused_ms bigint, error_code text, error text,
 --     oldest_due_ms bigint, due bigint, scheduled bigint, retrying bigint, suspected bigint, acknowledged bigint, failed
 --     bigint, oldest_failed_ms bigint, blocked_keys bigint)
---   Source: functions/backlog.sql. Granted to outbox_monitor, outbox_operator.
+--   Source: functions/monitor/backlog.sql. Granted to outbox_monitor, outbox_operator.
 --
 -- choose(p_action text, p_filter text, p_max_rows integer) RETURNS TABLE(event_id uuid, destination text, ordering_key text,
 --     failed boolean, since timestamp with time zone, held_until timestamp with time zone)
---   Source: functions/choose.sql. Granted to outbox_operator.
+--   Source: functions/operate/choose.sql. Granted to outbox_operator.
 --
 -- choose_heads(p_state destinations, p_priority integer, p_count integer, p_window integer, p_leased uuid[]) RETURNS uuid[]
---   Source: functions/choose_heads.sql.
+--   Source: functions/relay/choose_heads.sql.
 --
 -- choose_out_of_turn(p_state destinations, p_rows integer, p_retries integer, p_leased uuid[]) RETURNS uuid[]
---   Source: functions/choose_out_of_turn.sql.
+--   Source: functions/health/choose_out_of_turn.sql.
 --
 -- choose_unkeyed(p_destination text, p_floor timestamp with time zone, p_now timestamp with time zone, p_rows integer, p_bytes
 --     integer, p_leased uuid[], OUT event_ids uuid[], OUT total_bytes integer) RETURNS record
---   Source: functions/choose_unkeyed.sql.
+--   Source: functions/relay/choose_unkeyed.sql.
 --
 -- claim(p_token uuid, p_relay text, p_destinations text, p_crashes integer, p_rows integer, p_bytes integer, p_lease_ms
 --     integer, p_wait_ms integer) RETURNS TABLE(id text, destination text, seq bigint, event_type text, event_version integer,
 --     aggregate_type text, aggregate_id text, ordering_key text, headers text, attempts integer, tries integer, crashes
 --     integer, others_accepted boolean, skips boolean, replay_id text, again boolean, created_at_ms bigint, due_at_ms bigint,
 --     payload_bytes integer, payload text, failures integer)
---   Source: functions/claim.sql. Granted to outbox_relay.
+--   Source: functions/relay/claim.sql. Granted to outbox_relay.
 --
 -- cleanup(p_retention_seconds bigint, p_max_rows integer, OUT deleted bigint) RETURNS bigint
---   Source: functions/cleanup.sql. Granted to outbox_cleanup.
+--   Source: functions/cleanup/cleanup.sql. Granted to outbox_cleanup.
 --
 -- configure(p_destinations text, p_routes text) RETURNS void
---   Source: functions/configure.sql.
+--   Source: functions/write/configure.sql.
 --
 -- destinations_of(p_event_type text, p_chosen text) RETURNS TABLE(destination text, skips boolean)
---   Source: functions/destinations_of.sql.
+--   Source: functions/write/destinations_of.sql.
 --
 -- discard_failed(p_retention_seconds bigint, p_max_rows integer) RETURNS bigint
---   Source: functions/discard_failed.sql. Granted to outbox_cleanup.
+--   Source: functions/cleanup/discard_failed.sql. Granted to outbox_cleanup.
 --
 -- discard_refused_rows(p_ids text, p_filter text, p_actor text, p_reason text, p_request uuid) RETURNS bigint
---   Source: functions/discard_refused_rows.sql. Granted to outbox_operator.
+--   Source: functions/adoption/discard_refused_rows.sql. Granted to outbox_operator.
 --
 -- doctor() RETURNS TABLE(trigger_on boolean, orphans bigint, oldest_transaction_ms bigint, dead_rows bigint)
---   Source: functions/doctor.sql. Granted to outbox_operator.
+--   Source: functions/monitor/doctor.sql. Granted to outbox_operator.
 --
 -- done_before(p_request uuid) RETURNS bigint
---   Source: functions/done_before.sql.
+--   Source: functions/operate/done_before.sql.
 --
 -- enqueue() RETURNS trigger
---   Source: functions/enqueue.sql.
+--   Source: functions/write/enqueue.sql.
 --
 -- entries_scanned() RETURNS bigint
---   Source: functions/entries_scanned.sql.
+--   Source: functions/floors/entries_scanned.sql.
 --
 -- erase(p_selector text, p_actor text, p_reason text, p_request uuid) RETURNS text
---   Source: functions/erase.sql. Granted to outbox_eraser, outbox_operator.
+--   Source: functions/erasure/erase.sql. Granted to outbox_eraser, outbox_operator.
 --
 -- erase_adopted_rows(p_selector jsonb) RETURNS integer
---   Source: functions/erase_adopted_rows.sql.
+--   Source: functions/erasure/erase_adopted_rows.sql.
 --
 -- erase_events(p_ids uuid[], OUT erased integer, OUT undelivered integer, OUT held integer) RETURNS record
---   Source: functions/erase_events.sql.
+--   Source: functions/erasure/erase_events.sql.
 --
 -- erase_progress(p_request uuid) RETURNS text
---   Source: functions/erase_progress.sql. Granted to outbox_eraser, outbox_operator.
+--   Source: functions/erasure/erase_progress.sql. Granted to outbox_eraser, outbox_operator.
 --
 -- expire_floors(p_relay text, p_destinations text[]) RETURNS void
---   Source: functions/expire_floors.sql.
+--   Source: functions/floors/expire_floors.sql.
 --
 -- expire_leases(p_destination text) RETURNS void
---   Source: functions/expire_leases.sql.
+--   Source: functions/relay/expire_leases.sql.
 --
 -- feed_event(p_event record, p_settings record) RETURNS boolean
---   Source: functions/feed_event.sql.
+--   Source: functions/debezium/feed_event.sql.
 --
 -- find_adopted_rows(p_selector jsonb, OUT refused bigint[], OUT held bigint[]) RETURNS record
---   Source: functions/find_adopted_rows.sql.
+--   Source: functions/erasure/find_adopted_rows.sql.
 --
 -- find_erasable(p_selector jsonb, p_after text, OUT ids uuid[], OUT next_after text) RETURNS record
---   Source: functions/find_erasable.sql.
+--   Source: functions/erasure/find_erasable.sql.
 --
 -- find_event_id(p_idempotency_key text) RETURNS uuid
---   Source: functions/find_event_id.sql. Granted to outbox_writer.
+--   Source: functions/write/find_event_id.sql. Granted to outbox_writer.
 --
 -- find_lost_events(p_rows integer) RETURNS TABLE(lost bigint, start_id text, next_id text)
---   Source: functions/find_lost_events.sql. Granted to outbox_monitor, outbox_operator.
+--   Source: functions/monitor/find_lost_events.sql. Granted to outbox_monitor, outbox_operator.
 --
 -- find_row_problem(p_row refused_rows) RETURNS text
---   Source: functions/find_row_problem.sql.
+--   Source: functions/adoption/find_row_problem.sql.
 --
 -- first_due_at(p_destination text, p_floor timestamp with time zone) RETURNS timestamp with time zone
---   Source: functions/first_due_at.sql.
+--   Source: functions/relay/first_due_at.sql.
 --
 -- floors_have_expired(p_set_at timestamp with time zone) RETURNS boolean
---   Source: functions/floors_have_expired.sql.
+--   Source: functions/floors/floors_have_expired.sql.
 --
 -- forget_audited_events(p_ids uuid[]) RETURNS void
---   Source: functions/forget_audited_events.sql.
+--   Source: functions/erasure/forget_audited_events.sql.
 --
 -- forward_row() RETURNS trigger
---   Source: functions/forward_row.sql.
+--   Source: functions/adoption/forward_row.sql.
 --
 -- hand_over_events() RETURNS trigger
---   Source: functions/hand_over_events.sql.
+--   Source: functions/debezium/hand_over_events.sql.
 --
 -- hand_over_records(p_topic text, p_records text) RETURNS boolean
---   Source: functions/hand_over_records.sql. Granted to outbox_relay.
+--   Source: functions/debezium/hand_over_records.sql. Granted to outbox_relay.
 --
 -- has_due_events(p_destination text, p_crashes integer) RETURNS boolean
---   Source: functions/has_due_events.sql.
+--   Source: functions/relay/has_due_events.sql.
 --
 -- has_due_priority(p_destination text, p_priority integer, p_floor timestamp with time zone) RETURNS boolean
---   Source: functions/has_due_priority.sql.
+--   Source: functions/relay/has_due_priority.sql.
 --
 -- has_events_to_route(p_now timestamp with time zone) RETURNS boolean
---   Source: functions/has_events_to_route.sql.
+--   Source: functions/write/has_events_to_route.sql.
 --
 -- has_events_to_send(p_destination text) RETURNS boolean
---   Source: functions/has_events_to_send.sql.
+--   Source: functions/health/has_events_to_send.sql.
 --
 -- has_met_dead_rows(p_scanned bigint) RETURNS boolean
---   Source: functions/has_met_dead_rows.sql.
+--   Source: functions/floors/has_met_dead_rows.sql.
 --
 -- header_attributes(p_headers text) RETURNS text
---   Source: functions/header_attributes.sql.
+--   Source: functions/debezium/header_attributes.sql.
 --
 -- hold_key_floors() RETURNS void
---   Source: functions/hold_key_floors.sql.
+--   Source: functions/floors/hold_key_floors.sql.
 --
 -- horizon_holders(p_min_seconds integer, p_min_transactions integer) RETURNS TABLE(kind text, name text, user_name text,
 --     application text, seconds bigint, transactions bigint)
---   Source: functions/horizon_holders.sql. Granted to outbox_monitor, outbox_operator.
+--   Source: functions/monitor/horizon_holders.sql. Granted to outbox_monitor, outbox_operator.
 --
 -- inbox_mark_call(p_call_id text) RETURNS text
 --   Source: inbox-migrations/0003-mark-call.sql.
 --
 -- is_due_for_routing(p_next_at timestamp with time zone, p_ordering_key text, p_now timestamp with time zone) RETURNS boolean
---   Source: functions/is_due_for_routing.sql.
+--   Source: functions/write/is_due_for_routing.sql.
 --
 -- keep_pause() RETURNS trigger
 --   Source: migrations/0005-pause.sql.
 --
 -- lock_due_destinations(p_destinations text[], p_wait_ms integer) RETURNS text[]
---   Source: functions/lock_due_destinations.sql.
+--   Source: functions/relay/lock_due_destinations.sql.
 --
 -- lock_key_rows(p_outbox bigint, p_keys text[]) RETURNS void
---   Source: functions/lock_key_rows.sql.
+--   Source: functions/write/lock_key_rows.sql.
 --
 -- lock_keys(p_outbox oid, p_keys text[]) RETURNS void
---   Source: functions/lock_keys.sql.
+--   Source: functions/retired/lock_keys.sql.
 --
 -- lock_ordering_keys(p_outbox bigint, p_keys text[]) RETURNS void
---   Source: functions/lock_ordering_keys.sql.
+--   Source: functions/write/lock_ordering_keys.sql.
 --
 -- logs_feed() RETURNS boolean
---   Source: functions/logs_feed.sql.
+--   Source: functions/debezium/logs_feed.sql.
 --
 -- may_raise_key_floors() RETURNS boolean
---   Source: functions/may_raise_key_floors.sql.
+--   Source: functions/floors/may_raise_key_floors.sql.
 --
 -- mentions(p_text text, p_wanted text) RETURNS boolean
---   Source: functions/mentions.sql.
+--   Source: functions/erasure/mentions.sql.
 --
 -- move_event_scan(p_from text, p_to text) RETURNS boolean
---   Source: functions/move_event_scan.sql. Granted to outbox_monitor.
+--   Source: functions/monitor/move_event_scan.sql. Granted to outbox_monitor.
 --
 -- open_payload(p_id uuid, p_actor text, p_request uuid) RETURNS void
---   Source: functions/open_payload.sql. Granted to outbox_operator.
+--   Source: functions/operate/open_payload.sql. Granted to outbox_operator.
 --
 -- payload_chunks(p_id uuid, p_first integer, p_count integer, p_chars integer) RETURNS TABLE(chunk integer, chunks integer,
 --     part text)
---   Source: functions/payload_chunks.sql. Granted to outbox_operator, outbox_relay.
+--   Source: functions/relay/payload_chunks.sql. Granted to outbox_operator, outbox_relay.
 --
 -- place_in_key(p_destination text, p_ordering_key text, p_seq bigint, p_uses_floors boolean) RETURNS TABLE(is_head boolean,
 --     key_floor bigint)
---   Source: functions/place_in_key.sql.
+--   Source: functions/relay/place_in_key.sql.
 --
 -- preview_erasure(p_selector text, p_after text) RETURNS text
---   Source: functions/preview_erasure.sql. Granted to outbox_operator.
+--   Source: functions/erasure/preview_erasure.sql. Granted to outbox_operator.
 --
 -- previous_in_key(p_destination text, p_ordering_key text, p_seq bigint) RETURNS TABLE(seq bigint)
---   Source: functions/previous_in_key.sql.
+--   Source: functions/relay/previous_in_key.sql.
 --
 -- put_off(p_crashes integer) RETURNS interval
---   Source: functions/put_off.sql.
+--   Source: functions/relay/put_off.sql.
 --
 -- queue_front(p_destination text, p_crashes integer, p_floor timestamp with time zone, p_now timestamp with time zone,
 --     p_skipped_keys text[], p_rows integer) RETURNS TABLE(event_id uuid, seq bigint, next_at timestamp with time zone,
 --     ordering_key text, bytes integer, tries integer, crashes integer)
---   Source: functions/queue_front.sql.
+--   Source: functions/relay/queue_front.sql.
 --
 -- raise_key_floors(p_destination text, p_taken uuid[]) RETURNS void
---   Source: functions/raise_key_floors.sql.
+--   Source: functions/floors/raise_key_floors.sql.
 --
 -- read_selector(p_selector text) RETURNS jsonb
---   Source: functions/read_selector.sql.
+--   Source: functions/erasure/read_selector.sql.
 --
 -- record_pass(p_id text, p_kind text, p_version text, p_totals text) RETURNS void
---   Source: functions/record_pass.sql. Granted to outbox_cleanup, outbox_relay.
+--   Source: functions/relay/record_pass.sql. Granted to outbox_cleanup, outbox_relay.
 --
 -- redact(p_text text, p_selector jsonb) RETURNS text
---   Source: functions/redact.sql.
+--   Source: functions/erasure/redact.sql.
 --
 -- redact_audit(p_selector jsonb, p_after bigint) RETURNS bigint
---   Source: functions/redact_audit.sql.
+--   Source: functions/erasure/redact_audit.sql.
 --
 -- redact_destinations(p_selector jsonb) RETURNS void
---   Source: functions/redact_destinations.sql.
+--   Source: functions/erasure/redact_destinations.sql.
 --
 -- redact_errors(p_selector jsonb, p_after uuid, OUT orphans uuid[], OUT next_after uuid) RETURNS record
---   Source: functions/redact_errors.sql.
+--   Source: functions/erasure/redact_errors.sql.
 --
 -- redact_filter(p_filter jsonb, p_selector jsonb, p_ids uuid[]) RETURNS jsonb
---   Source: functions/redact_filter.sql.
+--   Source: functions/erasure/redact_filter.sql.
 --
 -- redact_format1(p_selector jsonb, p_ids uuid[]) RETURNS void
---   Source: functions/redact_format1.sql.
+--   Source: functions/erasure/redact_format1.sql.
 --
 -- release_held_rows(p_source text, p_max_rows integer) RETURNS integer
---   Source: functions/release_held_rows.sql.
+--   Source: functions/adoption/release_held_rows.sql.
 --
 -- renew_floors(p_destination text) RETURNS void
---   Source: functions/renew_floors.sql.
+--   Source: functions/floors/renew_floors.sql.
 --
 -- repair(p_after uuid, p_scan integer, p_actor text, p_reason text, p_request uuid) RETURNS TABLE(next_after text, lost bigint)
---   Source: functions/repair.sql. Granted to outbox_operator.
+--   Source: functions/operate/repair.sql. Granted to outbox_operator.
 --
 -- replay(p_filter text, p_max_rows integer, p_replay_id uuid, p_again boolean, p_actor text, p_reason text, p_request uuid, OUT
 --     events bigint) RETURNS bigint
---   Source: functions/replay.sql. Granted to outbox_operator.
+--   Source: functions/operate/replay.sql. Granted to outbox_operator.
 --
 -- requeue(p_ids uuid[], p_destinations text[], p_replay_id uuid, p_again boolean) RETURNS integer
---   Source: functions/requeue.sql.
+--   Source: functions/operate/requeue.sql.
 --
 -- require_read_committed() RETURNS void
---   Source: functions/require_read_committed.sql.
+--   Source: functions/relay/require_read_committed.sql.
 --
 -- reroute() RETURNS void
---   Source: functions/reroute.sql.
+--   Source: functions/write/reroute.sql.
 --
 -- reroute_horizon(p_destination text) RETURNS bigint
---   Source: functions/reroute_horizon.sql.
+--   Source: functions/write/reroute_horizon.sql.
 --
 -- send_corrected_row(p_id bigint, p_correction text, p_actor text, p_reason text, p_request uuid) RETURNS text
---   Source: functions/send_corrected_row.sql. Granted to outbox_operator.
+--   Source: functions/adoption/send_corrected_row.sql. Granted to outbox_operator.
 --
 -- send_row(p_row refused_rows, p_origin text) RETURNS text
---   Source: functions/send_row.sql.
+--   Source: functions/adoption/send_row.sql.
 --
 -- set_paused(p_destination text, p_paused boolean, p_actor text, p_reason text, p_request uuid) RETURNS boolean
---   Source: functions/set_paused.sql. Granted to outbox_operator.
+--   Source: functions/operate/set_paused.sql. Granted to outbox_operator.
 --
 -- settle(p_reports text) RETURNS TABLE(destination text, id text)
---   Source: functions/settle.sql. Granted to outbox_relay.
+--   Source: functions/relay/settle.sql. Granted to outbox_relay.
 --
 -- take(p_token uuid, p_relay text, p_destination text, p_crashes integer, p_rows integer, p_bytes integer, p_lease_ms integer,
 --     OUT events integer, OUT bytes integer) RETURNS record
---   Source: functions/take.sql.
+--   Source: functions/retired/take.sql.
 --
 -- take_events(p_token uuid, p_relay text, p_destination text, p_crashes integer, p_rows integer, p_bytes integer, p_lease_ms
 --     integer, p_limits jsonb, OUT events integer, OUT bytes integer) RETURNS record
---   Source: functions/take_events.sql.
+--   Source: functions/relay/take_events.sql.
 --
 -- take_slot(p_kind text, p_holder text, p_reservation text, p_slots integer, p_hold_ms integer) RETURNS boolean
---   Source: functions/take_slot.sql. Granted to outbox_relay.
+--   Source: functions/relay/take_slot.sql. Granted to outbox_relay.
 --
 -- value_pattern(p_values text[], p_whole_words boolean) RETURNS text
---   Source: functions/value_pattern.sql.
+--   Source: functions/erasure/value_pattern.sql.
 --
 -- wait_for_advisory_lock(p_lock bigint) RETURNS void
---   Source: functions/wait_for_advisory_lock.sql.
+--   Source: functions/write/wait_for_advisory_lock.sql.
 --
 -- waits_for(q queue) RETURNS text
---   Source: functions/status.sql. Granted to outbox_operator.
+--   Source: functions/monitor/status.sql. Granted to outbox_operator.
 --
 -- wake(p_destination text, p_keys text[]) RETURNS void
---   Source: functions/wake.sql.
+--   Source: functions/relay/wake.sql.
 --
 -- wake_successors(p_destination text, p_keys text[], p_seqs bigint[]) RETURNS void
---   Source: functions/wake_successors.sql.
+--   Source: functions/relay/wake_successors.sql.
 --
 -- write_feed(p_topic text, p_key text, p_value text, p_content_type text, p_event_id text, p_event_type text, p_traceparent
 --     text) RETURNS void
---   Source: functions/write_feed.sql.
+--   Source: functions/debezium/write_feed.sql.
 --
 -- write_shaped_feed(p_topic text, p_record json) RETURNS void
---   Source: functions/write_shaped_feed.sql.
+--   Source: functions/debezium/write_shaped_feed.sql.

@@ -21,7 +21,7 @@ const VARIABLES_SQL = `SELECT
     CONVERT(@@sync_binlog, CHAR) AS sync_binlog
   LIMIT 1`
 
-/** These are the conditions of functions/logs_full_rows.sql, under which nothing is handed over. */
+/** These are the conditions of functions/debezium/logs_full_rows.sql, under which nothing is handed over. */
 const requiredValues: Readonly<Record<string, string>> = {
   log_bin: 'ON',
   sql_log_bin: 'ON',

@@ -71,7 +71,7 @@ export const debezium: DebeziumStatements = {
   }),
 }
 
-/** These are the conditions of functions/logs_feed.sql, under which nothing is handed over. */
+/** These are the conditions of functions/debezium/logs_feed.sql, under which nothing is handed over. */
 async function findLogProblems(executor: SqlExecutor, schema: string, options?: SqlCallOptions): Promise<readonly string[]> {
   const sql = `SELECT
       current_setting('wal_level') AS wal_level,

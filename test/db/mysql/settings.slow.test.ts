@@ -152,7 +152,7 @@ test('a relay refuses a session that would replace characters of a payload', asy
 })
 
 test('the writer keeps all characters if release 0.1.0 installed its function from a latin1 database', async () => {
-  const [released = ''] = readFileSync('src/store/mysql/functions/write_events.sql', 'utf8').split(/^\/\/$/m)
+  const [released = ''] = readFileSync('src/store/mysql/functions/write/write_events.sql', 'utf8').split(/^\/\/$/m)
   const context = await withDefaults({})
   onTestFinished(async () => {
     await rig.query('DROP FUNCTION outbox.write_events')

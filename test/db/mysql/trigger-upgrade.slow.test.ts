@@ -10,7 +10,7 @@ const statementsOf = (root: string, file: string): string[] =>
   readFileSync(join(root, 'src/store/mysql', file), 'utf8').split(/^\/\/$/m)
 const [releasedTrigger = ''] = statementsOf(await buildRelease('506ee93'), 'functions/enqueue.sql')
 const createTables = ['0004-key-locks', '0016-writes'].flatMap((name) => statementsOf('.', `migrations/${name}.sql`))
-const replaceTrigger = statementsOf('.', 'functions/enqueue.sql').flatMap((sql) =>
+const replaceTrigger = statementsOf('.', 'functions/write/enqueue.sql').flatMap((sql) =>
   /^CREATE TRIGGER/m.test(sql) ? [sql, 'DROP TRIGGER outbox.enqueue_released'] : [sql],
 )
 const steps = [...createTables, ...replaceTrigger]
@@ -61,7 +61,7 @@ test('after each step of the upgrade, an event is handed to Debezium or queued, 
 
 test('a transaction whose snapshot is older than the upgrade writes, and holds its key', async () => {
   for (const session of [a, alsoOld]) await session.query('START TRANSACTION WITH CONSISTENT SNAPSHOT')
-  for (const step of [...steps, ...statementsOf('.', 'functions/prepare_event.sql')]) await rig.query(step)
+  for (const step of [...steps, ...statementsOf('.', 'functions/write/prepare_event.sql')]) await rig.query(step)
   const first = await writeEvents(b, [{ orderingKey: 'k', idempotencyKey: 'i' }])
   expect(await writeEvents(a, [{ idempotencyKey: 'i' }])).toEqual(first)
   expect(await sqlStateOf(a.write('A', 'k'))).toBe('ok')

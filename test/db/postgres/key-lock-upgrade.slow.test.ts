@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { buildRelease } from '../../rigs/releases/build-release.js'
 import { add, emptyOutbox, outboxDatabase } from '../../support/outbox-sql.js'
 
-const FILE = 'src/store/postgres/functions/enqueue.sql'
+const FUNCTIONS = 'src/store/postgres/functions'
 const database = await outboxDatabase('key_lock_upgrade')
 
 test.each(['506ee93', '095ff58'])(
@@ -16,7 +16,7 @@ test.each(['506ee93', '095ff58'])(
     const key = `'k'`
     await emptyOutbox(observer)
     await migrator.query('SET search_path = outbox, pg_temp')
-    await migrator.query(await readFile(`${await buildRelease(commit)}/${FILE}`, 'utf8'))
+    await migrator.query(await readFile(`${await buildRelease(commit)}/${FUNCTIONS}/enqueue.sql`, 'utf8'))
 
     // The late writer has cached the old trigger function, and its snapshot is older than the new one.
     await add(late, 1, { key, type: '1' })
@@ -24,7 +24,7 @@ test.each(['506ee93', '095ff58'])(
     await early.query('BEGIN')
     await add(early, 1, { key, type: '2' })
 
-    const upgrade = migrator.query(await readFile(new URL(`../../../${FILE}`, import.meta.url), 'utf8'))
+    const upgrade = migrator.query(await readFile(new URL(`../../../${FUNCTIONS}/write/enqueue.sql`, import.meta.url), 'utf8'))
     await expect.poll(waiting).toBe(1)
     const lateWrite = add(late, 1, { key, type: '4' })
     await expect.poll(waiting).toBe(2)

@@ -1,7 +1,7 @@
-import { type Mutant, mysqlFunction } from './mutant.js'
+import { mysqlFunction, postgresFunction, type Mutant } from './mutant.js'
 
-const CHOOSE = 'src/store/postgres/functions/choose.sql'
-const REROUTE = 'src/store/postgres/functions/reroute.sql'
+const CHOOSE = postgresFunction('choose')
+const REROUTE = postgresFunction('reroute')
 const MYSQL_OPERATIONS = 'src/store/mysql/operations.ts'
 const DIAGNOSTICS = 'src/operations/diagnostics'
 const ORDER = 'test/db/queue/action-order.test.ts'

@@ -1,6 +1,5 @@
-import { mysqlFunction, type Killer, type Mutant } from './mutant.js'
+import { mysqlFunction, postgresFunction, type Killer, type Mutant } from './mutant.js'
 
-const postgresFunction = (name: string): string => `src/store/postgres/functions/${name}.sql`
 const inMove = (test: string): readonly Killer[] => [{ file: 'test/db/adoption/move.slow.test.ts', test }]
 const inTrigger = (test: string): readonly Killer[] => [{ file: 'test/db/adoption/trigger.slow.test.ts', test }]
 const inMark = (test: string): readonly Killer[] => [{ file: 'test/db/adoption/mark.slow.test.ts', test }]

@@ -1,6 +1,6 @@
-import { mysqlFunction, type Mutant } from './mutant.js'
+import { mysqlFunction, postgresFunction, type Mutant } from './mutant.js'
 
-const file = 'src/store/postgres/functions/hand_over_events.sql'
+const file = postgresFunction('hand_over_events')
 const onPostgres = (test: string): Mutant['killers'] => [{ file: 'test/db/postgres/debezium.test.ts', test }]
 const onMysql = (test: string): Mutant['killers'] => [{ file: 'test/external/debezium-feed.test.ts', test }]
 
@@ -73,7 +73,7 @@ export const mutantsOfDebezium: readonly Mutant[] = [
   {
     name: 'mysql-hand-over-when-serializable',
     breaks: 'a SERIALIZABLE writer locks gaps in the queue, which blocks unrelated writers',
-    file: 'src/store/mysql/functions/may_hand_over.sql',
+    file: mysqlFunction('may_hand_over'),
     find: "own.isolation_level IN ('READ COMMITTED', 'REPEATABLE READ')",
     replace: "@@transaction_isolation IN ('READ-COMMITTED', 'REPEATABLE-READ')",
     killers: onMysql('makes no unrelated writer or relay wait or fail'),
@@ -81,7 +81,7 @@ export const mutantsOfDebezium: readonly Mutant[] = [
   {
     name: 'mysql-hand-over-in-xa',
     breaks: 'Debezium publishes an event at XA PREPARE, although it may be rolled back',
-    file: 'src/store/mysql/functions/may_hand_over.sql',
+    file: mysqlFunction('may_hand_over'),
     find: 'AND own.xa_state IS NULL',
     replace: '',
     killers: [{ file: 'test/db/mysql/binary-log.slow.test.ts', test: 'from the relay, after its commit' }],
@@ -89,7 +89,7 @@ export const mutantsOfDebezium: readonly Mutant[] = [
   {
     name: 'mysql-feed-any-topic',
     breaks: "the relay's role can publish to any topic",
-    file: 'src/store/mysql/functions/check_feed_topic.sql',
+    file: mysqlFunction('check_feed_topic'),
     find: 'IF v_is_allowed IS NOT TRUE THEN',
     replace: 'IF FALSE THEN',
     killers: [{ file: 'test/db/mysql/binary-log.slow.test.ts', test: 'Debezium' }],

@@ -1,6 +1,5 @@
-import { type Mutant, mysqlFunction } from './mutant.js'
+import { mysqlFunction, postgresFunction, type Mutant } from './mutant.js'
 
-const postgresFunction = (name: string): string => `src/store/postgres/functions/${name}.sql`
 const ERASURE = 'test/db/queue/erasure.test.ts'
 
 /** What an erasure removes, what it waits for, and the retention of failed events. */

@@ -1,3 +1,6 @@
+import { listFunctionFiles } from '../../../src/store/schema-files.js'
+import type { EngineName } from '../../../src/store/shared/engine-name.js'
+
 /** A test that must go red. */
 export interface Killer {
   /** Test file. */
@@ -27,7 +30,15 @@ export interface Mutant extends Change {
   readonly mysql?: Change & Partial<Pick<Mutant, 'breaks' | 'killers'>>
 }
 
-export const mysqlFunction = (name: string): string => `src/store/mysql/functions/${name}.sql`
+/** Finds the file of a routine, in whichever feature's folder it is. */
+function fileOfFunction(engine: EngineName, name: string): string {
+  const file = listFunctionFiles(engine).find((candidate) => candidate.endsWith(`/${name}.sql`))
+  if (file === undefined) throw new Error(`No folder of src/store/${engine}/functions has a file ${name}.sql.`)
+  return `src/store/${engine}/${file}`
+}
+
+export const postgresFunction = (name: string): string => fileOfFunction('postgres', name)
+export const mysqlFunction = (name: string): string => fileOfFunction('mysql', name)
 
 /** Returns a mutant and its twin, if it has one, as mutants of their own. */
 export function withTwin(mutant: Mutant): readonly Mutant[] {

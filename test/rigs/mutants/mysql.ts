@@ -1,11 +1,11 @@
-import type { Mutant } from './mutant.js'
+import { mysqlFunction, type Mutant } from './mutant.js'
 
 /** The locks and settings that are particular to MySQL. */
 export const mutantsOfMysql: readonly Mutant[] = [
   {
     name: 'mysql-no-guard-row',
     breaks: 'an import of used keys locks the gaps at page boundaries',
-    file: 'src/store/mysql/functions/enqueue.sql',
+    file: mysqlFunction('enqueue'),
     find: 'IF v_is_new_key THEN',
     replace: 'IF FALSE THEN',
     killers: [{ file: 'test/db/mysql/imports.test.ts', test: 'writes each new ordering key twice' }],
@@ -13,7 +13,7 @@ export const mutantsOfMysql: readonly Mutant[] = [
   {
     name: 'mysql-hand-over-between-two-triggers',
     breaks: 'an upgrade queues an event that was handed to Debezium',
-    file: 'src/store/mysql/functions/enqueue.sql',
+    file: mysqlFunction('enqueue'),
     find: 'DROP TRIGGER IF EXISTS outbox.hand_over',
     replace: 'DROP TRIGGER IF EXISTS outbox.none',
     killers: [{ file: 'test/db/mysql/trigger-upgrade.slow.test.ts', test: 'handed to Debezium or queued' }],
@@ -29,7 +29,7 @@ export const mutantsOfMysql: readonly Mutant[] = [
   {
     name: 'mysql-store-a-repeat',
     breaks: 'a repeated idempotency key is stored and undone, which leaves a gap lock that blocks all writers',
-    file: 'src/store/mysql/functions/prepare_event.sql',
+    file: mysqlFunction('prepare_event'),
     find: 'SET NEW.id = v_existing_id;',
     replace: 'DO 0;',
     killers: [{ file: 'test/db/mysql/idempotency.test.ts', test: 'returns the first id and blocks nobody' }],
@@ -37,7 +37,7 @@ export const mutantsOfMysql: readonly Mutant[] = [
   {
     name: 'mysql-prune-with-gap-locks',
     breaks: 'cleanup locks gaps among the lock rows, so writers of new keys wait for it',
-    file: 'src/store/mysql/functions/prune_locks.sql',
+    file: mysqlFunction('prune_locks'),
     find: 'LEVEL READ COMMITTED;',
     replace: 'LEVEL REPEATABLE READ;',
     killers: [{ file: 'test/db/mysql/cleanup.test.ts', test: 'pruning locks no gap' }],
@@ -53,7 +53,7 @@ export const mutantsOfMysql: readonly Mutant[] = [
   {
     name: 'mysql-write-to-a-replica',
     breaks: "an administrator's relay delivers from a replica, and stops replication",
-    file: 'src/store/mysql/functions/require_writer.sql',
+    file: mysqlFunction('require_writer'),
     find: 'IF @@read_only THEN',
     replace: 'IF FALSE THEN',
     killers: [{ file: 'test/db/mysql/binary-log.slow.test.ts', test: 'is not changed by an administrator' }],

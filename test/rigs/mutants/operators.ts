@@ -1,8 +1,8 @@
-import { mysqlFunction, type Mutant } from './mutant.js'
+import { mysqlFunction, postgresFunction, type Mutant } from './mutant.js'
 
-const ACT = 'src/store/postgres/functions/act.sql'
-const APPLY_ACTION = 'src/store/postgres/functions/apply_action.sql'
-const CHOOSE = 'src/store/postgres/functions/choose.sql'
+const ACT = postgresFunction('act')
+const APPLY_ACTION = postgresFunction('apply_action')
+const CHOOSE = postgresFunction('choose')
 const PEOPLE = 'test/db/queue/people.test.ts'
 const OPERATORS = 'test/db/queue/operators.test.ts'
 const ACTIONS = 'test/db/queue/operator-actions.test.ts'
@@ -36,7 +36,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
   {
     name: 'forget-what-an-act-did',
     breaks: 'an act whose answer was lost, and that is sent again, says that it changed nothing',
-    file: 'src/store/postgres/functions/done_before.sql',
+    file: postgresFunction('done_before'),
     find: 'SELECT a.events FROM audit',
     replace: 'SELECT 0 FROM audit',
     killers: [{ file: OPERATORS, test: 'an action that is sent twice is applied once' }],
@@ -58,7 +58,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
   {
     name: 'replay-without-an-order',
     breaks: 'events of a key are replayed in the order of their ids',
-    file: 'src/store/postgres/functions/choose.sql',
+    file: postgresFunction('choose'),
     find: "ORDER BY CASE WHEN f.status = 'discarded' THEN m.seq END, m.at, m.seq, m.event_id",
     replace: 'ORDER BY m.event_id',
     killers: [
@@ -80,7 +80,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
   {
     name: 'cleanup-without-the-undelivered-check',
     breaks: 'cleanup deletes what one destination has, though another one still waits for it',
-    file: 'src/store/postgres/functions/cleanup.sql',
+    file: postgresFunction('cleanup'),
     find: 'AND NOT EXISTS (SELECT FROM queue WHERE event_id = expired.event_id OFFSET 0)',
     replace: '',
     also: {
@@ -102,7 +102,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
   {
     name: 'failure-is-an-end',
     breaks: 'an event that was redriven and sent elsewhere seems to have ended where it failed',
-    file: 'src/store/postgres/functions/status.sql',
+    file: postgresFunction('status'),
     find: "WHERE r.outcome IN ('delivered', 'discarded')",
     replace: "WHERE r.outcome <> 'rerouted'",
     killers: [{ file: PEOPLE, test: 'keeps the earlier failure after a redrive' }],
@@ -156,7 +156,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
   {
     name: 'claim-past-the-reroute-horizon',
     breaks: 'a new event overtakes one of its key that has not been moved to its new route yet',
-    file: 'src/store/postgres/functions/reroute_horizon.sql',
+    file: postgresFunction('reroute_horizon'),
     find: 'd.destination = p_destination',
     replace: 'false',
     killers: [{ file: ACTIONS, test: 'a new event does not overtake' }],
@@ -165,7 +165,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
   {
     name: 'horizon-misses-an-event-ahead-of-the-clock',
     breaks: 'a new event overtakes an unrouted one of its key that seems not to be due yet',
-    file: 'src/store/postgres/functions/reroute_horizon.sql',
+    file: postgresFunction('reroute_horizon'),
     find: 'is_due_for_routing(q.next_at, q.ordering_key, v_now)',
     replace: 'q.next_at <= v_now',
     killers: [{ file: ACTIONS, test: 'seems not to be due yet' }],
@@ -174,7 +174,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
   {
     name: 'leave-an-event-ahead-of-the-clock-unrouted',
     breaks: 'an unrouted event that seems not to be due yet holds up all keys of its destination',
-    file: 'src/store/postgres/functions/reroute.sql',
+    file: postgresFunction('reroute'),
     find: 'is_due_for_routing(q.next_at, q.ordering_key, v_now)',
     replace: 'q.next_at <= v_now',
     killers: [{ file: ACTIONS, test: 'seems not to be due yet' }],

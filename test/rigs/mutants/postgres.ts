@@ -1,13 +1,11 @@
-import type { Mutant } from './mutant.js'
+import { postgresFunction, type Mutant } from './mutant.js'
 
-const ENQUEUE = 'src/store/postgres/functions/enqueue.sql'
-const ADVISORY = 'src/store/postgres/functions/lock_ordering_keys.sql'
-const ROWS = 'src/store/postgres/functions/lock_key_rows.sql'
+const ENQUEUE = postgresFunction('enqueue')
+const ADVISORY = postgresFunction('lock_ordering_keys')
+const ROWS = postgresFunction('lock_key_rows')
 const LOCK_TABLE = 'test/db/postgres/key-lock-table.test.ts'
 const FLOORS = 'test/db/postgres/floors.test.ts'
 const SETTINGS = 'test/db/postgres/database-settings.slow.test.ts'
-
-const postgresFunction = (name: string): string => `src/store/postgres/functions/${name}.sql`
 
 /** These break the key locks, floors, shortcuts and settings of PostgreSQL. Only these need no twin on MySQL. */
 export const mutantsOfPostgres: readonly Mutant[] = [
@@ -46,7 +44,7 @@ export const mutantsOfPostgres: readonly Mutant[] = [
   {
     name: 'overlook-a-small-writer',
     breaks: 'a bulk writer takes a key whose advisory lock a small writer holds',
-    file: 'src/store/postgres/functions/wait_for_advisory_lock.sql',
+    file: postgresFunction('wait_for_advisory_lock'),
     find: 'PERFORM pg_advisory_xact_lock(p_lock);',
     replace: '',
     killers: [{ file: LOCK_TABLE, test: 'a bulk writer waits for a small writer' }],
@@ -118,7 +116,7 @@ export const mutantsOfPostgres: readonly Mutant[] = [
   {
     name: 'claim-what-is-not-durable',
     breaks: 'a crash undoes an event that was published',
-    file: 'src/store/postgres/functions/claim.sql',
+    file: postgresFunction('claim'),
     find: "current_setting('synchronous_commit') = 'off'",
     replace: 'false',
     killers: [{ file: SETTINGS, test: 'an event that was claimed survives a crash' }],
@@ -270,7 +268,7 @@ export const mutantsOfPostgres: readonly Mutant[] = [
   {
     name: 'adopt-change-lastval',
     breaks: "the service reads a sequence of the outbox as its row's id",
-    file: 'src/store/postgres/functions/forward_row.sql',
+    file: postgresFunction('forward_row'),
     find: 'IF v_mapped.last_value IS NOT NULL THEN',
     replace: 'IF false THEN',
     killers: [{ file: 'test/db/adoption/trigger.slow.test.ts', test: 'leaves the id, the row count and the warnings' }],

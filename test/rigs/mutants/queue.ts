@@ -1,9 +1,9 @@
-import { mysqlFunction, type Mutant } from './mutant.js'
+import { mysqlFunction, postgresFunction, type Mutant } from './mutant.js'
 
-const CLAIM = 'src/store/postgres/functions/claim.sql'
-const LOCK_DUE = 'src/store/postgres/functions/lock_due_destinations.sql'
-const TAKE = 'src/store/postgres/functions/take_events.sql'
-const SETTLE = 'src/store/postgres/functions/settle.sql'
+const CLAIM = postgresFunction('claim')
+const LOCK_DUE = postgresFunction('lock_due_destinations')
+const TAKE = postgresFunction('take_events')
+const SETTLE = postgresFunction('settle')
 const DESTINATIONS = 'test/db/queue/destinations.test.ts'
 const LEASES = 'test/db/queue/leases.test.ts'
 const ORDER = 'test/db/queue/order.test.ts'
@@ -29,7 +29,7 @@ export const rulesOfTheQueue = [
   {
     name: 'seq-without-the-lock-of-its-key',
     breaks: 'services draw the places of a key side by side, so their order is not that of the commits',
-    file: 'src/store/postgres/functions/enqueue.sql',
+    file: postgresFunction('enqueue'),
     find: 'IF cardinality(v_keys) > 0 THEN',
     replace: 'IF false THEN',
     killers: [{ file: 'test/db/races/services.test.ts', test: 'when two writers lock two keys in opposite order' }],
@@ -84,7 +84,7 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
   {
     name: 'keys-share-locks',
     breaks: 'an import blocks writers of other keys',
-    file: 'src/store/postgres/functions/enqueue.sql',
+    file: postgresFunction('enqueue'),
     find: 'SELECT ordering_key',
     replace: 'SELECT CAST(hashtext(ordering_key) & 1023 AS text)',
     killers: [{ file: 'test/db/races/key-locks.test.ts', test: 'an open import blocks no other key' }],
@@ -93,7 +93,7 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
   {
     name: 'one-destination-of-a-route',
     breaks: 'an event goes to the first destination of its route alone',
-    file: 'src/store/postgres/functions/destinations_of.sql',
+    file: postgresFunction('destinations_of'),
     find: 'FETCH FIRST ROW WITH TIES',
     replace: 'LIMIT 1',
     killers: [{ file: ORDER, test: 'an event goes to each destination of its route' }],
@@ -102,7 +102,7 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
   {
     name: 'watermark',
     breaks: 'a claim takes only events whose id is above that of the last one delivered',
-    file: 'src/store/postgres/functions/queue_front.sql',
+    file: postgresFunction('queue_front'),
     find: 'AND q.priority = 0',
     replace: 'AND q.priority = 0 AND q.event_id > ALL (SELECT receipts.event_id FROM receipts)',
     killers: [
@@ -298,7 +298,7 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
   {
     name: 'count-a-failover-as-a-crash',
     breaks: 'an event that a relay held when the database went down counts as having ended that relay',
-    file: 'src/store/postgres/functions/expire_leases.sql',
+    file: postgresFunction('expire_leases'),
     find: 'WHERE taken_at > pg_postmaster_start_time()',
     replace: '',
     killers: [
@@ -317,7 +317,7 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
   {
     name: 'backlog-age-from-created-at',
     breaks: 'the backlog ages by the clocks of the services',
-    file: 'src/store/postgres/functions/backlog.sql',
+    file: postgresFunction('backlog'),
     find: 'min(x.due_at) FILTER',
     replace: 'min((SELECT e.created_at FROM events e WHERE e.id = x.event_id)) FILTER',
     killers: [

@@ -1,7 +1,7 @@
-import { mysqlFunction, type Mutant } from './mutant.js'
+import { mysqlFunction, postgresFunction, type Mutant } from './mutant.js'
 
 const killedBy = (test: string): Mutant['killers'] => [{ file: 'test/db/queue/refused-rows.test.ts', test }]
-const sendCorrectedRow = 'src/store/postgres/functions/send_corrected_row.sql'
+const sendCorrectedRow = postgresFunction('send_corrected_row')
 
 /** The rules that keep a refused row of an adopted table from being forgotten, lost or sent wrongly. */
 export const mutantsOfRefusedRows: readonly Mutant[] = [

@@ -1,9 +1,7 @@
-import { mysqlFunction, type Mutant } from './mutant.js'
+import { mysqlFunction, postgresFunction, type Mutant } from './mutant.js'
 
 const LIMITS = 'test/db/queue/limits.test.ts'
 const REJECTIONS = 'test/db/queue/rejections.test.ts'
-
-const postgresFunction = (name: string): string => `src/store/postgres/functions/${name}.sql`
 
 /** These break how claims choose probes and retries, and the limits that they keep for each destination. */
 export const mutantsOfRejections: readonly Mutant[] = [

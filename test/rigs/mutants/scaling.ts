@@ -1,4 +1,4 @@
-import { mysqlFunction, type Mutant } from './mutant.js'
+import { mysqlFunction, postgresFunction, type Mutant } from './mutant.js'
 
 const scaleOutTests = 'test/unit/core/scale-out.test.ts'
 
@@ -7,7 +7,7 @@ export const mutantsOfScaling: readonly Mutant[] = [
   {
     name: 'take-a-held-slot',
     breaks: 'any number of helpers and restarts get a slot',
-    file: 'src/store/postgres/functions/take_slot.sql',
+    file: postgresFunction('take_slot'),
     find: '(slots.held_until > clock_timestamp()) IS NOT TRUE',
     replace: 'true',
     killers: [{ file: 'test/db/queue/scaling.test.ts', test: 'concurrent relays get no more slots than exist' }],

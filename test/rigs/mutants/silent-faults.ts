@@ -1,8 +1,8 @@
-import { mysqlFunction, type Mutant } from './mutant.js'
+import { mysqlFunction, postgresFunction, type Mutant } from './mutant.js'
 
 const killedBy = (file: string, test: string): Mutant['killers'] => [{ file: `test/${file}`, test }]
 const lostEvents = (test: string): Mutant['killers'] => killedBy('db/queue/lost-events.test.ts', test)
-const findLostEvents = 'src/store/postgres/functions/find_lost_events.sql'
+const findLostEvents = postgresFunction('find_lost_events')
 
 /** The checks that report what no backlog shows, and those that keep a deployment from failing unnoticed. */
 export const mutantsOfSilentFaults: readonly Mutant[] = [

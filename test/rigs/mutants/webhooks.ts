@@ -1,4 +1,4 @@
-import { mysqlFunction, type Mutant } from './mutant.js'
+import { mysqlFunction, postgresFunction, type Mutant } from './mutant.js'
 
 const WEBHOOK = 'test/unit/destinations/webhook.test.ts'
 
@@ -79,7 +79,7 @@ export const mutantsOfWebhooks: readonly Mutant[] = [
   {
     name: 'end-retry-after-by-a-late-delivery',
     breaks: 'a request that was in flight ends the pause that the destination asked for',
-    file: 'src/store/postgres/functions/settle.sql',
+    file: postgresFunction('settle'),
     find: "COALESCE(v_retry_after, '-infinity')",
     replace: "'-infinity'",
     killers: [

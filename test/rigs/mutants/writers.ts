@@ -1,4 +1,4 @@
-import { mysqlFunction, type Mutant } from './mutant.js'
+import { mysqlFunction, postgresFunction, type Mutant } from './mutant.js'
 
 const UNIT_OF_WORK = 'src/db/data-api/unit-of-work.ts'
 const AMBIGUOUS = [{ file: 'test/db/postgres/writer.test.ts', test: 'stays ambiguous if there is no event to look up' }]
@@ -46,7 +46,7 @@ export const mutantsOfWriters: readonly Mutant[] = [
   {
     name: 'skip-the-read-committed-check',
     breaks: 'functions run in an isolation that hides what was committed meanwhile',
-    file: 'src/store/postgres/functions/require_read_committed.sql',
+    file: postgresFunction('require_read_committed'),
     find: "IF v_level NOT IN ('read committed', 'read uncommitted') THEN",
     replace: 'IF false THEN',
     killers: [

@@ -1,5 +1,5 @@
 // Generates the triggers on an adopted table. They run with the privileges of the user who creates them, and do nothing until
-// `adoptions` has their revision: see functions/adoption_state.sql.
+// `adoptions` has their revision: see functions/adoption/adoption_state.sql.
 import {
   ALSO_FAILED,
   eventFields,

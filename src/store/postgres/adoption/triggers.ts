@@ -1,5 +1,5 @@
 // Generates the triggers on an adopted table. The generated functions run with the privileges of the service, and name nothing in
-// the outbox's schema. They leave the mapped row in a setting for functions/forward_row.sql, which is the next trigger.
+// the outbox's schema. They leave the mapped row in a setting for functions/adoption/forward_row.sql, the next trigger.
 import {
   ALSO_FAILED,
   MAPPING_FAILED,
