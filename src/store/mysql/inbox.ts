@@ -1,5 +1,6 @@
 import { SchemaError } from '../../core/model/errors.js'
 import type { SqlStatement } from '../../core/ports/index.js'
+import { countIn, flagIn, hexIn } from '../shared/inbox-answer.js'
 import type { InboxRecord, InboxScope, InboxStore, PruneBatch } from '../shared/inbox-port.js'
 import { inboxTableName, insertColumns, matchesAll, scopeColumns, selectRecord, valuesClause } from '../shared/inbox-sql.js'
 import type { Run } from '../shared/writing-port.js'
@@ -21,31 +22,31 @@ async function insert(run: Run, record: InboxRecord): Promise<boolean> {
 
   // FOR SHARE also sees a row that was committed after this transaction's snapshot. It locks a gap only at a page boundary.
   const { sql, parameters } = selectStatement(record, 'call_id = :call_id AS recorded')
-  const [row] = await run({ sql: `${sql} FOR SHARE`, parameters: { ...parameters, call_id: record.callId }, repeatable: true })
+  const rows = await run({ sql: `${sql} FOR SHARE`, parameters: { ...parameters, call_id: record.callId }, repeatable: true })
   // IGNORE also hides truncation and violated constraints. Neither must count as "handled before".
-  if (row === undefined) {
+  if (rows.length === 0) {
     throw new SchemaError(
       `${tableOf(record)} did not store the event's key unchanged: ` +
         'check that the table is unaltered and the connection uses utf8mb4',
     )
   }
-  return Number(row['recorded']) === 1
+  return flagIn(rows, 'recorded')
 }
 
 async function isStillRecorded(run: Run, record: InboxRecord): Promise<boolean> {
-  return (await run(selectStatement(record, '1 AS handled'))).length > 0
+  return flagIn(await run(selectStatement(record, 'count(*) AS recorded')), 'recorded')
 }
 
 async function canStoreQueue(run: Run, schema: string): Promise<boolean> {
   const sql = `
-    SELECT 1 AS present
+    SELECT count(*) AS present
     FROM information_schema.columns
     WHERE table_schema = :schema
       AND table_name = 'inbox'
       AND column_name = 'queue_arn'
       AND FIND_IN_SET('insert', privileges)
       AND FIND_IN_SET('select', privileges)`
-  return (await run({ sql, parameters: { schema }, repeatable: true })).length > 0
+  return countIn(await run({ sql, parameters: { schema }, repeatable: true }), 'present') > 0
 }
 
 /**
@@ -62,7 +63,8 @@ async function prune(run: Run, scope: InboxScope, { olderThanDays, limit }: Prun
     WHERE ${isExpired}
     ORDER BY handled_at
     LIMIT ${limit}`
-  const expired = await run({ sql: selectExpired, parameters, repeatable: true })
+  const rows = await run({ sql: selectExpired, parameters, repeatable: true })
+  const expired = rows.map((row) => ({ event: hexIn(row, 'event'), replay: hexIn(row, 'replay') }))
   if (expired.length === 0) return 0
 
   // STRAIGHT_JOIN and FORCE INDEX keep the optimizer from scanning, and thereby locking, a table that it thinks is small.

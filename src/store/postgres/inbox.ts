@@ -1,4 +1,5 @@
 import type { SqlStatement } from '../../core/ports/index.js'
+import { asFlag, countIn, flagIn } from '../shared/inbox-answer.js'
 import type { InboxCapabilities, InboxRecord, InboxScope, InboxStore, PruneBatch } from '../shared/inbox-port.js'
 import { inboxTableName, insertColumns, matchesAll, scopeColumns, selectRecord, valuesClause } from '../shared/inbox-sql.js'
 import type { Run } from '../shared/writing-port.js'
@@ -37,6 +38,10 @@ async function insert(run: Run, record: InboxRecord, capabilities: InboxCapabili
   const markCall = hasFunction
     ? `${quotedSchema(schema)}.inbox_mark_call(:call_id)`
     : `set_config(${LATEST_CALL}, :call_id, true)`
+  const isOwnRecord = `:call_id = CASE
+    WHEN EXISTS (SELECT FROM inserted) THEN ${markCall}
+    ELSE current_setting(${LATEST_CALL}, true)
+  END`
   // Until the function exists each insert looks for it, so that a running consumer notices the migration.
   const sql = `
     WITH inserted AS (
@@ -45,24 +50,21 @@ async function insert(run: Run, record: InboxRecord, capabilities: InboxCapabili
       RETURNING 1
     )
     SELECT
-      :call_id = CASE
-        WHEN EXISTS (SELECT FROM inserted) THEN ${markCall}
-        ELSE current_setting(${LATEST_CALL}, true)
-      END AS recorded,
-      ${hasFunction ? 'true' : CAN_MARK_CALL} AS can_mark_call`
+      ${asFlag(isOwnRecord)} AS recorded,
+      ${asFlag(hasFunction ? 'true' : CAN_MARK_CALL)} AS markable`
   const parameters = { ...columns, call_id: callId, ...(!hasFunction && { schema }) }
   // After a failure the next insert asks again, in case the database was restored to a state before its migration.
-  const [row] = await run({ sql, parameters, repeatable: true }).catch((error: unknown) => {
+  const rows = await run({ sql, parameters, repeatable: true }).catch((error: unknown) => {
     capabilities.canMarkCall = undefined
     throw error
   })
-  capabilities.canMarkCall = row?.['can_mark_call'] === true
-  return row?.['recorded'] === true
+  capabilities.canMarkCall = flagIn(rows, 'markable')
+  return flagIn(rows, 'recorded')
 }
 
 async function canMarkCall(run: Run, schema: string): Promise<boolean> {
-  const [row] = await run({ sql: `SELECT ${CAN_MARK_CALL} AS can_mark_call`, parameters: { schema }, repeatable: true })
-  return row?.['can_mark_call'] === true
+  const sql = `SELECT ${asFlag(CAN_MARK_CALL)} AS markable`
+  return flagIn(await run({ sql, parameters: { schema }, repeatable: true }), 'markable')
 }
 
 /**
@@ -73,16 +75,16 @@ async function isStillRecorded(run: Run, record: InboxRecord): Promise<boolean> 
   const lookup = selectStatement(record, '1')
   const sql = `
     SELECT CASE
-      WHEN current_setting(${LATEST_CALL}, true) = :call_id THEN true
-      ELSE EXISTS (${lookup.sql})
+      WHEN current_setting(${LATEST_CALL}, true) = :call_id THEN 1
+      WHEN EXISTS (${lookup.sql}) THEN 1
+      ELSE 0
     END AS recorded`
-  const [row] = await run({ sql, parameters: { ...lookup.parameters, call_id: record.callId }, repeatable: true })
-  return row?.['recorded'] === true
+  return flagIn(await run({ sql, parameters: { ...lookup.parameters, call_id: record.callId }, repeatable: true }), 'recorded')
 }
 
 async function canStoreQueue(run: Run, schema: string): Promise<boolean> {
   const sql = `
-    SELECT 1 AS present
+    SELECT count(*) AS present
     FROM pg_attribute a
     JOIN pg_class c ON c.oid = a.attrelid
     JOIN pg_namespace n ON n.oid = c.relnamespace
@@ -91,7 +93,7 @@ async function canStoreQueue(run: Run, schema: string): Promise<boolean> {
       AND a.attname = 'queue_arn'
       AND has_column_privilege(c.oid, a.attnum, 'INSERT')
       AND has_column_privilege(c.oid, a.attnum, 'SELECT')`
-  return (await run({ sql, parameters: { schema }, repeatable: true })).length > 0
+  return countIn(await run({ sql, parameters: { schema }, repeatable: true }), 'present') > 0
 }
 
 async function prune(run: Run, scope: InboxScope, { olderThanDays, limit }: PruneBatch): Promise<number> {
@@ -112,6 +114,5 @@ async function prune(run: Run, scope: InboxScope, { olderThanDays, limit }: Prun
     )
     SELECT count(*) AS deleted
     FROM deleted`
-  const [row] = await run({ sql, parameters, repeatable: true })
-  return Number(row?.['deleted'])
+  return countIn(await run({ sql, parameters, repeatable: true }), 'deleted')
 }

@@ -1,0 +1,33 @@
+// The inbox reads its results through the consumer's library, whose options may change the shape of rows and the types of
+// values. So a statement answers with an integer under a one-word name, and a result that cannot be read is an error.
+import { ConfigurationError } from '../../core/model/errors.js'
+import type { SqlRow } from '../../core/ports/index.js'
+
+/** Returns the SQL expression for a column that `flagIn` reads. */
+export const asFlag = (condition: string): string => `CASE WHEN ${condition} THEN 1 ELSE 0 END`
+
+/** Reads the 1 or 0 in a column of the only row. */
+export function flagIn(rows: readonly SqlRow[], column: string): boolean {
+  return valueIn(rows, column, /^[01]$/, '0 or 1') === '1'
+}
+
+/** Reads the count in a column of the only row. */
+export function countIn(rows: readonly SqlRow[], column: string): number {
+  return Number(valueIn(rows, column, /^\d+$/, 'a count'))
+}
+
+/** Reads the hexadecimal text in a column of a row. */
+export function hexIn(row: SqlRow, column: string): string {
+  return valueIn([row], column, /^([\dA-F]{2})*$/, 'hexadecimal text')
+}
+
+function valueIn(rows: readonly SqlRow[], column: string, pattern: RegExp, allowed: string): string {
+  const value = rows[0]?.[column]
+  if (rows.length === 1 && pattern.test(String(value))) return String(value)
+  const seen = rows.length !== 1 ? `${rows.length} rows` : value === undefined ? 'no such column' : `another ${typeof value}`
+  throw new ConfigurationError(
+    'database',
+    `the inbox cannot read its result: it expected one row with ${allowed} in "${column}", and got ${seen}. ` +
+      'Use a connection without options or plugins that change rows',
+  )
+}

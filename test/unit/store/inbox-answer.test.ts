@@ -1,0 +1,35 @@
+import { describe, expect, test } from 'vitest'
+import type { SqlRow } from '../../../src/core/ports/index.js'
+import { inboxStores } from '../../../src/store/inbox-stores.js'
+
+const record = { schema: 'outbox', consumer: 'stock', eventId: 'e1', replayId: '', callId: 'c1', queueArn: undefined }
+
+describe.each(['postgres', 'mysql'] as const)("the inbox's results on %s", (engine) => {
+  const store = inboxStores[engine]
+  const answering = (rows: unknown[]) => () => Promise.resolve(rows as SqlRow[])
+  const insert = (rows: unknown[]) => store.insert(answering(rows), record, { canMarkCall: true })
+
+  test.each([Number, BigInt, String, (digit: string) => Buffer.from(digit)])('are read whatever their type (%#)', async (as) => {
+    expect(await insert([{ recorded: as('1'), markable: as('1') }])).toBe(true)
+    expect(await insert([{ recorded: as('0'), markable: as('1') }])).toBe(false)
+  })
+
+  test.each<[string, unknown[]]>([
+    ['rows as arrays', [[0, 1]]],
+    ['nested tables', [{ '': { recorded: 0, markable: 1 } }]],
+    ['renamed columns', [{ RECORDED: 0, MARKABLE: 1 }]],
+    ['a null', [{ recorded: null, markable: 1 }]],
+    ['an empty text', [{ recorded: '', markable: 1 }]],
+    ['a second row', [{ recorded: 0, markable: 1 }, {}]],
+  ])('are never guessed: %s', async (_shape, rows) => {
+    const unreadable = 'the inbox cannot read its result'
+    await expect(insert(rows)).rejects.toThrow(unreadable)
+    await expect(store.isStillRecorded(answering(rows), record)).rejects.toThrow(unreadable)
+    await expect(store.canStoreQueue(answering(rows), 'outbox')).rejects.toThrow(unreadable)
+    await expect(store.prune(answering(rows), record, { olderThanDays: 1, limit: 500 })).rejects.toThrow(unreadable)
+  })
+
+  test('do not show a duplicate if there is no row', async () => {
+    await expect(insert([])).rejects.toThrow(/cannot read its result|did not store/)
+  })
+})
