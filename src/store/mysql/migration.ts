@@ -1,8 +1,8 @@
 import { SchemaError, SqlError } from '../../core/model/errors.js'
 import type { SqlResult, SqlTransaction } from '../../core/ports/index.js'
 import type { MigrationContext, MigrationEngine, PlanFile, SchemaFile } from '../schema/port.js'
-import { migrationTransaction } from '../schema/migration-transaction.js'
-import { single, text } from '../shared/row.js'
+import { migrationTransaction, nameOfFiles } from '../schema/migration-transaction.js'
+import { text } from '../shared/row.js'
 import { backfillIdempotencyLocks } from './backfill.js'
 import { describe, readCatalogue, readHiddenObjects, tables } from './catalogue.js'
 import { addColumnChecksIfEmpty, offerColumnChecks } from './column-checks.js'
@@ -11,7 +11,7 @@ import { planOpenGate } from './installation-gate.js'
 import { HOW_TO_TRUST_CREATORS, requirePreconditions, UNTRUSTED_CREATORS } from './preconditions.js'
 import { indexStatements, requiredState, restoreColumn } from './repairs.js'
 import { splitStatements } from './routine-text.js'
-import { inSchema, openSession, recordFile, resetSession, script } from './script.js'
+import { inSchema, openSession, recordFiles, resetSession, script } from './script.js'
 import { requireSettings } from './settings.js'
 import { quotedSchema } from './sql-name.js'
 import { checkUser, makeUsers } from './users.js'
@@ -19,6 +19,8 @@ import { checkUser, makeUsers } from './users.js'
 const COLLATION = 'utf8mb4_0900_bin'
 const LOCK_WAIT_TIMEOUT = 1205
 const MAX_INDEX_ATTEMPTS = 5
+/** The transaction that holds the lock is idle while the files run, and the Data API ends it after three idle minutes. */
+const FILES_PER_LOCK = 50
 
 /**
  * MySQL commits each statement that changes a schema. So a file is recorded when all of it is done, and an interrupted one is
@@ -73,7 +75,9 @@ export const migration: MigrationEngine = {
 
   async apply(context, files, plan) {
     const applied: string[] = []
-    for (const file of files) if (await applyFile(context, file, plan)) applied.push(file.name)
+    for (let first = 0; first < files.length; first += FILES_PER_LOCK) {
+      applied.push(...(await applyTogether(context, files.slice(first, first + FILES_PER_LOCK), plan)))
+    }
     return applied
   },
 
@@ -90,23 +94,36 @@ export const migration: MigrationEngine = {
   },
 }
 
-function applyFile(context: MigrationContext, file: SchemaFile, plan: PlanFile): Promise<boolean> {
+/** Applies files under one lock and in one session, so each costs only its own statements. All are planned before any runs. */
+function applyTogether(context: MigrationContext, files: readonly SchemaFile[], plan: PlanFile): Promise<readonly string[]> {
   const { database, schema, deadline } = context
-  const { name, version, checksum } = file
+  const name = nameOfFiles(files)
   const migrations = `${quotedSchema(schema)}.migrations`
   const shortWaits = { sql: 'SET SESSION innodb_lock_wait_timeout = 5', repeatable: true }
   return migrationTransaction(context, name, [shortWaits], async (lock, commitUnknown) => {
     const execute = (sql: string): Promise<SqlResult> => lock.execute({ sql, repeatable: false }, { deadline })
     await execute(`INSERT INTO ${migrations} (name, version, checksum)
-        VALUES ('${name}', ${version ?? 'NULL'}, '')
+        VALUES ${files.map((file) => `('${file.name}', ${file.version ?? 'NULL'}, '')`).join(', ')}
         ON DUPLICATE KEY UPDATE name = name`)
     await execute('SET SESSION innodb_lock_wait_timeout = DEFAULT')
-    const { rows } = await execute(`SELECT checksum FROM ${migrations} WHERE name = '${name}' FOR UPDATE`)
-    const isRecorded = text(single(rows), 'checksum') === checksum
-    const statements = await plan(database, file, isRecorded)
+    const { rows } = await execute(`SELECT name, checksum
+        FROM ${migrations} FORCE INDEX (PRIMARY)
+        WHERE name IN (${files.map((file) => `'${file.name}'`).join(', ')})
+        FOR UPDATE`)
+    const checksums = new Map(rows.map((row) => [text(row, 'name'), text(row, 'checksum')]))
+    const unrecorded = files.filter((file) => checksums.get(file.name) !== file.checksum)
+
+    const statements: string[] = []
+    const applied: string[] = []
+    for (const file of files) {
+      const isRecorded = !unrecorded.includes(file)
+      const planned = await plan(database, file, isRecorded)
+      statements.push(...planned)
+      if (!isRecorded || planned.length > 0 || commitUnknown) applied.push(file.name)
+    }
     if (statements.length > 0) await defineInNewSession(context, name, statements)
-    if (!isRecorded) await execute(recordFile(schema, file))
-    return !isRecorded || statements.length > 0 || commitUnknown
+    if (unrecorded.length > 0) await execute(recordFiles(schema, unrecorded))
+    return applied
   })
 }
 

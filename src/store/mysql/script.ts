@@ -27,10 +27,10 @@ export const resetSession = `SET SESSION ${Object.keys(sessionSettings)
 export const inSchema = (sql: string, schema: string): string =>
   sql.replaceAll(/\boutbox\./g, `${quotedSchema(schema)}.`).replaceAll("'outbox'", `'${schema}'`)
 
-export const recordFile = (schema: string, { name, version, checksum }: SchemaFile): string =>
+export const recordFiles = (schema: string, files: readonly SchemaFile[]): string =>
   `INSERT INTO ${quotedSchema(schema)}.migrations (name, version, checksum)
-VALUES ('${name}', ${version ?? 'NULL'}, '${checksum}')
-ON DUPLICATE KEY UPDATE checksum = '${checksum}', applied_at = UTC_TIMESTAMP(3)`
+VALUES ${files.map(({ name, version, checksum }) => `('${name}', ${version ?? 'NULL'}, '${checksum}')`).join(', ')} AS given
+ON DUPLICATE KEY UPDATE checksum = given.checksum, applied_at = UTC_TIMESTAMP(3)`
 
 export const script: MigrationEngine['script'] = (schema, steps, purpose, releasedTriggers) => {
   const terminated = (sql: string): string => `${inSchema(sql, schema)}\n//`
@@ -56,7 +56,7 @@ export const script: MigrationEngine['script'] = (schema, steps, purpose, releas
         ]),
         ...backfill,
         ...(purpose === 'install' && statements.some(createsEvents) ? [columnChecksStatement(schema)] : []),
-        ...(record === undefined ? [] : [recordFile(schema, record)]),
+        ...(record === undefined ? [] : [recordFiles(schema, [record])]),
       ]
       return [`\n-- ${name}`, ...all.map(terminated)]
     }),

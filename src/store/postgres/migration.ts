@@ -1,7 +1,7 @@
 import { SchemaError } from '../../core/model/errors.js'
 import type { SqlResult } from '../../core/ports/index.js'
 import type { MigrationEngine } from '../schema/port.js'
-import { migrationTransaction } from '../schema/migration-transaction.js'
+import { migrationTransaction, nameOfFiles } from '../schema/migration-transaction.js'
 import { boolean } from '../shared/row.js'
 import { describe, readCatalogue, tables } from './catalogue.js'
 import { grantRole, grantStatements, login, readPermissions } from './grants.js'
@@ -78,7 +78,7 @@ export const migration: MigrationEngine = {
 
   apply(context, files, plan) {
     const { schema, deadline } = context
-    const name = files.length > 1 ? 'new functions' : (files[0]?.name ?? '')
+    const name = nameOfFiles(files)
     let attempts = 0
     return migrationTransaction(context, name, migrationSession(schema), async (transaction, commitUnknown) => {
       const execute = (sql: string): Promise<SqlResult> =>

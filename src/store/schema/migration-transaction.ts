@@ -1,9 +1,12 @@
 import { SchemaError, SqlError, type SqlFailureKind } from '../../core/model/errors.js'
 import type { SqlStatement, SqlTransaction } from '../../core/ports/index.js'
-import type { MigrationContext } from './port.js'
+import type { MigrationContext, SchemaFile } from './port.js'
 
 /** What passes by itself. After a commit whose answer was lost, the next attempt finds the file's record, or does not. */
 const passing: readonly SqlFailureKind[] = ['not-executed', 'rolled-back', 'transaction-lost', 'ambiguous']
+
+/** Names the files of one transaction in its errors. Only those with new routines share one. */
+export const nameOfFiles = (files: readonly SchemaFile[]): string => (files.length > 1 ? 'new functions' : (files[0]?.name ?? ''))
 
 /**
  * Runs `opening` and `work` in a transaction, again and again until it succeeds, fails for good, or the deadline is near.

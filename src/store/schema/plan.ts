@@ -9,6 +9,8 @@ export function objectNames(statements: readonly SchemaStatement[]): readonly st
 export const isMissing = (statement: SchemaStatement, catalogue: Catalogue): boolean =>
   statement.kind !== 'other' && !catalogue.has(statement.fingerprint ?? catalogueKey(statement))
 
+const mayReplace = ({ sql }: SchemaStatement): boolean => sql.startsWith('CREATE OR REPLACE')
+
 /**
  * Returns the statements of a file that must run. A file that is recorded, and whose objects all exist, needs none.
  * Concurrent indexes, and those that a table has lost, are left out, because `missingIndexes` are built without blocking writers.
@@ -25,7 +27,7 @@ export function planFile(statements: readonly SchemaStatement[], catalogue: Cata
     isRecorded &&
     !candidates.some((statement) => isMissing(statement, catalogue) || replacedTriggers(statement, catalogue).length > 0)
   const mustRun = (statement: SchemaStatement): boolean =>
-    statement.kind === 'other' || statement.sql.startsWith('CREATE OR REPLACE') || isMissing(statement, catalogue)
+    statement.kind === 'other' || mayReplace(statement) || isMissing(statement, catalogue)
   if (isComplete) return []
   return candidates.flatMap((statement) => [
     ...(mustRun(statement) ? [statement.sql] : []),
@@ -48,7 +50,7 @@ export function missingIndexes(statements: readonly SchemaStatement[], catalogue
 }
 
 export interface FunctionOrder {
-  /** Files with new routines only. Nothing that is installed calls them yet. */
+  /** Files that only add routines, and so change nothing that is in use. An interrupted run may have created some already. */
   readonly additions: readonly SchemaFile[]
   /** The other files. Triggers come last, because they fire as soon as they exist. */
   readonly replacements: readonly SchemaFile[]
@@ -56,12 +58,10 @@ export interface FunctionOrder {
 
 /** Orders function files so that nothing in use ever calls a routine that is not installed yet. */
 export function orderFunctions(engine: MigrationEngine, files: readonly SchemaFile[], catalogue: Catalogue): FunctionOrder {
+  const addsRoutine = (statement: SchemaStatement): boolean =>
+    statement.kind === 'routine' && !(mayReplace(statement) && catalogue.has(catalogueKey(statement)))
   const isAddition = (file: SchemaFile): boolean =>
-    engine
-      .describe(file)
-      .every(
-        (statement) => statement.kind === 'other' || (statement.kind === 'routine' && !catalogue.has(catalogueKey(statement))),
-      )
+    engine.describe(file).every((statement) => statement.kind === 'other' || addsRoutine(statement))
   const hasTrigger = (file: SchemaFile): boolean => engine.describe(file).some(({ kind }) => kind === 'trigger')
   return {
     additions: files.filter(isAddition),

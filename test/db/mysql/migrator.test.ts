@@ -1,6 +1,8 @@
 import { randomUUID } from 'node:crypto'
-import { afterAll, describe, expect, it } from 'vitest'
+import { afterAll, describe, expect, it, vi } from 'vitest'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { createRdsDataClient } from '../../../src/db/data-api/client.js'
+import { createDataApiDatabase } from '../../../src/db/data-api/database.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { startMysql } from '../../../src/local/mysql/server.js'
 import { schemaVersion } from '../../../src/store/shared/check-schema.js'
@@ -60,6 +62,14 @@ describe('a migration', () => {
       applied: readInboxMigrations('mysql').map((file) => file.name),
     })
     expect(await collation()).toEqual(before)
+  })
+
+  it('installs the outbox in fewer than 1,000 calls of the Data API', async () => {
+    const client = createRdsDataClient(api.clientConfig)
+    const send = vi.spyOn(client, 'send')
+    expect((await migrate(createDataApiDatabase({ client, ...api }), within(altered))).applied).toHaveLength(files.length)
+    expect(send.mock.calls.length).toBeGreaterThan(files.length)
+    expect(send.mock.calls.length).toBeLessThan(1000)
   })
 
   it('rejects a file that was edited after it was applied', async () => {
