@@ -10,6 +10,9 @@ declare module 'vitest' {
   }
 }
 
+/** This is a quarter of MySQL's default. Triggers and routines that call each other too deeply fail with it. */
+const AURORA_THREAD_STACK_BYTES = 262_144
+
 let mysql: LocalMysql | undefined
 let restoreSqlMode: (() => Promise<unknown>) | undefined
 
@@ -17,7 +20,7 @@ let restoreSqlMode: (() => Promise<unknown>) | undefined
 export async function setup(project: TestProject): Promise<void> {
   await buildHandlers()
   const running = process.env.OUTBOX_MYSQL_URL
-  if (running === undefined) mysql = await startMysql()
+  if (running === undefined) mysql = await startMysql({ settings: [`--thread-stack=${AURORA_THREAD_STACK_BYTES}`] })
   const url = running ?? mysql?.url('') ?? ''
   const sqlMode = process.env.OUTBOX_MYSQL_SQL_MODE
   if (sqlMode !== undefined) {
