@@ -51,7 +51,7 @@ resource "aws_lambda_function" "migrate" {
   handler       = "index.handler"
   filename      = local.zip_files.migrate
   code_sha256   = local.zip_hashes.migrate
-  timeout       = local.migrate_seconds + 30
+  timeout       = local.migrate_seconds + 60
   memory_size   = 256
   tags          = var.tags
 

@@ -38,6 +38,6 @@ locals {
     local.default_max_helpers,
   )
 
-  # The migration waits this long for a cluster that resumes or was just created.
-  migrate_seconds = 300
+  # The migration may take this long. One more minute, in which to report a failure, makes the longest timeout that Lambda allows.
+  migrate_seconds = 840
 }

@@ -4,6 +4,7 @@ import { SqlError } from '../../src/core/model/errors.js'
 
 /** New roles and clusters usually propagate within seconds. */
 const PROPAGATION_MS = 60_000
+const PASSWORD_CACHE_MS = 300_000
 const PAUSE_MS = 2_000
 
 const propagationErrors: ReadonlySet<string> = new Set([
@@ -21,7 +22,7 @@ const propagationErrors: ReadonlySet<string> = new Set([
  *
  * - A missing IAM permission or a disabled Data API is retried for a minute. CloudFormation invokes the migration immediately
  *   after it creates the role, and possibly the cluster, and both take time to propagate.
- * - A rejected password is retried until the deadline. The Data API caches a password for up to four minutes after a rotation.
+ * - A rejected password is retried for five minutes. The Data API caches a password for up to four minutes after a rotation.
  */
 export async function retryTransientErrors<Value>(
   work: () => Promise<Value>,
@@ -44,7 +45,7 @@ function retryWindowMs(error: unknown): number {
   if (!(error instanceof Error)) return 0
   const { name, state } =
     error instanceof SqlError ? { name: error.errorName, state: error.sqlState } : { name: error.name, state: undefined }
-  if (name === 'InvalidSecretException' || state === '28P01') return Infinity
+  if (name === 'InvalidSecretException' || state === '28P01') return PASSWORD_CACHE_MS
   // Only the message says that the caller has no permission to read the secret.
   if (propagationErrors.has(name) || /is not authorized to perform/.test(error.message)) return PROPAGATION_MS
   return retryWindowMs(error.cause)

@@ -23,8 +23,8 @@ import { type HandlerName, RelayFunction, type RelayFunctionProps } from './rela
 import { keepActive } from './schedules.js'
 import { resolveTiming, type Timing } from './timing.js'
 
-/** How long a deployment waits for a cluster that resumes (15 to 30 s) or was just created (minutes). */
-const MIGRATE_SECONDS = 300
+/** This is the most that Lambda allows. The migration ends a minute earlier, which leaves time to report why it failed. */
+const MIGRATE_TIMEOUT = Duration.minutes(15)
 /** The memory of every function except the relay. */
 const MEMORY = Size.mebibytes(256)
 
@@ -164,7 +164,7 @@ export class OutboxFunctions {
       takeOverFrom,
       undecidedBuses,
       backlogAgeSeconds: this.timing.backlogAge.toSeconds(),
-      migrateSeconds: MIGRATE_SECONDS,
+      migrateSeconds: MIGRATE_TIMEOUT.toSeconds() - 60,
       userSecrets: this.users.secretArns,
       // RDS Proxy does not support users that take turns in one secret.
       rotationStrategy: this.props.proxy === undefined ? 'alternating-users' : 'single-user',
@@ -177,8 +177,7 @@ export class OutboxFunctions {
     return this.make('migrate', {
       description: `Outbox ${this.installation}: brings the schema up to date at deployment`,
       settings: this.#migrateSettings(),
-      // This covers the wait for a resuming cluster, and leaves time to report why the wait failed.
-      timeout: Duration.seconds(MIGRATE_SECONDS + 30),
+      timeout: MIGRATE_TIMEOUT,
       memory: MEMORY,
       statements: [...databasePermissions(resourceArn, this.place.secret, transactionCalls), ...this.users.makerStatements],
       onFailure: this.#failedInvocations,

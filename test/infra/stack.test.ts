@@ -39,7 +39,7 @@ describe('the functions', () => {
       ['relay', 256, 90],
       ['cleanup', 256, 300],
       ['monitor', 256, 55],
-      ['migrate', 256, 330],
+      ['migrate', 256, 900],
     ])
     expect(parseSettings(relaySettings, environmentOf(template, functions.relay)).passSeconds).toBe(75)
   })
@@ -82,7 +82,7 @@ describe('the functions', () => {
         { eventType: 'Shipment*', to: 'shipping', onFailure: 'block' },
         { eventType: '*', to: 'bus' },
       ],
-      migrateSeconds: 300,
+      migrateSeconds: 840,
       userSecrets: Object.fromEntries(['Relay', 'Cleanup', 'Monitor'].map((name) => [name.toLowerCase(), userSecretArn(name)])),
     })
   })
@@ -178,9 +178,9 @@ describe('the migration', () => {
     const { Properties } = resource(template, 'Custom::OutboxMigration', 'OutboxMigration')
     expect(Properties).toMatchObject({
       ServiceToken: { 'Fn::GetAtt': [expect.stringMatching(/^OutboxMigrateFunction/) as string, 'Arn'] },
-      ServiceTimeout: '420',
+      ServiceTimeout: '990',
     })
-    expect(resource(template, 'AWS::Lambda::Function', functions.migrate).Properties.Timeout).toBe(330)
+    expect(resource(template, 'AWS::Lambda::Function', functions.migrate).Properties.Timeout).toBe(900)
   })
 
   it('runs again when its code or one of its settings changes, and only then', () => {

@@ -15,7 +15,7 @@ import { INSTALLATION, loginSecretArn, USER_SECRETS, type LoginName } from './da
 import { RELAY_FUNCTION } from './resources.js'
 
 /** Seconds after which an invocation is killed, as the stack in an account sets them; that of the relay follows its settings. */
-const TIMEOUT_SECONDS = { cleanup: 300, monitor: 55, migrate: 330, canary: 55 } as const
+const TIMEOUT_SECONDS = { cleanup: 300, monitor: 55, migrate: 900, canary: 55 } as const
 
 export interface FunctionsOptions {
   readonly endpointUrl: string

@@ -11,7 +11,7 @@ function failing(error: Error, times = Infinity) {
   const clock = new TestClock()
   let calls = 0
   const work = () => (++calls > times ? Promise.resolve(calls) : Promise.reject(error))
-  return { clock, attempt: (ms = 300_000) => retryTransientErrors(work, { clock, deadline: deadlineAfter(clock, ms) }) }
+  return { clock, attempt: (ms = 840_000) => retryTransientErrors(work, { clock, deadline: deadlineAfter(clock, ms) }) }
 }
 
 it.each([
@@ -44,16 +44,13 @@ it.each([
   new SchemaError('0001.sql', {
     cause: new SqlError('permanent', 'no', { errorName: 'DatabaseErrorException', sqlState: '28P01' }),
   }),
-])(
-  'a rejected password is retried until the deadline, because the Data API caches the old one for minutes: %s',
-  async (error) => {
-    expect(await failing(error, 100).attempt()).toBe(101)
-    const wrong = failing(error)
-    await expect(wrong.attempt()).rejects.toBe(error)
-    expect(wrong.clock.nowMs()).toBeGreaterThan(290_000)
-    expect(wrong.clock.nowMs()).toBeLessThanOrEqual(300_000)
-  },
-)
+])('a rejected password is retried for five minutes, because the Data API caches the old one for minutes: %s', async (error) => {
+  expect(await failing(error, 100).attempt()).toBe(101)
+  const wrong = failing(error)
+  await expect(wrong.attempt()).rejects.toBe(error)
+  expect(wrong.clock.nowMs()).toBeGreaterThan(290_000)
+  expect(wrong.clock.nowMs()).toBeLessThanOrEqual(300_000)
+})
 
 it.each([
   new SqlError('permanent', 'ERROR: permission denied for database', { errorName: 'DatabaseErrorException', sqlState: '42501' }),
