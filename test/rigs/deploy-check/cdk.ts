@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { ACCOUNT, REGION } from '../../../src/local/protocol/service-call.js'
@@ -47,7 +48,9 @@ export function createCdk(options: CdkOptions, checkout = root): Cdk {
     CDK_DISABLE_CLI_TELEMETRY: 'true',
     CI: '1',
   }
-  const app = ['--app', `node --import tsx test/rigs/deploy-check/${script}`, '-c', `iam=${iam}`]
+  // The first releases have this rig in another folder.
+  const rig = existsSync(path.join(checkout, 'scripts/deploy-check')) ? 'scripts/deploy-check' : 'test/rigs/deploy-check'
+  const app = ['--app', `node --import tsx ${rig}/${script}`, '-c', `iam=${iam}`]
   const always = ['--no-notices', '--output', path.join(directory, 'cdk.out'), ...app]
   const logFile = path.join(directory, 'logs', 'cdk.log')
   const run: Run = (...args) => runProgram('npx', ['cdk', ...args, ...always], { env, cwd: checkout, logFile, signal })

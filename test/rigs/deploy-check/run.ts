@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { build } from '../../../scripts/build.mjs'
 import { writeZipFiles } from '../../../scripts/terraform/zip-files.mjs'
+import { firstRelease, latestRelease } from '../../upgrade/support/releases.js'
 import { credentials } from './cdk.js'
 import { enforcedSteps } from './enforced-run.js'
 import { exampleSteps } from './example-run.js'
@@ -15,7 +16,7 @@ import { CleanUp, tail } from './program.js'
 import { openSite } from './site.js'
 import { messageOf, runSteps, type Result } from './steps.js'
 import { terraformDriftSteps, terraformSteps } from './terraform-run.js'
-import { upgradeSteps } from './upgrade-run.js'
+import { upgradeFrom } from './upgrade-run.js'
 
 /** Four minutes on a quiet machine; beyond this, something hangs. */
 const LIMIT_SECONDS = 900
@@ -39,7 +40,8 @@ const runs = [
   { name: 'deploy', iam: 'ignored', app: 'app.mjs', steps: plainSteps },
   { name: 'iam', iam: 'enforced', app: 'app.mjs', steps: enforcedSteps },
   { name: 'example', iam: 'ignored', app: 'example.mjs', steps: exampleSteps },
-  { name: 'upgrade', iam: 'ignored', app: 'app.mjs', steps: upgradeSteps },
+  { name: 'upgrade', iam: 'ignored', app: 'app.mjs', steps: upgradeFrom(firstRelease) },
+  { name: 'upgrade', iam: 'ignored', app: 'app.mjs', steps: upgradeFrom(latestRelease) },
   { name: 'terraform', iam: 'ignored', app: 'app.mjs', steps: terraformSteps },
   { name: 'terraform-drift', iam: 'ignored', app: 'app.mjs', steps: terraformDriftSteps },
 ] as const

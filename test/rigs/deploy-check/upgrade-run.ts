@@ -1,6 +1,7 @@
 import assert from 'node:assert'
 import path from 'node:path'
 import { relayVersion } from '../../../src/core/model/version.js'
+import { schemaVersion as currentSchemaVersion } from '../../../src/store/shared/check-schema.js'
 import { findBrokenFacts, type Facts } from '../releases/baseline/facts.js'
 import { readStatefulResources, STATEFUL_RESOURCES } from '../releases/baseline/resources.js'
 import { buildRelease } from '../releases/build-release.js'
@@ -10,13 +11,17 @@ import { mustSucceed } from './program.js'
 import type { Site } from './site.js'
 import { until, type Step } from './steps.js'
 
-const PREVIOUS_RELEASE = '506ee93'
 const STACK = 'outbox-relay-orders'
 
-/** Deploys the previous release, and then this checkout over it. */
-export async function upgradeSteps(site: Site, signal: AbortSignal): Promise<readonly Step[]> {
+/** Returns a run that deploys a release, and then this checkout over it. */
+export function upgradeFrom(release: string): (site: Site, signal: AbortSignal) => Promise<readonly Step[]> {
+  return async (site, signal) =>
+    (await upgradeSteps(release, site, signal)).map((step) => ({ ...step, name: `from ${release}, ${step.name}` }))
+}
+
+async function upgradeSteps(release: string, site: Site, signal: AbortSignal): Promise<readonly Step[]> {
   const { account, cluster } = site
-  const previous = site.cdk.inCheckout(await buildRelease(PREVIOUS_RELEASE))
+  const previous = site.cdk.inCheckout(await buildRelease(release))
   const config = await site.configured('upgrade', {
     installation: 'orders',
     cluster,
@@ -34,12 +39,12 @@ export async function upgradeSteps(site: Site, signal: AbortSignal): Promise<rea
     return { ...readStatefulResources(path.join(site.directory, 'cdk.out')), ...physicalIds }
   }
 
-  let before: { readonly resources: Facts; readonly schemaVersion: number; readonly queues: readonly Queue[] }
+  let before: { readonly resources: Facts; readonly queues: readonly Queue[] }
   let delivered: string
   let waiting: string
   return [
     {
-      name: `${PREVIOUS_RELEASE} deploys`,
+      name: 'that release deploys',
       onFailure: 'ends-the-run',
       async check() {
         mustSucceed(await previous.run('bootstrap', environmentName, ...config))
@@ -50,8 +55,8 @@ export async function upgradeSteps(site: Site, signal: AbortSignal): Promise<rea
           await account.queueLike(nameOf('DestinationWorkArn')),
           await account.listenToBusLike(nameOf('DestinationBusArn')),
         ]
-        before = { resources: await readResources(), schemaVersion: await schemaVersion(), queues }
-        return `schema version ${before.schemaVersion}`
+        before = { resources: await readResources(), queues }
+        return `schema version ${await schemaVersion()}`
       },
     },
     {
@@ -85,7 +90,7 @@ export async function upgradeSteps(site: Site, signal: AbortSignal): Promise<rea
         const changes = findBrokenFacts(before.resources, await readResources())
         assert(changes.length === 0, changes.join('; '))
         const version = await schemaVersion()
-        assert(version > before.schemaVersion, `the schema is still at version ${version}`)
+        assert(version === currentSchemaVersion, `the schema is at version ${version}, not ${currentSchemaVersion}`)
         return `${status}, schema version ${version}`
       },
     },
@@ -113,6 +118,14 @@ export async function upgradeSteps(site: Site, signal: AbortSignal): Promise<rea
         await site.outbox('send', '--id', waiting, '--reason', 'The upgrade is complete')
         for (const queue of before.queues) await account.received(queue, waiting)
         return `event ${waiting}`
+      },
+    },
+    {
+      name: 'a new event arrives in both',
+      async check() {
+        const id = await site.write('OrderShipped')
+        for (const queue of before.queues) await account.received(queue, id)
+        return `event ${id}`
       },
     },
   ]

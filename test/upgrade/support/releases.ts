@@ -16,6 +16,9 @@ export type ReleasedCommit = keyof typeof schemaVersions
 
 const commits = (Object.keys(schemaVersions) as ReleasedCommit[]).sort((a, b) => schemaVersions[a] - schemaVersions[b])
 
+export const firstRelease = commits[0] as ReleasedCommit
+export const latestRelease = commits.at(-1) as ReleasedCommit
+
 /** The releases that a migration changes, from the oldest. */
 export const olderSchemas = commits.filter((commit) => schemaVersions[commit] < schemaVersion)
 
