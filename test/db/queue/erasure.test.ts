@@ -179,6 +179,28 @@ describe('what an erasure leaves', () => {
     expect([await tablesWith(MARKER), await tablesWith('not JSON')]).toEqual([[], ['held_rows', 'refused_rows']])
   })
 
+  test('many refused and held rows are erased in batches, and the others are kept', async () => {
+    // The sources take turns, so the order of the positions is not that of the primary key.
+    const rows = Array.from({ length: 900 }, (_, n) => `'shop.box${n % 2}', 'failed', '${n % 9 === 0 ? 'other' : MARKER}'`)
+    const columns = 'source, reason, payload'
+    await rig.query(`INSERT INTO outbox.held_rows (${columns}) VALUES (${rows.join('), (')})`)
+    const withIds = rows.map((row) => `${row}, '${randomUUID()}'`)
+    await rig.query(`INSERT INTO outbox.refused_rows (${columns}, event_id) VALUES (${withIds.join('), (')})`)
+    await insert({ payload: `["${MARKER}"]` })
+    expect(await previewErasure(rig.executor, 'outbox', { containing: MARKER })).toMatchObject({ events: 1601 })
+
+    const totals = [0]
+    const done = await until(begin({ containing: MARKER }), ({ erased }) => {
+      totals.push(erased)
+      return false
+    })
+    expect(done).toMatchObject({ erased: 1601, undelivered: 1601 })
+    expect(Math.max(...totals.slice(1).map((total, step) => total - totals[step]!))).toBeLessThan(500)
+    for (const table of ['refused_rows', 'held_rows']) {
+      expect(await rig.query(`SELECT payload FROM outbox.${table}`)).toEqual(Array(100).fill({ payload: 'other' }))
+    }
+  })
+
   test.each([
     ['orderingKey', 'ordering_key'],
     ['aggregateId', 'aggregate_id'],

@@ -79,9 +79,11 @@ BEGIN
     WHEN 'locks' THEN
       CALL erase_writer_locks(v_selector, v_after, v_held);
     WHEN 'others' THEN
-      CALL erase_adopted_rows(v_selector, v_erased);
+      CALL erase_rows(v_selector, v_after, v_erased);
       SET v_undelivered = v_erased;
-      CALL redact_destinations(v_selector);
+      IF v_after IS NULL THEN
+        CALL redact_destinations(v_selector);
+      END IF;
     END CASE;
 
     IF v_ids IS NOT NULL THEN

@@ -11,9 +11,12 @@ BEGIN
   DECLARE v_ids, v_refused, v_held, v_counts JSON;
   DECLARE v_adopted INT;
 
-  CALL find_erasable(v_selector, v_after, v_ids);
-  IF v_after IS NULL THEN
-    CALL find_adopted_rows(v_selector, v_refused, v_held);
+  -- The rows of adopted tables come after the last event. Only their position names a table.
+  IF JSON_EXTRACT(p_after, '$.table') IS NULL THEN
+    CALL find_erasable(v_selector, v_after, v_ids);
+  END IF;
+  IF v_after IS NULL OR JSON_EXTRACT(p_after, '$.table') IS NOT NULL THEN
+    CALL find_erasable_rows(v_selector, v_after, v_refused, v_held);
   END IF;
   SET v_adopted = COALESCE(JSON_LENGTH(v_refused), 0) + COALESCE(JSON_LENGTH(v_held), 0);
 

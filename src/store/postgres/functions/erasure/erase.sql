@@ -87,10 +87,14 @@ BEGIN
   WHEN 'audit' THEN
     v_after := redact_audit(v_selector, CAST(v_after AS bigint));
   WHEN 'others' THEN
-    v_erased := erase_adopted_rows(v_selector);
-    v_undelivered := v_erased;
-    PERFORM redact_format1(v_selector, '{}');
-    PERFORM redact_destinations(v_selector);
+    SELECT batch.erased, batch.erased, batch.next_after
+    INTO v_erased, v_undelivered, v_after
+    FROM erase_rows(v_selector, v_after) AS batch;
+
+    IF v_after IS NULL THEN
+      PERFORM redact_format1(v_selector, '{}');
+      PERFORM redact_destinations(v_selector);
+    END IF;
   END CASE;
 
   IF cardinality(v_ids) > 0 THEN

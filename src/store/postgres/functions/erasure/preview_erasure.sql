@@ -11,13 +11,20 @@ SET jit = off
 AS $$
 DECLARE
   v_selector jsonb := read_selector(p_selector);
-  v_found    record := find_erasable(v_selector, p_after);
+  v_after    text := p_after;
+  v_ids      uuid[];
   v_adopted  integer := 0;
 BEGIN
-  IF v_found.next_after IS NULL THEN
-    SELECT cardinality(refused) + cardinality(held)
-    INTO v_adopted
-    FROM find_adopted_rows(v_selector);
+  -- The rows of adopted tables come after the last event. Only their position names a table.
+  IF CAST(p_after AS json) ->> 'table' IS NULL THEN
+    SELECT batch.ids, batch.next_after
+    INTO v_ids, v_after
+    FROM find_erasable(v_selector, p_after) AS batch;
+  END IF;
+  IF v_after IS NULL OR CAST(p_after AS json) ->> 'table' IS NOT NULL THEN
+    SELECT cardinality(batch.refused) + cardinality(batch.held), batch.next_after
+    INTO v_adopted, v_after
+    FROM find_erasable_rows(v_selector, v_after) AS batch;
   END IF;
 
   RETURN (
@@ -28,10 +35,10 @@ BEGIN
       ),
       'queued', count(*) FILTER (WHERE EXISTS (SELECT FROM queue WHERE event_id = events.id OFFSET 0)),
       'sample', COALESCE((array_agg(id ORDER BY id DESC))[1 : 10], '{}'),
-      'after', v_found.next_after
+      'after', v_after
     )
     FROM events
-    WHERE id = ANY (v_found.ids)
+    WHERE id = ANY (v_ids)
   );
 END $$;
 

@@ -2,7 +2,7 @@
 -- JSON array of the ids of refused rows, and p_held one of the positions of held rows. Each is NULL if there is none.
 --
 -- A row has a source_row only if an expression failed for it. A key that is then NULL is looked for in all of its columns.
-CREATE PROCEDURE outbox.find_adopted_rows(p_selector JSON, OUT p_refused JSON, OUT p_held JSON)
+CREATE PROCEDURE outbox.find_adopted_rows_3b3a7008(p_selector JSON, OUT p_refused JSON, OUT p_held JSON)
 READS SQL DATA
 BEGIN
   DECLARE v_by VARCHAR(20) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.by'));
@@ -19,10 +19,10 @@ BEGIN
     FROM refused_rows
     WHERE CASE v_by
       WHEN 'ids' THEN event_id MEMBER OF (JSON_EXTRACT(p_selector, '$.ids'))
-      WHEN 'orderingKey' THEN COALESCE(ordering_key = v_value, source_row IS NOT NULL AND has_word(source_row, v_value))
-      WHEN 'aggregateId' THEN COALESCE(aggregate_id = v_value, source_row IS NOT NULL AND has_word(source_row, v_value))
+      WHEN 'orderingKey' THEN COALESCE(ordering_key = v_value, source_row IS NOT NULL AND has_word_8b3175f0(source_row, v_value))
+      WHEN 'aggregateId' THEN COALESCE(aggregate_id = v_value, source_row IS NOT NULL AND has_word_8b3175f0(source_row, v_value))
         AND (v_type IS NULL OR COALESCE(aggregate_type = v_type, source_row IS NOT NULL))
-      ELSE mentions(payload, v_value) OR mentions(source_row, v_value) OR mentions(CONCAT_WS(
+      ELSE mentions_d3fddc44(payload, v_value) OR mentions_d3fddc44(source_row, v_value) OR mentions_d3fddc44(CONCAT_WS(
         CHAR(10 USING utf8mb4),
         source_id, headers, event_type, event_version, aggregate_type, aggregate_id, ordering_key, destination, idempotency_key
       ), v_value)
@@ -32,11 +32,11 @@ BEGIN
     FROM held_rows
     WHERE CASE v_by
       WHEN 'ids' THEN NOT is_sent
-        AND adopted_event_id(source, source_id, event_type, payload) MEMBER OF (JSON_EXTRACT(p_selector, '$.ids'))
-      WHEN 'orderingKey' THEN COALESCE(ordering_key = v_value, source_row IS NOT NULL AND has_word(source_row, v_value))
-      WHEN 'aggregateId' THEN COALESCE(aggregate_id = v_value, source_row IS NOT NULL AND has_word(source_row, v_value))
+        AND adopted_event_id_a153bd47(source, source_id, event_type, payload) MEMBER OF (JSON_EXTRACT(p_selector, '$.ids'))
+      WHEN 'orderingKey' THEN COALESCE(ordering_key = v_value, source_row IS NOT NULL AND has_word_8b3175f0(source_row, v_value))
+      WHEN 'aggregateId' THEN COALESCE(aggregate_id = v_value, source_row IS NOT NULL AND has_word_8b3175f0(source_row, v_value))
         AND (v_type IS NULL OR COALESCE(aggregate_type = v_type, source_row IS NOT NULL))
-      ELSE mentions(payload, v_value) OR mentions(source_row, v_value) OR mentions(CONCAT_WS(
+      ELSE mentions_d3fddc44(payload, v_value) OR mentions_d3fddc44(source_row, v_value) OR mentions_d3fddc44(CONCAT_WS(
         CHAR(10 USING utf8mb4),
         source_id, headers, event_type, event_version, aggregate_type, aggregate_id, ordering_key, destination, idempotency_key
       ), v_value)

@@ -1,7 +1,4 @@
--- Finds the rows of adopted tables that match a selector from read_selector(), and that are not events yet: the ids of refused
--- rows, and the positions of held ones.
---
--- A row has a source_row only if an expression failed for it. A key that is then null is looked for in all of its columns.
+-- The erasure of earlier releases calls this. It is find_erasable_rows() without pages.
 CREATE OR REPLACE FUNCTION find_adopted_rows(p_selector jsonb, OUT refused bigint[], OUT held bigint[])
 LANGUAGE sql
 STABLE

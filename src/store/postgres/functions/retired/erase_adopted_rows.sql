@@ -1,5 +1,4 @@
--- Deletes the rows that find_adopted_rows() finds, and returns their number. One that becomes an event meanwhile is found by the
--- search that follows.
+-- The erasure of earlier releases calls this. It is erase_rows() without pages.
 CREATE OR REPLACE FUNCTION erase_adopted_rows(p_selector jsonb)
 RETURNS integer
 LANGUAGE plpgsql

@@ -1,0 +1,79 @@
+-- Finds the next batch of rows of adopted tables that match a selector from read_selector(), and that are not events yet.
+-- p_refused becomes a JSON array of the ids of refused rows, or p_held one of the positions of held rows. Each is NULL if there is
+-- none. p_after is NULL at first, and is moved for the next call. It is NULL again at the end.
+--
+-- A held row may move to refused_rows. So the held rows come first, and one call reads only one of the tables.
+-- A row has a source_row only if an expression failed for it. A key that is then NULL is looked for in all of its columns.
+CREATE PROCEDURE outbox.find_erasable_rows(p_selector JSON, INOUT p_after TEXT, OUT p_refused JSON, OUT p_held JSON)
+READS SQL DATA
+BEGIN
+  DECLARE c_page_rows INT DEFAULT 250;
+  -- It reads pages until this time, which is far from the Data API's limit whatever the size of the payloads.
+  DECLARE c_until DATETIME(6) DEFAULT UTC_TIMESTAMP(6) + INTERVAL 1 SECOND;
+  DECLARE c_newline CHAR(1) DEFAULT CHAR(10 USING utf8mb4);
+
+  DECLARE v_by VARCHAR(20) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.by'));
+  DECLARE v_value VARCHAR(255) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.value'));
+  DECLARE v_type VARCHAR(255) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.aggregateType'));
+  DECLARE v_table VARCHAR(20) DEFAULT COALESCE(JSON_UNQUOTE(JSON_EXTRACT(p_after, '$.table')), 'held_rows');
+  DECLARE v_after_number BIGINT DEFAULT COALESCE(JSON_UNQUOTE(JSON_EXTRACT(p_after, '$.number')), 0);
+  DECLARE v_page_size INT;
+  DECLARE v_found, v_numbers JSON;
+
+  REPEAT
+    -- MySQL's aggregates have no FILTER, so the matches are picked from the array by their key.
+    SELECT
+      COUNT(*),
+      MAX(page.number),
+      JSON_EXTRACT(JSON_ARRAYAGG(JSON_OBJECT(IF(
+        CASE v_by
+          WHEN 'ids' THEN page.event_id MEMBER OF (JSON_EXTRACT(p_selector, '$.ids'))
+          WHEN 'orderingKey' THEN
+            COALESCE(page.ordering_key = v_value, page.source_row IS NOT NULL AND has_word(page.source_row, v_value))
+          WHEN 'aggregateId' THEN
+            COALESCE(page.aggregate_id = v_value, page.source_row IS NOT NULL AND has_word(page.source_row, v_value))
+            AND (v_type IS NULL OR COALESCE(page.aggregate_type = v_type, page.source_row IS NOT NULL))
+          ELSE mentions(
+            CONCAT_WS(c_newline, page.other_columns, page.aggregate_type, page.aggregate_id, page.ordering_key), v_value
+          ) OR mentions(page.payload, v_value) OR mentions(page.source_row, v_value)
+        END,
+        'match',
+        'other'
+      ), page.number)), '$[*].match')
+    INTO v_page_size, v_after_number, v_found
+    FROM (
+      (
+        SELECT
+          position AS number,
+          IF(v_by = 'ids' AND NOT is_sent, adopted_event_id(source, source_id, event_type, payload), NULL) AS event_id,
+          aggregate_type, aggregate_id, ordering_key, payload, source_row,
+          CONCAT_WS(c_newline, source_id, headers, event_type, event_version, destination, idempotency_key) AS other_columns
+        FROM held_rows FORCE INDEX (held_rows_position)
+        WHERE v_table = 'held_rows'
+          AND position > v_after_number
+        ORDER BY position
+        LIMIT c_page_rows
+      )
+      UNION ALL
+      (
+        SELECT
+          id, event_id, aggregate_type, aggregate_id, ordering_key, payload, source_row,
+          CONCAT_WS(c_newline, source_id, headers, event_type, event_version, destination, idempotency_key)
+        FROM refused_rows FORCE INDEX (PRIMARY)
+        WHERE v_table = 'refused_rows'
+          AND id > v_after_number
+        ORDER BY id
+        LIMIT c_page_rows
+      )
+    ) page;
+
+    SET v_numbers = COALESCE(JSON_MERGE_PRESERVE(v_numbers, v_found), v_numbers, v_found);
+  UNTIL v_page_size < c_page_rows OR JSON_LENGTH(v_numbers) >= c_page_rows OR UTC_TIMESTAMP(6) > c_until END REPEAT;
+
+  SET p_held = IF(v_table = 'held_rows', v_numbers, NULL);
+  SET p_refused = IF(v_table = 'refused_rows', v_numbers, NULL);
+  SET p_after = CASE
+    WHEN v_page_size = c_page_rows THEN JSON_OBJECT('table', v_table, 'number', v_after_number)
+    WHEN v_table = 'held_rows' THEN JSON_OBJECT('table', 'refused_rows')
+  END;
+END

@@ -1,0 +1,127 @@
+-- Does the next step of an erasure, in a transaction of its own. The caller is erase().
+--
+-- p_selector is described in read_selector.sql. p_request is a new UUID for each erasure. The entry of the audit log with that
+-- request holds the counts and the position, so a lost response costs nothing. It never holds the selector's value.
+--
+-- The step "events" erases the matching events. The other steps remove the value from what belongs to no such event. The erasure
+-- is done when these have all run, and a whole search after them has found no event.
+--
+-- It never waits for a writer and locks no gap. That takes SKIP LOCKED and READ COMMITTED, neither of which a function can use.
+CREATE PROCEDURE outbox.erase_step_4a8ac41d(p_selector LONGTEXT, p_actor LONGTEXT, p_reason LONGTEXT, p_request LONGTEXT)
+MODIFIES SQL DATA
+BEGIN
+  DECLARE c_wait_seconds DECIMAL(3, 2) DEFAULT 0.25;
+
+  DECLARE v_request CHAR(36) DEFAULT LOWER(LEFT(p_request, 36));
+  DECLARE v_selector, v_state, v_ids JSON;
+  DECLARE v_fingerprint, v_action, v_step VARCHAR(20);
+  DECLARE v_after, v_reason TEXT;
+  DECLARE v_is_swept BOOLEAN;
+  DECLARE v_waiting, v_erased, v_undelivered, v_held INT DEFAULT 0;
+  DECLARE transaction_in_progress CONDITION FOR 1568;
+  DECLARE EXIT HANDLER FOR transaction_in_progress
+    SIGNAL SQLSTATE '25001' SET MESSAGE_TEXT = 'erase needs a transaction of its own, so commit before each call';
+
+  -- This comes first, because it fails within a transaction of the caller, which START TRANSACTION would commit.
+  SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+  START TRANSACTION;
+
+  BEGIN
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION
+    BEGIN
+      ROLLBACK;
+      RESIGNAL;
+    END;
+
+    DO require_writer_c51abe07();
+    SET v_selector = read_selector_c09d0ab9(p_selector);
+    SET v_fingerprint = LEFT(SHA2(CONCAT(v_request, v_selector), 256), 8);
+    IF (
+      CHAR_LENGTH(p_actor) BETWEEN 1 AND 255
+      AND CHAR_LENGTH(TRIM(p_reason)) BETWEEN 1 AND 500
+      AND CHAR_LENGTH(p_request) = 36
+      AND IS_UUID(p_request)
+    ) IS NOT TRUE THEN
+      SIGNAL SQLSTATE '22023'
+      SET MESSAGE_TEXT = 'erase needs an actor of 1 to 255 characters, a reason of 1 to 500, and a UUID as its request';
+    END IF;
+
+    -- Erasures take turns, and a replay or a repair could queue an event that is being erased.
+    CALL lock_history_40ccb089();
+
+    SELECT MAX(entry.action), JSON_EXTRACT(JSON_ARRAYAGG(entry.filter), '$[0]')
+    INTO v_action, v_state
+    FROM audit entry
+    WHERE entry.request = v_request;
+
+    IF v_action IS NULL THEN
+      SET v_state = JSON_OBJECT('erased', 0, 'undelivered', 0);
+      SET v_reason = redact_4bc441ff(p_reason, v_selector);
+      INSERT INTO audit (actor, action, reason, filter, request, events)
+      VALUES (p_actor, 'erase', v_reason, v_state, v_request, 0);
+    ELSEIF v_action <> 'erase' OR JSON_VALUE(v_state, '$.next.fingerprint') <> v_fingerprint THEN
+      SIGNAL SQLSTATE '22023' SET MESSAGE_TEXT = 'this request belongs to another action or selector, so use a new UUID';
+    END IF;
+
+    -- A finished erasure has no "next", and begins again. It cannot tell whether the selector is still the same.
+    SET v_step = COALESCE(JSON_VALUE(v_state, '$.next.step'), 'events');
+    SET v_after = JSON_VALUE(v_state, '$.next.after');
+    SET v_is_swept = COALESCE(JSON_VALUE(v_state, '$.next.swept' RETURNING SIGNED), FALSE);
+    SET v_waiting = IF(v_step = 'events' AND v_after IS NULL, 0, JSON_VALUE(v_state, '$.waiting' RETURNING SIGNED));
+
+    CASE v_step
+    WHEN 'events' THEN
+      CALL find_erasable_98bb262a(v_selector, v_after, v_ids);
+    WHEN 'errors' THEN
+      CALL redact_errors_a24bb918(v_selector, v_after, v_ids);
+    WHEN 'audit' THEN
+      CALL redact_audit_ae87fbef(v_selector, v_after);
+    WHEN 'locks' THEN
+      CALL erase_writer_locks_0c012048(v_selector, v_after, v_held);
+    WHEN 'others' THEN
+      CALL erase_adopted_rows_b19ce72e(v_selector, v_erased);
+      SET v_undelivered = v_erased;
+      CALL redact_destinations_4d42e8e3(v_selector);
+    END CASE;
+
+    IF v_ids IS NOT NULL THEN
+      CALL erase_events_4f163b9f(v_ids, v_selector, v_erased, v_undelivered, v_held);
+    END IF;
+    SET v_is_swept = v_is_swept AND v_ids IS NULL AND v_held = 0;
+    SET v_waiting = v_waiting + v_held;
+
+    IF v_after IS NULL THEN
+      SET v_step = CASE
+        WHEN v_step = 'errors' THEN 'audit'
+        WHEN v_step = 'audit' THEN 'locks'
+        WHEN v_step = 'locks' THEN 'others'
+        WHEN v_step = 'others' OR v_waiting > 0 THEN 'events'
+        WHEN NOT v_is_swept THEN 'errors'
+      END;
+      SET v_is_swept = v_is_swept OR v_step = 'errors';
+    END IF;
+
+    -- JSON_MERGE_PATCH leaves out the fields that are null.
+    UPDATE audit
+    SET filter = JSON_MERGE_PATCH('{}', JSON_OBJECT(
+      'by', JSON_EXTRACT(v_selector, '$.by'),
+      'erased', JSON_VALUE(v_state, '$.erased' RETURNING SIGNED) + v_erased,
+      'undelivered', JSON_VALUE(v_state, '$.undelivered' RETURNING SIGNED) + v_undelivered,
+      'waiting', v_waiting,
+      'done', CAST(IF(v_step IS NULL, 'true', 'false') AS JSON),
+      'next', IF(
+        v_step IS NULL,
+        NULL,
+        JSON_OBJECT('step', v_step, 'after', v_after, 'swept', v_is_swept + 0, 'fingerprint', v_fingerprint)
+      )
+    ))
+    WHERE request = v_request;
+
+    COMMIT;
+  END;
+
+  -- This spares the caller's loop a pause of its own.
+  IF v_waiting > 0 AND v_step = 'events' AND v_after IS NULL THEN
+    DO SLEEP(c_wait_seconds);
+  END IF;
+END

@@ -1,0 +1,92 @@
+-- Finds the next batch of rows of adopted tables that match a selector from read_selector(), and that are not events yet: the ids
+-- of refused rows, or the positions and sources of held ones. p_after is null at first, and then the next_after of the call
+-- before. That is null at the end.
+--
+-- A held row may move to refused_rows. So the held rows come first, and one call reads only one of the tables.
+-- A row has a source_row only if an expression failed for it. A key that is then null is looked for in all of its columns.
+CREATE OR REPLACE FUNCTION find_erasable_rows(
+  p_selector jsonb,
+  p_after text,
+  OUT refused bigint[],
+  OUT held bigint[],
+  OUT sources text[],
+  OUT next_after text
+)
+LANGUAGE plpgsql
+SET search_path FROM CURRENT
+-- The statistics of both tables are usually those of an empty table.
+SET enable_seqscan = off
+SET enable_bitmapscan = off
+AS $$
+DECLARE
+  c_page_rows    CONSTANT integer := 250;
+  -- It reads pages until this time, which is far from the Data API's limit whatever the size of the payloads.
+  c_until        CONSTANT timestamptz := clock_timestamp() + interval '1 second';
+  v_table        text := COALESCE(CAST(p_after AS json) ->> 'table', 'held_rows');
+  v_after_source text := COALESCE(CAST(p_after AS json) ->> 'source', '');
+  v_after_number bigint := COALESCE(CAST(p_after AS json) ->> 'number', '0');
+  v_value        text := p_selector ->> 'value';
+  v_type         text := p_selector ->> 'aggregateType';
+  v_pattern      text := p_selector ->> 'pattern';
+  v_numbers      bigint[] := '{}';
+  v_page_size    integer;
+BEGIN
+  LOOP
+    WITH page AS (
+      (
+        SELECT
+          source, position AS number,
+          CASE WHEN p_selector ->> 'by' = 'ids' AND NOT is_sent THEN adopted_event_id(source, source_id, event_type, payload) END
+            AS event_id,
+          aggregate_type, aggregate_id, ordering_key, payload, source_row,
+          concat_ws(chr(10), source_id, headers, event_type, event_version, destination, idempotency_key) AS other_columns
+        FROM held_rows
+        WHERE v_table = 'held_rows'
+          AND (source, position) > (v_after_source, v_after_number)
+        ORDER BY source, position
+        LIMIT c_page_rows
+      )
+      UNION ALL
+      (
+        SELECT
+          '', id, event_id, aggregate_type, aggregate_id, ordering_key, payload, source_row,
+          concat_ws(chr(10), source_id, headers, event_type, event_version, destination, idempotency_key)
+        FROM refused_rows
+        WHERE v_table = 'refused_rows'
+          AND id > v_after_number
+        ORDER BY id
+        LIMIT c_page_rows
+      )
+    ),
+    examined AS MATERIALIZED (
+      SELECT
+        source,
+        number,
+        CASE p_selector ->> 'by'
+          WHEN 'ids' THEN event_id IN (SELECT CAST(jsonb_array_elements_text(p_selector -> 'ids') AS uuid))
+          WHEN 'orderingKey' THEN COALESCE(ordering_key = v_value, source_row ~* v_pattern)
+          WHEN 'aggregateId' THEN COALESCE(aggregate_id = v_value, source_row ~* v_pattern)
+            AND (v_type IS NULL OR COALESCE(aggregate_type = v_type, source_row IS NOT NULL))
+          ELSE mentions(concat_ws(chr(10), payload, source_row, other_columns, aggregate_type, aggregate_id, ordering_key), v_value)
+        END AS is_match
+      FROM page
+    )
+    SELECT
+      count(*),
+      max(source),
+      (array_agg(number ORDER BY source DESC, number DESC))[1],
+      v_numbers || array_agg(number) FILTER (WHERE is_match),
+      sources || array_agg(DISTINCT source) FILTER (WHERE is_match)
+    INTO v_page_size, v_after_source, v_after_number, v_numbers, sources
+    FROM examined;
+
+    EXIT WHEN v_page_size < c_page_rows OR cardinality(v_numbers) >= c_page_rows OR clock_timestamp() > c_until;
+  END LOOP;
+
+  held := CASE WHEN v_table = 'held_rows' THEN v_numbers ELSE '{}' END;
+  refused := CASE WHEN v_table = 'refused_rows' THEN v_numbers ELSE '{}' END;
+  next_after := CASE
+    WHEN v_page_size = c_page_rows THEN json_build_object('table', v_table, 'source', v_after_source, 'number', v_after_number)
+    WHEN v_table = 'held_rows' THEN json_build_object('table', 'refused_rows')
+  END;
+END $$;
