@@ -1,11 +1,15 @@
-import { ConfigurationError, OutboxError, InvalidEventError } from '../../core/model/errors.js'
+import { ConfigurationError, OutboxError } from '../../core/model/errors.js'
 import type { InboxCapabilities, InboxRecord, InboxScope } from '../../store/shared/inbox-port.js'
 import { requireSchema } from '../../store/shared/schema-name.js'
 import type { Driver } from '../../store/shared/writing-port.js'
+import { Attempt, cutOffInDatabase, type CutOff, type Transactions } from './attempt.js'
 import { inProcessSpan } from './process-span.js'
 import { pruneInbox, type PruneOptions, type PruneResult } from './prune.js'
+import { waitLimitedByDatabase, waitLimitedByTimer, waitWithoutLimit, type RecordWait } from './record-wait.js'
+import { recordOf, type HandledEvent } from './record.js'
 import { explainMissingTable, sessionOf, type InboxSession, type InNewSession } from './session.js'
 import { SharedInboxDetector } from './shared-inbox-detector.js'
+import { contextIn, timeLimitOf, type LambdaContext } from './time-limit.js'
 
 /** The result of the inbox. `handled` is false for a duplicate, whose effect did not run. */
 export type Handled<Value> =
@@ -38,6 +42,16 @@ export interface InboxOptions<Database> {
 export interface HandleOptions {
   /** The queue that delivered the event. It names the span, and lets the unnamed inbox warn when two consumers share it. */
   readonly queueArn?: string | undefined
+  /**
+   * Lambda's context. Shortly before its time ends, the transaction is rolled back and the call throws `HandlerTimedOut`.
+   * Default: no time limit.
+   */
+  readonly context?: LambdaContext | undefined
+  /**
+   * Whether the event may have been delivered before. If so, the call waits one second for another transaction that holds the
+   * event's record, and then throws `RecordLocked`. Default: true if `context` is given.
+   */
+  readonly redelivered?: boolean | undefined
 }
 
 /**
@@ -76,6 +90,7 @@ export function inboxOf<Tx, Database>(
   driver: Driver<Tx>,
   { database, consumer, ownsUnnamedInbox = false, schema = 'outbox' }: Partial<InboxOptions<Database>> = {},
   inTransaction: <Value>(database: Database, work: (tx: Tx) => Promise<Value>) => Promise<Value>,
+  cutOff: CutOff<Tx> = cutOffInDatabase,
 ): PrunableInbox<Tx> {
   if (database === undefined)
     throw new ConfigurationError(
@@ -88,15 +103,21 @@ export function inboxOf<Tx, Database>(
   const ownScope: InboxScope = { schema, consumer }
   const unnamedScope: InboxScope = { schema, consumer: undefined }
   const usesUnnamedInbox = consumer === undefined || ownsUnnamedInbox
+  const transactions: Transactions<Tx> = { driver, inTransaction: (work) => inTransaction(database, work), cutOff }
   const inNewSession: InNewSession = (work) => inTransaction(database, async (tx) => work(await sessionOf(driver, tx)))
   const detector = new SharedInboxDetector(inNewSession, schema)
   const capabilities: InboxCapabilities = {}
 
   /** Records an event, and returns the record that decides whether it is new. */
-  async function recordEvent(session: InboxSession, event: HandledEvent, queueArn: string | undefined): Promise<Recorded> {
+  async function recordEvent(
+    session: InboxSession,
+    event: HandledEvent,
+    queueArn: string | undefined,
+    maxWaitMs: number | undefined,
+  ): Promise<Recorded> {
     const insert = async (scope: InboxScope, queue?: string): Promise<Recorded> => {
-      const record = { ...scope, ...keyOf(event), callId: crypto.randomUUID(), queueArn: queue }
-      const isNew = await session.store.insert(session.run, record, capabilities).catch((error: unknown) => {
+      const record = recordOf(scope, event, queue)
+      const isNew = await session.store.insert(session.run, record, capabilities, maxWaitMs).catch((error: unknown) => {
         detector.reset()
         return explainMissingTable(scope, 'SELECT and INSERT')(error)
       })
@@ -114,11 +135,11 @@ export function inboxOf<Tx, Database>(
     tx: Tx,
     event: HandledEvent,
     effect: (tx: Tx) => Promise<Value>,
-    { ownsTransaction, queueArn }: HandleOptions & { readonly ownsTransaction: boolean },
+    { ownsTransaction, queueArn, wait }: RunOptions,
   ): Promise<Handled<Value>> {
     const session = await sessionOf(driver, tx)
     const { store, run } = session
-    const { record, isNew } = await recordEvent(session, event, queueArn)
+    const { record, isNew } = await wait((maxWaitMs) => recordEvent(session, event, queueArn, maxWaitMs))
     // Another instance may write the same record. It proves the effect, but nothing else that a caller's transaction did.
     if (ownsTransaction) driver.provenBy?.(tx, { statement: store.selectStatement(record, '1 AS handled'), byRow: true })
     if (!isNew) {
@@ -132,17 +153,56 @@ export function inboxOf<Tx, Database>(
     return { handled: true, value }
   }
 
+  async function runInNewTransaction<Value>(
+    event: HandledEvent,
+    effect: (tx: Tx) => Promise<Value>,
+    { queueArn, context, redelivered = context !== undefined }: HandleOptions,
+  ): Promise<Handled<Value>> {
+    const limit = timeLimitOf(contextIn(context))
+    const attempt = new Attempt(transactions)
+    const firstWait = limit === undefined ? waitWithoutLimit : waitLimitedByTimer((reason) => attempt.abandon(reason))
+    const wait = redelivered ? waitLimitedByDatabase() : firstWait
+    const effectInTime = (tx: Tx): Promise<Value> => {
+      attempt.throwIfAbandoned()
+      return effect(tx)
+    }
+    return attempt.run(limit, async () => {
+      const storesQueue = usesUnnamedInbox && queueArn !== undefined && (await detector.isSupported())
+      const options = { ownsTransaction: true, queueArn: storesQueue ? queueArn : undefined, wait }
+      const handle = (tx: Tx) => runOnce(tx, event, effectInTime, options)
+      // If the engine must wait for the record in a separate transaction, the first one does only that.
+      const handled = await attempt.inTransaction(async (tx) =>
+        redelivered && (await waitedApart(tx, event, wait)) ? undefined : handle(tx),
+      )
+      return handled ?? attempt.inTransaction(handle)
+    })
+  }
+
+  /** Waits for the event's first record and returns true, unless the engine's insert can limit its own wait. */
+  async function waitedApart(tx: Tx, event: HandledEvent, wait: RecordWait): Promise<boolean> {
+    const { store, run } = await sessionOf(driver, tx)
+    const { awaitRecord } = store
+    if (awaitRecord === undefined) return false
+    const record = recordOf(usesUnnamedInbox ? unnamedScope : ownScope, event)
+    await wait((maxWaitMs) => awaitRecord(run, record, maxWaitMs)).catch(explainMissingTable(record, 'SELECT and INSERT'))
+    return true
+  }
+
   return {
     once: (tx, event, effect) =>
-      inProcessSpan({ event, consumer, queueArn: undefined }, () => runOnce(tx, event, effect, { ownsTransaction: false })),
-    handle: (event, effect, { queueArn } = {}) =>
-      inProcessSpan({ event, consumer, queueArn }, async () => {
-        const storesQueue = usesUnnamedInbox && queueArn !== undefined && (await detector.isSupported())
-        const options = { ownsTransaction: true, queueArn: storesQueue ? queueArn : undefined }
-        return inTransaction(database, (tx) => runOnce(tx, event, effect, options))
-      }),
+      inProcessSpan({ event, consumer, queueArn: undefined }, () =>
+        runOnce(tx, event, effect, { ownsTransaction: false, wait: waitWithoutLimit }),
+      ),
+    handle: (event, effect, options = {}) =>
+      inProcessSpan({ event, consumer, queueArn: options.queueArn }, () => runInNewTransaction(event, effect, options)),
     prune: (options) => pruneInbox(inNewSession, ownsUnnamedInbox ? [unnamedScope, ownScope] : [ownScope], options),
   }
+}
+
+interface RunOptions {
+  readonly ownsTransaction: boolean
+  readonly queueArn?: string | undefined
+  readonly wait: RecordWait
 }
 
 interface Recorded {
@@ -159,35 +219,4 @@ function requireConsumer(consumer: unknown, ownsUnnamedInbox: unknown): void {
   if (typeof consumer === 'string' && /^[\w.:/-]{1,100}$/.test(consumer)) return
   const allowed = 'a name of 1 to 100 letters, digits or the characters _ . : / -'
   throw new ConfigurationError('consumer', `consumer must be ${allowed}, not ${JSON.stringify(consumer)}`)
-}
-
-/** A CloudEvent as it was received, or only its id. The id alone does not identify a replay that should take effect again. */
-export type HandledEvent =
-  | string
-  | {
-      /** The event's id. */
-      readonly id: string
-      /** The replay, if consumers should handle the event again. */
-      readonly replayid?: string | undefined
-    }
-
-/** MySQL would truncate a longer id, so that two events could share a record. */
-const maxIdBytes = 255
-
-function keyOf(event: HandledEvent): Pick<InboxRecord, 'eventId' | 'replayId'> {
-  const { id, replayid = '', ...others } = typeof event === 'string' ? { id: event } : event
-  // The envelope's own id is different for each duplicate.
-  if ('detail-type' in others) throw new InvalidEventError('event', 'event is an EventBridge envelope: pass its detail')
-  if (typeof id === 'string' && id.startsWith('{'))
-    throw new InvalidEventError('event', 'event is JSON text: give JSON.parse(event)')
-  requireText('id', id, 1)
-  requireText('replayid', replayid, 0)
-  return { eventId: id, replayId: replayid }
-}
-
-function requireText(field: string, value: unknown, minBytes: number): void {
-  if (typeof value !== 'string') throw new InvalidEventError(field, `${field} must be a string, not of type ${typeof value}`)
-  const bytes = Buffer.byteLength(value)
-  if (bytes < minBytes || bytes > maxIdBytes)
-    throw new InvalidEventError(field, `${field} must have ${minBytes} to ${maxIdBytes} bytes, not ${bytes}`)
 }

@@ -2,8 +2,9 @@ import { OutboxError } from '../../core/model/errors.js'
 import type { ReceivedEvent } from '../../core/model/received-event.js'
 import { eventHandler } from './event-handler.js'
 import type { EventHandlerList, EventHandlers } from './handler-lookup.js'
-import type { Inbox } from './inbox.js'
-import { eventOf, type SqsRecord } from './sqs-record.js'
+import type { HandleOptions, Inbox } from './inbox.js'
+import { fromSqs, recordsOf, type SqsBatch, type SqsRecord } from './sqs-record.js'
+import { contextIn } from './time-limit.js'
 
 type FailureListener = (error: unknown, message: FailedMessage) => void
 
@@ -28,6 +29,9 @@ export interface SqsBatchResponse {
  * the others are deleted. On a FIFO queue, the later messages of its message group are redelivered too, which preserves their
  * order.
  *
+ * Shortly before the function's time ends, it rolls back the current message's transaction, and reports the rest of the batch as
+ * failed. If you wrap the handler, pass Lambda's context on as its second argument.
+ *
  * The event source must enable `reportBatchItemFailures`, or Lambda deletes failed messages.
  *
  * @param options - the options, or only their `onFailure` function
@@ -43,36 +47,39 @@ export function sqsHandler<Tx>(
   inbox: Inbox<Tx>,
   handlers: EventHandlers<Tx> | EventHandlerList<Tx>,
   options: SqsHandlerOptions | FailureListener = {},
-): (batch: { readonly Records: readonly SqsRecord[] }) => Promise<SqsBatchResponse> {
+): (batch: SqsBatch, context?: unknown) => Promise<SqsBatchResponse> {
   const { onFailure = logFailure, throwOnFullBatchFailure = false }: SqsHandlerOptions =
     typeof options === 'function' ? { onFailure: options } : options
   const dispatch = eventHandler(inbox, handlers)
 
-  return async ({ Records }) => {
+  return async (batch, context) => {
+    const records = recordsOf(batch)
+    let timeout: OutboxError | undefined
     const failedGroups = new Set<string>()
     const batchItemFailures: { itemIdentifier: string }[] = []
-    for (const record of Records) {
+    for (const record of records) {
       const { messageId } = record
-      // On a standard queue, a message group does not imply an order.
-      const group = record.eventSourceARN?.endsWith('.fifo') === true ? record.attributes.MessageGroupId : undefined
+      const group = fifoGroupOf(record)
       if (group === undefined || !failedGroups.has(group)) {
         let event: ReceivedEvent | undefined
         try {
-          event = eventOf(record)
-          await dispatch(event, { queueArn: record.eventSourceARN })
+          event = fromSqs(record)
+          if (timeout !== undefined) throw timeout
+          await dispatch(event, optionsOf(record, context))
           continue
         } catch (error) {
+          if (error instanceof OutboxError && error.code === 'HandlerTimedOut') timeout = error
           onFailure(error, { messageId, eventId: event?.id, eventType: event?.type })
         }
       }
       if (group !== undefined) failedGroups.add(group)
       batchItemFailures.push({ itemIdentifier: messageId })
     }
-    if (throwOnFullBatchFailure && Records.length > 0 && batchItemFailures.length === Records.length) {
+    if (throwOnFullBatchFailure && records.length > 0 && batchItemFailures.length === records.length) {
       // The causes are not attached, because Lambda would log them and they may quote payloads.
       throw new OutboxError(
         'BatchFailed',
-        `every message in a batch of ${Records.length} failed; the causes were reported earlier`,
+        `every message in a batch of ${records.length} failed; the causes were reported earlier`,
       )
     }
     return { batchItemFailures }
@@ -90,9 +97,18 @@ export function sqsHandler<Tx>(
 export function sqsRecordHandler<Tx>(
   inbox: Inbox<Tx>,
   handlers: EventHandlers<Tx> | EventHandlerList<Tx>,
-): (record: SqsRecord) => Promise<void> {
+): (record: SqsRecord, context?: unknown) => Promise<void> {
   const dispatch = eventHandler(inbox, handlers)
-  return async (record) => dispatch(eventOf(record), { queueArn: record.eventSourceARN })
+  return async (record, context) => dispatch(fromSqs(record), optionsOf(record, context))
+}
+
+/** On a standard queue, a message group does not imply an order. FIFO messages that have lost their groups count as one group. */
+function fifoGroupOf({ eventSourceARN, attributes }: SqsRecord): string | undefined {
+  return eventSourceARN?.endsWith('.fifo') === true ? (attributes?.MessageGroupId ?? '') : undefined
+}
+
+function optionsOf({ eventSourceARN, attributes }: SqsRecord, context: unknown): HandleOptions {
+  return { queueArn: eventSourceARN, context: contextIn(context), redelivered: attributes?.ApproximateReceiveCount !== '1' }
 }
 
 /** Describes a message that failed and will be redelivered. */

@@ -1,41 +1,84 @@
+import { InvalidEventError } from '../../core/model/errors.js'
 import type { ReceivedEvent } from '../../core/model/received-event.js'
 import { fieldsOf, labelled, noEvent, parsed, type Label } from './message-content.js'
 
 /** Describes the fields that are read from an SQS message. `SQSRecord` of `@types/aws-lambda` satisfies this type. */
 export interface SqsRecord {
   readonly messageId: string
-  readonly body: string
+  /** The text, or the JSON that a middleware has parsed. */
+  readonly body: unknown
   readonly eventSourceARN?: string | undefined
-  readonly attributes: { readonly MessageGroupId?: string | undefined }
-  readonly messageAttributes: Readonly<Record<string, { readonly stringValue?: string | undefined }>>
+  readonly attributes?:
+    { readonly MessageGroupId?: string | undefined; readonly ApproximateReceiveCount?: string | undefined } | undefined
+  readonly messageAttributes?: Readonly<Record<string, { readonly stringValue?: string | undefined }>> | undefined
+}
+
+/** Lambda passes an object with the messages, and EventBridge Pipes an array. */
+export type SqsBatch = { readonly Records: readonly SqsRecord[] } | readonly SqsRecord[]
+
+/** A message as the AWS SDK's `ReceiveMessage` and `sqs-consumer` return it. */
+export interface SqsMessage {
+  /** The message's text. */
+  readonly Body?: string | undefined
+  /** They name the event if the body is a raw payload. Request them with `MessageAttributeNames: ['All']`. */
+  readonly MessageAttributes?: object | undefined
+}
+
+/** Throws unless `batch` is from SQS. Any other caller would ignore the list of failures, and the events would be lost. */
+export function recordsOf(batch: unknown): readonly SqsRecord[] {
+  const refuse = (seen: string) =>
+    new InvalidEventError(
+      'Records',
+      `the input is not a batch from SQS: ${seen}. Connect the function to a queue, or use eventHandler for other sources`,
+    )
+  const records = Array.isArray(batch) ? batch : fieldsOf(batch)['Records']
+  if (!Array.isArray(records)) throw refuse('it is not an array, and has no array Records')
+  for (const [index, record] of records.entries()) {
+    const { messageId, EventSource, eventSource = EventSource } = fieldsOf(record)
+    if (typeof eventSource === 'string' && eventSource !== 'aws:sqs') throw refuse(`record ${index} is from ${eventSource}`)
+    if (typeof messageId !== 'string' || messageId === '') throw refuse(`record ${index} has no messageId`)
+  }
+  return records as readonly SqsRecord[]
 }
 
 /**
- * Extracts the event from a message that reached the queue directly, through an SNS topic or through a rule or subscriber of
- * EventBridge. Throws `InvalidEventError` if the message holds no event.
+ * Extracts the event from an SQS message of the AWS SDK or of Lambda. It may have reached the queue directly, through an SNS topic
+ * or through a rule or subscriber of EventBridge.
+ *
+ * @throws InvalidEventError if the message holds no event.
+ *
+ * @example
+ * const { Messages = [] } = await sqs.receiveMessage({ QueueUrl, MessageAttributeNames: ['All'] })
+ * for (const message of Messages) {
+ *   await handle(fromSqs(message))
+ *   await sqs.deleteMessage({ QueueUrl, ReceiptHandle: message.ReceiptHandle })
+ * }
  */
-export const eventOf = ({ body, messageAttributes }: SqsRecord): ReceivedEvent =>
-  eventIn(
-    body,
-    labelOf((name) => messageAttributes[name]?.stringValue),
-  )
+export function fromSqs(message: SqsMessage | SqsRecord): ReceivedEvent {
+  const { Body, body = Body, MessageAttributes, messageAttributes } = fieldsOf(message)
+  const label = messageAttributes ? labelOf(messageAttributes, 'stringValue') : labelOf(MessageAttributes, 'StringValue')
+  return eventIn(contentOf(body), label)
+}
 
-function labelOf(attribute: (name: string) => unknown): Label {
+function labelOf(attributes: unknown, field: string): Label {
+  const attribute = (name: string) => fieldsOf(fieldsOf(attributes)[name])[field]
   return { id: attribute('eventId'), type: attribute('eventType'), traceparent: attribute('traceparent') }
 }
 
-function eventIn(text: string, label: Label): ReceivedEvent {
-  const content = parsed(text)
+/** A middleware may have parsed the body, and also the message in SNS's envelope. */
+function contentOf(body: unknown): unknown {
+  if (body === undefined) throw noEvent('no body')
+  return typeof body === 'string' ? parsed(body) : body
+}
+
+function eventIn(content: unknown, label: Label): ReceivedEvent {
   const event = labelled(content, label)
   if (event !== undefined) return event
 
   const { Type, Message, MessageAttributes, detail, resources, ...envelope } = fieldsOf(content)
-  if (Type === 'Notification' && typeof Message === 'string') {
-    const attribute = (name: string) => fieldsOf(fieldsOf(MessageAttributes)[name])['Value']
-    return eventIn(Message, labelOf(attribute))
-  }
+  if (Type === 'Notification' && Message !== undefined) return eventIn(contentOf(Message), labelOf(MessageAttributes, 'Value'))
   // A subscriber of a Custom Event Bus adds this wrapper if its transformer is WITH_METADATA.
-  if ('SystemMetadata' in envelope && 'Data' in envelope) return eventIn(JSON.stringify(envelope['Data']), label)
+  if ('SystemMetadata' in envelope && 'Data' in envelope) return eventIn(envelope['Data'], label)
   const detailType = envelope['detail-type']
   if (typeof detailType !== 'string') throw noEvent('JSON that is neither a CloudEvent nor an SNS or EventBridge envelope')
   const inside = labelled(detail, { id: (resources as readonly unknown[] | undefined)?.[0], type: detailType })

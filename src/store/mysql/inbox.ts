@@ -6,7 +6,18 @@ import { inboxTableName, insertColumns, matchesAll, scopeColumns, selectRecord, 
 import type { Run } from '../shared/writing-port.js'
 import { quotedSchema } from './sql-name.js'
 
-export const inboxStore: InboxStore = { insert, isStillRecorded, selectStatement, canStoreQueue, prune }
+/** MySQL has no failed state for a transaction, so the session ends itself. That needs no permission. */
+const abortStatements = ['KILL CONNECTION_ID()']
+
+export const inboxStore: InboxStore = {
+  insert,
+  awaitRecord,
+  abortStatements,
+  isStillRecorded,
+  selectStatement,
+  canStoreQueue,
+  prune,
+}
 
 function tableOf(scope: InboxScope): string {
   return `${quotedSchema(scope.schema)}.${inboxTableName(scope)}`
@@ -31,6 +42,15 @@ async function insert(run: Run, record: InboxRecord): Promise<boolean> {
     )
   }
   return flagIn(rows, 'recorded')
+}
+
+/**
+ * An INSERT takes its lock timeout from the session, which outlives the transaction, but a SELECT can have a limit of its own.
+ * If there is no record, this locks a gap. Two transactions that went on to insert into that gap would deadlock.
+ */
+async function awaitRecord(run: Run, record: InboxRecord, maxWaitMs = 0): Promise<void> {
+  const statement = selectStatement(record, `/*+ MAX_EXECUTION_TIME(${maxWaitMs}) */ 1 AS handled`)
+  await run({ ...statement, sql: `${statement.sql} FOR SHARE` })
 }
 
 async function isStillRecorded(run: Run, record: InboxRecord): Promise<boolean> {

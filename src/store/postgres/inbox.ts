@@ -17,7 +17,10 @@ const CAN_MARK_CALL = `EXISTS (
     AND has_function_privilege(p.oid, 'EXECUTE')
 )`
 
-export const inboxStore: InboxStore = { insert, isStillRecorded, selectStatement, canStoreQueue, prune }
+/** The rollback also discards savepoints, by which a handler could leave the failed state that the second statement causes. */
+const abortStatements = ['ROLLBACK AND CHAIN', "SELECT CAST('the inbox has abandoned this transaction' AS integer)"]
+
+export const inboxStore: InboxStore = { insert, abortStatements, isStillRecorded, selectStatement, canStoreQueue, prune }
 
 function tableOf(scope: InboxScope): string {
   return `${quotedSchema(scope.schema)}.${inboxTableName(scope)}`
@@ -31,7 +34,7 @@ function selectStatement(record: InboxRecord, columns: string): SqlStatement {
  * Calls `set_config` through a function if the inbox has it, because RDS Proxy pins a session whose statement names it. The
  * question comes first, since a call of a missing function would abort the consumer's transaction.
  */
-async function insert(run: Run, record: InboxRecord, capabilities: InboxCapabilities): Promise<boolean> {
+async function insert(run: Run, record: InboxRecord, capabilities: InboxCapabilities, maxWaitMs?: number): Promise<boolean> {
   const { schema, callId } = record
   const columns = insertColumns(record)
   const hasFunction = (capabilities.canMarkCall ??= await canMarkCall(run, schema))
@@ -43,15 +46,8 @@ async function insert(run: Run, record: InboxRecord, capabilities: InboxCapabili
     ELSE current_setting(${LATEST_CALL}, true)
   END`
   // Until the function exists each insert looks for it, so that a running consumer notices the migration.
-  const sql = `
-    WITH inserted AS (
-      INSERT INTO ${tableOf(record)} ${valuesClause(columns)}
-      ON CONFLICT DO NOTHING
-      RETURNING 1
-    )
-    SELECT
-      ${asFlag(isOwnRecord)} AS recorded,
-      ${asFlag(hasFunction ? 'true' : CAN_MARK_CALL)} AS markable`
+  const answer = `${asFlag(isOwnRecord)} AS recorded, ${asFlag(hasFunction ? 'true' : CAN_MARK_CALL)} AS markable`
+  const sql = maxWaitMs === undefined ? insertSql(record, answer) : briefInsertSql(record, answer, maxWaitMs)
   const parameters = { ...columns, call_id: callId, ...(!hasFunction && { schema }) }
   // After a failure the next insert asks again, in case the database was restored to a state before its migration.
   const rows = await run({ sql, parameters, repeatable: true }).catch((error: unknown) => {
@@ -60,6 +56,36 @@ async function insert(run: Run, record: InboxRecord, capabilities: InboxCapabili
   })
   capabilities.canMarkCall = flagIn(rows, 'markable')
   return flagIn(rows, 'recorded')
+}
+
+function insertSql(record: InboxRecord, answer: string): string {
+  return `
+    WITH inserted AS (
+      INSERT INTO ${tableOf(record)} ${valuesClause(insertColumns(record))}
+      ON CONFLICT DO NOTHING
+      RETURNING 1
+    )
+    SELECT ${answer}`
+}
+
+/** Sets the lock timeout, inserts and restores the timeout. Each step reads the one before it, which fixes their order. */
+function briefInsertSql(record: InboxRecord, answer: string, maxWaitMs: number): string {
+  const names = Object.keys(insertColumns(record))
+  return `
+    WITH original AS MATERIALIZED (
+      SELECT current_setting('lock_timeout') AS timeout
+    ), limited AS MATERIALIZED (
+      SELECT set_config('lock_timeout', '${maxWaitMs}', true)
+      FROM original
+    ), inserted AS (
+      INSERT INTO ${tableOf(record)} (${names.join(', ')})
+      SELECT ${names.map((name) => `:${name}`).join(', ')}
+      FROM limited
+      ON CONFLICT DO NOTHING
+      RETURNING 1
+    )
+    SELECT ${answer}, set_config('lock_timeout', timeout, true) AS restored
+    FROM original, (SELECT count(*) FROM inserted) AS finished`
 }
 
 async function canMarkCall(run: Run, schema: string): Promise<boolean> {

@@ -33,8 +33,15 @@ export interface PruneBatch {
 
 /** The inbox's SQL for one database engine. Each `run` executes in the consumer's open transaction. */
 export interface InboxStore {
-  /** Returns false if the event was recorded before. Waits for another open transaction that has recorded it. */
-  insert(run: Run, record: InboxRecord, capabilities: InboxCapabilities): Promise<boolean>
+  /**
+   * Returns false if the event was recorded before. Waits for another open transaction that has recorded it, and fails after
+   * `maxWaitMs` unless the store has `awaitRecord`.
+   */
+  insert(run: Run, record: InboxRecord, capabilities: InboxCapabilities, maxWaitMs?: number): Promise<boolean>
+  /** Waits until no other transaction holds the record, and fails after `maxWaitMs`. It needs a transaction of its own. */
+  readonly awaitRecord?: (run: Run, record: InboxRecord, maxWaitMs?: number) => Promise<void>
+  /** These roll the transaction back, and leave its session unable to run a statement. The last one fails. */
+  readonly abortStatements: readonly string[]
   /** Returns whether a record that this transaction inserted has survived, which it has not after a rollback. */
   isStillRecorded(run: Run, record: InboxRecord): Promise<boolean>
   /** Builds the statement that selects `columns` of a record. */

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { eventOf } from '../../../src/client/inbox/sqs-record.js'
+import { fromSqs } from '../../../src/client/inbox/sqs-record.js'
 
 const document = readFileSync(new URL('../../../docs/reference/messages.md', import.meta.url), 'utf8')
 /** Another test compares these examples with what the relay sends. */
@@ -8,7 +8,7 @@ const example = (name: string): string => new RegExp(`example: ${name} -->\\n\`\
 
 const attributes = Object.entries(JSON.parse(example('sqs attributes')) as Record<string, { readonly StringValue: string }>)
 const received = (body: string, labelled = false) =>
-  eventOf({
+  fromSqs({
     messageId: 'm1',
     body,
     eventSourceARN: 'arn:aws:sqs:eu-central-1:111122223333:stock',
@@ -64,6 +64,25 @@ describe('reading an SQS record', () => {
     ["an envelope of EventBridge's", ruled],
   ])('finds the event if its raw payload looks like %s', (_what, data) => {
     expect(received(JSON.stringify(data), true)).toEqual({ id, type: 'OrderCreated', data, traceparent })
+  })
+})
+
+describe('an SQS message in another shape', () => {
+  const raw = { id, type: 'OrderCreated', data: { orderId: 42 }, traceparent }
+  const parsed = (body: unknown) => fromSqs({ messageId: 'm1', body })
+
+  it('is read as the SDK returns it', () => {
+    expect(fromSqs({ Body: example('cloudevents') })).toMatchObject(cloudEvent)
+    expect(fromSqs({ Body: example('raw'), MessageAttributes: Object.fromEntries(attributes) })).toEqual(raw)
+  })
+
+  it.each(['cloudevents', 'sns envelope', 'eventbridge cloudevents'])('is read with a parsed body: %s', (name) => {
+    expect(parsed(JSON.parse(example(name)))).toMatchObject(cloudEvent)
+  })
+
+  it("is read with a parsed message in SNS's envelope, as middy's event normalizer leaves it", () => {
+    expect(parsed({ ...envelope, Message: cloudEvent })).toEqual(cloudEvent)
+    expect(parsed({ ...envelope, Message: raw.data })).toEqual(raw)
   })
 })
 

@@ -2,7 +2,7 @@ import { createHash, randomUUID } from 'node:crypto'
 import type { PutEventsRequest, PutEventsRequestEntry, PutEventsResultEntry } from '@aws-sdk/client-eventbridgev2'
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { parseProcessConfig } from '../../../src/config/file/process-config.js'
-import { eventOf } from '../../../src/client/inbox/sqs-record.js'
+import { fromSqs } from '../../../src/client/inbox/sqs-record.js'
 import { Signal } from '../../../src/core/model/concurrency.js'
 import type { MessageFormat } from '../../../src/core/model/event.js'
 import type { Publisher } from '../../../src/core/ports/index.js'
@@ -151,7 +151,7 @@ describe('an entry', () => {
       detail: JSON.parse(Detail!) as unknown,
     }
     for (const body of [Data, { Data, Metadata: {}, SystemMetadata }]) {
-      const event = eventOf({ messageId: 'm', body: JSON.stringify(body), attributes: {}, messageAttributes: {} })
+      const event = fromSqs({ messageId: 'm', body: JSON.stringify(body), attributes: {}, messageAttributes: {} })
       expect(event).toMatchObject({ id, type: 'OrderCreated', data: { orderId: 42 } })
     }
   })

@@ -1,0 +1,38 @@
+import { InvalidEventError } from '../../core/model/errors.js'
+import type { InboxRecord, InboxScope } from '../../store/shared/inbox-port.js'
+
+/** A CloudEvent as it was received, or only its id. The id alone does not identify a replay that should take effect again. */
+export type HandledEvent =
+  | string
+  | {
+      /** The event's id. */
+      readonly id: string
+      /** The replay, if consumers should handle the event again. */
+      readonly replayid?: string | undefined
+    }
+
+/** MySQL would truncate a longer id, so that two events could share a record. */
+const maxIdBytes = 255
+
+/** Throws `InvalidEventError` unless `event` identifies an event. */
+export function recordOf(scope: InboxScope, event: HandledEvent, queueArn?: string): InboxRecord {
+  return { ...scope, ...keyOf(event), callId: crypto.randomUUID(), queueArn }
+}
+
+function keyOf(event: HandledEvent): Pick<InboxRecord, 'eventId' | 'replayId'> {
+  const { id, replayid = '', ...others } = typeof event === 'string' ? { id: event } : event
+  // The envelope's own id is different for each duplicate.
+  if ('detail-type' in others) throw new InvalidEventError('event', 'event is an EventBridge envelope: pass its detail')
+  if (typeof id === 'string' && id.startsWith('{'))
+    throw new InvalidEventError('event', 'event is JSON text: give JSON.parse(event)')
+  requireText('id', id, 1)
+  requireText('replayid', replayid, 0)
+  return { eventId: id, replayId: replayid }
+}
+
+function requireText(field: string, value: unknown, minBytes: number): void {
+  if (typeof value !== 'string') throw new InvalidEventError(field, `${field} must be a string, not of type ${typeof value}`)
+  const bytes = Buffer.byteLength(value)
+  if (bytes < minBytes || bytes > maxIdBytes)
+    throw new InvalidEventError(field, `${field} must have ${minBytes} to ${maxIdBytes} bytes, not ${bytes}`)
+}

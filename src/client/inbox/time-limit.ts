@@ -1,0 +1,44 @@
+import { OutboxError } from '../../core/model/errors.js'
+import { fieldsOf } from './message-content.js'
+
+/** The part of Lambda's context that the inbox uses. */
+export interface LambdaContext {
+  /** Returns the time until Lambda ends the invocation. */
+  getRemainingTimeInMillis(): number
+}
+
+/** Divides the remaining time of an invocation. What neither part takes is left for the function's response. */
+export interface TimeLimit {
+  /** The time until the handler is abandoned. */
+  readonly workMs: number
+  /** The time after that for the rollback, or for a commit that is already in flight. */
+  readonly graceMs: number
+}
+
+const MAX_MARGIN_MS = 1_000
+/** A timer with a longer delay would fire at once. */
+const MAX_TIMER_MS = 2 ** 31 - 1
+
+/** An invocation keeps its first margin, so that the last message of a batch has as long to roll back as the first. */
+const margins = new WeakMap<LambdaContext, number>()
+
+/** Returns the second argument of a handler if it is Lambda's context. Tests and `Array.map` pass other things. */
+export function contextIn(argument: unknown): LambdaContext | undefined {
+  return typeof fieldsOf(argument)['getRemainingTimeInMillis'] === 'function' ? (argument as LambdaContext) : undefined
+}
+
+/** Returns undefined if there is no limit, and throws if the time is up. */
+export function timeLimitOf(context: LambdaContext | undefined): TimeLimit | undefined {
+  const remainingMs = context?.getRemainingTimeInMillis() ?? NaN
+  if (context === undefined || !(remainingMs <= MAX_TIMER_MS)) return undefined
+  const marginMs = margins.get(context) ?? Math.min(MAX_MARGIN_MS, Math.max(0, remainingMs) / 4)
+  margins.set(context, marginMs)
+  if (remainingMs <= marginMs) throw timedOut()
+  return { workMs: remainingMs - marginMs, graceMs: marginMs / 2 }
+}
+
+export const timedOut = (): OutboxError =>
+  new OutboxError(
+    'HandlerTimedOut',
+    "the function's time ran out before the event was handled: raise its timeout, or lower the batch size",
+  )

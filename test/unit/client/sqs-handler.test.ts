@@ -1,0 +1,99 @@
+import { afterEach, describe, expect, test, vi } from 'vitest'
+import { createInbox, sqsHandler, sqsRecordHandler, type AnyTransaction } from '../../../src/client/drivers/sql.js'
+import type { SqsBatch } from '../../../src/client/inbox/sqs-record.js'
+
+/** Every event is new to this database. */
+const query = () => Promise.resolve([{ version: 'PostgreSQL', recorded: 1, markable: 1, present: 0 }])
+const inbox = createInbox({
+  database: { transaction: (work: (tx: AnyTransaction) => Promise<never>) => work({ query }) },
+  consumer: 'stock',
+})
+const message = (id: string, more: object = {}) => ({
+  messageId: id,
+  body: JSON.stringify({ specversion: '1.0', id, type: 'A' }),
+  ...more,
+})
+
+async function deliver(batch: unknown, context?: unknown, effect = () => Promise.resolve()) {
+  const handled: string[] = []
+  const errors: unknown[] = []
+  const handler = sqsHandler(inbox, { A: ({ id }) => effect().then(() => handled.push(id)) }, (error) => errors.push(error))
+  const { batchItemFailures } = await handler(batch as SqsBatch, context)
+  return { handled, failed: batchItemFailures.map(({ itemIdentifier }) => itemIdentifier), errors }
+}
+
+describe("sqsHandler's input", () => {
+  test('may be the array that EventBridge Pipes passes', async () => {
+    expect(await deliver([message('a', { eventSource: 'aws:sqs' })])).toMatchObject({ handled: ['a'], failed: [] })
+  })
+
+  test.each<[unknown, string]>([
+    [undefined, 'it is not an array, and has no array Records'],
+    [{ 'detail-type': 'A', detail: {} }, 'it is not an array, and has no array Records'],
+    [{ Records: [{ EventSource: 'aws:sns', Sns: {} }] }, 'record 0 is from aws:sns'],
+    [[message('a', { eventSource: 'aws:mq' })], 'record 0 is from aws:mq'],
+    [[{ 'detail-type': 'A', detail: {} }], 'record 0 has no messageId'],
+    [{ Records: [message('a'), null] }, 'record 1 has no messageId'],
+  ])('fails the invocation if it is %j', async (batch, seen) => {
+    await expect(deliver(batch)).rejects.toThrow(`the input is not a batch from SQS: ${seen}.`)
+  })
+
+  test.each([
+    { body: undefined },
+    { body: null },
+    { body: 7 },
+    { body: '', attributes: null, messageAttributes: { eventId: null } },
+  ])('may have a bad message, which fails alone: %j', async (bad) => {
+    expect(await deliver({ Records: [message('a', bad), message('b')] })).toMatchObject({
+      handled: ['b'],
+      failed: ['a'],
+      errors: [{ code: 'InvalidEvent' }],
+    })
+  })
+
+  test('keeps the order of FIFO messages that have lost their attributes', async () => {
+    const fifo = { eventSourceARN: 'arn:aws:sqs:us-east-1:111122223333:stock.fifo' }
+    const batch = [message('a', fifo), message('b', { ...fifo, body: '' }), message('c', fifo)]
+    expect(await deliver(batch)).toMatchObject({ handled: ['a'], failed: ['b', 'c'] })
+  })
+})
+
+describe("a function's time", () => {
+  afterEach(() => vi.useRealTimers())
+  function contextOf(timeoutMs: number) {
+    vi.useFakeTimers()
+    const end = Date.now() + timeoutMs
+    return { getRemainingTimeInMillis: () => end - Date.now() }
+  }
+
+  test.each([
+    [1_000, 125],
+    [3_000, 375],
+    [60_000, 500],
+  ])('of %i ms leaves %i ms for the response, however much of it earlier messages took', async (timeoutMs, leftMs) => {
+    const context = contextOf(timeoutMs)
+    const slow = () => new Promise<void>((resolve) => setTimeout(resolve, timeoutMs * 0.6))
+    const delivery = deliver([message('a'), message('b'), message('c')], context, slow)
+    const returned = delivery.then(() => context.getRemainingTimeInMillis())
+    await vi.advanceTimersByTimeAsync(timeoutMs)
+    expect(await delivery).toMatchObject({ handled: ['a'], failed: ['b', 'c'] })
+    expect(await returned).toBe(leftMs)
+  })
+
+  test('leaves no timer behind', async () => {
+    await deliver([message('a', { attributes: { ApproximateReceiveCount: '1' } })], contextOf(3_000))
+    expect(vi.getTimerCount()).toBe(0)
+  })
+
+  test('that is over starts no handler', async () => {
+    expect(await deliver([message('a')], contextOf(0))).toMatchObject({ handled: [], errors: [{ code: 'HandlerTimedOut' }] })
+  })
+
+  test.each([0, {}, null, { getRemainingTimeInMillis: () => undefined }, { getRemainingTimeInMillis: () => Infinity }])(
+    'has no limit if the second argument is %o',
+    async (context) => {
+      const slow = () => new Promise((resolve) => setTimeout(resolve, 5))
+      await expect(sqsRecordHandler(inbox, { A: slow })(message('a'), context)).resolves.toBeUndefined()
+    },
+  )
+})
