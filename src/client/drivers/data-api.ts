@@ -60,7 +60,10 @@ export const createOutbox = (options?: OutboxOptions): Outbox<DataApiTransaction
  * await inbox.handle(event, (tx) => tx.execute('UPDATE stock SET reserved = reserved + 1 WHERE sku = :sku', { sku }))
  */
 export const createInbox = (options: InboxOptions<DataApiDatabase>): PrunableInbox<DataApiTransaction> =>
-  inboxOf(driver, options, (database, work) => database.transaction(work))
+  inboxOf(driver, options, (database, work) => database.transaction(work), endsByItself)
+
+/** The rollback waits for a running statement, and every later statement waits for the rollback and is then refused. */
+const endsByItself = (): boolean => true
 
 /**
  * Erases events in every state, and every trace of them, and resolves when nothing is left. It takes several transactions of its

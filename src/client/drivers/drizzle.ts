@@ -1,7 +1,9 @@
 import { sql, type SQL } from 'drizzle-orm'
+import { OutboxError } from '../../core/model/errors.js'
 import { inboxOf, type InboxOptions, type PrunableInbox } from '../inbox/inbox.js'
 import { outboxOf, type Outbox, type OutboxOptions } from '../writer/outbox.js'
 import { rowsOf, taggedDriver } from './tagged.js'
+import { cutOffAny } from './cut-off.js'
 import { noTransaction } from './no-transaction.js'
 
 export * from './exports.js'
@@ -46,7 +48,19 @@ export const createOutbox = (options?: OutboxOptions): Outbox<DrizzleTransaction
  * await inbox.handle(event, (tx) => tx.update(stock).set({ reserved: true }).where(eq(stock.sku, sku)))
  */
 export const createInbox = <Tx extends DrizzleTransaction>(options: InboxOptions<DrizzleDatabase<Tx>>): PrunableInbox<Tx> =>
-  inboxOf<Tx, DrizzleDatabase<Tx>>(createDriver(), options, inTransaction)
+  inboxOf<Tx, DrizzleDatabase<Tx>>(createDriver(), options, inTransaction, cutOff)
+
+async function cutOff(tx: DrizzleTransaction, abortInDatabase: () => Promise<void>): Promise<boolean> {
+  const { session = {} } = tx as { readonly session?: { readonly client?: unknown; readonly transactionId?: unknown } }
+  const isCutOff = await cutOffAny(session.client, abortInDatabase)
+  // The Data API rejects the abort while a statement is running, so the transaction's own session must refuse the next one.
+  if (session.transactionId !== undefined) Object.assign(session, { prepareQuery: refuseStatement })
+  return isCutOff
+}
+
+function refuseStatement(): never {
+  throw new OutboxError('TransactionOver', 'the inbox has abandoned this transaction')
+}
 
 /**
  * Drizzle throws the error of a failed rollback in place of the one that caused it, and through the RDS Data API the rollback

@@ -37,4 +37,13 @@ export const createOutbox = (options?: OutboxOptions): Outbox<AnyTransaction> =>
  * await inbox.handle(event, (trx) => trx.updateTable('stock').set({ reserved: true }).where('sku', '=', sku).execute())
  */
 export const createInbox = <Tables>(options: InboxOptions<Kysely<Tables>>): PrunableInbox<Transaction<Tables>> =>
-  inboxOf<Transaction<Tables>, Kysely<Tables>>(createDriver(), options, (database, work) => database.transaction().execute(work))
+  inboxOf<Transaction<Tables>, Kysely<Tables>>(
+    createDriver(),
+    options,
+    (database, work) => database.transaction().execute(work),
+    async (trx, abortInDatabase) => {
+      await abortInDatabase()
+      // The versions of Kysely that refuse late statements give a transaction an executor of its own class.
+      return trx.getExecutor().constructor !== options.database.getExecutor().constructor
+    },
+  )

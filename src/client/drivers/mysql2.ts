@@ -6,6 +6,7 @@ import type { Driver } from '../../store/shared/writing-port.js'
 import { outboxOf, type Outbox, type OutboxOptions } from '../writer/outbox.js'
 import { isInTransaction } from './mysql2-status.js'
 import { numbered, rowsOf, taggedDriver } from './tagged.js'
+import { closeConnection } from './cut-off.js'
 import { noTransaction } from './no-transaction.js'
 
 export * from './exports.js'
@@ -47,7 +48,8 @@ export const createOutbox = (options?: OutboxOptions): Outbox<Connection> => out
  * const inbox = createInbox({ consumer: 'stock', database: pool })
  * await inbox.handle(event, (tx) => tx.query('UPDATE stock SET reserved = reserved + 1 WHERE sku = ?', [sku]))
  */
-export const createInbox = (options: InboxOptions<Pool>): PrunableInbox<Connection> => inboxOf(driver, options, inTransaction)
+export const createInbox = (options: InboxOptions<Pool>): PrunableInbox<Connection> =>
+  inboxOf(driver, options, inTransaction, closeConnection)
 
 /**
  * Erases events in every state, and every trace of them, and resolves when nothing is left. It takes several transactions of its

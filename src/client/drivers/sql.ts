@@ -1,5 +1,6 @@
 import { inboxOf, type InboxOptions, type PrunableInbox } from '../inbox/inbox.js'
 import { outboxOf, type Outbox, type OutboxOptions } from '../writer/outbox.js'
+import { cutOffAny } from './cut-off.js'
 import { noTransaction } from './no-transaction.js'
 import { numbered, rowsOf, taggedDriver } from './tagged.js'
 
@@ -52,4 +53,4 @@ export const createOutbox = (options?: OutboxOptions): Outbox<AnyTransaction> =>
  * await inbox.handle(event, (manager) => manager.increment(Stock, { sku }, 'reserved', 1))
  */
 export const createInbox = <Tx extends AnyTransaction>(options: InboxOptions<AnyDatabase<Tx>>): PrunableInbox<Tx> =>
-  inboxOf<Tx, AnyDatabase<Tx>>(createDriver(), options, (database, work) => database.transaction(work))
+  inboxOf<Tx, AnyDatabase<Tx>>(createDriver(), options, (database, work) => database.transaction(work), cutOffAny)

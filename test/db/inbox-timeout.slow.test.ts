@@ -1,0 +1,167 @@
+import { sql as drizzleSql } from 'drizzle-orm'
+import { drizzle as drizzleOnDataApi } from 'drizzle-orm/aws-data-api/pg'
+import { drizzle as drizzleOnMysql } from 'drizzle-orm/mysql2'
+import { drizzle as drizzleOnPg } from 'drizzle-orm/node-postgres'
+import { drizzle as drizzleOnPostgresJs } from 'drizzle-orm/postgres-js'
+import { Kysely, MysqlDialect, PostgresDialect, sql as kyselySql, type Dialect } from 'kysely'
+import mysql from 'mysql2/promise'
+import pg from 'pg'
+import postgres from 'postgres'
+import { afterAll, afterEach, describe, expect, inject, test, vi } from 'vitest'
+import * as dataApi from '../../src/client/drivers/data-api.js'
+import * as onDrizzle from '../../src/client/drivers/drizzle.js'
+import * as onKysely from '../../src/client/drivers/kysely.js'
+import * as onMysql2 from '../../src/client/drivers/mysql2.js'
+import * as onPg from '../../src/client/drivers/pg.js'
+import * as onSql from '../../src/client/drivers/sql.js'
+import { startConsumerDatabase } from '../support/consumer-database.js'
+import { describeTimeout, gate, invocation, messageOf } from './contracts/timeout-contract.js'
+
+const database = await startConsumerDatabase((inject('mysqlUrl') as string | undefined) === undefined ? 'postgres' : 'mysql')
+const { api, login, engine } = database
+const options = { consumer: 'stock', schema: database.schema }
+
+function closedAfterwards<Pool extends { end(): Promise<void> }>(pool: Pool): Pool {
+  afterAll(() => pool.end())
+  return pool
+}
+const pgPool = () => closedAfterwards(new pg.Pool({ ...login, max: 1 }).on('error', () => undefined))
+const mysqlPool = () => closedAfterwards(mysql.createPool({ ...login, connectionLimit: 1, allowPublicKeyRetrieval: true }))
+
+const dataApiInbox = dataApi.createInbox({ database: api.databaseAs(login.user), ...options })
+describeTimeout('the RDS Data API', database, {
+  inbox: dataApiInbox,
+  prepare: (tx, sql) => tx.execute.bind(tx, { sql, repeatable: false }),
+})
+
+function describeDrizzle(name: string, db: onDrizzle.DrizzleDatabase<onDrizzle.DrizzleTransaction>, keepsConnection = false) {
+  describeTimeout(`Drizzle on ${name}`, database, {
+    inbox: onDrizzle.createInbox({ database: db, ...options }),
+    prepare: (tx, sql) => {
+      // PostgreSQL's builder sends its statement when it is awaited, and MySQL's at once.
+      const builder = engine === 'postgres' ? tx.execute(drizzleSql.raw(sql)) : undefined
+      return () => builder ?? tx.execute(drizzleSql.raw(sql))
+    },
+    keepsConnection,
+  })
+}
+
+function describeKysely(dialect: Dialect) {
+  describeTimeout('Kysely', database, {
+    inbox: onKysely.createInbox({ database: new Kysely<object>({ dialect }), ...options }),
+    prepare: (trx, sql) => {
+      const derived = trx.withoutPlugins()
+      const compiled = kyselySql.raw(sql).compile(derived)
+      return () => derived.executeQuery(compiled)
+    },
+  })
+}
+
+/** The inbox cannot see the connection behind such a wrapper. */
+function describeWrapper(connect: () => Promise<onSql.AnyTransaction & { release(): void }>) {
+  const transaction = async <Value>(work: (tx: onSql.AnyTransaction) => Promise<Value>) => {
+    const connection = await connect()
+    try {
+      await connection.query('BEGIN', [])
+      const value = await work({ query: (sql, values) => connection.query(sql, values) })
+      await connection.query('COMMIT', [])
+      return value
+    } catch (error) {
+      await connection.query('ROLLBACK', [])
+      throw error
+    } finally {
+      connection.release()
+    }
+  }
+  const inbox = onSql.createInbox({ database: { transaction }, ...options })
+  describeTimeout('a plain wrapper', database, { inbox, prepare: (tx, sql) => () => tx.query(sql, []), keepsConnection: true })
+}
+
+if (engine === 'postgres') {
+  const pool = pgPool()
+  describeTimeout('pg', database, {
+    inbox: onPg.createInbox({ database: pool, ...options }),
+    prepare: (tx, sql) => () => tx.query(sql),
+  })
+  describeDrizzle('pg', drizzleOnPg(pool))
+  describeDrizzle('postgres.js', drizzleOnPostgresJs(closedAfterwards(postgres({ ...login, max: 1 }))))
+  const client = dataApi.createRdsDataClient(api.clientConfig)
+  afterAll(() => client.destroy())
+  const target = { resourceArn: api.resourceArn, secretArn: api.secretFor(login.user), database: api.database }
+  describeDrizzle('the RDS Data API', drizzleOnDataApi(client, target))
+  describeKysely(new PostgresDialect({ pool }))
+  describeWrapper(() => pool.connect())
+} else {
+  const pool = mysqlPool()
+  describeTimeout('mysql2', database, {
+    inbox: onMysql2.createInbox({ database: pool, ...options }),
+    prepare: (tx, sql) => () => tx.query(sql),
+  })
+  describeDrizzle('mysql2', drizzleOnMysql(pool))
+  describeKysely(new MysqlDialect({ pool: pool.pool }))
+  describeWrapper(() => pool.getConnection())
+}
+
+describe('the time limit', () => {
+  const effect = vi.fn(() => Promise.resolve())
+  const isRecorded = async (id: string) =>
+    (await database.query(`SELECT 1 FROM ${database.schema}.inbox_events WHERE event_id = '${id}'`)).length === 1
+  const allEnded = () => expect.poll(() => api.dataApi.openTransactions()).toEqual([])
+  const holdRecord = (id: string) =>
+    database.hold(`INSERT INTO ${database.schema}.inbox_events (consumer, event_id) VALUES ('stock', '${id}')`)
+  afterEach(async () => {
+    await allEnded()
+    effect.mockClear()
+  })
+
+  test('leaves a commit in flight alone, so that the redelivery is a duplicate', async () => {
+    const { context, expire } = invocation()
+    const returned = gate()
+    api.inject({ operation: 'CommitTransaction', fault: { kind: 'held', meanwhile: () => (expire(), returned.opened) } })
+    const handled = dataApiInbox.handle('committing', effect, { context, redelivered: false })
+    await expect(handled).rejects.toMatchObject({ code: 'HandlerTimedOut' })
+    returned.open()
+    await allEnded()
+    expect(await dataApiInbox.handle('committing', effect)).toEqual({ handled: false })
+  })
+
+  test('starts no handler in a transaction that begins too late', async () => {
+    const { context, expire } = invocation()
+    api.inject({ operation: 'BeginTransaction', fault: { kind: 'held', meanwhile: expire } })
+    api.requests.length = 0
+    const handle = dataApi.sqsRecordHandler(dataApiInbox, { A: effect })
+    await expect(handle(messageOf('late'), context)).rejects.toMatchObject({ code: 'HandlerTimedOut' })
+    await expect.poll(() => api.requests.map(({ operation }) => operation)).toEqual(['BeginTransaction', 'RollbackTransaction'])
+    expect(effect).not.toHaveBeenCalled()
+  })
+
+  test('ends the wait of a first delivery for a held record, and starts no handler when the record is free', async () => {
+    const { context } = invocation()
+    const release = await holdRecord('first')
+    const handle = dataApi.sqsRecordHandler(dataApiInbox, { A: effect })
+    await expect(handle(messageOf('first'), context)).rejects.toMatchObject({ code: 'RecordLocked' })
+    await release()
+    await allEnded()
+    expect([effect.mock.calls, await isRecorded('first')]).toEqual([[], false])
+  })
+
+  test('lets a redelivery wait only once, although the transaction is retried', async () => {
+    const release = await holdRecord('again')
+    api.requests.length = 0
+    await expect(dataApiInbox.handle('again', effect, { redelivered: true })).rejects.toMatchObject({ code: 'RecordLocked' })
+    await release()
+    expect(api.requests.filter(({ sql }) => sql?.includes('inbox_events'))).toHaveLength(1)
+  })
+
+  test('costs a first delivery no further call, and nothing that makes RDS Proxy pin its session', async () => {
+    await dataApiInbox.handle('warm', effect)
+    const callsOf = async (handle: () => Promise<unknown>) => {
+      api.requests.length = 0
+      await handle()
+      return api.requests.map(({ operation, sql }) => sql ?? operation)
+    }
+    const handle = dataApi.sqsRecordHandler(dataApiInbox, { A: effect })
+    const withLimit = await callsOf(() => handle(messageOf('limited'), invocation().context))
+    expect(withLimit).toEqual(await callsOf(() => dataApiInbox.handle('unlimited', effect)))
+  })
+})
