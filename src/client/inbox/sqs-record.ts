@@ -4,12 +4,22 @@ import { fieldsOf, labelled, noEvent, parsed, type Label } from './message-conte
 
 /** Describes the fields that are read from an SQS message. `SQSRecord` of `@types/aws-lambda` satisfies this type. */
 export interface SqsRecord {
+  /** A failed message is reported by this id. */
   readonly messageId: string
   /** The text, or the JSON that a middleware has parsed. */
   readonly body: unknown
+  /** The queue. Its name shows whether it is a FIFO queue. */
   readonly eventSourceARN?: string | undefined
+  /** The attributes that SQS sets. */
   readonly attributes?:
-    { readonly MessageGroupId?: string | undefined; readonly ApproximateReceiveCount?: string | undefined } | undefined
+    | {
+        /** On a FIFO queue, the messages of a group are handled in order. */
+        readonly MessageGroupId?: string | undefined
+        /** This is `'1'` on the first delivery. */
+        readonly ApproximateReceiveCount?: string | undefined
+      }
+    | undefined
+  /** They name the event if the body is a raw payload. */
   readonly messageAttributes?: Readonly<Record<string, { readonly stringValue?: string | undefined }>> | undefined
 }
 
