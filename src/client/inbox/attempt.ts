@@ -1,6 +1,6 @@
 import type { OutboxError } from '../../core/model/errors.js'
 import type { Driver } from '../../store/shared/writing-port.js'
-import { sessionOf } from './session.js'
+import { sessionOf, type InboxSession } from './session.js'
 import { timedOut, type TimeLimit } from './time-limit.js'
 
 /**
@@ -64,27 +64,23 @@ export class Attempt<Tx> {
   }
 
   /** Runs `work` in a new transaction, and commits it unless the attempt is abandoned before `work` returns. */
-  async inTransaction<Value>(work: (tx: Tx) => Promise<Value>): Promise<Value> {
+  async inTransaction<Value>(work: (tx: Tx, session: InboxSession) => Promise<Value>): Promise<Value> {
     this.throwIfAbandoned()
     return this.#transactions.inTransaction(async (tx) => {
       // The library may have waited for a connection, or may be retrying.
       this.throwIfAbandoned()
-      const running = work(tx)
+      const session = sessionOf(this.#transactions.driver, tx)
+      const running = session.then((opened) => work(tx, opened))
       await Promise.race([running, this.#abandoned])
       if (this.#reason === undefined) return running
-      const isCutOff = await this.#transactions.cutOff(tx, () => this.#abortInDatabase(tx))
+      const isCutOff = await this.#transactions.cutOff(tx, () => session.then(abort, () => undefined))
       if (!isCutOff) await Promise.allSettled([running])
       throw this.#reason
     })
   }
+}
 
-  async #abortInDatabase(tx: Tx): Promise<void> {
-    try {
-      const { store, run } = await sessionOf(this.#transactions.driver, tx)
-      // They are sent together, so that no statement of the handler comes between them. The last one always fails.
-      await Promise.allSettled(store.abortStatements.map(async (sql) => run({ sql, repeatable: false })))
-    } catch {
-      // The transaction has ended already.
-    }
-  }
+/** The statements are sent together, so that no statement of the handler comes between them. The last one always fails. */
+async function abort({ store, run }: InboxSession): Promise<void> {
+  await Promise.allSettled(store.abortStatements.map(async (sql) => run({ sql, repeatable: false })))
 }

@@ -133,11 +133,11 @@ export function inboxOf<Tx, Database>(
 
   async function runOnce<Value>(
     tx: Tx,
+    session: InboxSession,
     event: HandledEvent,
     effect: (tx: Tx) => Promise<Value>,
     { ownsTransaction, queueArn, wait }: RunOptions,
   ): Promise<Handled<Value>> {
-    const session = await sessionOf(driver, tx)
     const { store, run } = session
     const { record, isNew } = await wait((maxWaitMs) => recordEvent(session, event, queueArn, maxWaitMs))
     // Another instance may write the same record. It proves the effect, but nothing else that a caller's transaction did.
@@ -169,29 +169,25 @@ export function inboxOf<Tx, Database>(
     return attempt.run(limit, async () => {
       const storesQueue = usesUnnamedInbox && queueArn !== undefined && (await detector.isSupported())
       const options = { ownsTransaction: true, queueArn: storesQueue ? queueArn : undefined, wait }
-      const handle = (tx: Tx) => runOnce(tx, event, effectInTime, options)
+      const handle = (tx: Tx, session: InboxSession) => runOnce(tx, session, event, effectInTime, options)
       // If the engine must wait for the record in a separate transaction, the first one does only that.
-      const handled = await attempt.inTransaction(async (tx) =>
-        redelivered && (await waitedApart(tx, event, wait)) ? undefined : handle(tx),
-      )
+      const handled = await attempt.inTransaction(async (tx, session) => {
+        const { awaitRecord } = session.store
+        if (!redelivered || awaitRecord === undefined) return handle(tx, session)
+        const record = recordOf(usesUnnamedInbox ? unnamedScope : ownScope, event)
+        await wait((maxWaitMs) => awaitRecord(session.run, record, maxWaitMs)).catch(
+          explainMissingTable(record, 'SELECT and INSERT'),
+        )
+        return undefined
+      })
       return handled ?? attempt.inTransaction(handle)
     })
   }
 
-  /** Waits for the event's first record and returns true, unless the engine's insert can limit its own wait. */
-  async function waitedApart(tx: Tx, event: HandledEvent, wait: RecordWait): Promise<boolean> {
-    const { store, run } = await sessionOf(driver, tx)
-    const { awaitRecord } = store
-    if (awaitRecord === undefined) return false
-    const record = recordOf(usesUnnamedInbox ? unnamedScope : ownScope, event)
-    await wait((maxWaitMs) => awaitRecord(run, record, maxWaitMs)).catch(explainMissingTable(record, 'SELECT and INSERT'))
-    return true
-  }
-
   return {
     once: (tx, event, effect) =>
-      inProcessSpan({ event, consumer, queueArn: undefined }, () =>
-        runOnce(tx, event, effect, { ownsTransaction: false, wait: waitWithoutLimit }),
+      inProcessSpan({ event, consumer, queueArn: undefined }, async () =>
+        runOnce(tx, await sessionOf(driver, tx), event, effect, { ownsTransaction: false, wait: waitWithoutLimit }),
       ),
     handle: (event, effect, options = {}) =>
       inProcessSpan({ event, consumer, queueArn: options.queueArn }, () => runInNewTransaction(event, effect, options)),
