@@ -2,6 +2,7 @@ import type { Mutant } from './mutant.js'
 
 const HANDLER = 'src/client/inbox/sqs-handler.ts'
 const OF_HANDLER = 'test/e2e/sqs-handler.test.ts'
+const OF_TIMEOUT = 'test/db/inbox-timeout.slow.test.ts'
 
 /** What becomes of a message at its consumer. */
 export const mutantsOfConsumers: readonly Mutant[] = [
@@ -20,6 +21,22 @@ export const mutantsOfConsumers: readonly Mutant[] = [
     find: 'if (group !== undefined) failedGroups.add(group)',
     replace: '',
     killers: [{ file: OF_HANDLER, test: 'holds back later messages of its FIFO group' }],
+  },
+  {
+    name: 'guess-an-unreadable-result',
+    breaks: 'a result that the inbox cannot read counts as a duplicate, so the event is lost',
+    file: 'src/store/shared/inbox-answer.ts',
+    find: 'rows.length === 1 && pattern.test(String(value))',
+    replace: 'true',
+    killers: [{ file: 'test/unit/store/inbox-answer.test.ts', test: 'are never guessed' }],
+  },
+  {
+    name: 'start-a-handler-too-late',
+    breaks: 'a handler starts although its message was already reported as failed',
+    file: 'src/client/inbox/attempt.ts',
+    find: 'if (this.#reason !== undefined) throw this.#reason',
+    replace: '',
+    killers: [{ file: OF_TIMEOUT, test: 'starts no handler in a transaction that begins too late' }],
   },
   {
     name: 'share-the-inbox-between-names',
