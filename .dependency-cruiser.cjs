@@ -133,7 +133,7 @@ module.exports = {
       [
         '^lib/',
         '^src/(compat|config|telemetry|core|destinations)/',
-        '^node_modules/(aws-cdk-lib|constructs|zod|cdk-nag)/',
+        '^node_modules/(aws-cdk-lib|constructs|zod|cdk-nag|(@types/)?semver)/',
         '^(node:)?(crypto|fs|path|url)',
       ],
       'infrastructure takes handlers by path only',

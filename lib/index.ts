@@ -1,4 +1,7 @@
 // The entry point aurora-outbox-relay/cdk.
+// This import comes first, because the other modules may fail to load with an older CDK.
+import './shared/cdk-version.js'
+
 export { OutboxRelay } from './construct/outbox-relay.js'
 export type {
   DirectOutboxRelayProps,

@@ -1,10 +1,11 @@
-import { type Duration, Stack, Validations } from 'aws-cdk-lib'
+import { type Duration, Stack } from 'aws-cdk-lib'
 import { type PolicyStatement, ServicePrincipal } from 'aws-cdk-lib/aws-iam'
 import type { IKey } from 'aws-cdk-lib/aws-kms'
 import type { Function as LambdaFunction } from 'aws-cdk-lib/aws-lambda'
 import { CfnRotationSchedule, type ISecret, Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Construct, type IDependable } from 'constructs'
 import { userName, type UserRole } from '../../src/core/model/database-user.js'
+import { acknowledge } from '../shared/nag.js'
 import { secretPermissions } from './permissions.js'
 
 export interface DatabaseUsersProps {
@@ -92,7 +93,7 @@ export class DatabaseUsers extends Construct {
 
   /** Tells cdk-nag, which asks for a rotation schedule, why there is none. */
   keepPasswords(reason: string): void {
-    for (const secret of this.#secrets.values()) Validations.of(secret).acknowledge({ id: 'AwsSolutions-SMG4', reason })
+    for (const secret of this.#secrets.values()) acknowledge(secret, 'AwsSolutions-SMG4', reason)
   }
 }
 

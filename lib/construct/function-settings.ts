@@ -1,10 +1,11 @@
 import { createHash } from 'node:crypto'
-import { Lazy, SecretValue, Token, Tokenization, Validations } from 'aws-cdk-lib'
+import { Lazy, SecretValue, Token, Tokenization } from 'aws-cdk-lib'
 import type { IKey } from 'aws-cdk-lib/aws-kms'
 import type { Function as LambdaFunction } from 'aws-cdk-lib/aws-lambda'
 import { Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Construct } from 'constructs'
 import { splitSettings, storedSettingsVariables } from '../../src/config/stored-settings.js'
+import { acknowledge } from '../shared/nag.js'
 import { secretPermissions } from './permissions.js'
 import { MAX_TOKEN_BYTES, type Variable } from './environment.js'
 
@@ -76,10 +77,7 @@ export class FunctionSettings extends Construct {
       encryptionKey: this.encryptionKey,
       secretStringValue: SecretValue.unsafePlainText(Lazy.string({ produce: () => this.#parts[index] })),
     })
-    Validations.of(secret).acknowledge({
-      id: 'AwsSolutions-SMG4',
-      reason: 'It holds destinations and routes, and no credentials.',
-    })
+    acknowledge(secret, 'AwsSolutions-SMG4', 'It holds destinations and routes, and no credentials.')
     for (const statement of secretPermissions(secret, ['secretsmanager:GetSecretValue'], ['kms:Decrypt']))
       this.target.addToRolePolicy(statement)
     return secret

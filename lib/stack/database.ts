@@ -1,4 +1,4 @@
-import { CfnDeletionPolicy, Duration, RemovalPolicy, Validations } from 'aws-cdk-lib'
+import { CfnDeletionPolicy, Duration, RemovalPolicy } from 'aws-cdk-lib'
 import { type IVpc, IpAddresses, SecurityGroup, SubnetType, Vpc } from 'aws-cdk-lib/aws-ec2'
 import type { IKey } from 'aws-cdk-lib/aws-kms'
 import { CfnDBInstance, ClusterInstance, Credentials, DatabaseCluster } from 'aws-cdk-lib/aws-rds'
@@ -6,6 +6,7 @@ import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Construct } from 'constructs'
 import type { ClusterEngine } from '../../src/config/file/engine.js'
 import { refuse } from '../../src/config/problem.js'
+import { acknowledge } from '../shared/nag.js'
 import { engineProps, replicationParameters } from './database-engine.js'
 import { importVpc } from './stack-network.js'
 
@@ -90,12 +91,15 @@ export class OutboxDatabase extends Construct {
       // If the protection is turned off and the stack is deleted, the events remain in a final snapshot.
       removalPolicy: RemovalPolicy.SNAPSHOT,
     })
-    Validations.of(this.cluster).acknowledge(
-      { id: 'AwsSolutions-RDS11', reason: "Its security group admits at most the outbox's functions, whatever the port is" },
-      {
-        id: 'AwsSolutions-RDS14',
-        reason: 'Backups restore any second of the past, and leave the present cluster as it is',
-      },
+    acknowledge(
+      this.cluster,
+      'AwsSolutions-RDS11',
+      "Its security group admits at most the outbox's functions, whatever the port is",
+    )
+    acknowledge(
+      this.cluster,
+      'AwsSolutions-RDS14',
+      'Backups restore any second of the past, and leave the present cluster as it is',
     )
     if (props.deletionProtection === 'on') keepInstances(this.cluster)
     if (this.cluster.secret === undefined) refuse('cluster', 'has no master secret')
@@ -122,9 +126,10 @@ function newVpc(scope: Construct): IVpc {
     // The CDK would add a function that empties the default security group, which has no members.
     restrictDefaultSecurityGroup: false,
   })
-  Validations.of(vpc).acknowledge({
-    id: 'AwsSolutions-VPC7',
-    reason: "It has no route to the internet, and carries at most the traffic of the outbox's functions",
-  })
+  acknowledge(
+    vpc,
+    'AwsSolutions-VPC7',
+    "It has no route to the internet, and carries at most the traffic of the outbox's functions",
+  )
   return vpc
 }

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import type mysql from 'mysql2'
+import { ConfigurationError } from '../../core/model/errors.js'
 import { loadOptional } from '../../core/model/optional-package.js'
 import { SEND_TIMEOUT_SECONDS, type Driver, type Session, type SessionOptions } from '../direct/driver.js'
 import { untilAborted } from '../direct/timeout.js'
@@ -19,7 +20,15 @@ const CONFIGURE_SESSION = `SET NAMES utf8mb4,
 
 export async function loadDriver(): Promise<Driver> {
   const library = (await loadOptional('A direct connection to MySQL', 'mysql2', () => import('mysql2'))).default
+  if (isTooOld(library))
+    throw new ConfigurationError('mysql2', 'A direct connection to MySQL needs mysql2 3.10 or later: npm install mysql2@latest')
   return { parse: parseSqlText, createSession: (options) => createSession(library, options) }
+}
+
+/** Old releases silently skip the check of the host name. The package does not export its version, but 3.6 added this option. */
+function isTooOld(library: object): boolean {
+  const { ConnectionConfig } = library as { readonly ConnectionConfig?: new (options: object) => object }
+  return ConnectionConfig === undefined || !('infileStreamFactory' in new ConnectionConfig({}))
 }
 
 /**

@@ -17,6 +17,7 @@ const INSTALL_COMMANDS: Readonly<Record<string, readonly string[]>> = {
   pnpm: ['npx', '--yes', 'pnpm@10.34.10', 'add', '--strict-peer-dependencies'],
 }
 const TYPESCRIPT = 'typescript@5.9.3'
+const OLD_PEERS = ['aws-cdk-lib@2.230.0', 'constructs@10.4.2', 'mysql2@2.3.3', 'pg@8.7.3', 'kysely@0.26.3']
 const DRIZZLE_PRERELEASE = 'drizzle-orm@1.0.0-rc.6'
 
 const { values: flags } = parseArgs({
@@ -53,6 +54,12 @@ async function createProject(folder: string, source: string): Promise<string> {
   return source
 }
 
+async function findTarball(): Promise<string> {
+  const tarball = (await readdir(directory)).find((file) => file.endsWith('.tgz'))
+  assert(tarball, 'npm pack wrote no tarball')
+  return path.join(directory, tarball)
+}
+
 /** Returns a checksum for each file of the installed package. */
 async function readInstalledFiles(project: string): Promise<Map<string, string>> {
   const folder = await realpath(path.join(project, 'node_modules', manifest.name))
@@ -76,9 +83,29 @@ const steps: readonly Step[] = [
     onFailure: 'ends-the-run',
     async check() {
       await run(checkout, ['npm', 'pack', '--pack-destination', directory])
-      const tarball = (await readdir(directory)).find((file) => file.endsWith('.tgz'))
-      assert(tarball, 'npm pack wrote no tarball')
-      return createProject(projects.tarball, path.join(directory, tarball))
+      return createProject(projects.tarball, await findTarball())
+    },
+  },
+  {
+    name: 'the writer loads beside old peers, and what needs a later one says so',
+    async check() {
+      const project = path.join(directory, 'old-peers')
+      await mkdir(project)
+      await writeFile(path.join(project, 'package.json'), '{ "private": true }')
+      await run(project, [...install, ...OLD_PEERS])
+      await run(project, [...install, await findTarball()])
+      const program = `
+        const say = (error) => console.log(error.message)
+        console.log(typeof require('${manifest.name}/pg').createOutbox().write)
+        try { require('${manifest.name}/cdk') } catch (error) { say(error) }
+        import('${manifest.name}/cdk').catch(say)`
+      const printed = await run(project, [process.execPath, '--no-warnings', '--eval', program])
+      assert.match(printed, /^function(\naws-cdk-lib is 2\.230\.0, but .*){2}$/)
+      for (const scheme of ['postgres', 'mysql']) {
+        const status = ['node_modules/.bin/outbox', 'status', '--database-url', `${scheme}://relay@127.0.0.1:1/shop`]
+        await assert.rejects(run(project, status), /A direct connection to \w+ needs \w+ [\d.]+ or later/)
+      }
+      return OLD_PEERS.join(', ')
     },
   },
   {
