@@ -2,12 +2,14 @@ import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { compileFunction } from 'node:vm'
 import { Match } from 'aws-cdk-lib/assertions'
+import { Topic } from 'aws-cdk-lib/aws-sns'
 import { expect, it } from 'vitest'
 import * as cdk from '../../lib/index.js'
 import { lintedTemplate } from './network-support.js'
 import { exampleTemplate, otherStack, policyStatements, propsOf, resource, resourcesOf, warningIdsOf } from './synthesis.js'
 
 const guide = readFileSync('docs/guide/paging.md', 'utf8')
+const billingTopic = 'arn:aws:sns:eu-central-1:111122223333:billing'
 const requireModule = createRequire(import.meta.url)
 
 /** Runs the guide's examples, one after the other, as the constructor of a stack. */
@@ -19,7 +21,14 @@ function stackOfGuide() {
     .join('\n')
     .replace(/^import (.+) from (.+)$/gm, 'const $1 = load($2);')
   const load = (name: string): unknown => (name === 'aurora-outbox-relay/cdk' ? cdk : requireModule(name))
-  compileFunction(code, ['load', 'cluster', 'destinations']).call(stack, load, cluster, destinations)
+  const billingOutbox = { alarmTopic: Topic.fromTopicArn(stack, 'Billing', billingTopic) }
+  compileFunction(code, ['load', 'cluster', 'destinations', 'billingOutbox']).call(
+    stack,
+    load,
+    cluster,
+    destinations,
+    billingOutbox,
+  )
   return stack
 }
 
@@ -54,9 +63,9 @@ it("PagerDuty gets SNS's envelope, and its URL stays out of the template", () =>
   })
 })
 
-it('Slack gets the topic, behind a guardrail', () => {
+it('Slack gets the topics of two outboxes, behind a guardrail', () => {
   template.hasResourceProperties('AWS::Chatbot::SlackChannelConfiguration', {
-    SnsTopicArns: [topic],
+    SnsTopicArns: [topic, billingTopic],
     GuardrailPolicies: [{ Ref: Match.stringLikeRegexp('^ReadAlarms') }],
   })
 })
