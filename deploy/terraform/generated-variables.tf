@@ -99,7 +99,7 @@ variable "reserved_concurrency" {
 }
 
 variable "relay_memory_mib" {
-  description = "The relay function's memory. Lambda allocates CPU in proportion to it."
+  description = "The relay function's memory. Lambda allocates CPU in proportion to it. With less than 192, large events may exhaust it."
   type        = number
   default     = 256
   nullable    = false

@@ -1,9 +1,11 @@
-import { Token } from 'aws-cdk-lib'
+import { Stack, Token } from 'aws-cdk-lib'
+import type { Construct } from 'constructs'
 import { destinationName } from '../../src/config/destinations.js'
 import { refuse, whatItMustBe } from '../../src/config/problem.js'
 import { routing } from '../../src/config/routing.js'
 import type { Route } from '../../src/core/model/route.js'
 import type { OutboxDestination } from './destination.js'
+import { isLookupPending } from './lookups.js'
 
 /** @throws ConfigurationError if the name has invalid characters or is too long. */
 export function checkDestinationName(name: string): void {
@@ -12,8 +14,10 @@ export function checkDestinationName(name: string): void {
 }
 
 /** @throws ConfigurationError if a destination is in another region than the relay. */
-export function checkDestinationRegion(name: string, destination: OutboxDestination, region: string): void {
+export function checkDestinationRegion(scope: Construct, name: string, destination: OutboxDestination): void {
+  const { region } = Stack.of(scope)
   if (Token.isUnresolved(region) || Token.isUnresolved(destination.region) || destination.region === region) return
+  if (isLookupPending(scope)) return
   refuse(
     `destinations.${name}`,
     `is ${destination.arn}, in ${destination.region}, but the cluster and the relay are in ${region}. ` +

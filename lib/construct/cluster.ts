@@ -5,6 +5,7 @@ import { Construct, type IDependable } from 'constructs'
 import { refuse } from '../../src/config/problem.js'
 import { checkDataApiSupport, directAdvice } from './data-api-support.js'
 import { type DatabaseServer, defaultPorts, engineOf, type RdsDatabase, serverOf } from './database-server.js'
+import { isLookupPending } from './lookups.js'
 import type { OutboxCluster, OutboxRelayBaseProps, OutboxServer } from './outbox-relay-props.js'
 import { checkClusterProps, checkSecret } from './props-schema.js'
 
@@ -125,7 +126,8 @@ function partsOf(cluster: RdsDatabase, databaseName: string | undefined): Pick<O
       'cluster',
       resource === undefined
         ? `is ${path}, imported without its secret. Add "secret" to DatabaseCluster.fromDatabaseClusterAttributes: name and password ` +
-            'of a user who may create tables and roles, such as Secret.fromSecretCompleteArn(this, "Secret", "<its ARN>")'
+            'of a user who may create tables and roles, such as Secret.fromSecretCompleteArn(this, "Secret", "<its ARN>"). ' +
+            'After DatabaseCluster.fromLookup, write cluster: { clusterArn: cluster.clusterArn, secret, database }'
         : `is ${path}, whose master has no secret. Put name and password into one, and write cluster: { clusterArn, secret, database }`,
     )
   checkSecret('cluster.secret', secret)
@@ -142,7 +144,7 @@ function partsOf(cluster: RdsDatabase, databaseName: string | undefined): Pick<O
 function checkEnvironment(scope: Construct, cluster: { readonly account: string; readonly region: string }): void {
   const stack = Stack.of(scope)
   for (const part of ['region', 'account'] as const)
-    if (Token.compareStrings(cluster[part], stack[part]) === TokenComparison.DIFFERENT)
+    if (Token.compareStrings(cluster[part], stack[part]) === TokenComparison.DIFFERENT && !isLookupPending(scope))
       refuse(
         'cluster',
         `is in ${part} ${cluster[part]}, but the stack ${stack.stackName} is in ${stack[part]}, and the Data API rejects calls from there. ` +

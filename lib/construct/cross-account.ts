@@ -3,11 +3,13 @@ import type { EventBus } from 'aws-cdk-lib/aws-events'
 import { AccountPrincipal, type IRole, PolicyStatement } from 'aws-cdk-lib/aws-iam'
 import type { Construct } from 'constructs'
 import { type OutboxDestination, senderKeyActions } from './destination.js'
+import { isCustomized } from './permissions.js'
 import { warn } from '../shared/warnings.js'
 import { isAwsManaged } from '../shared/key-permissions.js'
 import { atSynthesis, extendPolicy, isCrossAccount } from '../shared/resource-policy.js'
 
-const RELAY_TAG = 'aurora-outbox-relay:relay'
+/** The tag by which a policy recognizes the relay where it cannot name it. Its value is the installation. */
+export const RELAY_TAG = 'aurora-outbox-relay:relay'
 
 /**
  * Admits the relay in the resource policy and the key policy of a destination that the app creates in another account.
@@ -33,6 +35,12 @@ export function admitRelay(
     return
   }
 
+  if (isCustomized(relay.role))
+    warn(
+      scope,
+      'precreatedRoleTag',
+      `${where}, and admits the relay's role only with the tag ${RELAY_TAG} = ${relay.installation}`,
+    )
   Tags.of(relay.role).add(RELAY_TAG, relay.installation)
   const forRelay = {
     principals: [new AccountPrincipal(account)],

@@ -10,6 +10,7 @@ import {
 import { toEnvironment } from '../../src/config/parse.js'
 import { refuse } from '../../src/config/problem.js'
 import { type Destination, type Destinations, kindOf } from '../../src/destinations/kinds.js'
+import { isDummy } from './lookups.js'
 
 /** An environment variable of a function. */
 export interface Variable {
@@ -90,12 +91,13 @@ function estimateSetting(key: string, variable: string | undefined, value: unkno
   refuse(key, `is known only at deployment. It must be a value that is known at synthesis`)
 }
 
-/** Replaces each value that is known only at deployment with its placeholder. */
+/** Replaces each value that is known only at deployment, or after a lookup, with its placeholder. */
 export function estimateDestination(destination: Destination): Destination {
   const own = kindOf(destination).placeholders ?? {}
-  return JSON.parse(JSON.stringify(destination), (key, value: unknown) =>
-    typeof value === 'string' ? estimateText(value, own[key] ?? placeholders.other) : value,
-  ) as Destination
+  return JSON.parse(JSON.stringify(destination), (key, value: unknown) => {
+    if (isDummy(value) && key in own) return own[key]
+    return typeof value === 'string' ? estimateText(value, own[key] ?? placeholders.other) : value
+  }) as Destination
 }
 
 function estimateText(text: string, placeholder: string): string {

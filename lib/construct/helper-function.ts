@@ -1,5 +1,4 @@
 import { Duration, type Size } from 'aws-cdk-lib'
-import { PolicyStatement } from 'aws-cdk-lib/aws-iam'
 import {
   type CfnEventInvokeConfig,
   type CfnFunction,
@@ -11,7 +10,7 @@ import type { IQueue } from 'aws-cdk-lib/aws-sqs'
 import { Construct } from 'constructs'
 import { relaySettings } from '../../src/config/settings.js'
 import type { Variable } from './environment.js'
-import { createInvokePolicy } from './permissions.js'
+import { createInvokePolicy, deadLetterPermissions } from './permissions.js'
 import { mirrorFunction } from './mirror-function.js'
 import { handlerFolder, type RelayFunction } from './relay-function.js'
 
@@ -59,7 +58,7 @@ export class HelperFunction extends Construct {
     mirrorFunction(relayResource, helper.node.defaultChild as CfnFunction, name)
 
     // Lambda sends a failed invocation to both the dead-letter queue and the on-failure destination.
-    relay.role.addToPolicy(new PolicyStatement({ actions: ['sqs:SendMessage'], resources: [queueArn] }))
+    for (const statement of deadLetterPermissions(failedInvocations)) relay.role.addToPolicy(statement)
     relayResource.deadLetterConfig = { targetArn: queueArn }
     const invokeConfig = relay.function.node.findChild('EventInvokeConfig').node.defaultChild as CfnEventInvokeConfig
     invokeConfig.destinationConfig = { onFailure: { destination: helper.functionArn } }

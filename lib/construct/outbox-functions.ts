@@ -1,4 +1,4 @@
-import { Duration, Size, Validations } from 'aws-cdk-lib'
+import { Duration, Size } from 'aws-cdk-lib'
 import type { PolicyStatement } from 'aws-cdk-lib/aws-iam'
 import type { CfnFunction } from 'aws-cdk-lib/aws-lambda'
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager'
@@ -8,6 +8,8 @@ import { cleanupSettings, migrateSettings, monitorSettings, relaySettings } from
 import { stackSettings } from '../../src/config/stack-settings.js'
 import { userName, type UserRole } from '../../src/core/model/database-user.js'
 import type { Destinations } from '../../src/destinations/kinds.js'
+import { acknowledge } from '../shared/nag.js'
+import { warnOfLittleMemory } from '../shared/warnings.js'
 import type { OutboxPlace } from './cluster.js'
 import { CreatedBus } from './created-destinations.js'
 import { defaultPorts, type DatabaseServer, databaseUrlOf } from './database-server.js'
@@ -60,6 +62,7 @@ export class OutboxFunctions {
     }
     this.#failedInvocations = createFailedInvocations(scope, 'FailedInvocations')
     const relayMemory = props.relayMemory ?? Size.mebibytes(stackSettings.relayMemory.default)
+    warnOfLittleMemory(scope, relayMemory)
     this.relay = this.make('relay', {
       description: `Outbox ${installation}: moves events to their destinations`,
       settings: this.#relaySettings(),
@@ -218,9 +221,10 @@ function createFailedInvocations(scope: Construct, id: string): Queue {
     enforceSSL: true,
     retentionPeriod: Duration.days(14),
   })
-  Validations.of(queue).acknowledge({
-    id: 'AwsSolutions-SQS3',
-    reason: 'It is a dead-letter queue itself: nothing consumes it, so no message of it ever fails.',
-  })
+  acknowledge(
+    queue,
+    'AwsSolutions-SQS3',
+    'It is a dead-letter queue itself: nothing consumes it, so no message of it ever fails.',
+  )
   return queue
 }

@@ -1,12 +1,12 @@
 import { Duration, Stack } from 'aws-cdk-lib'
 import type { Alarm } from 'aws-cdk-lib/aws-cloudwatch'
-import { Grant, type IGrantable } from 'aws-cdk-lib/aws-iam'
+import type { Grant, IGrantable } from 'aws-cdk-lib/aws-iam'
 import type { IFunction } from 'aws-cdk-lib/aws-lambda'
 import type { Schedule } from 'aws-cdk-lib/aws-scheduler'
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager'
 import type { ITopic } from 'aws-cdk-lib/aws-sns'
 import type { IQueue } from 'aws-cdk-lib/aws-sqs'
-import type { Construct } from 'constructs'
+import type { Construct, IConstruct } from 'constructs'
 import { stackSettings } from '../../src/config/stack-settings.js'
 import { findLikelyMistakes } from '../../src/config/likely-mistakes.js'
 import { refuse } from '../../src/config/problem.js'
@@ -16,10 +16,11 @@ import { Canary } from './canary.js'
 import { checkDestinationName, checkDestinationRegion, checkRouting, refuseSecretEnv } from './checks.js'
 import { dataApiProblems, instancesOf, minCapacityOf, type OutboxPlace, placeOf } from './cluster.js'
 import { admitRelay } from './cross-account.js'
-import { databasePermissions, transactionCalls } from './permissions.js'
 import { upgradeProps } from './deprecated-props.js'
 import { OutboxDestination, type OutboxTarget } from './destination.js'
+import { grantWrite } from './grant-write.js'
 import { checkInstallationName, installationNameOf } from './installation.js'
+import { isLookupPending, withoutDummies } from './lookups.js'
 import { migrateAtDeploy, refuseMigrationProps } from './migration.js'
 import { AlarmScopes } from '../monitoring/alarm-scopes.js'
 import { alarmTopicOf } from '../monitoring/alarm-topic.js'
@@ -35,6 +36,7 @@ import { addDeprecatedAlarms, type OutboxAlarms } from '../monitoring/deprecated
 import { MeasuredOutbox } from '../monitoring/measured-outbox.js'
 import { joinNeighbours } from './neighbours.js'
 import { openDestination } from './network.js'
+import { checkStages, resourcesIn } from './other-stacks.js'
 import { OutboxFunctions } from './outbox-functions.js'
 import type { DirectOutboxRelayProps, OutboxRelayBaseProps, OutboxRelayProps } from './outbox-relay-props.js'
 import { checkProps, checkSecret } from './props-schema.js'
@@ -95,7 +97,7 @@ export class OutboxRelay extends MeasuredOutbox {
   /** @throws ConfigurationError naming the property, the value seen and the value allowed. */
   constructor(scope: Construct, id: string, givenProps: OutboxRelayProps | DirectOutboxRelayProps) {
     super(scope, id)
-    const { value: props, warnings, waitFor } = upgradeProps(givenProps, Stack.of(scope).stackName)
+    const { value: props, warnings, waitFor } = upgradeProps(withoutDummies(this, givenProps), Stack.of(scope).stackName)
     checkProps(props)
     this.#props = props
     const place = (this.#place = placeOf(this, props))
@@ -109,6 +111,7 @@ export class OutboxRelay extends MeasuredOutbox {
     if (props.source === undefined) tellSource(this, installation)
     // This waits for synthesis, because the app may still add destinations and enable the Data API.
     this.node.addValidation({ validate: () => [...dataApiProblems(props), ...this.#routingProblems()] })
+    atSynthesis(this, () => checkStages('OutboxRelay', this, this.#resources()))
 
     const functions = (this.#functions = new OutboxFunctions(this, props, place, installation, timing))
     const { relay, monitor, cleanup, migrate, users, network } = functions
@@ -179,7 +182,7 @@ export class OutboxRelay extends MeasuredOutbox {
     const destination = OutboxDestination.of(name, target)
     const taken = this.#destinations.get(name)
     if (taken !== undefined) refuse(`destinations.${name}`, `already exists: ${taken.arn}. Choose another name`)
-    checkDestinationRegion(name, destination, Stack.of(this).region)
+    checkDestinationRegion(this, name, destination)
     refuseSecretEnv(name, destination.settings)
     openDestination(this.#functions.network, name, destination)
     warnOfUnorderedFifo(this, name, destination, this.#props.routes ?? [])
@@ -228,21 +231,15 @@ export class OutboxRelay extends MeasuredOutbox {
    */
   grantWrite(grantee: IGrantable, userSecret: ISecret): Grant {
     checkSecret('userSecret', userSecret)
-    const actions = [...transactionCalls, 'rds-data:BatchExecuteStatement']
-    const grants = databasePermissions(this.#place.clusterArn, userSecret, actions).map((statement) =>
-      Grant.addToPrincipal({
-        grantee,
-        actions: statement.actions,
-        resourceArns: statement.resources,
-        conditions: statement.conditions as Record<string, Record<string, unknown>>,
-      }),
-    )
-    const ring = Grant.addToPrincipal({
-      grantee,
-      actions: ['lambda:InvokeFunction'],
-      resourceArns: [this.relayFunction.functionArn],
-    })
-    return grants.reduce((all, one) => all.combine(one), ring)
+    const { installation, relayFunction: relay } = this
+    const outbox = {
+      construct: this,
+      installation,
+      clusterArn: this.#place.clusterArn,
+      relay,
+      resources: () => this.#resources(),
+    }
+    return grantWrite(outbox, grantee, userSecret)
   }
 
   /** Undefined unless the canary is on and a destination is a bus in this account. */
@@ -274,7 +271,21 @@ export class OutboxRelay extends MeasuredOutbox {
     ]
   }
 
+  /** Returns the resources of the app that the outbox refers to. */
+  #resources(): readonly IConstruct[] {
+    const { relay, migrate, network } = this.#functions
+    return resourcesIn([
+      [relay, migrate].map((one) => one?.settings.fingerprint),
+      network?.subnets.map(({ subnetId }) => subnetId),
+      network?.connections.securityGroups.map(({ securityGroupId }) => securityGroupId),
+      [...this.#destinations.values()].map(({ key }) => key?.keyArn),
+      this.#props.userSecretsKey?.keyArn,
+      this.alarmTopic.topicArn,
+    ])
+  }
+
   #routingProblems(): string[] {
+    if (isLookupPending(this)) return []
     try {
       checkRouting([...this.#destinations.keys()], this.#props.routes)
       return []

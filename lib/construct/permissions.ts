@@ -1,6 +1,7 @@
 import { PolicyStatement, Effect, type IRole, Policy } from 'aws-cdk-lib/aws-iam'
 import type { IFunction } from 'aws-cdk-lib/aws-lambda'
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager'
+import type { IQueue } from 'aws-cdk-lib/aws-sqs'
 import type { Construct } from 'constructs'
 import { keyPermissions } from '../shared/key-permissions.js'
 
@@ -39,6 +40,14 @@ export function secretPermissions(
   ]
 }
 
+/** Lets Lambda send failed invocations to a queue, which has a key only if a property injector has given it one. */
+export function deadLetterPermissions({ queueArn, encryptionMasterKey, env }: IQueue): readonly PolicyStatement[] {
+  return [
+    new PolicyStatement({ actions: ['sqs:SendMessage'], resources: [queueArn] }),
+    ...keyPermissions(encryptionMasterKey, ['kms:GenerateDataKey', 'kms:Decrypt'], `sqs.${env.region}.amazonaws.com`),
+  ]
+}
+
 const actions = [
   'ec2:AssignPrivateIpAddresses',
   'ec2:CreateNetworkInterface',
@@ -57,11 +66,17 @@ export function networkPermissions(): readonly PolicyStatement[] {
   ]
 }
 
+/** Tells whether `Role.customizeRoles` applies, with which a role's statements go into a report instead of the template. */
+export function isCustomized({ node }: IRole): boolean {
+  return node.tryGetContext('@aws-cdk/iam:customizeRoles') !== undefined
+}
+
 /** Lets a role invoke functions that run with it. They depend on its default policy, so a statement there would be a cycle. */
 export function createInvokePolicy(scope: Construct, role: IRole, functions: readonly IFunction[]): Policy {
   const resources = functions.map(({ functionArn }) => functionArn)
-  return new Policy(scope, 'InvokePolicy', {
-    roles: [role],
-    statements: [new PolicyStatement({ actions: ['lambda:InvokeFunction'], resources })],
-  })
+  const statements = [new PolicyStatement({ actions: ['lambda:InvokeFunction'], resources })]
+  const policy = new Policy(scope, 'InvokePolicy', { statements })
+  // With `Role.customizeRoles`, only this way of attaching it reports the statement, and keeps the policy out of the template.
+  role.attachInlinePolicy(policy)
+  return policy
 }

@@ -1,5 +1,5 @@
 import { ArnFormat, Stack } from 'aws-cdk-lib'
-import { type IRole, PolicyStatement } from 'aws-cdk-lib/aws-iam'
+import { type IRole, Policy, PolicyStatement, Role } from 'aws-cdk-lib/aws-iam'
 import { CfnDBProxy } from 'aws-cdk-lib/aws-rds'
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Construct } from 'constructs'
@@ -35,9 +35,10 @@ export function registerSecrets(scope: Construct, proxy: OutboxProxy, secrets: r
   resource.auth = [...entries, ...secrets.map(({ secretArn }) => ({ ...entries[0], secretArn }))]
   const role = roleOf(resource)
   const statements = secrets.flatMap((secret) => secretPermissions(secret, ['secretsmanager:GetSecretValue'], ['kms:Decrypt']))
-  if (role === undefined)
+  for (const statement of statements) role?.addToPrincipalPolicy(statement)
+  // A role that is imported as immutable accepts statements, and drops them.
+  if (role === undefined || !(Role.isRole(role) || role.node.children.some((child) => child instanceof Policy)))
     warn(scope, 'proxyNeedsSecrets', `Let the proxy's role read the secrets of the functions' users. ${advice}`)
-  else for (const statement of statements) role.addToPrincipalPolicy(statement)
 }
 
 /** Tells whether the proxy takes an IAM token from its clients instead of a password. */
@@ -67,9 +68,9 @@ function entriesOf(resource: CfnDBProxy | undefined): readonly CfnDBProxy.AuthFo
   return (resource?.auth ?? []) as readonly CfnDBProxy.AuthFormatProperty[]
 }
 
-/** `DatabaseProxy` does not expose its role, so the stack is searched for it. */
+/** `DatabaseProxy` does not expose its role, so the stack is searched for it. An immutable role comes after the one that it wraps. */
 function roleOf(resource: CfnDBProxy): IRole | undefined {
   return Stack.of(resource)
     .node.findAll()
-    .find((one): one is IRole => 'addToPrincipalPolicy' in one && 'roleArn' in one && one.roleArn === resource.roleArn)
+    .findLast((one): one is IRole => 'addToPrincipalPolicy' in one && 'roleArn' in one && one.roleArn === resource.roleArn)
 }

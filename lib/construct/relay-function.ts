@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import { Aspects, Duration, RemovalPolicy, type Size, Validations } from 'aws-cdk-lib'
+import { Aspects, Duration, RemovalPolicy, type Size } from 'aws-cdk-lib'
 import type { Connections, ISubnet, IVpc } from 'aws-cdk-lib/aws-ec2'
 import { ManagedPolicy, PolicyStatement, Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam'
 import type { IKey } from 'aws-cdk-lib/aws-kms'
@@ -9,9 +9,11 @@ import { LogGroup, type RetentionDays } from 'aws-cdk-lib/aws-logs'
 import type { IQueue } from 'aws-cdk-lib/aws-sqs'
 import { Construct, type IConstruct, type IDependable } from 'constructs'
 import { ConfigurationError } from '../../src/core/model/errors.js'
+import { acknowledge } from '../shared/nag.js'
+import { warn } from '../shared/warnings.js'
 import { FunctionSettings } from './function-settings.js'
 import type { Variable } from './environment.js'
-import { networkPermissions } from './permissions.js'
+import { deadLetterPermissions, networkPermissions } from './permissions.js'
 
 /** The CDK splits large policies on the assumption that an ARN has 150 characters. That of a created bus or topic can be longer. */
 const ARN_SIZE_KEY = '@aws-cdk/aws-iam.arnSizeEstimate'
@@ -74,10 +76,10 @@ export class RelayFunction extends Construct {
       ...props.statements,
     ])
     // Lambda itself uses these.
-    if (onFailure !== undefined)
-      this.role.addToPolicy(new PolicyStatement({ actions: ['sqs:SendMessage'], resources: [onFailure.queueArn] }))
+    if (onFailure !== undefined) for (const statement of deadLetterPermissions(onFailure)) this.role.addToPolicy(statement)
     if (network !== undefined) for (const statement of networkPermissions()) this.role.addToPolicy(statement)
-    this.#policy = this.role.node.findChild('DefaultPolicy')
+    // With `Role.customizeRoles`, a role has no policy.
+    this.#policy = this.role.node.tryFindChild('DefaultPolicy') ?? this.role
 
     this.function = new LambdaFunction(this, 'Function', {
       description: props.description,
@@ -107,18 +109,21 @@ export class RelayFunction extends Construct {
       // SqsDestination is not used, because it also grants permission to inspect the queue.
       ...(onFailure === undefined ? {} : { onFailure: { bind: () => ({ destination: onFailure.queueArn }) } }),
     })
+    this.#warnOfInjectedProps(network !== undefined)
     this.settings = new FunctionSettings(this, 'Settings', this.function, props.settingsKey)
     this.settings.set(props.settings)
     if (network !== undefined)
-      Validations.of(this.#policy).acknowledge({
-        id: 'AwsSolutions-IAM5[Resource::*]',
-        reason: "Lambda requires the actions on network interfaces for all resources. The function's own code is denied them.",
-      })
+      acknowledge(
+        this.#policy,
+        'AwsSolutions-IAM5[Resource::*]',
+        "Lambda requires the actions on network interfaces for all resources. The function's own code is denied them.",
+      )
     if (props.tracing !== undefined && props.tracing !== Tracing.DISABLED)
-      Validations.of(this.#policy).acknowledge({
-        id: 'AwsSolutions-IAM5[Resource::*]',
-        reason: 'X-Ray is sent trace segments; its two actions know no resource to be limited to.',
-      })
+      acknowledge(
+        this.#policy,
+        'AwsSolutions-IAM5[Resource::*]',
+        'X-Ray is sent trace segments; its two actions know no resource to be limited to.',
+      )
   }
 
   /**
@@ -153,6 +158,22 @@ export class RelayFunction extends Construct {
         if (child instanceof ManagedPolicy) child.node.addDependency(...dependencies)
       },
     })
+  }
+
+  /** A property injector can give the function a role or a VPC for which it lacks permissions. */
+  #warnOfInjectedProps(hasNetwork: boolean): void {
+    if (this.function.role !== this.role)
+      warn(
+        this,
+        'injectedRole',
+        "A property injector has replaced this function's role with one that lacks its permissions. Use Role.customizeRoles instead",
+      )
+    if (this.function.isBoundToVpc && !hasNetwork)
+      warn(
+        this,
+        'injectedVpc',
+        'A property injector has put this function into a VPC, which its role does not allow. Set the prop vpc of OutboxRelay',
+      )
   }
 }
 

@@ -38,6 +38,8 @@ function createAlarmTopic(scope: Construct, id: string, email: string | undefine
   const topic = new Topic(scope, id, { enforceSSL: true })
   // enforceSSL adds a policy, which replaces the default one that lets CloudWatch publish.
   topic.addToResourcePolicy(allowAlarms(scope, topic))
+  // A property injector may have given it a key.
+  if (topic.masterKey !== undefined) admitToKey(scope, topic.masterKey)
   if (email !== undefined) topic.addSubscription(new EmailSubscription(email))
   return topic
 }

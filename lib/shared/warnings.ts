@@ -1,4 +1,4 @@
-import { Annotations } from 'aws-cdk-lib'
+import { Annotations, type Size } from 'aws-cdk-lib'
 import type { Construct } from 'constructs'
 import { routing, withoutRoutes } from '../../src/config/routing.js'
 import { destinationsOf, type Route } from '../../src/core/model/route.js'
@@ -57,6 +57,17 @@ export function warnOfSleeplessCluster(scope: Construct, profile: 'continuous' |
     id('continuousKeepsClusterAwake'),
     'profile is "continuous", but the minimum capacity of the cluster is 0, so that it can pause: polling prevents that. ' +
       'Set profile to "drain", or the minimum capacity to 0.5',
+  )
+}
+
+/** The relay needs about 110 MB with small events, and 135 MB with large ones. */
+export function warnOfLittleMemory(scope: Construct, relayMemory: Size): void {
+  if (relayMemory.isUnresolved() || relayMemory.toMebibytes() >= 192) return
+  warn(
+    scope,
+    'littleMemory',
+    `The relay has ${relayMemory.toMebibytes()} MiB of memory, and may run out of it with large events. ` +
+      'Set relayMemory (relayMemoryMiB in a configuration file) to 192 MiB or more',
   )
 }
 

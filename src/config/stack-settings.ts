@@ -153,7 +153,7 @@ export const stackSettings = {
     propType: 'mebibytes',
     schema: z.number().int().min(128).max(10_240),
     default: 256,
-    doc: "The relay function's memory. Lambda allocates CPU in proportion to it",
+    doc: "The relay function's memory. Lambda allocates CPU in proportion to it. With less than 192, large events may exhaust it",
   },
   /**
    * How long events can be replayed after they have left all queues, from 1 minute to 3650 days.

@@ -150,7 +150,7 @@ describe('an unusable cluster', () => {
     [
       'imported without its secret',
       (stack) => ({ cluster: imported(stack, { secret: undefined }), databaseName: 'shop' }),
-      'cluster is shop/Database, imported without its secret. Add "secret" to DatabaseCluster.fromDatabaseClusterAttributes: name and password of a user who may create tables and roles, such as Secret.fromSecretCompleteArn(this, "Secret", "<its ARN>")',
+      'cluster is shop/Database, imported without its secret. Add "secret" to DatabaseCluster.fromDatabaseClusterAttributes: name and password of a user who may create tables and roles, such as Secret.fromSecretCompleteArn(this, "Secret", "<its ARN>"). After DatabaseCluster.fromLookup, write cluster: { clusterArn: cluster.clusterArn, secret, database }',
     ],
     [
       'imported with an ARN for a secret',

@@ -97,7 +97,12 @@ export type RabbitmqErrorCode = keyof typeof ADVICE
 export const rabbitmq = defineKind({
   configSchema: checkedSchema,
   settingsSchema: checkedSchema,
-  placeholders: { ...credentialPlaceholders, url: `amqps://${'x'.repeat(253)}:5671` },
+  placeholders: {
+    ...credentialPlaceholders,
+    url: `amqps://${'x'.repeat(253)}:5671`,
+    exchange: 'x'.repeat(255),
+    routingKey: 'x'.repeat(255),
+  },
   checkConfig(config, path) {
     checkCredentials(config, path)
     if ((config.secretArn ?? config.secretEnv) !== undefined || isLoopback(new URL(config.url))) return

@@ -1,0 +1,78 @@
+import { ArnFormat, Stack, Stage } from 'aws-cdk-lib'
+import { Grant, type IGrantable } from 'aws-cdk-lib/aws-iam'
+import type { CfnFunction, IFunction } from 'aws-cdk-lib/aws-lambda'
+import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager'
+import { Construct, type IConstruct } from 'constructs'
+import { atSynthesis, isCrossAccount } from '../shared/resource-policy.js'
+import { warn } from '../shared/warnings.js'
+import { RELAY_TAG } from './cross-account.js'
+import { checkStages, comesBefore, resourcesIn, stacksAround } from './other-stacks.js'
+import { databasePermissions, transactionCalls } from './permissions.js'
+
+/** The outbox that a service writes to. */
+export interface WrittenOutbox {
+  readonly construct: IConstruct
+  readonly installation: string
+  readonly clusterArn: string | undefined
+  readonly relay: IFunction
+  /** Returns the resources of the app that the outbox refers to so far. */
+  readonly resources: () => readonly IConstruct[]
+}
+
+const actions = ['lambda:InvokeFunction']
+
+/**
+ * Lets a service use the database and invoke the relay, wherever in the app the service is.
+ *
+ * @throws ConfigurationError if the cluster or the secret is in another stage than the service.
+ */
+export function grantWrite(outbox: WrittenOutbox, grantee: IGrantable, userSecret: ISecret): Grant {
+  const { construct, clusterArn } = outbox
+  const principal = Construct.isConstruct(grantee.grantPrincipal) ? grantee.grantPrincipal : construct
+  const database = databasePermissions(clusterArn, userSecret, [...transactionCalls, 'rds-data:BatchExecuteStatement'])
+    .map(({ actions, resources: resourceArns, conditions }) =>
+      Grant.addToPrincipal({ grantee, actions, resourceArns, conditions: conditions as Record<string, Record<string, unknown>> }),
+    )
+    .reduce((all, one) => all.combine(one))
+
+  // This is the outermost stack that holds the service, but not the outbox.
+  const serviceStack = stacksAround(principal).findLast((stack) => !stacksAround(construct).includes(stack))
+  if (serviceStack === undefined) return invokeByArn(outbox, grantee).combine(database)
+  if (isCrossAccount(serviceStack.account, Stack.of(construct).account)) {
+    warn(
+      construct,
+      'writerInOtherAccount',
+      `${principal.node.path} is in account ${serviceStack.account}, from which it can call neither the Data API nor the relay. ` +
+        `Pass grantWrite a role of account ${Stack.of(construct).account}, and let the service assume it`,
+    )
+    return invokeByArn(outbox, grantee).combine(database)
+  }
+  if (Stage.of(serviceStack) !== Stage.of(construct)) {
+    checkStages('grantee', principal, resourcesIn([clusterArn, userSecret.secretArn]))
+    return invokeByTag(outbox, grantee).combine(database)
+  }
+  // This waits for synthesis, because the app may still add a destination from the service's stack.
+  atSynthesis(construct, () => {
+    const invoke = comesBefore(serviceStack, construct, outbox.resources()) ? invokeByTag : invokeByArn
+    invoke(outbox, grantee)
+  })
+  return database
+}
+
+function invokeByArn({ relay }: WrittenOutbox, grantee: IGrantable): Grant {
+  return Grant.addToPrincipal({ grantee, actions, resourceArns: [relay.functionArn] })
+}
+
+/** Recognizes the relay by a tag, for a service whose stack cannot refer to the relay's. */
+function invokeByTag({ relay, installation }: WrittenOutbox, grantee: IGrantable): Grant {
+  // Tags.of adds an aspect, for which it is too late at synthesis.
+  const resource = relay.node.defaultChild as CfnFunction
+  resource.tags.setTag(RELAY_TAG, installation)
+  const functions = { service: 'lambda', resource: 'function', resourceName: '*', arnFormat: ArnFormat.COLON_RESOURCE_NAME }
+  return Grant.addToPrincipal({
+    grantee,
+    actions,
+    resourceArns: [Stack.of(relay).formatArn(functions)],
+    conditions: { StringEquals: { [`aws:ResourceTag/${RELAY_TAG}`]: installation } },
+  })
+}

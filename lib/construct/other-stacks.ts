@@ -1,0 +1,34 @@
+import { Reference, Stack, Stage, Tokenization } from 'aws-cdk-lib'
+import type { IConstruct } from 'constructs'
+import { refuse } from '../../src/config/problem.js'
+
+/** Returns the resources of this app whose attributes appear in a value, such as a list of ARNs. */
+export function resourcesIn(value: unknown): readonly IConstruct[] {
+  const { tokens } = Tokenization.reverseString(JSON.stringify(value))
+  return tokens.filter((token) => Reference.isReference(token)).map(({ target }) => target)
+}
+
+/** Returns the stack of a construct, followed by those in which it is nested. */
+export function stacksAround(construct: IConstruct): readonly Stack[] {
+  const stack = Stack.of(construct)
+  return [stack, ...(stack.nestedStackParent === undefined ? [] : stacksAround(stack.nestedStackParent))]
+}
+
+/** Tells whether a stack must be deployed before a construct, because it has one of the resources or was declared a dependency. */
+export function comesBefore(stack: Stack, construct: IConstruct, resources: readonly IConstruct[]): boolean {
+  const earlier = new Set([construct, ...resources].flatMap(stacksAround))
+  for (const one of earlier) for (const dependency of one.dependencies) earlier.add(dependency)
+  return earlier.has(stack)
+}
+
+/** @throws ConfigurationError if a resource is in another stage of the same environment, where the CDK cannot refer to it. */
+export function checkStages(setting: string, user: IConstruct, resources: readonly IConstruct[]): void {
+  const { environment } = Stack.of(user)
+  const foreign = resources.find((one) => Stage.of(one) !== Stage.of(user) && Stack.of(one).environment === environment)
+  if (foreign !== undefined)
+    refuse(
+      setting,
+      `${user.node.path} needs ${foreign.node.path}, which is in another stage. ` +
+        'Put both into one stage, or import the resource by its ARN',
+    )
+}
