@@ -122,6 +122,7 @@ export async function startAdoptionRig() {
     user,
     url,
     admin,
+    api,
     databaseName: api.database,
     contextOf,
     events,

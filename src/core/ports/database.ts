@@ -24,6 +24,11 @@ export interface SqlStatement {
   readonly continueAfterTimeout?: boolean | undefined
   /** Lets a statement in a transaction on a direct connection run until the deadline, instead of for at most 45 s. */
   readonly longRunning?: boolean | undefined
+  /**
+   * The SQL that restores the session settings which a transaction has changed. It is sent before a rollback through the Data API,
+   * which may reuse the session. A direct connection is closed instead. By default, nothing is sent.
+   */
+  readonly resetBy?: string | undefined
 }
 
 /** The result of one statement. */

@@ -14,6 +14,8 @@ import type { Connection } from './connection.js'
 
 /** After this timeout the rollback is left to the service, which ends idle transactions after 3 minutes. */
 const rollbackLimitMs = 10_000
+/** The transaction keeps its locks while its session is reset. */
+const resetLimitMs = 2_000
 
 /** Commit and rollback are idempotent, because they name their transaction. */
 const resent: readonly SqlFailureKind[] = ['not-executed', 'ambiguous']
@@ -70,6 +72,7 @@ export function joinTransaction(connection: Connection, transactionId: string): 
   let lost: SqlError | undefined
   let commitSent = false
   let proof: CommitProof | undefined
+  let resetSql: string | undefined
   let state: 'open' | 'committed' | 'rolled-back' | 'gone' = 'open'
 
   const requireOpen = (): void => {
@@ -79,6 +82,11 @@ export function joinTransaction(connection: Connection, transactionId: string): 
 
   const end = async (): Promise<TransactionEnd> => {
     if (state !== 'open') return state === 'committed' ? 'gone' : state
+    if (resetSql !== undefined) {
+      // This fails if the service has ended the transaction already, which leaves nothing to do.
+      const policy = { transactionId, retryOn: [], deadline: deadlineAfter(clock, resetLimitMs) }
+      await connection.execute({ sql: resetSql, repeatable: true }, policy).catch(() => undefined)
+    }
     try {
       const command = new RollbackTransactionCommand({ ...arns, transactionId })
       const policy = { retryOn: resent, deadline: deadlineAfter(clock, rollbackLimitMs) }
@@ -109,6 +117,7 @@ export function joinTransaction(connection: Connection, transactionId: string): 
       inTurn(async () => {
         requireOpen()
         const [statement, options] = statementOf(...call)
+        resetSql = statement.resetBy ?? resetSql
         try {
           return await connection.execute(statement, { transactionId, retryOn: ['not-executed'], deadline: options?.deadline })
         } catch (error) {

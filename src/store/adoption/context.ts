@@ -24,6 +24,8 @@ export async function adoptionEngineOf(executor: SqlExecutor): Promise<AdoptionE
   return (await nameOfEngine(executor)) === 'postgres' ? postgresAdoption : mysqlAdoption
 }
 
+const UNSUPPORTED_PREPARED_STATEMENT = 1295
+
 /** Runs `work` in one transaction. With `rollback`, nothing of it is kept. */
 export async function inTransaction<Result>(
   { database, engine }: AdoptionContext,
@@ -32,7 +34,8 @@ export async function inTransaction<Result>(
   ending: 'commit' | 'rollback' = 'commit',
 ): Promise<Result> {
   const transaction = await database.begin()
-  const run: RunSql = async (sql) => (await transaction.execute({ sql, repeatable: false, longRunning: true })).rows
+  const run: RunSql = async (sql) =>
+    (await transaction.execute({ sql, repeatable: false, longRunning: true, resetBy: engine.resetSettings })).rows
   try {
     await runAll(run, engine.opening(searchPath))
     const result = await work(run)
@@ -41,7 +44,11 @@ export async function inTransaction<Result>(
     return result
   } catch (error) {
     await transaction.rollback()
-    throw error
+    if (!(error instanceof SqlError) || error.errorNumber !== UNSUPPORTED_PREPARED_STATEMENT) throw error
+    const problem = `the Data API cannot run the statements of outbox adopt (MySQL error ${UNSUPPORTED_PREPARED_STATEMENT})`
+    throw new OutboxError('DirectConnectionRequired', `${problem}. Use a direct connection: give --database-url`, {
+      cause: error,
+    })
   }
 }
 

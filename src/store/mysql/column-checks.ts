@@ -31,12 +31,9 @@ export async function addColumnChecksIfEmpty(context: MigrationContext): Promise
   return migrationTransaction(context, 'column checks', [], async (session) => {
     const anyEvent = { sql: `SELECT id FROM ${quotedSchema(schema)}.events LIMIT 1`, repeatable: true }
     if ((await database.execute(anyEvent, context)).rows.length > 0) return false
-    const statements = [
-      `SET SESSION lock_wait_timeout = ${LOCK_TIMEOUT_SECONDS}`,
-      columnChecksStatement(schema),
-      'SET SESSION lock_wait_timeout = DEFAULT',
-    ]
-    for (const sql of statements) await session.execute({ sql, repeatable: true }, context)
+    const resetBy = 'SET SESSION lock_wait_timeout = DEFAULT'
+    const statements = [`SET SESSION lock_wait_timeout = ${LOCK_TIMEOUT_SECONDS}`, columnChecksStatement(schema), resetBy]
+    for (const sql of statements) await session.execute({ sql, repeatable: true, resetBy }, context)
     return true
   })
 }

@@ -99,13 +99,14 @@ function applyTogether(context: MigrationContext, files: readonly SchemaFile[], 
   const { database, schema, deadline } = context
   const name = nameOfFiles(files)
   const migrations = `${quotedSchema(schema)}.migrations`
-  const shortWaits = { sql: 'SET SESSION innodb_lock_wait_timeout = 5', repeatable: true }
+  const usualWaits = 'SET SESSION innodb_lock_wait_timeout = DEFAULT'
+  const shortWaits = { sql: 'SET SESSION innodb_lock_wait_timeout = 5', repeatable: true, resetBy: usualWaits }
   return migrationTransaction(context, name, [shortWaits], async (lock, commitUnknown) => {
     const execute = (sql: string): Promise<SqlResult> => lock.execute({ sql, repeatable: false }, { deadline })
     await execute(`INSERT INTO ${migrations} (name, version, checksum)
         VALUES ${files.map((file) => `('${file.name}', ${file.version ?? 'NULL'}, '')`).join(', ')}
         ON DUPLICATE KEY UPDATE name = name`)
-    await execute('SET SESSION innodb_lock_wait_timeout = DEFAULT')
+    await execute(usualWaits)
     const { rows } = await execute(`SELECT name, checksum
         FROM ${migrations} FORCE INDEX (PRIMARY)
         WHERE name IN (${files.map((file) => `'${file.name}'`).join(', ')})
@@ -153,7 +154,8 @@ async function define(
 ): Promise<void> {
   try {
     for (const sql of [openSession, ...statements, resetSession]) {
-      await session.execute({ sql: inSchema(sql, context.schema), repeatable: false, longRunning: true }, context)
+      const statement = { sql: inSchema(sql, context.schema), repeatable: false, longRunning: true, resetBy: resetSession }
+      await session.execute(statement, context)
     }
   } catch (error) {
     if (!(error instanceof SqlError)) throw error

@@ -172,6 +172,8 @@ export interface AdoptionEngine {
   readonly limitIdleTime: string
   /** Precedes the end of the transaction, and restores what the session must not keep. */
   readonly closing: (ending: 'commit' | 'rollback') => readonly string[]
+  /** Restores the session's settings after a failure, on an engine where a rollback does not. */
+  readonly resetSettings?: string
   /** True if triggers are changed in the transaction that records the change. Otherwise they need a session of their own. */
   readonly hasTransactionalDdl: boolean
 

@@ -226,3 +226,28 @@ it('quotes the earlier name of a renamed table in the command that it suggests',
   await admin.query(`ALTER TABLE ${earlier} RENAME TO box`)
   expect((await adopt()).err).toContain(`outbox adopt --undo --table '${on('public', rig.databaseName)}.old box' first`)
 })
+
+it.runIf(rig.isMysql)(
+  'asks for a direct connection if the Data API cannot prepare its statements, and blames no option',
+  async () => {
+    await rig.createTable()
+    const message = 'This command is not supported in the prepared statement protocol yet; Error code: 1295; SQLState: HY000'
+    rig.api.inject({ match: 'START TRANSACTION', fault: { kind: 'error', name: 'DatabaseErrorException', status: 400, message } })
+    await expect(rig.adopt({ map: ['ordering_key=LOWER(k)'] }, { through: 'data-api' })).rejects.toThrow(
+      /^the Data API cannot run the statements of outbox adopt.*--database-url$/,
+    )
+  },
+)
+
+it.runIf(rig.isMysql)('resets the session of a failed step, which the Data API may reuse', async () => {
+  await rig.createTable()
+  const message = 'denied; Error code: 1142; SQLState: 42000'
+  rig.api.inject({ match: 'MAX_EXECUTION_TIME', fault: { kind: 'error', name: 'DatabaseErrorException', status: 400, message } })
+  await expect(rig.adopt({}, { through: 'data-api' })).rejects.toThrow('denied')
+  expect(rig.api.requests.slice(-4).map(({ sql, operation }) => sql ?? operation)).toEqual([
+    'SET SESSION wait_timeout = 1',
+    like('MAX_EXECUTION_TIME'),
+    like(' wait_timeout = DEFAULT'),
+    'RollbackTransaction',
+  ])
+})

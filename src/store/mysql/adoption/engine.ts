@@ -16,6 +16,8 @@ const mappedValues = eventFields.map((field) => `mapped.${storedName(field)}`).j
 /** These warnings are about a statement's text, such as `utf8mb3` or `BINARY name`, and not about a row. */
 const deprecations: readonly number[] = [1287, 1681, 3719, 3720, 3778]
 
+const resetSettings = `${resetSession}, innodb_lock_wait_timeout = DEFAULT, wait_timeout = DEFAULT`
+
 const assignments = ({ table, mark }: Adoption): string =>
   mark.map(({ target, sql }) => `${quoteName(table.name)}.${quoteName(target.name)} = (${sql})`).join(', ')
 
@@ -36,7 +38,8 @@ export const mysqlAdoption: AdoptionEngine = {
     'START TRANSACTION',
   ],
   limitIdleTime: 'SET SESSION wait_timeout = 1',
-  closing: (ending) => [ending.toUpperCase(), `${resetSession}, innodb_lock_wait_timeout = DEFAULT, wait_timeout = DEFAULT`],
+  closing: (ending) => [ending.toUpperCase(), resetSettings],
+  resetSettings,
   hasTransactionalDdl: false,
 
   readTable,
