@@ -2,6 +2,7 @@
 import type { SqlExecutor, SqlParameter } from '../../core/ports/index.js'
 import type { ActionFilter, EventFilter } from '../../store/shared/engine-port.js'
 import { quotedSchema } from '../../store/postgres/sql-name.js'
+import { readAllRows } from '../../store/shared/large-results.js'
 import { text } from '../../store/shared/row.js'
 
 /** An outbox on PostgreSQL. */
@@ -42,7 +43,7 @@ async function select<Row = Fields>(
   parameters: Record<string, SqlParameter> = {},
 ): Promise<Row[]> {
   const sql = `SELECT CAST(row_to_json(result) AS text) AS fields FROM (${query}) AS result`
-  const { rows } = await database.execute({ sql, parameters, repeatable: true })
+  const rows = await readAllRows(database, { sql, parameters, repeatable: true }, ['fields'])
   return rows.map((row) => JSON.parse(text(row, 'fields')) as Row)
 }
 

@@ -49,13 +49,20 @@ export const operations: Engine['operations'] = {
   async apply(executor, schema, planned, options) {
     const { action, filter, actor, reason, request } = planned
     const { sql, ...choice } = choose(schema, planned)
-    // Only these columns are selected, because the Data API limits the size of a response.
-    const chosen = (
-      await executor.execute({ ...choice, sql: `SELECT c.id, c.destination, c.seq FROM (${sql}) c ORDER BY c.place` }, options)
-    ).rows
+    // The Data API limits the size of a response. So a destination has a number, and only one of its rows has its name.
+    const compact = `SELECT
+        c.id,
+        c.seq,
+        DENSE_RANK() OVER (ORDER BY c.destination) AS number,
+        IF(ROW_NUMBER() OVER (PARTITION BY c.destination) = 1, c.destination, NULL) AS destination
+      FROM (${sql}) c
+      ORDER BY c.place`
+    const { rows: chosen } = await executor.execute({ ...choice, sql: compact }, options)
+    const named = chosen.filter((row) => row['destination'] !== null)
+    const destinations = new Map(named.map((row) => [integer(row, 'number'), text(row, 'destination')]))
     const events = chosen.map((row) => ({
       id: text(row, 'id'),
-      destination: text(row, 'destination'),
+      destination: destinations.get(integer(row, 'number')),
       seq: String(row['seq']),
     }))
     const replayId = filter.replayId ?? request

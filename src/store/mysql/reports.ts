@@ -26,7 +26,8 @@ const blockedBy = (outbox: string): string => `(
  * Selects the status of each event that the query `found` returns as `id`, `created_at` and `destination`. A null destination
  * stands for all. This repeats the view `status`, because MySQL would materialise all of that view for a join.
  *
- * STRAIGHT_JOIN starts from the events found. COUNT(*) = 0 stays a lookup, whereas NOT EXISTS could read a whole table.
+ * STRAIGHT_JOIN starts from the events found. COUNT(*) = 0 stays a lookup, whereas NOT EXISTS could read a whole table. With
+ * the statistics of an empty queue, MySQL would scan the queue for each event unless its index is forced.
  */
 const statusesOf = (outbox: string, found: string, moreColumns = ''): string => `SELECT
     e.id,
@@ -64,7 +65,7 @@ const statusesOf = (outbox: string, found: string, moreColumns = ''): string => 
         WHEN q.due_at > UTC_TIMESTAMP(3) THEN 'scheduled'
         ELSE 'pending'
       END AS status
-    FROM ${outbox}.queue q
+    FROM ${outbox}.queue q FORCE INDEX (queue_event)
     WHERE q.event_id = e.id
       AND q.destination = COALESCE(e.destination, q.destination)
     UNION ALL
@@ -164,7 +165,7 @@ export const reports: Engine['reports'] = {
         FROM ${dialect.auditedEvents(quotedSchema(schema))}
         WHERE t.event_id = :id
       ) h
-      ORDER BY h.at`,
+      ORDER BY h.at, h.destination`,
     parameters: { id },
     repeatable: true,
   }),

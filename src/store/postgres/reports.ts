@@ -104,7 +104,7 @@ export const reports: Engine['reports'] = {
         WHERE a.event_ids @> ARRAY[CAST(:id AS uuid)]
           AND t.event_id = CAST(:id AS uuid)
       ) h
-      ORDER BY h.at`,
+      ORDER BY h.at, h.destination`,
     parameters: { id },
     repeatable: true,
   }),

@@ -2,7 +2,8 @@ import type { ErasureProgress } from '../../core/model/erasure.js'
 import type { SqlCallOptions, SqlExecutor, SqlParameter } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import type { ActionFilter } from '../shared/engine-port.js'
-import { integer, text } from '../shared/row.js'
+import { readAllRows, readLongText } from '../shared/large-results.js'
+import { integer, text, textOrNull } from '../shared/row.js'
 import type { RefusedRowFilter } from './refused-rows.js'
 
 /** Describes one entry of the audit log. */
@@ -23,6 +24,10 @@ export interface AuditSearch {
   /** Maximum number of entries, from 1 to 500. */
   readonly limit: number
 }
+
+/** A filter can list any number of ids. A longer one than this would not fit into a row of the Data API, and is read in parts. */
+const MAX_INLINE_FILTER_BYTES = 48_000
+const filterText = `CONCAT(a.filter, '')`
 
 /**
  * Searches the audit log, and returns the newest entries first.
@@ -47,22 +52,31 @@ export async function searchAuditLog(
       a.actor,
       a.action,
       a.reason,
-      CONCAT(a.filter, '') AS filter,
+      CASE WHEN OCTET_LENGTH(${filterText}) <= ${MAX_INLINE_FILTER_BYTES} THEN ${filterText} END AS filter,
       a.events
     FROM ${quoted(schema)}.audit a
     WHERE ${found}
     ORDER BY a.id DESC
     LIMIT ${limit}`
   const parameters: Record<string, SqlParameter> = search === undefined ? {} : { search: search.toLowerCase() }
-  return (await executor.execute({ sql, parameters, repeatable: true }, options)).rows.map((row) => ({
-    id: integer(row, 'id'),
-    atMs: integer(row, 'at_ms'),
-    actor: text(row, 'actor'),
-    action: text(row, 'action'),
-    reason: text(row, 'reason'),
-    filter: JSON.parse(text(row, 'filter')) as AuditEntry['filter'],
-    events: integer(row, 'events'),
-  }))
+  const entries: AuditEntry[] = []
+  for (const row of await readAllRows(executor, { sql, parameters, repeatable: true }, ['id'], options)) {
+    const id = integer(row, 'id')
+    const filter =
+      textOrNull(row, 'filter') ??
+      (await readLongText(executor, { table: `${quoted(schema)}.audit a`, id, text: filterText }, options))
+    if (filter === null) continue
+    entries.push({
+      id,
+      atMs: integer(row, 'at_ms'),
+      actor: text(row, 'actor'),
+      action: text(row, 'action'),
+      reason: text(row, 'reason'),
+      filter: JSON.parse(filter) as AuditEntry['filter'],
+      events: integer(row, 'events'),
+    })
+  }
+  return entries
 }
 
 /** Lists the events that an entry of the audit log changed. Its filter cannot tell, because they no longer match it. */

@@ -1,5 +1,6 @@
 import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
+import { readAllRows } from '../shared/large-results.js'
 import { boolean, integer, text, textOrNull } from '../shared/row.js'
 import type { SqlDialect } from '../shared/dialect.js'
 
@@ -34,7 +35,8 @@ export interface Cause {
 /** Returns the causes that hold up the most events, largest first. */
 export async function readCauses(executor: SqlExecutor, schema: string, options?: SqlCallOptions): Promise<readonly Cause[]> {
   const { quoted, dialect } = await engineOf(executor, options)
-  const { rows } = await executor.execute({ sql: causesSql(quoted(schema), dialect), repeatable: true }, options)
+  const sql = causesSql(quoted(schema), dialect)
+  const rows = await readAllRows(executor, { sql, repeatable: true }, ['id', 'destination'], options)
   return rows.map((row) => ({
     destination: text(row, 'destination'),
     failed: boolean(row, 'failed'),

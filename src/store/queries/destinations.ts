@@ -2,6 +2,7 @@ import { ConfigurationError } from '../../core/model/errors.js'
 import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import type { PlannedAction } from '../shared/engine-port.js'
+import { readAllRows } from '../shared/large-results.js'
 import { boolean, integerOrNull, text } from '../shared/row.js'
 
 export interface KnownDestination {
@@ -21,7 +22,7 @@ export async function readDestinations(
     FROM ${quoted(schema)}.destinations d
     WHERE d.name <> ''
     ORDER BY d.name`
-  const { rows } = await executor.execute({ sql, repeatable: true }, options)
+  const rows = await readAllRows(executor, { sql, repeatable: true }, ['name'], options)
   return rows.map((row) => ({ name: text(row, 'name'), configured: boolean(row, 'configured') }))
 }
 

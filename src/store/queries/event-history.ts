@@ -1,5 +1,6 @@
 import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
+import { readAllRows } from '../shared/large-results.js'
 import { integer, integerOrNull, text, textOrNull } from '../shared/row.js'
 import { eventStatus, type EventStatus } from './status.js'
 
@@ -58,9 +59,9 @@ export async function readEventDetails(
   const { reports } = await engineOf(executor, options)
   const [event] = (await executor.execute(reports.event(schema, id), options)).rows
   if (event === undefined) return null
-  const [{ rows: statuses }, { rows: steps }] = await Promise.all([
-    executor.execute(reports.statuses(schema, id), options),
-    executor.execute(reports.history(schema, id), options),
+  const [statuses, steps] = await Promise.all([
+    readAllRows(executor, reports.statuses(schema, id), ['destination'], options),
+    readAllRows(executor, reports.history(schema, id), ['at', 'what', 'destination'], options),
   ])
   return {
     event: {

@@ -1,6 +1,7 @@
 import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import type { EventSearch } from '../shared/engine-port.js'
+import { readAllRows } from '../shared/large-results.js'
 import { text } from '../shared/row.js'
 import { eventStatus, type EventStatus } from './status.js'
 
@@ -17,7 +18,7 @@ export async function listEvents(
   options?: SqlCallOptions,
 ): Promise<readonly EventStatus[]> {
   const { reports } = await engineOf(executor, options)
-  return (await executor.execute(reports.list(schema, search), options)).rows.map(eventStatus)
+  return (await readAllRows(executor, reports.list(schema, search), ['id', 'destination'], options)).map(eventStatus)
 }
 
 /** Returns those of the ids that the outbox knows. An event that was deleted by hand is still known while it is queued. */

@@ -1,6 +1,7 @@
 import type { Route } from '../../core/model/route.js'
 import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
+import { readAllRows } from '../shared/large-results.js'
 import { boolean, integer, integerOrNull, text, textOrNull } from '../shared/row.js'
 
 /** The settings with which writers hand events to Debezium. */
@@ -30,7 +31,7 @@ export async function readRecordedRouting(
     FROM ${outbox}.routes
     ORDER BY place, destination`
   const routes = new Map<number, Route & { readonly to: readonly string[] }>()
-  for (const row of (await executor.execute({ sql: routesSql, repeatable: true }, options)).rows) {
+  for (const row of await readAllRows(executor, { sql: routesSql, repeatable: true }, ['place', 'destination'], options)) {
     const place = integer(row, 'place')
     routes.set(place, {
       eventType: globOf(text(row, 'event_type')),

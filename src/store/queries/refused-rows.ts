@@ -2,6 +2,7 @@
 import type { SqlCallOptions, SqlExecutor, SqlParameter, SqlRow, UnsentRows } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import { eventFields } from '../shared/adoption-port.js'
+import { readLongText } from '../shared/large-results.js'
 import { boolean, integer, integerOrNull, single, text, textOrNull } from '../shared/row.js'
 
 /** A broken service may write millions of such rows, so counts stop here. */
@@ -57,8 +58,6 @@ const columnAtFault = `SUBSTRING(r.reason FROM 1 FOR POSITION(' ' IN CONCAT(r.re
 
 /** A page of this size stays below the Data API's 1 MiB a response. */
 const ROWS_PER_CALL = 250
-/** At up to 4 bytes a character, this stays below the Data API's 64 KB a row. */
-const CHARACTERS_PER_CALL = 12_000
 const MAX_GROUPS = 20
 
 /** Counts refused and overdue held rows, with the privileges of a monitor. */
@@ -163,17 +162,7 @@ export async function readRefusedText(
   column: 'payload' | 'source_row',
 ): Promise<string | null> {
   const { quoted } = await engineOf(executor)
-  let whole = ''
-  for (let start = 1; ; start += CHARACTERS_PER_CALL) {
-    const sql = `SELECT SUBSTRING(r.${column} FROM ${start} FOR ${CHARACTERS_PER_CALL}) AS part
-      FROM ${quoted(schema)}.refused_rows r
-      WHERE r.id = :id`
-    const [found] = (await executor.execute({ sql, parameters: { id: row }, repeatable: true })).rows
-    const part = found === undefined ? null : textOrNull(found, 'part')
-    if (part === null) return null
-    if (part === '') return whole
-    whole += part
-  }
+  return readLongText(executor, { table: `${quoted(schema)}.refused_rows`, id: row, text: column })
 }
 
 function conditionsOf({ rows, table, column }: RefusedRowFilter): {

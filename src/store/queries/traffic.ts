@@ -64,6 +64,8 @@ export async function readTraffic(executor: SqlExecutor, schema: string, options
 const minutesForRates = 5
 const secondsForCurrentRates = 10
 const sampleSize = 10_000
+/** Writers can name any number of destinations that do not exist. */
+const maxWrittenDestinations = 500
 const sum = (numbers: readonly number[]) => numbers.reduce((total, number) => total + number, 0)
 
 function trafficSql(outbox: string, { secondsAgo, minutesSince }: SqlDialect): string {
@@ -126,7 +128,7 @@ function trafficSql(outbox: string, { secondsAgo, minutesSince }: SqlDialect): s
  * say nothing about time. The scalar subquery makes each read of `events` a lookup by primary key.
  */
 function writtenSince(label: string, outbox: string, since: string): string {
-  return `SELECT '${label}', w.destination, 0, COUNT(*)
+  return `(SELECT '${label}', w.destination, 0, COUNT(*)
     FROM (
       SELECT q.event_id, q.destination
       FROM ${outbox}.queue q
@@ -138,7 +140,9 @@ function writtenSince(label: string, outbox: string, since: string): string {
         AND r.outcome <> 'rerouted'
     ) w
     WHERE (SELECT e.created_at FROM ${outbox}.events e WHERE e.id = w.event_id) >= ${since}
-    GROUP BY w.destination`
+    GROUP BY w.destination
+    ORDER BY COUNT(*) DESC
+    LIMIT ${maxWrittenDestinations})`
 }
 
 function mostFrequent(label: string, column: string): string {

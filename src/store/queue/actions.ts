@@ -2,6 +2,7 @@ import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { requireConfigured } from '../queries/destinations.js'
 import { engineOf } from '../engine.js'
 import type { OperatorAction, ActionFilter, PlannedAction } from '../shared/engine-port.js'
+import { readAllRows } from '../shared/large-results.js'
 import { integer, integerOrNull, single, text } from '../shared/row.js'
 
 /** Describes the events that an action would change. */
@@ -57,7 +58,8 @@ export async function previewAction(
   const { operations, quoted } = await engineOf(executor, options)
   const select = async (selection: PlannedAction, sql: (chosen: string) => string) => {
     const { sql: chosen, parameters } = operations.chosen(schema, selection)
-    return (await executor.execute({ sql: sql(`(${chosen}) c`), parameters, repeatable: true }, options)).rows
+    // Only the counts can be too many, and they have one row for each destination.
+    return readAllRows(executor, { sql: sql(`(${chosen}) c`), parameters, repeatable: true }, ['destination'], options)
   }
   const [counts, sample, overtaking] = await Promise.all([
     select(planned, countsSql),
@@ -108,6 +110,9 @@ function overtakingSql(outbox: string, chosen: string): string {
       AND later.failed_at IS NULL`
 }
 
+/** Each request is a batch of up to 1,000 events, and counting millions in one statement would outlast its timeout. */
+const REQUESTS_PER_CALL = 100
+
 /**
  * Reads the current state of the events that these requests changed.
  *
@@ -151,15 +156,13 @@ export async function readActionProgress(
       COUNT(CASE WHEN p.failed IS NULL AND p.outcome = 'delivered' THEN 1 END) AS delivered,
       COUNT(CASE WHEN p.failed IS NULL AND p.outcome <> 'delivered' THEN 1 END) AS gone
     FROM progress p`
-  const parameters = { requests: JSON.stringify(requests) }
-  const row = single((await executor.execute({ sql, parameters, repeatable: true }, options)).rows)
-  return {
-    delivered: integer(row, 'delivered'),
-    failed: integer(row, 'failed'),
-    waiting: integer(row, 'waiting'),
-    refused: integer(row, 'refused'),
-    gone: integer(row, 'gone'),
+  const total = { delivered: 0, failed: 0, waiting: 0, refused: 0, gone: 0 }
+  for (let first = 0; first < requests.length; first += REQUESTS_PER_CALL) {
+    const parameters = { requests: JSON.stringify(requests.slice(first, first + REQUESTS_PER_CALL)) }
+    const row = single((await executor.execute({ sql, parameters, repeatable: true }, options)).rows)
+    for (const state of Object.keys(total) as (keyof ActionProgress)[]) total[state] += integer(row, state)
   }
+  return total
 }
 
 /** Counts the queued events that match a filter, by destination. */
@@ -170,7 +173,7 @@ export async function countQueued(
   options?: SqlCallOptions,
 ): Promise<readonly QueuedEvents[]> {
   const { operations } = await engineOf(executor, options)
-  const { rows } = await executor.execute(operations.count(schema, filter), options)
+  const rows = await readAllRows(executor, operations.count(schema, filter), ['destination'], options)
   return rows.map((row) => ({
     destination: text(row, 'destination'),
     pending: integer(row, 'pending'),

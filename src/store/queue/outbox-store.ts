@@ -10,6 +10,7 @@ import { countUnsentRows } from '../queries/refused-rows.js'
 import { decodeClaims } from './claim-rows.js'
 import { createDebeziumStore } from './debezium-store.js'
 import { encodeReports } from './settlement.js'
+import { readAllRows } from '../shared/large-results.js'
 import { boolean, integer, integerOrNull, single, text, textOrNull } from '../shared/row.js'
 
 const MAX_CRASHES = { none: 0, 'first-crash': 1, all: 1_000_000 }
@@ -54,7 +55,10 @@ export function createOutboxStore(executor: SqlExecutor, { schema }: { readonly 
 
     readPayload: (id, options) => readPayload(executor, schema, id, options),
 
-    backlog: async (options) => (await call((queue) => queue.backlog(schema), options)).map(backlog),
+    async backlog(options) {
+      const { queue } = await engineOf(executor, options)
+      return (await readAllRows(executor, queue.backlog(schema), ['destination'], options)).map(backlog)
+    },
 
     async cleanup(retentionSeconds, maxRows, options) {
       const { queue } = await engineOf(executor, options)

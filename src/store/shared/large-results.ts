@@ -1,0 +1,61 @@
+// Reads results that may exceed the Data API's limits of 1 MiB for a response and 64 KB for a row.
+import { SqlError } from '../../core/model/errors.js'
+import type { SqlCallOptions, SqlExecutor, SqlRow, SqlStatement } from '../../core/ports/index.js'
+import { textOrNull } from './row.js'
+
+const FIRST_PAGE_ROWS = 1000
+/** At up to 4 bytes a character, this fits into a row. */
+const CHARACTERS_PER_CALL = 12_000
+
+/**
+ * Reads the rows of a sorted SELECT: in one call if they fit, and otherwise in pages, which shrink until they do.
+ *
+ * Each page has a snapshot of its own, so this suits reports, and not the choice of events to change. The columns `key` tell the
+ * rows apart, so that one which moves to the next page is not returned twice.
+ */
+export async function readAllRows(
+  executor: SqlExecutor,
+  statement: SqlStatement,
+  key: readonly string[],
+  options?: SqlCallOptions,
+): Promise<readonly SqlRow[]> {
+  try {
+    return (await executor.execute(statement, options)).rows
+  } catch (error) {
+    if (!isOversize(error)) throw error
+  }
+
+  const found = new Map<string, SqlRow>()
+  let pageRows = FIRST_PAGE_ROWS
+  for (let offset = 0; ;) {
+    try {
+      const sql = `SELECT * FROM (${statement.sql}) whole LIMIT ${pageRows} OFFSET ${offset}`
+      const { rows } = await executor.execute({ ...statement, sql }, options)
+      for (const row of rows) found.set(JSON.stringify(key.map((column) => String(row[column]))), row)
+      if (rows.length < pageRows) return [...found.values()]
+      offset += pageRows
+    } catch (error) {
+      if (!isOversize(error) || pageRows === 1) throw error
+      pageRows = Math.ceil(pageRows / 4)
+    }
+  }
+}
+
+const isOversize = (error: unknown): boolean => error instanceof SqlError && error.kind === 'oversize'
+
+/** Reads a text of any size from the row of `table` that has this `id`. Returns null if it is null, or if the row is gone. */
+export async function readLongText(
+  executor: SqlExecutor,
+  { table, id, text }: { readonly table: string; readonly id: number; readonly text: string },
+  options?: SqlCallOptions,
+): Promise<string | null> {
+  let whole = ''
+  for (let start = 1; ; start += CHARACTERS_PER_CALL) {
+    const sql = `SELECT SUBSTRING(${text} FROM ${start} FOR ${CHARACTERS_PER_CALL}) AS part FROM ${table} WHERE id = :id`
+    const [found] = (await executor.execute({ sql, parameters: { id }, repeatable: true }, options)).rows
+    const part = found === undefined ? null : textOrNull(found, 'part')
+    if (part === null) return null
+    if (part === '') return whole
+    whole += part
+  }
+}

@@ -1,0 +1,80 @@
+// Each report must return through the Data API what it returns on a direct connection, also if that exceeds the API's limits.
+import { randomUUID } from 'node:crypto'
+import { expect, inject, test } from 'vitest'
+import type { SqlExecutor } from '../../../src/core/ports/index.js'
+import { searchAuditLog } from '../../../src/store/queries/audit-log.js'
+import { readCauses } from '../../../src/store/queries/causes.js'
+import { readDestinations } from '../../../src/store/queries/destinations.js'
+import { readEventDetails } from '../../../src/store/queries/event-history.js'
+import { listEvents } from '../../../src/store/queries/events.js'
+import { readTraffic } from '../../../src/store/queries/traffic.js'
+import { applyAction, countQueued, previewAction, readActionProgress } from '../../../src/store/queue/actions.js'
+import { createOutboxStore } from '../../../src/store/queue/outbox-store.js'
+import { startTestDataApi } from '../../support/data-api.js'
+import { startMysqlDataApi } from '../../support/mysql.js'
+import { mysqlQueueRig, queueRig } from '../../support/queue-rig.js'
+
+const mysqlUrl = inject('mysqlUrl') as string | undefined
+const api = mysqlUrl === undefined ? await startTestDataApi() : await startMysqlDataApi()
+const rig = 'pgUrl' in api ? queueRig(api.pgUrl) : mysqlQueueRig(mysqlUrl!)
+const dataApi = api.databaseAs()
+await rig.reset(['a'], [{ eventType: '*', to: 'a' }])
+
+const insert = (into: string, count: number, row: (n: number) => string) =>
+  rig.query(`INSERT INTO outbox.${into} VALUES ${Array.from({ length: count }, (_, n) => `(${row(n)})`).join()}`)
+const longest = `REPEAT('語', 2000)`
+const misspelled = (n: number) => `CONCAT(REPEAT('x', 245), '${n}')`
+
+// These are 200 failed events with long errors, of which the first has a long history.
+const [id = ''] = await rig.write('Failed', null, 200)
+await rig.query(
+  `UPDATE outbox.queue
+   SET failed_at = due_at, next_at = NULL, last_error = ${longest}, last_error_code = CONCAT(seq, REPEAT('語', 1990))`,
+)
+await insert('receipts (event_id, destination, at, outcome, attempts, error)', 200, (n) => {
+  return `'${id}', 'a', ${rig.dialect.now} - ${rig.dialect.ms(1000 * n)}, 'failed', ${n}, ${longest}`
+})
+// A service has written to thousands of destinations that do not exist.
+await insert('events (event_type, payload, destination)', 4500, (n) => `'Stranded', '{}', ${misspelled(n)}`)
+await insert('destinations (name, configured)', 4500, (n) => `${misspelled(n)}, FALSE`)
+// Operators have chosen events by their ids, once by more than fit into a row.
+const [eventsColumn, events] = rig.engine === 'mysql' ? ['events', '0'] : ['event_ids', `'{}'`]
+await insert(`audit (actor, action, reason, filter, request, ${eventsColumn})`, 30, (n) => {
+  const filter = JSON.stringify({ ids: Array<string>(n === 7 ? 2000 : 1000).fill(id) })
+  return `'test', 'discard', 'test', '${filter}', '${randomUUID()}', ${events}`
+})
+
+const reports: Record<string, (executor: SqlExecutor) => Promise<unknown>> = {
+  'the list of events': (executor) => listEvents(executor, 'outbox', { status: 'failed', limit: 501 }),
+  'the history of an event': (executor) => readEventDetails(executor, 'outbox', id),
+  'the audit log': (executor) => searchAuditLog(executor, 'outbox', { limit: 500 }),
+  'the backlog': async (executor) =>
+    (await createOutboxStore(executor, { schema: 'outbox' }).backlog()).map(({ destination, due }) => [destination, due]),
+  'the list of destinations': (executor) => readDestinations(executor, 'outbox'),
+  'the count of an action': (executor) => countQueued(executor, 'outbox', {}),
+  'the preview of an action': (executor) => previewAction(executor, 'outbox', { action: 'discard', filter: {} }),
+  'the traffic': async (executor) => (await readTraffic(executor, 'outbox')).busiest,
+}
+
+test.each(Object.keys(reports))('%s can be read although it exceeds a response', async (name) => {
+  expect(await reports[name]!(dataApi)).toEqual(await reports[name]!(rig.executor))
+})
+
+test('the progress of an action is the sum of its batches, however many statements read them', async () => {
+  const requests = Array.from({ length: 250 }, () => randomUUID())
+  for (const request of [requests[0], requests[249]]) await rig.act('acknowledge', { status: 'failed' }, { maxRows: 3, request })
+  expect(await readActionProgress(dataApi, 'outbox', requests)).toMatchObject({ failed: 6, waiting: 0 })
+})
+
+test('the causes can be read although they exceed a response', async () => {
+  await rig.query(`DELETE FROM outbox.queue WHERE destination <> 'a'`)
+  const causes = await readCauses(dataApi, 'outbox')
+  expect(causes).toHaveLength(100)
+  expect(causes).toEqual(await readCauses(rig.executor, 'outbox'))
+})
+
+test('an action can choose more events than a response could hold with their destinations', async () => {
+  await insert('events (event_type, payload, destination)', 4000, (n) => `'Stranded', '{}', ${misspelled(n % 2)}`)
+  const action = { action: 'acknowledge', filter: { eventType: 'Stranded' }, maxRows: 10_000 } as const
+  expect(await applyAction(dataApi, 'outbox', { ...action, actor: 'test', reason: 'test', request: randomUUID() })).toBe(4000)
+})
