@@ -1,3 +1,4 @@
+import { Stack, Token } from 'aws-cdk-lib'
 import type { Construct } from 'constructs'
 import { maxInstallationCharacters } from '../../src/config/file/engine.js'
 import { refuse } from '../../src/config/problem.js'
@@ -16,10 +17,7 @@ const DIGEST_CHARACTERS = 8
  * installationNameOf(outbox) // 'shop_outbox' for Shop/Outbox
  */
 export function installationNameOf({ node }: Construct): string {
-  const name = node.path
-    .toLowerCase()
-    .replaceAll(/[^a-z0-9]+/g, '_')
-    .replaceAll(/^_|_$/g, '')
+  const name = plainName(node.path)
   if (name.length <= MAX_INSTALLATION_CHARACTERS) return name
   // a digest of the path
   const digest = node.addr.slice(-DIGEST_CHARACTERS)
@@ -34,4 +32,40 @@ export function checkInstallationName(scope: Construct, installation: string, en
     `Use at most ${postgres} characters on PostgreSQL, and ${mysql} on MySQL`
   if (installation.length > (engine === 'mysql' ? mysql : postgres)) refuse('installation', problem)
   if (engine === undefined && installation.length > mysql) warn(scope, 'installationTooLongForMysql', `installation ${problem}`)
+}
+
+/** Matches the words with which teams name their stages. */
+const STAGE_WORD = /^(dev|development|test|qa|uat|sandbox|preview|stage|staging|stg|preprod|prd|prod|production)\d*$/
+
+/**
+ * Warns if the stack's name tells stages apart in a way that the installation's name does not. The stages are then synthesised
+ * separately, so neighbours.ts cannot see them together.
+ *
+ * @param given is the `installation` prop.
+ */
+export function warnOfSharedName(scope: Construct, installation: string, given: string | undefined): void {
+  let stack = Stack.of(scope)
+  while (stack.nestedStackParent !== undefined) stack = stack.nestedStackParent
+  const { stackName, artifactId, node } = stack
+  if (Token.isUnresolved(stackName)) return
+  const wordsOf = (name: string): readonly string[] => plainName(name.replaceAll(/(?<=[a-z])(?=[A-Z])/g, '_')).split('_')
+  const isLikelyShared =
+    given === undefined
+      ? stackName !== artifactId && plainName(stackName) !== plainName(node.path)
+      : wordsOf(stackName).some((word) => STAGE_WORD.test(word) && !plainName(given).includes(word))
+  if (!isLikelyShared) return
+  warn(
+    scope,
+    'installationSharedByStages',
+    `installation is "${installation}" whatever the stack's name is ("${stackName}"). Two stages with one installation share ` +
+      'their metrics and alarms in an account and region, and cannot share a cluster. Give each new stage an installation of its ' +
+      `own, and set source to "${installation}" if its consumers expect that. Keep the name of a stage that is deployed already`,
+  )
+}
+
+function plainName(text: string): string {
+  return text
+    .toLowerCase()
+    .replaceAll(/[^a-z0-9]+/g, '_')
+    .replaceAll(/^_|_$/g, '')
 }

@@ -47,7 +47,7 @@ export function refuseMigrationProps(props: OutboxRelayBaseProps, installation: 
   if (takeOverFrom !== undefined)
     refuse(
       'takeOverFrom',
-      `is "${takeOverFrom}", but the schema is managed elsewhere. Remove it, and run ` +
+      `is "${takeOverFrom}", but the schema is managed elsewhere. Remove it, keep source as consumers know it, and run ` +
         inSchema(
           `npx --no-install aurora-outbox-relay migrate --installation ${installation} --take-over-from ${takeOverFrom}`,
           schema,

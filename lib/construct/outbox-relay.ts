@@ -19,7 +19,7 @@ import { admitRelay } from './cross-account.js'
 import { upgradeProps } from './deprecated-props.js'
 import { OutboxDestination, type OutboxTarget } from './destination.js'
 import { grantWrite } from './grant-write.js'
-import { checkInstallationName, installationNameOf } from './installation.js'
+import { checkInstallationName, installationNameOf, warnOfSharedName } from './installation.js'
 import { isLookupPending, withoutDummies } from './lookups.js'
 import { migrateAtDeploy, refuseMigrationProps } from './migration.js'
 import { AlarmScopes } from '../monitoring/alarm-scopes.js'
@@ -103,11 +103,12 @@ export class OutboxRelay extends MeasuredOutbox {
     const place = (this.#place = placeOf(this, props))
     const installation = (this.installation = props.installation ?? installationNameOf(this))
     checkInstallationName(this, installation, place.engine)
+    warnOfSharedName(this, installation, props.installation)
     joinNeighbours({ construct: this, installation, place })
     const timing = resolveTiming(props)
     warnOfSleeplessCluster(this, timing.profile, minCapacityOf(props))
     warnOfUnmatchedEvents(this, props.routes ?? [])
-    for (const mistake of findLikelyMistakes(props)) warn(this, mistake.id, mistake.message)
+    for (const mistake of findLikelyMistakes({ ...props, installation })) warn(this, mistake.id, mistake.message)
     if (props.source === undefined) tellSource(this, installation)
     // This waits for synthesis, because the app may still add destinations and enable the Data API.
     this.node.addValidation({ validate: () => [...dataApiProblems(props), ...this.#routingProblems()] })

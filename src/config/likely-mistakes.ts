@@ -4,12 +4,18 @@ import { show } from './problem.js'
 /** A value that is accepted, but probably does not do what its author meant. */
 export interface LikelyMistake {
   /** A stable name, by which a CDK app can acknowledge the warning. */
-  readonly id: 'paddedPattern' | 'repeatedPattern' | 'sourceNotUri'
+  readonly id: 'paddedPattern' | 'repeatedPattern' | 'sourceNotUri' | 'takeoverChangesSource'
   readonly setting: string
   readonly message: string
 }
 
-const inspected = z.object({ source: z.string().optional(), routes: z.array(z.object({ eventType: z.string() })).optional() })
+const name = z.string().optional()
+const inspected = z.object({
+  installation: name,
+  takeOverFrom: name,
+  source: name,
+  routes: z.array(z.object({ eventType: z.string() })).optional(),
+})
 
 /** The characters that RFC 3986 allows in a URI reference. Brackets are allowed only around an IPv6 host. */
 const URI_REFERENCE = /^(?:(?:[a-z][a-z\d+.-]*:)?\/\/\[[\da-f:.]+\])?(?:[\w.~:/?@!$&'()*+,;=-]|%[\da-f]{2}|#(?!.*#))*$/i
@@ -17,7 +23,8 @@ const PADDED = /^[\s\p{Cf}]|[\s\p{Cf}]$/u
 
 /** Inspects a configuration or the construct's props. Invalid values are left to validation. */
 export function findLikelyMistakes(config: unknown): readonly LikelyMistake[] {
-  const { source, routes = [] } = inspected.safeParse(config).data ?? {}
+  const { routes = [], ...names } = inspected.safeParse(config).data ?? {}
+  const { source } = names
   const mistakes: LikelyMistake[] = []
   const add = (id: LikelyMistake['id'], setting: string, value: string, problem: string): void => {
     mistakes.push({ id, setting, message: `${setting} is ${show(value)}, ${problem}` })
@@ -30,6 +37,9 @@ export function findLikelyMistakes(config: unknown): readonly LikelyMistake[] {
       source,
       'which is not a URI reference, so CloudEvents SDKs may reject every message. Use a name such as "order-service"',
     )
+
+  const sourceChange = findSourceChange(names)
+  if (sourceChange !== undefined) mistakes.push({ id: 'takeoverChangesSource', setting: 'takeOverFrom', message: sourceChange })
 
   const firstUse = new Map<string, number>()
   for (const [index, { eventType }] of routes.entries()) {
@@ -52,4 +62,15 @@ export function findLikelyMistakes(config: unknown): readonly LikelyMistake[] {
       )
   }
   return mistakes
+}
+
+type Names = { readonly [Name in 'installation' | 'takeOverFrom' | 'source']?: string | null | undefined }
+
+/** Returns a warning if a takeover would give the messages another source, on which consumers' rules no longer match. */
+export function findSourceChange({ installation, takeOverFrom, source }: Names): string | undefined {
+  if (typeof takeOverFrom !== 'string' || takeOverFrom === installation || typeof source === 'string') return undefined
+  return (
+    `takeOverFrom is ${show(takeOverFrom)} and source is not set, so the source of messages becomes the new installation's name. ` +
+    `Rules that match on the earlier source would receive nothing. Set source to it: ${show(takeOverFrom)}, unless it was set`
+  )
 }

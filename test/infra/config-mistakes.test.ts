@@ -98,7 +98,7 @@ const mistakes: readonly Mistake[] = [
   [
     'a take-over where nothing migrates',
     { schemaManagement: 'managed-elsewhere', takeOverFrom: 'shop' },
-    'takeOverFrom is "shop", but the schema is managed elsewhere. Remove it, and run npx --no-install aurora-outbox-relay migrate --installation orders --take-over-from shop',
+    'takeOverFrom is "shop", but the schema is managed elsewhere. Remove it, keep source as consumers know it, and run npx --no-install aurora-outbox-relay migrate --installation orders --take-over-from shop',
   ],
   [
     'a role for a permissions boundary',

@@ -1,9 +1,9 @@
-import { Stack } from 'aws-cdk-lib'
+import { NestedStack, Stack, Stage, type StackProps } from 'aws-cdk-lib'
 import { Template } from 'aws-cdk-lib/assertions'
 import { Queue } from 'aws-cdk-lib/aws-sqs'
 import { describe, expect, it } from 'vitest'
 import { type OutboxCluster, OutboxRelay, type OutboxRelayProps } from '../../lib/index.js'
-import { environmentOf, otherStack, propsOf, resourcesOf, temporaryApp } from './synthesis.js'
+import { environmentOf, otherStack, propsOf, resourcesOf, temporaryApp, warningIdsOf } from './synthesis.js'
 
 /** Another outbox in the stack, with a secret and a bus of its own. */
 const outbox = (stack: Stack, id: string, changes: Partial<OutboxRelayProps> = {}): OutboxRelay =>
@@ -64,6 +64,33 @@ describe('the name of an installation', () => {
     const names = [`${long}-One`, `${long}-Two`].map((id, index) => outbox(stack, id, { schema: `schema_${index}` }).installation)
     for (const name of names) expect(name).toMatch(/^shop_events_o_[a-z0-9]{8}$/)
     expect(names[0]).not.toBe(names[1])
+  })
+
+  const env = { account: '111122223333', region: 'eu-central-1' }
+  const stackOf = (id: string, props?: StackProps) => new Stack(temporaryApp(), id, { env, ...props })
+
+  it.each<[stack: string, make: () => Stack, installation: string | undefined, isShared: boolean]>([
+    ['named by its id', () => stackOf('ShopStaging'), undefined, false],
+    ['in a stage', () => new Stack(new Stage(temporaryApp(), 'Staging', { env }), 'Shop'), undefined, false],
+    ['with a name of its own', () => stackOf('Shop', { stackName: 'shop-blue' }), undefined, true],
+    ['nested in one with a name', () => new NestedStack(stackOf('Shop', { stackName: 'shop-blue' }), 'Events'), undefined, true],
+    ['whose name alone has the stage', () => stackOf('ShopStaging'), 'shop', true],
+    ['whose stage is in both names', () => stackOf('Shop', { stackName: 'shop-prod' }), 'shop_prod', false],
+    ['without a stage', () => stackOf('Products'), 'shop', false],
+  ])('gets a warning if other stages are likely to have it too: a stack %s', (_, make, installation, isShared) => {
+    const stack = make()
+    outbox(stack, 'Outbox', installation === undefined ? {} : { installation })
+    expect(warningIdsOf(stack).includes('installationSharedByStages')).toBe(isShared)
+  })
+
+  it.each([
+    [{ takeOverFrom: 'orders' }, true],
+    [{ takeOverFrom: 'orders', source: 'orders' }, false],
+    [{ takeOverFrom: 'shop_outbox' }, false],
+  ])('gets a warning if a takeover changes the source: %o', (props, isChanged) => {
+    const stack = otherStack()
+    outbox(stack, 'Outbox', props)
+    expect(warningIdsOf(stack).includes('takeoverChangesSource')).toBe(isChanged)
   })
 
   it('is the default source of its messages, and synthesis says so', () => {
