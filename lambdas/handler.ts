@@ -9,10 +9,14 @@ import { systemClock } from '../src/db/shared/system-clock.js'
 import { type JobContext, type JobRun, createStallLogger, logFailure, type JobName } from '../src/runtime/job.js'
 import { openOutbox, type OutboxHandle } from '../src/runtime/outbox.js'
 import { createPowertoolsTelemetry } from '../src/telemetry/powertools-telemetry.js'
+import { explainFailedLogin } from './failed-login.js'
 import { createEnvironmentLoader, type Environment } from './stored-settings.js'
 
 /** This much of the invocation's time is reserved for flushing metrics and returning. */
 const MARGIN_MS = 2_000
+
+/** Most invocations read no secret, and never load this client. */
+const readSecret = async (arn: string): Promise<string> => (await import('../src/secrets/client.js')).readSecret(arn)
 
 export interface HandlerContext<S extends Settings> extends JobContext<JobSettings<S>> {
   readonly database: SqlDatabase
@@ -54,8 +58,7 @@ export function createHandler<S extends Settings & typeof databaseSettings, Resu
   const loadEnvironment = createEnvironmentLoader({
     environment: process.env,
     revision: handler === 'migrate' ? 'deployed' : 'latest',
-    // Most installations have no stored settings, and never load this client.
-    readSecret: async (arn) => (await import('../src/secrets/client.js')).readSecret(arn),
+    readSecret,
     clock: systemClock,
     onStale: ({ setting, message }) => {
       telemetry.log('configuration-error', { setting, reason: `${message}. The previous settings stay in use` })
@@ -85,6 +88,10 @@ export function createHandler<S extends Settings & typeof databaseSettings, Resu
       return await run({ id: context.awsRequestId, functionArn: context.invokedFunctionArn, event, deadline })
     } catch (error) {
       if (!(error instanceof OutboxError)) throw error
+      if (handler !== 'migrate' && wiring !== undefined) {
+        const { secretArn, schema } = readJobSettings(databaseSettings, wiring.environment)
+        await explainFailedLogin(error, { role: handler, secretArn, schema, readSecret })
+      }
       logFailure(telemetry, handler, error)
       error.stack = `${error.name}: ${error.message}`
       throw error
