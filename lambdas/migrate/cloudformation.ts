@@ -5,7 +5,7 @@ import { storedSettingsVariables } from '../../src/config/stored-settings.js'
 import type { Environment } from '../stored-settings.js'
 
 /** Describes the fields that are read from a custom resource request. Every property value arrives as a string. */
-interface DeploymentRequest {
+export interface DeploymentRequest {
   readonly RequestType: 'Create' | 'Update' | 'Delete'
   /** The response is sent to this presigned URL. */
   readonly ResponseURL: string
@@ -13,11 +13,17 @@ interface DeploymentRequest {
   readonly RequestId: string
   readonly LogicalResourceId: string
   readonly PhysicalResourceId?: string
-  readonly ResourceProperties?: { readonly Settings?: Environment; readonly [name: string]: unknown }
+  readonly ResourceProperties?: Properties
+  readonly OldResourceProperties?: Properties
 }
 
-/** CloudFormation limits a response to 4,096 bytes, and a character has up to 4. */
-const MAX_REASON_CHARACTERS = 800
+interface Properties {
+  readonly Settings?: Environment
+  readonly [name: string]: unknown
+}
+
+/** CloudFormation limits a response to 4,096 bytes. The rest is for the ids and the log's location. */
+const MAX_REASON_BYTES = 2_400
 const SEND_ATTEMPTS = 3
 const SEND_TIMEOUT_MS = 5_000
 
@@ -30,8 +36,9 @@ const SEND_TIMEOUT_MS = 5_000
  * - If the migration itself failed, it is an update to the values that the id already stands for.
  * - If a later resource failed, it is a delete of the new id, after the function has got its previous settings back.
  *
- * Both restore the routes if they can and always report success, so that a deployment can roll back while the database is
- * unreachable. A delete with the function's own routes runs nothing, so deleting the stack does not touch the database.
+ * Both restore the installation, its users and its routes if they can. They always report success, so that a deployment can roll
+ * back while the database is unreachable. A delete with the function's own settings runs nothing, so deleting the stack does not
+ * touch the database.
  *
  * @param hasOtherRouting tells whether the settings in a request route events differently from the function's own.
  */
@@ -58,10 +65,10 @@ export function answeringCloudFormation<Result>(
     try {
       result = await run(event, context)
     } catch (error) {
-      if (before !== physicalId) {
+      if (!isRollback(event)) {
         const reason = error instanceof Error ? error.message : String(error)
         const where = ` (log group ${context.logGroupName}, stream ${context.logStreamName})`
-        const Reason = reason.slice(0, MAX_REASON_CHARACTERS) + where
+        const Reason = shortened(reason) + where
         await answer(event, { Status: 'FAILED', Reason, PhysicalResourceId: before ?? physicalId })
         throw error
       }
@@ -76,7 +83,18 @@ export function isDeploymentRequest(event: unknown): event is DeploymentRequest 
   return typeof event === 'object' && event !== null && 'RequestType' in event && 'ResponseURL' in event
 }
 
-function idOf(properties: DeploymentRequest['ResourceProperties'] = {}): string {
+/** Tells whether a request is the update that follows a failed one, and goes back to the last values that were migrated. */
+export function isRollback({ RequestType, PhysicalResourceId, ResourceProperties }: DeploymentRequest): boolean {
+  return RequestType === 'Update' && PhysicalResourceId === idOf(ResourceProperties)
+}
+
+function shortened(reason: string): string {
+  const characters = Array.from(reason).slice(0, MAX_REASON_BYTES)
+  while (Buffer.byteLength(JSON.stringify(characters.join(''))) > MAX_REASON_BYTES) characters.pop()
+  return characters.join('')
+}
+
+function idOf(properties: Properties = {}): string {
   const inOrder = (_: string, value: unknown): unknown =>
     typeof value === 'object' && value !== null && !Array.isArray(value)
       ? Object.fromEntries(Object.entries(value).sort(([one], [other]) => (one < other ? -1 : 1)))
@@ -101,9 +119,10 @@ async function answer(
   }
 }
 
-/** These decide what a migration records about destinations and routes. The revision stands for those that are stored. */
+/** These decide who delivers the events, and where to. The revision stands for the destinations and routes that are stored. */
 const routingVariables: readonly string[] = [
   storedSettingsVariables.revision,
+  migrateSettings.installation.env,
   migrateSettings.destinations.env,
   migrateSettings.routes.env,
   migrateSettings.source.env,

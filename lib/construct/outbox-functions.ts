@@ -6,7 +6,7 @@ import { type IQueue, Queue, QueueEncryption } from 'aws-cdk-lib/aws-sqs'
 import type { Construct } from 'constructs'
 import { cleanupSettings, migrateSettings, monitorSettings, relaySettings } from '../../src/config/settings.js'
 import { stackSettings } from '../../src/config/stack-settings.js'
-import { userName, type UserRole } from '../../src/core/model/database-user.js'
+import type { UserRole } from '../../src/core/model/database-user.js'
 import type { Destinations } from '../../src/destinations/kinds.js'
 import { acknowledge } from '../shared/nag.js'
 import { warnOfLittleMemory } from '../shared/warnings.js'
@@ -119,7 +119,7 @@ export class OutboxFunctions {
   statementsOf(role: UserRole): readonly PolicyStatement[] {
     return [
       ...databasePermissions(this.placeOf(role).resourceArn, this.#secretOf(role), ['rds-data:ExecuteStatement']),
-      ...proxyPermissions(this.props.proxy, userName(this.installation, role)),
+      ...proxyPermissions(this.props.proxy, this.installation, role),
     ]
   }
 

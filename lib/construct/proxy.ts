@@ -4,7 +4,7 @@ import { CfnDBProxy } from 'aws-cdk-lib/aws-rds'
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Construct } from 'constructs'
 import { refuse } from '../../src/config/problem.js'
-import { alternateName } from '../../src/core/model/database-user.js'
+import { alternateName, distinctUserName, userName, type UserRole } from '../../src/core/model/database-user.js'
 import { warn } from '../shared/warnings.js'
 import { secretPermissions } from './permissions.js'
 import type { OutboxProxy } from './outbox-relay-props.js'
@@ -46,14 +46,22 @@ export function requiresIam(proxy: OutboxProxy | undefined): boolean {
   return entriesOf(resourceOf(proxy))[0]?.iamAuth === 'REQUIRED'
 }
 
-/** Returns the permissions to log in to a proxy. A secret that was rotated before there was a proxy may name the alternate user. */
-export function proxyPermissions(proxy: OutboxProxy | undefined, user: string): readonly PolicyStatement[] {
+/**
+ * Returns the permissions to log in to a proxy, under each name that the migration may give the user. A secret that was rotated
+ * before there was a proxy may name the alternate user.
+ */
+export function proxyPermissions(
+  proxy: OutboxProxy | undefined,
+  installation: string,
+  role: UserRole,
+): readonly PolicyStatement[] {
   const resource = resourceOf(proxy)
   if (resource === undefined || !requiresIam(proxy)) return []
   const stack = Stack.of(resource)
   const arnFormat = ArnFormat.COLON_RESOURCE_NAME
   const { resourceName: proxyId = '' } = stack.splitArn(resource.attrDbProxyArn, arnFormat)
-  const resources = [user, alternateName(user)].map((name) =>
+  const names = [userName(installation, role), distinctUserName(installation, role, '??????')]
+  const resources = [...names, ...names.map(alternateName)].map((name) =>
     stack.formatArn({ service: 'rds-db', resource: 'dbuser', resourceName: `${proxyId}/${name}`, arnFormat }),
   )
   return [new PolicyStatement({ actions: ['rds-db:connect'], resources })]

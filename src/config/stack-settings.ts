@@ -43,7 +43,7 @@ export const stackSettings = {
   takeOverFrom: {
     schema: databaseSettings.installation.parse,
     defaultDoc: 'none',
-    doc: '[Take the outbox over](migrations.md#two-stacks-on-one-outbox) from this installation. Remove it afterwards',
+    doc: '[Take the outbox over](../guide/refactor-a-stack.md#hand-the-outbox-to-another-installation) from this installation. Remove it afterwards',
   },
   /**
    * The database schema that is reserved for this outbox.

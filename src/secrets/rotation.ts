@@ -7,7 +7,15 @@ import type { Clock } from '../core/model/clock.js'
 import { alternateName, type DatabaseUser, PasswordRefusedError, type UserRole } from '../core/model/database-user.js'
 import { ConfigurationError, OutboxError } from '../core/model/errors.js'
 import { type Login, newPassword } from './login.js'
-import { readLogin, undefinedIfMissing, unwritable, userOf, type SecretVersion, type UserSecrets } from './user-secrets.js'
+import {
+  readLogin,
+  undefinedIfMissing,
+  unwritable,
+  userOf,
+  writeLogin,
+  type SecretVersion,
+  type UserSecrets,
+} from './user-secrets.js'
 
 const steps = ['createSecret', 'setSecret', 'testSecret', 'finishSecret'] as const
 
@@ -26,6 +34,8 @@ export interface Rotation {
   readonly clock: Pick<Clock, 'epochMs'>
   readonly secrets: UserSecrets
   readonly strategy: 'alternating-users' | 'single-user'
+  /** Returns the name that the next user gets: the proposed one, unless its password must not change. */
+  readonly nameOfNext: (proposed: Pick<DatabaseUser, 'role' | 'name'>) => Promise<string>
   /** Creates the user or sets its password. */
   readonly make: (user: DatabaseUser) => Promise<void>
   /** Throws unless the user can log in and has its permissions. */
@@ -74,33 +84,42 @@ export async function rotate(
   return { role, user: login.username }
 }
 
+/** The user that a secret names once `applySecrets` has run, and why that changed, if it did. */
+export interface AppliedSecret extends Pick<DatabaseUser, 'role' | 'name'> {
+  readonly change?: 'replaceTakenUser' | 'replaceRefusedPassword'
+}
+
 /**
- * Gives a new password to each user whose current one the database's policy refuses, and returns those users. The passwords that
- * CloudFormation generates have no special character, and a template that asked for one would regenerate every existing secret.
+ * Makes the user of each secret, under its name in `renamed` if it has one there.
  *
- * The user is created before its secret changes, so a failure in between leaves a secret that is refused and replaced again.
+ * A password that the database's policy refuses is replaced. The passwords that CloudFormation generates have no special
+ * character, and a template that asked for one would regenerate every existing secret.
+ *
+ * A user is created before its secret changes, so a secret that worked before never names a user that does not exist.
  *
  * @throws PasswordRefusedError if the new password is refused too. The secret is then unchanged.
  */
-export async function replaceRefusedPasswords(
-  rotation: Pick<Rotation, 'client' | 'secrets' | 'strategy' | 'make'>,
-): Promise<readonly { readonly role: UserRole; readonly user: string }[]> {
-  const { client, secrets, strategy, make } = rotation
-  const replaced: { role: UserRole; user: string }[] = []
+export async function applySecrets(
+  { client, secrets, strategy, make }: Pick<Rotation, 'client' | 'secrets' | 'strategy' | 'make'>,
+  renamed: ReadonlyMap<UserRole, string>,
+): Promise<readonly AppliedSecret[]> {
+  const applied: AppliedSecret[] = []
   for (const [role, SecretId] of Object.entries(secrets) as [UserRole, string][]) {
-    const { login } = await readLogin(client, role, SecretId)
+    const { login: stored } = await readLogin(client, role, SecretId)
+    let login: Login = { ...stored, username: renamed.get(role) ?? stored.username }
+    let change: AppliedSecret['change'] = login.username === stored.username ? undefined : 'replaceTakenUser'
     try {
       await make(userOf(role, login))
     } catch (error) {
       if (!(error instanceof PasswordRefusedError)) throw error
-      const next = nextLogin(login, strategy)
-      await make(userOf(role, next))
-      const put = new PutSecretValueCommand({ SecretId, SecretString: JSON.stringify(next) })
-      await client.send(put).catch((cause: unknown) => unwritable(role, SecretId, cause))
-      replaced.push({ role, user: next.username })
+      login = nextLogin(login, strategy)
+      change = 'replaceRefusedPassword'
+      await make(userOf(role, login))
     }
+    if (change !== undefined) await writeLogin(client, role, SecretId, login)
+    applied.push({ role, name: login.username, ...(change && { change }) })
   }
-  return replaced
+  return applied
 }
 
 function nextLogin({ username }: Login, strategy: Rotation['strategy']): Login {
@@ -111,11 +130,12 @@ function nextLogin({ username }: Login, strategy: Rotation['strategy']): Login {
 async function createNext(
   { SecretId, ClientRequestToken }: RotationStep,
   role: UserRole,
-  { client, clock, strategy }: Rotation,
+  { client, clock, strategy, nameOfNext }: Rotation,
 ): Promise<Login> {
   const current = await readLogin(client, role, SecretId)
   const isAlternating = strategy === 'alternating-users'
-  const next = nextLogin(current.login, strategy)
+  const proposed = nextLogin(current.login, strategy)
+  const next = { ...proposed, username: await nameOfNext({ role, name: proposed.username }) }
   const minutesLeft = Math.ceil(MINUTES_BETWEEN - (clock.epochMs() - current.createdMs) / 60_000)
   if (isAlternating && minutesLeft > 0) {
     const previous = await readIfThere(client, role, SecretId, { VersionStage: 'AWSPREVIOUS' })

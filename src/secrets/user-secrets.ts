@@ -31,16 +31,40 @@ const FIRST_VERSION_ID = '00000000-0000-4000-8000-000000000001'
  *
  * @throws OutboxError `SecretUnreadable` or `SecretUnwritable`
  */
-export async function fillEmptySecrets(client: SecretsManagerClient, secrets: UserSecrets, installation: string): Promise<void> {
+export async function fillEmptySecrets(
+  client: SecretsManagerClient,
+  secrets: UserSecrets,
+  nameOf: (role: UserRole) => Promise<string>,
+): Promise<void> {
   for (const [role, SecretId] of Object.entries(secrets) as [UserRole, string][]) {
     const current = await readVersion(client, role, SecretId, {}).catch(undefinedIfMissing)
     if ((current?.SecretString ?? '') !== '') continue
-    const SecretString = JSON.stringify({ username: userName(installation, role), password: newPassword() })
+    const SecretString = JSON.stringify({ username: await nameOf(role), password: newPassword() })
     const put = new PutSecretValueCommand({ SecretId, SecretString, ClientRequestToken: FIRST_VERSION_ID })
     await client.send(put).catch((cause: unknown) => {
       if ((cause as Error).name !== 'ResourceExistsException') unwritable(role, SecretId, cause)
     })
   }
+}
+
+/**
+ * Puts the previous login back into each secret that CloudFormation has regenerated for a new name of the installation, and that
+ * still names that name's user.
+ *
+ * @throws OutboxError `SecretUnreadable` or `SecretUnwritable`
+ */
+export async function restorePreviousLogins(client: SecretsManagerClient, secrets: UserSecrets, newName: string): Promise<void> {
+  for (const [role, SecretId] of Object.entries(secrets) as [UserRole, string][]) {
+    if ((await readLogin(client, role, SecretId)).login.username !== userName(newName, role)) continue
+    const previous = await readLogin(client, role, SecretId, { VersionStage: 'AWSPREVIOUS' }).catch(undefinedIfMissing)
+    if (previous !== undefined) await writeLogin(client, role, SecretId, previous.login)
+  }
+}
+
+/** @throws OutboxError `SecretUnwritable` */
+export async function writeLogin(client: SecretsManagerClient, role: UserRole, SecretId: string, login: Login): Promise<void> {
+  const put = new PutSecretValueCommand({ SecretId, SecretString: JSON.stringify(login) })
+  await client.send(put).catch((cause: unknown) => unwritable(role, SecretId, cause))
 }
 
 export function userOf(role: UserRole, { username, password }: Login): DatabaseUser {

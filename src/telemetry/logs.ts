@@ -171,7 +171,7 @@ export const logCatalogue: Readonly<Record<LogMessage, LogDefinition>> = {
     level: 'INFO',
     text: 'Secret rotation step completed',
     meaning:
-      'The rotation for the function `role` has completed `step`. After `finishSecret` or `replaceRefusedPassword`, the function logs in as `user`',
+      'The rotation for the function `role` has completed `step`. After `finishSecret`, `replaceRefusedPassword` or `replaceTakenUser`, the function logs in as `user`',
   },
   'process-started': {
     level: 'INFO',

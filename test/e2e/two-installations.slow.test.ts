@@ -45,12 +45,10 @@ describe('a second installation on an outbox', () => {
     `the outbox in schema "outbox" is served by installation "${by}", so "${other}" must not deliver from it`
 
   it('is rejected with both names by its migration, its deployment and each of its functions', async () => {
-    expect(await reason(start('shop', 'migrate'))).toBe(
-      `${refused('local', 'shop')}: give "shop" another schema (setting schema), or take this one over: set takeOverFrom (--take-over-from) to "local"`,
-    )
+    expect(await reason(start('shop', 'migrate'))).toContain(refused('local', 'shop'))
     await write('Before')
     for (const handler of ['relay', 'cleanup', 'monitor'] as const)
-      expect(await reason(start('shop', handler)), handler).toBe(refused('local', 'shop'))
+      expect(await reason(start('shop', handler)), handler).toContain(refused('local', 'shop'))
     expect(await deliveredTo('Before')).toEqual([])
   })
 
@@ -72,7 +70,10 @@ describe('a second installation on an outbox', () => {
 
     await before.ended
     const last = before.results.at(-1)!
-    expect(last.error).toMatchObject({ name: 'SchemaError', message: refused('shop', 'local') })
+    expect(last.error).toMatchObject({
+      name: 'SchemaError',
+      message: expect.stringContaining(refused('shop', 'local')) as string,
+    })
     expect(last.logs.some((line) => line.includes('"schema-refused"'))).toBe(true)
     // no invocation that began afterwards did anything, and the one before it had no more than its time
     expect(before.results.filter(({ begunAtMs, error }) => begunAtMs > takenAtMs && error === null)).toEqual([])
@@ -107,7 +108,7 @@ describe('a second installation on an outbox', () => {
 
     const { code, out } = await migrate('--installation', 'local', '--take-over-from', 'shop')
     expect([code, JSON.parse(out)]).toMatchObject([0, { installation: 'local' }])
-    expect(await reason(start('shop', 'relay'))).toBe(refused('local', 'shop'))
+    expect(await reason(start('shop', 'relay'))).toContain(refused('local', 'shop'))
     expect((await start('local', 'relay').invoke()).error).toBeNull()
   })
 })

@@ -40,6 +40,17 @@ export function userName(installation: string, role: UserRole): string {
   return `${installation}_${role}`
 }
 
+/**
+ * Returns a name for a function's user whose usual name is taken. It shortens the installation's name as far as it must.
+ *
+ * @example
+ * distinctUserName('orders', 'relay', '3fa9c1') // 'orders_relay_3fa9c1'
+ */
+export function distinctUserName(installation: string, role: UserRole, suffix: string): string {
+  const ending = `${userName('', role)}_${suffix}`
+  return installation.slice(0, MAX_NAME_BYTES - alternateName(ending).length) + ending
+}
+
 /** Maximum length of an installation's name, so that the longest user name still fits. */
 export const MAX_INSTALLATION_CHARACTERS =
   MAX_NAME_BYTES - Math.max(...userRoles.map((role) => alternateName(userName('', role)).length))

@@ -101,6 +101,8 @@ export function createFunctions({
         destinations,
         routes: config.routing.routes,
         userSecrets: USER_SECRETS,
+        // Local stacks share their users with earlier ones in other databases of the same server.
+        takeOverFrom: INSTALLATION,
       }),
     ),
   }

@@ -5,16 +5,19 @@ import { requireDebeziumLog, configureDebezium, renewDebeziumTrigger } from '../
 import { configure, type StrandedEvents } from '../../store/queue/configure.js'
 import { explainRefusedMigration, readLimitations } from '../../store/queries/privilege-advice.js'
 import type { MigrationContext } from '../../store/schema/port.js'
-import { migrate, type MigrateOptions, type MigrationReport } from '../../store/migrate/migrator.js'
+import { migrate, type MigrationReport } from '../../store/migrate/migrator.js'
 import { makeUsers, readRoleNames, type RoleNames } from '../../store/migrate/users.js'
+import { checkUserClaims, type UserClaim } from './user-claims.js'
 
-export interface InstallRequest extends Pick<MigrateOptions, 'installation' | 'takeOverFrom'> {
+export interface InstallRequest extends UserClaim {
   /** The destinations and routes to record. If absent, those in the database stay as they are. */
   readonly routing?: Routing | undefined
   /** The threshold of the backlog age alarm. It is recorded with the routes, and is the default if absent. */
   readonly backlogAgeSeconds?: number | undefined
-  /** Reads the credentials of the functions' database users. It is called after the schema is up to date. */
+  /** Reads the credentials of the functions' database users. It is called more than once, because they may rotate meanwhile. */
   readonly readUsers: () => Promise<readonly DatabaseUser[]>
+  /** Makes those users and returns them, for a caller that may change their secrets. By default they are made as they are. */
+  readonly makeUsers?: (() => Promise<InstallReport['users']>) | undefined
 }
 
 export interface InstallReport extends MigrationReport {
@@ -32,11 +35,11 @@ export async function installOutbox(context: MigrationContext, request: InstallR
   const { database, schema } = context
   const { installation, takeOverFrom, routing } = request
   const logWarnings = (routing?.debezium ?? []).length === 0 ? [] : await requireDebeziumLog(context)
+  const userWarnings = await checkUserClaims(context, request, await request.readUsers())
   const report = await migrate(database, { ...context, installation, takeOverFrom }).catch((error: unknown) =>
     explainRefusedMigration(error, context, 'outbox'),
   )
-  const users = await request.readUsers()
-  await makeUsers(context, users)
+  const users = await (request.makeUsers?.() ?? makeUsersAsRead(context, request))
   if (routing === undefined) await renewDebeziumTrigger(context)
   else await configureDebezium(context, routing.debezium ?? [], report.installation)
   if (routing !== undefined) await recordAlarmAge(database, schema, request.backlogAgeSeconds ?? null, context)
@@ -44,8 +47,14 @@ export async function installOutbox(context: MigrationContext, request: InstallR
   return {
     ...report,
     stranded,
-    warnings: [...(report.warnings ?? []), ...logWarnings, ...(await readLimitations(context))],
+    warnings: [...(report.warnings ?? []), ...logWarnings, ...userWarnings, ...(await readLimitations(context))],
     roles: await readRoleNames(context),
     users: users.map(({ role, name }) => ({ role, name })),
   }
+}
+
+async function makeUsersAsRead(context: MigrationContext, { readUsers }: InstallRequest): Promise<readonly DatabaseUser[]> {
+  const users = await readUsers()
+  await makeUsers(context, users)
+  return users
 }

@@ -10,6 +10,7 @@ import { readMeta } from '../queries/meta.js'
 import { checkPlacement } from '../queries/server.js'
 import { findAlteredTables, type SchemaProblem } from './altered-tables.js'
 import { buildIndexes, converge, type Convergence } from './converge.js'
+import { type InstallationClaim, recordInstallation, refuseOtherInstallation } from './installation.js'
 import {
   migrationTarget,
   readCatalogue,
@@ -24,16 +25,9 @@ import type { Catalogue, SchemaDefinition, SchemaFile } from '../schema/port.js'
 import { text } from '../shared/row.js'
 import { allFiles, readInboxMigrations, readSchemaDefinition } from '../schema-files.js'
 
-export interface MigrateOptions {
+export interface MigrateOptions extends InstallationClaim {
   /** The schema of the outbox; created if it is missing. */
   readonly schema: string
-  /** The installation that is to deliver from this outbox; recorded if none is yet. Absent: nothing is recorded or checked. */
-  readonly installation?: string | undefined
-  /**
-   * The installation that `installation` may take the outbox over from. Any other that is recorded is refused, so that two
-   * stacks cannot take it from each other by turns. Absent: none.
-   */
-  readonly takeOverFrom?: string | undefined
   readonly clock: Clock
   /** No attempt starts beyond it. A database that is resuming, or tables that are in use, are waited for until then. */
   readonly deadline: Deadline
@@ -83,7 +77,7 @@ export async function migrate(database: SqlDatabase, options: MigrateOptions): P
   const recorded = await readRecordedFiles(target, catalogue)
   const meta = await readInstalledMeta(target, catalogue)
   refuseAltered(recorded, definition.migrations, schema)
-  refuseOtherInstallation(meta?.installation ?? null, options)
+  await refuseOtherInstallation(target.context, meta?.installation ?? null, options)
   const { placement, migration } = target.engine
   if (meta !== null) await placement?.checkServiceDatabase(database, schema, options)
 
@@ -102,10 +96,10 @@ export async function migrate(database: SqlDatabase, options: MigrateOptions): P
   await placement?.recordServiceDatabase(database, schema, options)
   // Another database may have been recorded since the first check.
   const warnings = await checkPlacement(database, schema, options)
-  await recordInstallation(target, options)
+  await recordInstallation(target.context, options)
   const { schemaVersion, installation } = await readMeta(database, schema, options)
   // Another installation may have been recorded since the first check.
-  refuseOtherInstallation(installation, { ...options, takeOverFrom: undefined })
+  await refuseOtherInstallation(target.context, installation, { installation: options.installation })
   const { applied, restored, problems } = result
   return {
     schema,
@@ -203,23 +197,4 @@ function refuseAltered(recorded: readonly RecordedFile[], migrations: readonly S
       )
     }
   }
-}
-
-function refuseOtherInstallation(found: string | null, { schema, installation, takeOverFrom }: MigrateOptions): void {
-  if (installation === undefined) return
-  if (found === null || found === installation || found === takeOverFrom) return
-  const named = takeOverFrom === undefined ? '' : ` (takeOverFrom is "${takeOverFrom}")`
-  throw new SchemaError(
-    `the outbox in schema "${schema}" is served by installation "${found}", so "${installation}" must not deliver from it: ` +
-      `give "${installation}" another schema (setting schema), or take this one over: set takeOverFrom (--take-over-from) to "${found}"${named}`,
-  )
-}
-
-async function recordInstallation({ context, engine }: MigrationTarget, options: MigrateOptions): Promise<void> {
-  const { installation, takeOverFrom = null } = options
-  if (installation === undefined) return
-  const sql = `UPDATE ${engine.quoted(context.schema)}.meta
-    SET installation = :installation
-    WHERE one = TRUE AND (installation IS NULL OR installation = :take_over_from)`
-  await context.database.execute({ sql, parameters: { installation, take_over_from: takeOverFrom }, repeatable: true }, context)
 }

@@ -1,7 +1,7 @@
-import type { DatabaseUser } from '../../core/model/database-user.js'
+import { alternateName, type DatabaseUser } from '../../core/model/database-user.js'
 import { engineOf } from '../engine.js'
 import { ownRole } from '../schema/grants.js'
-import type { MigrationContext } from '../schema/port.js'
+import type { MigrationContext, UserOwners } from '../schema/port.js'
 
 /**
  * Makes the functions' database users, or gives those that are there their password. Each has its rights by its role, and may connect to this
@@ -15,6 +15,17 @@ import type { MigrationContext } from '../schema/port.js'
  */
 export async function makeUsers(context: MigrationContext, users: readonly DatabaseUser[]): Promise<void> {
   if (users.length > 0) await (await engineOf(context.database, context)).migration.makeUsers(context, users)
+}
+
+/** Reads from a user's roles which outboxes it belongs to. */
+export async function findOwners(context: MigrationContext, name: string): Promise<UserOwners> {
+  const { migration } = await engineOf(context.database, context)
+  const memberships = await migration.readMemberships(context, name, alternateName(name))
+  return {
+    isTaken: memberships.length > 0,
+    isOwn: memberships.some(({ outbox }) => outbox === 'this'),
+    others: [...new Set(memberships.filter(({ outbox }) => outbox === 'other').map(({ scope }) => scope))].sort(),
+  }
 }
 
 /** Throws `SchemaError` unless the user is there, may log in, and has the rights of its role. */

@@ -3,7 +3,7 @@ import { SqlError } from '../../core/model/errors.js'
 import { isPermissionDenied } from '../shared/check-schema.js'
 import { compareGrants, grantKey, ownRole, sharedRoleNames, type Grant } from '../schema/grants.js'
 import type { MigrationEngine } from '../schema/port.js'
-import { text, textOrNull } from '../shared/row.js'
+import { boolean, text, textOrNull } from '../shared/row.js'
 import { quotedSchema, runIf } from './sql-name.js'
 
 /** A role's name has 32 characters, of which `outbox_operator.` takes 16. */
@@ -71,6 +71,32 @@ function byPrivilege(schema: string, grants: readonly Grant[]): readonly (readon
     roles.set(what, [...(roles.get(what) ?? []), `\`${role}\``])
   }
   return [...roles].map(([what, names]) => [what, names.join(', ')])
+}
+
+/** A user who may not read the roles learns of none. It cannot rotate passwords either, and the manual lists that privilege. */
+export const readMemberships: MigrationEngine['readMemberships'] = async ({ database, schema, deadline }, user, alternate) => {
+  const sql = `SELECT held.scope,
+      EXISTS (SELECT 1
+              FROM information_schema.tables t
+              WHERE t.table_name = 'meta'
+                AND CAST(held.scope AS BINARY) IN (CAST(t.table_schema AS BINARY),
+                                                   CAST(LEFT(SHA2(t.table_schema, 256), ${MAX_SCOPE_CHARACTERS}) AS BINARY))) AS is_installed
+    FROM (
+      SELECT REGEXP_REPLACE(RTRIM(CONVERT(d.default_role_user USING utf8mb4)), '^[^.]*[.]?', '') AS scope
+      FROM mysql.default_roles d
+      WHERE d.user IN (:name, :alternate)
+        AND SUBSTRING_INDEX(RTRIM(d.default_role_user), '.', 1) IN (${sharedRoleNames.map((role) => `'${role}'`).join(', ')})
+    ) held`
+  try {
+    const { rows } = await database.execute({ sql, parameters: { name: user, alternate }, repeatable: true }, { deadline })
+    return rows.map((row) => {
+      const scope = text(row, 'scope')
+      return { scope, outbox: scope === roleScope(schema) ? 'this' : boolean(row, 'is_installed') ? 'other' : 'none' }
+    })
+  } catch (error) {
+    if (error instanceof SqlError && isPermissionDenied(error)) return []
+    throw error
+  }
 }
 
 /** information_schema lists a table only for users with a privilege on it. On `audit` these are operators and the master. */

@@ -6,7 +6,7 @@ import { text } from '../shared/row.js'
 import { backfillIdempotencyLocks } from './backfill.js'
 import { describe, readCatalogue, readHiddenObjects, tables } from './catalogue.js'
 import { addColumnChecksIfEmpty, offerColumnChecks } from './column-checks.js'
-import { grantRole, grantStatements, login, readPermissions } from './grants.js'
+import { grantRole, grantStatements, login, readMemberships, readPermissions } from './grants.js'
 import { planOpenGate } from './installation-gate.js'
 import { HOW_TO_TRUST_CREATORS, requirePreconditions, UNTRUSTED_CREATORS } from './preconditions.js'
 import { indexStatements, requiredState, restoreColumn } from './repairs.js'
@@ -45,6 +45,7 @@ export const migration: MigrationEngine = {
   grantStatements,
   login,
   grantRole,
+  readMemberships,
   makeUsers,
   checkUser,
   script,

@@ -2,7 +2,7 @@ import { databaseRoles, type DatabaseUser, PasswordRefusedError } from '../../co
 import { SchemaError, SqlError } from '../../core/model/errors.js'
 import type { MigrationContext } from '../schema/port.js'
 import type { Engine } from '../shared/engine-port.js'
-import { ownRole } from '../schema/grants.js'
+import { isRoleName, ownRole } from '../schema/grants.js'
 import { roleScope } from './grants.js'
 import { integer, single, text } from '../shared/row.js'
 
@@ -74,8 +74,7 @@ async function run({ database, deadline }: MigrationContext, sql: string, right:
 const MAX_NAME_CHARACTERS = 32
 
 async function quotedName({ database, deadline }: MigrationContext, { name, role }: DatabaseUser): Promise<string> {
-  const isRole = Object.values(databaseRoles).includes(name)
-  if (name.length > MAX_NAME_CHARACTERS || /[\0"'`\\]/.test(name) || isRole) {
+  if (name.length > MAX_NAME_CHARACTERS || /[\0"'`\\]/.test(name) || isRoleName(name)) {
     throw new SchemaError(
       `the ${role}'s secret names the database user ${JSON.stringify(name)}: it must be a name of its own, at most ${MAX_NAME_CHARACTERS} characters, without quotes`,
     )

@@ -1,5 +1,5 @@
 import { grantKey, optionalRole, sharedRoleNames } from '../schema/grants.js'
-import type { MigrationEngine } from '../schema/port.js'
+import type { Membership, MigrationEngine } from '../schema/port.js'
 import { boolean, single, text, textOrNull } from '../shared/row.js'
 import { requireSchema } from '../shared/schema-name.js'
 import { quotedIdentifier } from './sql-name.js'
@@ -150,6 +150,35 @@ BEGIN
     END;
   END LOOP;
 END $$`
+}
+
+/** A copy of a database keeps the privileges of the original's roles, so a role's name must fit the database too. */
+export const readMemberships: MigrationEngine['readMemberships'] = async ({ database, schema, deadline }, user, alternate) => {
+  const sql = `SELECT held.scope,
+      CASE
+        WHEN held.scope = ${roleScope(schema)} THEN 'this'
+        WHEN held.scope <> '' AND EXISTS (
+          SELECT 1
+          FROM pg_shdepend privilege
+          JOIN pg_database d ON d.oid = privilege.dbid
+          WHERE privilege.refobjid = held.oid
+            AND privilege.classid = CAST('pg_namespace' AS regclass)
+            AND (starts_with(held.scope, d.datname || '.') OR strpos(held.scope, '.') = 0)
+            AND (d.datname <> current_database()
+                 OR privilege.objid NOT IN (SELECT oid FROM pg_namespace WHERE nspname = :schema))
+        ) THEN 'other'
+        ELSE 'none'
+      END AS outbox
+    FROM (
+      SELECT r.oid, regexp_replace(r.rolname, '^[^.]*[.]?', '') AS scope
+      FROM pg_roles u
+      JOIN pg_auth_members m ON m.member = u.oid
+      JOIN pg_roles r ON r.oid = m.roleid
+      WHERE u.rolname IN (:name, :alternate)
+        AND split_part(r.rolname, '.', 1) = ANY (${sharedRoles})
+    ) held`
+  const { rows } = await database.execute({ sql, parameters: { schema, name: user, alternate }, repeatable: true }, { deadline })
+  return rows.map((row) => ({ scope: text(row, 'scope'), outbox: text(row, 'outbox') as Membership['outbox'] }))
 }
 
 export const login: MigrationEngine['login'] = (schema) => ({

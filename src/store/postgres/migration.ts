@@ -4,7 +4,7 @@ import type { MigrationEngine } from '../schema/port.js'
 import { migrationTransaction, nameOfFiles } from '../schema/migration-transaction.js'
 import { boolean } from '../shared/row.js'
 import { describe, readCatalogue, tables } from './catalogue.js'
-import { grantRole, grantStatements, login, readPermissions } from './grants.js'
+import { grantRole, grantStatements, login, readMemberships, readPermissions } from './grants.js'
 import { becomeOwner, migrationSession } from './migration-session.js'
 import { buildIndex, indexStatements, requiredState, restoreColumn } from './repairs.js'
 import { recordFile, script } from './script.js'
@@ -34,6 +34,7 @@ export const migration: MigrationEngine = {
   grantStatements,
   login,
   grantRole,
+  readMemberships,
   makeUsers,
   checkUser,
   script,

@@ -3,7 +3,7 @@ import { SchemaError, SqlError } from '../../core/model/errors.js'
 import type { SqlTransaction } from '../../core/ports/index.js'
 import { migrationTransaction } from '../schema/migration-transaction.js'
 import type { MigrationContext } from '../schema/port.js'
-import { ownRole } from '../schema/grants.js'
+import { isRoleName, ownRole } from '../schema/grants.js'
 import { roleScope } from './grants.js'
 import { boolean, single, text } from '../shared/row.js'
 import { scramVerifier } from './scram.js'
@@ -161,7 +161,7 @@ async function run({ deadline }: MigrationContext, transaction: SqlTransaction, 
 const MAX_NAME_BYTES = 63
 
 function quotedName({ name, role }: DatabaseUser): string {
-  const isRole = name === 'public' || Object.values(databaseRoles).includes(name)
+  const isRole = name === 'public' || isRoleName(name)
   if (Buffer.byteLength(name) > MAX_NAME_BYTES || /[\0"']/.test(name) || isRole) {
     throw new SchemaError(
       `the ${role}'s secret names the database user ${JSON.stringify(name)}: it must be a name of its own, at most ${MAX_NAME_BYTES} bytes, without quotes`,

@@ -14,6 +14,10 @@ export const optionalRole = 'outbox_eraser'
 /** The name of an outbox's own role, such as `outbox_writer.shop.outbox`. */
 export const ownRole = (sharedRole: string, scope: string): string => `${sharedRole}.${scope}`
 
+/** Tells whether a name is that of a shared role, or of any outbox's own role. */
+export const isRoleName = (name: string): boolean =>
+  sharedRoleNames.some((shared) => name === shared || name.startsWith(ownRole(shared, '')))
+
 /** One privilege of one role. A grant on a function holds for all of its overloads. */
 export interface Grant {
   readonly role: string

@@ -103,6 +103,8 @@ export interface MigrationEngine {
   login(schema: string): SqlStatement
   /** Returns the SQL with which an administrator gives a role to a user. */
   grantRole(role: string, user: string, host?: string): string
+  /** Returns the roles of outboxes that either of two users has. */
+  readMemberships(context: MigrationContext, user: string, alternate: string): Promise<readonly Membership[]>
   makeUsers(context: MigrationContext, users: readonly DatabaseUser[]): Promise<void>
   checkUser(context: MigrationContext, user: DatabaseUser): Promise<void>
   /**
@@ -115,6 +117,23 @@ export interface MigrationEngine {
     purpose: 'install' | 'upgrade',
     releasedTriggers: readonly string[],
   ): string
+}
+
+/** A user's membership in a role of an outbox. */
+export interface Membership {
+  /** What the role's name ends with. It is empty for a shared role. */
+  readonly scope: string
+  /** `none` stands for a shared role, and for one whose outbox has been dropped or renamed. */
+  readonly outbox: 'this' | 'other' | 'none'
+}
+
+/** The outboxes that a user, or the other user of its rotation, belongs to. */
+export interface UserOwners {
+  /** A migration has made the user, or somebody has given it a role of an outbox. */
+  readonly isTaken: boolean
+  readonly isOwn: boolean
+  /** The other outboxes that still exist, each by the ending of its roles' names. */
+  readonly others: readonly string[]
 }
 
 export interface ScriptStep {

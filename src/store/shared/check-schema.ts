@@ -39,7 +39,9 @@ export function checkSchema(meta: OutboxMeta | null, { relayVersion, installatio
   }
   if (meta.installation !== null && meta.installation !== installation) {
     return refuse(
-      `the outbox in schema "${schema}" is served by installation "${meta.installation}", so "${installation}" must not deliver from it`,
+      `the outbox in schema "${schema}" is served by installation "${meta.installation}", so "${installation}" must not deliver from it. ` +
+        `If that takeover was given up, deploy "${installation}" with takeOverFrom set to "${meta.installation}". ` +
+        'If this database is a copy, discard its pending events first (docs/reference/restore.md)',
     )
   }
   return { ok: true }
@@ -55,7 +57,7 @@ export async function readSchemaCheck(
     return checkSchema(await store.meta(options), expectation)
   } catch (error) {
     if (!(error instanceof SqlError)) throw error
-    if (missing.includes(error.errorNumber ?? error.sqlState)) return checkSchema(null, expectation)
+    if (isMissingOutbox(error)) return checkSchema(null, expectation)
     if (!isPermissionDenied(error)) throw error
     return refuse(
       `the database user may not read the outbox in schema "${expectation.schema}": grant it outbox_relay, outbox_cleanup, outbox_monitor or outbox_operator`,
@@ -66,6 +68,8 @@ export async function readSchemaCheck(
 /** What the databases say of a table or schema that is not there, and of one that the user may not read. */
 const missing: readonly unknown[] = ['42P01', '3F000', 1146, 1049]
 const denied: readonly unknown[] = ['42501', 1142, 1143, 1044, 1370]
+
+export const isMissingOutbox = (error: SqlError): boolean => missing.includes(error.errorNumber ?? error.sqlState)
 
 export const isPermissionDenied = (error: SqlError): boolean => denied.includes(error.errorNumber ?? error.sqlState)
 

@@ -198,14 +198,20 @@ describe("the error for a master user's missing privilege", () => {
 })
 
 describe('a user name', () => {
-  it.each(['master', 'outbox_relay', 'public', `"; DROP SCHEMA outbox; --`, `it's`, 'é'.repeat(32)])(
-    'is rejected: %s',
-    async (name) => {
-      await expect(makeUsers(context(owner), [user('relay', name).made])).rejects.toThrow(
-        /runs the migration|must be a name of its own, at most 63 bytes, without quotes/,
-      )
-    },
-  )
+  it.each([
+    'master',
+    'outbox_relay',
+    'outbox_operator',
+    'outbox_relay.billing.outbox',
+    'public',
+    `"; DROP SCHEMA outbox; --`,
+    `it's`,
+    'é'.repeat(32),
+  ])('is rejected: %s', async (name) => {
+    await expect(makeUsers(context(owner), [user('relay', name).made])).rejects.toThrow(
+      /runs the migration|must be a name of its own, at most 63 bytes, without quotes/,
+    )
+  })
 
   it('is accepted if it only needs quoting', async () => {
     const { made, secret } = user('relay', 'Orders-EU.1_relay')

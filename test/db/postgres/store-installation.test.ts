@@ -23,8 +23,8 @@ describe('an installation', () => {
     const as = (installation: string, takeOverFrom?: string) => migrate(database, within(schema, { installation, takeOverFrom }))
     await as('orders')
     await expect(as('billing', 'shop')).rejects.toThrow(
-      `the outbox in schema "${schema}" is served by installation "orders", so "billing" must not deliver from it: ` +
-        'give "billing" another schema (setting schema), or take this one over: set takeOverFrom (--take-over-from) to "orders" (takeOverFrom is "shop")',
+      `the outbox in schema "${schema}" is served by installation "orders", so "billing" must not deliver from it ` +
+        '(takeOverFrom is "shop"). It has 0 pending events.',
     )
     expect(await as('billing', 'orders')).toMatchObject({ installation: 'billing' })
     expect(await as('billing', 'orders')).toMatchObject({ installation: 'billing', applied: [] })

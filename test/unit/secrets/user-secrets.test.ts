@@ -5,6 +5,7 @@ import { SecretVersions } from '../../../src/local/secrets/version-stages.js'
 import { fillEmptySecrets, readUsers } from '../../../src/secrets/user-secrets.js'
 
 const secrets = { relay: 'relay', monitor: 'monitor' }
+const nameOf = (role: string) => Promise.resolve(`shop_${role}`)
 
 /** Secrets Manager with two secrets that have no value. */
 function emptySecrets() {
@@ -21,7 +22,7 @@ function emptySecrets() {
 it('an empty secret gets a user and a password, and a rotated one stays as it is', async () => {
   const { client, versions } = emptySecrets()
   versions.relay.put(randomUUID(), '{"username":"shop_relay_2","password":"rotated"}', ['AWSCURRENT'])
-  await fillEmptySecrets(client, secrets, 'shop')
+  await fillEmptySecrets(client, secrets, nameOf)
   expect(await readUsers(client, secrets)).toEqual([
     { role: 'relay', name: 'shop_relay_2', password: 'rotated' },
     { role: 'monitor', name: 'shop_monitor', password: expect.stringMatching(/^.{40}$/) as string },
@@ -30,7 +31,7 @@ it('an empty secret gets a user and a password, and a rotated one stays as it is
 
 it('two migrations that run at once store one password', async () => {
   const { client, versions } = emptySecrets()
-  await Promise.all([fillEmptySecrets(client, secrets, 'shop'), fillEmptySecrets(client, secrets, 'shop')])
+  await Promise.all([fillEmptySecrets(client, secrets, nameOf), fillEmptySecrets(client, secrets, nameOf)])
   expect(Object.values(versions).map((one) => Object.keys(one.list()).length)).toEqual([1, 1])
 })
 
@@ -40,7 +41,7 @@ it('a secret that cannot be read is not taken for an empty one', async () => {
     sent.push(command)
     return Promise.reject(Object.assign(new Error('no'), { name: 'AccessDeniedException' }))
   }
-  await expect(fillEmptySecrets({ send } as unknown as SecretsManagerClient, secrets, 'shop')).rejects.toMatchObject({
+  await expect(fillEmptySecrets({ send } as unknown as SecretsManagerClient, secrets, nameOf)).rejects.toMatchObject({
     code: 'SecretUnreadable',
     cause: { name: 'AccessDeniedException' },
   })

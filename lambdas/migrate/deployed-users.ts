@@ -1,0 +1,51 @@
+// Keeps the database users of a deployment in step with their secrets, without locking out the functions that are still deployed.
+import { userName, type UserRole } from '../../src/core/model/database-user.js'
+import type { Telemetry } from '../../src/core/ports/index.js'
+import type { InstallRequest } from '../../src/operations/install/install-outbox.js'
+import { nameOfNewUser, type NamedClaim } from '../../src/operations/install/user-claims.js'
+import { applySecrets, type Rotation } from '../../src/secrets/rotation.js'
+import { fillEmptySecrets, readUsers } from '../../src/secrets/user-secrets.js'
+import type { MigrationContext } from '../../src/store/schema/port.js'
+import type { StackChange } from './stack-change.js'
+
+export interface DeployedUsers {
+  readonly context: MigrationContext
+  readonly claim: NamedClaim
+  readonly rotation: Rotation
+  readonly telemetry: Pick<Telemetry, 'log'>
+}
+
+/** Gives a user and a password to each secret that Terraform has just created. */
+export function fillTerraformSecrets({ context, claim, rotation }: DeployedUsers): Promise<void> {
+  return fillEmptySecrets(rotation.client, rotation.secrets, (role) =>
+    nameOfNewUser(context, claim, { role, name: userName(claim.installation, role) }),
+  )
+}
+
+/**
+ * Chooses a user for each secret that CloudFormation has just generated, and returns how the migration reads and makes the users.
+ * It changes nothing. Call it only once, because the users that the migration then makes would count as taken.
+ *
+ * @param change is undefined if the request is not from CloudFormation.
+ */
+export async function planUsers(
+  { context, claim, rotation, telemetry }: DeployedUsers,
+  change: StackChange | undefined,
+): Promise<Pick<InstallRequest, 'hasOwnSecrets' | 'readUsers' | 'makeUsers'>> {
+  const { client, secrets } = rotation
+  const names = new Map<UserRole, string>()
+  for (const user of change === undefined ? [] : await readUsers(client, secrets)) {
+    if (change?.isGenerated(secrets[user.role] ?? '') === true) names.set(user.role, await nameOfNewUser(context, claim, user))
+  }
+  return {
+    hasOwnSecrets: change !== undefined,
+    readUsers: async () =>
+      (await readUsers(client, secrets)).map((user) => ({ ...user, name: names.get(user.role) ?? user.name })),
+    async makeUsers() {
+      const applied = await applySecrets(rotation, names)
+      for (const { role, name, change: step } of applied)
+        if (step !== undefined) telemetry.log('user-secret-rotated', { step, role, user: name })
+      return applied
+    },
+  }
+}

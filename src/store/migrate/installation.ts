@@ -1,0 +1,85 @@
+// An outbox records the one installation that delivers from it.
+import { SchemaError, SqlError } from '../../core/model/errors.js'
+import { engineOf } from '../engine.js'
+import type { MigrationContext } from '../schema/port.js'
+import { isMissingOutbox } from '../shared/check-schema.js'
+import { integer, single } from '../shared/row.js'
+
+export interface InstallationClaim {
+  /** The installation that is to deliver from this outbox; recorded if none is yet. Absent: nothing is recorded or checked. */
+  readonly installation?: string | undefined
+  /**
+   * The installation that `installation` may take the outbox over from. Any other that is recorded is refused, so that two
+   * stacks cannot take it from each other by turns. Absent: none.
+   */
+  readonly takeOverFrom?: string | undefined
+}
+
+/** A refusal reads no more rows of the queue than this, so that it is quick with any backlog. */
+const MAX_COUNTED_ROWS = 100_000
+
+/** Throws `SchemaError` if the outbox records an installation that the claim may not replace. */
+export async function refuseOtherInstallation(
+  context: MigrationContext,
+  found: string | null,
+  { installation, takeOverFrom }: InstallationClaim,
+): Promise<void> {
+  if (installation === undefined || found === null || found === installation || found === takeOverFrom) return
+  const takeOver = `set takeOverFrom (--take-over-from) to "${found}"`
+  throw new SchemaError(
+    `the outbox in schema "${context.schema}" is served by installation "${found}", so "${installation}" must not deliver from it` +
+      `${takeOverFrom === undefined ? '' : ` (takeOverFrom is "${takeOverFrom}")`}. ` +
+      `It has ${await describePending(context)}. ` +
+      `If you renamed or moved the construct or its stack, set installation to "${found}", which keeps its source, metrics and alarms. ` +
+      `If "${installation}" is to replace "${found}", ${takeOver}, and set source to the one that consumers know: ` +
+      `"${found}", unless it was set. ` +
+      "If this database is a copy of another environment's, first run outbox discard --all --reason copy on the copy " +
+      `until it finds nothing, so that those events are not sent from here too, and then ${takeOver}. ` +
+      `For a separate outbox, give "${installation}" another schema (setting schema)`,
+  )
+}
+
+export async function recordInstallation(context: MigrationContext, claim: InstallationClaim): Promise<void> {
+  const { installation, takeOverFrom = null } = claim
+  if (installation === undefined) return
+  const { quoted } = await engineOf(context.database, context)
+  const sql = `UPDATE ${quoted(context.schema)}.meta
+    SET installation = :installation
+    WHERE one = TRUE AND (installation IS NULL OR installation = :take_over_from)`
+  await context.database.execute({ sql, parameters: { installation, take_over_from: takeOverFrom }, repeatable: true }, context)
+}
+
+/** Tells whether the schema holds an outbox. */
+export async function hasOutbox(context: MigrationContext): Promise<boolean> {
+  return (await countRows(context, (outbox) => `SELECT 1 AS found FROM ${outbox}.meta`)) > 0
+}
+
+/** Tells whether a function of this installation has run on the outbox, or on the one that it was restored from. */
+export async function wasServedBy(context: MigrationContext, installation: string): Promise<boolean> {
+  const passes = (outbox: string): string =>
+    `SELECT 1 AS found FROM ${outbox}.meta m CROSS JOIN ${outbox}.passes p WHERE m.installation = :installation LIMIT 1`
+  return (await countRows(context, passes, { installation })) > 0
+}
+
+async function describePending(context: MigrationContext): Promise<string> {
+  const queued = (outbox: string): string => `SELECT event_id FROM ${outbox}.queue LIMIT ${MAX_COUNTED_ROWS}`
+  const events = await countRows(context, (outbox) => `SELECT DISTINCT event_id FROM (${queued(outbox)}) queued`)
+  const isCapped = (await countRows(context, queued)) === MAX_COUNTED_ROWS
+  return `${isCapped ? 'at least ' : ''}${events} pending ${events === 1 ? 'event' : 'events'}`
+}
+
+/** Counts the rows of a query. There are none if its tables are not installed. */
+async function countRows(
+  context: MigrationContext,
+  select: (outbox: string) => string,
+  parameters: Readonly<Record<string, string>> = {},
+): Promise<number> {
+  const { quoted } = await engineOf(context.database, context)
+  const sql = `SELECT COUNT(*) AS total FROM (${select(quoted(context.schema))}) counted`
+  try {
+    return integer(single((await context.database.execute({ sql, parameters, repeatable: true }, context)).rows), 'total')
+  } catch (error) {
+    if (error instanceof SqlError && isMissingOutbox(error)) return 0
+    throw error
+  }
+}
