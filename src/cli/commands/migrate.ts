@@ -78,7 +78,7 @@ export function migrateCommand({ terminal, finish }: CommandContext): Command {
         .conflicts(['inbox', 'print']),
     )
     .option(...jsonFlag)
-  return addConnectionOptions(command, 900)
+  return addConnectionOptions(command, 300)
     .addHelpText(
       'after',
       examples([

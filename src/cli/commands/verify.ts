@@ -28,7 +28,7 @@ export function verifyCommand({ terminal, finish }: CommandContext): Command {
   const command = new Command('verify')
     .description('Check that the outbox works on your database, in a scratch schema that is removed afterwards.')
     .option(...jsonFlag)
-  addConnectionOptions(command, 900)
+  addConnectionOptions(command, 300)
   // The flag has no effect here, but a script may give the same connection flags to every command.
   command.options.find(({ long }) => long === '--schema')?.hideHelp()
   return command
