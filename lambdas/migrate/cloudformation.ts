@@ -41,16 +41,18 @@ const SEND_TIMEOUT_MS = 5_000
  * touch the database.
  *
  * @param hasOtherRouting tells whether the settings in a request route events differently from the function's own.
+ * @param attributesOf returns the attributes of the resource, which the stack's outputs may show.
  */
 export function answeringCloudFormation<Result>(
   run: (event: unknown, context: Context) => Promise<Result>,
   hasOtherRouting: (settings: Environment) => Promise<boolean>,
+  attributesOf?: (result: Result | undefined) => Readonly<Record<string, string>>,
 ): (event: unknown, context: Context) => Promise<Result | undefined> {
   return async (event, context) => {
     if (!isDeploymentRequest(event)) return run(event, context)
     const { RequestType, PhysicalResourceId: before } = event
     const physicalId = idOf(event.ResourceProperties)
-    const succeed = (id: string) => answer(event, { Status: 'SUCCESS', PhysicalResourceId: id })
+    const succeed = (id: string, Data?: object) => answer(event, { Status: 'SUCCESS', PhysicalResourceId: id, Data })
     if (RequestType === 'Delete') {
       const settings = event.ResourceProperties?.Settings
       try {
@@ -73,7 +75,9 @@ export function answeringCloudFormation<Result>(
         throw error
       }
     }
-    await succeed(physicalId)
+    const attributes =
+      attributesOf && Object.entries(attributesOf(result)).map(([name, value]) => [name, shortened(value)] as const)
+    await succeed(physicalId, attributes && Object.fromEntries(attributes))
     return result
   }
 }
@@ -86,6 +90,11 @@ export function isDeploymentRequest(event: unknown): event is DeploymentRequest 
 /** Tells whether a request is the update that follows a failed one, and goes back to the last values that were migrated. */
 export function isRollback({ RequestType, PhysicalResourceId, ResourceProperties }: DeploymentRequest): boolean {
   return RequestType === 'Update' && PhysicalResourceId === idOf(ResourceProperties)
+}
+
+/** Tells whether an event is either form of a rollback. The cleanup after an update counts too, because it looks the same. */
+export function restoresSettings(event: unknown): boolean {
+  return isDeploymentRequest(event) && (event.RequestType === 'Delete' || isRollback(event))
 }
 
 function shortened(reason: string): string {
@@ -104,7 +113,7 @@ function idOf(properties: Properties = {}): string {
 
 async function answer(
   { ResponseURL, StackId, RequestId, LogicalResourceId }: DeploymentRequest,
-  outcome: Readonly<Record<string, string>>,
+  outcome: Readonly<Record<string, unknown>>,
 ): Promise<void> {
   // For a string body, fetch would add a content type that the URL's signature does not cover.
   const body = Buffer.from(JSON.stringify({ StackId, RequestId, LogicalResourceId, ...outcome }))

@@ -1,21 +1,15 @@
-import { CfnResource, Reference, Token, Tokenization } from 'aws-cdk-lib'
+import { Token } from 'aws-cdk-lib'
 import type { CfnEventBus, IEventBusRef } from 'aws-cdk-lib/aws-eventsv2'
 import { PolicyStatement } from 'aws-cdk-lib/aws-iam'
 import type { IKey } from 'aws-cdk-lib/aws-kms'
 import { refuse, show } from '../../src/config/problem.js'
 import { isClassicBusArn, isV2BusArn, regionOptionOf } from '../../src/destinations/shared/arn.js'
 import { keyPermissions } from '../shared/key-permissions.js'
+import { resourceBehind } from './resource-behind.js'
 
 const FACTORY = 'OutboxDestination.eventBusV2'
 const V2_TYPE = 'AWS::EventsV2::EventBus'
 const CLASSIC_TYPE = 'AWS::Events::EventBus'
-
-/** Returns the resource of this app whose attribute a token stands for. */
-function resourceBehind(arn: string): CfnResource | undefined {
-  const { firstToken, length } = Tokenization.reverseString(arn)
-  const target = length === 1 && Reference.isReference(firstToken) ? firstToken.target : undefined
-  return CfnResource.isCfnResource(target) ? target : undefined
-}
 
 /** Recognizes the ARN of a Custom Event Bus, also where it is a token for a bus of this app. */
 export function isV2Bus(arn: unknown): boolean {

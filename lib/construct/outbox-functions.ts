@@ -123,8 +123,12 @@ export class OutboxFunctions {
     ]
   }
 
-  /** Passes the current destinations to the relay, the monitor and the migration. */
-  configure(destinations: ReadonlyMap<string, OutboxDestination>): void {
+  /**
+   * Passes the current destinations to the relay, the monitor and the migration.
+   *
+   * @param unsubscribed the names of those whose bus or topic has no subscriber in the app, which is known only at synthesis.
+   */
+  configure(destinations: ReadonlyMap<string, OutboxDestination>, unsubscribed?: readonly string[]): void {
     const entries = [...destinations]
     const settings = Object.fromEntries(entries.map(([name, destination]) => [name, destination.settings]))
     const undecidedBuses = entries
@@ -134,7 +138,7 @@ export class OutboxFunctions {
     this.relay.settings.set([...this.#relaySettings(settings), this.#helper.variable])
     const deployedDestinations = [...destinations.keys()]
     this.monitor.settings.set(handlerEnvironment(monitorSettings, { ...this.placeOf('monitor'), deployedDestinations }))
-    this.migrate?.settings.set(this.#migrateSettings(settings, undecidedBuses))
+    this.migrate?.settings.set(this.#migrateSettings(settings, undecidedBuses, unsubscribed))
   }
 
   /** Lengthens the relay's timeout for a destination whose requests may take longer. A longer one that the app has set stays. */
@@ -157,7 +161,11 @@ export class OutboxFunctions {
     return [...handlerEnvironment(relaySettings, values), ...plainEnvironment(this.props.openTelemetry)]
   }
 
-  #migrateSettings(destinations?: Destinations, undecidedBuses?: readonly string[]): readonly Variable[] {
+  #migrateSettings(
+    destinations?: Destinations,
+    undecidedBuses?: readonly string[],
+    unsubscribed?: readonly string[],
+  ): readonly Variable[] {
     const { routes, source, takeOverFrom } = this.props
     return handlerEnvironment(migrateSettings, {
       ...this.placeOf('master'),
@@ -166,6 +174,7 @@ export class OutboxFunctions {
       source,
       takeOverFrom,
       undecidedBuses,
+      unsubscribed,
       backlogAgeSeconds: this.timing.backlogAge.toSeconds(),
       migrateSeconds: MIGRATE_TIMEOUT.toSeconds() - 60,
       userSecrets: this.users.secretArns,

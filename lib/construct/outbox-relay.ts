@@ -1,4 +1,4 @@
-import { Duration, Stack } from 'aws-cdk-lib'
+import { CfnOutput, type CustomResource, Duration, Stack } from 'aws-cdk-lib'
 import type { Alarm } from 'aws-cdk-lib/aws-cloudwatch'
 import type { Grant, IGrantable } from 'aws-cdk-lib/aws-iam'
 import type { IFunction } from 'aws-cdk-lib/aws-lambda'
@@ -41,6 +41,7 @@ import { OutboxFunctions } from './outbox-functions.js'
 import type { DirectOutboxRelayProps, OutboxRelayBaseProps, OutboxRelayProps } from './outbox-relay-props.js'
 import { checkProps, checkSecret } from './props-schema.js'
 import { tick, tickExpression } from './schedules.js'
+import { findUnsubscribed } from './subscribers.js'
 import { resolveTiming, type Timing } from './timing.js'
 import { checkEndpoints } from './vpc-endpoints.js'
 import { atSynthesis } from '../shared/resource-policy.js'
@@ -134,6 +135,7 @@ export class OutboxRelay extends MeasuredOutbox {
         before: schedules,
       })
       for (const one of [relay, monitor, cleanup]) one.updateAfter(migration)
+      atSynthesis(this, () => this.#guardUnsubscribed(migration))
       users.rotateBy(migrate.function, props.passwordRotation ?? Duration.days(stackSettings.passwordRotation.default), migration)
     }
 
@@ -283,6 +285,17 @@ export class OutboxRelay extends MeasuredOutbox {
       this.#props.userSecretsKey?.keyArn,
       this.alarmTopic.topicArn,
     ])
+  }
+
+  /** Tells the migration which targets would have no subscribers after a replacement, and shows what it has paused. */
+  #guardUnsubscribed(migration: CustomResource): void {
+    const unsubscribed = findUnsubscribed(this, this.#destinations, this.#canary?.rules ?? [])
+    if (unsubscribed.length === 0) return
+    this.#functions.configure(this.#destinations, unsubscribed)
+    new CfnOutput(this, 'PausedDestinations', {
+      description: 'The destinations that the last migration left paused. outbox status shows the current state',
+      value: migration.getAttString('PausedDestinations'),
+    })
   }
 
   #routingProblems(): string[] {

@@ -23,6 +23,30 @@ test('--config supplies the cluster and the secret, and records the targets of d
   ])
 })
 
+test('--config moves the backlog of a renamed destination, and status explains what is left', async () => {
+  const folder = await mkdtemp(path.join(tmpdir(), 'outbox-migrate-'))
+  onTestFinished(() => rm(folder, { recursive: true }))
+  const file = path.join(folder, 'outbox.json')
+  const migrateWith = async (name: string) => {
+    const queue = { type: 'sqs', queueArn: 'arn:aws:sqs:us-east-1:000000000000:billing' }
+    const other = { ...queue, queueArn: `${queue.queueArn}-other` }
+    const routes = [{ eventType: '*', to: name }]
+    await writeFile(file, JSON.stringify({ destinations: { [name]: queue, billing2: other }, routes }))
+    expect(await run('migrate', '--config', file, '--secret-arn', api.secretArn)).toMatchObject({ code: 0, err: '' })
+  }
+  const write = () => query(`INSERT INTO outbox.events (event_type, destination, payload) VALUES ('Renamed', 'billing', '{}')`)
+  await migrateWith('billing')
+  await write()
+  await run('pause', '--destination', 'billing', '--reason', 'maintenance')
+  await migrateWith('invoices')
+  expect(await query(`SELECT destination FROM outbox.queue WHERE event_type = 'Renamed'`)).toEqual([{ destination: 'invoices' }])
+  await write()
+  const { out } = await run('status')
+  expect(out).toMatch(/paused by a deployment[^]*former name billing.*maintenance.*outbox resume --destination invoices/)
+  expect(out).toContain('outbox reroute --destination billing --to invoices')
+  await query('DELETE FROM outbox.queue')
+})
+
 test('--print --from prints an upgrade, and refuses a version that was never released', async () => {
   expect((await run('migrate', '--print', '--from', '3')).out).toBe(schemaSql({ schema: 'outbox', from: 3 }))
   expect((await run('migrate', '--print', '--from', '2')).err).toContain(

@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import { handedToDebezium, usesDebezium } from '../../core/model/debezium.js'
-import { type Backlog, pausedByOperator } from '../../core/model/backlog.js'
+import { type Backlog, describePause } from '../../core/model/backlog.js'
 import { type DeliveryState, readDeliveryState } from '../../operations/diagnostics/delivery-state.js'
 import { findVersionProblem } from '../../operations/diagnostics/schema-version.js'
 import { throughputOf } from '../../operations/diagnostics/throughput.js'
@@ -91,10 +91,11 @@ function destinationLines(state: DeliveryState): string[] {
   )
 }
 
-function stateOf({ destination, configured, target, paused }: Backlog, { causes, paces }: DeliveryState): string {
+function stateOf({ destination, configured, target, paused }: Backlog, { causes, paces, pauses }: DeliveryState): string {
   if (destination === '') return ''
   if (!configured) return 'not configured'
-  if (paused?.errorCode === pausedByOperator) return 'paused by an operator'
+  const pause = pauses.find((one) => one.destination === destination)
+  if (pause !== undefined) return describePause(pause.actor)
   const rejectsAll = paces.some((one) => one.destination === destination && one.rejectsAll)
   if (paused !== null) return `${rejectsAll ? 'rejecting' : 'down'}: ${paused.errorCode}`
   const refusal = causes.find((cause) => cause.destination === destination && !cause.failed && cause.errorCode !== null)

@@ -1,4 +1,4 @@
-import type { Backlog } from '../../core/model/backlog.js'
+import { type Backlog, describePause } from '../../core/model/backlog.js'
 import { handedToDebezium, usesDebezium } from '../../core/model/debezium.js'
 import { throughputOf } from '../../operations/diagnostics/throughput.js'
 import { shortTarget } from '../../operations/format/text.js'
@@ -33,7 +33,8 @@ export function Destinations({ now: { destinations, pauses, paces, traffic } }: 
           {shown.map((one) => {
             const { destination, target, due, failed, ageSeconds } = one
             const flow = traffic.destinations.find((rates) => rates.destination === destination)
-            const isPaused = pauses.some((pause) => pause.destination === destination)
+            const pause = pauses.find((found) => found.destination === destination)
+            const isPaused = pause !== undefined
             const rejectsAll = paces.some((pace) => pace.destination === destination && pace.rejectsAll)
             const label = isPaused ? 'Resume' : 'Pause'
             return (
@@ -43,7 +44,7 @@ export function Destinations({ now: { destinations, pauses, paces, traffic } }: 
                   {target !== null && shortTarget(target) !== destination && <small title={target}>{shortTarget(target)}</small>}
                 </th>
                 <td data-name="State">
-                  <Condition backlog={one} isPaused={isPaused} rejectsAll={rejectsAll} />
+                  <Condition backlog={one} pause={pause} rejectsAll={rejectsAll} />
                 </td>
                 <td class="number" data-name="Waiting">
                   <Amount count={due} address={eventsAddress({ destination, status: 'pending' })} />
@@ -86,11 +87,11 @@ const Amount = ({ count, address }: { readonly count: number; readonly address: 
 
 interface ConditionProps {
   readonly backlog: Backlog
-  readonly isPaused: boolean
+  readonly pause: Overview['pauses'][number] | undefined
   readonly rejectsAll: boolean
 }
 
-function Condition({ backlog, isPaused, rejectsAll }: ConditionProps) {
+function Condition({ backlog, pause, rejectsAll }: ConditionProps) {
   const { destination, configured, paused, retrying, suspected, acknowledged, scheduled } = backlog
   const notes = [
     paused === null && retrying > 0 ? `${numberText(retrying)} retrying` : '',
@@ -100,8 +101,8 @@ function Condition({ backlog, isPaused, rejectsAll }: ConditionProps) {
   ].filter((note) => note !== '')
   const [tone, text] = !configured
     ? ['failed', destination === '' ? 'waits for a route' : 'not configured']
-    : isPaused
-      ? ['pending', 'paused by an operator']
+    : pause !== undefined
+      ? ['pending', describePause(pause.actor)]
       : paused === null
         ? ['delivered', usesDebezium(backlog) ? handedToDebezium : 'up']
         : [

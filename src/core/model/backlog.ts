@@ -1,6 +1,14 @@
 /** The error code of a destination that an operator has paused. Such a pause lasts until the destination is resumed. */
 export const pausedByOperator = 'PausedByOperator'
 
+/** The audit log names this actor for the pauses and reroutes of a migration. */
+export const deploymentActor = 'deployment'
+
+/** Returns the state of a paused destination, as `outbox status` and the console show it. */
+export function describePause(actor: string | null): string {
+  return actor === deploymentActor ? 'paused by a deployment' : 'paused by an operator'
+}
+
 /** Describes the undelivered events of one destination. Ages are measured by the database's clock. */
 export interface Backlog {
   /** The name is empty for events that have no route. */

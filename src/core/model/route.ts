@@ -20,6 +20,8 @@ export interface Routing {
   readonly routes: readonly Route[]
   /** Shows operators the URL, ARN or name behind each destination. An omitted destination keeps its stored value. */
   readonly targets?: Readonly<Record<string, string>> | undefined
+  /** Names the destinations whose bus or topic the deployment creates without subscribing anything to it. */
+  readonly unsubscribed?: readonly string[] | undefined
   /** Lets writers hand events to Debezium themselves. The events of an omitted destination all go through the relay. */
   readonly debezium?: readonly DebeziumSettings[] | undefined
 }

@@ -1,5 +1,6 @@
 import { nearest } from '../../config/nearest.js'
 import type { Backlog } from '../../core/model/backlog.js'
+import { parseRecordedTarget } from '../../core/model/former-name.js'
 import { gaveUp } from '../../core/model/retry-policy.js'
 import { requestLatencyPrefix } from '../../core/relay/report.js'
 import { adviseOnError } from '../../destinations/kinds.js'
@@ -34,12 +35,17 @@ export function affectedBy(causes: readonly Cause[]): AffectedEvents | null {
   return events === 0 ? null : { events, sinceMs: Math.min(...causes.map(({ oldestMs }) => oldestMs)) }
 }
 
-function diagnoseUnrouted({ destination }: Backlog, causes: readonly Cause[], state: DeliveryState): readonly Diagnostic[] {
+function diagnoseUnrouted(
+  { destination, target }: Backlog,
+  causes: readonly Cause[],
+  state: DeliveryState,
+): readonly Diagnostic[] {
   const affected = affectedBy(causes)
   if (affected === null) return []
   if (destination !== '') {
     const configured = state.destinations.flatMap((one) => (one.configured ? [one.destination] : []))
-    const actions = [{ action: 'reroute', filter: { destination, to: nearest(destination, configured) } }] as const
+    const to = configured.find((name) => name === parseRecordedTarget(target).renamedTo) ?? nearest(destination, configured)
+    const actions = [{ action: 'reroute', filter: { destination, to } }] as const
     return [{ cause: 'destination-not-configured', destination, heals: false, affected, filter: { destination }, actions }]
   }
   // The type is named, because another one that turns up later may belong elsewhere.

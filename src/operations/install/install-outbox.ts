@@ -2,11 +2,12 @@ import type { DatabaseUser } from '../../core/model/database-user.js'
 import type { Routing } from '../../core/model/route.js'
 import { recordAlarmAge } from '../../store/queue/alarm-age.js'
 import { requireDebeziumLog, configureDebezium, renewDebeziumTrigger } from '../../store/queue/configure-debezium.js'
-import { configure, type StrandedEvents } from '../../store/queue/configure.js'
+import type { StrandedEvents } from '../../store/queue/configure.js'
 import { explainRefusedMigration, readLimitations } from '../../store/queries/privilege-advice.js'
 import type { MigrationContext } from '../../store/schema/port.js'
 import { migrate, type MigrationReport } from '../../store/migrate/migrator.js'
 import { makeUsers, readRoleNames, type RoleNames } from '../../store/migrate/users.js'
+import { changeDestinations } from './change-destinations.js'
 import { checkUserClaims, type UserClaim } from './user-claims.js'
 
 export interface InstallRequest extends UserClaim {
@@ -24,6 +25,8 @@ export interface InstallReport extends MigrationReport {
   readonly users: readonly Pick<DatabaseUser, 'role' | 'name'>[]
   readonly roles: RoleNames
   readonly stranded: readonly StrandedEvents[]
+  /** The warnings about destinations that the migration has left paused. This is present only if there are any. */
+  readonly paused?: readonly string[]
   readonly warnings: readonly string[]
 }
 
@@ -43,11 +46,12 @@ export async function installOutbox(context: MigrationContext, request: InstallR
   if (routing === undefined) await renewDebeziumTrigger(context)
   else await configureDebezium(context, routing.debezium ?? [], report.installation)
   if (routing !== undefined) await recordAlarmAge(database, schema, request.backlogAgeSeconds ?? null, context)
-  const stranded = routing === undefined ? [] : await configure(database, schema, routing, context)
+  const { stranded, paused } = routing === undefined ? { stranded: [], paused: [] } : await changeDestinations(context, routing)
   return {
     ...report,
     stranded,
-    warnings: [...(report.warnings ?? []), ...logWarnings, ...userWarnings, ...(await readLimitations(context))],
+    ...(paused.length > 0 && { paused }),
+    warnings: [...(report.warnings ?? []), ...logWarnings, ...userWarnings, ...paused, ...(await readLimitations(context))],
     roles: await readRoleNames(context),
     users: users.map(({ role, name }) => ({ role, name })),
   }

@@ -18,6 +18,14 @@ export const operations: Engine['operations'] = {
     repeatable: true,
   }),
 
+  // A transaction's own id changes when it first writes.
+  openTransactions: () => ({
+    sql: `SELECT CONCAT(trx_mysql_thread_id, ' ', trx_started) AS id
+      FROM information_schema.innodb_trx
+      WHERE trx_mysql_thread_id <> CONNECTION_ID()`,
+    repeatable: true,
+  }),
+
   chosen: (schema, planned) => {
     const { sql, parameters } = choose(schema, planned)
     return {

@@ -13,6 +13,18 @@ export const operations: Engine['operations'] = {
     repeatable: true,
   }),
 
+  // Autovacuum has no user.
+  openTransactions: () => ({
+    sql: `SELECT held.virtualtransaction AS id
+      FROM pg_stat_activity activity
+      JOIN pg_locks held ON held.pid = activity.pid AND held.virtualxid = held.virtualtransaction
+      WHERE activity.datname = current_database()
+        AND activity.pid <> pg_backend_pid()
+        AND activity.usename IS NOT NULL
+        AND (activity.backend_xid IS NOT NULL OR activity.backend_xmin IS NOT NULL)`,
+    repeatable: true,
+  }),
+
   chosen: (schema, { action, filter, maxRows = null }) => ({
     sql: `SELECT
         c.event_id AS id,

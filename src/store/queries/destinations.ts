@@ -3,12 +3,13 @@ import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import type { PlannedAction } from '../shared/engine-port.js'
 import { readAllRows } from '../shared/large-results.js'
-import { boolean, integerOrNull, text } from '../shared/row.js'
+import { boolean, integerOrNull, text, textOrNull } from '../shared/row.js'
 
 export interface KnownDestination {
   readonly name: string
   /** False if the current deployment does not have this destination. */
   readonly configured: boolean
+  readonly target: string | null
 }
 
 /** Lists current and former destinations. A name that only appears in events is not included. */
@@ -18,12 +19,16 @@ export async function readDestinations(
   options?: SqlCallOptions,
 ): Promise<readonly KnownDestination[]> {
   const { quoted } = await engineOf(executor, options)
-  const sql = `SELECT d.name, d.configured
+  const sql = `SELECT d.name, d.configured, d.target
     FROM ${quoted(schema)}.destinations d
     WHERE d.name <> ''
     ORDER BY d.name`
   const rows = await readAllRows(executor, { sql, repeatable: true }, ['name'], options)
-  return rows.map((row) => ({ name: text(row, 'name'), configured: boolean(row, 'configured') }))
+  return rows.map((row) => ({
+    name: text(row, 'name'),
+    configured: boolean(row, 'configured'),
+    target: textOrNull(row, 'target'),
+  }))
 }
 
 /** Describes what relays have recorded about the rate at which a destination takes events. */

@@ -41,6 +41,21 @@ export async function configure(
   return result.rows.map((row) => ({ destination: text(row, 'destination'), events: integer(row, 'events') }))
 }
 
+/** Gives a new destination its row, so that it can be paused before it is configured. */
+export async function addDestinationRow(
+  executor: SqlExecutor,
+  schema: string,
+  name: string,
+  options?: SqlCallOptions,
+): Promise<void> {
+  const { quoted } = await engineOf(executor, options)
+  const sql = `INSERT INTO ${quoted(schema)}.destinations (name, configured)
+    SELECT :name, FALSE
+    FROM ${quoted(schema)}.meta
+    WHERE NOT EXISTS (SELECT 1 FROM ${quoted(schema)}.destinations d WHERE d.name = :existing)`
+  await executor.execute({ sql, parameters: { name, existing: name }, repeatable: true }, options)
+}
+
 /** Converts a glob to a LIKE pattern. */
 function likePattern(glob: string): string {
   return glob

@@ -1,11 +1,11 @@
 import { pausedByOperator } from '../../core/model/backlog.js'
-import type { SqlExecutor } from '../../core/ports/index.js'
+import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import type { PauseChange } from '../shared/engine-port.js'
 import { executeReadCommitted } from '../postgres/read-committed.js'
 import { boolean, integerOrNull, single, text, textOrNull } from '../shared/row.js'
 
-/** A destination that an operator has paused. Actor and time are null if the entry was deleted from the audit log. */
+/** A destination that an operator or a deployment has paused. Actor and time are null if the entry was deleted from the audit log. */
 export interface OperatorPause {
   readonly destination: string
   readonly reason: string
@@ -14,15 +14,24 @@ export interface OperatorPause {
 }
 
 /** Pauses or resumes a destination, with an entry in the audit log. Returns false if it was in that state already. */
-export async function setPaused(executor: SqlExecutor, schema: string, change: PauseChange): Promise<boolean> {
-  const { operations } = await engineOf(executor)
-  const { rows } = await executeReadCommitted(executor, operations.setPaused(schema, change))
+export async function setPaused(
+  executor: SqlExecutor,
+  schema: string,
+  change: PauseChange,
+  options?: SqlCallOptions,
+): Promise<boolean> {
+  const { operations } = await engineOf(executor, options)
+  const { rows } = await executeReadCommitted(executor, operations.setPaused(schema, change), options)
   return boolean(single(rows), 'changed')
 }
 
-/** Lists the destinations that operators have paused, by name. */
-export async function readOperatorPauses(executor: SqlExecutor, schema: string): Promise<readonly OperatorPause[]> {
-  const { quoted, dialect } = await engineOf(executor)
+/** Lists the destinations that operators or deployments have paused, by name. */
+export async function readOperatorPauses(
+  executor: SqlExecutor,
+  schema: string,
+  options?: SqlCallOptions,
+): Promise<readonly OperatorPause[]> {
+  const { quoted, dialect } = await engineOf(executor, options)
   const outbox = quoted(schema)
   const sql = `SELECT d.name, d.error AS reason, a.actor, ${dialect.milliseconds('a.at', 'at_ms')}
     FROM ${outbox}.destinations d
@@ -34,7 +43,7 @@ export async function readOperatorPauses(executor: SqlExecutor, schema: string):
     )
     WHERE d.error_code = '${pausedByOperator}'
     ORDER BY d.name`
-  const { rows } = await executor.execute({ sql, repeatable: true })
+  const { rows } = await executor.execute({ sql, repeatable: true }, options)
   return rows.map((row) => ({
     destination: text(row, 'name'),
     reason: text(row, 'reason'),

@@ -152,6 +152,8 @@ export interface Engine {
   /** Operators and deployments run these statements. */
   readonly operations: {
     configure(schema: string, destinations: string, routes: string): SqlStatement
+    /** Selects an `id` for each transaction of another session that has written, or that holds a snapshot. */
+    openTransactions(): SqlStatement
     /**
      * Selects the events that an action would change: `id`, the resulting `destination`, `ordering_key` and the sort key
      * `place`.

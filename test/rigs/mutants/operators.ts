@@ -6,6 +6,8 @@ const CHOOSE = postgresFunction('choose')
 const PEOPLE = 'test/db/queue/people.test.ts'
 const OPERATORS = 'test/db/queue/operators.test.ts'
 const ACTIONS = 'test/db/queue/operator-actions.test.ts'
+const CHANGE_DESTINATIONS = 'src/operations/install/change-destinations.ts'
+const CHANGES = 'test/db/queue/change-of-destinations.test.ts'
 const RACES = 'test/db/races/operators.test.ts'
 
 /** What operators, deployments and cleanup do to events. */
@@ -188,5 +190,29 @@ export const mutantsOfOperators: readonly Mutant[] = [
     replace: 'false',
     killers: [{ file: ACTIONS, test: 'the limit of a replay counts events' }],
     mysql: { file: 'src/store/mysql/operations.ts', find: 'WHERE ${isFirstMatch}', replace: 'WHERE TRUE' },
+  },
+  {
+    name: 'rename-beside-the-deployed-relay',
+    breaks: 'a relay delivers under the former name while earlier events have moved to the new one',
+    file: CHANGE_DESTINATIONS,
+    find: 'await pause(context, from.name, MOVING)',
+    replace: 'void from',
+    killers: [{ file: CHANGES, test: 'delivers a backlog of several batches' }],
+  },
+  {
+    name: 'rename-beside-an-open-writer',
+    breaks: 'an event that is committed during a rename is overtaken',
+    file: CHANGE_DESTINATIONS,
+    find: 'await waitForOpenTransactions(context)',
+    replace: '',
+    killers: [{ file: CHANGES, test: 'waits for a transaction that has written' }],
+  },
+  {
+    name: 'deliver-to-a-bus-without-subscribers',
+    breaks: 'the backlog goes to a new bus that has no rules',
+    file: CHANGE_DESTINATIONS,
+    find: 'routing.unsubscribed?.includes(name) === true',
+    replace: 'false',
+    killers: [{ file: CHANGES, test: 'waits through further deployments' }],
   },
 ]

@@ -1,6 +1,6 @@
 import type { Context } from 'aws-lambda'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
-import { answeringCloudFormation, hasOtherRouting } from '../../../lambdas/migrate/cloudformation.js'
+import { answeringCloudFormation, hasOtherRouting, restoresSettings } from '../../../lambdas/migrate/cloudformation.js'
 import type { Environment } from '../../../lambdas/stored-settings.js'
 import { SchemaError } from '../../../src/core/model/errors.js'
 import {
@@ -144,4 +144,19 @@ it('an invocation from outside CloudFormation runs the migration directly', asyn
   expect(await handler({}, context)).toBe('migrated')
   await expect(refusing('no')(undefined, context)).rejects.toThrow('no')
   expect(answers()).toEqual([])
+})
+
+it('the attributes of the resource are sent with the response, within its 4,096 bytes', async () => {
+  const run = () => Promise.resolve('\u20ac'.repeat(10_000))
+  await answeringCloudFormation(run, differs, (result) => ({ PausedDestinations: result! }))(request('Create'), context)
+  expect(answers()).toMatchObject([{ Data: { PausedDestinations: expect.stringMatching(/^\u20ac+$/) as string } }])
+  expect(cloudFormation.received[0]!.bytes).toBeLessThan(4096)
+})
+
+it('both forms of a rollback are told apart from a deployment and a manual invocation', async () => {
+  await handler(request('Create'), context)
+  const { PhysicalResourceId } = answers()[0]!
+  const update = request('Update', { PhysicalResourceId, ResourceProperties: { ...properties, Release: 'two' } })
+  const events = [{}, request('Create'), update, request('Update', { PhysicalResourceId }), request('Delete')]
+  expect(events.map(restoresSettings)).toEqual([false, false, false, true, true])
 })

@@ -1,0 +1,120 @@
+import { randomUUID } from 'node:crypto'
+import { inSchema } from '../../config/problem.js'
+import { deploymentActor } from '../../core/model/backlog.js'
+import { parseRecordedTarget, targetOfFormerName } from '../../core/model/former-name.js'
+import { destinationsOf, type Route, type Routing } from '../../core/model/route.js'
+import { readDestinations } from '../../store/queries/destinations.js'
+import { readRecordedRouting } from '../../store/queries/recorded-routing.js'
+import { addDestinationRow, configure, type StrandedEvents } from '../../store/queue/configure.js'
+import { type BacklogContext, moveBacklog, waitForOpenTransactions } from '../../store/queue/move-backlog.js'
+import { readOperatorPauses, setPaused } from '../../store/queue/pause.js'
+import { mayLift, MOVING, planPause } from './destination-pauses.js'
+import { type DestinationChange, findRenames, findUnfinishedRenames, named, type Rename } from './destination-renames.js'
+
+export interface DestinationsReport {
+  readonly stranded: readonly StrandedEvents[]
+  /** Has a sentence for each destination that the migration has left paused, with the step that ends the pause. */
+  readonly paused: readonly string[]
+}
+
+/**
+ * Stores the destinations and routes of a deployment, so that the change neither loses nor reorders events. The backlog of a
+ * renamed destination moves to its new name, and a new bus or topic without subscribers starts paused.
+ *
+ * Every step follows from what the database holds. So it is safe to repeat after a failure at any point, and a rollback is
+ * just another change.
+ *
+ * @throws ConfigurationError before it changes anything, if destinations exchange their names.
+ */
+export async function changeDestinations(context: BacklogContext, routing: Routing): Promise<DestinationsReport> {
+  const { database, schema } = context
+  const change = await readChange(context, routing)
+  const renames = findRenames(change)
+  const moves = [...renames, ...findUnfinishedRenames(change, renames)]
+  const pauses = await readOperatorPauses(database, schema, context)
+  const plans = change.wanted.map((one) => ({ name: one.name, ...planPause(one, change, renames, pauses) }))
+
+  // The pauses come first, because the new routes and targets replace the evidence for them.
+  for (const { name, lasting } of plans) {
+    const reason = lasting ?? (moves.some(({ to }) => to.name === name) ? MOVING : null)
+    const current = pauses.find(({ destination }) => destination === name)?.reason
+    if (reason === null || reason === current) continue
+    if (!named(change.recorded, name)) await addDestinationRow(database, schema, name, context)
+    if (current !== undefined) await lift(context, name)
+    await pause(context, name, reason)
+  }
+  // A former name stays paused, or a relay that is still deployed could deliver a late event ahead of the moved ones.
+  for (const { from } of moves) await pause(context, from.name, MOVING)
+
+  const unfinished: Rename[] = []
+  if (moves.length > 0) {
+    await configure(database, schema, withFormerNames(routing, change, moves), context)
+    await waitForOpenTransactions(context)
+    for (const move of moves) if (!(await moveBacklog(context, move.from.name, move.to.name))) unfinished.push(move)
+  }
+  const stranded = await configure(database, schema, withFormerNames(routing, change, unfinished), context)
+  for (const { name, lasting } of plans) {
+    const isPaused = pauses.some(({ destination }) => destination === name) || moves.some(({ to }) => to.name === name)
+    if (isPaused && lasting === null && !unfinished.some(({ to }) => to.name === name)) await lift(context, name)
+  }
+
+  const paused = [
+    ...unfinished.map(
+      ({ from, to }) =>
+        `"${to.name}" is paused, because the time was too short to move the backlog of its former name "${from.name}". ` +
+        'Run the migration again, and do not resume before',
+    ),
+    ...plans.flatMap(({ name, unsubscribed }) => {
+      const resume = inSchema(`outbox resume --destination ${name} --reason "subscribed"`, schema)
+      return unsubscribed === null ? [] : [`"${name}" is paused. ${unsubscribed}. To resume: ${resume}`]
+    }),
+  ]
+  return { stranded, paused }
+}
+
+async function readChange(context: BacklogContext, routing: Routing): Promise<DestinationChange> {
+  const { database, schema } = context
+  const { routes } = await readRecordedRouting(database, schema, context)
+  const recorded = (await readDestinations(database, schema, context)).map((row) => ({
+    ...row,
+    ...parseRecordedTarget(row.target),
+    eventTypes: eventTypesOf(routes, row.name),
+  }))
+  const targets = new Map(Object.entries(routing.targets ?? {}))
+  const wanted = routing.destinations.map((name) => ({
+    name,
+    target: targets.get(name) ?? named(recorded, name)?.target ?? null,
+    eventTypes: eventTypesOf(routing.routes, name),
+    isUnsubscribed: routing.unsubscribed?.includes(name) === true,
+  }))
+  return { recorded, wanted }
+}
+
+function eventTypesOf(routes: readonly Route[], destination: string): readonly string[] {
+  return routes.filter((route) => destinationsOf(route).includes(destination)).map(({ eventType }) => eventType)
+}
+
+/** Keeps the former names of `moves` configured, which tells the next migration that their backlogs have yet to be moved. */
+function withFormerNames({ destinations, routes }: Routing, { wanted }: DestinationChange, moves: readonly Rename[]): Routing {
+  const targets = [
+    ...wanted.flatMap(({ name, target }) => (target === null ? [] : [[name, target] as const])),
+    ...moves.map(({ from, to }) => [from.name, targetOfFormerName(from.target ?? '', to.name)] as const),
+  ]
+  return { destinations: [...destinations, ...moves.map(({ from }) => from.name)], routes, targets: Object.fromEntries(targets) }
+}
+
+/** Leaves a destination that is paused already as it is. */
+async function pause(context: BacklogContext, destination: string, reason: string): Promise<void> {
+  const change = { action: 'pause', destination, actor: deploymentActor, reason, request: randomUUID() } as const
+  await setPaused(context.database, context.schema, change, context)
+}
+
+/** Ends a migration's pause. It reads the pause again, because an operator may have replaced it during a long move. */
+async function lift(context: BacklogContext, destination: string): Promise<void> {
+  const { database, schema } = context
+  const pauses = await readOperatorPauses(database, schema, context)
+  if (!pauses.some((one) => one.destination === destination && mayLift(one.reason))) return
+  const reason = 'The reason for the pause no longer applies'
+  const change = { action: 'resume', destination, actor: deploymentActor, reason, request: randomUUID() } as const
+  await setPaused(database, schema, change, context)
+}

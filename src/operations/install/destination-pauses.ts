@@ -1,0 +1,45 @@
+import type { OperatorPause } from '../../store/queue/pause.js'
+import { type DestinationChange, findReplacedTarget, type Rename, type WantedDestination } from './destination-renames.js'
+
+// A migration recognizes the pauses of earlier ones by their reasons, so a later release must still recognize these two texts.
+
+/** Both names of a renamed destination are paused for this reason while the backlog moves. */
+export const MOVING = 'The destination has been renamed, and its backlog is being moved. If no migration is running, run it again'
+
+const UNSUBSCRIBED = 'The new bus or topic has no subscribers. Subscribe the consumers to it, and then resume. It replaces '
+
+/** The pauses that a deployment needs at one of its destinations. Each is given by its reason. */
+export interface PausePlan {
+  /** This pause outlasts the migration, and only an operator or a rollback ends it. */
+  readonly lasting: string | null
+  /** This is set if the destination waits for subscribers, even where an operator has paused it for another reason. */
+  readonly unsubscribed: string | null
+}
+
+/** Decides why a destination must stay paused. A renamed destination takes its pause along. */
+export function planPause(
+  destination: WantedDestination,
+  change: DestinationChange,
+  renames: readonly Rename[],
+  pauses: readonly OperatorPause[],
+): PausePlan {
+  const formerName = renames.find(({ to }) => to === destination)?.from.name
+  const own = pauses.find((pause) => pause.destination === destination.name)
+  const former = pauses.find((pause) => pause.destination === formerName)
+  const reasons = [own?.reason, former && inheritedReason(former)].filter((reason) => reason !== undefined)
+
+  const backToEarlierTarget = UNSUBSCRIBED + (destination.target ?? '')
+  const replaced = reasons.includes(backToEarlierTarget) ? null : findReplacedTarget(destination, change)
+  const candidates = [...reasons, ...(replaced === null ? [] : [UNSUBSCRIBED + replaced])]
+  const holding = candidates.filter((reason) => reason !== MOVING && reason !== backToEarlierTarget)
+  return { lasting: holding[0] ?? null, unsubscribed: holding.find((reason) => reason.startsWith(UNSUBSCRIBED)) ?? null }
+}
+
+/** Tells whether a migration may end a pause. It never ends that of an operator. */
+export function mayLift(reason: string): boolean {
+  return reason === MOVING || reason.startsWith(UNSUBSCRIBED)
+}
+
+function inheritedReason({ destination, actor, reason }: OperatorPause): string {
+  return mayLift(reason) ? reason : `It was paused under its former name ${destination}, by ${actor ?? 'an operator'}: ${reason}`
+}

@@ -1,0 +1,120 @@
+import { ConfigurationError } from '../../core/model/errors.js'
+
+/** A destination as a deployment configures it. */
+export interface WantedDestination {
+  readonly name: string
+  readonly target: string | null
+  /** The patterns of the routes that lead to it. */
+  readonly eventTypes: readonly string[]
+  /** Whether the deployment creates this bus or topic, and subscribes nothing to it. */
+  readonly isUnsubscribed: boolean
+}
+
+/** A destination as the database has it before the deployment. */
+export interface RecordedDestination extends Omit<WantedDestination, 'isUnsubscribed'> {
+  /** A former name stays configured until its backlog has been moved. */
+  readonly configured: boolean
+  readonly renamedTo?: string
+}
+
+export interface DestinationChange {
+  readonly recorded: readonly RecordedDestination[]
+  readonly wanted: readonly WantedDestination[]
+}
+
+export interface Rename {
+  readonly from: RecordedDestination
+  readonly to: WantedDestination
+}
+
+/** A webhook's recorded target is only its origin, which different consumers may share. */
+const ORIGIN = /^https?:\/\/[^/]+$/
+
+/**
+ * Finds the destinations that a deployment gives another name. A pair counts only if neither of its names fits a second one.
+ *
+ * @throws ConfigurationError if one of the two names stands for another target before or after the deployment.
+ */
+export function findRenames(change: DestinationChange): readonly Rename[] {
+  const { recorded, wanted } = change
+  const inUse = recorded.filter(isInUse)
+  const isNameReplaced = ({ from, to }: Rename): boolean => !named(wanted, from.name) && !named(inUse, to.name)
+  const isSameTarget = ({ from, to }: Rename): boolean => from.target === to.target
+  // The strongest evidence comes first.
+  const rules: readonly ((pair: Rename) => boolean)[] = [
+    (pair) => isNameReplaced(pair) && takesBack(pair, named(recorded, pair.to.name)),
+    (pair) => isSameTarget(pair) && sharesRoute(pair),
+    (pair) => isNameReplaced(pair) && isSameTarget(pair) && !ORIGIN.test(pair.from.target ?? ''),
+    // The stack names a bus or topic after its destination, so there a new name brings a new target.
+    (pair) => isNameReplaced(pair) && isNewAndUnsubscribed(pair.to, change) && takesPlace(pair),
+  ]
+  const leaving = inUse.filter(({ name, target }) => target !== null && named(wanted, name)?.target !== target)
+  const arriving = wanted.filter(({ name, target }) => target !== null && named(inUse, name)?.target !== target)
+  const pairs = leaving.flatMap((from) => arriving.map((to) => ({ from, to })))
+  const renames: Rename[] = []
+  for (const rule of rules) {
+    const fitting = pairs.filter((pair) => rule(pair) && !renames.some((found) => overlap(found, pair)))
+    renames.push(...fitting.filter((pair) => fitting.every((other) => other === pair || !overlap(other, pair))))
+  }
+  const reused = renames.find((pair) => !isNameReplaced(pair))
+  if (reused !== undefined) refuseReusedName(reused, named(inUse, reused.to.name) ? reused.to.name : reused.from.name)
+  return renames
+}
+
+/** Finds the renames whose backlog an earlier migration has not finished moving. `renames` are those of this one. */
+export function findUnfinishedRenames({ recorded, wanted }: DestinationChange, renames: readonly Rename[]): readonly Rename[] {
+  return recorded.flatMap((from) => {
+    if (!from.configured || from.renamedTo === undefined || named(wanted, from.name)) return []
+    const to = renames.find((next) => next.from.name === from.renamedTo)?.to ?? named(wanted, from.renamedTo)
+    return to === undefined ? [] : [{ from, to }]
+  })
+}
+
+/** Returns the earlier target that a new bus or topic without subscribers replaces, or null if the destination is no such case. */
+export function findReplacedTarget(to: WantedDestination, change: DestinationChange): string | null {
+  if (!isNewAndUnsubscribed(to, change)) return null
+  const removed = change.recorded.filter((one) => isInUse(one) && !named(change.wanted, one.name))
+  const own = named(change.recorded, to.name)
+  const earlier = [...(own && isInUse(own) ? [own] : []), ...removed.filter((from) => takesPlace({ from, to })), own]
+  return earlier.find((one) => typeof one?.target === 'string')?.target ?? null
+}
+
+export function named<One extends { readonly name: string }>(all: readonly One[], name: string): One | undefined {
+  return all.find((one) => one.name === name)
+}
+
+function isInUse({ configured, renamedTo }: RecordedDestination): boolean {
+  return configured && renamedTo === undefined
+}
+
+function isNewAndUnsubscribed({ isUnsubscribed, target }: WantedDestination, { recorded }: DestinationChange): boolean {
+  return isUnsubscribed && !recorded.some((one) => one.target === target)
+}
+
+/** Recognizes the rollback of a rename, in which a former name returns with the target that it had. */
+function takesBack({ from, to }: Rename, former: RecordedDestination | undefined): boolean {
+  return former?.renamedTo === from.name && former.target === to.target
+}
+
+function sharesRoute({ from, to }: Rename): boolean {
+  return from.eventTypes.some((eventType) => to.eventTypes.includes(eventType))
+}
+
+/** Destinations without any route get their events from rows that name them. */
+function takesPlace(pair: Rename): boolean {
+  return sharesRoute(pair) || pair.from.eventTypes.length + pair.to.eventTypes.length === 0
+}
+
+function overlap(one: Rename, other: Rename): boolean {
+  return one.from === other.from || one.to === other.to
+}
+
+/** The migration runs before the relay is updated, and until then the relay sends a name's events to that name's old target. */
+function refuseReusedName({ from, to }: Rename, name: string): never {
+  throw new ConfigurationError(
+    `destinations.${to.name}`,
+    `destinations.${to.name} takes over the target and a route of "${from.name}", but the name "${name}" also stands for ` +
+      'another target before or after this deployment, so events could reach the wrong consumer. Deploy twice: first give ' +
+      `"${from.name}" and every other destination that is renamed a name that is not in use, and then make the whole change`,
+  )
+}

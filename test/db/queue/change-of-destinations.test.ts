@@ -1,0 +1,276 @@
+import { randomUUID } from 'node:crypto'
+import { beforeEach, describe, expect, test } from 'vitest'
+import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import type { Route, Routing } from '../../../src/core/model/route.js'
+import type { SqlExecutor } from '../../../src/core/ports/index.js'
+import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { changeDestinations } from '../../../src/operations/install/change-destinations.js'
+import { readOperatorPauses, setPaused } from '../../../src/store/queue/pause.js'
+import { delivered, failed, ids, retryAfter, startQueueRig } from '../../support/queue-rig.js'
+
+const rig = await startQueueRig('change_of_destinations')
+const writer = await rig.openSession()
+const { write, claim, settle, act, executor } = rig
+
+beforeEach(() => rig.clear([], []))
+
+/** Each destination is written as `name target types`. A target that begins with `bus` is created without subscribers. */
+function routingOf(description: string): Routing {
+  const destinations = description.split(', ').map((one) => one.split(' ') as [string, string, string?])
+  const types = new Set(destinations.flatMap(([, , own = '']) => own.split('')))
+  const routes = [...types].map((eventType): Route => {
+    const to = destinations.filter(([, , own]) => own?.includes(eventType)).map(([name]) => name)
+    return { eventType, to, onFailure: eventType === 'S' ? 'skip' : 'block' }
+  })
+  return {
+    destinations: destinations.map(([name]) => name),
+    targets: Object.fromEntries(destinations.map(([name, target]) => [name, target])),
+    unsubscribed: destinations.filter(([, target]) => target.startsWith('bus')).map(([name]) => name),
+    routes,
+  }
+}
+
+/** The migrate function names no unsubscribed destinations in a rollback. `whileWaiting` runs when the migration first waits for something. */
+function deploy(
+  description: string,
+  { database = executor, timeMs = 60_000, isRollback = false, whileWaiting = (): Promise<unknown> => Promise.resolve() } = {},
+) {
+  let waits = 0
+  const sleep = async (ms: number) => {
+    if (waits++ === 0) await whileWaiting()
+    await systemClock.sleep(ms)
+  }
+  const context = { database, schema: 'outbox', clock: { ...systemClock, sleep }, deadline: deadlineAfter(systemClock, timeMs) }
+  return changeDestinations(context, { ...routingOf(description), ...(isRollback && { unsubscribed: [] }) })
+}
+
+/** Plays a relay, and returns the ids that it delivered. */
+async function drain(destination: string): Promise<string[]> {
+  const events = await claim(destination)
+  if (events.length === 0) return []
+  await settle(destination, events, delivered)
+  return [...ids(events), ...(await drain(destination))]
+}
+
+const operate = (action: 'pause' | 'resume', destination: string) =>
+  setPaused(executor, 'outbox', { action, destination, actor: 'ann', reason: 'maintenance', request: randomUUID() })
+
+async function pausedNames(): Promise<string[]> {
+  return (await rig.store.backlog()).filter((one) => one.configured && one.paused !== null).map((one) => one.destination)
+}
+
+// The backlog is written before the change. `at` is where it is afterwards, and `paused` is what waits for subscribers.
+const changes = [
+  { change: 'nothing changes', before: 'a bus1 X', after: 'a bus1 X', at: 'a' },
+  { change: 'another name', before: 'a q1 X', after: 'b q1 X', at: 'b' },
+  { change: 'another name for a bus without subscribers', before: 'a bus1 X', after: 'b bus1 X', at: 'b' },
+  { change: 'another name and other routes', before: 'a q1 XY, c q2 Z', after: 'b q1 Z, c q2 XY', at: 'b' },
+  { change: 'another name for one of two on a target', before: 'a q1 X, c q1 Y', after: 'b q1 X, c q1 Y', at: 'b' },
+  { change: 'other names for both on a target', before: 'a q1 X, c q1 Y', after: 'd q1 Y, b q1 X', at: 'b' },
+  { change: 'another name for a webhook', before: 'a https://h X', after: 'b https://h X', at: 'b' },
+  { change: 'another webhook of the same origin', before: 'a https://h X', after: 'b https://h Y', at: 'a' },
+  { change: 'another consumer with the same route', before: 'a q1 X', after: 'b q2 X', at: 'a' },
+  { change: 'one of two on a target is removed', before: 'a q1 X, c q1 Y', after: 'c q1 XY', at: 'a' },
+  { change: 'two possible new names', before: 'a q1 X', after: 'b q1 X, c q1 X', at: 'a' },
+  { change: 'targets are exchanged, and the routes stay', before: 'a bus1 X, b bus2 Y', after: 'a bus2 X, b bus1 Y', at: 'a' },
+  { change: 'a bus is added', before: 'a q1 X', after: 'a q1 X, b bus1 X', at: 'a' },
+  { change: 'a bus is replaced by one with subscribers', before: 'a bus1 X', after: 'a subscribed X', at: 'a' },
+  { change: 'a bus is replaced', before: 'a bus1 X', after: 'a bus2 X', at: 'a', paused: ['a'] },
+  { change: 'a bus replaces a queue', before: 'a q1 X', after: 'a bus1 X', at: 'a', paused: ['a'] },
+  { change: 'another name brings another bus', before: 'a bus1 X', after: 'b bus2 X', at: 'b', paused: ['b'] },
+  { change: 'two buses replace one', before: 'a bus1 X', after: 'b bus2 X, c bus3 X', at: 'a', paused: ['b', 'c'] },
+]
+
+test.each(changes)('$change: the backlog is at $at, and a rollback undoes it', async ({ before, after, at, paused = [] }) => {
+  expect((await deploy(before)).paused).toEqual([])
+  const backlog = await write('X', 'k', 3)
+  for (const _ of ['deployment', 'repeated migration']) {
+    expect((await deploy(after)).paused).toHaveLength(paused.length)
+    expect(await pausedNames()).toEqual(paused)
+    expect((await rig.store.backlog()).filter(({ due }) => due > 0)).toMatchObject([{ destination: at, due: 3 }])
+  }
+  expect(await deploy(before, { isRollback: true })).toEqual({ stranded: [], paused: [] })
+  expect(await pausedNames()).toEqual([])
+  expect(await drain('a')).toEqual(backlog)
+})
+
+describe('a renamed destination', () => {
+  test('delivers a backlog of several batches before newer events, and the relay that is still deployed gets none', async () => {
+    await deploy('a q1 X')
+    const backlog = await write('X', 'k', 520)
+    const later: string[] = []
+    const meanwhile: unknown[] = []
+    let isMoving = false
+    const database: SqlExecutor = {
+      ...executor,
+      execute: async (statement, options) => {
+        const result = await executor.execute(statement, options)
+        isMoving ||= statement.parameters?.['action'] === 'reroute'
+        if (isMoving && later.length < 2) {
+          later.push(...(await write('X', 'k')))
+          meanwhile.push(...(await claim(['a', 'b'])))
+        }
+        return result
+      },
+    }
+    await deploy('b q1 X', { database })
+    expect([later.length, meanwhile]).toEqual([2, []])
+    expect(await drain('b')).toEqual([...backlog, ...later])
+  })
+
+  test('waits for events in flight, so that one that is rejected keeps its place', async () => {
+    await deploy('a q1 X')
+    const [first] = await write('X', 'k')
+    const inFlight = await claim('a')
+    const rest = await write('X', 'k', 2)
+    await deploy('b q1 X', { whileWaiting: () => settle('a', inFlight, retryAfter(60_000)) })
+    expect(await drain('b')).toEqual([first, ...rest])
+  })
+
+  test('waits for a transaction that has written to the former name', async () => {
+    await deploy('a q1 X')
+    await writer.query('BEGIN')
+    const first = await writer.write('X', 'k')
+    await systemClock.sleep(rig.dialect.lockWaitEveryMs)
+    await deploy('b q1 X', { whileWaiting: () => writer.query('COMMIT') })
+    await writer.query('COMMIT')
+    const second = await write('X', 'k')
+    expect(await drain('b')).toEqual([...first, ...second])
+  })
+
+  test('stays paused if the time runs out, until the next migration has moved the rest', async () => {
+    await deploy('a q1 X')
+    const backlog = await write('X', 'k', 2)
+    const inFlight = await claim('a')
+    expect((await deploy('b q1 X', { timeMs: 9_000 })).paused).toEqual([expect.stringContaining('Run the migration again')])
+    const later = await write('X', 'k')
+    expect(await claim('b')).toEqual([])
+    await settle('a', inFlight, retryAfter(0))
+    expect(await deploy('c q1 X')).toEqual({ stranded: [], paused: [] })
+    expect(await drain('c')).toEqual([...backlog, ...later])
+  })
+
+  test('merges rows that name either of its names, and holds those that still name the former one', async () => {
+    await deploy('a q1')
+    const backlog = [...(await write('X', 'k', 2, { destination: 'a' })), ...(await write('X', 'k', 1, { destination: 'b' }))]
+    await deploy('b q1')
+    await write('X', 'k', 1, { destination: 'a' })
+    expect(await claim('a')).toEqual([])
+    expect(await drain('b')).toEqual(backlog)
+    expect((await deploy('b q1')).stranded).toEqual([{ destination: 'a', events: 1 }])
+  })
+
+  test('retries a failed event that blocks its key, but not one that its key has skipped', async () => {
+    await deploy('a q1 XS')
+    const [blocking] = await write('X', 'k')
+    await write('S', 'other')
+    await settle('a', await claim('a'), failed)
+    const [blocked] = await write('X', 'k')
+    const [scheduled] = await write('X', null, 1, { inMs: 60_000 })
+    expect((await deploy('b q1 XS')).stranded).toEqual([{ destination: 'a', events: 1 }])
+    expect(await drain('b')).toEqual([blocking, blocked])
+    expect(await act('send', { destination: 'b' })).toBe(1)
+    expect(await drain('b')).toEqual([scheduled])
+  })
+
+  test("takes an operator's pause along, which a rollback keeps", async () => {
+    await deploy('a q1 X')
+    const backlog = await write('X', 'k', 2)
+    await operate('pause', 'a')
+    await deploy('b q1 X')
+    expect(await readOperatorPauses(executor, 'outbox')).toMatchObject([
+      { destination: 'a', actor: 'ann' },
+      { destination: 'b', reason: 'It was paused under its former name a, by ann: maintenance' },
+    ])
+    await deploy('a q1 X')
+    expect(await claim('a')).toEqual([])
+    await operate('resume', 'a')
+    expect(await drain('a')).toEqual(backlog)
+  })
+
+  test('takes back a pause that an operator has set under the new name', async () => {
+    await deploy('a q1 X')
+    await deploy('b q1 X')
+    await operate('pause', 'b')
+    await deploy('a q1 X')
+    await deploy('a q1 X')
+    expect(await pausedNames()).toEqual(['a'])
+  })
+
+  test.each([
+    ['two names are swapped', 'b q1 X, a q2 Y', 'c q1 X, d q2 Y'],
+    ['the former name gets another target', 'c q1 X, a q3 Z, b q2 Y', 'c q1 X, b q2 Y'],
+    ['the new name had another target', 'b q1 X', 'c q1 X'],
+  ])('is refused if %s, and two deployments do it', async (_, goal, step) => {
+    await deploy('a q1 X, b q2 Y')
+    const backlog = await write('X', 'k', 2)
+    await expect(deploy(goal)).rejects.toThrow(/takes over the target and a route of "a".*Deploy twice/)
+    expect(await pausedNames()).toEqual([])
+    await deploy(step)
+    await deploy(goal)
+    const later = await write('X', 'k')
+    expect(await drain(goal[0]!)).toEqual([...backlog, ...later])
+  })
+})
+
+describe('a new bus without subscribers', () => {
+  test('waits through further deployments until an operator resumes it', async () => {
+    await deploy('a bus1 X')
+    const backlog = await write('X', 'k', 2)
+    await deploy('a bus2 X')
+    expect((await deploy('a bus3 X')).paused).toEqual([
+      expect.stringMatching(/^"a" is paused.*It replaces bus1\. To resume: outbox resume --destination a --reason/),
+    ])
+    expect(await claim('a')).toEqual([])
+    await operate('resume', 'a')
+    expect((await deploy('a bus3 X')).paused).toEqual([])
+    expect(await drain('a')).toEqual(backlog)
+  })
+
+  test('is resumed by a deployment that goes back to the target that it replaced', async () => {
+    for (const description of ['a bus1 X', 'a bus2 X', 'a bus3 X', 'a bus1 X']) await deploy(description)
+    expect(await pausedNames()).toEqual([])
+  })
+
+  test.each(['before', 'after'])('keeps the pause that an operator set %s the deployment through a rollback', async (when) => {
+    await deploy('a bus1 X')
+    if (when === 'before') await operate('pause', 'a')
+    expect((await deploy('a bus2 X')).paused).toHaveLength(1)
+    if (when === 'after') for (const action of ['resume', 'pause'] as const) await operate(action, 'a')
+    await deploy('a bus1 X', { isRollback: true })
+    expect(await readOperatorPauses(executor, 'outbox')).toMatchObject([{ destination: 'a', actor: 'ann' }])
+  })
+})
+
+test.each([
+  { after: 'b q1 X', next: 'b q1 X' },
+  { after: 'b q1 X', next: 'a q1 X' },
+  { after: 'b bus2 X', next: 'b bus2 X' },
+  { after: 'b bus2 X', next: 'a q1 X' },
+])('a change to $after that fails after any of its writes keeps the order when $next follows', async ({ after, next }) => {
+  for (let writes = 1, hasFailed = true; hasFailed; writes++) {
+    await rig.clear([], [])
+    await deploy('a q1 X')
+    const backlog = await write('X', 'k', 2)
+    let left = writes
+    const database: SqlExecutor = {
+      ...executor,
+      execute: async (statement, options) => {
+        const result = await executor.execute(statement, options)
+        if (/^INSERT|\.`?(configure|set_paused|act)/.test(statement.sql) && --left === 0) throw new Error('crash')
+        return result
+      },
+    }
+    hasFailed = await deploy(after, { database }).then(
+      () => false,
+      (error: unknown) => String(error) === 'Error: crash',
+    )
+    expect(hasFailed || writes > 6).toBe(true)
+    const later = await write('X', 'k')
+    const [name, waitsForSubscribers] = [next[0]!, next.includes('bus')]
+    await deploy(next)
+    expect(await pausedNames()).toEqual(waitsForSubscribers ? [name] : [])
+    await operate('resume', name)
+    expect(await drain(name)).toEqual([...backlog, ...later])
+  }
+})
