@@ -3,7 +3,9 @@
 // It needs a package registry. Commit first: the tarball has the working tree, and the git URL has HEAD.
 import assert from 'node:assert'
 import { createHash } from 'node:crypto'
+import { once } from 'node:events'
 import { mkdir, readdir, readFile, realpath, writeFile } from 'node:fs/promises'
+import { type AddressInfo, createServer } from 'node:net'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
@@ -101,8 +103,13 @@ const steps: readonly Step[] = [
         import('${manifest.name}/cdk').catch(say)`
       const printed = await run(project, [process.execPath, '--no-warnings', '--eval', program])
       assert.match(printed, /^function(\naws-cdk-lib is 2\.230\.0, but .*){2}$/)
+      // The command checks that something listens before it loads a driver.
+      const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1')
+      cleanUp.add(() => once(server.close(), 'close'))
+      await once(server, 'listening')
+      const { port } = server.address() as AddressInfo
       for (const scheme of ['postgres', 'mysql']) {
-        const status = ['node_modules/.bin/outbox', 'status', '--database-url', `${scheme}://relay@127.0.0.1:1/shop`]
+        const status = ['node_modules/.bin/outbox', 'status', '--database-url', `${scheme}://relay@127.0.0.1:${port}/shop`]
         await assert.rejects(run(project, status), /A direct connection to \w+ needs \w+ [\d.]+ or later/)
       }
       return OLD_PEERS.join(', ')
