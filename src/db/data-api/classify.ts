@@ -6,17 +6,14 @@ import { adviceFor, type Target } from './advice.js'
 
 const byName: Readonly<Record<string, Classification>> = {
   DatabaseResumingException: ['not-executed', 'resuming'],
-  ThrottlingException: ['not-executed', 'backoff'],
-  Throttling: ['not-executed', 'backoff'],
-  ThrottledException: ['not-executed', 'backoff'],
-  TooManyRequestsException: ['not-executed', 'backoff'],
-  RequestLimitExceeded: ['not-executed', 'backoff'],
   // A 5xx does not say how far the statement got: a failover can interrupt it after its commit.
   DatabaseUnavailableException: ['ambiguous', 'backoff'],
   InternalServerErrorException: ['ambiguous', 'backoff'],
   ServiceUnavailableError: ['ambiguous', 'backoff'],
   // The statement is cancelled after 45 s, but it may commit before the cancellation arrives.
   StatementTimeoutException: ['ambiguous', 'backoff'],
+  RequestTimeout: ['ambiguous', 'backoff'],
+  RequestTimeoutException: ['ambiguous', 'backoff'],
   InvalidResourceStateException: ['not-executed', 'briefly'],
   SecretsErrorException: ['not-executed', 'briefly'],
   InvalidSecretException: ['permanent', 'briefly'],
@@ -29,6 +26,35 @@ const byName: Readonly<Record<string, Classification>> = {
   DatabaseNotFoundException: ['permanent', 'never'],
   CredentialsProviderError: ['permanent', 'never'],
 }
+
+/** The SDK takes errors with these names for throttling. */
+const throttling = new Set([
+  'BandwidthLimitExceeded',
+  'EC2ThrottledException',
+  'LimitExceededException',
+  'PriorRequestNotComplete',
+  'ProvisionedThroughputExceededException',
+  'RequestLimitExceeded',
+  'RequestThrottled',
+  'RequestThrottledException',
+  'SlowDown',
+  'ThrottledException',
+  'Throttling',
+  'ThrottlingException',
+  'TooManyRequestsException',
+  'TransactionInProgressException',
+])
+
+/** AWS refuses a request with one of these names if the time of its signature is wrong. */
+const signatureNames = new Set([
+  'AccessDeniedException',
+  'AuthFailure',
+  'InvalidSignatureException',
+  'RequestExpired',
+  'RequestInTheFuture',
+  'RequestTimeTooSkewed',
+  'SignatureDoesNotMatch',
+])
 
 /** Errors with these names are classified by their message. The first matching pattern wins. */
 const genericNames = new Set([
@@ -86,6 +112,8 @@ interface ErrorDetails {
   readonly status: number | undefined
   readonly code: string | undefined
   readonly connecting: boolean
+  /** The SDK has noticed that the local clock is wrong, and signs the next request with the service's time. */
+  readonly isClockCorrected?: boolean
 }
 
 function detailsOf(thrown: unknown): ErrorDetails {
@@ -94,7 +122,7 @@ function detailsOf(thrown: unknown): ErrorDetails {
     readonly message?: unknown
     readonly code?: unknown
     readonly syscall?: unknown
-    readonly $metadata?: { readonly httpStatusCode?: number }
+    readonly $metadata?: { readonly httpStatusCode?: number; readonly clockSkewCorrected?: boolean }
   }
   const message = typeof error.message === 'string' ? error.message : String(thrown)
   const code = typeof error.code === 'string' ? error.code : undefined
@@ -106,10 +134,15 @@ function detailsOf(thrown: unknown): ErrorDetails {
   }
   if (name === 'AbortError') return { name, message: 'timed out waiting for a response', status, code, connecting: false }
   const connecting = error.syscall === 'connect' || /did not establish a connection/.test(message)
-  return { name: name === 'Error' && code !== undefined ? code : name, message, status, code, connecting }
+  const isClockCorrected = error.$metadata?.clockSkewCorrected === true
+  return { name: name === 'Error' && code !== undefined ? code : name, message, status, code, connecting, isClockCorrected }
 }
 
 function classify(details: ErrorDetails, codes: ServerErrorCodes): Classification {
+  if (details.status === 429 || throttling.has(details.name)) return ['not-executed', 'backoff']
+  // A signature also expires while Lambda has frozen the process. Either way, the next one is valid.
+  if (signatureNames.has(details.name) && (details.isClockCorrected === true || details.message.includes('Signature expired')))
+    return ['not-executed', 'briefly']
   if (genericNames.has(details.name)) {
     return byText.find(([pattern]) => pattern.test(details.message))?.[1] ?? classifyServerError(codes)
   }
@@ -117,7 +150,6 @@ function classify(details: ErrorDetails, codes: ServerErrorCodes): Classificatio
   if (named !== undefined) return named
 
   if (details.connecting || unreachable.has(details.code ?? '')) return ['not-executed', 'backoff']
-  if (details.status === 429) return ['not-executed', 'backoff']
   if (details.status !== undefined && details.status >= 400 && details.status < 500 && details.status !== 408)
     return ['permanent', 'never']
   // Any other response, or a failure of an established connection, leaves the outcome unknown.

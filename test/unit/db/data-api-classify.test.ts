@@ -45,6 +45,35 @@ describe("classification by the service's error name", () => {
   })
 })
 
+// The SDK does not export these lists. Reading them shows when an update adds a name.
+const sdkLists = '../../../node_modules/@smithy/core/dist-es/submodules/retry/service-error-classification/constants.js'
+const { CLOCK_SKEW_ERROR_CODES, THROTTLING_ERROR_CODES, TRANSIENT_ERROR_CODES } = (await import(sdkLists)) as Record<
+  `${'CLOCK_SKEW' | 'THROTTLING' | 'TRANSIENT'}_ERROR_CODES`,
+  string[]
+>
+
+describe('whatever the SDK would retry is retried', () => {
+  test.each(THROTTLING_ERROR_CODES)('%s is throttling', (name) => {
+    expect(judged(thrown(name))).toBe('not-executed, backoff')
+  })
+
+  test.each(TRANSIENT_ERROR_CODES)('%s leaves the outcome unknown', (name) => {
+    // The client raises a TimeoutError itself, so it has no status.
+    expect(judged(thrown(name, '', name === 'TimeoutError' ? null : 400))).toBe('ambiguous, backoff')
+  })
+
+  test.each(CLOCK_SKEW_ERROR_CODES)('%s is retried only if the SDK has corrected its clock', (name) => {
+    expect(judged(thrown(name, '', null, { $metadata: { httpStatusCode: 403, clockSkewCorrected: true } }))).toBe(
+      'not-executed, briefly',
+    )
+    expect(judged(thrown(name, '', 403))).toBe('permanent, never')
+  })
+
+  test('a signature that expired in a frozen process is renewed', () => {
+    expect(judged(thrown('InvalidSignatureException', 'Signature expired: 20260101T000000Z', 403))).toBe('not-executed, briefly')
+  })
+})
+
 describe('classification of network errors', () => {
   test.each([
     [
