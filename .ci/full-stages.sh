@@ -53,6 +53,7 @@ stage_external() {
   check npx -y node@24 node_modules/vitest/vitest.mjs run --project external
   check npm install --prefix test/external/orm --no-package-lock --ignore-scripts --no-audit --no-fund
   check npm run types --prefix test/external/orm
+  check npm run test:others --prefix test/external/orm
 }
 
 stage_examples() {

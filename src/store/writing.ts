@@ -1,12 +1,21 @@
-import type { SqlStatement } from '../core/ports/index.js'
-import { writing as mysql } from './mysql/writing.js'
-import { writing as postgres } from './postgres/writing.js'
+import type { CommitProof, SqlStatement } from '../core/ports/index.js'
+import { commitProof as proofOnMysql, writing as mysql } from './mysql/writing.js'
+import { commitProof as proofOnPostgres, writing as postgres } from './postgres/writing.js'
 import type { EngineName } from './shared/engine-name.js'
 import { columnsOf } from './shared/events-json.js'
-import type { Writing, NewEventRow } from './shared/writing-port.js'
+import type { NewEventRow, TransactionTrace, Writing } from './shared/writing-port.js'
 
 /** This is separate from `engines`, so that a service's bundle does not contain the SQL of the relay and the operator. */
 export const writingOn: Readonly<Record<EngineName, Writing>> = { postgres, mysql }
+
+/**
+ * Returns what shows later whether a transaction committed, or undefined if that cannot be determined. It is no part of
+ * `Writing`, so that only the bundles of the Data API contain it.
+ */
+export function commitProofOf(trace: TransactionTrace, schema: string): CommitProof | undefined {
+  if (trace.postgres !== undefined) return proofOnPostgres(trace, schema)
+  return trace.eventId === undefined ? undefined : proofOnMysql(trace.eventId, schema)
+}
 
 /**
  * Builds an `INSERT ... VALUES` for one event, which the database parses and plans much faster than the statement for a list.

@@ -85,6 +85,10 @@ if (engine === 'postgres') {
   })
   describeDrizzle('pg', drizzleOnPg(pool))
   describeDrizzle('postgres.js', drizzleOnPostgresJs(closedAfterwards(postgres({ ...login, max: 1 }))))
+  describeTimeout('postgres.js', database, {
+    inbox: onSql.createInbox({ database: closedAfterwards(postgres({ ...login, max: 1 })), ...options }),
+    prepare: (tx, sql) => () => tx.unsafe(sql),
+  })
   const client = dataApi.createRdsDataClient(api.clientConfig)
   afterAll(() => client.destroy())
   const target = { resourceArn: api.resourceArn, secretArn: api.secretFor(login.user), database: api.database }

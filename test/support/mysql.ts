@@ -54,6 +54,7 @@ export async function startMysqlDataApi(schemas: readonly string[] = []): Promis
 
 export interface MysqlServiceDatabase {
   readonly asRoot: DriverDatabase
+  readonly api: ServedDataApi
   /** As the service's own user: member of `outbox_writer`. */
   readonly connection: {
     readonly host: string
@@ -82,6 +83,7 @@ export async function startMysqlServiceDatabase(): Promise<MysqlServiceDatabase>
   afterAll(() => query(`DROP USER ${user}`))
   const { hostname: host, port } = new URL(inject('mysqlUrl'))
   return {
+    api,
     asRoot: { query: (sql) => query(sql.replace(/(FROM|INTO) orders/, `$1 ${database}.orders`)) },
     connection: { host, port: Number(port), user, password: 'any', database },
   }

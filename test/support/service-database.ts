@@ -2,7 +2,7 @@ import type { RDSDataClient } from '@aws-sdk/client-rds-data'
 import { afterAll } from 'vitest'
 import { createRdsDataClient } from '../../src/db/data-api/client.js'
 import { createDataApiDatabase, type DataApiDatabase } from '../../src/db/data-api/database.js'
-import { schemaSql } from '../../src/store/migrate/schema-sql.js'
+import { inboxSql, schemaSql } from '../../src/store/migrate/schema-sql.js'
 import { startTestDataApi, type TestDataApi } from './data-api.js'
 
 export interface ServiceDatabase {
@@ -32,4 +32,11 @@ export async function startServiceDatabase(): Promise<ServiceDatabase> {
     await server.db.query(`DROP ROLE ${user}`)
   })
   return { server, client, ...arns, database: createDataApiDatabase({ client, ...arns, database: server.database }) }
+}
+
+/** Adds the inbox to the database of `startServiceDatabase`, and lets its user consume and prune. */
+export async function installInbox({ db, database }: TestDataApi): Promise<void> {
+  await db.query(inboxSql({ schema: 'outbox' }))
+  await db.query(`GRANT SELECT, INSERT ON outbox.inbox TO service_${database}`)
+  await db.query(`GRANT SELECT, INSERT, DELETE ON outbox.inbox_events TO service_${database}`)
 }

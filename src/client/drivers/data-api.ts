@@ -6,6 +6,7 @@ import { eraseWith, type EraseOptions } from '../erasure/erase-events.js'
 import { inboxOf, type InboxOptions, type PrunableInbox } from '../inbox/inbox.js'
 import { nameOfEngine } from '../../store/shared/engine-name.js'
 import type { Driver } from '../../store/shared/writing-port.js'
+import { commitProofOf } from '../../store/writing.js'
 import { outboxOf, type Outbox, type OutboxOptions } from '../writer/outbox.js'
 import { noTransaction } from './no-transaction.js'
 
@@ -23,7 +24,7 @@ const maxParametersBytes = 4 * 1_024 * 1_024 - 16_384
 
 const driver: Driver<DataApiTransaction> = {
   engineOf: (tx) => {
-    if (typeof (tx as Partial<DataApiTransaction>).transactionId !== 'string')
+    if (typeof (tx as Partial<DataApiTransaction> | undefined)?.transactionId !== 'string')
       throw noTransaction('pass the tx of database.transaction(async (tx) => ...), or database.joinTransaction(transactionId)')
     return nameOfEngine(tx)
   },
@@ -37,6 +38,10 @@ const driver: Driver<DataApiTransaction> = {
     return (await tx.execute(statement)).rows
   },
   provenBy: (tx, proof) => tx.provenBy(proof),
+  onWritten: (tx, trace, schema) => {
+    const proof = commitProofOf(trace, schema)
+    if (proof !== undefined) tx.provenBy(proof)
+  },
 }
 
 /**

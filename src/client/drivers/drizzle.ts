@@ -1,10 +1,15 @@
 import { sql, type SQL } from 'drizzle-orm'
 import { OutboxError } from '../../core/model/errors.js'
+import { guardRetries } from '../../db/data-api/retry-guard.js'
 import { inboxOf, type InboxOptions, type PrunableInbox } from '../inbox/inbox.js'
 import { outboxOf, type Outbox, type OutboxOptions } from '../writer/outbox.js'
-import { rowsOf, taggedDriver } from './tagged.js'
+import { refuseIdleConnection } from './connections.js'
 import { cutOffAny } from './cut-off.js'
+import { isInTransaction } from './mysql2-status.js'
 import { noTransaction } from './no-transaction.js'
+import { withOwnOutcome } from './outcome.js'
+import { warnOfRetries } from './sdk-retries.js'
+import { taggedDriver } from './tagged.js'
 
 export * from './exports.js'
 
@@ -22,10 +27,22 @@ export interface DrizzleDatabase<Tx> {
   transaction<Value>(work: (tx: Tx) => Promise<Value>): Promise<Value>
 }
 
+/** Returns the client of the driver beneath a database or a transaction. Drizzle's types do not show it. */
+const clientOf = (database: unknown): unknown =>
+  (database as { readonly session?: { readonly client?: unknown } } | undefined)?.session?.client
+
+const instead = 'pass the tx of db.transaction(async (tx) => ...), before it ends'
+
 const createDriver = () =>
-  taggedDriver<DrizzleTransaction>((tx) => {
-    if (!('rollback' in tx)) throw noTransaction('pass the tx of db.transaction(async (tx) => ...)')
-    return async (texts, ...values) => rowsOf(await tx.execute(sql(texts, ...values)))
+  taggedDriver<DrizzleTransaction>({
+    requireOpen: async (tx) => {
+      if (!('rollback' in tx)) throw noTransaction(instead)
+      const client = clientOf(tx)
+      // The statements that this client has run so far had no guard, and those of the next process will have none either.
+      if (guardRetries(client)) warnOfRetries(await client.config.maxAttempts())
+      await refuseIdleConnection(client, instead, isInTransaction)
+    },
+    query: (tx, texts, values) => tx.execute(sql(texts, ...values)),
   })
 
 /**
@@ -47,8 +64,16 @@ export const createOutbox = (options?: OutboxOptions): Outbox<DrizzleTransaction
  * const inbox = createInbox({ consumer: 'stock', database: db })
  * await inbox.handle(event, (tx) => tx.update(stock).set({ reserved: true }).where(eq(stock.sku, sku)))
  */
-export const createInbox = <Tx extends DrizzleTransaction>(options: InboxOptions<DrizzleDatabase<Tx>>): PrunableInbox<Tx> =>
-  inboxOf<Tx, DrizzleDatabase<Tx>>(createDriver(), options, inTransaction, cutOff)
+export const createInbox = <Tx extends DrizzleTransaction>(options: InboxOptions<DrizzleDatabase<Tx>>): PrunableInbox<Tx> => {
+  const inbox = inboxOf<Tx, DrizzleDatabase<Tx>>(
+    createDriver(),
+    options,
+    (database, work) => withOwnOutcome((run) => database.transaction(run), work),
+    cutOff,
+  )
+  guardRetries(clientOf(options.database))
+  return inbox
+}
 
 async function cutOff(tx: DrizzleTransaction, abortInDatabase: () => Promise<void>): Promise<boolean> {
   const { session = {} } = tx as { readonly session?: { readonly client?: unknown; readonly transactionId?: unknown } }
@@ -60,18 +85,4 @@ async function cutOff(tx: DrizzleTransaction, abortInDatabase: () => Promise<voi
 
 function refuseStatement(): never {
   throw new OutboxError('TransactionOver', 'the inbox has abandoned this transaction')
-}
-
-/**
- * Drizzle throws the error of a failed rollback in place of the one that caused it, and through the RDS Data API the rollback
- * fails after a SQL error. This function throws the original error.
- */
-async function inTransaction<Tx, Value>(database: DrizzleDatabase<Tx>, work: (tx: Tx) => Promise<Value>): Promise<Value> {
-  let outcome: Promise<Value> | undefined
-  try {
-    return await database.transaction((tx) => (outcome = work(tx)))
-  } catch (error) {
-    await outcome
-    throw error
-  }
 }

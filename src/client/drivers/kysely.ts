@@ -1,20 +1,32 @@
 import { sql, type Kysely, type Transaction } from 'kysely'
-import type { SqlRow } from '../../core/ports/index.js'
 import { inboxOf, type InboxOptions, type PrunableInbox } from '../inbox/inbox.js'
 import { outboxOf, type Outbox, type OutboxOptions } from '../writer/outbox.js'
-import { taggedDriver } from './tagged.js'
 import { noTransaction } from './no-transaction.js'
+import { withOwnOutcome } from './outcome.js'
+import { watchingForRetries } from './sdk-retries.js'
+import { taggedDriver } from './tagged.js'
 
 export * from './exports.js'
 
 /** This type accepts any database schema. */
 type AnyTransaction = Pick<Transaction<unknown>, 'isTransaction' | 'getExecutor'>
 
+const instead = 'pass the trx of db.transaction().execute(async (trx) => ...), before it ends'
+
 const createDriver = () =>
-  taggedDriver<AnyTransaction>((tx) => {
-    if (!(tx as Pick<Kysely<unknown>, 'isTransaction'>).isTransaction)
-      throw noTransaction('pass the trx of db.transaction().execute(async (trx) => ...)')
-    return async (texts, ...values) => (await sql<SqlRow>(texts, ...values).execute(tx)).rows
+  taggedDriver<AnyTransaction>({
+    requireOpen: async (tx) => {
+      if (!(tx as Pick<Kysely<unknown>, 'isTransaction'>).isTransaction) throw noTransaction(instead)
+      try {
+        // This sends nothing. Recent versions of Kysely keep back the connection of a transaction that has ended.
+        await tx.getExecutor().provideConnection(() => Promise.resolve())
+      } catch {
+        throw noTransaction(instead)
+      }
+    },
+    // Plugins may do anything to parameters and rows.
+    query: (tx, texts, values) => sql(texts, ...values).execute({ getExecutor: () => tx.getExecutor().withoutPlugins() }),
+    aroundFirstStatement: watchingForRetries,
   })
 
 /**
@@ -40,7 +52,7 @@ export const createInbox = <Tables>(options: InboxOptions<Kysely<Tables>>): Prun
   inboxOf<Transaction<Tables>, Kysely<Tables>>(
     createDriver(),
     options,
-    (database, work) => database.transaction().execute(work),
+    (database, work) => withOwnOutcome((run) => database.transaction().execute(run), work),
     async (trx, abortInDatabase) => {
       await abortInDatabase()
       // The versions of Kysely that refuse late statements give a transaction an executor of its own class.

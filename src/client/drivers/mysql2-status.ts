@@ -41,7 +41,8 @@ export async function isInTransaction(tx: Connection): Promise<boolean> {
 
 const isOpen = (serverStatus: number): boolean => (serverStatus & (IN_TRANSACTION | AUTOCOMMIT)) !== AUTOCOMMIT
 
-async function askServer(tx: Connection): Promise<boolean> {
+/** Works like `isInTransaction`, but always takes a round trip. */
+export async function askServer(tx: Connection): Promise<boolean> {
   const [{ serverStatus }] = await tx.query<ResultSetHeader>('DO 0')
   return isOpen(serverStatus)
 }

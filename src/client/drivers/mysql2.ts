@@ -1,11 +1,11 @@
 import type { Connection, Pool } from 'mysql2/promise'
 import type { ErasureProgress } from '../../core/model/erasure.js'
+import { plainInsert } from '../../store/writing.js'
 import { eraseWith, type EraseOptions } from '../erasure/erase-events.js'
 import { inboxOf, type InboxOptions, type PrunableInbox } from '../inbox/inbox.js'
-import type { Driver } from '../../store/shared/writing-port.js'
 import { outboxOf, type Outbox, type OutboxOptions } from '../writer/outbox.js'
 import { isInTransaction } from './mysql2-status.js'
-import { numbered, rowsOf, taggedDriver } from './tagged.js'
+import { numbered, taggedDriver } from './tagged.js'
 import { closeConnection } from './cut-off.js'
 import { noTransaction } from './no-transaction.js'
 
@@ -13,21 +13,15 @@ export * from './exports.js'
 export type { ErasureProgress, ErasureSelector } from '../../core/model/erasure.js'
 export type { EraseOptions } from '../erasure/erase-events.js'
 
-const driver: Driver<Connection> = {
-  ...taggedDriver<Connection>(
-    (tx) =>
-      async (texts, ...values) =>
-        rowsOf(await tx.query(numbered(texts, 'mysql'), [...values])),
-    'mysql',
-  ),
-  isDirect: true,
-  engineOf: async (tx) => {
+const driver = taggedDriver<Connection>({
+  only: 'mysql',
+  requireOpen: async (tx) => {
     if (typeof tx.query !== 'function' || 'getConnection' in tx)
       throw noTransaction('pass the connection that pool.getConnection() returned')
     if (!(await isInTransaction(tx))) throw noTransaction('await connection.beginTransaction() first')
-    return 'mysql'
   },
-}
+  query: (tx, texts, values) => tx.query(numbered(texts, 'mysql'), values),
+})
 
 /**
  * Creates an outbox writer for `mysql2/promise`. Throws `ConfigurationError` for an invalid schema name.
@@ -39,7 +33,7 @@ const driver: Driver<Connection> = {
  * await outbox.write(connection, [{ eventType: 'OrderCreated', payload: { orderId: 42 } }])
  * await connection.commit()
  */
-export const createOutbox = (options?: OutboxOptions): Outbox<Connection> => outboxOf(driver, options)
+export const createOutbox = (options?: OutboxOptions): Outbox<Connection> => outboxOf({ ...driver, plainInsert }, options)
 
 /**
  * Creates a consumer's record of the events that it has handled. `outbox migrate --inbox` creates its tables.

@@ -1,5 +1,6 @@
 import type { ClientBase, Pool } from 'pg'
 import type { ErasureProgress } from '../../core/model/erasure.js'
+import { plainInsert } from '../../store/writing.js'
 import { eraseWith, type EraseOptions } from '../erasure/erase-events.js'
 import { inboxOf, type InboxOptions, type PrunableInbox } from '../inbox/inbox.js'
 import { outboxOf, type Outbox, type OutboxOptions } from '../writer/outbox.js'
@@ -11,12 +12,15 @@ export * from './exports.js'
 export type { ErasureProgress, ErasureSelector } from '../../core/model/erasure.js'
 export type { EraseOptions } from '../erasure/erase-events.js'
 
-const driver = taggedDriver<ClientBase>((tx) => {
-  if (typeof tx.query !== 'function' || 'totalCount' in tx) throw noTransaction('pass the client that pool.connect() returned')
-  // Older versions of pg do not report the transaction status.
-  if ((tx as Partial<ClientBase>).getTransactionStatus?.() === 'I') throw noTransaction("await client.query('BEGIN') first")
-  return async (texts, ...values) => (await tx.query<Record<string, string>>(numbered(texts, 'postgres'), [...values])).rows
-}, 'postgres')
+const driver = taggedDriver<ClientBase>({
+  only: 'postgres',
+  requireOpen: (tx) => {
+    if (typeof tx.query !== 'function' || 'totalCount' in tx) throw noTransaction('pass the client that pool.connect() returned')
+    // Older versions of pg do not report the transaction status.
+    if ((tx as Partial<ClientBase>).getTransactionStatus?.() === 'I') throw noTransaction("await client.query('BEGIN') first")
+  },
+  query: (tx, texts, values) => tx.query(numbered(texts, 'postgres'), values),
+})
 
 /**
  * Creates an outbox writer for `pg`. Throws `ConfigurationError` for an invalid schema name.
@@ -28,7 +32,7 @@ const driver = taggedDriver<ClientBase>((tx) => {
  * await outbox.write(client, [{ eventType: 'OrderCreated', payload: { orderId: 42 } }])
  * await client.query('COMMIT')
  */
-export const createOutbox = (options?: OutboxOptions): Outbox<ClientBase> => outboxOf({ ...driver, isDirect: true }, options)
+export const createOutbox = (options?: OutboxOptions): Outbox<ClientBase> => outboxOf({ ...driver, plainInsert }, options)
 
 /**
  * Creates a consumer's record of the events that it has handled. `outbox migrate --inbox` creates its tables.
@@ -48,13 +52,8 @@ export const createInbox = (options: InboxOptions<Pool>): PrunableInbox<ClientBa
  * await eraseEvents(pool, { aggregateId: 'c-1042', actor: 'erasure job', reason: 'request 88' })
  */
 export function eraseEvents(pool: Pool, options: EraseOptions): Promise<ErasureProgress> {
-  const pooled = taggedDriver<Pool>(
-    () =>
-      async (texts, ...values) =>
-        (await pool.query<Record<string, string>>(numbered(texts, 'postgres'), [...values])).rows,
-    'postgres',
-  )
-  return eraseWith((statement) => pooled.run(pool, statement), 'postgres', options)
+  // A pool has the same method `query` as its clients.
+  return eraseWith((statement) => driver.run(pool as unknown as ClientBase, statement), 'postgres', options)
 }
 
 async function inTransaction<Value>(pool: Pool, work: (client: ClientBase) => Promise<Value>): Promise<Value> {

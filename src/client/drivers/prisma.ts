@@ -1,6 +1,8 @@
+import { text } from '../../store/shared/row.js'
+import type { Driver } from '../../store/shared/writing-port.js'
 import { inboxOf, type InboxOptions, type PrunableInbox } from '../inbox/inbox.js'
 import { outboxOf, type Outbox, type OutboxOptions } from '../writer/outbox.js'
-import { rowsOf, taggedDriver } from './tagged.js'
+import { taggedDriver } from './tagged.js'
 import { abortAndEnd } from './cut-off.js'
 import { noTransaction } from './no-transaction.js'
 
@@ -18,12 +20,42 @@ export interface PrismaDatabase<Tx> {
   $transaction<Value>(work: (tx: Tx) => Promise<Value>): Promise<Value>
 }
 
-const createDriver = () =>
-  taggedDriver<PrismaTransaction>((tx) => {
-    if (typeof (tx as { readonly $connect?: unknown }).$connect === 'function')
-      throw noTransaction('pass the tx of prisma.$transaction(async (tx) => ...)')
-    return async (texts, ...values) => rowsOf(await tx.$queryRaw(texts, ...values))
+/** Prisma's types do not show `_extensions`. Without it, no extension is detected. */
+interface ExtendedTransaction extends PrismaTransaction {
+  /** The same transaction without the latest extension. */
+  readonly $parent?: ExtendedTransaction
+  readonly _extensions?: { getAllQueryCallbacks?(model: string, operation: string): readonly unknown[] }
+}
+
+function createDriver(): Driver<PrismaTransaction> {
+  const driver = taggedDriver<PrismaTransaction>({
+    requireOpen: (tx) => {
+      if (typeof tx.$queryRaw !== 'function' || typeof (tx as { readonly $connect?: unknown }).$connect === 'function')
+        throw noTransaction('pass the tx of prisma.$transaction(async (tx) => ...)')
+    },
+    query: (tx, texts, values) => tx.$queryRaw(texts, ...values),
   })
+  return {
+    ...driver,
+    engineOf: async (tx) => {
+      const engine = await driver.engineOf(tx)
+      const bare = withoutQueryExtensions(tx)
+      if (bare === tx) return engine
+      // An extension that wraps each statement in a transaction of its own runs it on another connection.
+      const sql = `SELECT CONCAT(${engine === 'mysql' ? 'CONNECTION_ID' : 'pg_backend_pid'}(), '') AS id`
+      const connectionOf = async (one: PrismaTransaction) =>
+        text((await driver.run(one, { sql, repeatable: true }))[0] ?? {}, 'id')
+      if ((await connectionOf(tx)) === (await connectionOf(bare))) return engine
+      throw noTransaction('a Prisma extension runs its statements outside of it, so use a client without that extension')
+    },
+  }
+}
+
+function withoutQueryExtensions(tx: ExtendedTransaction): PrismaTransaction {
+  const isIntercepted = (tx._extensions?.getAllQueryCallbacks?.('$none', '$queryRaw').length ?? 0) > 0
+  const parent = isIntercepted ? tx.$parent : undefined
+  return parent === undefined || parent._extensions === tx._extensions ? tx : withoutQueryExtensions(parent)
+}
 
 /**
  * Creates an outbox writer for Prisma. Throws `ConfigurationError` for an invalid schema name.

@@ -1,16 +1,25 @@
+import { ConfigurationError } from '../../core/model/errors.js'
 import { inboxOf, type InboxOptions, type PrunableInbox } from '../inbox/inbox.js'
 import { outboxOf, type Outbox, type OutboxOptions } from '../writer/outbox.js'
+import { refuseIdleConnection } from './connections.js'
 import { cutOffAny } from './cut-off.js'
+import { askServer } from './mysql2-status.js'
 import { noTransaction } from './no-transaction.js'
-import { numbered, rowsOf, taggedDriver } from './tagged.js'
+import { withOwnOutcome } from './outcome.js'
+import { watchingForRetries } from './sdk-retries.js'
+import {
+  libraryOf,
+  type AnyTransaction,
+  type KnexTransaction,
+  type MikroOrmTransaction,
+  type PostgresJsTransaction,
+  type SequelizeTransaction,
+  type SqlLibraryTransaction,
+} from './sql-libraries.js'
+import { taggedDriver } from './tagged.js'
 
 export * from './exports.js'
-
-/** An open transaction of any library. `parameters` are numbered `$1` on PostgreSQL, and `?` on MySQL. */
-export interface AnyTransaction {
-  /** Runs one statement in the transaction. */
-  query(sql: string, parameters: unknown[]): PromiseLike<unknown>
-}
+export type { AnyTransaction, SqlLibraryTransaction }
 
 /** A connection pool of any library, in which the inbox can begin transactions. */
 export interface AnyDatabase<Tx> {
@@ -20,21 +29,44 @@ export interface AnyDatabase<Tx> {
   transaction<Value>(work: (tx: Tx) => Promise<Value>): Promise<Value>
 }
 
-interface TypeormQueryRunner {
-  readonly isTransactionActive: boolean
+/** The `sql` of postgres.js. */
+interface PostgresJsDatabase<Tx> {
+  /** Runs `work` in a transaction, and commits unless it throws. */
+  begin(work: (tx: Tx) => unknown): PromiseLike<unknown>
+  /** Never used. The compiler infers `Tx` from the last overload, so both are listed. */
+  begin(options: string, work: (tx: Tx) => unknown): PromiseLike<unknown>
 }
 
+/** An instance of Sequelize. */
+interface SequelizeDatabase<Tx> {
+  /** Begins a transaction. The compiler infers `Tx` from this overload, which is Sequelize's last. */
+  transaction(): Promise<Tx>
+  /** Never used. It tells Sequelize from Knex. */
+  readonly getQueryInterface: unknown
+}
+
+/** An entity manager of MikroORM. */
+interface MikroOrmDatabase<Tx> {
+  /** Returns an entity manager with an empty identity map. */
+  fork(): Tx
+}
+
+const instead = "pass what your library's transaction gives you, before it ends, and no pool, repository or global manager"
+
 const createDriver = () =>
-  taggedDriver<AnyTransaction>((tx, engine) => {
-    // What begins transactions is a database. Of TypeORM, the manager of an open transaction can begin another one within it.
-    const { transaction, queryRunner } = tx as { readonly transaction?: unknown; readonly queryRunner?: TypeormQueryRunner }
-    if (typeof transaction === 'function' && queryRunner?.isTransactionActive !== true)
-      throw noTransaction('with TypeORM, pass the manager of dataSource.transaction(async (manager) => ...)')
-    return async (texts, ...values) => rowsOf(await tx.query(numbered(texts, engine), [...values]))
+  taggedDriver<SqlLibraryTransaction>({
+    requireOpen: (tx) => {
+      if (!libraryOf(tx).isOpen) throw noTransaction(instead)
+      // Saving the round trip would enlarge every bundle for the few who do not use /mysql2 with its connections.
+      return refuseIdleConnection(tx, instead, askServer)
+    },
+    query: (tx, texts, values, engine) => libraryOf(tx).query(texts, values, engine),
+    aroundFirstStatement: watchingForRetries,
   })
 
 /**
- * Creates an outbox writer for any other library, such as TypeORM. Throws `ConfigurationError` for an invalid schema name.
+ * Creates an outbox writer for TypeORM, Knex, Sequelize, MikroORM, postgres.js, and anything that has `query(sql, parameters)`.
+ * Throws `ConfigurationError` for an invalid schema name.
  *
  * @example
  * const outbox = createOutbox()
@@ -43,7 +75,7 @@ const createDriver = () =>
  *   await outbox.write(manager, [{ eventType: 'OrderCreated', payload: { orderId: 42 } }])
  * })
  */
-export const createOutbox = (options?: OutboxOptions): Outbox<AnyTransaction> => outboxOf(createDriver(), options)
+export const createOutbox = (options?: OutboxOptions): Outbox<SqlLibraryTransaction> => outboxOf(createDriver(), options)
 
 /**
  * Creates a consumer's record of the events that it has handled. `outbox migrate --inbox` creates its tables.
@@ -52,5 +84,30 @@ export const createOutbox = (options?: OutboxOptions): Outbox<AnyTransaction> =>
  * const inbox = createInbox({ consumer: 'stock', database: dataSource })
  * await inbox.handle(event, (manager) => manager.increment(Stock, { sku }, 'reserved', 1))
  */
-export const createInbox = <Tx extends AnyTransaction>(options: InboxOptions<AnyDatabase<Tx>>): PrunableInbox<Tx> =>
-  inboxOf<Tx, AnyDatabase<Tx>>(createDriver(), options, (database, work) => database.transaction(work), cutOffAny)
+export const createInbox: CreateInbox = (options: InboxOptions<unknown>) =>
+  inboxOf<never, unknown>(
+    createDriver(),
+    options,
+    (database, work) => withOwnOutcome((run) => begin(database, run), work),
+    cutOffAny,
+  )
+
+/** Each signature gives the handlers the transaction type of one kind of database. */
+interface CreateInbox {
+  <Tx extends PostgresJsTransaction>(options: InboxOptions<PostgresJsDatabase<Tx>>): PrunableInbox<Tx>
+  <Tx extends SequelizeTransaction>(options: InboxOptions<SequelizeDatabase<Tx>>): PrunableInbox<Tx>
+  <Tx extends MikroOrmTransaction>(options: InboxOptions<MikroOrmDatabase<Tx>>): PrunableInbox<Tx>
+  <Tx extends AnyTransaction | KnexTransaction>(options: InboxOptions<AnyDatabase<Tx>>): PrunableInbox<Tx>
+}
+
+type Begin = (work: (tx: never) => Promise<unknown>) => PromiseLike<unknown>
+
+function begin(database: unknown, work: Parameters<Begin>[0]): PromiseLike<unknown> {
+  const known = database as { transaction?: Begin; begin?: Begin; fork?(): { transactional: Begin } }
+  if (typeof known.transaction === 'function') return known.transaction(work)
+  // A fork keeps the entities of one event from the handler of the next.
+  if (typeof known.fork === 'function') return known.fork().transactional(work)
+  if (typeof known.begin === 'function') return known.begin(work)
+  const allowed = "your library's pool, MikroORM's orm.em, or an object with transaction(work)"
+  throw new ConfigurationError('database', `database cannot begin a transaction: pass ${allowed}`)
+}

@@ -1,24 +1,42 @@
 import type { SqlParameter, SqlRow, SqlStatement } from '../../core/ports/index.js'
 import { engineCalled, type EngineName } from '../../store/shared/engine-name.js'
+import { text } from '../../store/shared/row.js'
 import type { Driver } from '../../store/shared/writing-port.js'
+import { noTransaction } from './no-transaction.js'
+import { rowsOf } from './rows.js'
 
-/** Runs SQL as a tagged template. Most libraries provide such a tag, and the others are easy to adapt. */
-export type Tag = (texts: TemplateStringsArray, ...values: readonly SqlParameter[]) => Promise<readonly SqlRow[]>
+/** Describes a library that takes SQL as a tagged template. Most provide such a tag, and the others are easy to adapt. */
+export interface TaggedLibrary<Tx> {
+  /** This is set if the library supports a single engine. */
+  readonly only?: EngineName
+  /** Throws `noTransaction()` if the library can tell that `tx` is no open transaction. */
+  requireOpen(tx: Tx): Promise<void> | void
+  /** Runs a statement, and returns the library's result as it is. */
+  query(tx: Tx, texts: TemplateStringsArray, values: SqlParameter[], engine: EngineName): PromiseLike<unknown>
+  /** Wraps the driver's first statement, which asks for the engine. */
+  aroundFirstStatement?<Value>(run: () => Promise<Value>): Promise<Value>
+}
 
-/** Creates a driver from `tagOf`, which returns a transaction's tag. `only` is set if the library supports a single engine. */
-export function taggedDriver<Tx>(tagOf: (tx: Tx, engine: EngineName) => Tag, only?: EngineName): Driver<Tx> {
-  let engine = only
+export function taggedDriver<Tx>(library: TaggedLibrary<Tx>): Driver<Tx> {
+  let engine = library.only
   const run: Driver<Tx>['run'] = async (tx, statement) => {
     const { sql, parameters = {} } = engine === 'mysql' ? withEncodedStrings(statement) : statement
     const [texts, names] = partsOf(sql)
     const values = names.map((name) => parameters[name] ?? null)
     // The version query has no parameters, so it works on either engine.
-    return tagOf(tx, engine ?? 'postgres')(Object.assign(texts, { raw: texts }), ...values)
+    return rowsOf(await library.query(tx, Object.assign(texts, { raw: texts }), values, engine ?? 'postgres'))
   }
   return {
     run,
     engineOf: async (tx) => {
-      engine ??= engineCalled(String((await run(tx, versionStatement))[0]?.['version']))
+      if (Object(tx) !== tx) throw noTransaction(`its type is ${typeof tx}`)
+      await library.requireOpen(tx)
+      if (engine === undefined) {
+        const ask = () => run(tx, versionStatement)
+        const [row] = await (library.aroundFirstStatement?.(ask) ?? ask())
+        // The only column is also found in an array without names, which is enough for a write that reads nothing else.
+        engine = engineCalled(text({ version: row?.[0], ...row } as SqlRow, 'version'))
+      }
       return engine
     },
   }
@@ -50,9 +68,3 @@ function partsOf(sql: string): readonly [texts: string[], names: string[]] {
 /** Placeholders are `$1` on PostgreSQL and `?` on MySQL. */
 export const numbered = (texts: readonly string[], engine: EngineName): string =>
   engine === 'mysql' ? texts.join('?') : texts.reduce((sql, text, index) => `${sql}$${index}${text}`)
-
-/** A library returns the rows, an object that holds them, or a pair of the rows and their column metadata. */
-export function rowsOf(answer: unknown): readonly SqlRow[] {
-  if (!Array.isArray(answer)) return (answer as { readonly rows?: readonly SqlRow[] } | undefined)?.rows ?? []
-  return Array.isArray(answer[0]) ? (answer[0] as readonly SqlRow[]) : (answer as readonly SqlRow[])
-}

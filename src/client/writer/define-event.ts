@@ -28,6 +28,7 @@ export interface EventDefinitionOptions<Payload, Data> {
  * Defines a type of event by the schema of its payload.
  *
  * @example
+ * import * as z from 'zod'
  * const orderCreated = defineEvent('OrderCreated', { schema: z.object({ orderId: z.number() }) })
  * await outbox.write(tx, [orderCreated({ orderId: 42 }, { orderingKey: 'order-42' })])
  */

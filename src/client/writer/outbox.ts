@@ -1,5 +1,5 @@
 import type { Driver } from '../../store/shared/writing-port.js'
-import { plainInsert, writingOn } from '../../store/writing.js'
+import { writingOn } from '../../store/writing.js'
 import { requireSchema } from '../../store/shared/schema-name.js'
 import { nextEventId } from './event-id.js'
 import type { NewEvent } from './new-event.js'
@@ -39,14 +39,14 @@ export function outboxOf<Tx>(driver: Driver<Tx>, { schema = 'outbox' }: OutboxOp
       requireEvents(events)
       const rows = withActiveTrace(events.map((event) => rowOf(event, nextEventId())))
       const writing = writingOn[await driver.engineOf(tx)]
-      const single = driver.isDirect === true && rows.length === 1 ? rows[0] : undefined
-      const insert = single && plainInsert(single, writing.quotedSchema(schema))
+      const single = rows.length === 1 ? rows[0] : undefined
+      const insert = single && driver.plainInsert?.(single, writing.quotedSchema(schema))
       if (insert !== undefined) {
         await driver.run(tx, insert)
         return rows.map(({ id }) => id)
       }
-      const { ids, proof } = await writing.insertEvents((statement) => driver.run(tx, statement), rows, schema)
-      if (proof !== undefined) driver.provenBy?.(tx, proof)
+      const { ids, trace } = await writing.insertEvents((statement) => driver.run(tx, statement), rows, schema)
+      driver.onWritten?.(tx, trace, schema)
       return ids
     },
   }

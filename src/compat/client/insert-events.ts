@@ -2,7 +2,7 @@ import { InvalidEventError, SqlError } from '../../core/model/errors.js'
 import type { SqlRow, SqlStatement } from '../../core/ports/index.js'
 import type { DataApiTransaction } from '../../db/data-api/transaction.js'
 import { quotedSchema } from '../../store/postgres/sql-name.js'
-import { writing } from '../../store/postgres/writing.js'
+import { commitProof, writing } from '../../store/postgres/writing.js'
 import type { NewEventRow } from '../../store/shared/writing-port.js'
 import { currentSchemaOf, relationExists } from './schema.js'
 
@@ -39,8 +39,9 @@ export function createInsertEvents(legacySchema: string): InsertEvents {
       ...statement,
       sql: statement.sql.replaceAll(currentTable, table),
     })
-    const { ids, proof } = await writing.insertEvents((statement) => execute(tx, onTable(statement)), rows, schema)
-    if (proof !== undefined) tx.provenBy({ ...proof, statement: onTable(proof.statement) })
+    const { ids, trace } = await writing.insertEvents((statement) => execute(tx, onTable(statement)), rows, schema)
+    const proof = commitProof(trace, schema)
+    tx.provenBy({ ...proof, statement: onTable(proof.statement) })
     knownTable = table
     return ids
   }

@@ -1,5 +1,6 @@
-import { RDSDataClient, type RDSDataClientConfig } from '@aws-sdk/client-rds-data'
+import { ExecuteStatementCommand, RDSDataClient, type RDSDataClientConfig } from '@aws-sdk/client-rds-data'
 import { ConfigurationError } from '../../core/model/errors.js'
+import { guardRetries } from './retry-guard.js'
 
 /** The Data API cancels a statement after 45 s, so a response that takes longer than this is lost. */
 const requestTimeoutMs = 50_000
@@ -25,13 +26,38 @@ export function createRdsDataClient(options: RdsDataClientOptions = {}): RDSData
   })
 }
 
-/** Throws `ConfigurationError` if the client has the SDK's retries enabled. */
-export async function requireSingleAttempt(client: RDSDataClient): Promise<void> {
+/** Throws `ConfigurationError` if the client has the SDK's retries enabled, or cannot send the commands of our SDK. */
+export async function requireUsableClient(client: RDSDataClient): Promise<void> {
+  if (isTooOld(client)) {
+    throw new ConfigurationError(
+      'client',
+      'client: it comes from a version of @aws-sdk/client-rds-data that is too old for the one that this package uses; ' +
+        'create it with createRdsDataClient()',
+    )
+  }
   const attempts = await client.config.maxAttempts()
-  if (attempts === 1) return
-  throw new ConfigurationError(
-    'client',
-    `client: its maxAttempts is ${attempts}, allowed is 1, because the SDK's retries re-send statements that may have run; ` +
-      'create it with createRdsDataClient()',
-  )
+  if (attempts !== 1) {
+    throw new ConfigurationError(
+      'client',
+      `client: its maxAttempts is ${attempts}, allowed is 1, because the SDK's retries re-send statements that may have run; ` +
+        'create it with createRdsDataClient()',
+    )
+  }
+  // A client's own `retryStrategy` overrides its `maxAttempts`.
+  const strategy = await (client.config as ConfigMembers).retryStrategy?.()
+  if ((await strategy?.maxAttemptsProvider?.()) !== 1) guardRetries(client)
+}
+
+/** A client of another version may lack these members, and so may a stand-in in a service's tests. */
+interface ConfigMembers {
+  readonly serviceId?: string
+  readonly protocol?: unknown
+  retryStrategy?(): Promise<{ maxAttemptsProvider?(): Promise<number> }>
+}
+
+/** A command that has a schema leaves its encoding to the client's protocol, which earlier clients lack. */
+function isTooOld(client: RDSDataClient): boolean {
+  const { serviceId, protocol } = client.config as ConfigMembers
+  if (serviceId === undefined || protocol !== undefined) return false
+  return new ExecuteStatementCommand({ resourceArn: '', secretArn: '', sql: '' }).schema !== undefined
 }

@@ -3,7 +3,7 @@ import type { Clock, Random } from '../../core/model/clock.js'
 import type { Deadline } from '../../core/model/deadline.js'
 import type { SqlFailureKind } from '../../core/model/errors.js'
 import type { SqlCallOptions, SqlResult, SqlStatement } from '../../core/ports/index.js'
-import { requireSingleAttempt } from './client.js'
+import { requireUsableClient } from './client.js'
 import type { Target } from './advice.js'
 import { classifyFailure } from './classify.js'
 import { encodeParameters, decodeRows } from './codec.js'
@@ -41,7 +41,7 @@ export function connect(client: RDSDataClient, target: Target, { clock, random, 
   const { database, ...arns } = target
 
   const send: Connection['send'] = async (call, { retryOn, deadline }) => {
-    await requireSingleAttempt(client)
+    await requireUsableClient(client)
     return callWithRetries(call, {
       clock,
       random,

@@ -1,4 +1,4 @@
-import type { SqlStatement } from '../../core/ports/index.js'
+import type { CommitProof, SqlStatement } from '../../core/ports/index.js'
 import { eventsJson } from '../shared/events-json.js'
 import type { NewEventRow, Writing } from '../shared/writing-port.js'
 import { text as textOf } from '../shared/row.js'
@@ -13,14 +13,17 @@ export const writing: Writing = {
     await run({ sql, parameters: { events: json }, repeatable: true })
     const keyed = unique.filter(({ idempotencyKey }) => idempotencyKey !== undefined)
     const found = keyed.length === 0 ? [] : await run(storedIdsStatement(keyed, schema))
-    const idByKey = new Map(found.map((row) => [keyed[Number(row['position']) - 1]?.idempotencyKey, textOf(row, 'id')]))
-    const ids = events.map(({ id, idempotencyKey }) => idByKey.get(idempotencyKey ?? '') ?? id)
-    const own = events.find(({ id }, index) => ids[index] === id)
-    if (own === undefined) return { ids, proof: undefined }
-    // FOR SHARE waits for a commit that is in progress.
-    const proof = `SELECT 'committed' AS outcome FROM ${quotedSchema(schema)}.events WHERE id = :id FOR SHARE`
-    return { ids, proof: { statement: { sql: proof, parameters: { id: own.id }, repeatable: true }, byRow: true } }
+    const rowByKey = new Map(found.map((row) => [keyed[Number(row['position']) - 1]?.idempotencyKey, row]))
+    // Each key has a row, so a missing one means that the result is unreadable.
+    const ids = events.map(({ id, idempotencyKey: key }) => (key === undefined ? id : textOf(rowByKey.get(key) ?? {}, 'id')))
+    return { ids, trace: { eventId: events.find(({ id }, index) => ids[index] === id)?.id } }
   },
+}
+
+/** Looks for an event that the transaction wrote. `FOR SHARE` waits for a commit that is in progress. */
+export function commitProof(eventId: string, schema: string): CommitProof {
+  const sql = `SELECT 'committed' AS outcome FROM ${quotedSchema(schema)}.events WHERE id = :id FOR SHARE`
+  return { statement: { sql, parameters: { id: eventId }, repeatable: true }, byRow: true }
 }
 
 /** JSON of this length fits into a request of the Data API, even if each character has to be escaped again. */

@@ -17,8 +17,13 @@ const CAN_MARK_CALL = `EXISTS (
     AND has_function_privilege(p.oid, 'EXECUTE')
 )`
 
-/** The rollback also discards savepoints, by which a handler could leave the failed state that the second statement causes. */
-const abortStatements = ['ROLLBACK AND CHAIN', "SELECT CAST('the inbox has abandoned this transaction' AS integer)"]
+const FAIL = "SELECT CAST('the inbox has abandoned this transaction' AS integer)"
+
+/**
+ * The rollback also discards savepoints, by which a handler could leave the failed state. Prisma lets a statement of the handler
+ * come between two of these, and drops those after an error, so the list also begins with one.
+ */
+const abortStatements = [FAIL, 'ROLLBACK AND CHAIN', FAIL]
 
 export const inboxStore: InboxStore = { insert, abortStatements, isStillRecorded, selectStatement, canStoreQueue, prune }
 

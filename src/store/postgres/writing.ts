@@ -1,6 +1,6 @@
-import type { SqlRow, SqlStatement } from '../../core/ports/index.js'
+import type { CommitProof, SqlRow, SqlStatement } from '../../core/ports/index.js'
 import { eventsJson } from '../shared/events-json.js'
-import type { NewEventRow, Run, WrittenEvents, Writing } from '../shared/writing-port.js'
+import type { NewEventRow, Run, TransactionTrace, WrittenEvents, Writing } from '../shared/writing-port.js'
 import { text } from '../shared/row.js'
 import { quotedSchema } from './sql-name.js'
 
@@ -29,12 +29,10 @@ async function insertEvents(run: Run, rows: readonly NewEventRow[], schema: stri
     // If cleanup has deleted the conflicting event meanwhile, the key is free and the insert is repeated.
     open = open.filter((row) => !idByKey.has(row.idempotencyKey ?? ''))
   }
-  const [transaction] = transactionRow === undefined ? await run(transactionStatement) : [transactionRow]
-  if (transaction === undefined) throw new TypeError('the database answered no row for its own transaction')
-  const trace = { eventId, xid: text(transaction, 'xid'), server: text(transaction, 'server') }
+  transactionRow ??= (await run(transactionStatement))[0] ?? {}
   return {
     ids: rows.map((row) => (row.idempotencyKey === undefined ? row.id : (idByKey.get(row.idempotencyKey) ?? row.id))),
-    proof: { statement: commitOutcomeStatement(trace, schema), byRow: eventId !== undefined },
+    trace: { eventId, postgres: { xid: text(transactionRow, 'xid'), server: text(transactionRow, 'server') } },
   }
 }
 
@@ -113,23 +111,14 @@ export function eventsByIdempotencyKeyStatement(keys: readonly string[], schema:
 /** Selects `xid` and `server` of the current transaction. */
 const transactionStatement: SqlStatement = { sql: `SELECT ${currentTransaction}`, repeatable: true }
 
-/** Identifies a transaction after it has ended. */
-interface TransactionTrace {
-  /** The id of an event that the transaction wrote, if there is one. */
-  readonly eventId: string | undefined
-  readonly xid: string
-  /** The server's start time. A transaction id can be reused after a crash. */
-  readonly server: string
-}
-
 /**
  * Selects the `outcome` of a transaction: `committed`, `aborted`, `in progress` or `absent`.
  *
  * Its event proves a commit. Otherwise the server is asked, but after a restart it only knows that the event is absent. The
  * outcome is null if the transaction is too old, or if it wrote no event and the server has restarted.
  */
-function commitOutcomeStatement(trace: TransactionTrace, schema: string): SqlStatement {
-  return {
+export function commitProof({ eventId, postgres }: TransactionTrace, schema: string): CommitProof {
+  const statement = {
     // If the id counts as committed but the event is not visible, it committed during this statement or is not ours.
     sql: `SELECT CASE
         WHEN EXISTS (SELECT 1 FROM ${quotedSchema(schema)}.events WHERE id = CAST(:id AS uuid)) THEN 'committed'
@@ -137,7 +126,8 @@ function commitOutcomeStatement(trace: TransactionTrace, schema: string): SqlSta
         WHEN CAST(:id AS uuid) IS NULL THEN pg_xact_status(CAST(:xid AS xid8))
         ELSE replace(pg_xact_status(CAST(:xid AS xid8)), 'committed', 'in progress')
       END AS outcome`,
-    parameters: { id: trace.eventId ?? null, xid: trace.xid, server: trace.server },
+    parameters: { id: eventId ?? null, ...postgres },
     repeatable: true,
   }
+  return { statement, byRow: eventId !== undefined }
 }

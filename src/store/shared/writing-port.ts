@@ -24,8 +24,19 @@ export interface NewEventRow {
 export interface WrittenEvents {
   /** Each row has its own id here, or that of the earlier event with its idempotency key. */
   readonly ids: readonly string[]
-  /** Shows later whether the transaction committed. It is undefined if that cannot be determined. */
-  readonly proof: CommitProof | undefined
+  readonly trace: TransactionTrace
+}
+
+/** Identifies a transaction after it has ended, so that `commitProofOf` can find out whether it committed. */
+export interface TransactionTrace {
+  /** The id of an event that the transaction wrote, if there is one. */
+  readonly eventId: string | undefined
+  /** Only PostgreSQL can be asked about a transaction itself. */
+  readonly postgres?: {
+    readonly xid: string
+    /** The server's start time. A transaction id can be reused after a crash. */
+    readonly server: string
+  }
 }
 
 /** Runs one statement, and returns its rows. */
@@ -37,8 +48,10 @@ export interface Driver<Tx> {
   engineOf(tx: Tx): Promise<EngineName>
   /** Runs a statement. The library's errors are thrown unchanged. */
   run(tx: Tx, statement: SqlStatement): Promise<readonly SqlRow[]>
-  /** True if the library talks to the server itself, and never resends a statement as a client of the Data API may. */
-  readonly isDirect?: boolean
+  /** Set by a library that talks to the server itself, and so never resends a statement as a client of the Data API may. */
+  plainInsert?(event: NewEventRow, quotedSchema: string): SqlStatement | undefined
+  /** Tells a library that can look up a commit whose response was lost what the transaction has written. */
+  onWritten?(tx: Tx, trace: TransactionTrace, schema: string): void
   /** Hands the proof to a library that can check the outcome of a commit whose response was lost. */
   provenBy?(tx: Tx, proof: CommitProof): void
 }

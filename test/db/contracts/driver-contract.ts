@@ -8,6 +8,7 @@ import {
   type OutboxOptions,
   type PrunableInbox,
 } from '../../../src/client/drivers/exports.js'
+import type { ServedDataApi } from '../../support/data-api.js'
 
 /** One library, as a service uses it. */
 export interface DriverUnderTest<Tx> {
@@ -18,8 +19,16 @@ export interface DriverUnderTest<Tx> {
   run(tx: Tx, sql: string): Promise<unknown>
   /** Objects that a caller might pass instead of a transaction, and that the driver can recognise. */
   readonly nonTransactions: readonly unknown[]
-  /** Whether the transaction can be ended by plain SQL, behind the library's back. */
-  readonly endsBySql: boolean
+}
+
+/** The other conditions under which a library is tried. */
+export interface DriverConditions<Tx> {
+  /** The same library with each option or plugin that changes rows. */
+  readonly rowOptions?: Readonly<Record<string, DriverUnderTest<Tx>>>
+  /** The same with options that leave too little of a row to read it. */
+  readonly unreadableRowOptions?: Readonly<Record<string, DriverUnderTest<Tx>>>
+  /** The Data API through which the library connects, if it does. */
+  readonly dataApi?: ServedDataApi
 }
 
 /** Reads as a superuser: tables `orders`, `outbox.events`, `outbox.queue` and `outbox.inbox`. */
@@ -28,7 +37,12 @@ export interface DriverDatabase {
 }
 
 /** What a service may expect of the writer and the inbox, whatever its driver. */
-export function describeDriver<Tx>(name: string, database: DriverDatabase, open: () => DriverUnderTest<Tx>): void {
+export function describeDriver<Tx>(
+  name: string,
+  database: DriverDatabase,
+  driver: DriverUnderTest<Tx>,
+  { rowOptions = {}, unreadableRowOptions = {}, dataApi }: DriverConditions<Tx> = {},
+): void {
   const order = (id: number) => `INSERT INTO orders (id) VALUES (${id})`
   const created = (orderId: number, more: Partial<NewEvent> = {}): NewEvent => ({
     eventType: 'OrderCreated',
@@ -36,15 +50,16 @@ export function describeDriver<Tx>(name: string, database: DriverDatabase, open:
     ...more,
   })
   const count = async (table: string) => (await database.query(`SELECT * FROM ${table}`)).length
+  const clear = async () => {
+    for (const table of ['orders', 'outbox.queue', 'outbox.events', 'outbox.inbox', 'outbox.inbox_events'])
+      await database.query(`DELETE FROM ${table}`)
+  }
 
   describe(name, () => {
-    let driver: DriverUnderTest<Tx>
     let outbox: Outbox<Tx>
     let inbox: Inbox<Tx>
     beforeEach(async () => {
-      for (const table of ['orders', 'outbox.queue', 'outbox.events', 'outbox.inbox', 'outbox.inbox_events'])
-        await database.query(`DELETE FROM ${table}`)
-      driver = open()
+      await clear()
       outbox = driver.createOutbox()
       inbox = driver.createInbox()
     })
@@ -125,10 +140,17 @@ export function describeDriver<Tx>(name: string, database: DriverDatabase, open:
 
     test('an argument that is not a transaction is rejected before anything is written', async () => {
       const refused = { code: 'Configuration', message: expect.stringMatching(/^tx is not an open transaction: /) as string }
-      for (const mistaken of driver.nonTransactions as readonly Tx[]) {
+      for (const mistaken of [...driver.nonTransactions, undefined, {}] as readonly Tx[]) {
         await expect(outbox.write(mistaken, [created(1)])).rejects.toMatchObject(refused)
         await expect(inbox.once(mistaken, 'e1', () => Promise.resolve())).rejects.toMatchObject(refused)
       }
+      expect([await count('outbox.events'), await count('outbox.inbox')]).toEqual([0, 0])
+    })
+
+    test('a transaction that has ended is rejected', async () => {
+      const { tx } = await driver.transaction((open) => Promise.resolve({ tx: open }))
+      await expect(outbox.write(tx, [created(1)])).rejects.toBeInstanceOf(Error)
+      await expect(inbox.once(tx, 'e1', () => Promise.resolve())).rejects.toBeInstanceOf(Error)
       expect([await count('outbox.events'), await count('outbox.inbox')]).toEqual([0, 0])
     })
 
@@ -181,7 +203,7 @@ export function describeDriver<Tx>(name: string, database: DriverDatabase, open:
     })
 
     test('an event is not recorded as handled if its handler ended the transaction', async ({ skip }) => {
-      skip(!driver.endsBySql, 'plain SQL cannot end a transaction of the Data API')
+      skip(dataApi !== undefined, 'plain SQL cannot end a transaction of the Data API')
       const handled = inbox.handle('e1', (tx) => driver.run(tx, 'ROLLBACK'))
       await expect(handled).rejects.toBeInstanceOf(OutboxError)
       expect(await count('outbox.inbox')).toBe(0)
@@ -192,6 +214,71 @@ export function describeDriver<Tx>(name: string, database: DriverDatabase, open:
       expect(await consume()).toMatchObject({ handled: true })
       expect(await consume()).toEqual({ handled: false })
       expect(await count('outbox.events')).toBe(1)
+    })
+
+    const keyed = ['payment-7', 'payment-8'].map((idempotencyKey) => created(1, { idempotencyKey }))
+
+    test.for(Object.entries(rowOptions))('results are read with %s', async ([, changed]) => {
+      const write = () => changed.transaction(async (tx) => ({ ids: await changed.createOutbox().write(tx, keyed) }))
+      expect(await write()).toEqual(await write())
+      expect(await count('outbox.events')).toBe(2)
+
+      const both = changed.createInbox({ consumer: 'stock', ownsUnnamedInbox: true })
+      const deliver = async () => (await both.handle('e1', () => Promise.resolve(), { queueArn: 'stock' })).handled
+      expect([await deliver(), await deliver()]).toEqual([true, false])
+      await database.query("UPDATE outbox.inbox_events SET handled_at = '2020-01-01'")
+      const named = changed.createInbox({ consumer: 'stock' })
+      expect(await named.prune({ olderThanDays: 30 })).toEqual({ deleted: 1, more: false })
+      expect(await count('outbox.inbox_events')).toBe(0)
+    })
+
+    test.for(Object.entries(unreadableRowOptions))('nothing is guessed with %s', async ([, changed]) => {
+      await expect(changed.transaction((tx) => changed.createOutbox().write(tx, keyed))).rejects.toBeInstanceOf(OutboxError)
+      await expect(changed.createInbox().handle('e1', () => Promise.resolve())).rejects.toBeInstanceOf(OutboxError)
+      expect([await count('outbox.events'), await count('outbox.inbox')]).toEqual([0, 0])
+    })
+
+    if (dataApi === undefined) return
+
+    /** A statement that shows how often it ran, and an event. */
+    const change = async (tx: Tx) => {
+      await driver.run(tx, 'UPDATE orders SET id = id + 1')
+      await outbox.write(tx, [created(1)])
+    }
+    const effects = async () => [Number((await database.query('SELECT id FROM orders'))[0]?.['id']), await count('outbox.events')]
+
+    /** Runs `call` once for each of its requests, and loses the response to that one. */
+    const losingEachResponse = async (call: () => Promise<unknown>, check: (hasSucceeded: boolean) => Promise<void>) => {
+      onTestFinished(() => dataApi.clearFaults())
+      for (let spared = 0; ; spared++) {
+        await clear()
+        await database.query(order(0))
+        dataApi.requests.length = 0
+        dataApi.inject({ times: spared, fault: { kind: 'latency', ms: 0 } })
+        dataApi.inject({ fault: { kind: 'drop-reply' } })
+        const [{ status }] = await Promise.allSettled([call()])
+        const wasLost = dataApi.requests.length > spared
+        dataApi.clearFaults()
+        await check(status === 'fulfilled')
+        if (!wasLost) return spared
+      }
+    }
+
+    test('a transaction takes effect at most once, whichever response is lost', async () => {
+      const lost = await losingEachResponse(
+        () => driver.transaction(change),
+        async (hasSucceeded) => expect([[1, 1], ...(hasSucceeded ? [] : [[0, 0]])]).toContainEqual(await effects()),
+      )
+      expect(lost).toBeGreaterThanOrEqual(4)
+    })
+
+    test('a redelivered event takes effect exactly once, whichever response is lost', async () => {
+      const deliver = () => inbox.handle('e1', change)
+      const lost = await losingEachResponse(deliver, async (hasSucceeded) => {
+        if (!hasSucceeded) await deliver()
+        expect(await effects()).toEqual([1, 1])
+      })
+      expect(lost).toBeGreaterThanOrEqual(5)
     })
   })
 }

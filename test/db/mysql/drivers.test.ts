@@ -1,73 +1,79 @@
-import { sql as drizzleSql } from 'drizzle-orm'
 import { drizzle } from 'drizzle-orm/mysql2'
-import { CamelCasePlugin, Kysely, MysqlDialect, sql as kyselySql } from 'kysely'
-import { createPool } from 'mysql2'
+import { CamelCasePlugin, Kysely, MysqlDialect } from 'kysely'
+import { createPool, type Pool } from 'mysql2'
 import type { Connection } from 'mysql2/promise'
 import { afterAll } from 'vitest'
-import * as onDrizzle from '../../../src/client/drivers/drizzle.js'
-import * as onKysely from '../../../src/client/drivers/kysely.js'
 import * as onMysql2 from '../../../src/client/drivers/mysql2.js'
-import * as onSql from '../../../src/client/drivers/sql.js'
-import { describeDriver } from '../contracts/driver-contract.js'
 import { startMysqlServiceDatabase } from '../../support/mysql.js'
+import { describeDriver, type DriverUnderTest } from '../contracts/driver-contract.js'
+import {
+  dataApiDriver,
+  drizzleDriver,
+  eachOf,
+  kyselyDriver,
+  mysql2RowOptions,
+  queryDriver,
+  withoutRows,
+} from '../contracts/driver-libraries.js'
 
-const { asRoot, connection } = await startMysqlServiceDatabase()
-const callbacks = createPool({ ...connection, connectionLimit: 5, allowPublicKeyRetrieval: true })
-const pool = callbacks.promise()
-afterAll(() => pool.end())
+const { api, asRoot, connection } = await startMysqlServiceDatabase()
 
-const transaction = async <Value>(work: (connection: Connection) => Promise<Value>): Promise<Value> => {
-  const connection = await pool.getConnection()
-  try {
-    await connection.beginTransaction()
-    const value = await work(connection)
-    await connection.commit()
-    return value
-  } catch (error) {
-    await connection.rollback()
-    throw error
-  } finally {
-    connection.release()
-  }
+describeDriver('the RDS Data API on MySQL', asRoot, dataApiDriver(api.databaseAs(connection.user)), { dataApi: api })
+
+function connect(options: object = {}): Pool {
+  const created = createPool({ ...connection, connectionLimit: 5, allowPublicKeyRetrieval: true, ...options })
+  afterAll(() => created.promise().end())
+  return created
 }
-
-const idle = await pool.getConnection()
+const pool = connect()
+const changedPools = eachOf(mysql2RowOptions, connect)
+const idle = await pool.promise().getConnection()
 afterAll(() => idle.release())
 
-describeDriver('mysql2', asRoot, () => ({
+const mysql2Driver = (database: Pool): DriverUnderTest<Connection> => ({
   createOutbox: onMysql2.createOutbox,
-  createInbox: (options) => onMysql2.createInbox({ database: pool, ...options }),
-  transaction,
+  createInbox: (options) => onMysql2.createInbox({ database: database.promise(), ...options }),
+  transaction: async (work) => {
+    const tx = await database.promise().getConnection()
+    try {
+      await tx.beginTransaction()
+      const value = await work(tx)
+      await tx.commit()
+      return value
+    } catch (error) {
+      await tx.rollback()
+      throw error
+    } finally {
+      tx.release()
+    }
+  },
   run: (tx, sql) => tx.query(sql),
-  nonTransactions: [pool, idle],
-  endsBySql: true,
-}))
+  nonTransactions: [database.promise(), idle],
+})
+describeDriver('mysql2', asRoot, mysql2Driver(pool), { rowOptions: eachOf(changedPools, mysql2Driver) })
 
-describeDriver('anything with query(sql, parameters), on MySQL', asRoot, () => ({
-  createOutbox: onSql.createOutbox,
-  createInbox: (options) => onSql.createInbox({ database: { transaction }, ...options }),
-  transaction,
-  run: (tx, sql) => Promise.resolve(tx.query(sql, [])),
-  nonTransactions: [{ query: () => Promise.resolve([]), transaction }],
-  endsBySql: true,
-}))
+const anyDriver = (database: Pool) => queryDriver(mysql2Driver(database), [database.promise(), idle])
+describeDriver('anything with query(sql, parameters), on MySQL', asRoot, anyDriver(pool), {
+  rowOptions: {
+    ...eachOf(changedPools, anyDriver),
+    'a wrapper that returns the rows': queryDriver(mysql2Driver(pool), [], (tx) => ({
+      query: async (sql, values) => ((await tx.query(sql, values)) as unknown[])[0],
+    })),
+  },
+  unreadableRowOptions: {
+    'a wrapper that returns nothing': queryDriver(mysql2Driver(pool), [], (tx) => ({
+      query: (sql, values) => tx.query(sql, values).then(() => undefined),
+    })),
+  },
+})
 
-const db = drizzle(pool)
-describeDriver('Drizzle on MySQL', asRoot, () => ({
-  createOutbox: onDrizzle.createOutbox,
-  createInbox: (options) => onDrizzle.createInbox({ database: db, ...options }),
-  transaction: (work) => db.transaction(work),
-  run: async (tx, sql) => await tx.execute(drizzleSql.raw(sql)),
-  nonTransactions: [db],
-  endsBySql: true,
-}))
+const onDrizzle = (database: Pool) => drizzleDriver(drizzle(database.promise()))
+describeDriver('Drizzle on MySQL', asRoot, onDrizzle(pool), { rowOptions: eachOf(changedPools, onDrizzle) })
 
-const kysely = new Kysely<object>({ dialect: new MysqlDialect({ pool: callbacks }), plugins: [new CamelCasePlugin()] })
-describeDriver('Kysely on MySQL', asRoot, () => ({
-  createOutbox: onKysely.createOutbox,
-  createInbox: (options) => onKysely.createInbox({ database: kysely, ...options }),
-  transaction: (work) => kysely.transaction().execute(work),
-  run: (tx, sql) => kyselySql.raw(sql).execute(tx),
-  nonTransactions: [kysely],
-  endsBySql: true,
-}))
+const kyselyOn = (database: Pool) => new Kysely<object>({ dialect: new MysqlDialect({ pool: database }) })
+const { rowsAsArray, ...kyselyDrivers } = eachOf(changedPools, (database) => kyselyDriver(kyselyOn(database)))
+describeDriver('Kysely on MySQL', asRoot, kyselyDriver(kyselyOn(pool).withPlugin(new CamelCasePlugin())), {
+  rowOptions: { ...kyselyDrivers, 'a plugin that drops rows': kyselyDriver(kyselyOn(pool).withPlugin(withoutRows)) },
+  // Kysely does not pass on the names of the columns.
+  unreadableRowOptions: { rowsAsArray: rowsAsArray! },
+})

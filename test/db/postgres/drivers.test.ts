@@ -1,62 +1,66 @@
-import { sql as drizzleSql } from 'drizzle-orm'
+import { RDSDataClient } from '@aws-sdk/client-rds-data'
+import { ConfiguredRetryStrategy } from '@smithy/core/retry'
 import { drizzle as drizzleOnDataApi } from 'drizzle-orm/aws-data-api/pg'
 import { drizzle } from 'drizzle-orm/node-postgres'
 import { drizzle as drizzleOnPostgresJs } from 'drizzle-orm/postgres-js'
-import { CamelCasePlugin, Kysely, PostgresDialect, sql as kyselySql } from 'kysely'
+import { CamelCasePlugin, Kysely, PostgresDialect } from 'kysely'
 import pg from 'pg'
 import postgres from 'postgres'
-import { afterAll, expect, test } from 'vitest'
-import * as dataApi from '../../../src/client/drivers/data-api.js'
-import * as onDrizzle from '../../../src/client/drivers/drizzle.js'
-import * as onKysely from '../../../src/client/drivers/kysely.js'
+import { afterAll, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
+import { createDataApiDatabase } from '../../../src/client/drivers/data-api.js'
 import * as onPg from '../../../src/client/drivers/pg.js'
 import * as onSql from '../../../src/client/drivers/sql.js'
-import { inboxSql } from '../../../src/store/migrate/schema-sql.js'
-import { startServiceDatabase } from '../../support/service-database.js'
-import { describeDriver } from '../contracts/driver-contract.js'
+import { installInbox, startServiceDatabase } from '../../support/service-database.js'
+import { describeDriver, type DriverUnderTest } from '../contracts/driver-contract.js'
+import {
+  dataApiDriver,
+  drizzleDriver,
+  eachOf,
+  kyselyDriver,
+  pgRowOptions,
+  queryDriver,
+  withoutRows,
+} from '../contracts/driver-libraries.js'
 
-const { server, database, client: rdsClient, resourceArn, secretArn } = await startServiceDatabase()
-await server.db.query(inboxSql({ schema: 'outbox' }))
-await server.db.query(`GRANT SELECT, INSERT ON outbox.inbox TO service_${server.database}`)
-await server.db.query(`GRANT SELECT, INSERT, DELETE ON outbox.inbox_events TO service_${server.database}`)
+const { server, database, resourceArn, secretArn } = await startServiceDatabase()
+await installInbox(server)
+const url = server.db.url(`service_${server.database}`)
+const target = { resourceArn, secretArn, database: server.database }
 
-describeDriver('the RDS Data API', server.db, () => ({
-  createOutbox: dataApi.createOutbox,
-  createInbox: (options) => dataApi.createInbox({ database, ...options }),
-  transaction: (work) => database.transaction(work, { maxAttempts: 1 }),
-  run: (tx, sql) => tx.execute(sql),
-  nonTransactions: [database],
-  endsBySql: false,
-}))
+describeDriver('the RDS Data API', server.db, dataApiDriver(database), { dataApi: server })
 
-const pool = new pg.Pool({ connectionString: server.db.url(`service_${server.database}`), max: 5 })
-pool.on('error', () => undefined)
-afterAll(() => pool.end())
-const transaction = async <Value>(work: (client: pg.PoolClient) => Promise<Value>): Promise<Value> => {
-  const client = await pool.connect()
-  try {
-    await client.query('BEGIN')
-    const value = await work(client)
-    await client.query('COMMIT')
-    return value
-  } catch (error) {
-    await client.query('ROLLBACK')
-    throw error
-  } finally {
-    client.release()
-  }
+function connect(options: object = {}): pg.Pool {
+  const created = new pg.Pool({ connectionString: url, max: 5, ...options })
+  created.on('error', () => undefined)
+  afterAll(() => created.end())
+  return created
 }
+const pool = connect()
+const changedPools = eachOf(pgRowOptions, connect)
 const idle = await pool.connect()
 afterAll(() => idle.release())
 
-describeDriver('pg', server.db, () => ({
+const pgDriver = (own: pg.Pool): DriverUnderTest<pg.ClientBase> => ({
   createOutbox: onPg.createOutbox,
-  createInbox: (options) => onPg.createInbox({ database: pool, ...options }),
-  transaction,
+  createInbox: (options) => onPg.createInbox({ database: own, ...options }),
+  transaction: async (work) => {
+    const client = await own.connect()
+    try {
+      await client.query('BEGIN')
+      const value = await work(client)
+      await client.query('COMMIT')
+      return value
+    } catch (error) {
+      await client.query('ROLLBACK')
+      throw error
+    } finally {
+      client.release()
+    }
+  },
   run: (tx, sql) => tx.query(sql),
-  nonTransactions: [pool, idle],
-  endsBySql: true,
-}))
+  nonTransactions: [own, idle],
+})
+describeDriver('pg', server.db, pgDriver(pool), { rowOptions: eachOf(changedPools, pgDriver) })
 
 test('an inbox without a database is rejected at once', () => {
   expect(() => onPg.createInbox(pool as unknown as onPg.InboxOptions<pg.Pool>)).toThrow('createInbox({ database })')
@@ -72,61 +76,103 @@ test('pg: a connection that breaks while an event is handled fails that event, n
   await expect(handled).rejects.toBeInstanceOf(Error)
 })
 
-describeDriver('anything with query(sql, parameters), on PostgreSQL', server.db, () => ({
-  createOutbox: onSql.createOutbox,
-  createInbox: (options) => onSql.createInbox({ database: { transaction }, ...options }),
-  transaction,
-  run: (tx, sql) => Promise.resolve(tx.query(sql, [])),
-  nonTransactions: [{ query: () => Promise.resolve([]), transaction }],
-  endsBySql: true,
-}))
+const wrapped = (query: (client: pg.ClientBase, text: string, values: unknown[]) => Promise<unknown>) =>
+  queryDriver(pgDriver(pool), [], (tx) => ({ query: (text, values) => query(tx as pg.ClientBase, text, values) }))
+describeDriver('anything with query(sql, parameters), on PostgreSQL', server.db, queryDriver(pgDriver(pool), [pool, idle]), {
+  rowOptions: {
+    'a wrapper that returns the rows': wrapped(async (client, text, values) => (await client.query<object>(text, values)).rows),
+    'a wrapper with rowMode array': wrapped((client, text, values) => client.query({ text, values, rowMode: 'array' })),
+  },
+  unreadableRowOptions: {
+    'a wrapper that returns a count': wrapped(async (client, text, values) => (await client.query(text, values)).rowCount),
+    'a wrapper that returns bare arrays': wrapped(
+      async (client, text, values) => (await client.query({ text, values, rowMode: 'array' })).rows,
+    ),
+  },
+})
 
-function connectPostgresJs(): postgres.Sql {
-  const sql = postgres(server.db.url(`service_${server.database}`), { max: 3, onnotice: () => undefined })
+function connectPostgresJs(options: object = {}): postgres.Sql {
+  const sql = postgres(url, { max: 3, onnotice: () => undefined, ...options })
   afterAll(() => sql.end())
   return sql
 }
-
-const postgresJs = connectPostgresJs()
-const postgresJsDatabase: onSql.AnyDatabase<onSql.AnyTransaction> = {
-  transaction: async (work) => {
-    const { value } = await postgresJs.begin(async (tx) => ({
-      value: await work({ query: (text, values) => tx.unsafe(text, values as string[]) }),
-    }))
-    return value
-  },
-}
-describeDriver('postgres.js', server.db, () => ({
+const postgresJsDriver = (sql: postgres.Sql): DriverUnderTest<postgres.TransactionSql> => ({
   createOutbox: onSql.createOutbox,
-  createInbox: (options) => onSql.createInbox({ database: postgresJsDatabase, ...options }),
-  transaction: (work) => postgresJsDatabase.transaction(work),
-  run: async (tx, sql) => await tx.query(sql, []),
-  nonTransactions: [],
-  endsBySql: true,
-}))
-
-const drizzleDatabases: Record<string, onDrizzle.DrizzleDatabase<onDrizzle.DrizzleTransaction>> = {
-  pg: drizzle(pool),
-  'postgres.js': drizzleOnPostgresJs(connectPostgresJs()),
-  'the RDS Data API': drizzleOnDataApi(rdsClient, { resourceArn, secretArn, database: server.database }),
+  createInbox: (options) => onSql.createInbox({ database: sql, ...options }),
+  transaction: async (work) => (await sql.begin(async (tx) => ({ value: await work(tx) }))).value,
+  run: (tx, text) => tx.unsafe(text),
+  nonTransactions: [sql],
+})
+const postgresJs = connectPostgresJs()
+const postgresJsInbox = onSql.createInbox({ database: postgresJs })
+expectTypeOf(postgresJsInbox).toEqualTypeOf<onSql.PrunableInbox<postgres.TransactionSql>>()
+const postgresJsOptions = {
+  'the transform camel': { transform: postgres.camel },
+  'the transform pascal': { transform: postgres.pascal },
+  'bigint as BigInt': { types: { bigint: postgres.BigInt } },
 }
-for (const [name, db] of Object.entries(drizzleDatabases)) {
-  describeDriver(`Drizzle with ${name}`, server.db, () => ({
-    createOutbox: onDrizzle.createOutbox,
-    createInbox: (options) => onDrizzle.createInbox({ database: db, ...options }),
-    transaction: (work) => db.transaction(work),
-    run: async (tx, sql) => await tx.execute(drizzleSql.raw(sql)),
-    nonTransactions: [db],
-    endsBySql: name !== 'the RDS Data API',
-  }))
-}
+describeDriver('postgres.js', server.db, postgresJsDriver(postgresJs), {
+  rowOptions: {
+    ...eachOf(postgresJsOptions, (options) => postgresJsDriver(connectPostgresJs(options))),
+    'a wrapper around unsafe': queryDriver(postgresJsDriver(postgresJs) as never, [], (tx) => ({
+      query: (text, values) => (tx as unknown as postgres.TransactionSql).unsafe(text, values as string[]),
+    })),
+  },
+})
 
-const kysely = new Kysely<object>({ dialect: new PostgresDialect({ pool }), plugins: [new CamelCasePlugin()] })
-describeDriver('Kysely on PostgreSQL', server.db, () => ({
-  createOutbox: onKysely.createOutbox,
-  createInbox: (options) => onKysely.createInbox({ database: kysely, ...options }),
-  transaction: (work) => kysely.transaction().execute(work),
-  run: (tx, sql) => kyselySql.raw(sql).execute(tx),
-  nonTransactions: [kysely],
-  endsBySql: true,
-}))
+const onDrizzle = (own: pg.Pool) => drizzleDriver(drizzle(own))
+describeDriver('Drizzle with pg', server.db, onDrizzle(pool), { rowOptions: eachOf(changedPools, onDrizzle) })
+describeDriver('Drizzle with postgres.js', server.db, drizzleDriver(drizzleOnPostgresJs(connectPostgresJs())), {
+  rowOptions: { 'the transform pascal': drizzleDriver(drizzleOnPostgresJs(connectPostgresJs({ transform: postgres.pascal }))) },
+})
+
+/** Unless `options` say otherwise, the client retries as the SDK does by default. */
+function sdkClient(options: object = {}): RDSDataClient {
+  return new RDSDataClient({ ...server.clientConfig, ...options })
+}
+const onDrizzleDataApi = (options?: object) => drizzleDriver(drizzleOnDataApi(sdkClient(options), target))
+describeDriver('Drizzle with the RDS Data API', server.db, onDrizzleDataApi(), { dataApi: server })
+
+test("Drizzle's writer warns once of a Data API client that retries, and guards it from then on", async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+  onTestFinished(() => warn.mockRestore())
+  const write = (driver: ReturnType<typeof onDrizzleDataApi>) =>
+    driver.transaction((tx) => driver.createOutbox().write(tx, [{ eventType: 'A', payload: {} }]))
+  await write(onDrizzleDataApi({ maxAttempts: 1 }))
+  expect(warn).not.toHaveBeenCalled()
+
+  const driver = onDrizzleDataApi({ cacheMiddleware: true })
+  for (const one of [driver, driver, onDrizzleDataApi()]) await write(one)
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('{ maxAttempts: 1 }'), 'DataApiRetryWarning']])
+
+  server.inject({ match: 'SELECT 7', fault: { kind: 'error', name: 'ThrottlingException' } })
+  await driver.transaction((tx) => driver.run(tx, 'SELECT 7'))
+  server.inject({ match: 'SELECT 8', fault: { kind: 'drop-reply' } })
+  await expect(driver.transaction((tx) => driver.run(tx, 'SELECT 8'))).rejects.toMatchObject({
+    cause: { kind: 'transaction-lost' },
+  })
+})
+
+test('a Data API client with a retry strategy of its own does not resend a statement of a transaction', async () => {
+  const client = sdkClient({ maxAttempts: 1, retryStrategy: new ConfiguredRetryStrategy(3, 0) })
+  server.requests.length = 0
+  server.inject({ match: 'SELECT 9', fault: { kind: 'drop-reply' } })
+  await createDataApiDatabase({ ...target, client }).transaction((tx) => tx.execute('SELECT 9'))
+  const transactionIds = server.requests.filter(({ sql }) => sql === 'SELECT 9').map(({ body }) => body['transactionId'])
+  expect(new Set(transactionIds).size).toBe(2)
+})
+
+test('a Data API client that is too old for our commands is refused with the cure', async () => {
+  const client = sdkClient({ maxAttempts: 1 })
+  // The clients of SDK 3.721 have no protocol.
+  Object.assign(client.config, { protocol: undefined })
+  await expect(createDataApiDatabase({ ...target, client }).begin()).rejects.toThrow(/too old.*createRdsDataClient/)
+})
+
+const kyselyOn = (own: pg.Pool) => new Kysely<object>({ dialect: new PostgresDialect({ pool: own }) })
+describeDriver('Kysely on PostgreSQL', server.db, kyselyDriver(kyselyOn(pool).withPlugin(new CamelCasePlugin())), {
+  rowOptions: {
+    ...eachOf(changedPools, (own) => kyselyDriver(kyselyOn(own))),
+    'a plugin that drops rows': kyselyDriver(kyselyOn(pool).withPlugin(withoutRows)),
+  },
+})

@@ -72,6 +72,13 @@ async function bundle(driver: string, names: string, format: 'esm' | 'cjs') {
   const { outputFiles, metafile } = await build({
     stdin: { contents: `export ${names} from './src/client/drivers/${driver}.ts'`, resolveDir: '.' },
     ...{ bundle: true, minify: true, write: false, metafile: true, platform: 'node', format, packages: 'external' },
+    // As in the build, package.json contributes only the version.
+    plugins: [
+      {
+        name: 'version',
+        setup: (own) => own.onLoad({ filter: /package\.json$/ }, () => ({ contents: '{"version":"0.0.0"}', loader: 'json' })),
+      },
+    ],
   })
   const imports = Object.values(metafile.outputs).flatMap((output) => output.imports.map(({ path }) => path))
   return { code: outputFiles[0]!.text, imports }

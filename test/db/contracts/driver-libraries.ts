@@ -1,0 +1,81 @@
+// Adapts to the driver contract those libraries that run on both engines, or in both CI and `check:full`.
+import { sql as drizzleSql } from 'drizzle-orm'
+import { sql as kyselySql, type Kysely, type KyselyPlugin, type Transaction } from 'kysely'
+import * as onDataApi from '../../../src/client/drivers/data-api.js'
+import * as onDrizzle from '../../../src/client/drivers/drizzle.js'
+import * as onKysely from '../../../src/client/drivers/kysely.js'
+import * as onSql from '../../../src/client/drivers/sql.js'
+import type { DriverUnderTest } from './driver-contract.js'
+
+export const dataApiDriver = (database: onDataApi.DataApiDatabase): DriverUnderTest<onDataApi.DataApiTransaction> => ({
+  createOutbox: onDataApi.createOutbox,
+  createInbox: (options) => onDataApi.createInbox({ database, ...options }),
+  transaction: (work) => database.transaction(work, { maxAttempts: 1 }),
+  run: (tx, sql) => tx.execute(sql),
+  nonTransactions: [database],
+})
+
+export const drizzleDriver = (
+  database: onDrizzle.DrizzleDatabase<onDrizzle.DrizzleTransaction>,
+): DriverUnderTest<onDrizzle.DrizzleTransaction> => ({
+  createOutbox: onDrizzle.createOutbox,
+  createInbox: (options) => onDrizzle.createInbox({ database, ...options }),
+  transaction: (work) => database.transaction(work),
+  run: async (tx, sql) => await tx.execute(drizzleSql.raw(sql)),
+  nonTransactions: [database],
+})
+
+export const kyselyDriver = (database: Kysely<object>): DriverUnderTest<Transaction<object>> => ({
+  createOutbox: onKysely.createOutbox,
+  createInbox: (options) => onKysely.createInbox({ database, ...options }),
+  transaction: (work) => database.transaction().execute(work),
+  run: (tx, sql) => kyselySql.raw(sql).execute(tx),
+  nonTransactions: [database],
+})
+
+/** No plugin can do worse to rows. */
+export const withoutRows: KyselyPlugin = {
+  transformQuery: ({ node }) => node,
+  transformResult: ({ result }) => Promise.resolve({ ...result, rows: [] }),
+}
+
+/** `wrap` turns a connection of `database` into what `/sql` gets. */
+export function queryDriver(
+  database: onSql.AnyDatabase<onSql.AnyTransaction>,
+  nonTransactions: readonly unknown[],
+  wrap = (tx: onSql.AnyTransaction): onSql.AnyTransaction => tx,
+): DriverUnderTest<onSql.AnyTransaction> {
+  const transaction: DriverUnderTest<onSql.AnyTransaction>['transaction'] = (work) => database.transaction((tx) => work(wrap(tx)))
+  return {
+    createOutbox: onSql.createOutbox,
+    createInbox: (options) => onSql.createInbox({ database: { transaction }, ...options }),
+    transaction,
+    run: async (tx, sql) => await tx.query(sql, []),
+    nonTransactions: [...nonTransactions, { query: () => Promise.resolve([]), transaction }],
+  }
+}
+
+/** Builds a driver for each named set of options. */
+export const eachOf = <Options, Driver>(
+  options: Readonly<Record<string, Options>>,
+  driverWith: (options: Options) => Driver,
+): Record<string, Driver> => Object.fromEntries(Object.entries(options).map(([name, one]) => [name, driverWith(one)]))
+
+/** The options of pg that change rows. Other libraries pass them on. */
+export const pgRowOptions: Readonly<Record<string, object>> = {
+  'no type parsers': { types: { getTypeParser: () => (text: string) => text } },
+  'type parsers that return bytes': { types: { getTypeParser: () => (text: string) => Buffer.from(text) } },
+  'integers as bigint': { types: { getTypeParser: (oid: number) => ([20, 23].includes(oid) ? BigInt : String) } },
+  'binary results': { binary: true },
+}
+
+/** The options of mysql2 that change rows. Other libraries pass them on. */
+export const mysql2RowOptions: Readonly<Record<string, object>> = {
+  rowsAsArray: { rowsAsArray: true },
+  nestTables: { nestTables: true },
+  'nestTables with a separator': { nestTables: '_' },
+  'typeCast off': { typeCast: false },
+  'a typeCast that returns text': { typeCast: (field: { string(encoding: string): unknown }) => field.string('utf8') },
+  bigNumberStrings: { supportBigNumbers: true, bigNumberStrings: true },
+  namedPlaceholders: { namedPlaceholders: true },
+}

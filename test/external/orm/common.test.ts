@@ -1,0 +1,109 @@
+import { PrismaMariaDb } from '@prisma/adapter-mariadb'
+import { PrismaPg } from '@prisma/adapter-pg'
+import { DataSource, EntitySchema, type EntityManager } from 'typeorm'
+import { afterAll, expect, expectTypeOf, test } from 'vitest'
+import * as onPrisma from '../../../src/client/drivers/prisma.js'
+import * as onSql from '../../../src/client/drivers/sql.js'
+import { describeDriver, type DriverUnderTest } from '../../db/contracts/driver-contract.js'
+import { eachOf } from '../../db/contracts/driver-libraries.js'
+import { startEngines, type Engine } from './engines.js'
+import { PrismaClient as MysqlClient } from './generated/mysql/client.js'
+import { PrismaClient, type Prisma } from './generated/postgres/client.js'
+
+for (const engine of await startEngines()) {
+  describePrisma(engine)
+  await describeTypeorm(engine)
+}
+
+function describePrisma({ engine, title, asRoot, connection, driverOptions }: Engine): void {
+  const prisma =
+    engine === 'postgres'
+      ? new PrismaClient({ adapter: new PrismaPg(connection) })
+      : (new MysqlClient({ adapter: new PrismaMariaDb({ ...connection, ...driverOptions }) }) as unknown as PrismaClient)
+  afterAll(() => prisma.$disconnect())
+  const inbox = onPrisma.createInbox({ database: prisma })
+  expectTypeOf(inbox).toEqualTypeOf<onPrisma.PrunableInbox<Prisma.TransactionClient>>()
+
+  const driverOf = (database: PrismaClient): DriverUnderTest<Prisma.TransactionClient> => ({
+    createOutbox: onPrisma.createOutbox,
+    createInbox: (options) => onPrisma.createInbox({ database, ...options }),
+    transaction: (work) => database.$transaction(work),
+    run: (tx, sql) => tx.$executeRawUnsafe(sql),
+    nonTransactions: [database],
+  })
+  const extendedWith = (intercept: (run: () => Prisma.PrismaPromise<unknown>) => Promise<unknown>) =>
+    driverOf(prisma.$extends({ query: { $allOperations: ({ args, query }) => intercept(() => query(args)) } }) as never)
+  const inCapitals = (row: object) => Object.fromEntries(Object.entries(row).map(([name, value]) => [name.toUpperCase(), value]))
+
+  describeDriver(`Prisma on ${title}`, asRoot, driverOf(prisma), {
+    rowOptions: { 'an extension that renames columns': extendedWith(async (run) => ((await run()) as object[]).map(inCapitals)) },
+    unreadableRowOptions: {
+      'an extension that drops rows': extendedWith((run) => run().then(() => [])),
+      'an extension that leaves the transaction': extendedWith(async (run) => (await prisma.$transaction([run()]))[0]),
+    },
+  })
+
+  test(`Prisma on ${title}: a model's row and its event commit or roll back together`, async () => {
+    const place = (id: number, error?: Error) =>
+      prisma.$transaction(async (tx) => {
+        await tx.order.create({ data: { id } })
+        await onPrisma.createOutbox().write(tx, [{ eventType: 'Placed', payload: { id } }])
+        if (error !== undefined) throw error
+      })
+    await place(41)
+    await expect(place(42, new Error('out of stock'))).rejects.toThrow('out of stock')
+    expect(await prisma.order.findMany({ where: { id: { gt: 40 } } })).toEqual([{ id: 41n }])
+    expect(await asRoot.query("SELECT payload FROM outbox.events WHERE event_type = 'Placed'")).toEqual([
+      { payload: '{"id":41}' },
+    ])
+  })
+}
+
+async function describeTypeorm({ engine, title, asRoot, connection, driverOptions, rowOptions }: Engine): Promise<void> {
+  const Order = new EntitySchema<{ id: string }>({ name: 'orders', columns: { id: { type: 'bigint', primary: true } } })
+  const connect = async (options: object = {}) => {
+    const extra = { ...driverOptions, ...options }
+    const dataSource = new DataSource({ type: engine, ...connection, username: connection.user, entities: [Order], extra })
+    afterAll(() => dataSource.destroy())
+    return dataSource.initialize()
+  }
+  const driverOf = (database: DataSource): DriverUnderTest<EntityManager> => ({
+    createOutbox: onSql.createOutbox,
+    createInbox: (options) => onSql.createInbox({ database, ...options }),
+    transaction: (work) => database.transaction(work),
+    run: (manager, sql) => manager.query(sql),
+    nonTransactions: [
+      database,
+      database.manager,
+      database.getRepository(Order),
+      database.createQueryRunner(),
+      database.createQueryRunner().manager,
+    ],
+  })
+  const typeorm = await connect()
+  const inbox = onSql.createInbox({ database: typeorm })
+  expectTypeOf(inbox).toEqualTypeOf<onSql.PrunableInbox<EntityManager>>()
+
+  // TypeORM itself cannot start with the options that change the names or the text of its own results.
+  const usable = [
+    'no type parsers',
+    'integers as bigint',
+    'binary results',
+    'a typeCast that returns text',
+    'bigNumberStrings',
+    'namedPlaceholders',
+  ]
+  const changed: Record<string, DataSource> = {}
+  for (const [name, options] of Object.entries(rowOptions)) if (usable.includes(name)) changed[name] = await connect(options)
+  describeDriver(`TypeORM on ${title}`, asRoot, driverOf(typeorm), { rowOptions: eachOf(changed, driverOf) })
+
+  test(`TypeORM on ${title}: the repository and the query runner of a transaction write in it`, async () => {
+    const placed = typeorm.transaction(async (manager) => {
+      for (const tx of [manager.getRepository(Order), manager.queryRunner!])
+        await onSql.createOutbox().write(tx, [{ eventType: 'Undone', payload: {} }])
+      throw new Error('out of stock')
+    })
+    await expect(placed).rejects.toThrow('out of stock')
+    expect(await asRoot.query("SELECT id FROM outbox.events WHERE event_type = 'Undone'")).toEqual([])
+  })
+}

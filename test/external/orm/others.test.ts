@@ -1,0 +1,164 @@
+// These libraries run only in `check:full`. MikroORM needs Node.js 22 or later.
+import { RDSData } from '@aws-sdk/client-rds-data'
+import { MikroORM as MysqlOrm } from '@mikro-orm/mysql'
+import { EntitySchema, MikroORM, type EntityManager } from '@mikro-orm/postgresql'
+import createKnex, { type Knex } from 'knex'
+import { CamelCasePlugin, Kysely } from 'kysely'
+import { DataApiDialect } from 'kysely-data-api'
+import { Sequelize, type Options, type Transaction } from 'sequelize'
+import { afterAll, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
+import { createInbox, createOutbox, type PrunableInbox } from '../../../src/client/drivers/sql.js'
+import { describeDriver, type DriverUnderTest } from '../../db/contracts/driver-contract.js'
+import { eachOf, kyselyDriver } from '../../db/contracts/driver-libraries.js'
+import { startEngines, type Engine } from './engines.js'
+
+const engines = await startEngines()
+for (const engine of engines) {
+  describeKnex(engine)
+  describeSequelize(engine)
+  await describeMikroOrm(engine)
+  const kysely = kyselyOnDataApi(engine, { maxAttempts: 1 })
+  describeDriver(`Kysely with the RDS Data API on ${engine.title}`, engine.asRoot, kyselyDriver(kysely), {
+    dataApi: engine.api,
+    rowOptions: { 'upper case': kyselyDriver(kysely.withPlugin(new CamelCasePlugin({ upperCase: true }))) },
+  })
+}
+
+function kyselyOnDataApi({ engine, api, connection }: Engine, options: object): Kysely<object> {
+  const client = new RDSData({ ...api.clientConfig, ...options })
+  const driver = { client, resourceArn: api.resourceArn, secretArn: api.secretFor(connection.user), database: api.database }
+  return new Kysely({ dialect: new DataApiDialect({ mode: engine, driver }) })
+}
+
+test('Kysely warns once of a Data API client that retries', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+  onTestFinished(() => warn.mockRestore())
+  const handleWith = (options: object) =>
+    kyselyDriver(kyselyOnDataApi(engines[0]!, options))
+      .createInbox()
+      .handle('e1', () => Promise.resolve())
+  await handleWith({ maxAttempts: 1 })
+  expect(warn).not.toHaveBeenCalled()
+  await handleWith({})
+  await handleWith({})
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('{ maxAttempts: 1 }'), 'DataApiRetryWarning']])
+})
+
+function describeKnex({ engine, title, asRoot, connection, driverOptions, rowOptions }: Engine): void {
+  const connect = (options: object = {}, config: Knex.Config = {}) => {
+    const client = engine === 'mysql' ? 'mysql2' : 'pg'
+    const created = createKnex({ client, connection: { ...connection, ...driverOptions, ...options }, ...config })
+    afterAll(() => created.destroy())
+    return created
+  }
+  const driverOf = (database: Knex): DriverUnderTest<Knex.Transaction> => ({
+    createOutbox,
+    createInbox: (options) => createInbox({ database, ...options }),
+    transaction: (work) => database.transaction(work),
+    run: async (trx, sql) => (await trx.raw(sql)) as unknown,
+    nonTransactions: [database, database('orders')],
+  })
+  const knex = connect()
+  const inbox = createInbox({ database: knex })
+  expectTypeOf(inbox).toEqualTypeOf<PrunableInbox<Knex.Transaction>>()
+
+  const rowsOnly = (result: { rows?: unknown; 0?: unknown }) => result.rows ?? result[0]
+  describeDriver(`Knex on ${title}`, asRoot, driverOf(knex), {
+    rowOptions: {
+      ...eachOf(rowOptions, (options) => driverOf(connect(options))),
+      postProcessResponse: driverOf(connect({}, { postProcessResponse: rowsOnly })),
+    },
+  })
+
+  test(`Knex on ${title}: an event whose handler calls rollback() is not handled`, async () => {
+    await expect(inbox.handle('undone', async (trx) => void (await trx.rollback()))).rejects.toBeInstanceOf(Error)
+  })
+}
+
+function describeSequelize({ engine, title, asRoot, connection, driverOptions, rowOptions }: Engine): void {
+  const connect = (options: Options = {}) => {
+    const dialectOptions = { ...driverOptions, ...options.dialectOptions }
+    const created = new Sequelize({
+      dialect: engine,
+      ...connection,
+      username: connection.user,
+      logging: false,
+      ...options,
+      dialectOptions,
+    })
+    afterAll(() => created.close())
+    return created
+  }
+  const driverOf = (database: Sequelize): DriverUnderTest<Transaction> => ({
+    createOutbox,
+    createInbox: (options) => createInbox({ database, ...options }),
+    transaction: (work) => database.transaction(work),
+    run: (transaction, sql) => database.query(sql, { transaction }),
+    nonTransactions: [database, database.define('order', {})],
+  })
+  const sequelize = connect()
+  const inbox = createInbox({ database: sequelize })
+  expectTypeOf(inbox).toEqualTypeOf<PrunableInbox<Transaction>>()
+
+  // Sequelize parses every result of pg as text.
+  const { 'binary results': _, ...usable } = rowOptions
+  const options: Record<string, Options> = {
+    ...eachOf(usable, (dialectOptions) => ({ dialectOptions, databaseVersion: engine === 'mysql' ? '8.0.0' : '13.0.0' })),
+    'raw and nested results': { query: { raw: true, nest: true } },
+    'plain results': { query: { plain: true } },
+    minifyAliases: { minifyAliases: true },
+  }
+  const drivers = Object.entries(eachOf(options, (one) => driverOf(connect(one))))
+  // Sequelize passes on no names of columns, and its prepared statements return numbers that only mysql2's own cast can decode.
+  const isUnreadable = ([name]: (typeof drivers)[number]) => /rowsAsArray|typeCast/.test(name)
+  describeDriver(`Sequelize on ${title}`, asRoot, driverOf(sequelize), {
+    rowOptions: Object.fromEntries(drivers.filter((one) => !isUnreadable(one))),
+    unreadableRowOptions: Object.fromEntries(drivers.filter(isUnreadable)),
+  })
+}
+
+async function describeMikroOrm({ engine, title, asRoot, connection, driverOptions, rowOptions }: Engine): Promise<void> {
+  const Order = new EntitySchema<{ id: number }>({
+    name: 'Order',
+    tableName: 'orders',
+    properties: { id: { type: 'number', primary: true } },
+  })
+  const connect = async (options: object = {}): Promise<EntityManager> => {
+    const { database: dbName, ...server } = connection
+    const Orm = engine === 'mysql' ? (MysqlOrm as unknown as typeof MikroORM) : MikroORM
+    const orm = await Orm.init({
+      ...server,
+      dbName,
+      entities: [Order],
+      driverOptions: { ...driverOptions, ...options },
+      ensureDatabase: false,
+    })
+    afterAll(() => orm.close())
+    return orm.em
+  }
+  const driverOf = (database: EntityManager): DriverUnderTest<EntityManager> => ({
+    createOutbox,
+    createInbox: (options) => createInbox({ database, ...options }),
+    transaction: (work) => database.fork().transactional(work),
+    run: (em, sql) => em.execute(sql),
+    nonTransactions: [database, database.fork(), database.fork().getRepository(Order)],
+  })
+  const em = await connect()
+  const inbox = createInbox({ database: em })
+  expectTypeOf(inbox).toEqualTypeOf<PrunableInbox<EntityManager>>()
+
+  const changed: Record<string, DriverUnderTest<EntityManager>> = {}
+  for (const [name, options] of Object.entries(rowOptions)) changed[name] = driverOf(await connect(options))
+  // MikroORM does not pass on the names of the columns.
+  const { rowsAsArray, ...readable } = changed
+  describeDriver(`MikroORM on ${title}`, asRoot, driverOf(em), {
+    rowOptions: readable,
+    unreadableRowOptions: rowsAsArray ? { rowsAsArray } : {},
+  })
+
+  test(`MikroORM on ${title}: an entity that the handler persists commits with the inbox's record`, async () => {
+    const deliver = () => inbox.handle('persisted', (tx) => Promise.resolve(tx.persist(tx.create(Order, { id: 77 }))))
+    expect([(await deliver()).handled, (await deliver()).handled]).toEqual([true, false])
+    expect(await asRoot.query('SELECT id FROM orders WHERE id = 77')).toHaveLength(1)
+  })
+}
