@@ -1,17 +1,18 @@
 // Writes one event into the outbox of `outbox local`, and waits for the message.
 //
 //   node first-event.mjs          (after the `export` lines that `outbox local` prints)
-import { ExecuteStatementCommand, RDSDataClient } from '@aws-sdk/client-rds-data'
 import { DeleteMessageCommand, ReceiveMessageCommand, SQSClient } from '@aws-sdk/client-sqs'
+import { createDataApiDatabase, createOutbox } from 'aurora-outbox-relay/data-api'
 
-await new RDSDataClient().send(
-  new ExecuteStatementCommand({
-    resourceArn: process.env.OUTBOX_CLUSTER_ARN,
-    secretArn: process.env.OUTBOX_SECRET_ARN,
-    database: process.env.OUTBOX_DATABASE,
-    sql: `INSERT INTO outbox.events (event_type, payload) VALUES ('OrderCreated', '{"orderId": 42}')`,
-  }),
-)
+// The AWS SDK's own client would resend a statement whose response was lost, and so store the event twice. This one does not.
+const database = createDataApiDatabase({
+  resourceArn: process.env.OUTBOX_CLUSTER_ARN,
+  secretArn: process.env.OUTBOX_SECRET_ARN,
+  database: process.env.OUTBOX_DATABASE,
+})
+const outbox = createOutbox()
+
+await database.transaction((tx) => outbox.write(tx, [{ eventType: 'OrderCreated', payload: { orderId: 42 } }]))
 
 // everything on the local event bus arrives in this queue too
 const QueueUrl = `${process.env.AWS_ENDPOINT_URL}/000000000000/bus-target`
