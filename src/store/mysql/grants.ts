@@ -73,30 +73,41 @@ function byPrivilege(schema: string, grants: readonly Grant[]): readonly (readon
   return [...roles].map(([what, names]) => [what, names.join(', ')])
 }
 
-/** A user who may not read the roles learns of none. It cannot rotate passwords either, and the manual lists that privilege. */
-export const readMemberships: MigrationEngine['readMemberships'] = async ({ database, schema, deadline }, user, alternate) => {
-  const sql = `SELECT held.scope,
-      EXISTS (SELECT 1
-              FROM information_schema.tables t
-              WHERE t.table_name = 'meta'
-                AND CAST(held.scope AS BINARY) IN (CAST(t.table_schema AS BINARY),
-                                                   CAST(LEFT(SHA2(t.table_schema, 256), ${MAX_SCOPE_CHARACTERS}) AS BINARY))) AS is_installed
-    FROM (
-      SELECT REGEXP_REPLACE(RTRIM(CONVERT(d.default_role_user USING utf8mb4)), '^[^.]*[.]?', '') AS scope
-      FROM mysql.default_roles d
-      WHERE d.user IN (:name, :alternate)
-        AND SUBSTRING_INDEX(RTRIM(d.default_role_user), '.', 1) IN (${sharedRoleNames.map((role) => `'${role}'`).join(', ')})
-    ) held`
-  try {
-    const { rows } = await database.execute({ sql, parameters: { name: user, alternate }, repeatable: true }, { deadline })
-    return rows.map((row) => {
-      const scope = text(row, 'scope')
-      return { scope, outbox: scope === roleScope(schema) ? 'this' : boolean(row, 'is_installed') ? 'other' : 'none' }
-    })
-  } catch (error) {
-    if (error instanceof SqlError && isPermissionDenied(error)) return []
-    throw error
+/**
+ * The tables that list a user's roles, the most complete first. A migration replaces a user's default roles, so those name only
+ * the outbox that migrated last. But they are all that a migrating user other than the master must be able to read.
+ */
+const membershipTables = [
+  { table: 'role_edges', user: 'to_user', role: 'from_user' },
+  { table: 'default_roles', user: 'user', role: 'default_role_user' },
+] as const
+
+export const readMemberships: MigrationEngine['readMemberships'] = async ({ database, schema, deadline }, name, alternate) => {
+  for (const { table, user, role } of membershipTables) {
+    const sql = `SELECT held.scope,
+        EXISTS (SELECT 1
+                FROM information_schema.tables t
+                WHERE t.table_name = 'meta'
+                  AND CAST(held.scope AS BINARY) IN (
+                    CAST(t.table_schema AS BINARY),
+                    CAST(LEFT(SHA2(t.table_schema, 256), ${MAX_SCOPE_CHARACTERS}) AS BINARY))) AS is_installed
+      FROM (
+        SELECT REGEXP_REPLACE(RTRIM(CONVERT(m.${role} USING utf8mb4)), '^[^.]*[.]?', '') AS scope
+        FROM mysql.${table} m
+        WHERE RTRIM(m.${user}) IN (:name, :alternate)
+          AND SUBSTRING_INDEX(RTRIM(m.${role}), '.', 1) IN (${sharedRoleNames.map((shared) => `'${shared}'`).join(', ')})
+      ) held`
+    try {
+      const { rows } = await database.execute({ sql, parameters: { name, alternate }, repeatable: true }, { deadline })
+      return rows.map((row) => {
+        const scope = text(row, 'scope')
+        return { scope, outbox: scope === roleScope(schema) ? 'this' : boolean(row, 'is_installed') ? 'other' : 'none' }
+      })
+    } catch (error) {
+      if (!(error instanceof SqlError && isPermissionDenied(error))) throw error
+    }
   }
+  return []
 }
 
 /** information_schema lists a table only for users with a privilege on it. On `audit` these are operators and the master. */
