@@ -38,6 +38,18 @@ const renamed =
   /It has \d+ pending events\. If you renamed or moved the construct or its stack, set installation to "t\d+shop_outbox"/
 const takeover: ShopApp = { installation: `${FIRST}_b`, takeOverFrom: FIRST, source: FIRST }
 
+const replacedBus: Change = {
+  from: { target: { busName: 'first' } },
+  prepare: (team) => team.subscribe('first'),
+  to: { target: { busName: 'second' } },
+  waits: {
+    success: async (team) => {
+      await team.subscribe('second')
+      await account.outbox('resume', '--destination', 'orders', '--reason', 'subscribed')
+    },
+  },
+}
+
 const changes: Readonly<Record<string, Change>> = {
   'the construct is renamed': {
     to: { id: 'Events' },
@@ -71,6 +83,13 @@ const changes: Readonly<Record<string, Change>> = {
     to: { cluster: 'empty' },
     refused: { reason: /there is no outbox .* Restore or copy the database first/, advised: { cluster: 'restored' } },
   },
+  'a destination is renamed': { to: { destination: 'shop' } },
+  'a bus is replaced': replacedBus,
+  'a bus is replaced together with its rule': {
+    from: { target: { busName: 'first', rule: 'in the app' } },
+    to: { target: { busName: 'second', rule: 'in the app' } },
+  },
+  'a stack with a bus is destroyed and deployed again': { ...replacedBus, as: 'recreated stack' },
   'a destination is removed and added again': {
     to: { destination: 'audit', target: 'another queue', routes: [{ eventType: 'Audit*', to: 'audit' }] },
     waits: {

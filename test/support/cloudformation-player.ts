@@ -130,14 +130,17 @@ export class PlayedStack {
     if (type === SECRET) deployed = { ...deployed, ref: await this.#putSecret(name, properties, previous) }
     if (type === 'AWS::Events::EventBus' && properties['Name'] !== previous?.ref) {
       const Name = String(properties['Name'])
-      const { EventBusArn = '' } = await this.#using(EventBridge, (events) => events.createEventBus({ Name }))
-      deployed = { ...deployed, ref: Name, arn: EventBusArn }
+      // No bus is ever deleted here, so that of a deployment which was rolled back still exists.
+      await this.#using(EventBridge, (events) => events.createEventBus({ Name })).catch((error: Error) => {
+        if (error.name !== 'ResourceAlreadyExistsException') throw error
+      })
+      deployed = { ...deployed, ref: Name, arn: `arn:aws:events:${REGION}:${ACCOUNT}:event-bus/${Name}` }
     }
     if (type === 'AWS::Events::Rule') {
       const { EventBusName, EventPattern, Targets } = properties as { EventBusName: string; EventPattern: object; Targets: [] }
       await this.#using(EventBridge, async (events) => {
-        await events.putRule({ EventBusName, Name: name, EventPattern: JSON.stringify(EventPattern) })
-        await events.putTargets({ EventBusName, Rule: name, Targets })
+        await events.putRule({ EventBusName, Name: id, EventPattern: JSON.stringify(EventPattern) })
+        await events.putTargets({ EventBusName, Rule: id, Targets })
       })
     }
     if (type === MIGRATION) {
