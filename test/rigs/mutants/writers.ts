@@ -66,6 +66,19 @@ export const mutantsOfWriters: readonly Mutant[] = [
     },
   },
   {
+    name: 'let-the-sdk-resend-a-statement',
+    breaks: 'under Drizzle, a statement whose response was lost takes effect twice in one transaction',
+    file: 'src/db/data-api/retry-guard.ts',
+    find: '!wasRefused(error)',
+    replace: 'wasRefused(error)',
+    killers: [
+      {
+        file: 'test/db/postgres/drivers.test.ts',
+        test: 'a redelivered event takes effect exactly once, whichever response is lost',
+      },
+    ],
+  },
+  {
     name: 'write-without-a-transaction',
     breaks: 'an event that is written outside a transaction tells of an order that may never be committed',
     file: 'src/client/drivers/pg.ts',
