@@ -12,20 +12,12 @@ import { build, copySql, entryPoints, reachedFrom, removeOthers, replaceFile, ro
 import { emitDeclarations } from './declarations.mjs'
 import { writeZipFiles } from './terraform/zip-files.mjs'
 
-/** CommonJS has no `import.meta`, by which files of the package are found. */
-const ownUrl = {
-  define: { 'import.meta.url': '__ownUrl' },
-  banner: "const __ownUrl = require('node:url').pathToFileURL(__filename).href;",
-}
-
 async function writeCommonJs() {
   const sources = await reachedFrom(Object.values(entryPoints))
   const written = await Promise.all(
     sources.map(async (source) => {
-      const plain = await transpile(source, { format: 'cjs', define: ownUrl.define })
-      const code = plain.includes('__ownUrl') ? await transpile(source, { format: 'cjs', ...ownUrl }) : plain
       const file = path.join('dist/cjs', source.replace(/\.ts$/, '.js'))
-      await replaceFile(file, code)
+      await replaceFile(file, await transpile(source, { format: 'cjs' }))
       return file
     }),
   )

@@ -6,12 +6,13 @@
 //                          it is looked for
 // (build-package.mjs adds CommonJS and types.)
 // Nothing is built if no source has changed. Files are replaced atomically, so several builds may run at once.
-import { build as bundle, transform } from 'esbuild'
+import { build as bundle } from 'esbuild'
 import { createHash } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { chmod, mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { transpileModule } from './build-module.mjs'
 
 export const root = fileURLToPath(new URL('..', import.meta.url))
 export const handlers = ['relay', 'cleanup', 'monitor', 'migrate', 'canary']
@@ -23,8 +24,9 @@ export const entryPoints = Object.fromEntries(
     .map(([name, conditions]) => [name.slice(2), conditions.import.default.replace(/^\.\/dist\/esm\/(.+)\.js$/, '$1.ts')]),
 )
 const versionModule = 'src/core/model/version.ts'
-/** This module is published with its packages bundled into it, so that those who do not trace download no SDK (decision 45). */
-const sdkModule = 'src/telemetry/tracing/otlp-sdk.ts'
+const jsoncModule = 'src/config/file/jsonc-package.ts'
+/** These are published with their packages bundled into them. Thus those who do not trace download no SDK (decision 45). */
+const selfContainedModules = ['src/telemetry/tracing/otlp-sdk.ts', jsoncModule]
 /** What `npx --no-install aurora-outbox-relay` runs. */
 const command = 'bin/outbox.ts'
 
@@ -48,9 +50,11 @@ export async function build() {
     transpileTree(),
   ])
   const built = bundles.flat()
+  // Unlike the SDK, this package is in no handler, but its licence must be listed too.
+  const jsonc = await bundleAlone(jsoncModule, 'esm')
   const result = {
     sizes: Object.fromEntries(built.map(({ file, bytes }) => [file, bytes])),
-    inputs: [...new Set(built.flatMap(({ inputs }) => inputs))].sort(),
+    inputs: [...new Set([...built, jsonc].flatMap(({ inputs }) => inputs))].sort(),
     packages: Object.fromEntries(built.map(({ file, inputs }) => [file, packagesOf(inputs)])),
   }
   await replaceFile(stampFile, JSON.stringify({ digest, files: [...Object.keys(result.sizes), ...copies.flat()], result }))
@@ -59,7 +63,8 @@ export async function build() {
 
 async function digestOfSources() {
   const sources = await Promise.all(['bin', 'lambdas', 'lib', 'src'].map((folder) => filesIn(folder, '')))
-  const others = ['scripts/build.mjs', 'package.json', 'package-lock.json', 'node_modules/.package-lock.json', 'tsconfig.json']
+  const scripts = ['scripts/build.mjs', 'scripts/build-module.mjs']
+  const others = [...scripts, 'package.json', 'package-lock.json', 'node_modules/.package-lock.json', 'tsconfig.json']
   const hash = createHash('sha256')
   for (const file of [...sources.flat(), ...others.filter((other) => existsSync(path.join(root, other)))])
     hash.update(`\0${file}\0`).update(readFileSync(path.join(root, file)))
@@ -98,22 +103,27 @@ async function bundleHandlers() {
 }
 
 async function bundleLocal() {
-  const outputs = await bundleForNode({
-    entryPoints: { 'lambda-host': 'src/local/lambda-host.ts', fauxqs: 'src/local/sqs/fauxqs-package.ts' },
-    outdir: 'dist/local',
-  })
-  return Promise.all([...outputs].map(([file, output]) => writeBundle(file, output)))
+  const outdir = 'dist/local'
+  const outputs = await Promise.all([
+    bundleForNode({ entryPoints: { 'lambda-host': 'src/local/lambda-host.ts' }, outdir }),
+    bundleForNode({ entryPoints: { fauxqs: 'src/local/sqs/fauxqs-package.ts' }, outdir }, 'cjs'),
+  ])
+  const written = await Promise.all(outputs.flatMap((one) => [...one]).map(([file, output]) => writeBundle(file, output)))
+  const files = written.map(({ file }) => path.normalize(file))
+  await removeOthers(outdir, 'js', files)
+  return written
 }
 
 /** Returns the code, source map, imports and inputs of each output file, by its path. It writes nothing. */
-async function bundleForNode(options) {
+async function bundleForNode(options, format = 'esm') {
+  const extension = format === 'esm' ? '.mjs' : '.cjs'
   const { outputFiles, metafile } = await bundle({
     ...options,
     absWorkingDir: root,
-    outExtension: { '.js': '.mjs' },
+    outExtension: { '.js': extension },
     bundle: true,
     platform: 'node',
-    format: 'esm',
+    format,
     target,
     mainFields: ['module', 'main'],
     // The default entry point reads its WebAssembly from a file that a bundle does not have.
@@ -124,7 +134,7 @@ async function bundleForNode(options) {
     sourcemap: 'external',
     sourcesContent: false,
     legalComments: 'none',
-    banner: { js: requireBanner },
+    banner: format === 'esm' ? { js: requireBanner } : {},
     plugins: [withVersionInlined, withoutUnusedData, withoutPackagesInMaps],
     metafile: true,
     write: false,
@@ -137,7 +147,7 @@ async function bundleForNode(options) {
     imports: imports.filter(({ external }) => external !== true).map((imported) => imported.path),
     inputs: Object.keys(inputs).filter((input) => inputs[input].bytesInOutput > 0 && !input.startsWith('nothing:')),
   })
-  const scripts = Object.entries(metafile.outputs).filter(([file]) => file.endsWith('.mjs'))
+  const scripts = Object.entries(metafile.outputs).filter(([file]) => file.endsWith(extension))
   return new Map(scripts.map(([file, output]) => [file, describe(file, output)]))
 }
 
@@ -230,17 +240,15 @@ async function transpileTree() {
 
 /**
  * @param {string} source
- * @param {import('esbuild').TransformOptions} options
+ * @param {{ format: 'esm' | 'cjs' }} options
  */
-export async function transpile(source, options) {
-  if (source === sdkModule) return bundleAlone(source, options.format)
-  const text = readSource(path.join(root, source))
-  // With this platform, a CommonJS file declares its named exports to `import()`.
-  return (await transform(text, { loader: 'ts', platform: 'node', target, sourcefile: source, ...options })).code
+export async function transpile(source, { format }) {
+  if (selfContainedModules.includes(source)) return (await bundleAlone(source, format)).code
+  return transpileModule(source, readSource(path.join(root, source)), { format, target })
 }
 
 async function bundleAlone(source, format) {
-  const { outputFiles } = await bundle({
+  const { outputFiles, metafile } = await bundle({
     absWorkingDir: root,
     entryPoints: [source],
     bundle: true,
@@ -251,10 +259,11 @@ async function bundleAlone(source, format) {
     conditions: ['module'],
     minify: true,
     legalComments: 'none',
+    metafile: true,
     write: false,
     logLevel: 'silent',
   })
-  return outputFiles[0].text
+  return { code: outputFiles[0].text, inputs: Object.keys(metafile.inputs) }
 }
 
 /** The sources of which something is loaded at run time, types not counted. */

@@ -31,7 +31,7 @@ export async function thirdParty() {
   return [
     '# Third-party software in this package',
     '',
-    'The handlers (`dist/lambdas`), the local stack (`dist/local`), the exporter of spans (`otlp-sdk.js`) and the page of the console (`dist/console`) contain code of these packages. Written by `node scripts/third-party.mjs`.',
+    'The handlers (`dist/lambdas`), the local stack (`dist/local`), the exporter of spans (`otlp-sdk.js`), the parser of configuration files (`jsonc-package.js`) and the page of the console (`dist/console`) contain code of these packages. Written by `node scripts/third-party.mjs`.',
     '',
     '| package | version | licence |',
     '| --- | --- | --- |',

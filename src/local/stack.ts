@@ -1,11 +1,12 @@
 import { migrateInboxWithTakeover } from '../operations/install/takeover.js'
 import { createLocalNames, extendSearchPathSql } from '../store/migrate/takeover/local-names.js'
+import type { EngineName } from '../store/shared/engine-name.js'
 import { ConfigurationError, OutboxError } from '../core/model/errors.js'
 import { deadlineAfter } from '../core/model/deadline.js'
 import { withoutRoutes } from '../config/routing.js'
 import { systemClock } from '../db/shared/system-clock.js'
 import { readLocalConfig } from './config/local-config.js'
-import { planResources, type ResourcePlan } from './config/resources.js'
+import { planResources, queueOf, type ResourcePlan } from './config/resources.js'
 import { createLocalConsole, type LocalConsole } from './console/console.js'
 import { isConsole } from './console/place.js'
 import { control, type HandlerName, type LocalState } from './control/control.js'
@@ -18,11 +19,14 @@ import { createRemoteSecrets } from './secrets/remote.js'
 import { createSecretsManager } from './secrets/secrets-manager.js'
 import type { LocalStack, LocalStackDescription, LocalStackOptions } from './setup/contract.js'
 import { createSecrets, INSTALLATION, prepareDatabase, RESOURCE_ARN, withDataApi } from './setup/database.js'
+import { stackEnvironment } from './setup/environment.js'
 import { createFunctions, type LocalFunctions } from './setup/functions.js'
 import { createResources, describeStack, watchBuses } from './setup/resources.js'
 import { startServices } from './setup/services.js'
+import { receiveAsEvent } from './sqs/lambda-event.js'
 
 export type { FaultReport, FaultSetting } from './faults/rules.js'
+export type { SqsEvent, SqsEventRecord } from './sqs/lambda-event.js'
 export type { Exchange, HandlerName, InvocationResult, LocalStack, LocalStackDescription, LocalStackOptions, LocalState }
 
 const INBOX_MS = 60_000
@@ -38,6 +42,9 @@ const INBOX_MS = 60_000
  */
 export async function startLocalStack(options: LocalStackOptions = {}): Promise<LocalStack> {
   const log = options.log ?? (() => undefined)
+  const inbox: unknown = options.inbox ?? 'on'
+  if (inbox !== 'on' && inbox !== 'off')
+    throw new ConfigurationError('inbox', `inbox is ${JSON.stringify(inbox)}; allowed: "on", "off"`)
   const config = readLocalConfig(options.config)
   const advice = withoutRoutes(config.routing)
   if (advice !== undefined) log(`configuration: ${advice}`)
@@ -54,8 +61,7 @@ export async function startLocalStack(options: LocalStackOptions = {}): Promise<
     started.push(() => databaseServer.stop())
     const database = await prepareDatabase(databaseServer, config.schema)
     started.push(() => database.close())
-    const isPostgres = databaseServer.engine === 'postgres'
-    if (isPostgres) await database.run(extendSearchPathSql)
+    if (databaseServer.engine === 'postgres') await database.run(extendSearchPathSql)
     const secretsManager = createSecretsManager({
       log,
       rotate: async (event) => {
@@ -117,14 +123,7 @@ export async function startLocalStack(options: LocalStackOptions = {}): Promise<
     const migrated = await functions.byHandler.migrate.invoke()
     if (migrated.error !== null)
       throw new OutboxError('MigrationFailed', `the outbox was not installed: ${migrated.error.message}`)
-    const deadline = deadlineAfter(systemClock, INBOX_MS)
-    await withDataApi(description, async (owner) => {
-      const context = { database: owner, schema, clock: systemClock, deadline }
-      // The inbox is installed too, so that a consumer can run against the same database.
-      const { warnings } = await migrateInboxWithTakeover(owner, context)
-      for (const warning of warnings) log(`inbox: ${warning}`)
-      if (isPostgres) await createLocalNames(context)
-    })
+    if (inbox === 'on') await installInbox(description, databaseServer.engine, log)
 
     const { relay = 60, monitor = 60, cleanup = 3600 } = options.periods ?? {}
     // The first event should not have to wait a minute.
@@ -146,6 +145,8 @@ export async function startLocalStack(options: LocalStackOptions = {}): Promise<
     let stopping: Promise<void> | undefined
     const stack: LocalStack = (late.stack = {
       description,
+      environment: stackEnvironment(description),
+      receive: async (destination) => receiveAsEvent(services.sqs, queueOf(plan, destination)),
       faults: services.faults,
       databaseServer,
       invoke: (handler, event = {}) => functions.byHandler[handler].invoke(event),
@@ -164,6 +165,17 @@ export async function startLocalStack(options: LocalStackOptions = {}): Promise<
     await stopAll()
     throw error
   }
+}
+
+/** Installs the inbox, so that a consumer can run against the same database. */
+function installInbox(stack: LocalStackDescription, engine: EngineName, log: (line: string) => void): Promise<void> {
+  const deadline = deadlineAfter(systemClock, INBOX_MS)
+  return withDataApi(stack, async (owner) => {
+    const context = { database: owner, schema: stack.schema, clock: systemClock, deadline }
+    const { warnings } = await migrateInboxWithTakeover(owner, context)
+    for (const warning of warnings) log(`inbox: ${warning}`)
+    if (engine === 'postgres') await createLocalNames(context)
+  })
 }
 
 function relayProcesses(functions: LocalFunctions): LocalState['relays'] {

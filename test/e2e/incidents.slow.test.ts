@@ -1,6 +1,5 @@
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { incidents, openDrill, until } from '../rigs/drills/incidents.js'
-import { stackEnvironment } from '../../src/cli/output/local-text.js'
 import { exitCode as exitCodes } from '../../src/cli/output/exit-code.js'
 import { runCli } from '../../src/cli/main.js'
 import { fakeTerminal } from '../support/fake-terminal.js'
@@ -8,7 +7,7 @@ import { fakeTerminal } from '../support/fake-terminal.js'
 let drill: Awaited<ReturnType<typeof openDrill>>
 beforeAll(async () => {
   drill = await openDrill()
-  for (const [name, value] of Object.entries(stackEnvironment(drill.stack.description))) vi.stubEnv(name, value)
+  for (const [name, value] of Object.entries(drill.stack.environment)) vi.stubEnv(name, value)
 })
 afterAll(async () => {
   vi.unstubAllEnvs()
@@ -35,7 +34,7 @@ test.each(incidents)("$name: the alarm's first command diagnoses the incident, a
   }
 
   async function run(command: readonly string[]): Promise<string> {
-    const terminal = fakeTerminal({ environment: stackEnvironment(drill.stack.description) })
+    const terminal = fakeTerminal({ environment: drill.stack.environment })
     const exitCode = await runCli(command, terminal)
     // a relay may be trying one of the events at this moment, and the command says to repeat it
     if (/Try again then|repeat the command$/m.test(terminal.errText())) return run(command)

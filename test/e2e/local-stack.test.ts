@@ -9,7 +9,7 @@ import {
 } from '@aws-sdk/client-rds-data'
 import { CreateSecretCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager'
 import pg from 'pg'
-import { stackEnvironment } from '../../src/cli/output/local-text.js'
+import { eventOf } from '../../src/client/inbox/sqs-record.js'
 import { ringEvent } from '../../src/core/model/invocation.js'
 import { createDoorbell } from '../../src/client/doorbell/doorbell.js'
 import { longTimeouts } from '../support/relay-process.js'
@@ -21,7 +21,13 @@ import { startTestStack } from '../support/test-stack.js'
 // These features share one local stack, because its start takes longer than their tests. No schedule invokes its relay.
 
 const config = {
-  destinations: { queue: { type: 'sqs', create: {} }, mail: { type: 'sqs', create: {} } },
+  destinations: {
+    queue: { type: 'sqs', create: {} },
+    mail: { type: 'sqs', create: {} },
+    bus: { type: 'eventbridge', create: {} },
+    topic: { type: 'sns', create: {} },
+    fifo: { type: 'sqs', create: { order: 'fifo' } },
+  },
   routes: [
     { eventType: 'Mail*', to: 'mail', onFailure: 'skip' },
     { eventType: '*', to: 'queue' },
@@ -66,6 +72,43 @@ describe("a route's onFailure, from the configuration to the queue", () => {
     await write('MailWritten', '1', 'refused', '3')
     await relay()
     expect(await take('mail', 2)).toEqual(['1', '3'])
+  })
+})
+
+describe('receive', () => {
+  const numbers = Array.from({ length: 12 }, (_, n) => n)
+  beforeAll(async () => {
+    await clients.execute(`
+      INSERT INTO outbox.events (event_type, destination, ordering_key, payload)
+      SELECT 'Counted', destination, CASE destination WHEN 'fifo' THEN 'k' END, json_build_object('n', n)
+      FROM unnest(ARRAY['queue', 'fifo', 'bus', 'topic']) AS destination, generate_series(0, 11) AS n
+      ORDER BY n`)
+    await stack.invoke('relay')
+  })
+  afterAll(() => clients.execute('TRUNCATE outbox.events, outbox.queue, outbox.receipts'))
+  const numbersIn = (event) => event.Records.map((record) => (eventOf(record).data as { n: number }).n)
+
+  it.each(['queue', 'bus', 'topic'])(
+    'takes all messages of the destination %s, as an event that the inbox reads',
+    async (name) => {
+      expect(numbersIn(await stack.receive(name)).toSorted((a, b) => a - b)).toEqual(numbers)
+      expect(await stack.receive(name)).toEqual({ Records: [] })
+    },
+  )
+
+  it("keeps the order and the groups of a FIFO queue, and has Lambda's names for the attributes", async () => {
+    const event = await stack.receive('fifo')
+    expect(numbersIn(event)).toEqual(numbers)
+    expect(event.Records[0]).toMatchObject({
+      eventSource: 'aws:sqs',
+      eventSourceARN: 'arn:aws:sqs:us-east-1:000000000000:fifo.fifo',
+      attributes: { MessageGroupId: 'k', ApproximateReceiveCount: '1' },
+      messageAttributes: { eventType: { dataType: 'String', stringValue: 'Counted' } },
+    })
+  })
+
+  it.each(['buss', 'constructor'])('refuses the name %s, and lists the known ones', async (name) => {
+    await expect(stack.receive(name)).rejects.toThrow(new RegExp(`"${name}", but must be .+: bus, topic, queue, mail`))
   })
 })
 
@@ -161,7 +204,7 @@ describe('a service that rings after its commit', () => {
   afterEach(() => vi.unstubAllEnvs())
 
   it('has its event delivered between two ticks of the relay', async () => {
-    for (const [name, value] of Object.entries(stackEnvironment(stack.description))) vi.stubEnv(name, value)
+    for (const [name, value] of Object.entries(stack.environment)) vi.stubEnv(name, value)
     await clients.insert('OrderCreated', '{"n":1}', 'queue')
     await createDoorbell().ring()
     expect((await clients.take('queue', 1))[0]).toContain('"data":{"n":1}')

@@ -56,9 +56,10 @@ describe('the tarball', () => {
       (file) =>
         !/^dist\/(esm|cjs)\/.+\.(js|d\.ts)$/.test(file) &&
         !/^dist\/console\/(index\.html|app\.(js|css))$/.test(file) &&
-        !/^dist\/(lambdas\/(relay|cleanup|monitor|migrate|canary)\/(index|chunk-\w+)|local\/(lambda-host|fauxqs))\.mjs(\.map)?$/.test(
+        !/^dist\/(lambdas\/(relay|cleanup|monitor|migrate|canary)\/(index|chunk-\w+)|local\/lambda-host)\.mjs(\.map)?$/.test(
           file,
         ) &&
+        file !== 'dist/local/fauxqs.cjs' &&
         !/^dist\/((esm|cjs)\/src|lambdas\/migrate)\/(.+\.sql|.*manifest\.json)$/.test(file) &&
         !/^(docs\/.+\.(md|png|sql|svg)|(deploy|examples)\/.+|[A-Z-]+\.md|LICENSE|(package|config\.schema)\.json|dist\/cjs\/package\.json)$/.test(
           file,
@@ -112,7 +113,7 @@ describe("the package's imports", () => {
   const dataApi = '@aws-sdk/client-rds-data'
   const secrets = '@aws-sdk/client-secrets-manager'
   const direct = ['@aws-sdk/rds-signer', 'aws-ssl-profiles', 'mysql2', 'pg']
-  const local = [...direct, 'fastest-levenshtein', 'jsonc-parser', 'semver', 'zod']
+  const local = [...direct, 'fastest-levenshtein', 'semver', 'zod']
   const brokers = ['@platformatic/kafka', 'amqplib', 'aws-msk-iam-sasl-signer-js']
   const clients = [...brokers, ...['eventbridge', 'eventbridgev2', 'sns', 'sqs'].map((name) => `@aws-sdk/client-${name}`)]
   const entries: readonly (readonly [file: string, packages: readonly string[]])[] = [
@@ -124,16 +125,15 @@ describe("the package's imports", () => {
       [`${kind}/src/client/drivers/drizzle.js`, ['drizzle-orm']] as const,
       [`${kind}/src/client/drivers/kysely.js`, ['kysely']] as const,
       [`${kind}/src/client/doorbell/doorbell.js`, ['@aws-sdk/client-lambda']] as const,
-      [`${kind}/lib/index.js`, ['aws-cdk-lib', 'constructs', 'fastest-levenshtein', 'jsonc-parser', 'zod']] as const,
+      [`${kind}/lib/index.js`, ['aws-cdk-lib', 'constructs', 'fastest-levenshtein', 'zod']] as const,
       [`${kind}/src/local/index.js`, [dataApi, secrets, ...local]] as const,
       [`${kind}/src/runtime/process/index.js`, [dataApi, secrets, ...local, ...clients]] as const,
     ]),
+    ['local/fauxqs.cjs', []],
     ['esm/bin/outbox.js', [dataApi, secrets, '@aws-sdk/client-sts', 'commander', ...local, ...clients]],
-    ...[
-      'local/lambda-host',
-      'local/fauxqs',
-      ...['relay', 'cleanup', 'monitor', 'migrate', 'canary'].map((name) => `lambdas/${name}/index`),
-    ].map((file) => [`${file}.mjs`, []] as const),
+    ...['local/lambda-host', ...['relay', 'cleanup', 'monitor', 'migrate', 'canary'].map((name) => `lambdas/${name}/index`)].map(
+      (file) => [`${file}.mjs`, []] as const,
+    ),
   ]
 
   it.each(entries)('dist/%s imports %j', async (file, packages) => {
@@ -166,12 +166,18 @@ describe("the package's imports", () => {
   it('every file of the package is imported', async () => {
     const { files } = await importsOf(entries.map(([file]) => file))
     // the console's page is loaded by a browser
-    const scripts = packed.files.filter((file) => /^dist\/(?!console\/).+\.m?js$/.test(file))
+    const scripts = packed.files.filter((file) => /^dist\/(?!console\/).+\.[cm]?js$/.test(file))
     expect(scripts.filter((file) => !files.has(file))).toEqual([])
   })
 })
 
 describe.each(kinds)('from a project that is %s', (kind) => {
+  /** A bundle of the other format is the harder case: CommonJS has no `import.meta`, and an ES module has no `__filename`. */
+  const forms = [
+    ['as it is', undefined],
+    ['bundled', kind === 'esm' ? 'cjs' : 'esm'],
+  ] as const
+
   it("the writer and the inbox work with the Data API's client alone", async () => {
     const { err, out } = await least.run(
       kind,
@@ -194,7 +200,7 @@ describe.each(kinds)('from a project that is %s', (kind) => {
     expect(JSON.parse(out)).toEqual([refused, refused])
   })
 
-  it('a stack is synthesised with the handlers of the package', async () => {
+  it.each(forms)('a stack is synthesised with the handlers of the package, %s', async (_, bundledAs) => {
     const { err, out } = await full.run(
       kind,
       {
@@ -213,6 +219,7 @@ describe.each(kinds)('from a project that is %s', (kind) => {
         handlers: assets.filter((name) => readdirSync(directory + '/' + name).includes('index.mjs')).length,
         withSql: assets.filter((name) => readdirSync(directory + '/' + name).includes('mysql')).length,
       }))`,
+      bundledAs,
     )
     expect(err).toBe('')
     expect(JSON.parse(out)).toEqual({ functions: 5, handlers: 4, withSql: 1 })
@@ -234,7 +241,7 @@ describe.each(kinds)('from a project that is %s', (kind) => {
     expect(types.filter((type) => type === 'Custom::OutboxMigration')).toHaveLength(2)
   }, 120_000)
 
-  it('the local stack starts, delivers one event by Lambda and one by an embedded relay, and stops', async () => {
+  it.each(forms)('the local stack delivers one event by Lambda and one by an embedded relay, %s', async (_, bundledAs) => {
     const { err, out } = await full.run(
       kind,
       {
@@ -260,6 +267,7 @@ describe.each(kinds)('from a project that is %s', (kind) => {
       const { calls, backlog } = await stack.state()
       await stack.stop()
       console.log(JSON.stringify({ error, embedded, sent: calls['events.PutEvents'], due: backlog.map(({ due }) => due) }))`,
+      bundledAs,
     )
     expect(err).toBe('')
     expect(JSON.parse(out)).toEqual({

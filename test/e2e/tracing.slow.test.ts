@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module'
 import { runInThisContext } from 'node:vm'
 import { context, propagation } from '@opentelemetry/api'
-import { afterAll, beforeEach, expect, it, onTestFinished } from 'vitest'
+import { afterAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest'
 import { transpile } from '../../scripts/build.mjs'
 import { createDataApiDatabase, createOutbox } from '../../src/client/drivers/data-api.js'
 import * as firstWriter from '../../src/compat/writer.js'
@@ -30,7 +30,10 @@ const inRequest = <Value>(work: () => Value): Value =>
 it("the relay function has exported the spans of both writers' events when its invocation returns", async () => {
   const collector = await startWebhookEndpoint()
   const config = { destinations: { queue: { type: 'sqs', create: {} } }, relay: longTimeouts } as const
-  const stack = await startLocalStack({ port: 0, relays: 0, config, environment: exportingTo(collector.url) })
+  // The local relay inherits the collector, but not the name of the service that starts it.
+  for (const [name, value] of Object.entries({ ...exportingTo(collector.url), OTEL_SERVICE_NAME: 'shop' }))
+    vi.stubEnv(name, value)
+  const stack = await startLocalStack({ port: 0, relays: 0, config }).finally(() => vi.unstubAllEnvs())
   onTestFinished(() => stack.stop())
   const clients = outboxClients(stack.description)
   onTestFinished(() => clients.destroy())
@@ -44,7 +47,8 @@ it("the relay function has exported the spans of both writers' events when its i
     await outbox.transaction((tx) => outbox.writeEvents(tx, events))
   })
   expect((await stack.invoke('relay')).error).toBeNull()
-  const span = { traceId: TRACE_ID, parentSpanId: SPAN_ID, attributes: { 'outbox.outcome': 'delivered' } }
+  const resource = { 'service.name': 'outbox-relay' }
+  const span = { traceId: TRACE_ID, parentSpanId: SPAN_ID, attributes: { 'outbox.outcome': 'delivered' }, resource }
   expect(collector.requests.flatMap(({ body }) => spansIn(body))).toMatchObject([span, span])
 })
 

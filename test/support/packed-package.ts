@@ -3,6 +3,7 @@ import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
+import { build } from 'esbuild'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 const run = promisify(execFile)
@@ -27,8 +28,16 @@ export interface Project {
   readonly folder: string
   /** Of the package. */
   readonly packageFolder: string
-  /** Runs a program with the names imported or required; `body` is that of an async function. */
-  run(kind: ModuleKind, imports: Readonly<Record<string, readonly string[]>>, body: string): Promise<Ended>
+  /**
+   * Runs a program with the names imported or required; `body` is that of an async function. With `bundledAs`, the program is
+   * first bundled and minified into that format, as `NodejsFunction` does it.
+   */
+  run(
+    kind: ModuleKind,
+    imports: Readonly<Record<string, readonly string[]>>,
+    body: string,
+    bundledAs?: ModuleKind,
+  ): Promise<Ended>
   /** Runs Node.js with these arguments in the project's folder. */
   node(...args: readonly string[]): Promise<Ended>
   /** Runs a command of the package by the link that npm makes. */
@@ -71,17 +80,30 @@ export async function createProject(folder: string, tarball: string, installed: 
   return {
     folder,
     packageFolder,
-    run: async (kind, imports, body) => {
+    run: async (kind, imports, body, bundledAs) => {
       const file = path.join(folder, `program-${++programs}.${kind === 'esm' ? 'mjs' : 'cjs'}`)
       const lines = Object.entries(imports).map(([from, names]) =>
         kind === 'esm' ? `import { ${names.join(', ')} } from '${from}'` : `const { ${names.join(', ')} } = require('${from}')`,
       )
       await writeFile(file, `${lines.join('\n')}\nasync function main() {\n${body}\n}\nvoid main()\n`)
-      return ended(process.execPath, [file], { cwd: folder, env })
+      return ended(process.execPath, [bundledAs === undefined ? file : await bundle(file, bundledAs)], { cwd: folder, env })
     },
     node: (...args) => ended(process.execPath, args, { cwd: folder, env }),
     command: (name, ...args) => ended(path.join(modules, '.bin', name), args, { cwd: folder, env }),
   }
+}
+
+async function bundle(file: string, format: ModuleKind): Promise<string> {
+  const outfile = `${file}.bundle.${format === 'esm' ? 'mjs' : 'cjs'}`
+  // An ES module needs this for every CommonJS package in it.
+  const js =
+    format === 'esm'
+      ? "import { createRequire as createOwn } from 'node:module'; const require = createOwn(import.meta.url);"
+      : ''
+  const external = ['@aws-sdk/*', 'aws-cdk-lib', 'constructs']
+  const options = { bundle: true, minify: true, platform: 'node', logLevel: 'silent' } as const
+  await build({ ...options, entryPoints: [file], outfile, format, external, banner: { js } })
+  return outfile
 }
 
 /** Nothing of this process's AWS or outbox settings; temporary files beside the projects. */

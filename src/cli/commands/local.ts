@@ -2,11 +2,11 @@ import { spawn } from 'node:child_process'
 import { constants } from 'node:os'
 import { Command, Option } from 'commander'
 import { ConfigurationError } from '../../core/model/errors.js'
-import type { LocalStackDescription } from '../../local/stack.js'
+import type { LocalStack } from '../../local/stack.js'
 import type { EngineName } from '../../store/shared/engine-name.js'
 import { engineOption, integerBetween } from '../options/option.js'
 import { exitCode } from '../output/exit-code.js'
-import { queueEnvironment, readyText, stackEnvironment } from '../output/local-text.js'
+import { readyText } from '../output/local-text.js'
 import { withProgress } from '../output/progress.js'
 import { writeJson, type Terminal } from '../output/terminal.js'
 import { examples, jsonFlag, type CommandContext } from './command.js'
@@ -93,7 +93,7 @@ async function runLocal(command: readonly string[], options: LocalOptions, termi
   try {
     const { description } = stack
     if (stop.aborted) return interrupted
-    if (hasCommand) return await runCommand(command, withStack(terminal, description), stop)
+    if (hasCommand) return await runCommand(command, withStack(terminal, stack), stop)
     if (options.json === true) writeJson(terminal, description)
     else terminal.out(readyText(description, { detached: options.detach }))
     await aborted(stop)
@@ -103,7 +103,7 @@ async function runLocal(command: readonly string[], options: LocalOptions, termi
   }
 }
 
-function withStack(terminal: Terminal, stack: LocalStackDescription): Terminal {
+function withStack(terminal: Terminal, stack: LocalStack): Terminal {
   // A profile would take precedence over the stack's credentials, and a URL over its cluster.
   const inherited = {
     ...terminal.environment,
@@ -111,7 +111,7 @@ function withStack(terminal: Terminal, stack: LocalStackDescription): Terminal {
     AWS_SESSION_TOKEN: undefined,
     OUTBOX_DATABASE_URL: undefined,
   }
-  return { ...terminal, environment: { ...inherited, ...stackEnvironment(stack), ...queueEnvironment(stack) } }
+  return { ...terminal, environment: { ...inherited, ...stack.environment } }
 }
 
 const aborted = (signal: AbortSignal): Promise<void> =>

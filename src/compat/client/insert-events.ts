@@ -16,6 +16,8 @@ const MAX_PARAMETER_BYTES = 4 * 1_024 * 1_024 - 16_384
  * @deprecated The current writers throw the driver's own error, with SQLSTATE 55P03.
  */
 export class KeyBusyError extends SqlError {
+  /** The `name` of its instances. */
+  static override readonly name: string = 'KeyBusyError'
   override readonly code = 'KeyBusy'
 }
 

@@ -1,4 +1,4 @@
-import { type Node, parseTree, printParseErrorCode, visit } from 'jsonc-parser'
+import { type Node, parseTree, printParseErrorCode, visit } from './jsonc-package.js'
 import { z } from 'zod'
 import { ConfigurationError } from '../../core/model/errors.js'
 import { show } from '../problem.js'

@@ -56,4 +56,6 @@ export const MAX_INSTALLATION_CHARACTERS =
   MAX_NAME_BYTES - Math.max(...userRoles.map((role) => alternateName(userName('', role)).length))
 
 /** The database's password policy has refused a user's password. */
-export class PasswordRefusedError extends SchemaError {}
+export class PasswordRefusedError extends SchemaError {
+  static override readonly name: string = 'PasswordRefusedError'
+}

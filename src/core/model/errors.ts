@@ -11,6 +11,8 @@ interface CauseOptions {
  * route) is a return value, never an exception.
  */
 export class OutboxError extends Error {
+  /** Each class states its name, because a minifier renames classes and errors are recognised by it. */
+  static override readonly name: string = 'OutboxError'
   /** Identifies the kind of error, for example `Configuration` or `InvalidEvent`. */
   readonly code: string
 
@@ -23,6 +25,8 @@ export class OutboxError extends Error {
 
 /** A setting is missing or wrong. `setting` names it as the user wrote it (environment variable, flag or property). */
 export class ConfigurationError extends OutboxError {
+  /** The `name` of its instances. */
+  static override readonly name: string = 'ConfigurationError'
   /** The setting's name, for example `relay.passSeconds`. */
   readonly setting: string
 
@@ -54,6 +58,8 @@ interface SqlErrorDetails extends CauseOptions {
 
 /** A statement failed. Never carries parameter values. */
 export class SqlError extends OutboxError {
+  /** The `name` of its instances. */
+  static override readonly name: string = 'SqlError'
   /** Says whether the statement may have run, and whether a retry can help. */
   readonly kind: SqlFailureKind
   /** The name of the service's error, e.g. `DatabaseResumingException`. */
@@ -74,6 +80,9 @@ export class SqlError extends OutboxError {
 
 /** The database's schema is missing, altered, or of another version than this release can run on. */
 export class SchemaError extends OutboxError {
+  /** The `name` of its instances. */
+  static override readonly name: string = 'SchemaError'
+
   constructor(message: string, options?: CauseOptions) {
     super('Schema', message, options)
   }
@@ -81,6 +90,8 @@ export class SchemaError extends OutboxError {
 
 /** The caller gave an event that could never be delivered; nothing was written. */
 export class InvalidEventError extends OutboxError {
+  /** The `name` of its instances. */
+  static override readonly name: string = 'InvalidEventError'
   /** The field, e.g. `payload` or `headers.traceparent`. */
   readonly field: string
 

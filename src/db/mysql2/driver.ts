@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import type mysql from 'mysql2'
 import { ConfigurationError } from '../../core/model/errors.js'
-import { loadOptional } from '../../core/model/optional-package.js'
+import { explainMissingPackage } from '../../core/model/optional-package.js'
 import { SEND_TIMEOUT_SECONDS, type Driver, type Session, type SessionOptions } from '../direct/driver.js'
 import { untilAborted } from '../direct/timeout.js'
 import { encodeQuery } from './codec.js'
@@ -19,7 +19,7 @@ const CONFIGURE_SESSION = `SET NAMES utf8mb4,
   wait_timeout = ${IDLE_TIMEOUT_SECONDS}`
 
 export async function loadDriver(): Promise<Driver> {
-  const library = (await loadOptional('A direct connection to MySQL', 'mysql2', () => import('mysql2'))).default
+  const library = (await import('mysql2').catch(explainMissingPackage('A direct connection to MySQL', 'mysql2'))).default
   if (isTooOld(library))
     throw new ConfigurationError('mysql2', 'A direct connection to MySQL needs mysql2 3.10 or later: npm install mysql2@latest')
   return { parse: parseSqlText, createSession: (options) => createSession(library, options) }

@@ -2,7 +2,7 @@ import { Socket, type NetConnectOpts } from 'node:net'
 import { dirname } from 'node:path'
 import type pg from 'pg'
 import { ConfigurationError } from '../../core/model/errors.js'
-import { loadOptional } from '../../core/model/optional-package.js'
+import { explainMissingPackage } from '../../core/model/optional-package.js'
 import type { SqlRow } from '../../core/ports/index.js'
 import {
   APPLICATION_NAME,
@@ -38,7 +38,7 @@ class GuardedSocket extends Socket {
 }
 
 export async function loadDriver(): Promise<Driver> {
-  const library = (await loadOptional('A direct connection to PostgreSQL', 'pg', () => import('pg'))).default
+  const library = (await import('pg').catch(explainMissingPackage('A direct connection to PostgreSQL', 'pg'))).default
   // The package does not export its version. This function came with 8.11.
   if (!('escapeIdentifier' in (library as object)))
     throw new ConfigurationError('pg', 'A direct connection to PostgreSQL needs pg 8.11 or later: npm install pg@latest')

@@ -1,6 +1,6 @@
 import type * as EventBridgeV2 from '@aws-sdk/client-eventbridgev2'
 import { ConfigurationError } from '../../core/model/errors.js'
-import { loadOptional } from '../../core/model/optional-package.js'
+import { explainMissingPackage } from '../../core/model/optional-package.js'
 import type { Publisher } from '../../core/ports/index.js'
 import { regionOptionOf } from '../shared/arn.js'
 import { answersByIndex, encodeBusEntry } from '../shared/bus-entry.js'
@@ -73,10 +73,8 @@ export const connect: Connect<EventBridgeV2Destination> = (destination, { source
 }
 
 async function loadClient(eventBusArn: string, settings: ClientSettings): Promise<LoadedClient> {
-  const module: Sdk & { readonly default?: Sdk } = await loadOptional(
-    'An eventbridgev2 destination',
-    '@aws-sdk/client-eventbridgev2',
-    () => import('@aws-sdk/client-eventbridgev2'),
+  const module: Sdk & { readonly default?: Sdk } = await import('@aws-sdk/client-eventbridgev2').catch(
+    explainMissingPackage('An eventbridgev2 destination', '@aws-sdk/client-eventbridgev2'),
   )
   // In a bundle, a lazily loaded CommonJS package has only a default export.
   const sdk = module.default ?? module

@@ -1,7 +1,7 @@
 import type * as Kafka from '@platformatic/kafka'
 import type * as Signer from 'aws-msk-iam-sasl-signer-js'
 import { ConfigurationError } from '../../core/model/errors.js'
-import { loadOptional } from '../../core/model/optional-package.js'
+import { explainMissingPackage } from '../../core/model/optional-package.js'
 
 const PACKAGE = '@platformatic/kafka@2.15.0'
 
@@ -19,7 +19,7 @@ export async function loadClient(nodeVersion = process.versions.node): Promise<K
       `A Kafka destination needs Node.js 22.22, or 24.6 or later. This is Node.js ${nodeVersion}`,
     )
   }
-  const client = await loadOptional('A Kafka destination', PACKAGE, () => import('@platformatic/kafka'))
+  const client = await import('@platformatic/kafka').catch(explainMissingPackage('A Kafka destination', PACKAGE))
   checkClientVersion(client.clientSoftwareVersion as string | undefined)
   return client
 }
@@ -37,10 +37,8 @@ export function checkClientVersion(version = 'unknown'): void {
 /** @throws ConfigurationError if the signer is not installed. */
 export async function loadSigner(): Promise<Pick<typeof Signer, 'generateAuthToken'>> {
   type Exports = Pick<typeof Signer, 'generateAuthToken'>
-  const signer = await loadOptional<Exports & { readonly default?: Exports }>(
-    'A Kafka destination with auth "iam"',
-    'aws-msk-iam-sasl-signer-js',
-    () => import('aws-msk-iam-sasl-signer-js'),
+  const signer: Exports & { readonly default?: Exports } = await import('aws-msk-iam-sasl-signer-js').catch(
+    explainMissingPackage('A Kafka destination with auth "iam"', 'aws-msk-iam-sasl-signer-js'),
   )
   // In a bundle, a lazily loaded CommonJS package has only a default export.
   return signer.default ?? signer

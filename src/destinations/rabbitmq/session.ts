@@ -1,5 +1,5 @@
 import type * as Amqp from 'amqplib'
-import { loadOptional } from '../../core/model/optional-package.js'
+import { explainMissingPackage } from '../../core/model/optional-package.js'
 import type { SecretReader } from '../shared/secret-reader.js'
 import { withinTimeout } from '../shared/timeout.js'
 import { PublishChannel } from './channel.js'
@@ -11,10 +11,8 @@ const CLOSE_TIMEOUT_MS = 500
 type Client = Pick<typeof Amqp, 'connect' | 'credentials'>
 
 export async function loadClient(): Promise<Client> {
-  const loaded: Client & { readonly default?: Client } = await loadOptional(
-    'A RabbitMQ destination',
-    'amqplib',
-    () => import('amqplib'),
+  const loaded: Client & { readonly default?: Client } = await import('amqplib').catch(
+    explainMissingPackage('A RabbitMQ destination', 'amqplib'),
   )
   // In a bundle, a lazily loaded CommonJS package has only a default export.
   return loaded.default ?? loaded

@@ -3,6 +3,8 @@ import type { Destination, Destinations } from '../../destinations/kinds.js'
 import { ACCOUNT } from '../protocol/service-call.js'
 
 const PROXY_VARIABLE = /^(NODE_USE_ENV|HTTPS?|NO)_PROXY$/i
+/** These say where spans go. The service's name and attributes are left out, because they describe the caller. */
+const TRACING_VARIABLE = /^OTEL_(EXPORTER_OTLP_|TRACES_|SDK_DISABLED$)/
 
 /**
  * The local stack never reads from an AWS account, so the variable `OUTBOX_SECRET_<DESTINATION>` replaces a secret that is in one.
@@ -20,7 +22,7 @@ export function variableSuffix(name: string): string {
 }
 
 /**
- * Picks the variables that a relay needs to reach its destinations. A local function inherits no others.
+ * Picks the variables that a relay needs to reach its destinations and a collector of spans. A local function inherits no others.
  *
  * @throws ConfigurationError if a destination's credentials are not set.
  */
@@ -31,7 +33,7 @@ export function credentialEnvironment(
   const environment: Record<string, string> = {}
   const hasWebhook = Object.values(destinations).some(({ type }) => type === 'webhook')
   for (const [name, value] of Object.entries(available)) {
-    const isNeeded = name === 'NODE_EXTRA_CA_CERTS' || (hasWebhook && PROXY_VARIABLE.test(name))
+    const isNeeded = name === 'NODE_EXTRA_CA_CERTS' || TRACING_VARIABLE.test(name) || (hasWebhook && PROXY_VARIABLE.test(name))
     if (isNeeded && value !== undefined) environment[name] = value
   }
   for (const [name, destination] of Object.entries(destinations)) {

@@ -72,6 +72,14 @@ export function planResources(destinations: StackConfig['destinations'], endpoin
   }
 }
 
+/** Returns the queue in which a destination's messages arrive. `name` may also be that of one of the plan's queues. */
+export function queueOf({ queues, buses, topics }: ResourcePlan, name: string): string {
+  const suffix = Object.hasOwn(buses, name) ? '-target' : Object.hasOwn(topics, name) ? '-subscriber' : ''
+  const queue = Object.hasOwn(queues, name + suffix) ? queues[name + suffix] : undefined
+  const allowed = Object.keys({ ...buses, ...topics, ...queues }).join(', ')
+  return queue ?? refuse('destination', `is ${JSON.stringify(name)}, but must be a queue, topic or bus of this stack: ${allowed}`)
+}
+
 function localName(destination: string, arn: string | undefined, order?: 'fifo' | 'standard'): string {
   if (arn !== undefined) return nameOf(arn)
   return order === 'fifo' ? `${resourceName(destination)}.fifo` : resourceName(destination)

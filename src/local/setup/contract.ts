@@ -3,6 +3,7 @@ import type { HandlerName, LocalState } from '../control/control.js'
 import type { Faults } from '../faults/faults.js'
 import type { Exchange } from '../endpoint/gateway.js'
 import type { InvocationResult } from '../lambda/execution-environment.js'
+import type { SqsEvent } from '../sqs/lambda-event.js'
 import type { DatabaseServerOptions } from './database-server.js'
 import type { LocalDatabaseServer } from '../server/contract.js'
 
@@ -19,6 +20,8 @@ export interface LocalStackOptions extends DatabaseServerOptions {
    * fifo and topic.
    */
   readonly config?: string | PartialConfig | undefined
+  /** With `off` the stack creates no inbox, so that a test can run your own migration of it. The default is `on`. */
+  readonly inbox?: 'on' | 'off' | undefined
   /** Environment variables of the functions, for settings that no file has (docs/reference/configuration.md). Default: none. */
   readonly environment?: Readonly<Record<string, string>> | undefined
   /** Receives every line that the stack and its functions log. By default they are discarded. */
@@ -82,6 +85,15 @@ export interface LocalStackDescription {
 export interface LocalStack {
   /** The addresses and names with which clients reach the stack. */
   readonly description: LocalStackDescription
+  /** The variables that point AWS SDKs and SQL clients to the stack, as in `Object.assign(process.env, stack.environment)`. */
+  readonly environment: Readonly<Record<string, string>>
+  /**
+   * Takes all messages that wait at a destination, or in a queue of `description.queues`, and returns them as the event with which
+   * SQS invokes a Lambda function. It does not wait for messages. Pass the event to a handler twice to test a duplicate.
+   *
+   * @throws ConfigurationError if the stack has no queue for that name.
+   */
+  receive(destination: string): Promise<SqsEvent>
   /** Injects faults into the emulated services. */
   readonly faults: Pick<Faults, 'set' | 'get' | 'clear'>
   /** Runs one invocation, and returns when it has ended. `relay` drains the backlog and returns. Never throws. */

@@ -1,4 +1,4 @@
-import { pathToFileURL } from 'node:url'
+import { createRequire } from 'node:module'
 import { builtFile } from '../lambda/package-root.js'
 import type { ServiceRequest, ServiceResponse } from '../shared/service.js'
 import type * as fauxqsPackage from './fauxqs-package.js'
@@ -12,7 +12,9 @@ export interface Fauxqs {
 }
 
 export async function createFauxqs(): Promise<Fauxqs> {
-  const fauxqs = (await import(pathToFileURL(builtFile('local', 'fauxqs.mjs')).href)) as FauxqsPackage
+  // It is CommonJS, because `import()` fails under Jest.
+  const file = builtFile('local', 'fauxqs.cjs')
+  const fauxqs = createRequire(file)(file) as FauxqsPackage
   allowAllCharactersOfSqs(fauxqs)
   const app = fauxqs.buildApp({ logger: false, defaultRegion: 'us-east-1' })
   await app.ready()

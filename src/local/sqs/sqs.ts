@@ -14,6 +14,20 @@ export interface Sqs extends LocalService {
   createQueue(name: string, attributes?: Readonly<Record<string, string>>): Promise<void>
   /** Delivers a message as a rule's target does: no fault touches it. Answers what went wrong, if anything did. */
   deliver(queueName: string, body: string, groupId?: string): Promise<string | undefined>
+  /** Receives and deletes up to ten messages, as Lambda's poller does. No fault touches it. */
+  take(queueName: string): Promise<readonly ReceivedMessage[]>
+}
+
+/** A message as `ReceiveMessage` returns it. */
+export interface ReceivedMessage {
+  readonly MessageId: string
+  readonly ReceiptHandle: string
+  readonly Body: string
+  readonly MD5OfBody: string
+  readonly Attributes: unknown
+  readonly MessageAttributes?: Readonly<
+    Record<string, { readonly DataType: string; readonly StringValue?: string; readonly BinaryValue?: string }>
+  >
 }
 
 export function createSqs(fauxqs: Fauxqs): Sqs {
@@ -103,6 +117,15 @@ export function createSqs(fauxqs: Fauxqs): Sqs {
       if (CONTENT.test(body)) return 'the body has characters that SQS refuses'
       const answer = await call('SendMessage', message)
       return answer.status === 200 ? undefined : answer.body.toString()
+    },
+    async take(queueName) {
+      const QueueUrl = INNER_URL + queueName
+      const all = { MessageSystemAttributeNames: ['All'], MessageAttributeNames: ['All'] }
+      const answer = await call('ReceiveMessage', { QueueUrl, MaxNumberOfMessages: 10, WaitTimeSeconds: 0, ...all })
+      if (answer.status !== 200) throw new Error(`queue "${queueName}" cannot be read: ${answer.body.toString()}`)
+      const { Messages = [] } = JSON.parse(answer.body.toString()) as { readonly Messages?: readonly ReceivedMessage[] }
+      for (const { ReceiptHandle } of Messages) await call('DeleteMessage', { QueueUrl, ReceiptHandle })
+      return Messages
     },
     stop: () => fauxqs.stop(),
   }
