@@ -1,4 +1,6 @@
+import path from 'node:path'
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config'
+import { entryPoints, root } from './scripts/build.mjs'
 import { findMysqld } from './src/local/mysql/mysqld.js'
 import { chromiumPath, hasChromium } from './test/support/chromium.js'
 
@@ -20,6 +22,11 @@ const seeded: Options = { setupFiles: ['test/support/property-seed.ts'] }
 const long: Options = { testTimeout: 300_000 }
 
 const onBothEngines = ['test/db/*.test.ts', 'test/db/!(postgres|mysql)/**/*.test.ts']
+
+/** The example imports the package by its name. */
+const ownSources = Object.fromEntries(
+  Object.entries(entryPoints).map(([name, source]) => [`aurora-outbox-relay/${name}`, path.join(root, source)]),
+)
 
 const hasMysql =
   process.env.OUTBOX_MYSQL_URL !== undefined ||
@@ -87,6 +94,7 @@ export default defineConfig({
       // These files mostly wait for leases to expire, but eight relays need the whole machine.
       project('chaos', ['test/e2e/chaos/!(eight-relays)*.test.ts'], { ...postgres, ...long }),
       project('chaos-alone', ['test/e2e/chaos/eight-relays*.test.ts'], { ...postgres, ...serial, ...long }),
+      ...onRequest('example', ['examples/serverless/test/*.test.ts'], { ...postgres, alias: ownSources }),
       ...onRequest('brokers', ['test/external/brokers/*.test.ts'], { ...postgres, ...long }),
       ...onRequest('terraform', ['test/terraform/*.test.ts'], { globalSetup: ['test/terraform/support/global-setup.ts'] }),
       ...onRequest('external', ['test/external/*.test.ts', 'test/external/kafka/*.test.ts'], { ...postgres, ...serial, ...long }),

@@ -35,11 +35,17 @@ stage_old_releases() {
 stage_package() {
   check npx vitest run test/e2e/{package,public-types}.slow.test.ts
   for manager in npm pnpm; do check npm run --silent install-check -- --manager "$manager"; done
+
+  cp -r test/external/nestjs "$scratch/nestjs"
+  check npm pack --silent --pack-destination "$scratch"
+  check npm install --prefix "$scratch/nestjs" --no-audit --no-fund "$scratch"/*.tgz
+  check npm test --prefix "$scratch/nestjs"
 }
 
 stage_deploy_more() {
   need ministack
   check npm run --silent deploy-check -- --only iam --only example --only upgrade
+  check npm run --silent deploy-check -- --only serverless
   check npx tsx test/rigs/deploy-check/with-ministack.ts npx vitest run --no-file-parallelism --project e2e test/e2e/publishers
 }
 

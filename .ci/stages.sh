@@ -40,6 +40,7 @@ stage_slow() {
   # The stage "templates" runs local-stack, and the stage "package" runs the other two.
   check vitest .slow.test.ts --project postgres --project e2e --project browser --maxWorkers 2 \
     --exclude 'test/e2e/{local-stack,package,public-types}.slow.test.ts'
+  check vitest --project example
   check npm run --silent demo
 }
 

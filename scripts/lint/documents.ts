@@ -7,6 +7,7 @@ import {
   files,
   find,
   headingsOf,
+  lineAt,
   proseOf,
   read,
   requireSequence,
@@ -53,6 +54,20 @@ function* linksResolve(): Iterable<Problem> {
         yield { file, line, message: `${target} has no heading for #${anchor}` }
       else if (isInPackage(file) && !isInPackage(target))
         yield { file, line, message: `this page is in the npm package, but the link's target ${target} is not` }
+    }
+  }
+}
+
+/** A code block whose first line ends with `file=PATH` equals that file, and one with `excerpt=PATH` is a part of it. */
+function* codeBlocksMatchTheirFiles(): Iterable<Problem> {
+  for (const file of documents) {
+    const text = read(file)
+    for (const match of text.matchAll(/^```\w+ (file|excerpt)=(\S+)\n([^]*?)^```$/gm)) {
+      const [, kind, source = '', code = ''] = match
+      const line = lineAt(text, match.index)
+      if (!existsSync(source)) yield { file, line, message: `${source} does not exist` }
+      else if (kind === 'file' ? read(source) !== code : !read(source).includes(code))
+        yield { file, line, message: `this code block differs from ${source}` }
     }
   }
 }
@@ -139,6 +154,7 @@ function* decisionsHaveTheirSections(): Iterable<Problem> {
 
 export const documentRules: readonly Rule[] = [
   linksResolve,
+  codeBlocksMatchTheirFiles,
   commandsExist,
   identifiersExist,
   pathsExist,

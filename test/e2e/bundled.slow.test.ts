@@ -6,7 +6,7 @@ import { entryPoints } from '../../scripts/build.mjs'
 import { createTmpdir } from '../support/leftovers.js'
 import { createProject, packPackage } from '../support/packed-package.js'
 
-const { dependencies } = JSON.parse(readFileSync('package.json', 'utf8'))
+const { dependencies } = JSON.parse(readFileSync('package.json', 'utf8')) as { dependencies: object }
 const temporary = await createTmpdir()
 afterAll(() => temporary.remove())
 const { tarball } = await packPackage(temporary.directory)
@@ -47,7 +47,7 @@ describe('a service that is bundled and minified, without the optional packages'
   ] as const)('behaves as before if it is written as %s, whatever the format of the bundle', async (kind, load) => {
     const plain = await project.run(kind, {}, program(load))
     expect(plain.err).toBe('')
-    const { classes, missing } = JSON.parse(plain.out)
+    const { classes, missing } = JSON.parse(plain.out) as Record<'classes' | 'missing', Record<string, unknown>>
     expect(Object.keys(classes)).toEqual(expect.arrayContaining(['OutboxError', 'SqlError', 'KeyBusyError']))
     for (const name of Object.keys(classes)) expect(classes[name]).toEqual([name, expect.any(String), true])
     for (const name of Object.keys(destinations))

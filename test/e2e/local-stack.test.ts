@@ -9,7 +9,8 @@ import {
 } from '@aws-sdk/client-rds-data'
 import { CreateSecretCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager'
 import pg from 'pg'
-import { eventOf } from '../../src/client/inbox/sqs-record.js'
+import { fromSqs } from '../../src/client/drivers/pg.js'
+import type { SqsEvent } from '../../src/local/stack.js'
 import { ringEvent } from '../../src/core/model/invocation.js'
 import { createDoorbell } from '../../src/client/doorbell/doorbell.js'
 import { longTimeouts } from '../support/relay-process.js'
@@ -86,7 +87,7 @@ describe('receive', () => {
     await stack.invoke('relay')
   })
   afterAll(() => clients.execute('TRUNCATE outbox.events, outbox.queue, outbox.receipts'))
-  const numbersIn = (event) => event.Records.map((record) => (eventOf(record).data as { n: number }).n)
+  const numbersIn = (event: SqsEvent) => event.Records.map((record) => (fromSqs(record).data as { n: number }).n)
 
   it.each(['queue', 'bus', 'topic'])(
     'takes all messages of the destination %s, as an event that the inbox reads',

@@ -59,7 +59,7 @@ describe('the tarball', () => {
         !/^dist\/(lambdas\/(relay|cleanup|monitor|migrate|canary)\/(index|chunk-\w+)|local\/lambda-host)\.mjs(\.map)?$/.test(
           file,
         ) &&
-        file !== 'dist/local/fauxqs.cjs' &&
+        !/^dist\/local\/fauxqs\.cjs(\.map)?$/.test(file) &&
         !/^dist\/((esm|cjs)\/src|lambdas\/migrate)\/(.+\.sql|.*manifest\.json)$/.test(file) &&
         !/^(docs\/.+\.(md|png|sql|svg)|(deploy|examples)\/.+|[A-Z-]+\.md|LICENSE|(package|config\.schema)\.json|dist\/cjs\/package\.json)$/.test(
           file,
@@ -125,7 +125,7 @@ describe("the package's imports", () => {
       [`${kind}/src/client/drivers/drizzle.js`, ['drizzle-orm']] as const,
       [`${kind}/src/client/drivers/kysely.js`, ['kysely']] as const,
       [`${kind}/src/client/doorbell/doorbell.js`, ['@aws-sdk/client-lambda']] as const,
-      [`${kind}/lib/index.js`, ['aws-cdk-lib', 'constructs', 'fastest-levenshtein', 'zod']] as const,
+      [`${kind}/lib/index.js`, ['aws-cdk-lib', 'constructs', 'fastest-levenshtein', 'semver', 'zod']] as const,
       [`${kind}/src/local/index.js`, [dataApi, secrets, ...local]] as const,
       [`${kind}/src/runtime/process/index.js`, [dataApi, secrets, ...local, ...clients]] as const,
     ]),

@@ -13,6 +13,7 @@ import { exampleSteps } from './example-run.js'
 import { findMiniStack } from './ministack.js'
 import { plainSteps } from './plain-run.js'
 import { CleanUp, tail } from './program.js'
+import { serverlessSteps } from './serverless-run.js'
 import { openSite } from './site.js'
 import { messageOf, runSteps, type Result } from './steps.js'
 import { terraformDriftSteps, terraformSteps } from './terraform-run.js'
@@ -40,6 +41,7 @@ const runs = [
   { name: 'deploy', iam: 'ignored', app: 'app.mjs', steps: plainSteps },
   { name: 'iam', iam: 'enforced', app: 'app.mjs', steps: enforcedSteps },
   { name: 'example', iam: 'ignored', app: 'example.mjs', steps: exampleSteps },
+  { name: 'serverless', iam: 'ignored', app: 'example.mjs', steps: serverlessSteps },
   { name: 'upgrade', iam: 'ignored', app: 'app.mjs', steps: upgradeFrom(firstRelease) },
   { name: 'upgrade', iam: 'ignored', app: 'app.mjs', steps: upgradeFrom(latestRelease) },
   { name: 'terraform', iam: 'ignored', app: 'app.mjs', steps: terraformSteps },

@@ -1,0 +1,46 @@
+import { createOutbox } from 'aurora-outbox-relay/data-api'
+import type { LambdaFunctionURLEvent } from 'aws-lambda'
+import * as z from 'zod'
+import { connect } from './database.js'
+import { orderPlaced, orderSchema } from './events.js'
+
+const database = connect('ORDERS_SECRET_ARN')
+const outbox = createOutbox()
+
+/** Handles `PUT /orders/<id>`. The client chooses the id, so it can repeat a request whose response it did not get. */
+export async function handler(request: LambdaFunctionURLEvent) {
+  const orderId = /^\/orders\/([^/]+)$/.exec(request.rawPath)?.[1]
+  if (request.requestContext.http.method !== 'PUT' || !orderId) return respond(404, { error: 'use PUT /orders/<id>' })
+  const { data: order, error } = orderSchema.safeParse({ ...parseBody(request), orderId })
+  if (error) return respond(400, { error: z.prettifyError(error) })
+
+  // The response is returned only after the commit. After a transient failure, this function runs again.
+  return database.transaction(async (tx) => {
+    const { updatedRows } = await tx.execute(
+      'INSERT INTO orders (id, sku, quantity) VALUES (CAST(:orderId AS uuid), :sku, :quantity) ON CONFLICT (id) DO NOTHING',
+      order,
+    )
+    if (updatedRows === 1) {
+      await outbox.write(tx, [orderPlaced(order, { aggregateType: 'order', aggregateId: orderId })])
+      return respond(201, order)
+    }
+    const { rows } = await tx.execute(
+      'SELECT 1 AS same FROM orders WHERE id = CAST(:orderId AS uuid) AND sku = :sku AND quantity = :quantity',
+      order,
+    )
+    return rows.length === 1 ? respond(200, order) : respond(409, { error: 'another order has this id' })
+  })
+}
+
+function parseBody({ body = '', isBase64Encoded }: LambdaFunctionURLEvent): object {
+  try {
+    return JSON.parse(Buffer.from(body, isBase64Encoded ? 'base64' : 'utf8').toString())
+  } catch {
+    // The schema then reports the missing fields.
+    return {}
+  }
+}
+
+function respond(statusCode: number, body: object) {
+  return { statusCode, headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) }
+}

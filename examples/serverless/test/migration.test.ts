@@ -1,0 +1,34 @@
+import { expect, test } from 'vitest'
+import { migrations } from '../src/migration/migrations.js'
+import { startShop } from './local-shop.js'
+
+const shop = await startShop()
+
+test('applies each migration once, even if it runs twice at once', async () => {
+  const runs = await Promise.all([shop.migrate(), shop.migrate()])
+
+  expect(runs.flatMap(({ applied }) => applied)).toEqual(Object.keys(migrations))
+})
+
+test('changes nothing if a statement fails', async () => {
+  migrations['999-broken'] = ['DELETE FROM stock', 'SELECT * FROM missing']
+  await expect(shop.migrate()).rejects.toThrow('"missing" does not exist')
+  delete migrations['999-broken']
+
+  expect(await shop.query('SELECT sku FROM stock')).toEqual([{ sku: 'book' }])
+})
+
+test('accepts the schema of a later version, as after a rollback', async () => {
+  await shop.query("INSERT INTO shop_migrations VALUES ('999-later')")
+
+  expect(await shop.migrate()).toEqual({ applied: [] })
+})
+
+test.each([
+  ['ORDERS', 'stock'],
+  ['ORDERS', 'outbox.events'],
+  ['STOCK', 'orders'],
+  ['STOCK', 'outbox.events'],
+])('the %s user cannot read %s', async (user, table) => {
+  await expect(shop.query(`SELECT * FROM ${table}`, `${user}_SECRET_ARN`)).rejects.toThrow('permission denied')
+})
