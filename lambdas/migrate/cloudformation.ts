@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { setTimeout } from 'node:timers/promises'
 import type { Context } from 'aws-lambda'
 import { migrateSettings } from '../../src/config/settings.js'
 import { storedSettingsVariables } from '../../src/config/stored-settings.js'
@@ -24,7 +25,8 @@ interface Properties {
 
 /** CloudFormation limits a response to 4,096 bytes. The rest is for the ids and the log's location. */
 const MAX_REASON_BYTES = 2_400
-const SEND_ATTEMPTS = 3
+/** The pauses between the attempts to send a response. Without one, CloudFormation waits until the resource times out. */
+const SEND_PAUSES_MS = [0, 500, 3_000]
 const SEND_TIMEOUT_MS = 5_000
 
 /**
@@ -40,12 +42,12 @@ const SEND_TIMEOUT_MS = 5_000
  * back while the database is unreachable. A delete with the function's own settings runs nothing, so deleting the stack does not
  * touch the database.
  *
- * @param hasOtherRouting tells whether the settings in a request route events differently from the function's own.
+ * @param recordsOtherSettings tells whether a migration with the settings in a request records something else than the function's own.
  * @param attributesOf returns the attributes of the resource, which the stack's outputs may show.
  */
 export function answeringCloudFormation<Result>(
   run: (event: unknown, context: Context) => Promise<Result>,
-  hasOtherRouting: (settings: Environment) => Promise<boolean>,
+  recordsOtherSettings: (settings: Environment) => Promise<boolean>,
   attributesOf?: (result: Result | undefined) => Readonly<Record<string, string>>,
 ): (event: unknown, context: Context) => Promise<Result | undefined> {
   return async (event, context) => {
@@ -57,7 +59,7 @@ export function answeringCloudFormation<Result>(
       const settings = event.ResourceProperties?.Settings
       try {
         // The cleanup after a successful update looks the same. There the migration finds nothing to change.
-        return settings !== undefined && (await hasOtherRouting(settings)) ? await run(event, context) : undefined
+        return settings !== undefined && (await recordsOtherSettings(settings)) ? await run(event, context) : undefined
       } finally {
         // An error still fails the invocation, which leaves it in the log and in the queue of failed invocations.
         await succeed(before ?? physicalId)
@@ -117,38 +119,40 @@ async function answer(
 ): Promise<void> {
   // For a string body, fetch would add a content type that the URL's signature does not cover.
   const body = Buffer.from(JSON.stringify({ StackId, RequestId, LogicalResourceId, ...outcome }))
-  for (let attempt = 1; ; attempt++) {
+  for (let attempt = 0; ; attempt++) {
     try {
       const response = await fetch(ResponseURL, { method: 'PUT', body, signal: AbortSignal.timeout(SEND_TIMEOUT_MS) })
       if (response.ok) return
       throw new Error(`CloudFormation's response URL returned HTTP ${response.status}`)
     } catch (error) {
-      if (attempt === SEND_ATTEMPTS) throw error
+      if (attempt === SEND_PAUSES_MS.length) throw error
+      await setTimeout(SEND_PAUSES_MS[attempt])
     }
   }
 }
 
-/** These decide who delivers the events, and where to. The revision stands for the destinations and routes that are stored. */
-const routingVariables: readonly string[] = [
+/** The migration records these in the database. The revision stands for the destinations and routes that are stored. */
+const recordedVariables: readonly string[] = [
   storedSettingsVariables.revision,
   migrateSettings.installation.env,
   migrateSettings.destinations.env,
   migrateSettings.routes.env,
   migrateSettings.source.env,
+  migrateSettings.backlogAgeSeconds.env,
 ]
 
 /**
- * Tells whether the settings in a request of CloudFormation route events differently from the function's own.
+ * Tells whether a migration with the settings in a request of CloudFormation records something else than the function's own.
  *
  * @param environment is the function's environment, without its stored settings.
  * @param loadStored completes that environment. A request repeats a stored setting only if it refers to other resources.
  */
-export async function hasOtherRouting(
+export async function recordsOtherSettings(
   requested: Environment,
   environment: Environment,
   loadStored: () => Promise<Environment>,
 ): Promise<boolean> {
-  for (const name of routingVariables) {
+  for (const name of recordedVariables) {
     const own = environment[name] ?? (requested[name] === undefined ? undefined : (await loadStored())[name])
     if (own !== requested[name]) return true
   }

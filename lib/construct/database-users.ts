@@ -1,8 +1,9 @@
+import { createHash } from 'node:crypto'
 import { type Duration, Stack } from 'aws-cdk-lib'
 import { type PolicyStatement, ServicePrincipal } from 'aws-cdk-lib/aws-iam'
 import type { IKey } from 'aws-cdk-lib/aws-kms'
 import type { Function as LambdaFunction } from 'aws-cdk-lib/aws-lambda'
-import { CfnRotationSchedule, type ISecret, Secret } from 'aws-cdk-lib/aws-secretsmanager'
+import { CfnRotationSchedule, type CfnSecret, type ISecret, Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Construct, type IDependable } from 'constructs'
 import { userName, type UserRole } from '../../src/core/model/database-user.js'
 import { acknowledge } from '../shared/nag.js'
@@ -47,6 +48,15 @@ export class DatabaseUsers extends Construct {
 
   get secrets(): Readonly<Partial<Record<UserRole, ISecret>>> {
     return Object.fromEntries(this.#secrets)
+  }
+
+  /** A digest of how the passwords are generated. If an aspect changes that, CloudFormation generates new ones. */
+  get fingerprint(): string {
+    const generators = [...this.#secrets.values()].map(({ node }) => (node.defaultChild as CfnSecret).generateSecretString)
+    return createHash('sha256')
+      .update(JSON.stringify(Stack.of(this).resolve(generators)))
+      .digest('hex')
+      .slice(0, 16)
   }
 
   /** The ARN of each secret, by role. */

@@ -131,6 +131,7 @@ export class OutboxRelay extends MeasuredOutbox {
     } else {
       const migration = migrateAtDeploy(this, 'Migration', {
         function: migrate,
+        users,
         after: [...instancesOf(props), ...(network === undefined ? [] : [network.ready])],
         before: schedules,
       })

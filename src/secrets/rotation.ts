@@ -80,6 +80,8 @@ export async function rotate(
       const update = new UpdateSecretVersionStageCommand({ SecretId, VersionStage: 'AWSCURRENT', ...move })
       await client.send(update).catch((cause: unknown) => unwritable(role, SecretId, cause))
     }
+    // A migration since the second step has given the user the password that was current until now.
+    if (rotation.strategy === 'single-user') await rotation.make(userOf(role, login))
   }
   return { role, user: login.username }
 }

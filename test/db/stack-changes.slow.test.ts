@@ -201,6 +201,16 @@ test("a copy of another environment's database sends none of its events if the r
   expect(await account.receive()).toMatchObject([{ source: `${team.installation}_b`, data: { position: 0 } }])
 })
 
+test('a password that CloudFormation generates again for an aspect reaches the database', async () => {
+  const team = await account.newTeam()
+  const stack = team.newStack()
+  await deploying({})(team, stack)
+  await deploying({ relaySecret: 'regenerated' })(team, stack)
+  const backlog = backlogOf(team)
+  await backlog.write()
+  await backlog.expectDelivered()
+})
+
 test('a failed login names the user, and a command that restores it', async () => {
   const team = await account.newTeam()
   const stack = team.newStack()

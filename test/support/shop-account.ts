@@ -7,9 +7,9 @@ import { EventBridge } from '@aws-sdk/client-eventbridge'
 import { ExecuteStatementCommand } from '@aws-sdk/client-rds-data'
 import { SecretsManager } from '@aws-sdk/client-secrets-manager'
 import { DeleteMessageCommand } from '@aws-sdk/client-sqs'
-import { App, type CfnResource, Stack } from 'aws-cdk-lib'
+import { App, Stack } from 'aws-cdk-lib'
 import { CfnRule, EventBus } from 'aws-cdk-lib/aws-events'
-import { Secret } from 'aws-cdk-lib/aws-secretsmanager'
+import { type CfnSecret, Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Queue } from 'aws-cdk-lib/aws-sqs'
 import { afterAll, inject, onTestFinished } from 'vitest'
 import { OutboxRelay, type OutboxRelayProps } from '../../lib/index.js'
@@ -36,7 +36,7 @@ export interface ShopApp extends Pick<OutboxRelayProps, 'installation' | 'takeOv
   /** `restored` has another ARN and the same data. `empty` has no outbox. */
   readonly cluster?: 'restored' | 'empty'
   readonly masterSecret?: 'replaced'
-  readonly relaySecret?: 'replaced'
+  readonly relaySecret?: 'replaced' | 'regenerated'
 }
 
 export interface Message {
@@ -83,7 +83,9 @@ export async function startShopAccount() {
       destinations: { [destination]: bus ?? queue(target === undefined ? 'fifo' : 'bus-target') },
       profile: 'drain',
     })
-    if (relaySecret !== undefined) (outbox.userSecrets.relay!.node.defaultChild as CfnResource).overrideLogicalId('RelaySecret')
+    const secret = outbox.userSecrets.relay!.node.defaultChild as CfnSecret
+    if (relaySecret === 'replaced') secret.overrideLogicalId('RelaySecret')
+    if (relaySecret === 'regenerated') secret.generateSecretString = { ...secret.generateSecretString, passwordLength: 64 }
     try {
       return (root.synth().getStackArtifact(stack.artifactId).template as { Resources: Resources }).Resources
     } finally {

@@ -1,6 +1,6 @@
 import type { Context } from 'aws-lambda'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
-import { answeringCloudFormation, hasOtherRouting, restoresSettings } from '../../../lambdas/migrate/cloudformation.js'
+import { answeringCloudFormation, recordsOtherSettings, restoresSettings } from '../../../lambdas/migrate/cloudformation.js'
 import type { Environment } from '../../../lambdas/stored-settings.js'
 import { SchemaError } from '../../../src/core/model/errors.js'
 import {
@@ -28,7 +28,7 @@ afterAll(() => cloudFormation.stop())
 const request = (RequestType: string, more: Readonly<Record<string, unknown>> = {}) =>
   deploymentRequest(cloudFormation.url, { RequestType, ResourceProperties: properties, ...more })
 
-const differs = (requested: Environment) => hasOtherRouting(requested, settings, () => Promise.resolve(settings))
+const differs = (requested: Environment) => recordsOtherSettings(requested, settings, () => Promise.resolve(settings))
 
 const handler = answeringCloudFormation((event) => {
   calls.push(event)
@@ -115,14 +115,16 @@ const stored = { OUTBOX_SETTINGS_REVISION: 'one' }
 
 it.each<[situation: string, requested: Environment, own: Environment, expected: boolean]>([
   ['another setting', { ...settings, OUTBOX_MIGRATE_SECONDS: '10' }, settings, false],
+  ['another alarm age', { ...settings, OUTBOX_BACKLOG_AGE_SECONDS: '77' }, settings, true],
+  ['another installation', { ...settings, OUTBOX_INSTALLATION: 'billing' }, settings, true],
   ['no routes', {}, settings, true],
   ['the same stored settings', stored, stored, false],
   ['the same stored references', { ...stored, OUTBOX_DESTINATIONS: 'queue-1' }, stored, false],
   ['other stored references', { ...stored, OUTBOX_DESTINATIONS: 'queue-2' }, stored, true],
   ['another revision', { OUTBOX_SETTINGS_REVISION: 'two' }, stored, true],
-])('compares the routing of a request with %s', async (_, requested, own, expected) => {
+])('compares the settings of a request with %s', async (_, requested, own, expected) => {
   const loadStored = () => Promise.resolve({ OUTBOX_DESTINATIONS: 'queue-1', OUTBOX_ROUTES: '[]', ...own })
-  expect(await hasOtherRouting(requested, own, loadStored)).toBe(expected)
+  expect(await recordsOtherSettings(requested, own, loadStored)).toBe(expected)
 })
 
 it('deleting the stack runs no migration', async () => {
@@ -135,7 +137,7 @@ it('the response is sent again after a dropped connection, and the invocation fa
   cloudFormation.cut(2)
   await handler(request('Create'), context)
   expect(answers()).toHaveLength(1)
-  cloudFormation.cut(3)
+  cloudFormation.cut(4)
   await expect(handler(request('Create'), context)).rejects.toThrow('fetch failed')
   expect(answers()).toHaveLength(1)
 })
