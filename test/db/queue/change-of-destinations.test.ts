@@ -108,7 +108,7 @@ describe('a renamed destination', () => {
         isMoving ||= statement.parameters?.['action'] === 'reroute'
         if (isMoving && later.length < 2) {
           later.push(...(await write('X', 'k')))
-          meanwhile.push(...(await claim(['a', 'b'])))
+          meanwhile.push(...(await claim(['a', 'b'], { leaseMs: 1 })))
         }
         return result
       },
