@@ -27,8 +27,8 @@ export interface Rename {
   readonly to: WantedDestination
 }
 
-/** A webhook's recorded target is only its origin, which different consumers may share. */
-const ORIGIN = /^https?:\/\/[^/]+$/
+/** Different consumers may share these targets, because a webhook's lacks the path, and RabbitMQ's lacks the routing key. */
+const PARTIAL_TARGET = /^(https?:\/\/[^/]+$|amqps?:)/
 
 /**
  * Finds the destinations that a deployment gives another name. A pair counts only if neither of its names fits a second one.
@@ -44,9 +44,9 @@ export function findRenames(change: DestinationChange): readonly Rename[] {
   const rules: readonly ((pair: Rename) => boolean)[] = [
     (pair) => isNameReplaced(pair) && takesBack(pair, named(recorded, pair.to.name)),
     (pair) => isSameTarget(pair) && sharesRoute(pair),
-    (pair) => isNameReplaced(pair) && isSameTarget(pair) && !ORIGIN.test(pair.from.target ?? ''),
+    (pair) => isNameReplaced(pair) && isSameTarget(pair) && !PARTIAL_TARGET.test(pair.from.target ?? ''),
     // The stack names a bus or topic after its destination, so there a new name brings a new target.
-    (pair) => isNameReplaced(pair) && isNewAndUnsubscribed(pair.to, change) && takesPlace(pair),
+    (pair) => isNameReplaced(pair) && isNewAndUnsubscribed(pair.to, change) && isSameService(pair) && takesPlace(pair),
   ]
   const leaving = inUse.filter(({ name, target }) => target !== null && named(wanted, name)?.target !== target)
   const arriving = wanted.filter(({ name, target }) => target !== null && named(inUse, name)?.target !== target)
@@ -94,6 +94,11 @@ function isNewAndUnsubscribed({ isUnsubscribed, target }: WantedDestination, { r
 /** Recognizes the rollback of a rename, in which a former name returns with the target that it had. */
 function takesBack({ from, to }: Rename, former: RecordedDestination | undefined): boolean {
   return former?.renamedTo === from.name && former.target === to.target
+}
+
+function isSameService({ from, to }: Rename): boolean {
+  const serviceOf = (target: string | null): string | undefined => /^arn:[^:]+:([^:]+):/.exec(target ?? '')?.[1]
+  return serviceOf(from.target) === serviceOf(to.target)
 }
 
 function sharesRoute({ from, to }: Rename): boolean {

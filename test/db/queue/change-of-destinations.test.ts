@@ -14,7 +14,7 @@ const { write, claim, settle, act, executor } = rig
 
 beforeEach(() => rig.clear([], []))
 
-/** Each destination is written as `name target types`. A target that begins with `bus` is created without subscribers. */
+/** Each destination is written as `name target types`. A target that contains `bus` is created without subscribers. */
 function routingOf(description: string): Routing {
   const destinations = description.split(', ').map((one) => one.split(' ') as [string, string, string?])
   const types = new Set(destinations.flatMap(([, , own = '']) => own.split('')))
@@ -25,7 +25,7 @@ function routingOf(description: string): Routing {
   return {
     destinations: destinations.map(([name]) => name),
     targets: Object.fromEntries(destinations.map(([name, target]) => [name, target])),
-    unsubscribed: destinations.filter(([, target]) => target.startsWith('bus')).map(([name]) => name),
+    unsubscribed: destinations.filter(([, target]) => target.includes('bus')).map(([name]) => name),
     routes,
   }
 }
@@ -69,6 +69,7 @@ const changes = [
   { change: 'other names for both on a target', before: 'a q1 X, c q1 Y', after: 'd q1 Y, b q1 X', at: 'b' },
   { change: 'another name for a webhook', before: 'a https://h X', after: 'b https://h X', at: 'b' },
   { change: 'another webhook of the same origin', before: 'a https://h X', after: 'b https://h Y', at: 'a' },
+  { change: 'another routing key of an exchange', before: 'a amqps://h#e X', after: 'b amqps://h#e Y', at: 'a' },
   { change: 'another consumer with the same route', before: 'a q1 X', after: 'b q2 X', at: 'a' },
   { change: 'one of two on a target is removed', before: 'a q1 X, c q1 Y', after: 'c q1 XY', at: 'a' },
   { change: 'two possible new names', before: 'a q1 X', after: 'b q1 X, c q1 X', at: 'a' },
@@ -78,6 +79,7 @@ const changes = [
   { change: 'a bus is replaced', before: 'a bus1 X', after: 'a bus2 X', at: 'a', paused: ['a'] },
   { change: 'a bus replaces a queue', before: 'a q1 X', after: 'a bus1 X', at: 'a', paused: ['a'] },
   { change: 'another name brings another bus', before: 'a bus1 X', after: 'b bus2 X', at: 'b', paused: ['b'] },
+  { change: 'a queue goes, a bus comes', before: 'a q1 X', after: 'b arn:aws:events:::event-bus/b X', at: 'a', paused: ['b'] },
   { change: 'two buses replace one', before: 'a bus1 X', after: 'b bus2 X, c bus3 X', at: 'a', paused: ['b', 'c'] },
 ]
 
