@@ -22,6 +22,8 @@ export interface Routing {
   readonly targets?: Readonly<Record<string, string>> | undefined
   /** Names the destinations whose bus or topic the deployment creates without subscribing anything to it. */
   readonly unsubscribed?: readonly string[] | undefined
+  /** Says that the relay has these destinations already, as in a rollback. Otherwise it may still use the previous ones. */
+  readonly isInEffect?: boolean | undefined
   /** Lets writers hand events to Debezium themselves. The events of an omitted destination all go through the relay. */
   readonly debezium?: readonly DebeziumSettings[] | undefined
 }

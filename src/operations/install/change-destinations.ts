@@ -64,9 +64,9 @@ export async function changeDestinations(context: BacklogContext, routing: Routi
         `"${to.name}" is paused, because the time was too short to move the backlog of its former name "${from.name}". ` +
         'Run the migration again, and do not resume before',
     ),
-    ...plans.flatMap(({ name, unsubscribed }) => {
+    ...plans.flatMap(({ name, notice }) => {
       const resume = inSchema(`outbox resume --destination ${name} --reason "subscribed"`, schema)
-      return unsubscribed === null ? [] : [`"${name}" is paused. ${unsubscribed}. To resume: ${resume}`]
+      return notice === null ? [] : [`"${name}" is paused. ${notice}. To resume: ${resume}`]
     }),
   ]
   return { stranded, paused }
@@ -81,13 +81,15 @@ async function readChange(context: BacklogContext, routing: Routing): Promise<De
     eventTypes: eventTypesOf(routes, row.name),
   }))
   const targets = new Map(Object.entries(routing.targets ?? {}))
+  const isInEffect = routing.isInEffect === true
   const wanted = routing.destinations.map((name) => ({
     name,
     target: targets.get(name) ?? named(recorded, name)?.target ?? null,
     eventTypes: eventTypesOf(routing.routes, name),
-    isUnsubscribed: routing.unsubscribed?.includes(name) === true,
+    // A bus or topic to which a rollback returns still has its subscribers.
+    isUnsubscribed: !isInEffect && routing.unsubscribed?.includes(name) === true,
   }))
-  return { recorded, wanted }
+  return { recorded, wanted, isInEffect }
 }
 
 function eventTypesOf(routes: readonly Route[], destination: string): readonly string[] {

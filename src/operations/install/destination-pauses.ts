@@ -6,14 +6,17 @@ import { type DestinationChange, findReplacedTarget, type Rename, type WantedDes
 /** Both names of a renamed destination are paused for this reason while the backlog moves. */
 export const MOVING = 'The destination has been renamed, and its backlog is being moved. If no migration is running, run it again'
 
-const UNSUBSCRIBED = 'The new bus or topic has no subscribers. Subscribe the consumers to it, and then resume. It replaces '
+const UNSUBSCRIBED =
+  'The bus or topic is new to this outbox, and may have no subscribers. Subscribe the consumers to it, and then resume. It replaces '
+
+const RETURNING = 'It goes back to its earlier target. An update of the same construct resumes it once the relay has changed'
 
 /** The pauses that a deployment needs at one of its destinations. Each is given by its reason. */
 export interface PausePlan {
   /** This pause outlasts the migration, and only an operator or a rollback ends it. */
   readonly lasting: string | null
-  /** This is set if the destination waits for subscribers, even where an operator has paused it for another reason. */
-  readonly unsubscribed: string | null
+  /** Says what the destination's target waits for, even where an operator has paused it for another reason. */
+  readonly notice: string | null
 }
 
 /** Decides why a destination must stay paused. A renamed destination takes its pause along. */
@@ -31,8 +34,10 @@ export function planPause(
   const backToEarlierTarget = UNSUBSCRIBED + (destination.target ?? '')
   const replaced = reasons.includes(backToEarlierTarget) ? null : findReplacedTarget(destination, change)
   const candidates = [...reasons, ...(replaced === null ? [] : [UNSUBSCRIBED + replaced])]
-  const holding = candidates.filter((reason) => reason !== MOVING && reason !== backToEarlierTarget)
-  return { lasting: holding[0] ?? null, unsubscribed: holding.find((reason) => reason.startsWith(UNSUBSCRIBED)) ?? null }
+  // Until the relay has changed, it would send the backlog to the target that has no subscribers.
+  const holding = candidates.filter((reason) => reason !== MOVING && !(reason === backToEarlierTarget && change.isInEffect))
+  const unsubscribed = holding.find((reason) => reason.startsWith(UNSUBSCRIBED)) ?? null
+  return { lasting: holding[0] ?? null, notice: unsubscribed === backToEarlierTarget ? RETURNING : unsubscribed }
 }
 
 /** Tells whether a migration may end a pause. It never ends that of an operator. */

@@ -20,6 +20,8 @@ export interface RecordedDestination extends Omit<WantedDestination, 'isUnsubscr
 export interface DestinationChange {
   readonly recorded: readonly RecordedDestination[]
   readonly wanted: readonly WantedDestination[]
+  /** Whether the relay has the wanted destinations already. */
+  readonly isInEffect: boolean
 }
 
 export interface Rename {

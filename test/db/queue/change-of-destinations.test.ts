@@ -30,7 +30,7 @@ function routingOf(description: string): Routing {
   }
 }
 
-/** The migrate function names no unsubscribed destinations in a rollback. `whileWaiting` runs when the migration first waits for something. */
+/** `whileWaiting` runs when the migration first waits for something. */
 function deploy(
   description: string,
   { database = executor, timeMs = 60_000, isRollback = false, whileWaiting = (): Promise<unknown> => Promise.resolve() } = {},
@@ -41,7 +41,7 @@ function deploy(
     await systemClock.sleep(ms)
   }
   const context = { database, schema: 'outbox', clock: { ...systemClock, sleep }, deadline: deadlineAfter(systemClock, timeMs) }
-  return changeDestinations(context, { ...routingOf(description), ...(isRollback && { unsubscribed: [] }) })
+  return changeDestinations(context, { ...routingOf(description), isInEffect: isRollback })
 }
 
 /** Plays a relay, and returns the ids that it delivered. */
@@ -229,8 +229,12 @@ describe('a new bus without subscribers', () => {
     expect(await drain('a')).toEqual(backlog)
   })
 
-  test('is resumed by a deployment that goes back to the target that it replaced', async () => {
-    for (const description of ['a bus1 X', 'a bus2 X', 'a bus3 X', 'a bus1 X']) await deploy(description)
+  test('is resumed by a deployment that goes back to the target that it replaced, but only after the relay has changed', async () => {
+    for (const description of ['a bus1 X', 'a bus2 X', 'a bus3 X']) await deploy(description)
+    expect((await deploy('a bus1 X')).paused).toEqual([expect.stringContaining('goes back to its earlier target')])
+    expect(await pausedNames()).toEqual(['a'])
+    // The cleanup at the end of an update looks like a rollback.
+    await deploy('a bus1 X', { isRollback: true })
     expect(await pausedNames()).toEqual([])
   })
 
@@ -270,7 +274,7 @@ test.each([
     expect(hasFailed || writes > 6).toBe(true)
     const later = await write('X', 'k')
     const [name, waitsForSubscribers] = [next[0]!, next.includes('bus')]
-    await deploy(next)
+    await deploy(next, { isRollback: next !== after })
     expect(await pausedNames()).toEqual(waitsForSubscribers ? [name] : [])
     await operate('resume', name)
     expect(await drain(name)).toEqual([...backlog, ...later])
