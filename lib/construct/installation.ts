@@ -59,7 +59,7 @@ export function warnOfSharedName(scope: Construct, installation: string, given: 
     'installationSharedByStages',
     `installation is "${installation}" whatever the stack's name is ("${stackName}"). Two stages with one installation share ` +
       'their metrics and alarms in an account and region, and cannot share a cluster. Give each new stage an installation of its ' +
-      `own, and set source to "${installation}" if its consumers expect that. Keep the name of a stage that is deployed already`,
+      `own, and set source if its consumers expect the same one as in other stages. Keep the name of a stage that is deployed already`,
   )
 }
 

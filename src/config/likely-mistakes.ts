@@ -68,9 +68,10 @@ type Names = { readonly [Name in 'installation' | 'takeOverFrom' | 'source']?: s
 
 /** Returns a warning if a takeover would give the messages another source, on which consumers' rules no longer match. */
 export function findSourceChange({ installation, takeOverFrom, source }: Names): string | undefined {
-  if (typeof takeOverFrom !== 'string' || takeOverFrom === installation || typeof source === 'string') return undefined
+  const isTakeover = typeof takeOverFrom === 'string' && typeof installation === 'string' && takeOverFrom !== installation
+  if (!isTakeover || typeof source === 'string') return undefined
   return (
-    `takeOverFrom is ${show(takeOverFrom)} and source is not set, so the source of messages becomes the new installation's name. ` +
-    `Rules that match on the earlier source would receive nothing. Set source to it: ${show(takeOverFrom)}, unless it was set`
+    `takeOverFrom is ${show(takeOverFrom)} and source is not set, so messages have the source ${show(installation)}. ` +
+    `If consumers know another, such as ${show(takeOverFrom)}, set source to that, or their rules match nothing`
   )
 }

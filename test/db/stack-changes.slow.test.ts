@@ -35,7 +35,7 @@ const deploying =
   }
 
 const renamed =
-  /It has \d+ pending events\. If you renamed or moved the construct or its stack, set installation to "t\d+shop_outbox"/
+  /It has \d+ pending events\..* If you renamed or moved the construct or its stack, set installation to "t\d+shop_outbox"/
 const takeover: ShopApp = { installation: `${FIRST}_b`, takeOverFrom: FIRST, source: FIRST }
 
 const replacedBus: Change = {
@@ -194,7 +194,7 @@ test("a copy of another environment's database sends none of its events if the r
   expect(await account.outbox(...command.split(' '))).toMatchObject({ code: 0 })
   const stack = team.newStack()
   await deploying({ ...staging, takeOverFrom: FIRST })(team, stack)
-  expect(stack.log).toContain('source is not set, so the source of messages becomes')
+  expect(stack.log).toContain('source is not set, so messages have the source')
 
   await account.write('a', 0)
   await stack.invoke('relay')

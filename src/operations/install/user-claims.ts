@@ -33,7 +33,8 @@ export async function checkUserClaims(
     if (claim.hasOwnSecrets !== true && !isRestored) refuseForeignUser(claim, name, owners)
     warnings.push(
       `database user "${name}" also belongs to ${describeOthers(owners)}. If another deployment serves that outbox, ` +
-        `each can lock the other out. Rotate the ${role}'s secret, which gives it a user of its own`,
+        `each can lock the other out. Rotate the ${role}'s secret, which gives it a user of its own. ` +
+        'If you have left that outbox, drop it instead',
     )
   }
   return warnings

@@ -40,8 +40,8 @@ export function checkSchema(meta: OutboxMeta | null, { relayVersion, installatio
   if (meta.installation !== null && meta.installation !== installation) {
     return refuse(
       `the outbox in schema "${schema}" is served by installation "${meta.installation}", so "${installation}" must not deliver from it. ` +
-        `If that takeover was given up, deploy "${installation}" with takeOverFrom set to "${meta.installation}". ` +
-        'If this database is a copy, discard its pending events first (docs/reference/restore.md)',
+        'If this database is a copy, follow docs/reference/restore.md, which first discards its pending events. ' +
+        `To undo a takeover, deploy "${installation}" with takeOverFrom set to "${meta.installation}"`,
     )
   }
   return { ok: true }

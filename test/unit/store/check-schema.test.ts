@@ -52,8 +52,8 @@ describe('the schema check of an incompatible outbox', () => {
       'the outbox of another installation, naming both',
       { ...meta, installation: 'billing' },
       'the outbox in schema "public" is served by installation "billing", so "orders" must not deliver from it. ' +
-        'If that takeover was given up, deploy "orders" with takeOverFrom set to "billing". ' +
-        'If this database is a copy, discard its pending events first (docs/reference/restore.md)',
+        'If this database is a copy, follow docs/reference/restore.md, which first discards its pending events. ' +
+        'To undo a takeover, deploy "orders" with takeOverFrom set to "billing"',
     ],
   ])('rejects %s with one line of advice', (_, found, line) => {
     expect(reason(checkSchema(found, expectation))).toBe(line)
