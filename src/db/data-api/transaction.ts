@@ -73,7 +73,7 @@ export function joinTransaction(connection: Connection, transactionId: string): 
   let commitSent = false
   let proof: CommitProof | undefined
   let resetSql: string | undefined
-  let state: 'open' | 'committed' | 'rolled-back' | 'gone' = 'open'
+  let state: 'open' | 'rolling-back' | 'committed' | 'rolled-back' | 'gone' = 'open'
 
   const requireOpen = (): void => {
     if (lost !== undefined) throw lostBy(lost, 'an earlier call ended the transaction')
@@ -81,7 +81,9 @@ export function joinTransaction(connection: Connection, transactionId: string): 
   }
 
   const end = async (): Promise<TransactionEnd> => {
-    if (state !== 'open') return state === 'committed' ? 'gone' : state
+    if (state !== 'open' && state !== 'rolling-back') return state === 'committed' ? 'gone' : state
+    // If the rollback fails, a further statement would take locks and keep the service from ending the transaction.
+    state = 'rolling-back'
     if (resetSql !== undefined) {
       // This fails if the service has ended the transaction already, which leaves nothing to do.
       const policy = { transactionId, retryOn: [], deadline: deadlineAfter(clock, resetLimitMs) }

@@ -265,6 +265,15 @@ describe('a rollback', () => {
     expect(clock.nowMs()).toBeLessThanOrEqual(20_000)
   })
 
+  test('refuses further statements and a commit even if it failed', async () => {
+    const database = await databaseThat(begun, { error: 'AccessDeniedException', status: 403 }, done)
+    const tx = await database.begin()
+    expect(await tx.end()).toBe('unknown')
+    await expect(tx.execute(insert)).rejects.toMatchObject({ errorName: 'TransactionOver' })
+    await expect(tx.commit()).rejects.toMatchObject({ errorName: 'TransactionOver' })
+    expect(operations()).toEqual(['BeginTransaction', 'RollbackTransaction'])
+  })
+
   test('succeeds if the transaction is already gone', async () => {
     const database = await databaseThat(begun, notFound)
     const tx = await database.begin()
