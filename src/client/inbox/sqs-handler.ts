@@ -108,7 +108,8 @@ function fifoGroupOf({ eventSourceARN, attributes }: SqsRecord): string | undefi
 }
 
 function optionsOf({ eventSourceARN, attributes }: SqsRecord, context: unknown): HandleOptions {
-  return { queueArn: eventSourceARN, context: contextIn(context), redelivered: attributes?.ApproximateReceiveCount !== '1' }
+  const count = attributes?.ApproximateReceiveCount
+  return { queueArn: eventSourceARN, context: contextIn(context), redelivered: count === undefined ? undefined : count !== '1' }
 }
 
 /** Describes a message that failed and will be redelivered. */

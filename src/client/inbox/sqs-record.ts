@@ -45,8 +45,10 @@ export function recordsOf(batch: unknown): readonly SqsRecord[] {
   if (!Array.isArray(records)) throw refuse('it is not an array, and has no array Records')
   for (const [index, record] of records.entries()) {
     const { messageId, EventSource, eventSource = EventSource } = fieldsOf(record)
-    if (typeof eventSource === 'string' && eventSource !== 'aws:sqs') throw refuse(`record ${index} is from ${eventSource}`)
-    if (typeof messageId !== 'string' || messageId === '') throw refuse(`record ${index} has no messageId`)
+    // A service's tests fill these fields with placeholders, so only the name of another AWS service is refused.
+    if (typeof eventSource === 'string' && /^aws:(?!sqs$)/i.test(eventSource))
+      throw refuse(`record ${index} is from ${eventSource}`)
+    if (typeof messageId !== 'string') throw refuse(`record ${index} has no messageId`)
   }
   return records as readonly SqsRecord[]
 }

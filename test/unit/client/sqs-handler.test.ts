@@ -3,7 +3,7 @@ import { createInbox, sqsHandler, sqsRecordHandler, type AnyTransaction } from '
 import type { SqsBatch } from '../../../src/client/inbox/sqs-record.js'
 
 /** Every event is new to this database. */
-const query = () => Promise.resolve([{ version: 'PostgreSQL', recorded: 1, markable: 1, present: 0 }])
+const query = vi.fn((_sql: string) => Promise.resolve([{ version: 'PostgreSQL', recorded: 1, markable: 1, present: 0 }]))
 const inbox = createInbox({
   database: { transaction: (work: (tx: AnyTransaction) => Promise<never>) => work({ query }) },
   consumer: 'stock',
@@ -25,6 +25,22 @@ async function deliver(batch: unknown, context?: unknown, effect = () => Promise
 describe("sqsHandler's input", () => {
   test('may be the array that EventBridge Pipes passes', async () => {
     expect(await deliver([message('a', { eventSource: 'aws:sqs' })])).toMatchObject({ handled: ['a'], failed: [] })
+  })
+
+  test.each([{ eventSource: '' }, { eventSource: 'test' }, { eventSource: 'aws:SQS' }, { messageId: '' }])(
+    "may have the placeholders of a service's own tests: %j",
+    async (placeholder) => {
+      expect(await deliver({ Records: [message('a', placeholder)] })).toMatchObject({ handled: ['a'], failed: [] })
+    },
+  )
+
+  test.each([
+    [false, undefined],
+    [true, { getRemainingTimeInMillis: () => 60_000 }],
+  ])('without a receive count limits the wait for a record (%s) if the context is %o', async (isLimited, context) => {
+    query.mockClear()
+    await deliver([message('a', { attributes: {} })], context)
+    expect(query.mock.calls.some(([sql]) => sql.includes('lock_timeout'))).toBe(isLimited)
   })
 
   test.each<[unknown, string]>([
