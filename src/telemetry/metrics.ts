@@ -40,7 +40,8 @@ export const metricCatalogue: Readonly<Record<MetricName, MetricDefinition>> = {
     emittedBy: 'monitor',
     byDestination: false,
     whenIdle: true,
-    meaning: 'Failed events that need an operator',
+    meaning:
+      'Failed events that need an operator. Beyond 2,000,000 queued events, it is a lower bound, and 0 only if there is none',
   },
   SuspectedEvents: {
     unit: 'Count',
@@ -76,7 +77,8 @@ export const metricCatalogue: Readonly<Record<MetricName, MetricDefinition>> = {
     emittedBy: 'monitor',
     byDestination: false,
     whenIdle: false,
-    meaning: 'Events that are due. Failed and acknowledged ones do not count',
+    meaning:
+      'Events that are due. Failed and acknowledged ones do not count. Beyond 2,000,000 queued events, it is a lower bound',
   },
   HorizonHolders: {
     unit: 'Count',

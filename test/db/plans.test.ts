@@ -127,7 +127,8 @@ test('the backlog is measured in one read of the queue, whatever was delivered',
   await addReceipts()
   const { rows } = await session.measure(() => session.store.backlog())
   expect(rows).toBeGreaterThanOrEqual(many)
-  expect(rows).toBeLessThan(1.1 * many)
+  // MySQL also counts the rows of the temporary table that limits the counts.
+  expect(rows).toBeLessThan((rig.engine === 'mysql' ? 2.1 : 1.1) * many)
 })
 
 test(`the scan for lost events reads no more of ${many} events than of 4,000`, async () => {

@@ -92,6 +92,7 @@ CREATE TABLE queue (
   priority tinyint NOT NULL DEFAULT 0,
   PRIMARY KEY (seq, destination)
 );
+CREATE INDEX queue_age ON queue (destination, acknowledged, failed_at, due_at);
 CREATE UNIQUE INDEX queue_event ON queue (event_id, destination);
 CREATE INDEX queue_failed ON queue (failed_at);
 CREATE INDEX queue_key ON queue (destination, ordering_key, seq);
@@ -661,9 +662,13 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --     int) RETURNS json
 --   Source: released/claim.sql. Only earlier releases call it. Granted to outbox_relay.
 --
--- claim_3aa6a46a(p_token char(36), p_relay varchar(255), p_destinations longtext, p_max_crashes int, p_max_rows int,
+-- claim_01723d7e(p_token char(36), p_relay varchar(255), p_destinations longtext, p_max_crashes int, p_max_rows int,
 --     p_max_bytes int, p_lease_ms int) RETURNS json
 --   Source: functions/relay/claim.sql. Granted to outbox_relay.
+--
+-- claim_3aa6a46a(p_token char(36), p_relay varchar(255), p_destinations longtext, p_max_crashes int, p_max_rows int,
+--     p_max_bytes int, p_lease_ms int) RETURNS json
+--   Source: released/claim_3aa6a46a.sql. Only earlier releases call it. Granted to outbox_relay.
 --
 -- claim_v2(p_token char(36), p_relay varchar(255), p_destinations longtext, p_max_crashes int, p_max_rows int, p_max_bytes int,
 --     p_lease_ms int) RETURNS json
@@ -681,8 +686,11 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- configure(p_destinations longtext, p_routes longtext)
 --   Source: released/configure.sql. Only earlier releases call it.
 --
--- configure_5612c861(p_destinations longtext, p_routes longtext)
+-- configure_16c28921(p_destinations longtext, p_routes longtext)
 --   Source: functions/write/configure.sql.
+--
+-- configure_5612c861(p_destinations longtext, p_routes longtext)
+--   Source: released/configure_5612c861.sql. Only earlier releases call it.
 --
 -- configure_v2(p_destinations longtext, p_routes longtext)
 --   Source: released/configure_v2.sql. Only earlier releases call it.
@@ -967,8 +975,11 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- reroute_horizon(p_destination varchar(255), OUT p_horizon bigint)
 --   Source: released/reroute_horizon.sql. Only earlier releases call it.
 --
--- reroute_horizon_7c88dca5(p_destination varchar(255), OUT p_horizon bigint)
+-- reroute_horizon_18cc9bdf(p_destination varchar(255), OUT p_horizon bigint)
 --   Source: functions/write/reroute_horizon.sql.
+--
+-- reroute_horizon_7c88dca5(p_destination varchar(255), OUT p_horizon bigint)
+--   Source: released/reroute_horizon_7c88dca5.sql. Only earlier releases call it.
 --
 -- reset_idle_destinations_096afa53(p_destinations json)
 --   Source: functions/health/reset_idle_destinations.sql.
@@ -1022,6 +1033,10 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- take_55888c59(p_token char(36), p_relay varchar(255), p_destination varchar(255), p_max_crashes int, INOUT p_rows_left int,
 --     INOUT p_bytes_left int, p_lease_ms int, p_limits json)
+--   Source: released/take_55888c59.sql. Only earlier releases call it.
+--
+-- take_ce5fbb8a(p_token char(36), p_relay varchar(255), p_destination varchar(255), p_max_crashes int, INOUT p_rows_left int,
+--     INOUT p_bytes_left int, p_lease_ms int, p_limits json)
 --   Source: functions/relay/take.sql.
 --
 -- take_slot(p_kind varchar(20), p_holder varchar(255), p_reservation varchar(255), p_slots int, p_hold_ms int) RETURNS
@@ -1058,6 +1073,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- wake_579ae268(p_keys json)
 --   Source: functions/relay/wake.sql.
+--
+-- wake_unrouted_854b2746(p_max_rows int)
+--   Source: functions/write/wake_unrouted.sql.
 --
 -- write_events(p_events longtext) RETURNS tinyint(1)
 --   Source: functions/write/write_events.sql. Granted to outbox_writer.

@@ -99,6 +99,7 @@ CREATE INDEX queue_next ON queue (destination, suspect, next_at, seq) WHERE next
 CREATE INDEX queue_key ON queue (destination, ordering_key, seq) WHERE ordering_key IS NOT NULL;
 CREATE INDEX queue_failed ON queue (failed_at) WHERE failed_at IS NOT NULL;
 CREATE INDEX queue_priority ON queue (destination, priority, next_at, seq) WHERE next_at IS NOT NULL AND crashes = 0;
+CREATE INDEX queue_age ON queue (destination, failed_at, due_at) WHERE NOT acknowledged;
 
 -- A destination and its health. Its row is the destination lock, and several are locked in the order of their names.
 CREATE TABLE destinations (
@@ -872,6 +873,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- wake_successors(p_destination text, p_keys text[], p_seqs bigint[]) RETURNS void
 --   Source: functions/relay/wake_successors.sql.
+--
+-- wake_unrouted(p_max_rows integer) RETURNS void
+--   Source: functions/write/wake_unrouted.sql.
 --
 -- write_feed(p_topic text, p_key text, p_value text, p_content_type text, p_event_id text, p_event_type text, p_traceparent
 --     text) RETURNS void

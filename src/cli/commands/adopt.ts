@@ -65,6 +65,7 @@ export function adoptCommand({ terminal }: CommandContext): Command {
           schema,
           clock: systemClock,
           timeoutMs: timeoutSeconds * 1000,
+          hasStatementLimit: connection.databaseOptions.kind === 'data-api',
           ...otherProgress(terminal),
         }
         try {

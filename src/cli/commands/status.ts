@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import { handedToDebezium, usesDebezium } from '../../core/model/debezium.js'
-import { type Backlog, describePause } from '../../core/model/backlog.js'
+import { areCountsLimited, type Backlog, describePause, maxCountedEvents } from '../../core/model/backlog.js'
 import { type DeliveryState, readDeliveryState } from '../../operations/diagnostics/delivery-state.js'
 import { findVersionProblem } from '../../operations/diagnostics/schema-version.js'
 import { throughputOf } from '../../operations/diagnostics/throughput.js'
@@ -58,6 +58,10 @@ export function statusCommand({ terminal, finish }: CommandContext): Command {
         const lines = [...fieldLines([['outbox', outbox], ...heartbeats]), '', ...destinationLines(state)]
         terminal.out([...lines, ...(problems.length === 0 ? [] : ['', ...fieldLines(problems)]), ''].join('\n'))
       }
+      if (areCountsLimited(state.destinations))
+        terminal.err(
+          `outbox: counting stops at ${maxCountedEvents} queued events, so each count may be higher. The ages are exact\n`,
+        )
       if (problem === null) return
       terminal.err(`outbox: ${printable(problem)}\n`)
       finish(exitCode.schema)

@@ -9,6 +9,14 @@ export function describePause(actor: string | null): string {
   return actor === deploymentActor ? 'paused by a deployment' : 'paused by an operator'
 }
 
+/** The counts of all backlogs together cover at most this many queued events. Their ages cover all. */
+export const maxCountedEvents = 2_000_000
+
+/** Tells whether the counts have reached their limit, so that each of them is a lower bound. */
+export function areCountsLimited(backlogs: readonly Backlog[]): boolean {
+  return backlogs.reduce((sum, one) => sum + one.due + one.scheduled + one.failed + one.acknowledged, 0) >= maxCountedEvents
+}
+
 /** Describes the undelivered events of one destination. Ages are measured by the database's clock. */
 export interface Backlog {
   /** The name is empty for events that have no route. */

@@ -1,4 +1,5 @@
 import type { SqlDatabase } from '../../core/ports/index.js'
+import { addPreviews } from '../../store/queue/actions.js'
 import type { EventFilter } from '../../store/shared/engine-port.js'
 import { type ActionReport, type Execution, executeOrPreview } from './execute.js'
 
@@ -37,14 +38,8 @@ function combine(pending: Result, failed: Result): Result {
   if (failed.events === 0) return pending
   const events = pending.events + failed.events
   if (pending.destinations === undefined || failed.destinations === undefined) return { ...failed, events }
-
-  const counts = new Map<string, number>()
-  for (const one of [...pending.destinations, ...failed.destinations]) {
-    counts.set(one.destination, (counts.get(one.destination) ?? 0) + one.events)
-  }
-  return {
-    events,
-    destinations: [...counts].map(([destination, count]) => ({ destination, events: count })),
-    sample: [...(pending.sample ?? []), ...(failed.sample ?? [])].slice(0, 10),
-  }
+  return addPreviews(
+    { sample: [], ...pending, destinations: pending.destinations },
+    { sample: [], ...failed, destinations: failed.destinations },
+  )
 }

@@ -1,6 +1,13 @@
 // Adopts a table, or undoes that. Every step can be interrupted and repeated: docs/adr/0039-adopt-a-table-with-a-trigger.md.
 import { ConfigurationError, OutboxError, SqlError } from '../../core/model/errors.js'
-import { inTransaction, retrying, runAll, type AdoptionContext } from '../../store/adoption/context.js'
+import {
+  directConnectionRequired,
+  inTransaction,
+  retrying,
+  runAll,
+  tableIsTooLarge,
+  type AdoptionContext,
+} from '../../store/adoption/context.js'
 import { clearListStatement } from '../../store/adoption/move-sql.js'
 import {
   lockAdoption,
@@ -75,7 +82,12 @@ export async function adoptTable(context: AdoptionContext, adoption: Adoption, o
   await requirePrivileges(context, table)
   const preview = await previewChange(context, adoption)
   // A condition that fails for some row must show before the trigger holds anything back.
-  if (pending !== undefined && preview.startsMove) onProgress(0, await checkPendingRows(context, adoption, pending))
+  if (pending !== undefined && preview.startsMove) {
+    const startedMs = context.clock.nowMs()
+    const rows = await checkPendingRows(context, adoption, pending)
+    requireTimeToList(context, rows, context.clock.nowMs() - startedMs)
+    onProgress(0, rows)
+  }
 
   await retrying(context, () => inTransaction(context, [], (run) => runAll(run, reserveStatements(context, table))))
   const change = await retrying(context, () => install(context, adoption))
@@ -87,6 +99,20 @@ export async function adoptTable(context: AdoptionContext, adoption: Adoption, o
   const statements = [...engine.endMove(adoption), ...recordStatements(context, { ...record, state: 'forwarding' })]
   await releaseHeldRows(context, record, { locks: [table], searchPath: table.searchPath, statements })
   return { change, totals }
+}
+
+const MAX_LISTED_ROWS = 1_000_000
+const MAX_CHECK_MS = 15_000
+
+/**
+ * One statement lists the pending rows. It reads what their check has read, and writes a row for each. If it timed out, the
+ * trigger would already be holding new rows back.
+ */
+export function requireTimeToList(context: Pick<AdoptionContext, 'hasStatementLimit'>, rows: number, checkMs: number): void {
+  if (context.hasStatementLimit !== true || (rows <= MAX_LISTED_ROWS && checkMs <= MAX_CHECK_MS)) return
+  const seen = `Checking its ${rows} pending rows took ${Math.ceil(checkMs / 1000)} s`
+  const allowed = `the limits are ${MAX_LISTED_ROWS} rows and ${MAX_CHECK_MS / 1000} s`
+  throw directConnectionRequired(`${tableIsTooLarge}. ${seen}, and ${allowed}. Nothing was changed`)
 }
 
 function install(context: AdoptionContext, adoption: Adoption): Promise<Change> {

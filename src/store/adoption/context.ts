@@ -14,6 +14,8 @@ export interface AdoptionContext {
   readonly clock: Clock
   /** How long a step is tried again. */
   readonly timeoutMs: number
+  /** True if the connection ends every statement after 45 s, as the Data API does. */
+  readonly hasStatementLimit?: boolean | undefined
   /** Called before a step is tried again. */
   readonly onWait?: (() => void) | undefined
   /** Called with the number of held rows that have been sent. */
@@ -44,13 +46,18 @@ export async function inTransaction<Result>(
     return result
   } catch (error) {
     await transaction.rollback()
-    if (!(error instanceof SqlError) || error.errorNumber !== UNSUPPORTED_PREPARED_STATEMENT) throw error
+    if (!(error instanceof SqlError)) throw error
+    if (error.errorName === 'StatementTimeoutException') throw directConnectionRequired(tableIsTooLarge, error)
+    if (error.errorNumber !== UNSUPPORTED_PREPARED_STATEMENT) throw error
     const problem = `the Data API cannot run the statements of outbox adopt (MySQL error ${UNSUPPORTED_PREPARED_STATEMENT})`
-    throw new OutboxError('DirectConnectionRequired', `${problem}. Use a direct connection: give --database-url`, {
-      cause: error,
-    })
+    throw directConnectionRequired(problem, error)
   }
 }
+
+export const tableIsTooLarge = 'the table is too large for the Data API, which ends a statement after 45 s'
+
+export const directConnectionRequired = (problem: string, cause?: SqlError): OutboxError =>
+  new OutboxError('DirectConnectionRequired', `${problem}. Use a direct connection: give --database-url`, { cause })
 
 export async function runAll(run: RunSql, statements: readonly string[]): Promise<void> {
   for (const sql of statements) await run(sql)

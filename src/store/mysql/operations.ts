@@ -18,6 +18,8 @@ export const operations: Engine['operations'] = {
     repeatable: true,
   }),
 
+  wakeUnrouted: (schema, maxRows) => ({ sql: `CALL ${routine(schema, 'wake_unrouted')}(${maxRows})`, repeatable: false }),
+
   // A transaction's own id changes when it first writes.
   openTransactions: () => ({
     sql: `SELECT CONCAT(trx_mysql_thread_id, ' ', trx_started) AS id
@@ -225,8 +227,13 @@ function queued(schema: string, filter: ActionFilter, parameters: Record<string,
 /** Selects the events of a replay: those that left the queues, unless they are queued again or this replay has taken them. */
 function replayed(schema: string, filter: ActionFilter, parameters: Record<string, SqlParameter>, limit: string): string {
   const outbox = quotedSchema(schema)
-  const { ofReceipts, inReceipts } = conditionsFor(eventFilterOf(filter), parameters, dialect)
-  const { fromMs, ids, aggregateId, orderingKey, replayId } = filter
+  const { ofReceipts } = conditionsFor(eventFilterOf(filter), parameters, dialect)
+  const { fromMs, periodFromMs = fromMs, ids, aggregateId, orderingKey, replayId } = filter
+  const inPeriod = conditionsFor({ ...eventFilterOf(filter), fromMs: undefined }, parameters, dialect).inReceipts()
+  if (periodFromMs !== undefined) {
+    parameters['period_from'] = periodFromMs
+    inPeriod.push(`s.at >= ${dialect.timestamp(':period_from')}`)
+  }
   parameters['outcome'] = filter.status ?? 'delivered'
   if (replayId !== undefined) parameters['replay_id'] = replayId
 
@@ -242,7 +249,7 @@ function replayed(schema: string, filter: ActionFilter, parameters: Record<strin
     WHERE s.event_id = m.id
       AND ${filter.to === undefined ? 's.destination = m.destination' : 'TRUE'}
       AND (s.at, s.destination) < (m.at, m.destination)
-      AND ${[...inReceipts(), hasOutcome].join(' AND ')}`)
+      AND ${[...inPeriod, hasOutcome].join(' AND ')}`)
   const isNotTaken = `NOT EXISTS (
     SELECT 1
     FROM ${outbox}.receipts r
@@ -273,5 +280,6 @@ function replayed(schema: string, filter: ActionFilter, parameters: Record<strin
     ${limit}`
 }
 
-/** Removes the target and the replay id, which are not conditions on events. */
-const eventFilterOf = ({ to: _to, replayId: _replayId, ...filter }: ActionFilter): EventFilter => filter
+/** Removes the fields that are not conditions on events. */
+const eventFilterOf = ({ to: _to, replayId: _replayId, periodFromMs: _periodFromMs, ...filter }: ActionFilter): EventFilter =>
+  filter

@@ -13,6 +13,11 @@ export const operations: Engine['operations'] = {
     repeatable: true,
   }),
 
+  wakeUnrouted: (schema, maxRows) => ({
+    sql: `SELECT 1 AS woken FROM ${quotedSchema(schema)}.wake_unrouted(${maxRows})`,
+    repeatable: false,
+  }),
+
   // Autovacuum has no user.
   openTransactions: () => ({
     sql: `SELECT held.virtualtransaction AS id

@@ -4,12 +4,15 @@ import { engineOf } from '../engine.js'
 import type { OperatorAction, ActionFilter, PlannedAction } from '../shared/engine-port.js'
 import { readAllRows } from '../shared/large-results.js'
 import { integer, integerOrNull, single, text } from '../shared/row.js'
+import { type ActionOptions, filterOfBatch, partsOf } from './replay-parts.js'
 
 /** Describes the events that an action would change. */
 export interface ActionPreview {
   readonly events: number
   /** Number of affected ordering keys, counted once for each destination. */
   readonly keys: number
+  /** True if a replay was counted in parts. `keys` is then the most that one part has. */
+  readonly mayHaveMoreKeys?: true
   /** Counts the events by destination, which for a reroute or replay is the target. */
   readonly destinations: readonly { readonly destination: string; readonly events: number }[]
   /** The ids of the first ten events. */
@@ -52,9 +55,42 @@ export async function previewAction(
   executor: SqlExecutor,
   schema: string,
   planned: PlannedAction,
-  options?: SqlCallOptions,
+  options?: ActionOptions,
 ): Promise<ActionPreview> {
   await requireConfigured(executor, schema, planned, options)
+  let total: ActionPreview = { events: 0, keys: 0, destinations: [], sample: [] }
+  for await (const filter of partsOf(executor, schema, planned, options)) {
+    const maxRows = planned.maxRows && planned.maxRows - total.events
+    const part = await previewPart(executor, schema, { ...planned, filter, maxRows }, options)
+    if (total.events === 0) total = part
+    else if (part.events > 0)
+      total = { ...addPreviews(total, part), keys: Math.max(total.keys, part.keys), mayHaveMoreKeys: true }
+    if (total.events === planned.maxRows) break
+  }
+  return total
+}
+
+type PreviewCounts = Pick<ActionPreview, 'events' | 'destinations' | 'sample'>
+
+/** Adds up the previews of two sets of events. */
+export function addPreviews(first: PreviewCounts, second: PreviewCounts): PreviewCounts {
+  const counts = new Map<string, number>()
+  for (const one of [...first.destinations, ...second.destinations]) {
+    counts.set(one.destination, (counts.get(one.destination) ?? 0) + one.events)
+  }
+  return {
+    events: first.events + second.events,
+    destinations: [...counts].map(([destination, events]) => ({ destination, events })),
+    sample: [...first.sample, ...second.sample].slice(0, 10),
+  }
+}
+
+async function previewPart(
+  executor: SqlExecutor,
+  schema: string,
+  planned: PlannedAction,
+  options?: SqlCallOptions,
+): Promise<ActionPreview> {
   const { operations, quoted } = await engineOf(executor, options)
   const select = async (selection: PlannedAction, sql: (chosen: string) => string) => {
     const { sql: chosen, parameters } = operations.chosen(schema, selection)
@@ -198,8 +234,9 @@ export async function applyAction(
   executor: SqlExecutor,
   schema: string,
   planned: OperatorAction,
-  options?: SqlCallOptions,
+  options?: ActionOptions,
 ): Promise<number> {
   await requireConfigured(executor, schema, planned, options)
-  return (await engineOf(executor, options)).operations.apply(executor, schema, planned, options)
+  const filter = await filterOfBatch(executor, schema, planned, options)
+  return (await engineOf(executor, options)).operations.apply(executor, schema, { ...planned, filter }, options)
 }

@@ -1,8 +1,11 @@
-import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
+import type { SqlCallOptions, SqlDatabase, SqlExecutor } from '../../core/ports/index.js'
 import { destinationsOf, type Routing } from '../../core/model/route.js'
 import { engineOf } from '../engine.js'
 import { executeReadCommitted } from '../postgres/read-committed.js'
-import { integer, text } from '../shared/row.js'
+import { readAllRows } from '../shared/large-results.js'
+import { integer, single, text } from '../shared/row.js'
+
+const WAKE_BATCH_EVENTS = 50_000
 
 /** Counts the events at a destination that is not configured. No relay delivers them. */
 export interface StrandedEvents {
@@ -17,7 +20,7 @@ export interface StrandedEvents {
  * await configure(database, 'outbox', { destinations: ['bus'], routes: [{ eventType: '*', to: 'bus' }] })
  */
 export async function configure(
-  executor: SqlExecutor,
+  executor: SqlExecutor | SqlDatabase,
   schema: string,
   { destinations, routes, targets = {} }: Routing,
   options?: SqlCallOptions,
@@ -29,16 +32,49 @@ export async function configure(
   }))
   const { operations, quoted } = await engineOf(executor, options)
   const named = destinations.map((name) => ({ name, target: targets[name] }))
+  if ('begin' in executor) await wakeUnroutedAhead(executor, schema, WAKE_BATCH_EVENTS, options)
   await executeReadCommitted(executor, operations.configure(schema, JSON.stringify(named), JSON.stringify(rows)), options)
-  const sql = `SELECT q.destination, COUNT(*) AS events
-    FROM ${quoted(schema)}.queue q
+  // The queue is grouped before the join, which would otherwise run for each event.
+  const sql = `SELECT q.destination, q.events
+    FROM (SELECT destination, COUNT(*) AS events FROM ${quoted(schema)}.queue GROUP BY destination) q
     LEFT JOIN ${quoted(schema)}.destinations d ON d.name = q.destination
     WHERE d.configured IS NOT TRUE
       AND q.destination <> ''
-    GROUP BY q.destination
     ORDER BY q.destination`
-  const result = await executor.execute({ sql, repeatable: true }, options)
-  return result.rows.map((row) => ({ destination: text(row, 'destination'), events: integer(row, 'events') }))
+  const stranded = await readAllRows(executor, { sql, repeatable: true }, ['destination'], options)
+  return stranded.map((row) => ({ destination: text(row, 'destination'), events: integer(row, 'events') }))
+}
+
+/**
+ * Wakes all full batches of the unrouted events, so that few are left for the one statement that stores the routes. That
+ * statement still wakes whatever sleeps, so the order of events does not depend on this step.
+ *
+ * The batches share a transaction, because a relay would put each to sleep again under the old routes.
+ */
+export async function wakeUnroutedAhead(
+  database: SqlDatabase,
+  schema: string,
+  batchEvents: number,
+  options?: SqlCallOptions,
+): Promise<void> {
+  const { operations, quoted } = await engineOf(database, options)
+  const sql = `SELECT COUNT(*) AS events
+    FROM ${quoted(schema)}.queue
+    WHERE destination = ''
+      AND next_at IS NULL
+      AND failed_at IS NULL`
+  const asleep = integer(single((await database.execute({ sql, repeatable: true }, options)).rows), 'events')
+  if (asleep < batchEvents) return
+  const transaction = await database.begin(options)
+  try {
+    for (let left = asleep; left >= batchEvents; left -= batchEvents) {
+      await transaction.execute(operations.wakeUnrouted(schema, batchEvents), options)
+    }
+    await transaction.commit(options)
+  } catch (error) {
+    await transaction.rollback()
+    throw error
+  }
 }
 
 /** Gives a new destination its row, so that it can be paused before it is configured. */

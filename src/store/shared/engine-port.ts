@@ -45,6 +45,8 @@ export interface ActionFilter extends EventFilter {
   readonly to?: string | undefined
   /** A replay with the same UUID continues where the last one ended. The default is the request id. */
   readonly replayId?: string | undefined
+  /** If `fromMs` starts one part of a replay's period, this starts the whole. An event belongs to the part of its first receipt. */
+  readonly periodFromMs?: number | undefined
   /** Marks replayed messages, so that consumers with an inbox handle them again. */
   readonly again?: boolean | undefined
 }
@@ -152,6 +154,7 @@ export interface Engine {
   /** Operators and deployments run these statements. */
   readonly operations: {
     configure(schema: string, destinations: string, routes: string): SqlStatement
+    wakeUnrouted(schema: string, maxRows: number): SqlStatement
     /** Selects an `id` for each transaction of another session that has written, or that holds a snapshot. */
     openTransactions(): SqlStatement
     /**

@@ -2,6 +2,8 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { expect, it, onTestFinished } from 'vitest'
+import { adoptTable, requireTimeToList } from '../../../src/operations/adopt/adopt.js'
+import { planAdoption } from '../../../src/operations/adopt/plan.js'
 import { like, startAdoptionRig } from '../../support/adoption-rig.js'
 
 const rig = await startAdoptionRig()
@@ -238,6 +240,25 @@ it.runIf(rig.isMysql)(
     )
   },
 )
+
+it('asks for a direct connection, before it changes anything, if a table is too large for the Data API', async () => {
+  await rig.createTable()
+  await admin.query(insert)
+  const refusal = /^the table is too large for the Data API.*--database-url$/
+  const context = { ...(await rig.contextOf({ through: 'data-api' })), hasStatementLimit: true }
+  const adoption = await planAdoption(context, { table: 'box', pending: 'NOT sent' })
+
+  const fault = { kind: 'error', name: 'StatementTimeoutException', status: 400, message: 'Request timed out' } as const
+  rig.api.inject({ match: 'AS ids', fault })
+  await expect(adoptTable(context, adoption, () => undefined)).rejects.toThrow(refusal)
+  let nowMs = 0
+  const clock = { ...context.clock, nowMs: () => (nowMs += 16_000) }
+  await expect(adoptTable({ ...context, clock }, adoption, () => undefined)).rejects.toThrow(refusal)
+  expect(await admin.query('SELECT * FROM outbox.adoptions')).toEqual([])
+
+  expect(() => requireTimeToList(context, 1_000_001, 0)).toThrow(refusal)
+  expect(() => requireTimeToList({}, 1_000_001, 16_000)).not.toThrow()
+})
 
 it.runIf(rig.isMysql)('resets the session of a failed step, which the Data API may reuse', async () => {
   await rig.createTable()

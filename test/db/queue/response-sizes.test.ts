@@ -9,6 +9,7 @@ import { readEventDetails } from '../../../src/store/queries/event-history.js'
 import { listEvents } from '../../../src/store/queries/events.js'
 import { readTraffic } from '../../../src/store/queries/traffic.js'
 import { applyAction, countQueued, previewAction, readActionProgress } from '../../../src/store/queue/actions.js'
+import { configure } from '../../../src/store/queue/configure.js'
 import { createOutboxStore } from '../../../src/store/queue/outbox-store.js'
 import { startTestDataApi } from '../../support/data-api.js'
 import { startMysqlDataApi } from '../../support/mysql.js'
@@ -50,6 +51,8 @@ const reports: Record<string, (executor: SqlExecutor) => Promise<unknown>> = {
   'the audit log': (executor) => searchAuditLog(executor, 'outbox', { limit: 500 }),
   'the backlog': async (executor) =>
     (await createOutboxStore(executor, { schema: 'outbox' }).backlog()).map(({ destination, due }) => [destination, due]),
+  'the stranded events': (executor) =>
+    configure(executor, 'outbox', { destinations: ['a'], routes: [{ eventType: '*', to: 'a' }] }),
   'the list of destinations': (executor) => readDestinations(executor, 'outbox'),
   'the count of an action': (executor) => countQueued(executor, 'outbox', {}),
   'the preview of an action': (executor) => previewAction(executor, 'outbox', { action: 'discard', filter: {} }),

@@ -318,8 +318,8 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     name: 'backlog-age-from-created-at',
     breaks: 'the backlog ages by the clocks of the services',
     file: postgresFunction('backlog'),
-    find: 'min(x.due_at) FILTER',
-    replace: 'min((SELECT e.created_at FROM events e WHERE e.id = x.event_id)) FILTER',
+    find: 'THEN x.due_at END',
+    replace: 'THEN (SELECT e.created_at FROM events e WHERE e.id = x.event_id) END',
     killers: [
       {
         file: 'test/db/queue/backlog.test.ts',
@@ -328,8 +328,8 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     ],
     mysql: {
       file: mysqlFunction('backlog'),
-      find: 'q.due_at, NULL)) AS oldest_due',
-      replace: '(SELECT e.created_at FROM outbox.events e WHERE e.id = q.event_id), NULL)) AS oldest_due',
+      find: 'MIN(due_at) AS due_at',
+      replace: 'MIN((SELECT e.created_at FROM outbox.events e WHERE e.id = event_id)) AS due_at',
     },
   },
 ]

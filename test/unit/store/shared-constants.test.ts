@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { maxHeadersBytes } from '../../../src/client/writer/validate-event.js'
-import { pausedByOperator } from '../../../src/core/model/backlog.js'
+import { maxCountedEvents, pausedByOperator } from '../../../src/core/model/backlog.js'
 import { RETRY_AFTER } from '../../../src/core/model/outcome.js'
 import { TEXT_CHARACTERS } from '../../../src/store/queue/settlement.js'
 import { allFiles, readSchemaDefinition } from '../../../src/store/schema-files.js'
@@ -22,6 +22,7 @@ test.each([
     MAX_INLINE_PAYLOAD_BYTES,
     /(?:c_max_(?:inline|payload)\w*bytes +(?:CONSTANT integer :=|INT DEFAULT) |length\(\S*payload\) <= )(\d+)/gi,
   ],
+  ['the most counted events', maxCountedEvents, /queue LIMIT (\d+)\)/g],
   ['the largest headers', maxHeadersBytes, /length\(\S*headers\) <= (\d+)/gi],
   ['the longest stored error', TEXT_CHARACTERS, /(?:c_max_error_chars [^,;)\d]+|left\(p_reason, |\berror +VARCHAR\()(\d{4})/gi],
   ["the code of an operator's pause", pausedByOperator, /'(Paused\w+)'/g],

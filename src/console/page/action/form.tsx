@@ -56,7 +56,7 @@ export function Form({ intent, preview, reason, setReason, begin }: Props) {
     >
       <p class="count" role="status">
         <strong>{countText(events, 'event')}</strong>
-        {keys > 0 && ` of ${countText(keys, 'ordering key')}`}
+        {keys > 0 && ` of ${preview.mayHaveMoreKeys ? 'at least ' : ''}${countText(keys, 'ordering key')}`}
       </p>
       {overtaking !== undefined && (
         <p class="error-banner">

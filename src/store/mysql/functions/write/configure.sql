@@ -12,7 +12,7 @@ BEGIN
 
   DECLARE v_polls_left INT DEFAULT 50;
   DECLARE v_session_timeout INT DEFAULT @@SESSION.innodb_lock_wait_timeout;
-  DECLARE v_wanted, v_stored, v_locked, v_parked JSON;
+  DECLARE v_wanted, v_stored, v_locked JSON;
   DECLARE v_routes_differ, v_is_busy BOOLEAN;
   DECLARE lock_not_available CONDITION FOR 3572;
   DECLARE CONTINUE HANDLER FOR lock_not_available SET v_is_busy = TRUE;
@@ -84,22 +84,7 @@ BEGIN
   )) given
   ON DUPLICATE KEY UPDATE configured = TRUE, target = COALESCE(given.target, destinations.target);
 
-  -- This wakes the unrouted events, so that reroute() tries the new routes. Updating them by primary key locks no gap.
-  -- An event with an ordering key is never scheduled. If the clock has stepped back, it must not wait outside its new queue,
-  -- where later events of its key would overtake it.
-  SELECT JSON_ARRAYAGG(seq)
-  INTO v_parked
-  FROM queue FORCE INDEX (queue_next)
-  WHERE destination = ''
-    AND suspect = FALSE
-    AND (next_at IS NULL OR (ordering_key IS NOT NULL AND next_at > UTC_TIMESTAMP(3)))
-    AND failed_at IS NULL;
-
-  UPDATE JSON_TABLE(v_parked, '$[*]' COLUMNS (seq BIGINT PATH '$')) parked
-  STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
-    ON queued.seq = parked.seq
-    AND queued.destination = ''
-  SET queued.next_at = IF(queued.ordering_key IS NULL, queued.due_at, LEAST(queued.due_at, UTC_TIMESTAMP(3)));
+  CALL wake_unrouted(NULL);
 
   COMMIT;
 END

@@ -5,22 +5,48 @@ CREATE PROCEDURE outbox.reroute_horizon(p_destination VARCHAR(255), OUT p_horizo
 READS SQL DATA
 BEGIN
   DECLARE c_no_horizon BIGINT DEFAULT 9223372036854775807;
+  DECLARE c_too_many_events INT DEFAULT 1000000;
+
+  DECLARE v_events BIGINT;
   DECLARE v_keyed_until DATETIME(3) DEFAULT UTC_TIMESTAMP(3) + INTERVAL 1 MINUTE; -- reroute.sql has the reason.
 
-  WITH first_of_type AS (
-    SELECT /*+ NO_ICP(q) */ q.event_type, MIN(q.seq) AS seq
+  SELECT COUNT(*)
+  INTO v_events
+  FROM (
+    SELECT /*+ NO_ICP(q) */ 1
     -- This index skips the events that are known to have no route. take.sql explains NO_ICP.
     FROM queue q FORCE INDEX (queue_next)
     WHERE q.destination = ''
       AND q.suspect = FALSE
       AND q.next_at <= v_keyed_until
-      AND q.ordering_key IS NOT NULL
-    GROUP BY q.event_type
-  )
-  SELECT COALESCE(MIN(f.seq), c_no_horizon)
-  INTO p_horizon
-  FROM first_of_type f
-  -- There is usually no such event, and in this order the routes are then not read.
-  STRAIGHT_JOIN routes r ON r.destination = p_destination
-  WHERE r.place = (SELECT MIN(m.place) FROM routes m WHERE f.event_type LIKE m.event_type);
+      AND q.bytes >= 0 -- take.sql explains this condition.
+    LIMIT c_too_many_events
+  ) counted;
+
+  IF v_events = 0 THEN
+    SET p_horizon = c_no_horizon;
+  ELSEIF v_events = c_too_many_events THEN
+    -- This reads only the index, which is many times faster. It also holds back the destinations that get none of the events.
+    SELECT MIN(q.seq)
+    INTO p_horizon
+    FROM queue q FORCE INDEX (queue_next)
+    WHERE q.destination = ''
+      AND q.suspect = FALSE
+      AND q.next_at <= v_keyed_until;
+  ELSE
+    WITH first_of_type AS (
+      SELECT /*+ NO_ICP(q) */ q.event_type, MIN(q.seq) AS seq
+      FROM queue q FORCE INDEX (queue_next)
+      WHERE q.destination = ''
+        AND q.suspect = FALSE
+        AND q.next_at <= v_keyed_until
+        AND q.ordering_key IS NOT NULL
+      GROUP BY q.event_type
+    )
+    SELECT COALESCE(MIN(f.seq), c_no_horizon)
+    INTO p_horizon
+    FROM first_of_type f
+    STRAIGHT_JOIN routes r ON r.destination = p_destination
+    WHERE r.place = (SELECT MIN(m.place) FROM routes m WHERE f.event_type LIKE m.event_type);
+  END IF;
 END

@@ -1,5 +1,8 @@
 -- Counts the undelivered events of each destination in one read of the queues. The destination '' holds events without a route.
 -- oldest_due_ms is the age of the oldest event that is due and neither failed nor acknowledged, or null if there is none.
+--
+-- The counts cover 2,000,000 queued events, so that no backlog makes this statement time out. What the alarms need comes from
+-- indexes, and holds for any backlog: the ages, and whether there is a due, failed or suspected event.
 CREATE OR REPLACE FUNCTION backlog()
 RETURNS TABLE (
   destination text, configured boolean, target text, paused_ms bigint, error_code text, error text, oldest_due_ms bigint,
@@ -10,26 +13,69 @@ LANGUAGE sql
 STABLE
 SECURITY DEFINER
 SET search_path FROM CURRENT
+-- Without these, stale statistics could turn each lookup into a read of the queue. claim.sql explains jit.
+SET enable_indexscan = on
+SET enable_bitmapscan = off
+SET jit = off
 AS $$
   -- MATERIALIZED reads the clock once, not for each row.
-  WITH clock AS MATERIALIZED (
+  WITH RECURSIVE clock AS MATERIALIZED (
     SELECT clock_timestamp() AS now
   ),
   counts AS (
     SELECT
       x.destination,
-      min(x.due_at) FILTER (WHERE x.failed_at IS NULL AND x.due_at <= t.now AND NOT x.acknowledged) AS oldest_due,
       count(*) FILTER (WHERE x.failed_at IS NULL AND x.due_at <= t.now AND NOT x.acknowledged) AS due,
       count(*) FILTER (WHERE x.failed_at IS NULL AND x.due_at > t.now) AS scheduled,
       count(*) FILTER (WHERE x.failed_at IS NULL AND x.tries > 0) AS retrying,
       count(*) FILTER (WHERE x.crashes > 2 AND NOT x.acknowledged) AS suspected,
       count(*) FILTER (WHERE x.acknowledged) AS acknowledged,
       count(x.failed_at) FILTER (WHERE NOT x.acknowledged) AS failed,
-      min(x.failed_at) FILTER (WHERE NOT x.acknowledged) AS oldest_failed,
       count(DISTINCT x.ordering_key) FILTER (WHERE x.failed_at IS NOT NULL) AS blocked_keys
-    FROM queue x
+    FROM (SELECT * FROM queue LIMIT 2000000) x
     CROSS JOIN clock t
     GROUP BY x.destination
+  ),
+  -- A writer can name any destination, so the names come from the queue, with one lookup for each.
+  queues (destination) AS (
+    SELECT min(x.destination) FROM queue x WHERE NOT x.acknowledged
+    UNION ALL
+    SELECT (SELECT min(x.destination) FROM queue x WHERE NOT x.acknowledged AND x.destination > k.destination)
+    FROM queues k
+    WHERE k.destination IS NOT NULL
+  ),
+  -- Both orders are that of queue_age.
+  heads AS MATERIALIZED (
+    SELECT
+      k.destination,
+      (
+        SELECT CASE WHEN x.due_at <= t.now THEN x.due_at END
+        FROM queue x
+        WHERE x.destination = k.destination
+          AND NOT x.acknowledged
+          AND x.failed_at IS NULL
+        ORDER BY x.failed_at, x.due_at
+        LIMIT 1
+      ) AS oldest_due,
+      (
+        SELECT x.failed_at
+        FROM queue x
+        WHERE x.destination = k.destination
+          AND NOT x.acknowledged
+          AND x.failed_at IS NOT NULL
+        ORDER BY x.failed_at, x.due_at
+        LIMIT 1
+      ) AS oldest_failed,
+      (
+        SELECT count(*) FILTER (WHERE x.crashes > 2 AND NOT x.acknowledged)
+        FROM queue x
+        WHERE x.destination = k.destination
+          AND x.suspect
+          AND x.next_at IS NOT NULL
+      ) AS suspects_awake
+    FROM queues k
+    CROSS JOIN clock t
+    WHERE k.destination IS NOT NULL
   )
   SELECT
     COALESCE(d.name, q.destination),
@@ -40,16 +86,16 @@ AS $$
     CASE WHEN d.failures > 0 THEN d.error_code END,
     CASE WHEN d.failures > 0 THEN d.error END,
     CAST(extract(epoch FROM n.now - q.oldest_due) * 1000 AS bigint),
-    COALESCE(q.due, 0),
+    greatest(q.due, num_nonnulls(q.oldest_due)),
     COALESCE(q.scheduled, 0),
     COALESCE(q.retrying, 0),
-    COALESCE(q.suspected, 0),
+    greatest(q.suspected, q.suspects_awake, 0),
     COALESCE(q.acknowledged, 0),
-    COALESCE(q.failed, 0),
+    greatest(q.failed, num_nonnulls(q.oldest_failed)),
     CAST(extract(epoch FROM n.now - q.oldest_failed) * 1000 AS bigint),
     COALESCE(q.blocked_keys, 0)
   FROM destinations d
-  FULL JOIN counts q ON q.destination = d.name
+  FULL JOIN (counts FULL JOIN heads USING (destination)) q ON q.destination = d.name
   CROSS JOIN clock n
   WHERE d.configured OR q.destination IS NOT NULL
   ORDER BY 1

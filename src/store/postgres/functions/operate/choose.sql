@@ -7,6 +7,7 @@
 --   errorCode         'TooLarge' also matches the other codes for an oversized event
 --   status            'scheduled', 'pending' or 'failed'; for a replay 'delivered' (the default) or 'discarded'
 --   fromMs, untilMs   when the event became due, failed, or was delivered or discarded
+--   periodFromMs      if fromMs starts one part of a replay's period, the start of the whole period
 --   to                the target of a reroute or replay
 --   replayId          leaves out what this replay has taken already
 CREATE OR REPLACE FUNCTION choose(p_action text, p_filter text, p_max_rows integer)
@@ -26,7 +27,7 @@ BEGIN
   INTO f
   FROM json_to_record(CAST(p_filter AS json)) AS r(
     ids uuid[], "aggregateId" text, "orderingKey" text, "eventType" text, destination text, "errorCode" text, status text,
-    "fromMs" double precision, "untilMs" double precision, "to" text, "replayId" uuid
+    "fromMs" double precision, "untilMs" double precision, "periodFromMs" double precision, "to" text, "replayId" uuid
   );
 
   IF f."aggregateId" IS NOT NULL OR f."orderingKey" IS NOT NULL THEN
@@ -51,7 +52,7 @@ BEGIN
         AND (f."errorCode" IS NULL
           OR r.error_code = f."errorCode"
           OR f."errorCode" = 'TooLarge' AND r.error_code LIKE '%TooLarge%')
-        AND (f."fromMs" IS NULL OR r.at >= to_timestamp(f."fromMs" / 1000))
+        AND (f."fromMs" IS NULL OR r.at >= to_timestamp(COALESCE(f."periodFromMs", f."fromMs") / 1000))
         AND (f."untilMs" IS NULL OR r.at < to_timestamp(f."untilMs" / 1000))
         AND (r.outcome = 'delivered' OR NOT EXISTS (
           SELECT 1
@@ -64,6 +65,7 @@ BEGIN
     SELECT m.event_id, m.target, m.ordering_key, false, m.at, CAST(NULL AS timestamptz)
     FROM matching m
     WHERE (f.ids IS NULL OR m.event_id = ANY (f.ids))
+      AND (f."periodFromMs" IS NULL OR m.at >= to_timestamp(f."fromMs" / 1000))
       -- An event that was deleted by hand cannot be queued. A batch of such events would end the replay too early.
       AND EXISTS (SELECT FROM events e WHERE e.id = m.event_id OFFSET 0)
       -- An event can have several receipts. Only its first counts, so that the limit counts events.

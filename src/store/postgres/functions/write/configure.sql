@@ -7,8 +7,6 @@ RETURNS void
 LANGUAGE plpgsql
 SET search_path FROM CURRENT
 AS $$
-DECLARE
-  c_unrouted CONSTANT text := '';
 BEGIN
   PERFORM require_read_committed();
 
@@ -38,12 +36,5 @@ BEGIN
   CROSS JOIN json_array_elements_text(given.route -> 'to') AS target (name)
   ON CONFLICT DO NOTHING;
 
-  -- This wakes the unrouted events, so that reroute() tries the new routes.
-  -- An event with an ordering key is never scheduled. If the clock has stepped back, it must not wait outside its new queue,
-  -- where later events of its key would overtake it.
-  UPDATE queue
-  SET next_at = CASE WHEN ordering_key IS NULL THEN due_at ELSE least(due_at, clock_timestamp()) END
-  WHERE destination = c_unrouted
-    AND (next_at IS NULL OR (ordering_key IS NOT NULL AND next_at > clock_timestamp()))
-    AND failed_at IS NULL;
+  PERFORM wake_unrouted(NULL);
 END $$;

@@ -1,0 +1,147 @@
+-- Leases due events to a relay, from the queues in p_destinations that are not paused. A claim holds at most p_max_rows events
+-- and about p_max_bytes.
+--
+-- p_destinations is a JSON object that maps each name to its limits, all of which are optional:
+--   "maxRetries"     at most this many events that were rejected before
+--   "noSuspects"     no suspected poison events
+--   "extraLeaseMs"   a lease that is this much longer
+--   "maxPerSecond"   the rate of all claims together
+--   "headsOnly"      only the first event of each key
+--
+-- An event is a suspect if a relay crashed while holding it. If suspects with at most p_max_crashes crashes are due, the claim
+-- returns some of them and nothing else, so that another crash casts no suspicion on other events.
+--
+-- A repeated call with the same token returns the same events, cut to p_max_rows for each queue.
+--
+-- Returns a JSON array with one array for each event, or NULL if there is none. Each begins the fields of claim-fields.ts, in
+-- their order, and the caller appends those from the table events. Objects with names would take three times as long to build.
+CREATE FUNCTION outbox.claim_3aa6a46a(
+  p_token CHAR(36),
+  p_relay VARCHAR(255),
+  p_destinations LONGTEXT,
+  p_max_crashes INT,
+  p_max_rows INT,
+  p_max_bytes INT,
+  p_lease_ms INT
+)
+RETURNS JSON
+MODIFIES SQL DATA
+BEGIN
+  DECLARE c_unrouted VARCHAR(255) DEFAULT '';
+  DECLARE c_epoch DATETIME DEFAULT '1970-01-01';
+
+  DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
+  DECLARE v_destinations JSON DEFAULT JSON_KEYS(p_destinations);
+  DECLARE v_limits JSON;
+  DECLARE v_rows_left INT DEFAULT p_max_rows;
+  DECLARE v_bytes_left INT DEFAULT p_max_bytes;
+  DECLARE v_destination VARCHAR(255);
+  DECLARE v_max_crashes INT;
+  DECLARE v_is_repeat, v_has_floor, v_no_more_queues BOOLEAN DEFAULT FALSE;
+  DECLARE v_claimed JSON;
+
+  -- Suspects come first. Destinations take turns, beginning with the one that was claimed from longest ago.
+  DECLARE due_queues CURSOR FOR
+    SELECT destination.name, lane.max_crashes, destination.floor_next_at IS NOT NULL
+    FROM destinations destination
+    CROSS JOIN (SELECT 0 AS max_crashes UNION SELECT p_max_crashes) lane
+    WHERE destination.name MEMBER OF (v_destinations)
+      AND destination.paused_until <= v_now
+      AND has_due_events_2fcdce6f(destination.name, lane.max_crashes > 0, destination.floor_next_at)
+    ORDER BY
+      lane.max_crashes DESC,
+      -- This spares a relay with one destination a scan of its leases.
+      IF(
+        JSON_LENGTH(v_destinations) = 1,
+        NULL,
+        (SELECT MAX(lease.taken_at) FROM leases lease WHERE lease.destination = destination.name)
+      ),
+      destination.name;
+  DECLARE CONTINUE HANDLER FOR NOT FOUND SET v_no_more_queues = TRUE;
+
+  -- Take the destination locks before reading anything: the function's only snapshot begins with its first SELECT.
+  CALL lock_destinations_07e291b5(JSON_ARRAY_APPEND(v_destinations, '$', c_unrouted));
+
+  SELECT COUNT(*) > 0
+  INTO v_is_repeat
+  FROM leases lease
+  WHERE lease.token = p_token;
+
+  IF v_is_repeat THEN
+    -- The relay asks for fewer rows if the first response was too large.
+    UPDATE leases lease FORCE INDEX (leases_token) -- A scan would lock the leases of other destinations.
+    SET lease.events = (
+      SELECT JSON_ARRAYAGG(kept.seq)
+      FROM (
+        SELECT leased.seq
+        FROM JSON_TABLE(lease.events, '$[*]' COLUMNS (seq BIGINT PATH '$')) leased
+        ORDER BY leased.seq
+        LIMIT p_max_rows
+      ) kept
+    )
+    WHERE lease.token = p_token
+      AND JSON_LENGTH(lease.events) > p_max_rows;
+  ELSE
+    CALL reroute_114cdbbf();
+    CALL expire_leases_372eda88(v_destinations);
+    CALL reset_idle_destinations_096afa53(v_destinations);
+    CALL renew_floors_3894626b(v_destinations, p_max_crashes > 1);
+
+    OPEN due_queues;
+    fill_claim: LOOP
+      FETCH due_queues INTO v_destination, v_max_crashes, v_has_floor;
+      IF v_no_more_queues THEN
+        LEAVE fill_claim;
+      END IF;
+
+      SET v_limits = JSON_EXTRACT(p_destinations, CONCAT('$.', JSON_QUOTE(v_destination)));
+      IF v_max_crashes > 0 AND JSON_CONTAINS(v_limits, '{"noSuspects": true}') THEN
+        ITERATE fill_claim;
+      END IF;
+
+      IF NOT v_has_floor THEN
+        CALL renew_floor_837f7462(v_destination);
+      END IF;
+
+      CALL take_55888c59(p_token, p_relay, v_destination, v_max_crashes, v_rows_left, v_bytes_left, p_lease_ms, v_limits);
+
+      -- Stop when the claim is full or holds a suspect.
+      IF v_rows_left <= 0 OR v_bytes_left <= 0 OR (v_max_crashes > 0 AND v_rows_left < p_max_rows) THEN
+        LEAVE fill_claim;
+      END IF;
+    END LOOP fill_claim;
+    CLOSE due_queues;
+  END IF;
+
+  SELECT JSON_ARRAYAGG(JSON_ARRAY(
+    queued.event_id,
+    queued.destination,
+    CAST(queued.seq AS CHAR), -- A JSON number could lose its last digits.
+    queued.attempts,
+    queued.tries,
+    queued.crashes,
+    -- This is others_accepted. An untried event is marked if it is older than the last recovery.
+    CASE
+      WHEN queued.tries > 0 THEN IF(destination.accepted_at > queued.tried_at, 1, 0)
+      ELSE IF(COALESCE(queued.next_at, queued.due_at) <= destination.recovered_at, 1, 0)
+    END,
+    queued.skips,
+    queued.replay_id,
+    queued.again,
+    TIMESTAMPDIFF(MICROSECOND, c_epoch, queued.due_at) DIV 1000,
+    destination.failures
+  ))
+  INTO v_claimed
+  FROM leases lease
+  JOIN destinations destination
+    ON destination.name = lease.destination
+  CROSS JOIN JSON_TABLE(lease.events, '$[*]' COLUMNS (seq BIGINT PATH '$')) leased
+  STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY) -- One lookup for each event, even if the queue seems empty.
+    ON queued.seq = leased.seq
+    AND queued.destination = lease.destination
+  WHERE lease.token = p_token;
+
+  RETURN v_claimed;
+END
+//
+GRANT EXECUTE ON FUNCTION outbox.claim_3aa6a46a TO outbox_relay

@@ -1,0 +1,105 @@
+-- Stores the destinations and routes of a deployment, in a transaction of its own.
+--
+-- p_destinations is a JSON array of {"name", "target"}. p_routes is a JSON array of {"eventType", "to", "skips"}, in which
+-- "eventType" is a LIKE pattern and "to" is an array of names. The first route that matches an event's type applies.
+--
+-- An open SERIALIZABLE writer holds shared locks on the routes. While this procedure waits for them, relays and other such
+-- writers wait behind it. So it polls for 5 seconds, waits for one more, and fails with error 1205, which the caller retries.
+CREATE PROCEDURE outbox.configure_5612c861(p_destinations LONGTEXT, p_routes LONGTEXT)
+MODIFIES SQL DATA
+BEGIN
+  DECLARE c_poll_seconds DECIMAL(3, 2) DEFAULT 0.1;
+
+  DECLARE v_polls_left INT DEFAULT 50;
+  DECLARE v_session_timeout INT DEFAULT @@SESSION.innodb_lock_wait_timeout;
+  DECLARE v_wanted, v_stored, v_locked, v_parked JSON;
+  DECLARE v_routes_differ, v_is_busy BOOLEAN;
+  DECLARE lock_not_available CONDITION FOR 3572;
+  DECLARE CONTINUE HANDLER FOR lock_not_available SET v_is_busy = TRUE;
+  DECLARE EXIT HANDLER FOR SQLEXCEPTION
+  BEGIN
+    ROLLBACK;
+    SET SESSION innodb_lock_wait_timeout = v_session_timeout;
+    RESIGNAL;
+  END;
+
+  -- Objects with the same members are equal, whatever order the rows come in.
+  SELECT JSON_OBJECTAGG(CONCAT(place, ' ', destination), JSON_ARRAY(place, event_type, destination, skips))
+  INTO v_wanted
+  FROM JSON_TABLE(p_routes, '$[*]' COLUMNS (
+    place FOR ORDINALITY,
+    event_type VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.eventType',
+    skips BOOLEAN PATH '$.skips',
+    NESTED PATH '$.to[*]' COLUMNS (destination VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$')
+  )) given;
+
+  REPEAT
+    START TRANSACTION;
+
+    -- This takes all destination locks. Without them, a concurrent reroute() would miss the new routes.
+    UPDATE destinations FORCE INDEX (PRIMARY)
+    SET configured = FALSE;
+
+    SELECT JSON_OBJECTAGG(CONCAT(place, ' ', destination), JSON_ARRAY(place, event_type, destination, skips))
+    INTO v_stored
+    FROM routes;
+
+    SET v_routes_differ = NOT (v_stored <=> v_wanted), v_is_busy = FALSE;
+    IF v_routes_differ AND v_polls_left > 0 THEN
+      SELECT JSON_ARRAYAGG(place)
+      INTO v_locked
+      FROM routes
+      FOR UPDATE NOWAIT;
+    END IF;
+
+    IF v_is_busy THEN
+      ROLLBACK;
+      DO SLEEP(c_poll_seconds);
+      SET v_polls_left = v_polls_left - 1;
+    END IF;
+  UNTIL NOT v_is_busy END REPEAT;
+
+  IF v_routes_differ THEN
+    SET SESSION innodb_lock_wait_timeout = 1;
+
+    DELETE FROM routes;
+
+    INSERT INTO routes (place, event_type, destination, skips)
+    SELECT wanted.*
+    FROM JSON_TABLE(v_wanted, '$.*' COLUMNS (
+      place INT PATH '$[0]',
+      event_type VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$[1]',
+      destination VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$[2]',
+      skips BOOLEAN PATH '$[3]'
+    )) wanted;
+
+    SET SESSION innodb_lock_wait_timeout = v_session_timeout;
+  END IF;
+
+  INSERT INTO destinations (name, target)
+  SELECT given.*
+  FROM JSON_TABLE(p_destinations, '$[*]' COLUMNS (
+    name VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.name',
+    target VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.target'
+  )) given
+  ON DUPLICATE KEY UPDATE configured = TRUE, target = COALESCE(given.target, destinations.target);
+
+  -- This wakes the unrouted events, so that reroute() tries the new routes. Updating them by primary key locks no gap.
+  -- An event with an ordering key is never scheduled. If the clock has stepped back, it must not wait outside its new queue,
+  -- where later events of its key would overtake it.
+  SELECT JSON_ARRAYAGG(seq)
+  INTO v_parked
+  FROM queue FORCE INDEX (queue_next)
+  WHERE destination = ''
+    AND suspect = FALSE
+    AND (next_at IS NULL OR (ordering_key IS NOT NULL AND next_at > UTC_TIMESTAMP(3)))
+    AND failed_at IS NULL;
+
+  UPDATE JSON_TABLE(v_parked, '$[*]' COLUMNS (seq BIGINT PATH '$')) parked
+  STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
+    ON queued.seq = parked.seq
+    AND queued.destination = ''
+  SET queued.next_at = IF(queued.ordering_key IS NULL, queued.due_at, LEAST(queued.due_at, UTC_TIMESTAMP(3)));
+
+  COMMIT;
+END

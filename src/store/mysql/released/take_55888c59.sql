@@ -1,0 +1,145 @@
+-- Leases the next events of one queue, and subtracts them from p_rows_left and p_bytes_left. Call it under the destination lock.
+--
+-- Order: only the first event of a key, its head, can be claimed, together with a run of the events directly behind it. Events
+-- whose head is not available are parked (next_at is NULL) until wake() finds them first, so a blocked key costs nothing.
+--
+-- Rejections: the scan of the queue sees neither events that were rejected nor those that an operator has sent. They are chosen
+-- by choose_out_of_turn(), and so are the probes after a pause. claim.sql describes p_limits.
+--
+-- Suspects: with p_max_crashes above 0 it takes only events that were in flight when a relay crashed. They go in small groups
+-- after one crash and alone after two, which isolates a poison event.
+--
+-- Floors: while an old snapshot keeps many dead index records, scans start at the queue's floor (renew_floor.sql), and searches
+-- for a head at that of its key (raise_key_floors.sql). The epoch is NULL at all other times.
+--
+-- Hints: a queue's statistics are always stale, so each read of it names its index. If they say that it is empty, MySQL would
+-- scan all of an index that answers a search alone, so such a search also tests bytes >= 0, which is always true. With index
+-- condition pushdown, InnoDB would miss the end of a range among dead records, so NO_ICP turns it off. ORDER BY lists all columns
+-- of queue_key, because MySQL would otherwise read and sort all events of the key.
+CREATE PROCEDURE outbox.take_55888c59(
+  p_token CHAR(36),
+  p_relay VARCHAR(255),
+  p_destination VARCHAR(255),
+  p_max_crashes INT,
+  INOUT p_rows_left INT,
+  INOUT p_bytes_left INT,
+  p_lease_ms INT,
+  p_limits JSON
+)
+MODIFIES SQL DATA
+taking: BEGIN
+  -- This bounds the time for which the destination lock is held.
+  DECLARE c_max_rounds INT DEFAULT 100;
+  -- A claim may use up the rate of this much time to come, so that nothing is lost between two claims.
+  DECLARE c_rate_advance_us INT DEFAULT 150000;
+  DECLARE c_retry_share DECIMAL(3, 2) DEFAULT 0.25;
+
+  DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
+  DECLARE v_lease_ms INT DEFAULT p_lease_ms + COALESCE(JSON_UNQUOTE(JSON_EXTRACT(p_limits, '$.extraLeaseMs')), 0);
+  DECLARE v_lease_until DATETIME(3) DEFAULT v_now + INTERVAL v_lease_ms * 1000 MICROSECOND;
+  DECLARE v_max_per_second INT DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_limits, '$.maxPerSecond'));
+  DECLARE v_retries INT DEFAULT COALESCE(JSON_UNQUOTE(JSON_EXTRACT(p_limits, '$.maxRetries')), p_rows_left);
+  DECLARE v_heads_only BOOLEAN DEFAULT JSON_CONTAINS(p_limits, '{"headsOnly": true}');
+  DECLARE v_rows INT DEFAULT p_rows_left;
+  DECLARE v_suspects BOOLEAN DEFAULT p_max_crashes > 0;
+  DECLARE v_is_probe, v_was_rate_limited BOOLEAN;
+  DECLARE v_from DATETIME(3);
+  DECLARE v_rate_from DATETIME(6);
+  DECLARE v_epoch VARCHAR(100);
+  DECLARE v_horizon BIGINT;
+  DECLARE v_round, v_taken_bytes INT DEFAULT 0;
+  DECLARE v_in_flight, v_candidates, v_taken, v_newly_blocked_keys JSON;
+  DECLARE v_blocked_keys, v_out_of_turn JSON DEFAULT JSON_ARRAY();
+
+  SELECT
+    failures > 0,
+    max_per_second IS NOT NULL,
+    GREATEST(rate_used_until, v_now),
+    COALESCE(floor_next_at, '1000-01-01'),
+    IF(floor_next_at IS NULL, NULL, key_floor_epoch_860669f7(name))
+  INTO v_is_probe, v_was_rate_limited, v_rate_from, v_from, v_epoch
+  FROM destinations
+  WHERE name = p_destination;
+
+  -- Each event uses up an equal part of a second. The row remembers when the last of these parts ends.
+  IF v_max_per_second IS NOT NULL THEN
+    SET v_rows = LEAST(
+      p_rows_left,
+      1 + FLOOR(v_max_per_second * (c_rate_advance_us - TIMESTAMPDIFF(MICROSECOND, v_now, v_rate_from)) / 1000000)
+    );
+    IF v_rows <= 0 THEN
+      LEAVE taking;
+    END IF;
+
+    -- Retries get only a share of the rate while others wait. Rounding at random keeps that share in claims of a single event.
+    SELECT IF(first_due_at_830fc121(p_destination, 0, v_from) IS NULL, v_retries, LEAST(v_retries, FLOOR(v_rows * c_retry_share + RAND())))
+    INTO v_retries;
+  END IF;
+
+  SELECT JSON_ARRAYAGG(leased.seq)
+  INTO v_in_flight
+  FROM leases lease
+  CROSS JOIN JSON_TABLE(lease.events, '$[*]' COLUMNS (seq BIGINT PATH '$')) leased
+  WHERE lease.destination = p_destination;
+
+  IF NOT v_suspects THEN
+    CALL choose_out_of_turn_d58e7f94(p_destination, v_rows, v_retries, v_in_flight, v_out_of_turn);
+    -- Probes may exceed the rate. No other relay sends meanwhile, so this one spaces them out.
+    SET v_rows = LEAST(p_rows_left, GREATEST(v_rows, JSON_LENGTH(v_out_of_turn)));
+  END IF;
+
+  CALL reroute_horizon_7c88dca5(p_destination, v_horizon);
+
+  IF NOT v_suspects AND NOT v_is_probe AND JSON_LENGTH(v_out_of_turn) = 0 THEN
+    CALL choose_keyless_8a602e16(p_destination, v_from, v_rows, v_in_flight, v_candidates);
+  END IF;
+
+  IF v_candidates IS NOT NULL THEN
+    CALL fit_claim_3f9484b8(v_candidates, p_bytes_left, v_horizon, v_is_probe, v_taken, v_taken_bytes);
+  ELSE
+    -- If a round finds only blocked keys, the next one looks behind them.
+    REPEAT
+      CALL choose_runs_d9d9db9c(
+        p_destination, p_max_crashes, v_rows, v_heads_only, v_in_flight, v_out_of_turn, v_blocked_keys, v_epoch,
+        v_candidates, v_newly_blocked_keys
+      );
+      CALL fit_claim_3f9484b8(v_candidates, p_bytes_left, v_horizon, v_is_probe, v_taken, v_taken_bytes);
+      SET v_blocked_keys = JSON_MERGE_PRESERVE(v_blocked_keys, COALESCE(v_newly_blocked_keys, JSON_ARRAY()));
+      SET v_round = v_round + 1;
+    UNTIL v_taken IS NOT NULL OR v_newly_blocked_keys IS NULL OR v_round = c_max_rounds
+    END REPEAT;
+
+    IF JSON_LENGTH(v_blocked_keys) > 0 THEN
+      CALL park_followers_c6cf5980(
+        p_destination, p_max_crashes, v_from, v_rows + COALESCE(JSON_LENGTH(v_in_flight), 0), v_blocked_keys, v_epoch
+      );
+    END IF;
+
+    IF v_epoch IS NOT NULL THEN
+      CALL raise_key_floors_110a9f1b(p_destination, v_epoch, v_taken);
+    END IF;
+  END IF;
+
+  IF v_taken IS NOT NULL THEN
+    INSERT INTO leases (destination, token, relay, taken_at, until, events)
+    VALUES (p_destination, p_token, p_relay, v_now, v_lease_until, v_taken);
+
+    -- Other relays wait for the outcome of the probes.
+    IF v_is_probe THEN
+      UPDATE destinations destination
+      SET destination.paused_until = v_lease_until
+      WHERE destination.name = p_destination;
+    END IF;
+
+    IF v_max_per_second IS NOT NULL OR v_was_rate_limited THEN
+      UPDATE destinations destination
+      SET destination.max_per_second = v_max_per_second,
+          destination.rate_used_until =
+            v_rate_from + INTERVAL COALESCE(JSON_LENGTH(v_taken) * 1000000 DIV v_max_per_second, 0) MICROSECOND
+      WHERE destination.name = p_destination;
+    END IF;
+
+    SET p_rows_left = p_rows_left - JSON_LENGTH(v_taken);
+    SET p_bytes_left = p_bytes_left - v_taken_bytes;
+  END IF;
+END

@@ -1,0 +1,152 @@
+// What would outlast the Data API's 45 s as one statement is split or bounded. The tests lower the sizes at which that begins.
+import { randomUUID } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import { beforeEach, describe, expect, inject, test } from 'vitest'
+import { maxCountedEvents } from '../../../src/core/model/backlog.js'
+import type { SqlDatabase } from '../../../src/core/ports/index.js'
+import { applyAction, previewAction } from '../../../src/store/queue/actions.js'
+import { wakeUnroutedAhead } from '../../../src/store/queue/configure.js'
+import { partsOf } from '../../../src/store/queue/replay-parts.js'
+import type { ActionFilter } from '../../../src/store/shared/engine-port.js'
+import { startTestDataApi } from '../../support/data-api.js'
+import { startMysqlDataApi } from '../../support/mysql.js'
+import { delivered, ids, mysqlQueueRig, queueRig } from '../../support/queue-rig.js'
+
+const mysqlUrl = inject('mysqlUrl') as string | undefined
+const api = mysqlUrl === undefined ? await startTestDataApi() : await startMysqlDataApi()
+const rig = 'pgUrl' in api ? queueRig(api.pgUrl) : mysqlQueueRig(mysqlUrl!)
+const dataApi = api.databaseAs()
+const ago = (ms: number) => `${rig.dialect.now} - ${rig.dialect.ms(ms)}`
+
+beforeEach(() => rig.clear(['a', 'b', 'c'], [{ eventType: 'Routed', to: ['a', 'b'] }]))
+
+describe('waking unrouted events in batches', () => {
+  const asleep = async () => (await rig.query(`SELECT seq FROM outbox.queue WHERE destination = '' AND next_at IS NULL`)).length
+  const afterEachBatch = (check: () => Promise<void>): SqlDatabase => ({
+    ...dataApi,
+    async begin() {
+      const transaction = await dataApi.begin()
+      return { ...transaction, execute: (statement) => transaction.execute(statement).finally(check) }
+    },
+  })
+
+  test('shows relays nothing before the last batch, leaves less than one, and keeps the order of a key', async () => {
+    const older = await rig.write('Unrouted', 'k', 11)
+    await rig.claim('a')
+    const seen: number[] = []
+    await wakeUnroutedAhead(
+      afterEachBatch(async () => void seen.push(await asleep())),
+      'outbox',
+      3,
+    )
+    expect([...seen, await asleep()]).toEqual([11, 11, 11, 2])
+
+    // A relay still has the old routes.
+    await rig.claim('a')
+    await rig.configure(['a'], [{ eventType: '*', to: 'a' }])
+    const newer = await rig.write('Unrouted', 'k')
+    expect(ids(await rig.claim('a'))).toEqual([...older, ...newer])
+  })
+
+  test('changes nothing and keeps no lock if it is interrupted', async () => {
+    await rig.write('Unrouted', 'k', 6)
+    await rig.claim('a')
+    const interrupted = afterEachBatch(() => Promise.reject(new Error('interrupted')))
+    await expect(wakeUnroutedAhead(interrupted, 'outbox', 3)).rejects.toThrow('interrupted')
+    expect(await asleep()).toBe(6)
+    await rig.configure(['a'], [{ eventType: '*', to: 'a' }])
+    expect(await asleep()).toBe(0)
+  })
+})
+
+test.runIf(rig.engine === 'mysql')('with too many events to route, the horizon holds back every destination', async () => {
+  const source = readFileSync('src/store/mysql/functions/write/reroute_horizon.sql', 'utf8')
+  await rig.query(source.replace('reroute_horizon(', 'lowered_horizon(').replace('DEFAULT 1000000;', 'DEFAULT 3;'))
+  const session = await rig.openSession()
+  const isHeldBack = async () => {
+    await session.query(`CALL outbox.lowered_horizon('c', @horizon)`)
+    return (await session.query('SELECT 1 FROM outbox.queue HAVING MIN(seq) = @horizon')).length > 0
+  }
+  await rig.write('Unrouted', 'k', 2)
+  expect(await isHeldBack()).toBe(false)
+  await rig.write('Unrouted', 'k')
+  expect(await isHeldBack()).toBe(true)
+})
+
+describe('a replay in parts', () => {
+  const inParts = { partReceipts: 4 }
+  const audit = { actor: 'test', reason: 'test' }
+  let written: string[]
+  // Six events reach "a" a second apart, and "b" much later, so each has receipts in two parts.
+  beforeEach(async () => {
+    written = await rig.write('Routed', 'k', 6)
+    for (const name of ['a', 'b']) await rig.settle(name, await rig.claim(name), delivered)
+    for (const [n, id] of written.entries()) {
+      const at = `CASE destination WHEN 'a' THEN ${ago(60_000 - 1000 * n)} ELSE ${ago(30_000 - 1000 * n)} END`
+      await rig.query(`UPDATE outbox.receipts SET at = ${at} WHERE event_id = '${id}'`)
+    }
+  })
+
+  test('reads a limited number of receipts for each part', async () => {
+    const counts = []
+    for await (const filter of partsOf(dataApi, 'outbox', { action: 'replay', filter: {} }, inParts)) {
+      counts.push((await previewAction(dataApi, 'outbox', { action: 'replay', filter })).events)
+    }
+    // A part ends on a whole millisecond.
+    expect(Math.max(...counts)).toBeLessThanOrEqual(5)
+    expect(counts.reduce((sum, count) => sum + count)).toBe(12)
+  })
+
+  test.each<[string, ActionFilter, number | undefined]>([
+    ['to the same destinations', {}, undefined],
+    ['to another destination', { to: 'c' }, undefined],
+    ['of one destination', { destination: 'b' }, undefined],
+    ['with a limit', {}, 7],
+  ])('%s has the preview of the whole period', async (_, filter, maxRows) => {
+    const planned = { action: 'replay', filter, maxRows } as const
+    const whole = await previewAction(dataApi, 'outbox', planned)
+    const { events, destinations, sample } = whole
+    expect(events).toBeGreaterThan(4)
+    expect(await previewAction(dataApi, 'outbox', planned, inParts)).toMatchObject({
+      ...{ events, destinations, sample },
+      mayHaveMoreKeys: true,
+    })
+  })
+
+  test('fills each batch across parts, and takes each event once and in order', async () => {
+    const planned = { action: 'replay', filter: { to: 'c', replayId: randomUUID() }, maxRows: 5, ...audit } as const
+    const next = () => applyAction(dataApi, 'outbox', { ...planned, request: randomUUID() }, inParts)
+    expect([await next(), await next(), await next()]).toEqual([5, 1, 0])
+    expect(ids(await rig.claim('c'))).toEqual(written)
+  })
+})
+
+// This replaces a routine, so it comes last.
+test('beyond the counted events, the backlog still has the ages and each event that raises an alarm', async () => {
+  await rig.write('Other', null, 3, { destination: 'a', inMs: 3_600_000 })
+  const changes = {
+    b: `due_at = ${ago(600_000)}, next_at = NULL`,
+    c: `failed_at = ${ago(300_000)}, next_at = NULL`,
+    misspelled: `due_at = ${ago(120_000)}, crashes = 3`,
+  }
+  for (const [destination, change] of Object.entries(changes)) {
+    const [, id, acknowledged] = await rig.write('Other', null, 3, { destination })
+    await rig.query(`UPDATE outbox.queue SET ${change} WHERE event_id = '${id}'`)
+    await rig.query(`UPDATE outbox.queue SET due_at = ${ago(9_000_000)}, acknowledged = TRUE WHERE event_id = '${acknowledged}'`)
+  }
+  const source = readFileSync(`src/store/${rig.engine}/functions/monitor/backlog.sql`, 'utf8')
+  const lowered = source.replace(`LIMIT ${maxCountedEvents}`, 'LIMIT 3')
+  await rig.query(rig.engine === 'mysql' ? lowered : `SET LOCAL search_path = outbox; ${lowered}`)
+
+  const minutes = (seconds: number) => Math.floor(seconds / 60)
+  const backlogs = (await rig.store.backlog()).map((one) => [
+    ...[one.destination, one.scheduled, one.due, minutes(one.ageSeconds)],
+    ...[one.failed, minutes(one.oldestFailedSeconds), one.suspected],
+  ])
+  expect(backlogs).toEqual([
+    ['a', 3, 0, 0, 0, 0, 0],
+    ['b', 0, 1, 10, 0, 0, 0],
+    ['c', 0, 1, 0, 1, 5, 0],
+    ['misspelled', 0, 1, 2, 0, 0, 1],
+  ])
+})
