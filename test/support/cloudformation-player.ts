@@ -131,8 +131,8 @@ export class PlayedStack {
     if (type === 'AWS::Events::EventBus' && properties['Name'] !== previous?.ref) {
       const Name = String(properties['Name'])
       // No bus is ever deleted here, so that of a deployment which was rolled back still exists.
-      await this.#using(EventBridge, (events) => events.createEventBus({ Name })).catch((error: Error) => {
-        if (error.name !== 'ResourceAlreadyExistsException') throw error
+      await this.#using(EventBridge, (events) => events.createEventBus({ Name })).catch((error: unknown) => {
+        if ((error as Error).name !== 'ResourceAlreadyExistsException') throw error
       })
       deployed = { ...deployed, ref: Name, arn: `arn:aws:events:${REGION}:${ACCOUNT}:event-bus/${Name}` }
     }

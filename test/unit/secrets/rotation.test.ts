@@ -22,8 +22,11 @@ function secretsManager() {
       const { id, text } = versions.find({ id: command.input.VersionId, stage: command.input.VersionStage })
       return { VersionId: id, SecretString: text }
     }
-    if (!(command instanceof PutSecretValueCommand)) return versions.move('AWSCURRENT', command.input.MoveToVersionId!)
-    return versions.put(command.input.ClientRequestToken!, command.input.SecretString!, command.input.VersionStages!)
+    if (command instanceof PutSecretValueCommand) {
+      return versions.put(command.input.ClientRequestToken!, command.input.SecretString!, command.input.VersionStages!)
+    }
+    versions.move('AWSCURRENT', command.input.MoveToVersionId!)
+    return {}
   }
   return { send } as unknown as SecretsManagerClient
 }
