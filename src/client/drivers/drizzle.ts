@@ -8,6 +8,7 @@ import { cutOffAny } from './cut-off.js'
 import { isInTransaction } from './mysql2-status.js'
 import { noTransaction } from './no-transaction.js'
 import { withOwnOutcome } from './outcome.js'
+import { onOwnConnection } from './own-connection.js'
 import { warnOfRetries } from './sdk-retries.js'
 import { taggedDriver } from './tagged.js'
 
@@ -65,14 +66,16 @@ export const createOutbox = (options?: OutboxOptions): Outbox<DrizzleTransaction
  * await inbox.handle(event, (tx) => tx.update(stock).set({ reserved: true }).where(eq(stock.sku, sku)))
  */
 export const createInbox = <Tx extends DrizzleTransaction>(options: InboxOptions<DrizzleDatabase<Tx>>): PrunableInbox<Tx> => {
-  const inbox = inboxOf<Tx, DrizzleDatabase<Tx>>(
-    createDriver(),
-    options,
-    (database, work) => withOwnOutcome((run) => database.transaction(run), work),
-    cutOff,
-  )
+  const inbox = inboxOf<Tx, DrizzleDatabase<Tx>>(createDriver(), options, inTransaction, cutOff)
   guardRetries(clientOf(options.database))
   return inbox
+}
+
+function inTransaction<Tx, Value>(database: DrizzleDatabase<Tx>, work: (tx: Tx) => Promise<Value>): Promise<Value> {
+  // The connection is the caller's if the database is a single connection, or if this transaction is a savepoint in another.
+  const connectionOf = (tx: Tx) =>
+    clientOf(tx) === clientOf(database) || (tx as { readonly nestedIndex?: number }).nestedIndex ? undefined : clientOf(tx)
+  return onOwnConnection((guarded) => withOwnOutcome((run) => database.transaction(run), guarded), connectionOf, work)
 }
 
 async function cutOff(tx: DrizzleTransaction, abortInDatabase: () => Promise<void>): Promise<boolean> {

@@ -65,10 +65,8 @@ async function inTransaction<Value>(pool: Pool, work: (connection: Connection) =
     connection.release()
     return value
   } catch (error) {
-    await connection.rollback().then(
-      () => connection.release(),
-      () => connection.destroy(),
-    )
+    // The server rolls back. `onOwnConnection` says why the connection is not used again.
+    closeConnection(connection)
     throw error
   }
 }

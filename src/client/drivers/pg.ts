@@ -61,17 +61,17 @@ async function inTransaction<Value>(pool: Pool, work: (client: ClientBase) => Pr
   // A connection that breaks between two queries would end the process if nobody listened. The next query says so.
   const ignore = () => undefined
   client.on('error', ignore)
-  let broken = false
   try {
     await client.query('BEGIN')
     const value = await work(client)
     await client.query('COMMIT')
     return value
   } catch (error) {
-    await client.query('ROLLBACK').catch(() => (broken = true))
+    // The server rolls back. `onOwnConnection` says why the connection is not used again.
+    closeConnection(client)
     throw error
   } finally {
-    client.release(broken)
+    client.release()
     client.off('error', ignore)
   }
 }

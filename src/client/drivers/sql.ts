@@ -1,11 +1,13 @@
 import { ConfigurationError } from '../../core/model/errors.js'
 import { inboxOf, type InboxOptions, type PrunableInbox } from '../inbox/inbox.js'
+import { fieldsOf } from '../inbox/message-content.js'
 import { outboxOf, type Outbox, type OutboxOptions } from '../writer/outbox.js'
 import { refuseIdleConnection } from './connections.js'
 import { cutOffAny } from './cut-off.js'
 import { askServer } from './mysql2-status.js'
 import { noTransaction } from './no-transaction.js'
 import { withOwnOutcome } from './outcome.js'
+import { onOwnConnection } from './own-connection.js'
 import { watchingForRetries } from './sdk-retries.js'
 import {
   libraryOf,
@@ -85,12 +87,7 @@ export const createOutbox = (options?: OutboxOptions): Outbox<SqlLibraryTransact
  * await inbox.handle(event, (manager) => manager.increment(Stock, { sku }, 'reserved', 1))
  */
 export const createInbox: CreateInbox = (options: InboxOptions<unknown>) =>
-  inboxOf<never, unknown>(
-    createDriver(),
-    options,
-    (database, work) => withOwnOutcome((run) => begin(database, run), work),
-    cutOffAny,
-  )
+  inboxOf<never, unknown>(createDriver(), options, inTransaction, cutOffAny)
 
 /** Each signature gives the handlers the transaction type of one kind of database. */
 interface CreateInbox {
@@ -98,6 +95,16 @@ interface CreateInbox {
   <Tx extends SequelizeTransaction>(options: InboxOptions<SequelizeDatabase<Tx>>): PrunableInbox<Tx>
   <Tx extends MikroOrmTransaction>(options: InboxOptions<MikroOrmDatabase<Tx>>): PrunableInbox<Tx>
   <Tx extends AnyTransaction | KnexTransaction>(options: InboxOptions<AnyDatabase<Tx>>): PrunableInbox<Tx>
+}
+
+function inTransaction<Value>(database: unknown, work: (tx: never) => Promise<Value>): Promise<Value> {
+  // TypeORM runs a statement that arrives during its rollback. The connection is the caller's if its query runner is.
+  const connectionOf = (tx: unknown) => {
+    const { queryRunner } = fieldsOf(tx)
+    const { databaseConnection, transactionDepth } = fieldsOf(queryRunner)
+    return transactionDepth === 1 && queryRunner !== fieldsOf(database)['queryRunner'] ? databaseConnection : undefined
+  }
+  return onOwnConnection((guarded) => withOwnOutcome((run) => begin(database, run), guarded), connectionOf, work)
 }
 
 type Begin = (work: (tx: never) => Promise<unknown>) => PromiseLike<unknown>

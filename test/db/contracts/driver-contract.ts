@@ -19,6 +19,8 @@ export interface DriverUnderTest<Tx> {
   run(tx: Tx, sql: string): Promise<unknown>
   /** Objects that a caller might pass instead of a transaction, and that the driver can recognise. */
   readonly nonTransactions: readonly unknown[]
+  /** The library runs statements after its rollback, on a connection that the inbox cannot close. */
+  readonly runsLateStatements?: true
 }
 
 /** The other conditions under which a library is tried. */
@@ -194,6 +196,20 @@ export function describeDriver<Tx>(
       await expect(failing).rejects.toThrow('out of stock')
       expect([await count('orders'), await count('outbox.inbox')]).toEqual([0, 0])
       expect(await inbox.handle('e1', (tx) => driver.run(tx, order(1)))).toMatchObject({ handled: true })
+    })
+
+    test('a handler that throws while a part of it is still running leaves nothing', async ({ skip }) => {
+      skip(driver.runsLateStatements === true || dataApi !== undefined, 'the inbox has no connection to close')
+      const insertOrders = async (tx: Tx) => {
+        for (const id of [1, 2, 3]) await driver.run(tx, order(id))
+      }
+      let running = Promise.resolve()
+      const failing = inbox.handle('e1', (tx) =>
+        Promise.all([(running = insertOrders(tx)), Promise.reject(new Error('out of stock'))]),
+      )
+      await expect(failing).rejects.toThrow('out of stock')
+      await Promise.allSettled([running])
+      expect([await count('orders'), await count('outbox.inbox')]).toEqual([0, 0])
     })
 
     test('only one of several concurrent consumers handles an event', async () => {

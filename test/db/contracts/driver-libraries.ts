@@ -52,6 +52,7 @@ export function queryDriver(
     transaction,
     run: async (tx, sql) => await tx.query(sql, []),
     nonTransactions: [...nonTransactions, { query: () => Promise.resolve([]), transaction }],
+    runsLateStatements: true,
   }
 }
 

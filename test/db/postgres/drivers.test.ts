@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import { RDSDataClient } from '@aws-sdk/client-rds-data'
 import { ConfiguredRetryStrategy } from '@smithy/core/retry'
 import { drizzle as drizzleOnDataApi } from 'drizzle-orm/aws-data-api/pg'
@@ -66,14 +67,30 @@ test('an inbox without a database is rejected at once', () => {
   expect(() => onPg.createInbox(pool as unknown as onPg.InboxOptions<pg.Pool>)).toThrow('createInbox({ database })')
 })
 
-test('pg: a connection that breaks while an event is handled fails that event, not the process', async () => {
-  const handled = onPg.createInbox({ database: pool }).handle('broken', async (client) => {
+test.for([
+  ['pg', () => onPg.createInbox({ database: pool })],
+  ['Drizzle', () => drizzleDriver(drizzle(pool)).createInbox()],
+] as const)('%s: a connection that breaks while an event is handled fails that event, not the process', async ([, create]) => {
+  const acquired = once(pool, 'acquire')
+  const handled = create().handle('broken', async () => {
+    const [client] = (await acquired) as [pg.PoolClient]
     const { rows } = await client.query<{ pid: number }>('SELECT pg_backend_pid() AS pid')
     const ended = new Promise((resolve) => client.once('end', resolve))
     await server.db.query(`SELECT pg_terminate_backend(${rows[0]?.pid})`)
     await ended
   })
   await expect(handled).rejects.toBeInstanceOf(Error)
+})
+
+test("Drizzle: a handler that throws does not close a connection that is the caller's", async () => {
+  const client = await pool.connect()
+  onTestFinished(() => client.release())
+  const fail = (driver: ReturnType<typeof drizzleDriver>) =>
+    expect(driver.createInbox().handle('failing', () => Promise.reject(new Error('out of stock')))).rejects.toThrow(
+      'out of stock',
+    )
+  await fail(drizzleDriver(drizzle(client)))
+  await drizzle(client).transaction((tx) => fail(drizzleDriver({ transaction: (work) => tx.transaction(work) })))
 })
 
 const wrapped = (query: (client: pg.ClientBase, text: string, values: unknown[]) => Promise<unknown>) =>

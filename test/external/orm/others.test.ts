@@ -142,6 +142,7 @@ async function describeMikroOrm({ engine, title, asRoot, connection, driverOptio
     transaction: (work) => database.fork().transactional(work),
     run: (em, sql) => em.execute(sql),
     nonTransactions: [database, database.fork(), database.fork().getRepository(Order)],
+    runsLateStatements: true,
   })
   const em = await connect()
   const inbox = createInbox({ database: em })
