@@ -24,6 +24,10 @@ export interface SqsBatchResponse {
   batchItemFailures: { itemIdentifier: string }[]
 }
 
+/** `Parameters` reads the last signature, so a service that derives its event's type from the handler gets Lambda's. */
+type SqsHandler = ((batch: SqsBatch, context?: unknown) => Promise<SqsBatchResponse>) &
+  ((batch: { readonly Records: readonly SqsRecord[] }, context?: unknown) => Promise<SqsBatchResponse>)
+
 /**
  * Creates a Lambda handler for an SQS queue that processes each event once. A message whose handler throws is redelivered, and
  * the others are deleted. On a FIFO queue, the later messages of its message group are redelivered too, which preserves their
@@ -47,12 +51,12 @@ export function sqsHandler<Tx>(
   inbox: Inbox<Tx>,
   handlers: EventHandlers<Tx> | EventHandlerList<Tx>,
   options: SqsHandlerOptions | FailureListener = {},
-): (batch: SqsBatch, context?: unknown) => Promise<SqsBatchResponse> {
+): SqsHandler {
   const { onFailure = logFailure, throwOnFullBatchFailure = false }: SqsHandlerOptions =
     typeof options === 'function' ? { onFailure: options } : options
   const dispatch = eventHandler(inbox, handlers)
 
-  return async (batch, context) => {
+  return async (batch: SqsBatch, context?: unknown) => {
     const records = recordsOf(batch)
     let timeout: OutboxError | undefined
     const failedGroups = new Set<string>()

@@ -31,6 +31,8 @@ export function contextIn(argument: unknown): LambdaContext | undefined {
 export function timeLimitOf(context: LambdaContext | undefined): TimeLimit | undefined {
   const remainingMs = context?.getRemainingTimeInMillis() ?? NaN
   if (context === undefined || !(remainingMs <= MAX_TIMER_MS)) return undefined
+  // No invocation begins without any time, but the contexts that tests build often do.
+  if (remainingMs === 0 && !margins.has(context)) return undefined
   const marginMs = margins.get(context) ?? Math.min(MAX_MARGIN_MS, Math.max(0, remainingMs) / 4)
   margins.set(context, marginMs)
   if (remainingMs <= marginMs) throw timedOut()

@@ -102,10 +102,10 @@ describe("a function's time", () => {
   })
 
   test('that is over starts no handler', async () => {
-    expect(await deliver([message('a')], contextOf(0))).toMatchObject({ handled: [], errors: [{ code: 'HandlerTimedOut' }] })
+    expect(await deliver([message('a')], contextOf(-1))).toMatchObject({ handled: [], errors: [{ code: 'HandlerTimedOut' }] })
   })
 
-  test.each([0, {}, null, { getRemainingTimeInMillis: () => undefined }, { getRemainingTimeInMillis: () => Infinity }])(
+  test.each([0, {}, null, ...[undefined, 0, Infinity].map((ms) => ({ getRemainingTimeInMillis: () => ms }))])(
     'has no limit if the second argument is %o',
     async (context) => {
       const slow = () => new Promise((resolve) => setTimeout(resolve, 5))
