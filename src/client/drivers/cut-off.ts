@@ -29,13 +29,17 @@ export async function cutOffAny(tx: unknown, abortInDatabase: Abort): Promise<bo
 
 /** A connection outside a pool is not returned, because nothing would replace it. */
 async function pooledConnectionOf(tx: unknown): Promise<unknown> {
-  if (isKnexTransaction(tx)) return tx.client.acquireConnection().catch(() => undefined)
+  if (isKnexTransaction(tx)) {
+    const connection = await tx.client.acquireConnection().catch(() => undefined)
+    // Knex sets this only when the socket has closed, and until then its pool would hand the connection out again.
+    return connection && Object.assign(connection, { __knex__disposed: 'its handler timed out' })
+  }
   const { queryRunner, sequelize, connection, release } = fieldsOf(tx)
   if (queryRunner !== undefined) return fieldsOf(queryRunner)['databaseConnection']
   if (sequelize !== undefined) return connection
   return typeof release === 'function' ? tx : undefined
 }
 
-function isKnexTransaction(tx: unknown): tx is { readonly client: { acquireConnection(): Promise<unknown> } } {
+function isKnexTransaction(tx: unknown): tx is { readonly client: { acquireConnection(): Promise<object> } } {
   return typeof tx === 'function' && 'isTransaction' in tx && 'client' in tx
 }

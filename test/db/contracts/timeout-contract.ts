@@ -96,6 +96,14 @@ export function describeTimeout<Tx>(name: string, database: ConsumerDatabase, co
       expect(await stored(first, slow, rest, late)).toEqual([first, slow, rest])
     })
 
+    test.skipIf(keepsConnection)('lets the next invocation follow at once', async () => {
+      const [slow, next] = newOrders()
+      const { context, expire } = invocation()
+      const hanging = () => new Promise(() => setImmediate(expire))
+      expect(await deliver([slow], hanging, { context })).toEqual({ [slow]: 'HandlerTimedOut' })
+      expect(await deliver([next], place)).toEqual({})
+    })
+
     test('returns while a statement is running, which neither commits nor lets another follow', async () => {
       const [slow, blocked, late] = newOrders()
       const { context, expire } = invocation()
