@@ -36,7 +36,7 @@ export function taggedDriver<Tx>(library: TaggedLibrary<Tx>): Driver<Tx> {
         const [row] = await (library.aroundFirstStatement?.(ask) ?? ask())
         // The only column is also found in an array without names, which is enough for a write that reads nothing else.
         // A wrapper or a test double may return no rows at all. A write needs none on MySQL, and PostgreSQL refuses that SQL.
-        engine = row === undefined ? 'mysql' : engineCalled(text({ version: row?.[0], ...row } as SqlRow, 'version'))
+        engine = row === undefined ? 'mysql' : engineCalled(text({ version: row[0], ...row } as SqlRow, 'version'))
       }
       return engine
     },
