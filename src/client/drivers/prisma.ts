@@ -41,6 +41,9 @@ function createDriver(): Driver<PrismaTransaction> {
       const engine = await driver.engineOf(tx)
       const bare = withoutQueryExtensions(tx)
       if (bare === tx) return engine
+      // An extension that drops rows makes any server look like MySQL, so this throws unless a row arrives.
+      const probe = { sql: 'SELECT version() AS version', repeatable: true }
+      if (engine === 'mysql') text((await driver.run(tx, probe))[0] ?? {}, 'version')
       // An extension that wraps each statement in a transaction of its own runs it on another connection.
       const sql = `SELECT CONCAT(${engine === 'mysql' ? 'CONNECTION_ID' : 'pg_backend_pid'}(), '') AS id`
       const connectionOf = async (one: PrismaTransaction) =>
