@@ -1,4 +1,5 @@
 // The libraries that /sql knows. It recognises them by their members, because it imports none of them.
+import { SqlError } from '../../core/model/errors.js'
 import type { SqlParameter } from '../../core/ports/index.js'
 import type { EngineName } from '../../store/shared/engine-name.js'
 import { numbered } from './tagged.js'
@@ -86,7 +87,15 @@ export function libraryOf(given: SqlLibraryTransaction): Library {
     return { isOpen: tx.isInTransaction(), query: (texts, values) => tx.execute(texts.join('?'), values) }
   return {
     isOpen: typeof may.query === 'function' && !isOutsideTransaction(may),
-    query: (texts, values, engine) => tx.query(numbered(texts, engine), values),
+    query: async (texts, values, engine) => {
+      try {
+        return await tx.query(numbered(texts, engine), values)
+      } catch (cause) {
+        // PostgreSQL's syntax error for a statement of MySQL shows that the row with the server's version never arrived.
+        if (engine === 'postgres' || (cause as { readonly code?: unknown } | null)?.code !== '42601') throw cause
+        throw new SqlError('permanent', 'query() must return the rows', { errorName: 'UnexpectedAnswer', cause })
+      }
+    },
   }
 }
 
