@@ -1,5 +1,5 @@
 # The stages of `npm run check:full`, which take too long for each commit. They run one after another, with random seeds.
-FULL_STAGES=(long-tests adoption versions old-releases package deploy-more deploy-terraform external examples mutants long-chaos soak benchmarks)
+FULL_STAGES=(long-tests adoption versions old-releases package deploy-more deploy-terraform external examples simulation mutants long-chaos soak benchmarks)
 
 random_seed() { echo $((RANDOM << 15 | RANDOM)); }
 node_24() { npx -y node@24 --import tsx "$@"; }
@@ -67,6 +67,15 @@ stage_examples() {
   check node_24 test/rigs/examples/run.ts
 }
 
+stage_simulation() {
+  need mysql-8.4
+  for engine in postgres mysql; do
+    check npm run --silent simulate -- --engine "$engine" --seed "$(random_seed)" goals cross
+    # Two releases take different paths from the same seed, so their ratios are recorded for one seed.
+    check npm run --silent simulate -- --engine "$engine" --seed 1 compared
+  done
+}
+
 stage_mutants() {
   need mysql-8.4 postgres-18 chromium
   check npm run --silent mutants
@@ -82,8 +91,6 @@ stage_long_chaos() {
     for runtime in lambda process; do
       chaos --engine "$engine" --scenario snapshot --relays 2 --runtime "$runtime"
       chaos --engine "$engine" --scenario erasure --relays 2 --writers 4 --runtime "$runtime"
-      # A single relay has no other to cover for it.
-      for relays in 1 2 2; do chaos --engine "$engine" --scenario waiting --seconds 90 --relays "$relays" --runtime "$runtime"; done
     done
   done
   check node_24 test/rigs/chaos/fan-out/run.ts

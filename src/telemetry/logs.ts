@@ -67,13 +67,13 @@ export const logCatalogue: Readonly<Record<LogMessage, LogDefinition>> = {
     level: 'WARN',
     text: 'A request to a destination failed',
     meaning:
-      'No event of the request was accepted. After three such requests in a row, the destination counts as down. No attempt is counted',
+      'The destination has accepted nothing since this request began. `faults` counts such requests in a row. A relay logs at most one a second',
   },
   'destination-paused': {
     level: 'ERROR',
     text: 'A destination is down, and relays back off',
     meaning:
-      'The circuit breaker is open. All relays back off for `pauseMs`, then probe the destination with one event, or with ten if it responds and rejects them. No attempt is counted',
+      'It accepts nothing, or it throttles. All relays back off for `pauseMs`, then probe it with ten events, or with one if it throttles. No attempt is counted',
   },
   'destination-removed': {
     level: 'WARN',

@@ -2,7 +2,7 @@ import { Dispatcher } from '../../src/core/relay/dispatcher.js'
 import { deadlineAfter } from '../../src/core/model/deadline.js'
 import type { Lease, OutboundEvent } from '../../src/core/model/event.js'
 import { Signal } from '../../src/core/model/concurrency.js'
-import type { AttemptObserver, Pace } from '../../src/core/ports/index.js'
+import type { AttemptObserver, Pace, Report } from '../../src/core/ports/index.js'
 import { outboundEvent } from './outbound-event.js'
 import { RecordingTelemetry } from './recording-telemetry.js'
 import { acceptAll, ScriptedPublisher, type Script } from './scripted-publisher.js'
@@ -56,11 +56,11 @@ export function dispatcherRig(
     claim,
     /** What it has to report: `1 delivered`, `2 retry charged`. */
     reported: () => {
-      const { outcomes, pause } = dispatcher.flush() ?? { outcomes: [], pause: null }
+      const { outcomes, ...health }: Omit<Report, 'destination'> = dispatcher.flush() ?? { outcomes: [], pause: null }
       const words = outcomes.map(([{ id }, outcome]) =>
         [id, outcome.kind, ...('charge' in outcome && outcome.charge ? ['charged'] : [])].join(' '),
       )
-      return { outcomes: words.sort(), pause }
+      return { outcomes: words.sort(), ...health }
     },
   }
 }

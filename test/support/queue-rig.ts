@@ -185,8 +185,10 @@ function callsOn(connection: TestConnection): QueueCalls {
       const request = { lease, leaseMs, relay: 'test', limits: byDestination, suspects, maxRows, maxBytes: 700_000, waitMs }
       return (await store.claim(request)).flatMap(({ events }) => events)
     },
-    settle: async (destination, events, outcome, pause = null) =>
-      ids([...(await store.settle([{ destination, outcomes: events.map((event) => [event, outcome] as const), pause }]))]),
+    settle: async (destination, events, outcome, pause = null) => {
+      const { lost } = await store.settle([{ destination, outcomes: events.map((event) => [event, outcome] as const), pause }])
+      return ids([...lost])
+    },
     act: (action, filter, options) =>
       applyAction(executor, 'outbox', {
         ...{

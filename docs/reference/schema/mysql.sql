@@ -119,9 +119,9 @@ CREATE TABLE destinations (
   accepted_at datetime(3),
   -- Whether it was unavailable at the last pause. Otherwise it responded, and rejected all that it got.
   unavailable boolean NOT NULL DEFAULT 1,
-  -- When it last accepted an event after a pause. Older events get their first try whatever it rejects.
+  -- When it last accepted an event after a run of misses. Older events get their first try whatever it rejects.
   recovered_at datetime(3) NOT NULL DEFAULT '1970-01-01 00:00:00.000',
-  -- The number of failed attempts since the last delivery. Many of them limit the retries.
+  -- The misses since the last delivery, apart from those of retries. It is 0 in a backoff that it asked for.
   rejections int NOT NULL DEFAULT 0,
   -- No relay retries its rejected events before this time, unless it accepts another event.
   retries_paused_until datetime(3) NOT NULL DEFAULT '1970-01-01 00:00:00.000',
@@ -621,9 +621,13 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --     p_request char(36)) RETURNS int
 --   Source: released/act.sql. Only earlier releases call it. Granted to outbox_operator.
 --
--- act_f77acaa9(p_action varchar(20), p_events longtext, p_target varchar(255), p_filter longtext, p_actor varchar(255),
+-- act_55c2a98a(p_action varchar(20), p_events longtext, p_target varchar(255), p_filter longtext, p_actor varchar(255),
 --     p_reason longtext, p_request char(36)) RETURNS int
 --   Source: functions/operate/act.sql. Granted to outbox_operator.
+--
+-- act_f77acaa9(p_action varchar(20), p_events longtext, p_target varchar(255), p_filter longtext, p_actor varchar(255),
+--     p_reason longtext, p_request char(36)) RETURNS int
+--   Source: released/act_f77acaa9.sql. Only earlier releases call it. Granted to outbox_operator.
 --
 -- adopted_event_id_a153bd47(p_source varchar(255), p_source_id longtext, p_event_type longtext, p_payload longtext) RETURNS
 --     char(36)
@@ -635,40 +639,58 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- adoption_state_5f4ad530(p_source varchar(255), p_revision varchar(64)) RETURNS varchar(20)
 --   Source: functions/adoption/adoption_state.sql.
 --
--- apply_action_95789d02(p_action varchar(20), p_destination varchar(255), p_seqs json, p_target varchar(255), p_audit_id bigint)
+-- apply_action_10c6bfa4(p_action varchar(20), p_destination varchar(255), p_seqs json, p_target varchar(255), p_audit_id bigint)
 --   Source: functions/operate/apply_action.sql.
+--
+-- apply_action_95789d02(p_action varchar(20), p_destination varchar(255), p_seqs json, p_target varchar(255), p_audit_id bigint)
+--   Source: released/apply_action_95789d02.sql. Only earlier releases call it.
 --
 -- check_key_idle(p_generation varchar(64), p_id char(36), p_key varchar(255), OUT p_idle tinyint(1))
 --   Source: functions/debezium/check_key_idle.sql.
 --
--- choose_again_bc5467ea(p_action varchar(20), p_filter json, p_chosen json, OUT p_events json)
+-- choose_again_0e3b9aaa(p_action varchar(20), p_filter json, p_chosen json, OUT p_events json)
 --   Source: functions/operate/choose_again.sql.
 --
+-- choose_again_bc5467ea(p_action varchar(20), p_filter json, p_chosen json, OUT p_events json)
+--   Source: released/choose_again_bc5467ea.sql. Only earlier releases call it.
+--
 -- choose_heads_64931839(p_destination varchar(255), p_priority int, p_count int, p_window int, p_in_flight json, INOUT p_chosen
+--     json)
+--   Source: released/choose_heads_64931839.sql. Only earlier releases call it.
+--
+-- choose_heads_a279bf84(p_destination varchar(255), p_priority int, p_count int, p_window int, p_in_flight json, INOUT p_chosen
 --     json)
 --   Source: functions/relay/choose_heads.sql.
 --
 -- choose_keyless_8a602e16(p_destination varchar(255), p_from datetime(3), p_rows int, p_in_flight json, OUT p_candidates json)
 --   Source: functions/relay/choose_keyless.sql.
 --
--- choose_out_of_turn_d58e7f94(p_destination varchar(255), p_rows int, p_retries int, p_in_flight json, OUT p_chosen json)
+-- choose_out_of_turn_b4a4b172(p_destination varchar(255), p_rows int, p_retries int, p_in_flight json, OUT p_chosen json)
 --   Source: functions/health/choose_out_of_turn.sql.
+--
+-- choose_out_of_turn_d58e7f94(p_destination varchar(255), p_rows int, p_retries int, p_in_flight json, OUT p_chosen json)
+--   Source: released/choose_out_of_turn_d58e7f94.sql. Only earlier releases call it.
+--
+-- choose_runs_a2c6464e(p_destination varchar(255), p_max_crashes int, p_rows int, p_is_probe tinyint(1), p_heads_only
+--     tinyint(1), p_in_flight json, p_out_of_turn json, p_blocked_keys json, p_epoch varchar(100), OUT p_candidates json, OUT
+--     p_newly_blocked_keys json)
+--   Source: functions/relay/choose_runs.sql.
 --
 -- choose_runs_d9d9db9c(p_destination varchar(255), p_max_crashes int, p_rows int, p_heads_only tinyint(1), p_in_flight json,
 --     p_out_of_turn json, p_blocked_keys json, p_epoch varchar(100), OUT p_candidates json, OUT p_newly_blocked_keys json)
---   Source: functions/relay/choose_runs.sql.
+--   Source: released/choose_runs_d9d9db9c.sql. Only earlier releases call it.
 --
 -- claim(p_token char(36), p_relay varchar(255), p_destinations longtext, p_crashes int, p_rows int, p_bytes int, p_lease_ms
 --     int) RETURNS json
 --   Source: released/claim.sql. Only earlier releases call it. Granted to outbox_relay.
 --
--- claim_01723d7e(p_token char(36), p_relay varchar(255), p_destinations longtext, p_max_crashes int, p_max_rows int,
---     p_max_bytes int, p_lease_ms int) RETURNS json
---   Source: functions/relay/claim.sql. Granted to outbox_relay.
---
 -- claim_3aa6a46a(p_token char(36), p_relay varchar(255), p_destinations longtext, p_max_crashes int, p_max_rows int,
 --     p_max_bytes int, p_lease_ms int) RETURNS json
 --   Source: released/claim_3aa6a46a.sql. Only earlier releases call it. Granted to outbox_relay.
+--
+-- claim_920f775f(p_token char(36), p_relay varchar(255), p_destinations longtext, p_max_crashes int, p_max_rows int,
+--     p_max_bytes int, p_lease_ms int) RETURNS json
+--   Source: functions/relay/claim.sql. Granted to outbox_relay.
 --
 -- claim_v2(p_token char(36), p_relay varchar(255), p_destinations longtext, p_max_crashes int, p_max_rows int, p_max_bytes int,
 --     p_lease_ms int) RETURNS json
@@ -704,8 +726,14 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- describe_adopted_table_f1027901(p_schema varchar(64), p_table varchar(64)) RETURNS longtext
 --   Source: functions/adoption/describe_adopted_table.sql. Granted to outbox_operator.
 --
--- discard_failed_6e3e9c86(p_retention_seconds bigint, p_events longtext) RETURNS int
+-- destination_mode_d674999e(p_failures int, p_paused_until datetime(3), p_error_code text) RETURNS varchar(20)
+--   Source: functions/health/destination_mode.sql. Granted to outbox_operator.
+--
+-- discard_failed_30c13c66(p_retention_seconds bigint, p_events longtext) RETURNS int
 --   Source: functions/cleanup/discard_failed.sql. Granted to outbox_cleanup.
+--
+-- discard_failed_6e3e9c86(p_retention_seconds bigint, p_events longtext) RETURNS int
+--   Source: released/discard_failed_6e3e9c86.sql. Only earlier releases call it. Granted to outbox_cleanup.
 --
 -- discard_refused_rows_8f7080b7(p_ids longtext, p_filter longtext, p_actor varchar(255), p_reason longtext, p_request char(36))
 --     RETURNS int
@@ -744,7 +772,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- erase_step_cf673cf1(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
 --   Source: released/erase_step_cf673cf1.sql. Only earlier releases call it.
 --
--- erase_step_e3ca80b9(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
+-- erase_step_e7c6ad65(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
 --   Source: functions/erasure/erase_step.sql.
 --
 -- erase_writer_locks_0c012048(p_selector json, INOUT p_after text, OUT p_held int)
@@ -757,6 +785,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: released/expire_leases.sql. Only earlier releases call it.
 --
 -- expire_leases_372eda88(p_destinations json)
+--   Source: released/expire_leases_372eda88.sql. Only earlier releases call it.
+--
+-- expire_leases_7ca2c2dd(p_destinations json)
 --   Source: functions/relay/expire_leases.sql.
 --
 -- feed_event(p_id char(36), p_topic varchar(255), p_source varchar(256), p_max_bytes int, OUT p_written tinyint(1))
@@ -808,6 +839,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: released/hand_over_event.sql. Only earlier releases call it.
 --
 -- hand_over_event_af33fa10(p_generation varchar(64), p_id char(36), p_type varchar(255), p_key varchar(255))
+--   Source: released/hand_over_event_af33fa10.sql. Only earlier releases call it.
+--
+-- hand_over_event_e0ec5bcf(p_generation varchar(64), p_id char(36), p_type varchar(255), p_key varchar(255))
 --   Source: functions/debezium/hand_over_event.sql.
 --
 -- hand_over_records(p_topic varchar(255), p_records longtext) RETURNS tinyint(1)
@@ -876,8 +910,15 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- mentions_d3fddc44(p_text longtext, p_wanted text) RETURNS tinyint(1)
 --   Source: functions/erasure/mentions.sql.
 --
+-- move_backoff_end_816744a6(p_destination varchar(255), p_until datetime(3))
+--   Source: functions/health/move_backoff_end.sql.
+--
 -- move_event_scan_8f40355c(p_from char(36), p_to char(36)) RETURNS tinyint(1)
 --   Source: functions/monitor/move_event_scan.sql. Granted to outbox_monitor.
+--
+-- needs_claim_f22de033(p_destination varchar(255), p_failures int, p_retries_paused_until datetime(3), p_floor datetime(3))
+--     RETURNS tinyint(1)
+--   Source: functions/health/needs_claim.sql.
 --
 -- open_payload(p_id char(36), p_actor varchar(255), p_request char(36)) RETURNS tinyint(1)
 --   Source: functions/operate/open_payload.sql. Granted to outbox_operator.
@@ -910,6 +951,10 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- read_selector_c09d0ab9(p_selector longtext) RETURNS json
 --   Source: functions/erasure/read_selector.sql.
 --
+-- record_health_2b8ffa1a(p_destination varchar(255), p_lease_taken_at datetime(3), p_lease_until datetime(3), p_leased int,
+--     p_pause json, p_settled int, p_delivered int, p_refused_in_line int, p_refused_retries int, OUT p_mode varchar(20))
+--   Source: functions/health/record_health.sql.
+--
 -- record_pass(p_id varchar(255), p_kind varchar(20), p_version varchar(255), p_totals longtext) RETURNS int
 --   Source: released/record_pass.sql. Only earlier releases call it. Granted to outbox_cleanup, outbox_relay.
 --
@@ -923,6 +968,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: functions/erasure/redact_audit.sql.
 --
 -- redact_destinations_4d42e8e3(p_selector json)
+--   Source: released/redact_destinations_4d42e8e3.sql. Only earlier releases call it.
+--
+-- redact_destinations_faec360b(p_selector json)
 --   Source: functions/erasure/redact_destinations.sql.
 --
 -- redact_errors_a24bb918(p_selector json, INOUT p_after text, OUT p_orphans json)
@@ -948,6 +996,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- repair_3b938765(p_after char(36), p_scan int, p_actor varchar(255), p_reason longtext, p_request char(36)) RETURNS json
 --   Source: functions/operate/repair.sql. Granted to outbox_operator.
+--
+-- replace_errors_54b84172(p_destinations json, p_text varchar(2000))
+--   Source: functions/health/replace_errors.sql.
 --
 -- replay(p_events longtext, p_replay_id char(36), p_again tinyint(1), p_filter longtext, p_actor varchar(255), p_reason
 --     longtext, p_request char(36)) RETURNS int
@@ -982,6 +1033,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: released/reroute_horizon_7c88dca5.sql. Only earlier releases call it.
 --
 -- reset_idle_destinations_096afa53(p_destinations json)
+--   Source: released/reset_idle_destinations_096afa53.sql. Only earlier releases call it.
+--
+-- reset_idle_destinations_f2f7a980(p_destinations json)
 --   Source: functions/health/reset_idle_destinations.sql.
 --
 -- run_above_floor_b4259125(p_destination varchar(255), p_key varchar(255), p_seq bigint, p_length int, p_epoch varchar(100))
@@ -1001,14 +1055,20 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- settle(p_reports longtext) RETURNS json
 --   Source: released/settle.sql. Only earlier releases call it. Granted to outbox_relay.
 --
--- settle_4e350fad(p_reports longtext) RETURNS json
+-- settle_29219ab3(p_reports longtext) RETURNS json
 --   Source: functions/relay/settle.sql. Granted to outbox_relay.
+--
+-- settle_4e350fad(p_reports longtext) RETURNS json
+--   Source: released/settle_4e350fad.sql. Only earlier releases call it. Granted to outbox_relay.
 --
 -- settle_report(p_report json, INOUT p_lost json)
 --   Source: released/settle_report.sql. Only earlier releases call it.
 --
--- settle_report_f31c0567(p_report json, INOUT p_lost json)
+-- settle_report_a04b9cc2(p_report json, INOUT p_results json)
 --   Source: functions/relay/settle_report.sql.
+--
+-- settle_report_f31c0567(p_report json, INOUT p_lost json)
+--   Source: released/settle_report_f31c0567.sql. Only earlier releases call it.
 --
 -- settle_report_v2(p_report json, INOUT p_lost json)
 --   Source: released/settle_report_v2.sql. Only earlier releases call it.
@@ -1022,7 +1082,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- set_paused_9bae5531(p_destination varchar(255), p_paused tinyint(1), p_actor varchar(255), p_reason longtext, p_request
 --     char(36)) RETURNS tinyint(1)
---   Source: functions/operate/set_paused.sql. Granted to outbox_operator.
+--   Source: functions/health/set_paused.sql. Granted to outbox_operator.
 --
 -- show_binlog_filters_7e9a3c26()
 --   Source: functions/debezium/show_binlog_filters.sql. Granted to outbox_monitor, outbox_operator.
@@ -1031,13 +1091,13 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --     p_lease_ms int)
 --   Source: released/take.sql. Only earlier releases call it.
 --
+-- take_18777b74(p_token char(36), p_relay varchar(255), p_destination varchar(255), p_max_crashes int, INOUT p_rows_left int,
+--     INOUT p_bytes_left int, p_lease_ms int, p_limits json)
+--   Source: functions/relay/take.sql.
+--
 -- take_55888c59(p_token char(36), p_relay varchar(255), p_destination varchar(255), p_max_crashes int, INOUT p_rows_left int,
 --     INOUT p_bytes_left int, p_lease_ms int, p_limits json)
 --   Source: released/take_55888c59.sql. Only earlier releases call it.
---
--- take_ce5fbb8a(p_token char(36), p_relay varchar(255), p_destination varchar(255), p_max_crashes int, INOUT p_rows_left int,
---     INOUT p_bytes_left int, p_lease_ms int, p_limits json)
---   Source: functions/relay/take.sql.
 --
 -- take_slot(p_kind varchar(20), p_holder varchar(255), p_reservation varchar(255), p_slots int, p_hold_ms int) RETURNS
 --     tinyint(1)
@@ -1059,10 +1119,16 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- waits_for(p_seq bigint, p_destination varchar(255)) RETURNS varchar(1000)
 --   Source: released/waits_for.sql. Only earlier releases call it. Granted to outbox_operator.
 --
--- waits_for_ddb1df32(p_seq bigint, p_destination varchar(255)) RETURNS varchar(1000)
+-- waits_for_abbc8ac4(p_seq bigint, p_destination varchar(255)) RETURNS varchar(1000)
 --   Source: functions/monitor/waits_for.sql. Granted to outbox_operator.
 --
+-- waits_for_ddb1df32(p_seq bigint, p_destination varchar(255)) RETURNS varchar(1000)
+--   Source: released/waits_for_ddb1df32.sql. Only earlier releases call it. Granted to outbox_operator.
+--
 -- wait_19106720(p_destinations longtext, p_wait_ms int)
+--   Source: released/wait_19106720.sql. Only earlier releases call it. Granted to outbox_relay.
+--
+-- wait_a1f74cb9(p_destinations longtext, p_wait_ms int)
 --   Source: functions/relay/wait.sql. Granted to outbox_relay.
 --
 -- wait_v2(p_destinations longtext, p_wait_ms int)

@@ -121,9 +121,9 @@ CREATE TABLE destinations (
   accepted_at timestamptz,
   -- Whether it was unavailable at the last pause. Otherwise it responded, and rejected all that it got.
   unavailable boolean NOT NULL DEFAULT true,
-  -- When it last accepted an event after a pause. Older events get their first try whatever it rejects.
+  -- When it last accepted an event after a run of misses. Older events get their first try whatever it rejects.
   recovered_at timestamptz NOT NULL DEFAULT '-infinity'::timestamp with time zone,
-  -- The number of failed attempts since the last delivery. Many of them limit the retries.
+  -- The misses since the last delivery, apart from those of retries. It is 0 in a backoff that it asked for.
   rejections integer NOT NULL DEFAULT 0,
   -- No relay retries its rejected events before this time, unless it accepts another event.
   retries_paused_until timestamptz NOT NULL DEFAULT '-infinity'::timestamp with time zone,
@@ -619,6 +619,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- configure(p_destinations text, p_routes text) RETURNS void
 --   Source: functions/write/configure.sql.
 --
+-- destination_mode(p_state destinations, p_now timestamp with time zone) RETURNS text
+--   Source: functions/health/destination_mode.sql. Granted to outbox_operator.
+--
 -- destinations_of(p_event_type text, p_chosen text) RETURNS TABLE(destination text, skips boolean)
 --   Source: functions/write/destinations_of.sql.
 --
@@ -756,8 +759,14 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- mentions(p_text text, p_wanted text) RETURNS boolean
 --   Source: functions/erasure/mentions.sql.
 --
+-- move_backoff_end(p_destination text, p_until timestamp with time zone) RETURNS void
+--   Source: functions/health/move_backoff_end.sql.
+--
 -- move_event_scan(p_from text, p_to text) RETURNS boolean
 --   Source: functions/monitor/move_event_scan.sql. Granted to outbox_monitor.
+--
+-- needs_claim(p_state destinations, p_now timestamp with time zone) RETURNS boolean
+--   Source: functions/health/needs_claim.sql.
 --
 -- open_payload(p_id uuid, p_actor text, p_request uuid) RETURNS void
 --   Source: functions/operate/open_payload.sql. Granted to outbox_operator.
@@ -790,6 +799,10 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- read_selector(p_selector text) RETURNS jsonb
 --   Source: functions/erasure/read_selector.sql.
 --
+-- record_health(p_state destinations, p_lease leases, p_pause jsonb, p_settled integer, p_delivered integer, p_refused_in_line
+--     integer, p_refused_retries integer) RETURNS text
+--   Source: functions/health/record_health.sql.
+--
 -- record_pass(p_id text, p_kind text, p_version text, p_totals text) RETURNS void
 --   Source: functions/relay/record_pass.sql. Granted to outbox_cleanup, outbox_relay.
 --
@@ -820,6 +833,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- repair(p_after uuid, p_scan integer, p_actor text, p_reason text, p_request uuid) RETURNS TABLE(next_after text, lost bigint)
 --   Source: functions/operate/repair.sql. Granted to outbox_operator.
 --
+-- replace_errors(p_destinations text[], p_text text) RETURNS void
+--   Source: functions/health/replace_errors.sql.
+--
 -- replay(p_filter text, p_max_rows integer, p_replay_id uuid, p_again boolean, p_actor text, p_reason text, p_request uuid, OUT
 --     events bigint) RETURNS bigint
 --   Source: functions/operate/replay.sql. Granted to outbox_operator.
@@ -836,6 +852,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- reroute_horizon(p_destination text) RETURNS bigint
 --   Source: functions/write/reroute_horizon.sql.
 --
+-- reset_idle_destination(p_state destinations) RETURNS void
+--   Source: functions/health/reset_idle_destination.sql.
+--
 -- send_corrected_row(p_id bigint, p_correction text, p_actor text, p_reason text, p_request uuid) RETURNS text
 --   Source: functions/adoption/send_corrected_row.sql. Granted to outbox_operator.
 --
@@ -843,7 +862,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: functions/adoption/send_row.sql.
 --
 -- set_paused(p_destination text, p_paused boolean, p_actor text, p_reason text, p_request uuid) RETURNS boolean
---   Source: functions/operate/set_paused.sql. Granted to outbox_operator.
+--   Source: functions/health/set_paused.sql. Granted to outbox_operator.
 --
 -- settle(p_reports text) RETURNS TABLE(destination text, id text)
 --   Source: functions/relay/settle.sql. Granted to outbox_relay.

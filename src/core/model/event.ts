@@ -29,10 +29,7 @@ export interface ClaimedEvent {
   readonly attempts: number
   /** Counts the consecutive relays that crashed while they held this event. */
   readonly crashes: number
-  /**
-   * True if the destination has accepted another event since this event's last attempt. Before the first attempt, it is true if
-   * the destination has accepted a probe since this event became due.
-   */
+  /** True if the destination has accepted another event since this event's last attempt. */
   readonly othersAccepted: boolean
   /** True if a failure of this event does not block its ordering key. */
   readonly skips: boolean
@@ -45,11 +42,6 @@ export interface ClaimedEvent {
   readonly payloadBytes: number
   /** Holds the verbatim JSON text. It is null above 48,000 bytes, and must then be fetched in chunks. */
   readonly payload: string | null
-}
-
-/** Returns true for an untried event that is older than its destination's last recovery. Its rejection starts no backoff. */
-export function predatesRecovery({ attempts, othersAccepted }: ClaimedEvent): boolean {
-  return attempts === 0 && othersAccepted
 }
 
 /** Publishers encode this form of an event, whose row exists and whose payload is loaded. */

@@ -20,6 +20,8 @@ export type EntryAnswer =
       readonly reason: string
       /** Set if the destination works and refused only this message, or only its partition is unavailable. */
       readonly destinationUp?: true
+      /** Set with the fault `busy` if the destination says that it gets too much. */
+      readonly throttled?: true
       /** Set if other subscribers may have received the message. Each retry gives them a duplicate, so retries are rare. */
       readonly partlyDelivered?: true
     }
@@ -47,6 +49,8 @@ export interface DestinationFault {
   readonly fault: Exclude<Fault, 'event'>
   readonly code: string
   readonly reason: string
+  /** Set with the fault `busy` if the destination says that it gets too much. */
+  readonly throttled?: true
   /** The destination asked for a backoff of this length. It is an integer, which the publisher has bounded. */
   readonly retryAfterMs?: number
 }
@@ -59,8 +63,9 @@ export type Outcome =
       readonly kind: 'retry'
       readonly delayMs: number
       readonly charge: boolean
-      /** Set if the destination was available and rejected this very event. Untried events then take precedence over it. */
+      /** Set if this very event has failed, and not a request that it shared. Untried events then take precedence over it. */
       readonly rejected?: true
+      readonly throttled?: true
       readonly errorCode: string
       readonly error: string
     }

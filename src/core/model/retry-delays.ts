@@ -8,10 +8,10 @@ export interface RetryDelays {
   readonly capMs: number
 }
 
-/** A destination's recovery must be noticed within a minute. */
+/** The end of throttling must be noticed within a minute. */
 const LONGEST_PAUSE_MS = 60_000
-/** A destination that responds may accept the next new event, which waits for the end of the backoff. */
-const LONGEST_REJECTING_PAUSE_MS = 10_000
+/** With a probe that hangs for 5 s before it, the end of an outage is still noticed within 15 s. */
+const LONGEST_MISSED_PAUSE_MS = 9000
 
 /**
  * Returns an exponential backoff with full jitter, from 1 to min(capMs, baseMs * 2^(attempt - 1)) milliseconds.
@@ -27,7 +27,7 @@ export function retryDelayMs(attempt: number, delays: RetryDelays, random: Pick<
 }
 
 /**
- * Returns how long to back off from a destination that is down: an exponential backoff with equal jitter, of at most a minute.
+ * Returns how long to back off from a destination that throttles: an exponential backoff with equal jitter, of at most a minute.
  *
  * @param failures - the number of consecutive backoffs before this one
  *
@@ -40,9 +40,9 @@ export function pauseMs(failures: number, delays: RetryDelays, random: Pick<Rand
 }
 
 /**
- * Returns how long to back off from a destination that responds but rejects all that it gets. Each backoff ends with ten probes,
+ * Returns how long to back off from a destination that accepts nothing. Each backoff ends with ten probes,
  * so they start twice as long as those of `pauseMs`, which keeps the default backoff below 200 requests a minute.
  */
-export function rejectingPauseMs(failures: number, delays: RetryDelays, random: Pick<Random, 'next'>): number {
-  return pauseMs(failures + 1, { ...delays, capMs: Math.min(delays.capMs, LONGEST_REJECTING_PAUSE_MS) }, random)
+export function missedPauseMs(failures: number, delays: RetryDelays, random: Pick<Random, 'next'>): number {
+  return pauseMs(failures + 1, { ...delays, capMs: Math.min(delays.capMs, LONGEST_MISSED_PAUSE_MS) }, random)
 }

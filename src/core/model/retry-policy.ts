@@ -27,6 +27,16 @@ export function isUnavailable(answer: Answer): boolean {
   return answer.kind === 'destination-fault' && answer.fault === 'busy'
 }
 
+/** Returns true if the destination has asked for fewer requests, or for a backoff of a certain length. */
+export function isThrottled(answer: Answer): boolean {
+  if (answer.kind === 'accepted' || answer.kind === 'missing') return false
+  return answer.throttled === true || retryAfterMsOf(answer) !== undefined
+}
+
+export function retryAfterMsOf(answer: Answer): number | undefined {
+  return answer.kind === 'destination-fault' ? answer.retryAfterMs : undefined
+}
+
 /** Returns true if either the event or its destination could be at fault. */
 export function isUnclear(answer: Answer): boolean {
   return answer.kind === 'missing' || (answer.kind !== 'accepted' && answer.fault === 'unclear')

@@ -7,13 +7,17 @@ import type { Refusal } from '../model/retry-policy.js'
 import type { SqlCallOptions } from './database.js'
 
 /**
- * A suspect is a possible poison event: it was in flight when a relay crashed. A claim admits no suspects, only those with one
- * crash, or all of them.
+ * A suspect is a possible poison event: it was in flight when a relay crashed. A claim admits no suspects, those with at most
+ * one or two crashes, or all of them.
  */
-export type Suspects = 'none' | 'first-crash' | 'all'
+export type Suspects = 'none' | 'first-crash' | 'second-crash' | 'all'
 
 /** Limits what a claim takes from one destination. */
 export interface ClaimLimits {
+  /** The claim takes at most this many events, unless they are probes or suspects. */
+  readonly maxRows?: number | undefined
+  /** If true, the claim begins with the newest events instead of the oldest. */
+  readonly newestFirst?: boolean | undefined
   /** The claim takes at most this many of the events that were rejected before. */
   readonly maxRetries?: number | undefined
   readonly noSuspects?: boolean | undefined
@@ -49,20 +53,36 @@ export interface Claim {
   readonly events: readonly ClaimedEvent[]
 }
 
-/** Stops all relays from claiming for a destination that is down, for `pauseMs`. */
+/** Makes all relays back off from a destination for `pauseMs`. */
 export interface Pause extends Refusal {
   /** Repeats `failures` of the last claim. */
   readonly failures: number
   readonly pauseMs: number
-  /** Set if the destination responds, and may reject only the events that it got. The backoff then ends with several probes. */
+  /** Set if misses are the cause, and not the destination's own request. The backoff then ends with ten probes instead of one. */
+  readonly missed?: true
+  /** Set in addition if the destination responds, and may reject only the events that it got. */
   readonly rejecting?: true
+  /** Set in addition if its response says that it works. Only many misses then start the backoff. */
+  readonly destinationUp?: true
 }
+
+/** `destination_mode.sql` defines these modes, and `record_health.sql` adds `recovering`. */
+export type DestinationMode = 'up' | 'recovering' | 'probing' | 'backing_off' | 'retry_after' | 'paused'
 
 /** Holds the outcomes to settle for one destination. */
 export interface Report {
   readonly destination: string
   readonly outcomes: readonly (readonly [ClaimedEvent, Outcome])[]
   readonly pause: Pause | null
+  /** The relay's misses in a row, and the backoff that starts if the misses of all relays together mean an outage. */
+  readonly misses?: { readonly count: number; readonly pause: Pause }
+}
+
+export interface Settlement {
+  /** The events whose lease was lost, for which nothing was recorded. */
+  readonly lost: ReadonlySet<ClaimedEvent>
+  /** The mode of each reported destination afterwards. */
+  readonly modes: ReadonlyMap<string, DestinationMode>
 }
 
 /** A relay or cleanup pass records this heartbeat when it starts and when it finishes. */
@@ -118,8 +138,8 @@ export interface OutboxMeta {
 export interface OutboxStore extends DebeziumStore {
   /** Leases due events to a relay, grouped by destination. */
   claim(request: ClaimRequest, options?: SqlCallOptions): Promise<readonly Claim[]>
-  /** Records outcomes. Returns the events whose lease was lost, for which nothing was recorded. */
-  settle(reports: readonly Report[], options?: SqlCallOptions): Promise<ReadonlySet<ClaimedEvent>>
+  /** Records outcomes, and what they say about their destinations. */
+  settle(reports: readonly Report[], options?: SqlCallOptions): Promise<Settlement>
   /** Reads a payload in chunks. Returns null if the event's row was deleted. */
   readPayload(id: string, options?: SqlCallOptions): Promise<string | null>
   /** Measures the backlog of each configured destination, and of any other that still has events. */

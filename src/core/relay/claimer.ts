@@ -30,10 +30,10 @@ export class Claimer {
    * Claims due events under a new lease.
    *
    * @param limits - maps each destination for which the relay has capacity to its limits
-   * @param isLate - whether the pass is near its end, when it may retry events that were in flight in several crashes
+   * @param suspects - the suspected poison events that the pass could send now
    * @param waitMs - how long the claim may wait in the database for an event to become due
    */
-  claim(limits: ReadonlyMap<string, ClaimLimits>, isLate: boolean, waitMs: number): Promise<ClaimResult> {
+  claim(limits: ReadonlyMap<string, ClaimLimits>, suspects: Suspects, waitMs: number): Promise<ClaimResult> {
     const { settings, clock, random, relay, stop, hardDeadline } = this.options
     const leaseMs = settings.leaseSeconds * 1000 + waitMs
     // The lease is counted from before the claim is sent, so it expires here before it does in the database.
@@ -41,16 +41,15 @@ export class Claimer {
     // A destination with a longer timeout gets a lease that is longer by as much, so this deadline fits all.
     const sendBy = unlessStopped(deadlineAfter(clock, leaseMs - settings.requestTimeoutMs - SETTLE_MS), stop)
     const lease = { token: random.uuid(), sendBy }
-    this.#suspects = this.#nextSuspects(isLate)
+    this.#suspects = this.#nextSuspects(suspects)
     const request = { lease, leaseMs, relay, limits, suspects: this.#suspects, waitMs }
     return this.#claimWithinSizeLimit({ ...request, maxBytes: settings.claimBytes }, expiry)
   }
 
   /** Every second claim admits suspects, so that neither they nor the other events starve. */
-  #nextSuspects(isLate: boolean): Suspects {
-    const isNothingElseDue = isLate && this.options.settings.profile === 'drain'
-    if (this.#suspects !== 'none' && !isNothingElseDue) return 'none'
-    return isLate ? 'all' : 'first-crash'
+  #nextSuspects(suspects: Suspects): Suspects {
+    const isNothingElseDue = suspects === 'all' && this.options.settings.profile === 'drain'
+    return this.#suspects === 'none' || isNothingElseDue ? suspects : 'none'
   }
 
   /** Halves the claim until its response fits. A claim that is repeated with the same lease keeps `maxRows` of its events. */

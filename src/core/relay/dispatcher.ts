@@ -1,19 +1,31 @@
 import { Batch } from './batching.js'
-import { publishBisecting, type MessageAnswer } from './bisect.js'
+import { publishBisecting } from './bisect.js'
 import type { Clock, Random } from '../model/clock.js'
 import type { Deadline } from '../model/deadline.js'
-import { predatesRecovery, type ClaimedEvent, type Lease } from '../model/event.js'
+import type { ClaimedEvent, Lease } from '../model/event.js'
 import type { Outcome } from '../model/outcome.js'
-import type { AttemptObserver, Claim, ClaimLimits, OutboxStore, Publisher, Report, Telemetry } from '../ports/index.js'
+import type {
+  AttemptObserver,
+  Claim,
+  ClaimLimits,
+  DestinationMode,
+  OutboxStore,
+  Publisher,
+  Report,
+  Telemetry,
+} from '../ports/index.js'
 import { isOutcome, prepare } from './prepare.js'
-import { decide, isUnavailable, isUnclear, type Answer, type RetryPolicy } from '../model/retry-policy.js'
+import { decide, isThrottled, isUnclear, type Answer, type RetryPolicy } from '../model/retry-policy.js'
 import type { Signal } from '../model/concurrency.js'
-import { CircuitBreaker } from './circuit-breaker.js'
+import { inProbeOrder, newestFirst } from './claim-order.js'
+import { DestinationHealth, type AnsweredRequest } from './destination-health.js'
 import { HeldEvents } from './held-events.js'
 import { KeyedBuffer } from './keyed-buffer.js'
 import { RequestsInFlight } from './requests-in-flight.js'
 
 const UNSENT: Outcome = { kind: 'unsent' }
+/** The backoff of a probe stops growing after this many attempts, so that it does not hold up its key after an outage. */
+const MAX_PROBE_ATTEMPTS = 4
 
 export interface DispatcherSettings {
   readonly claimRows: number
@@ -35,26 +47,17 @@ export interface DispatcherContext {
   readonly answered: Signal
 }
 
-/** Holds the events of one request, with one answer for each. */
-interface AnsweredRequest {
-  readonly events: readonly ClaimedEvent[]
-  readonly answers: readonly MessageAnswer[]
-  readonly startedMs: number
-}
-
 /** Sends events to one destination in concurrent requests, and decides their outcomes. */
 export class Dispatcher {
   readonly requests: RequestsInFlight
   readonly #maxInFlight: number
   readonly #buffer = new KeyedBuffer()
   readonly #held: HeldEvents
-  readonly #breaker: CircuitBreaker
+  readonly #health: DestinationHealth
   /** These leases may still have events in the buffer. The oldest comes first. */
   readonly #leases = new Set<Lease>()
   /** Holds rejected events until `#resolveUnclear` knows whether they or the destination are at fault. */
   #unclear: (readonly [event: ClaimedEvent, answer: Answer, request: AnsweredRequest])[] = []
-  /** The start time of the latest request in which the destination accepted an event. */
-  #acceptedMs = -Infinity
   /** The probes of a claim may exceed what `maxPerSecond` allows at once, so the dispatcher spaces them out. */
   #probeIntervalMs = 0
   #nextRequestAtMs = -Infinity
@@ -70,19 +73,27 @@ export class Dispatcher {
     this.requests = new RequestsInFlight(clock, publisher.pace?.requestTimeoutMs ?? settings.requestTimeoutMs)
     this.#maxInFlight = publisher.pace?.requestsInFlight ?? settings.requestsInFlight
     this.#held = new HeldEvents(clock, settings)
-    this.#breaker = new CircuitBreaker(destination, context)
+    this.#health = new DestinationHealth(destination, context)
   }
 
   /** True if the next claim may bring events for this destination. */
   get hasCapacity(): boolean {
     // Claims enforce `maxPerSecond`, so events that waited here would go out in a burst later.
     const wouldBunch = this.#isRateLimited && (this.#buffer.hasReady || this.requests.size >= this.#maxInFlight)
-    return this.#held.hasRoom && !this.#breaker.isOpen && !wouldBunch && this.sendUntil.remainingMs() > 0
+    const maySend = this.#health.rules.requests !== 'none' && this.sendUntil.remainingMs() > 0
+    return maySend && this.#held.hasRoom && !wouldBunch
+  }
+
+  /** True if enough events wait here. A claim for other destinations may still bring suspects, which must not starve. */
+  get hasEnough(): boolean {
+    return this.#buffer.hasReady && this.#held.pending >= this.#claimRows + this.#maxInFlight
   }
 
   get claimLimits(): ClaimLimits {
     const { pace, keepsKeyOrder = false } = this.publisher
     return {
+      maxRows: this.hasEnough ? 0 : this.#claimRows,
+      newestFirst: this.#health.isNewestFirst,
       maxRetries: this.#held.roomForRetries(this.#maxInFlight),
       // If a suspect crashes the relay again, only one group of each destination has been in two crashes.
       noSuspects: this.#held.hasPendingSuspects,
@@ -106,10 +117,21 @@ export class Dispatcher {
     return this.publisher.pace?.maxPerSecond !== undefined
   }
 
+  /**
+   * A claim brings what the destination takes in about a second, because more would wait here until it had to be released.
+   * After failures, claims start with one round of requests, and grow with what has been sent since.
+   */
+  get #claimRows(): number {
+    const round = this.#maxInFlight * this.publisher.limits.maxEntries
+    const ahead = Math.min(Math.ceil(round * this.requests.perSecond), this.#health.sentSinceRelease)
+    return Math.min(this.context.settings.claimRows, Math.max(round, ahead))
+  }
+
   enqueue({ events, failures }: Claim): void {
-    this.#breaker.recordClaim(failures)
+    this.#health.recordClaim(failures)
     this.#probeIntervalMs = failures > 0 ? 1000 / (this.publisher.pace?.maxPerSecond ?? Infinity) : 0
-    for (const event of failures > 0 ? inProbeOrder(events) : events) {
+    const ordered = failures > 0 ? inProbeOrder(events) : this.#health.isNewestFirst ? newestFirst(events) : events
+    for (const event of ordered) {
       this.#held.add(event)
       this.#leases.add(event.lease)
       this.#buffer.add(event)
@@ -154,7 +176,12 @@ export class Dispatcher {
     if (!this.#held.hasOutcomes) return null
     const outcomes = this.#held.flush()
     this.context.observer?.onOutcomes(this.destination, outcomes)
-    return { destination: this.destination, outcomes, pause: this.#breaker.takePause() }
+    return { destination: this.destination, outcomes, ...this.#health.takeReport() }
+  }
+
+  /** A settlement is how a relay learns of an operator's pause, or of a backoff that another relay has started. */
+  recordSettlement(mode: DestinationMode): void {
+    if (!this.#health.recordSettlement(mode)) this.releaseUnsent()
   }
 
   #release(events: readonly ClaimedEvent[]): void {
@@ -165,7 +192,8 @@ export class Dispatcher {
   /** Starts requests up to the concurrency limit, and runs again whenever one completes. */
   #send(): void {
     const { clock } = this.context
-    const maxInFlight = this.#breaker.isFaulty ? 1 : this.#maxInFlight
+    const maxInFlight = { all: this.#maxInFlight, one: 1, none: 0 }[this.#health.rules.requests]
+    if (maxInFlight === 0) this.releaseUnsent()
     while (this.#buffer.hasReady && this.requests.size < maxInFlight && clock.nowMs() >= this.#nextRequestAtMs) {
       this.#nextRequestAtMs = clock.nowMs() + this.#probeIntervalMs
       this.requests.start(
@@ -190,12 +218,11 @@ export class Dispatcher {
     const { clock, telemetry, answered, observer } = this.context
     observer?.onRequest(events, clock.nowMs() - startedMs)
     if (answers.some(({ kind }) => kind !== 'unsent')) this.requests.recordLatency(clock.nowMs() - startedMs)
-    if (answers.some(({ kind }) => kind === 'accepted')) this.#acceptedMs = Math.max(this.#acceptedMs, startedMs)
     const unknown = answers.filter(({ kind }) => kind === 'missing').length
     if (unknown > 0) telemetry.log('unknown-entry', { destination: this.destination, entries: unknown })
-    const shouldPause = this.#breaker.recordRequest(events, answers)
+    this.#health.recordRequest(request)
     this.#applyAnswers(request)
-    this.#release(shouldPause ? this.#buffer.clear() : [])
+    this.#resolveUnclear()
     this.#send()
     answered.raise()
   }
@@ -213,7 +240,7 @@ export class Dispatcher {
       const answer = answers[index] ?? { kind: 'missing' }
       if (answer.kind !== 'accepted') stoppedKey = key
       if (answer.kind === 'unsent') this.#complete(event, UNSENT)
-      else if (isUnclear(answer) && !predatesRecovery(event)) this.#unclear.push([event, answer, request])
+      else if (isUnclear(answer)) this.#unclear.push([event, answer, request])
       else {
         const outcome = this.#decide(event, answer, request, false)
         // A key advances only with its last event in the request.
@@ -227,7 +254,7 @@ export class Dispatcher {
   /** Takes the events of the next request from the buffer and encodes them. */
   async #prepareRequest(): Promise<Batch> {
     const { publisher, destination, context } = this
-    const maxEntries = this.#breaker.wantsSingleEvents || this.#probeIntervalMs > 0 ? 1 : publisher.limits.maxEntries
+    const maxEntries = this.#health.rules.isBatching && this.#probeIntervalMs === 0 ? publisher.limits.maxEntries : 1
     const batch = new Batch({ maxEntries, maxBytes: publisher.limits.maxBytes })
     const heads = this.#buffer.next(maxEntries)
     let taken = 0
@@ -262,25 +289,27 @@ export class Dispatcher {
   /**
    * Decides the outcome of events that were rejected for an unclear reason. An event is charged an attempt if the destination
    * has accepted another event since its last attempt. The decision waits for that evidence until there is nothing left to send
-   * or the lease runs out.
+   * or the lease runs out, if the destination's mode allows that.
    */
   #resolveUnclear(): void {
     const isLast = this.requests.size === 0 && !this.#buffer.hasReady
     const unclear = this.#unclear
     this.#unclear = []
     for (const [event, answer, request] of unclear) {
-      const othersAccepted = event.othersAccepted || this.#acceptedMs >= request.startedMs
-      const isOver = isLast || event.lease.sendBy.remainingMs() <= 0
+      const othersAccepted = event.othersAccepted || this.#health.hasAcceptedSince(request.startedMs)
+      const isOver = isLast || !this.#health.rules.waitsForEvidence || event.lease.sendBy.remainingMs() <= 0
       if (othersAccepted || isOver) this.#complete(event, this.#decide(event, answer, request, othersAccepted))
       else this.#unclear.push([event, answer, request])
     }
-    if (isLast) this.#breaker.recordIdle()
+    if (isLast) this.#health.recordIdle()
   }
 
   #decide(event: ClaimedEvent, answer: Answer, { events }: AnsweredRequest, othersAccepted: boolean): Outcome {
     const { settings, random } = this.context
-    const outcome = decide(answer, event, othersAccepted, settings.policy, random)
-    if (outcome.kind !== 'retry' || isUnavailable(answer)) return outcome
+    const attempts = this.#health.mode === 'probing' ? Math.min(event.attempts, MAX_PROBE_ATTEMPTS) : event.attempts
+    const outcome = decide(answer, { chargedAttempts: event.chargedAttempts, attempts }, othersAccepted, settings.policy, random)
+    if (outcome.kind !== 'retry') return outcome
+    if (isThrottled(answer)) return { ...outcome, throttled: true }
     // If a whole request fails, any one of its events may be the cause.
     return answer.kind === 'destination-fault' && events.length > 1 ? outcome : { ...outcome, rejected: true }
   }
@@ -291,13 +320,4 @@ export class Dispatcher {
     if (outcome.kind === 'delivered') this.#buffer.advanceKey(event)
     else for (const blocked of this.#buffer.evictKey(event)) this.#held.record(blocked, UNSENT)
   }
-}
-
-/**
- * A slow destination gets only the first probes before the lease ends, so the most promising ones go first: the newest of each
- * type, and then the newest of the rest. Probes are all of different keys, so they may go in any order.
- */
-function inProbeOrder(events: readonly ClaimedEvent[]): readonly ClaimedEvent[] {
-  const newestOfType = new Set(new Map(events.map((event) => [event.eventType, event])).values())
-  return [...events].reverse().sort((a, b) => Number(newestOfType.has(b)) - Number(newestOfType.has(a)))
 }

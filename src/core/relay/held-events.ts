@@ -15,8 +15,6 @@ export class HeldEvents {
   #pendingBytes = 0
   #pendingSuspects = 0
   #pendingRetries = 0
-  /** Counts the retries that failed again, until the database has heard of that. */
-  #failedRetries = 0
   #retriesSucceed = false
   #outcomes: (readonly [ClaimedEvent, Outcome])[] = []
   #flushAtMs = Infinity
@@ -25,6 +23,11 @@ export class HeldEvents {
     private readonly clock: Clock,
     private readonly limits: { readonly claimRows: number; readonly claimBytes: number },
   ) {}
+
+  /** Counts the events that have no outcome yet. */
+  get pending(): number {
+    return this.#pending
+  }
 
   get hasPending(): boolean {
     return this.#pending > 0
@@ -49,10 +52,9 @@ export class HeldEvents {
     return this.clock.nowMs() >= this.#flushAtMs || this.#outcomes.length >= this.limits.claimRows
   }
 
-  /** Returns how many more retries the relay may hold. Until one succeeds, they leave half of the requests to first tries. */
+  /** Returns how many more retries the relay may hold. While they fail, they get a quarter of the requests, as they may hang. */
   roomForRetries(requestsInFlight: number): number {
-    const maxHeld = RETRIES_PER_REQUEST * requestsInFlight - this.#failedRetries
-    const maxPending = this.#retriesSucceed ? maxHeld : Math.min(maxHeld, Math.ceil(requestsInFlight / 2))
+    const maxPending = this.#retriesSucceed ? RETRIES_PER_REQUEST * requestsInFlight : Math.ceil(requestsInFlight / 4)
     return Math.max(0, maxPending - this.#pendingRetries)
   }
 
@@ -62,7 +64,6 @@ export class HeldEvents {
 
   record(event: ClaimedEvent, outcome: Outcome): void {
     this.#count(event, -1)
-    if (event.attempts > 0 && outcome.kind === 'retry') this.#failedRetries += 1
     if (event.attempts > 0 && outcome.kind !== 'unsent') this.#retriesSucceed = outcome.kind === 'delivered'
     if (this.#outcomes.length === 0) this.#flushAtMs = this.clock.nowMs() + FLUSH_AFTER_MS
     // A group of suspects is cleared in the database before the next one is claimed.
@@ -73,7 +74,6 @@ export class HeldEvents {
   flush(): Report['outcomes'] {
     const outcomes = this.#outcomes
     this.#outcomes = []
-    this.#failedRetries = 0
     this.#flushAtMs = Infinity
     return outcomes
   }

@@ -21,6 +21,8 @@ const RECENT_OUTCOMES = 2000
 export class LoadWatch {
   /** Maps each destination that has such a backlog to the first and the latest time at which a claim showed it. */
   readonly #backlogs = new Map<string, { readonly firstMs: number; readonly latestMs: number }>()
+  /** The claims for a slow destination are small, so its keys are counted over the full claims in a row. */
+  readonly #keys = new Map<string, Set<string>>()
   readonly #outcomes = new Map<string, { readonly all: number; readonly retried: number }>()
 
   constructor(private readonly clock: Clock) {}
@@ -53,11 +55,17 @@ export class LoadWatch {
     // All relays share a destination's rate, so more of them would not shrink its backlog.
     if (limits.get(destination)?.maxPerSecond !== undefined) return false
     const bytes = events.reduce((sum, { payloadBytes }) => sum + payloadBytes, 0)
-    if (events.length < maxRows / 2 && bytes < maxBytes / 2) return false
+    const isFullOfBytes = bytes >= maxBytes / 2
+    const isFull = isFullOfBytes || events.length >= Math.min(maxRows, limits.get(destination)?.maxRows ?? maxRows) / 2
     const lateBeforeMs = this.clock.epochMs() - LATE_MS
-    const keys = new Set(events.map(({ orderingKey, id }) => orderingKey ?? id)).size
-    const hasManyKeys = keys >= MANY_KEYS || (keys > 1 && events.length <= keys * SHORT_RUN)
-    return hasManyKeys && events.some(({ dueAtMs }) => dueAtMs <= lateBeforeMs)
+    if (!isFull || !events.some(({ dueAtMs }) => dueAtMs <= lateBeforeMs)) {
+      this.#keys.delete(destination)
+      return false
+    }
+    const keys = new Set(events.map(({ orderingKey, id }) => orderingKey ?? id))
+    const recentKeys = new Set([...keys, ...(this.#keys.get(destination) ?? [])])
+    if (recentKeys.size < MANY_KEYS) this.#keys.set(destination, recentKeys)
+    return recentKeys.size >= MANY_KEYS || (isFullOfBytes && keys.size > 1 && events.length <= keys.size * SHORT_RUN)
   }
 
   /** Returns how long the backlog has lasted, or 0 if the destination is not healthy. */
@@ -70,7 +78,8 @@ export class LoadWatch {
 
   #forgetBacklogs(destinations: ClaimRequest['limits']): void {
     for (const [destination, { latestMs }] of this.#backlogs) {
-      if (destinations.has(destination) && this.clock.nowMs() - latestMs >= FORGET_MS) this.#backlogs.delete(destination)
+      const wasAsked = destinations.has(destination) && destinations.get(destination)?.maxRows !== 0
+      if (wasAsked && this.clock.nowMs() - latestMs >= FORGET_MS) this.#backlogs.delete(destination)
     }
   }
 

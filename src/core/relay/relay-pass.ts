@@ -1,12 +1,12 @@
 import { deadlineAfter, unlessStopped } from '../model/deadline.js'
 import { Signal } from '../model/concurrency.js'
-import type { Claim } from '../ports/index.js'
+import type { Claim, Report, Settlement, Suspects } from '../ports/index.js'
 import { Claimer, type ClaimResult } from './claimer.js'
 import { Dispatcher } from './dispatcher.js'
 import type { RelayPassOptions } from './pass-options.js'
 import { sendDeadline } from './send-deadline.js'
 import { PollSchedule } from './poll-schedule.js'
-import { reportSettled, type RelayPassTotals, requestLatencyPrefix } from './report.js'
+import { backoffOf, reportSettled, type RelayPassTotals, requestLatencyPrefix } from './report.js'
 
 export type { RelayPassSettings } from './pass-options.js'
 
@@ -18,14 +18,16 @@ const CLAIM_WAIT_MS = 900
 /** While a request or a claim is in flight, the relay checks this often for outcomes to settle. */
 const FLUSH_CHECK_MS = 100
 /**
- * Events that were in flight in two or more crashes are retried only this close to the end of a pass. Passes last 75 s and start
+ * Events that were in flight in three or more crashes are retried only this close to the end of a pass. Passes last 75 s and start
  * every minute, so the next relay is already running if this one crashes too.
  */
 const LATE_MS = 15_000
 /** Before the trial of such an event, the relay waits at most this long for the requests to other destinations. */
 const TRIAL_WAIT_MS = 1000
-/** A pass that drains waits for the first probes after rejections, if they are due this soon. The next tick may be far away. */
-const PROBE_WAIT_MS = 2000
+/** A pass that drains waits for the end of a backoff that is at most this long, because the next tick may be far away. */
+const BRIEF_MS = 5000
+/** It waits this often in a row for a destination that throttles, and only once for one that accepts nothing. */
+const WAITS_FOR_THROTTLING = 5
 
 /**
  * Runs one relay pass. It claims events, dispatches them to their destinations and settles the outcomes, until the deadline
@@ -51,7 +53,8 @@ class RelayPass {
   /** This claim holds an event that was in several crashes, and waits until its destination has nothing else in flight. */
   #trial: Claim | null = null
   #nextTrialAtMs = -Infinity
-  #firstProbesAtMs = -Infinity
+  /** A pass that drains does not return before this time. */
+  #stayUntilMs = -Infinity
 
   constructor(private readonly options: RelayPassOptions) {
     this.#answered = new Signal(options.clock)
@@ -93,13 +96,13 @@ class RelayPass {
       }
 
       const open = this.#dispatchers.filter((dispatcher) => dispatcher.hasCapacity && dispatcher !== awaited)
-      const untilClaimMs = open.length === 0 ? CLAIM_WAIT_MS : this.#schedule.nextClaimAtMs - clock.nowMs()
+      const untilClaimMs = open.every(({ hasEnough }) => hasEnough) ? CLAIM_WAIT_MS : this.#schedule.nextClaimAtMs - clock.nowMs()
       if (untilClaimMs > 0) {
         await this.#answered.wait(Math.min(untilClaimMs, isBusy ? FLUSH_CHECK_MS : deadline.remainingMs()))
         continue
       }
 
-      const mayReturn = clock.nowMs() >= Math.max(this.#firstProbesAtMs, this.#activeAtMs + longestRateIntervalMs(open))
+      const mayReturn = clock.nowMs() >= Math.max(this.#stayUntilMs, this.#activeAtMs + longestRateIntervalMs(open))
       const { eventCount, isExhaustive } = await this.#claimAndDispatch(open, isBusy)
       this.#isIdle = eventCount === 0 && !isBusy
       if (!this.#isIdle) this.#activeAtMs = clock.nowMs()
@@ -110,17 +113,23 @@ class RelayPass {
   async #claimAndDispatch(open: readonly Dispatcher[], isBusy: boolean): Promise<ClaimResult> {
     const { settings, clock, deadline } = this.options
     const remainingMs = Math.max(0, deadline.remainingMs())
-    const mayTry = this.#trial === null && remainingMs > 0 && clock.nowMs() >= this.#nextTrialAtMs
-    const isLate = settings.profile === 'drain' ? this.#isIdle : mayTry && remainingMs < LATE_MS
     const waitMs = isBusy || settings.profile === 'drain' ? 0 : Math.floor(Math.min(CLAIM_WAIT_MS, remainingMs))
     const limits = new Map(open.map(({ destination, claimLimits }) => [destination, claimLimits]))
     const startedMs = clock.nowMs()
-    const claiming = this.#claimer.claim(limits, isLate, waitMs)
+    const claiming = this.#claimer.claim(limits, this.#admittedSuspects(remainingMs), waitMs)
     await this.#settleWhileClaiming(claiming)
     const result = await claiming
     this.#dispatch(result.claims)
     this.#schedule.recordClaim(startedMs, result.eventCount)
     return result
+  }
+
+  /** An event that was in two or more crashes needs a trial, which stops all other events and may crash this relay too. */
+  #admittedSuspects(remainingMs: number): Suspects {
+    const { settings, clock } = this.options
+    if (settings.profile === 'drain') return this.#isIdle ? 'all' : 'first-crash'
+    if (this.#trial !== null || remainingMs === 0 || clock.nowMs() < this.#nextTrialAtMs) return 'first-crash'
+    return remainingMs < LATE_MS ? 'all' : 'second-crash'
   }
 
   /** A claim may hang for longer than earlier leases last, so the outcomes that arrive meanwhile do not wait for it. */
@@ -184,11 +193,11 @@ class RelayPass {
     const { store, clock, hardDeadline } = this.options
     const reports = this.#dispatchers.flatMap((dispatcher) => dispatcher.flush() ?? [])
     if (reports.length === 0) return
-    const lost = await store.settle(reports, { deadline: hardDeadline })
-    reportSettled(reports, lost, this.options, this.#totals)
-    for (const { pause } of reports) {
-      if (pause?.rejecting !== true || pause.failures > 0 || pause.pauseMs > PROBE_WAIT_MS) continue
-      this.#firstProbesAtMs = Math.max(this.#firstProbesAtMs, clock.nowMs() + pause.pauseMs)
+    const settlement = await store.settle(reports, { deadline: hardDeadline })
+    reportSettled(reports, settlement, this.options, this.#totals)
+    for (const report of reports) {
+      this.#dispatcherOf(report)?.recordSettlement(settlement.modes.get(report.destination) ?? 'up')
+      this.#stayUntilMs = Math.max(this.#stayUntilMs, clock.nowMs() + briefWaitMs(report, settlement))
     }
     // Later events of the same ordering keys may have become due.
     this.#schedule.reset()
@@ -206,8 +215,8 @@ class RelayPass {
     await this.#settle()
   }
 
-  #dispatcherOf(claim: Claim): Dispatcher | undefined {
-    return this.#dispatchers.find(({ destination }) => destination === claim.destination)
+  #dispatcherOf(work: Claim | Report): Dispatcher | undefined {
+    return this.#dispatchers.find(({ destination }) => destination === work.destination)
   }
 
   #checkDeadlines(): void {
@@ -221,6 +230,16 @@ class RelayPass {
   #shouldFlush(): boolean {
     return this.#dispatchers.some((dispatcher) => dispatcher.shouldFlush)
   }
+}
+
+/** Returns how long a pass that drains should wait for the backoffs that this report has started. */
+function briefWaitMs(report: Report, settlement: Settlement): number {
+  const backoff = backoffOf(report, settlement)
+  const waitsMs = report.outcomes.flatMap(([{ attempts }, outcome]) =>
+    outcome.kind === 'retry' && outcome.throttled === true && attempts < WAITS_FOR_THROTTLING ? [outcome.delayMs] : [],
+  )
+  if (backoff !== null && backoff.failures < (backoff.missed === true ? 1 : WAITS_FOR_THROTTLING)) waitsMs.push(backoff.pauseMs)
+  return Math.max(0, ...waitsMs.filter((waitMs) => waitMs <= BRIEF_MS))
 }
 
 /** A claim is also empty while a destination's rate is used up, which lasts at most for the interval between two events. */

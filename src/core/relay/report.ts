@@ -1,6 +1,5 @@
 import type { Clock } from '../model/clock.js'
-import type { ClaimedEvent } from '../model/event.js'
-import type { Report, Telemetry } from '../ports/index.js'
+import type { Pause, Report, Settlement, Telemetry } from '../ports/index.js'
 
 /** Prefix of the entries in a relay pass's totals that hold the recent request latency of a destination, in milliseconds. */
 export const requestLatencyPrefix = 'requestMs:'
@@ -8,18 +7,26 @@ export const requestLatencyPrefix = 'requestMs:'
 /** Counts the work of a relay pass. `delivered`, `retried` and `failed` include only what the database confirmed. */
 export type RelayPassTotals = Record<'claims' | 'claimed' | 'delivered' | 'retried' | 'failed' | 'leaseLost', number>
 
-/** Emits the metrics and logs of a settlement. `lost` holds the events that another relay has claimed in the meantime. */
+/** Returns the backoff that a report has asked for, or that its misses have led to. */
+export function backoffOf({ destination, pause, misses }: Report, { modes }: Settlement): Pause | null {
+  return pause ?? (modes.get(destination) === 'backing_off' ? (misses?.pause ?? null) : null)
+}
+
+/** Emits the metrics and logs of a settlement. */
 export function reportSettled(
   reports: readonly Report[],
-  lost: ReadonlySet<ClaimedEvent>,
+  settlement: Settlement,
   { telemetry, clock }: { readonly telemetry: Telemetry; readonly clock: Clock },
   totals: RelayPassTotals,
 ): void {
+  const { lost } = settlement
   if (lost.size > 0) {
     totals.leaseLost += lost.size
     telemetry.log('lease-lost', { events: lost.size })
   }
-  for (const { destination, outcomes, pause } of reports) {
+  for (const report of reports) {
+    const { destination, outcomes } = report
+    const pause = backoffOf(report, settlement)
     if (pause !== null) {
       const { failures, pauseMs, code: errorCode, reason: error } = pause
       telemetry.log('destination-paused', { destination, failures: failures + 1, pauseMs, errorCode, error })

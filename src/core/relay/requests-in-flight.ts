@@ -4,6 +4,8 @@ import type { Clock } from '../model/clock.js'
 const LATENCY_WEIGHT = 0.2
 /** A request that takes this much longer than the average is expected to run into its timeout. */
 const OVERDUE_MS = 500
+/** This latency is assumed until the first request has ended. */
+const ASSUMED_MS = 50
 
 /** Tracks the requests to one destination, and how long they take. */
 export class RequestsInFlight {
@@ -22,6 +24,11 @@ export class RequestsInFlight {
   /** The moving average of the latency, or null if there was no request. */
   get averageMs(): number | null {
     return this.#averageMs
+  }
+
+  /** Estimates how many requests could follow each other in a second. */
+  get perSecond(): number {
+    return 1000 / (this.#averageMs ?? ASSUMED_MS)
   }
 
   /** Estimates the time until the last request in flight ends. It is 0 if there is none. */

@@ -26,11 +26,11 @@ export function refusedEntry(
 ): EntryAnswer {
   const code = entry.code ?? 'Unknown'
   const reason = oneLine(entry.message, code)
+  if (isThrottling(plainCode(code))) return { kind: 'refused', fault: 'busy', throttled: true, code, reason }
   return { kind: 'refused', fault: entryFault(faults, plainCode(code), reason, entry.senderFault === true), code, reason }
 }
 
 function entryFault(faults: EventFaults, plain: string, reason: string, senderFault: boolean): Fault {
-  if (isThrottling(plain)) return 'busy'
   const isEvents = (faults.codes.has(plain) || senderFault) && !isConfiguration(plain) && !faults.installationFields.test(reason)
   return isEvents ? 'event' : 'unclear'
 }
@@ -49,7 +49,7 @@ export function failedRequest(faults: EventFaults, error: unknown, entries: numb
   const reason = oneLine(message, code)
   const plain = codes.map(plainCode)
   const destinationFault = { kind: 'destination-fault', fault: 'unclear', code, reason } as const
-  if (plain.some(isThrottling) || status === 429) return { ...destinationFault, fault: 'busy' }
+  if (plain.some(isThrottling) || status === 429) return { ...destinationFault, fault: 'busy', throttled: true }
   if (plain.some(isConfiguration) || reason === 'Region is missing') return destinationFault
   if (status === undefined || codes.includes('TimeoutError')) return { ...destinationFault, fault: 'busy' } // no answer, or not all of it
   // none that could be read, or the service's own fault; 408 asks to come back

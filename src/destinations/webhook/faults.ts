@@ -11,7 +11,7 @@ const INVALID_EVENT = new Set([413, 422])
 /** The endpoint works and refuses this request. It is retried, because many endpoints answer a wrong signature with 400. */
 const REFUSED_REQUEST = new Set([400, 409])
 /** These say nothing about the event, so they are never charged to it. */
-const NOT_THE_EVENT = new Set([401, 407, 408, 425, 429, 502, 503, 504])
+const NOT_THE_EVENT = new Set([401, 407, 408, 425, 502, 503, 504])
 
 export const GONE = 'Webhook410'
 
@@ -34,6 +34,7 @@ export function classifyReply(reply: Reply, webhookId: string, nowMs: number): P
     // Some endpoints throttle with 403. Whatever the status, a request to wait is not a verdict on the event.
     return { kind: 'destination-fault', fault: 'busy', code: RETRY_AFTER, reason: waiting, retryAfterMs }
   }
+  if (status === 429) return { kind: 'destination-fault', fault: 'busy', throttled: true, code, reason }
   const fault = NOT_THE_EVENT.has(status) ? 'busy' : 'unclear'
   if (INVALID_EVENT.has(status)) return answered({ kind: 'refused', fault: 'event', code, reason })
   if (REFUSED_REQUEST.has(status)) return answered({ kind: 'refused', fault, destinationUp: true, code, reason })

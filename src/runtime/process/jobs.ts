@@ -212,7 +212,7 @@ function countWaiting({ backlogs, runSeconds }: Leftovers): number {
   }, 0)
 }
 
-/** Tells whether overdue events wait for nothing but another relay's lease, or for the short delay after a crash. */
+/** Tells whether overdue events wait for nothing but another relay's lease. */
 function isWorthWaiting({ backlogs, runSeconds }: Leftovers): boolean {
   return backlogs.some(
     ({ configured, paused, ageSeconds, retrying, suspected, blockedKeys }) =>

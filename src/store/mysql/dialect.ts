@@ -1,4 +1,5 @@
 import type { SqlDialect } from '../shared/dialect.js'
+import { routine } from './sql-name.js'
 
 export const dialect: SqlDialect = {
   hasTextIds: true,
@@ -14,5 +15,7 @@ export const dialect: SqlDialect = {
   milliseconds: (column, name) => `TIMESTAMPDIFF(MICROSECOND, '1970-01-01', ${column}) DIV 1000 AS ${name}`,
   timestamp: (parameter) => `'1970-01-01' + INTERVAL ${parameter} * 1000 MICROSECOND`,
   notExists: (rows) => `(SELECT COUNT(*) FROM ${rows}) = 0`,
+  destinationMode: (schema, row) =>
+    `${routine(schema, 'destination_mode')}(${row}.failures, ${row}.paused_until, ${row}.error_code)`,
   auditedEvents: (outbox) => `${outbox}.audit a JOIN ${outbox}.audit_events t ON t.act_id = a.id`,
 }

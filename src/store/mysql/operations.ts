@@ -1,4 +1,3 @@
-import { pausedByOperator } from '../../core/model/backlog.js'
 import type { SqlParameter, SqlStatement } from '../../core/ports/index.js'
 import type { ActionFilter, Engine, EventFilter, ActionName, PlannedAction } from '../shared/engine-port.js'
 import { integer, single, text } from '../shared/row.js'
@@ -159,20 +158,23 @@ export const operations: Engine['operations'] = {
 }
 
 /** Each action can change only the queue rows `s` that meet its condition. choose_again.sql repeats them under the locks. */
-const appliesIf: Readonly<Record<Exclude<ActionName, 'replay'>, string>> = {
+const appliesIf = (schema: string): Readonly<Record<Exclude<ActionName, 'replay'>, string>> => ({
   redrive: 's.failed_at IS NOT NULL',
   release: 's.failed_at IS NOT NULL AND s.ordering_key IS NOT NULL',
   acknowledge: 'NOT s.acknowledged',
   reroute: 's.destination <> :to',
   // An event without next_at waits for an earlier event of its key.
   send: `s.next_at IS NOT NULL AND (
-    SELECT d.configured
-      AND NOT (d.error_code <=> '${pausedByOperator}')
-      AND (GREATEST(s.next_at, d.paused_until) > UTC_TIMESTAMP(3) OR s.priority < 0 OR (s.priority = 0 AND d.failures > 0))
-    FROM outbox.destinations d
+    SELECT d.configured AND CASE ${dialect.destinationMode(schema, 'd')}
+      WHEN 'paused' THEN FALSE
+      WHEN 'up' THEN s.next_at > UTC_TIMESTAMP(3) OR s.priority < 0
+      WHEN 'probing' THEN s.next_at > UTC_TIMESTAMP(3) OR s.priority <= 0
+      ELSE TRUE
+    END
+    FROM ${quotedSchema(schema)}.destinations d
     WHERE d.name = s.destination)`,
   discard: 'TRUE',
-}
+})
 
 /** Selects `id`, `destination`, `seq`, `ordering_key` and `place` of an action's events, oldest first. */
 function choose(schema: string, { action, filter, maxRows }: PlannedAction): SqlStatement {
@@ -184,7 +186,7 @@ function choose(schema: string, { action, filter, maxRows }: PlannedAction): Sql
       : `SELECT s.event_id AS id, s.destination, s.seq, s.ordering_key, ${placeFor(action)} AS place
         FROM ${queued(schema, filter, parameters)}
           AND ${heldUntil} IS NULL
-          AND ${appliesIf[action].replace('outbox', quotedSchema(schema))}
+          AND ${appliesIf(schema)[action]}
         ORDER BY place
         ${limit}`
   return { sql, parameters, repeatable: true }

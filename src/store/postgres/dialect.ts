@@ -1,4 +1,5 @@
 import type { SqlDialect } from '../shared/dialect.js'
+import { quotedSchema } from './sql-name.js'
 
 export const dialect: SqlDialect = {
   hasTextIds: false,
@@ -23,6 +24,7 @@ export const dialect: SqlDialect = {
     `CASE WHEN isfinite(${column}) THEN CAST(extract(epoch FROM ${column}) * 1000 AS bigint) END AS ${name}`,
   timestamp: (parameter) => `to_timestamp(CAST(${parameter} AS double precision) / 1000)`,
   notExists: (rows) => `NOT EXISTS (SELECT 1 FROM ${rows} OFFSET 0)`,
+  destinationMode: (schema, row) => `${quotedSchema(schema)}.destination_mode(${row}, now())`,
   auditedEvents: (outbox) =>
     `${outbox}.audit a CROSS JOIN LATERAL unnest(a.event_ids, a.destinations) AS t(event_id, destination)`,
 }

@@ -40,8 +40,8 @@ export interface DestinationPace {
 }
 
 export async function readPaces(executor: SqlExecutor, schema: string): Promise<readonly DestinationPace[]> {
-  const { quoted } = await engineOf(executor)
-  const sql = `SELECT d.name, d.max_per_second, d.failures > 0 AND NOT d.unavailable AS rejects_all
+  const { quoted, dialect } = await engineOf(executor)
+  const sql = `SELECT d.name, d.max_per_second, ${dialect.destinationMode(schema, 'd')} <> 'up' AND NOT d.unavailable AS rejects_all
     FROM ${quoted(schema)}.destinations d
     WHERE d.configured
     ORDER BY d.name`

@@ -9,11 +9,11 @@ import { readPayload } from '../queries/read-payload.js'
 import { countUnsentRows } from '../queries/refused-rows.js'
 import { decodeClaims } from './claim-rows.js'
 import { createDebeziumStore } from './debezium-store.js'
-import { encodeReports } from './settlement.js'
 import { readAllRows } from '../shared/large-results.js'
+import { decodeSettlement, encodeReports } from './settlement.js'
 import { boolean, integer, integerOrNull, single, text, textOrNull } from '../shared/row.js'
 
-const MAX_CRASHES = { none: 0, 'first-crash': 1, all: 1_000_000 }
+const MAX_CRASHES = { none: 0, 'first-crash': 1, 'second-crash': 2, all: 1_000_000 }
 
 /** Each search for lost events examines this many of the newest events, and as many of the others. */
 const SCAN_PAGE_EVENTS = 2000
@@ -46,11 +46,7 @@ export function createOutboxStore(executor: SqlExecutor, { schema }: { readonly 
 
     async settle(reports, options) {
       const rows = await call((queue) => queue.settle(schema, encodeReports(reports)), options)
-      const lost = new Set(rows.map((row) => `${text(row, 'destination')} ${text(row, 'id')}`))
-      const events = reports.flatMap(({ destination, outcomes }) =>
-        outcomes.flatMap(([event]) => (lost.has(`${destination} ${event.id}`) ? [event] : [])),
-      )
-      return new Set(events)
+      return decodeSettlement(rows, reports)
     },
 
     readPayload: (id, options) => readPayload(executor, schema, id, options),

@@ -1,4 +1,3 @@
-import { pausedByOperator } from '../../core/model/backlog.js'
 import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import type { PauseChange } from '../shared/engine-port.js'
@@ -41,7 +40,7 @@ export async function readOperatorPauses(
       WHERE p.action = 'pause'
         AND ${dialect.jsonText('p.filter', 'destination')} = d.name
     )
-    WHERE d.error_code = '${pausedByOperator}'
+    WHERE ${dialect.destinationMode(schema, 'd')} = 'paused'
     ORDER BY d.name`
   const { rows } = await executor.execute({ sql, repeatable: true }, options)
   return rows.map((row) => ({

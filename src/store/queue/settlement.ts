@@ -1,10 +1,12 @@
 import type { Outcome } from '../../core/model/outcome.js'
-import type { Report } from '../../core/ports/index.js'
+import type { DestinationMode, Report, Settlement, SqlRow } from '../../core/ports/index.js'
+import { text } from '../shared/row.js'
 
 /** The Data API accepts requests of 4 MiB. This limit leaves room for the SQL, names and headers. */
 const MAX_BYTES = 4_000_000
 /** Maximum number of characters that the tables store of an error or message id. */
 export const TEXT_CHARACTERS = 2_000
+const MODE_PREFIX = 'mode '
 
 /**
  * Encodes reports as the argument of the SQL function `settle`. If they do not fit into a request, all texts are shortened,
@@ -13,14 +15,16 @@ export const TEXT_CHARACTERS = 2_000
 export function encodeReports(reports: readonly Report[]): string {
   for (let characters = TEXT_CHARACTERS; ; characters = Math.floor(characters / 2)) {
     // A broker's text may contain U+0000 or a lone surrogate, for which the database would reject the whole settlement.
-    const clean = (text: string) => text.slice(0, characters).replace(/[\0\p{Surrogate}]/gu, '')
+    const clean = (value: string) => value.slice(0, characters).replace(/[\0\p{Surrogate}]/gu, '')
     const encoded = JSON.stringify(
-      reports.flatMap(({ destination, outcomes, pause }) => {
+      reports.flatMap(({ destination, outcomes, misses, pause: certainPause }) => {
+        const pause = certainPause ?? misses?.pause ?? null
         const leases = [...new Set(outcomes.map(([{ lease }]) => lease))]
         return leases.map((lease) => ({
           destination,
           lease: lease.token,
-          pause: pause && { ...pause, code: clean(pause.code), reason: clean(pause.reason) },
+          wantsMode: true,
+          pause: pause && { ...pause, misses: misses?.count, code: clean(pause.code), reason: clean(pause.reason) },
           outcomes: outcomes
             .filter(([event]) => event.lease === lease)
             .map(([{ id }, outcome]) => encodeOutcome(id, outcome, clean)),
@@ -32,8 +36,21 @@ export function encodeReports(reports: readonly Report[]): string {
   }
 }
 
+/** Decodes the rows of `settle`. Each names either a lost event, or the mode of a destination after a report. */
+export function decodeSettlement(rows: readonly SqlRow[], reports: readonly Report[]): Settlement {
+  const pairs = rows.map((row) => [text(row, 'destination'), text(row, 'id')] as const)
+  const named = new Set(pairs.map((pair) => pair.join(' ')))
+  const lost = reports.flatMap(({ destination, outcomes }) =>
+    outcomes.flatMap(([event]) => (named.has(`${destination} ${event.id}`) ? [event] : [])),
+  )
+  const modes = pairs
+    .filter(([, id]) => id.startsWith(MODE_PREFIX))
+    .map(([destination, id]) => [destination, id.slice(MODE_PREFIX.length) as DestinationMode] as const)
+  return { lost: new Set(lost), modes: new Map(modes) }
+}
+
 /** The kind is left out, because the other fields imply it. */
-function encodeOutcome(id: string, outcome: Outcome, clean: (text: string) => string): object {
+function encodeOutcome(id: string, outcome: Outcome, clean: (value: string) => string): object {
   if (outcome.kind === 'delivered') return { messageId: clean(outcome.messageId), id }
   if (outcome.kind === 'unsent') return { id }
   return { ...outcome, id, kind: undefined, errorCode: clean(outcome.errorCode), error: clean(outcome.error) }

@@ -23,6 +23,8 @@ export interface SqlDialect {
   readonly timestamp: (parameter: string) => string
   /** Tests that a table with a WHERE clause has no row. It stays one lookup for each outer row, never an anti-join. */
   readonly notExists: (rows: string) => string
+  /** Returns the `DestinationMode` of a row of `destinations`. */
+  readonly destinationMode: (schema: string, row: string) => string
   /** Joins each audit entry `a` with a row `t` for each changed event, which has `event_id` and the resulting `destination`. */
   readonly auditedEvents: (outbox: string) => string
 }

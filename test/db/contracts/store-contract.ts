@@ -43,8 +43,8 @@ const retried = (delayMs: number, error = 'boom'): Outcome => ({ kind: 'retry', 
 export function describeOutboxStore(name: string, { store, write, letTimePass, empty }: StoreUnderTest): void {
   const claim = async (request: Partial<ClaimRequest> = {}) =>
     (await store.claim(claimRequest(request))).flatMap(({ events }) => events)
-  const settle = (outcomes: readonly (readonly [ClaimedEvent, Outcome])[], pause: Pause | null = null) =>
-    store.settle([{ destination: 'queue', outcomes, pause }])
+  const settle = async (outcomes: readonly (readonly [ClaimedEvent, Outcome])[], pause: Pause | null = null) =>
+    (await store.settle([{ destination: 'queue', outcomes, pause }])).lost
   const backlog = async () => (await store.backlog()).find(({ destination }) => destination === 'queue')
 
   describe(`the outbox store (${name})`, () => {

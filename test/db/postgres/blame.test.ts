@@ -111,19 +111,6 @@ describe('an outage', () => {
     expect(queue.order.violations).toEqual([])
     expect(await rig.status(`status <> 'delivered'`)).toEqual([])
   })
-
-  it('limits an unavailable destination to a few single-event probes', async () => {
-    const queue = new ScriptedPublisher()
-    queue.script = () => ({ ...fault(), fault: 'busy' })
-    await write('Made', 500)
-    await rig.pass({ publishers: { queue }, settings })
-    const before = queue.requests.length
-    for (let pass = 0; pass < 5; pass++) {
-      await goOn()
-      await rig.pass({ publishers: { queue }, settings })
-    }
-    expect(queue.requests.slice(before).map(({ length }) => length)).toEqual([1, 1, 1, 1, 1])
-  })
 })
 
 it('a throttled event is never charged, even if others are accepted', async () => {

@@ -61,6 +61,7 @@ const allowed: Readonly<Record<(typeof roles)[number], readonly string[]>> = {
       'act',
       'backlog',
       'choose',
+      'destination_mode',
       'discard_refused_rows',
       'doctor',
       'erase',

@@ -92,7 +92,7 @@ test('after a relay crash, its events are claimed in groups of twenty, then alon
   expect(await act('discard', { ids: [all[0]] })).toBe(1)
 })
 
-test('suspects back off for 5 s after the first crash and a minute after the second, then doubling up to an hour', async () => {
+test('suspects are due at once after two crashes, back off for a minute after the third, then doubling up to an hour', async () => {
   const all = await write('A1', null, 12)
   const startedMs = performance.now()
   await claim('a', { leaseMs: 1 })
@@ -103,7 +103,7 @@ test('suspects back off for 5 s after the first crash and a minute after the sec
     `SELECT ${dialect.secondsUntil('next_at')} AS seconds FROM outbox.queue ORDER BY seq`,
   )
   const elapsedSeconds = Math.round((performance.now() - startedMs) / 1000)
-  for (const [index, seconds] of [5, 60, 120, 240, 480, 960, 1920, 3600, 3600, 3600, 3600, 3600].entries()) {
+  for (const [index, seconds] of [0, 0, 60, 120, 240, 480, 960, 1920, 3600, 3600, 3600, 3600].entries()) {
     expect(waits[index]?.seconds).toBeLessThanOrEqual(seconds)
     expect(waits[index]?.seconds).toBeGreaterThanOrEqual(seconds - elapsedSeconds)
   }

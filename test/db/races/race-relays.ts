@@ -161,7 +161,7 @@ function watched(race: Race, store: OutboxStore): OutboxStore {
         const sql = 'SELECT tries FROM outbox.queue WHERE event_id = $1 AND destination = $2'
         const [row] = await race.rig.query<{ tries: number }>(sql, [event.id, destination]).catch(() => [holder])
         const isHeld = holders.get(place) === holder && performance.now() < holder.untilMs
-        if (!returned.has(event) || (isHeld && row?.tries !== holder.tries))
+        if (!returned.lost.has(event) || (isHeld && row?.tries !== holder.tries))
           violations.add(`settled while another relay held it: ${event.id}`)
       }
       return returned

@@ -7,7 +7,6 @@ const runtimes = ['lambda', 'process', 'both'] as const
 
 /** Each of these scenarios has its own destinations, faults and verdict, in a folder of its name. */
 const separateScenarios = {
-  waiting: { doc: 'rejected bursts, slow and throttling destinations, and kills: no healthy event may wait for them' },
   snapshot: { doc: 'late commits, replays, reroutes, a restore and a clock that steps back, under a held snapshot' },
   erasure: { doc: 'customers are erased during all faults: no dump may have them afterwards, and other events keep their order' },
 } as const

@@ -7,8 +7,6 @@ import { readChaosOptions, usage } from './options.js'
 import { runChaos } from './rig.js'
 import { runScript, type Verdict } from './script.js'
 import { runSnapshot } from './snapshot/rig.js'
-import { runWaiting } from './waiting/rig.js'
-import { judgeWaiting } from './waiting/verdict.js'
 
 async function run(
   { scenario, ...options }: NonNullable<ReturnType<typeof readChaosOptions>>,
@@ -16,7 +14,6 @@ async function run(
 ): Promise<Verdict> {
   if (scenario === 'snapshot') return runSnapshot(options, tools)
   if (scenario === 'erasure') return runErasure(options, tools)
-  if (scenario === 'waiting') return judgeWaiting(await runWaiting(options, tools))
   return judge(await runChaos({ ...options, scenario }, tools))
 }
 

@@ -115,7 +115,7 @@ export function judgeLedger(entries: Iterable<LedgerEntry>, options: LedgerOptio
 }
 
 /** Tells when each entry became the head of its key. */
-export class KeyHeads {
+class KeyHeads {
   readonly #freeMsByKey = new Map<string, number>()
 
   /** Takes the next entry of the ledger. Returns when all earlier ones of its key had arrived, which may be Infinity. */

@@ -24,7 +24,7 @@ export const mutantsOfMysqlFloors: readonly Mutant[] = [
     name: 'mysql-pass-ends-above-the-floor',
     breaks: 'a pass that drains leaves an event below the floor to the next pass',
     file: mysqlFunction('claim'),
-    find: 'p_max_crashes > 1',
+    find: 'p_max_crashes > 2',
     replace: 'FALSE',
     killers: [{ file: FLOORS, test: 'with which a pass would end' }],
   },

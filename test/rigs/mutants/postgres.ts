@@ -260,9 +260,9 @@ export const mutantsOfPostgres: readonly Mutant[] = [
   {
     name: 'floors-keep-a-backoff',
     breaks: 'a delivery under a held snapshot does not end a backoff',
-    file: postgresFunction('settle'),
-    find: ' AND failures = 0 AND rejections = 0',
-    replace: '',
+    file: postgresFunction('record_health'),
+    find: 'IF v_new IS DISTINCT FROM p_state',
+    replace: 'IF v_new.accepted_at IS DISTINCT FROM p_state.accepted_at OR p_delivered = 0',
     killers: [{ file: FLOORS, test: 'a delivery ends a backoff' }],
   },
   {

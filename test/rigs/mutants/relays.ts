@@ -72,8 +72,8 @@ export const mutantsOfRelays: readonly Mutant[] = [
     name: 'charge-when-an-outage-begins',
     breaks: 'what is out when an outage begins is charged for it, because the destination accepted others before',
     file: DISPATCHER,
-    find: 'this.#acceptedMs >= request.startedMs',
-    replace: 'this.#acceptedMs >= Math.min(0, request.startedMs)',
+    find: 'hasAcceptedSince(request.startedMs)',
+    replace: 'hasAcceptedSince(0)',
     killers: [{ file: DISPATCHER_TESTS, test: 'is not charged if the destination accepted others only before it was sent' }],
   },
   {

@@ -25,7 +25,7 @@ export const mutantsOfScaling: readonly Mutant[] = [
     name: 'scale-out-for-one-key',
     breaks: 'helpers start for a key that only one relay can hold',
     file: 'src/core/relay/load-watch.ts',
-    find: 'keys >= MANY_KEYS',
+    find: 'recentKeys.size >= MANY_KEYS',
     replace: 'true',
     killers: [{ file: scaleOutTests, test: 'starts no helper, and costs no call' }],
   },

@@ -1,85 +1,30 @@
 import type { Mutant } from './mutant.js'
 
-const BREAKER = 'src/core/relay/circuit-breaker.ts'
+const HEALTH = 'src/core/relay/destination-health.ts'
 const BUFFER = 'src/core/relay/keyed-buffer.ts'
 const DISPATCHER = 'src/core/relay/dispatcher.ts'
 const PASS = 'src/core/relay/relay-pass.ts'
 const NEIGHBOURS = 'test/unit/core/neighbours.test.ts'
-const REJECTIONS = 'test/unit/core/rejections.test.ts'
+const HEALTH_TESTS = 'test/unit/core/destination-health.test.ts'
+const SIMULATION = 'test/db/simulation.test.ts'
 
 /** These make a relay hold up a healthy event, lose its lease, or exceed a destination's pace. */
 export const mutantsOfWaiting: readonly Mutant[] = [
   {
-    name: 'pause-at-the-first-rejected-probe',
-    breaks: 'the first rejected probe keeps the others from being sent',
-    file: BREAKER,
-    find: 'this.#rejectedProbe = failure\n      this.#faults = 0\n      return false',
-    replace: 'return true',
-    killers: [{ file: REJECTIONS, test: 'are each sent alone, and start a backoff of at most 10 s if all are rejected' }],
-  },
-  {
     name: 'never-pause-after-probes',
     breaks: 'rejected probes are followed by the next ones at once',
-    file: BREAKER,
-    find: 'if (this.#rejectedProbe !== null) this.#open(this.#rejectedProbe)',
-    replace: '',
-    killers: [{ file: REJECTIONS, test: 'are each sent alone, and start a backoff of at most 10 s if all are rejected' }],
-  },
-  {
-    name: 'pause-after-an-accepted-probe',
-    breaks: 'a destination is paused although it has accepted one of its probes',
-    file: BREAKER,
-    find: 'this.#rejectedAtMs = []\n    this.#rejectedProbe = null',
-    replace: 'this.#rejectedAtMs = []',
-    killers: [{ file: REJECTIONS, test: 'start no backoff if probe' }],
+    file: HEALTH,
+    find: 'this.#backOff(this.#lastMiss)',
+    replace: 'return',
+    killers: [{ file: HEALTH_TESTS, test: 'are each sent alone, and start a backoff of at most 9 s if all are rejected' }],
   },
   {
     name: 'long-pause-for-rejections',
     breaks: 'a new event waits up to a minute at a destination that only rejects others',
     file: 'src/core/model/retry-delays.ts',
-    find: 'Math.min(delays.capMs, LONGEST_REJECTING_PAUSE_MS)',
+    find: 'Math.min(delays.capMs, LONGEST_MISSED_PAUSE_MS)',
     replace: 'delays.capMs',
-    killers: [{ file: REJECTIONS, test: 'are each sent alone, and start a backoff of at most 10 s if all are rejected' }],
-  },
-  {
-    name: 'pause-again-after-a-recovery',
-    breaks: 'the rest of a burst pauses the destination again after every accepted probe',
-    file: BREAKER,
-    find: 'events.some(predatesRecovery)',
-    replace: 'false',
-    killers: [{ file: REJECTIONS, test: 'are all attempted at full speed' }],
-  },
-  {
-    name: 'try-everything-while-unavailable',
-    breaks: 'a destination that is unavailable again gets its whole backlog',
-    file: BREAKER,
-    find: 'events.every(({ attempts }) => attempts > 1)',
-    replace: 'events.every(predatesRecovery)',
-    killers: [{ file: REJECTIONS, test: 'start a backoff if the destination is unavailable' }],
-  },
-  {
-    name: 'forget-that-only-some-are-rejected',
-    breaks: 'every three rejections pause a destination that accepts other events',
-    file: BREAKER,
-    find: 'this.#rejectsOnlySome ||= this.#hasRejected || this.#failures > 0',
-    replace: '',
-    killers: [{ file: REJECTIONS, test: 'gets no backoff for a few rejections in a row' }],
-  },
-  {
-    name: 'never-pause-for-returned-events',
-    breaks: 'a broker that returns every event gets them all at full speed',
-    file: BREAKER,
-    find: 'return this.#rejectedAtMs.length >= REJECTIONS_THAT_PAUSE',
-    replace: 'return false',
-    killers: [{ file: REJECTIONS, test: 'gets a backoff for many rejections' }],
-  },
-  {
-    name: 'pause-for-rare-rejections',
-    breaks: 'rejections that are far below the limit of requests pause a destination',
-    file: BREAKER,
-    find: 'nowMs - atMs < REJECTION_WINDOW_MS',
-    replace: 'atMs <= nowMs',
-    killers: [{ file: REJECTIONS, test: 'gets no backoff for one rejection a second' }],
+    killers: [{ file: HEALTH_TESTS, test: 'are each sent alone, and start a backoff of at most 9 s if all are rejected' }],
   },
   {
     name: 'blame-a-whole-batch',
@@ -87,7 +32,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: DISPATCHER,
     find: 'events.length > 1 ? outcome',
     replace: 'false ? outcome',
-    killers: [{ file: REJECTIONS, test: 'says whether the event itself was rejected' }],
+    killers: [{ file: HEALTH_TESTS, test: 'says whether the event itself was rejected' }],
   },
   {
     name: 'retry-a-nack-at-once',
@@ -95,30 +40,22 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: 'src/core/model/retry-policy.ts',
     find: 'answer.partlyDelivered === true',
     replace: 'false',
-    killers: [{ file: REJECTIONS, test: 'comes after seconds if other subscribers get a copy' }],
-  },
-  {
-    name: 'forget-unsettled-retries',
-    breaks: 'a relay goes on retrying while the database does not know that its retries fail',
-    file: 'src/core/relay/held-events.ts',
-    find: ' - this.#failedRetries',
-    replace: '',
-    killers: [{ file: REJECTIONS, test: 'counts against the next claim' }],
+    killers: [{ file: HEALTH_TESTS, test: 'comes after seconds if other subscribers get a copy' }],
   },
   {
     name: 'retries-fill-all-requests',
     breaks: 'retries that fail slowly leave no request to first tries',
     file: 'src/core/relay/held-events.ts',
-    find: 'this.#retriesSucceed ? maxHeld',
-    replace: 'true ? maxHeld',
-    killers: [{ file: REJECTIONS, test: 'leaves half of the requests to first attempts until one succeeds' }],
+    find: 'this.#retriesSucceed ?',
+    replace: 'true ?',
+    killers: [{ file: HEALTH_TESTS, test: 'leaves three quarters of the requests to first attempts until one succeeds' }],
   },
   {
     name: 'drain-leaves-the-probes',
     breaks: 'the events behind a burst wait for the next tick',
     file: PASS,
-    find: 'Math.max(this.#firstProbesAtMs, clock.nowMs() + pause.pauseMs)',
-    replace: '0',
+    find: 'briefWaitMs(report, settlement))',
+    replace: '0)',
     killers: [{ file: 'test/unit/core/relay-pass.test.ts', test: 'a pass that drains waits for the first probes' }],
   },
   {
@@ -183,7 +120,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: PASS,
     find: 'claim.events.some(({ crashes }) => crashes > 1)',
     replace: 'false',
-    killers: [{ file: NEIGHBOURS, test: 'are sent in isolation after two crashes' }],
+    killers: [{ file: NEIGHBOURS, test: 'are sent in isolation after several crashes' }],
   },
   {
     name: 'trials-back-to-back',
@@ -191,7 +128,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: PASS,
     find: 'clock.nowMs() + (clock.nowMs() - startedMs)',
     replace: 'startedMs',
-    killers: [{ file: NEIGHBOURS, test: 'are sent in isolation after two crashes' }],
+    killers: [{ file: NEIGHBOURS, test: 'are sent in isolation after several crashes' }],
   },
   {
     name: 'save-up-a-rate',
@@ -199,7 +136,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: DISPATCHER,
     find: ' && !wouldBunch',
     replace: '',
-    killers: [{ file: REJECTIONS, test: 'claims nothing that would wait for a request' }],
+    killers: [{ file: HEALTH_TESTS, test: 'claims nothing that would wait for a request' }],
   },
   {
     name: 'probes-in-a-burst',
@@ -207,7 +144,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: DISPATCHER,
     find: 'clock.nowMs() + this.#probeIntervalMs',
     replace: 'clock.nowMs()',
-    killers: [{ file: REJECTIONS, test: 'are spaced out by maxPerSecond' }],
+    killers: [{ file: HEALTH_TESTS, test: 'are spaced out by maxPerSecond' }],
   },
   {
     name: 'helpers-for-a-rate-limit',
@@ -225,7 +162,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     replace: '',
     killers: [
       {
-        file: 'test/db/queue/bursts.test.ts',
+        file: SIMULATION,
         test: 'a draining pass does not mistake an exhausted rate limit for an empty backlog',
       },
     ],
@@ -234,16 +171,80 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     name: 'oldest-probes-first',
     breaks: 'a slow destination never gets the newest probes',
     file: DISPATCHER,
-    find: 'failures > 0 ? inProbeOrder(events) : events',
+    find: 'inProbeOrder(events)',
     replace: 'events',
-    killers: [{ file: REJECTIONS, test: 'begin with the newest of each type' }],
+    killers: [{ file: HEALTH_TESTS, test: 'begin with the newest of each type' }],
   },
   {
     name: 'batch-the-probes',
     breaks: 'the probes behind an accepted one exceed maxPerSecond in one batch',
     file: DISPATCHER,
-    find: ' || this.#probeIntervalMs > 0',
+    find: ' && this.#probeIntervalMs === 0',
     replace: '',
-    killers: [{ file: REJECTIONS, test: 'stay single events under maxPerSecond' }],
+    killers: [{ file: HEALTH_TESTS, test: 'stay single events under maxPerSecond' }],
+  },
+  {
+    name: 'never-turn',
+    breaks: 'healthy events wait behind all that hang',
+    file: HEALTH,
+    find: 'MISSES_THAT_TURN = 8',
+    replace: 'MISSES_THAT_TURN = Infinity',
+    killers: [{ file: HEALTH_TESTS, test: 'turns the claims to the other end' }],
+  },
+  {
+    name: 'newest-first-for-ever',
+    breaks: 'the oldest events starve under a backlog',
+    file: HEALTH,
+    find: 'NEWEST_FIRST_MS = 10_000',
+    replace: 'NEWEST_FIRST_MS = Infinity',
+    killers: [{ file: HEALTH_TESTS, test: 'turns the claims to the other end' }],
+  },
+  {
+    name: 'turn-while-recovering',
+    breaks: 'the first tries after a recovery go a few at a time',
+    file: HEALTH,
+    find: 'this.#isRecovering && !isUnavailable(failure)',
+    replace: 'false',
+    killers: [{ file: HEALTH_TESTS, test: 'does not interrupt the first tries' }],
+  },
+  {
+    name: 'ignore-throttling',
+    breaks: 'a destination that throttles gets requests at full speed',
+    file: 'src/core/model/retry-policy.ts',
+    find: 'answer.throttled === true',
+    replace: 'false',
+    killers: [{ file: SIMULATION, test: 'each goal is met' }],
+  },
+  {
+    name: 'send-during-a-pause',
+    breaks: "a relay sends all that it holds after an operator's pause",
+    file: DISPATCHER,
+    find: 'if (!this.#health.recordSettlement(mode)) this.releaseUnsent()',
+    replace: 'this.#health.recordSettlement(mode)',
+    killers: [{ file: SIMULATION, test: "after an operator's pause" }],
+  },
+  {
+    name: 'long-backoff-of-probes',
+    breaks: 'a probe holds up its key for a minute after an outage',
+    file: DISPATCHER,
+    find: 'MAX_PROBE_ATTEMPTS = 4',
+    replace: 'MAX_PROBE_ATTEMPTS = 40',
+    killers: [{ file: HEALTH_TESTS, test: 'are due again within seconds' }],
+  },
+  {
+    name: 'throttling-ends-a-drain',
+    breaks: 'events that were throttled once wait for the next tick',
+    file: PASS,
+    find: 'WAITS_FOR_THROTTLING = 5',
+    replace: 'WAITS_FOR_THROTTLING = 0',
+    killers: [{ file: SIMULATION, test: 'each goal is met' }],
+  },
+  {
+    name: 'neighbours-wait-for-the-end-of-a-pass',
+    breaks: "a poison event's neighbours wait for minutes",
+    file: PASS,
+    find: "'all' : 'second-crash'",
+    replace: "'all' : 'first-crash'",
+    killers: [{ file: SIMULATION, test: 'each goal is met' }],
   },
 ]

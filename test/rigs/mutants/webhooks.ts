@@ -79,31 +79,23 @@ export const mutantsOfWebhooks: readonly Mutant[] = [
   {
     name: 'end-retry-after-by-a-late-delivery',
     breaks: 'a request that was in flight ends the pause that the destination asked for',
-    file: postgresFunction('settle'),
-    find: "COALESCE(v_retry_after, '-infinity')",
-    replace: "'-infinity'",
+    file: postgresFunction('record_health'),
+    find: "= 'retry_after'",
+    replace: "= 'never'",
     killers: [
       {
         file: 'test/db/queue/destinations.test.ts',
         test: 'no other settlement shortens the backoff that a destination requested',
       },
     ],
-    mysql: { file: mysqlFunction('settle_report'), find: 'COALESCE(v_retry_after, c_not_paused)', replace: 'c_not_paused' },
+    mysql: { file: mysqlFunction('record_health'), find: "= 'retry_after'", replace: "= 'never'" },
   },
   {
     name: 'ignore-retry-after',
     breaks: 'the relay sends again before the time that the destination asked for',
-    file: 'src/core/relay/circuit-breaker.ts',
-    find: '? failure.retryAfterMs :',
+    file: 'src/core/model/retry-policy.ts',
+    find: '? answer.retryAfterMs :',
     replace: '? undefined :',
     killers: [{ file: WEBHOOK, test: 'backs off at the first Retry-After' }],
-  },
-  {
-    name: 'pause-for-one-event-type',
-    breaks: 'events that a working destination refuses, such as unroutable ones, stop all others',
-    file: 'src/core/relay/circuit-breaker.ts',
-    find: 'failure.destinationUp === true',
-    replace: 'false',
-    killers: [{ file: WEBHOOK, test: 'continues behind a run of rejected events' }],
   },
 ]

@@ -77,16 +77,16 @@ describe('an event with an ambiguous rejection (promise 6)', () => {
 })
 
 describe('a destination that accepts nothing', () => {
-  it('gets one request at a time after the first failure and a backoff after the third, and the rest is released', async () => {
+  it('gets single events after the first miss and none after the eighth, and the rest is released', async () => {
     const { dispatcher, claim, publisher, reported, telemetry } = rig(() => fault())
     claim(Array.from({ length: 100 }, () => ({})))
     await dispatcher.waitForRequests()
-    expect(publisher.requests.length).toBeLessThanOrEqual(4) // those that were out already
-    const { outcomes, pause } = reported()
-    expect(outcomes.filter((one) => one.endsWith('unsent')).length).toBeGreaterThanOrEqual(60)
-    expect(outcomes).toHaveLength(100)
-    expect(pause).toMatchObject({ failures: 0, code: 'ServiceUnavailable' })
-    expect(telemetry.logged('destination-fault').length).toBeGreaterThanOrEqual(3)
+    expect(publisher.requests.map(({ length }) => length)).toEqual([10, 10, 10, 10, 1, 1, 1, 1, 1, 1, 1])
+    expect(dispatcher.hasCapacity).toBe(false)
+    const { outcomes, pause, misses } = reported()
+    expect([outcomes.length, outcomes.filter((one) => one.endsWith('unsent')).length]).toEqual([100, 53])
+    expect([pause, misses]).toMatchObject([null, { count: 11, pause: { failures: 0, code: 'ServiceUnavailable' } }])
+    expect(telemetry.logged('destination-fault')).toHaveLength(1)
   })
 
   it('gets a new backoff as soon as its probe fails', async () => {
@@ -96,26 +96,11 @@ describe('a destination that accepts nothing', () => {
     expect(reported().pause).toMatchObject({ failures: 4 })
   })
 
-  it('gets no backoff for a previously rejected event, or for an unsendable one', async () => {
-    const { dispatcher, claim, reported } = rig(
-      perEntry(({ attempts }) => ({ kind: 'refused', fault: attempts > 0 ? 'unclear' : 'event', code: 'X', reason: 'x' })),
-    )
-    for (let round = 0; round < 5; round++) {
-      claim([{ attempts: 1 }, {}])
-      await dispatcher.waitForRequests()
-    }
-    expect(reported().pause).toBeNull()
-  })
-
-  it('is reported as down even if its events have no outcome yet when others are reported', async () => {
-    const { script, open } = gate()
-    const { dispatcher, claim, reported } = rig((events, request) => (request === 4 ? script(events, request) : fault()))
-    claim(Array.from({ length: 40 }, () => ({})))
-    while (dispatcher.hasCapacity) await Promise.resolve()
-    expect(dispatcher.flush()).toBeNull()
-    open(() => fault())
+  it('has no miss for an event that it refuses as invalid', async () => {
+    const { dispatcher, claim, reported } = rig(perEntry(() => ({ kind: 'refused', fault: 'event', code: 'X', reason: 'x' })))
+    claim([{}])
     await dispatcher.waitForRequests()
-    expect(reported().pause).toMatchObject({ code: 'ServiceUnavailable' })
+    expect(reported()).toEqual({ destination: 'q', outcomes: ['1 failed charged'], pause: null })
   })
 })
 
@@ -165,14 +150,19 @@ describe('a dispatcher', () => {
     expect(dispatcher.shouldFlush).toBe(true)
   })
 
-  it('buffers no more than two claims of events', async () => {
-    const { script, open } = gate()
-    const { dispatcher, claim } = rig(script)
-    claim(Array.from({ length: 500 }, () => ({})))
-    expect(dispatcher.hasCapacity).toBe(true)
-    claim(Array.from({ length: 500 }, () => ({})))
-    expect(dispatcher.hasCapacity).toBe(false)
-    open()
-    await dispatcher.waitForRequests()
+  it('claims ahead what its destination takes in a second, and holds no more than two claims', async () => {
+    const slow = rig((...sent) => (slow.clock.advance(200), acceptAll(...sent)), { maxEntries: 1 })
+    slow.claim([{}])
+    await slow.dispatcher.waitForRequests()
+    expect(slow.dispatcher.claimLimits.maxRows).toBe(20)
+    slow.claim(Array.from({ length: 24 }, () => ({})))
+    expect(slow.dispatcher.claimLimits.maxRows).toBe(0)
+
+    const { dispatcher, claim } = rig()
+    for (const hasCapacity of [true, false]) {
+      claim(Array.from({ length: 500 }, () => ({})))
+      await dispatcher.waitForRequests()
+      expect(dispatcher.hasCapacity).toBe(hasCapacity)
+    }
   })
 })

@@ -11,7 +11,7 @@ import { SteadyClock } from '../../support/test-clock.js'
 // Promise 21: a slow destination and its suspects hold up no other, and a healthy relay keeps its leases.
 
 const PASS_MS = 30_000
-const MAX_CRASHES = { none: 0, 'first-crash': 1, all: Infinity }
+const MAX_CRASHES = { none: 0, 'first-crash': 1, 'second-crash': 2, all: Infinity }
 
 interface Row {
   readonly destination: string
@@ -52,7 +52,11 @@ class Queue {
     )
     const taken =
       admitted[0] === undefined
-        ? due.filter(({ event }) => event.crashes === 0).slice(0, maxRows)
+        ? [...limits]
+            .flatMap(([name, limit]) =>
+              due.filter((row) => row.destination === name && row.event.crashes === 0).slice(0, limit.maxRows),
+            )
+            .slice(0, maxRows)
         : admitted.slice(0, admitted[0].event.crashes > 1 ? 1 : 20)
     for (const row of taken) row.leasedUntilMs = this.clock.nowMs() + leaseMs + (limits.get(row.destination)?.extraLeaseMs ?? 0)
     return [...limits.keys()]
@@ -99,7 +103,7 @@ function rig(slowMs: number, pace: Pace = {}) {
       claim: (request) => Promise.resolve(queue.claim(request)),
       settle: (reports) => {
         queue.settle(reports)
-        return Promise.resolve(new Set())
+        return Promise.resolve({ lost: new Set(), modes: new Map() })
       },
     }
     const policy = { maxAttempts: 10, baseMs: 500, capMs: 60_000 }
@@ -168,10 +172,10 @@ describe('suspects at a slow destination', () => {
     expect([mostHeld, slow.accepted.filter(({ crashes }) => crashes > 0).length]).toEqual([20, 100])
   })
 
-  it('are sent in isolation after two crashes, and delay other events by one request at a time', async () => {
+  it('are sent in isolation after several crashes, and delay other events by one request at a time', async () => {
     const { queue, hooks, longestWaitMs } = rig(3000)
     queue.write('slow', 400, () => ({}))
-    queue.write('slow', 20, () => ({ crashes: 2 }))
+    queue.write('slow', 20, () => ({ crashes: 3 }))
     const heldInTrials: number[] = []
     hooks.onSlowRequest = ({ crashes }) => {
       if (crashes > 1) heldInTrials.push(queue.held.length)

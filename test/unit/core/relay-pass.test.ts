@@ -50,7 +50,7 @@ it('a stopped relay pass settles the request in flight, and releases the other e
     },
     settle: (reports) => {
       settled.push(...reports.flatMap(({ outcomes }) => outcomes.map(([{ id }, { kind }]) => `${id} ${kind}`)))
-      return Promise.resolve(new Set())
+      return Promise.resolve({ lost: new Set(), modes: new Map() })
     },
   }
   const pass = start(store, publisher, clock, 'continuous', stop.signal)
@@ -80,7 +80,7 @@ it('a relay pass settles responses within 300 ms, even while another request is 
     },
     settle: () => {
       settledAtMs.push(clock.nowMs())
-      return Promise.resolve(new Set())
+      return Promise.resolve({ lost: new Set(), modes: new Map() })
     },
   }
   const pass = start(store, publisher, clock)
@@ -94,7 +94,7 @@ it('a relay pass settles responses within 300 ms, even while another request is 
   expect((await pass).delivered).toBe(2)
 })
 
-it('a relay sends events that crashed two relays only at the end of its pass, when the next relay has started', async () => {
+it('a relay sends events that crashed three relays only at the end of its pass, when the next relay has started', async () => {
   const clock = new SteadyClock()
   const claimed = new Map<string, number[]>()
   const claim: OutboxStore['claim'] = ({ suspects }) => {
@@ -104,7 +104,7 @@ it('a relay sends events that crashed two relays only at the end of its pass, wh
   const pass = start({ claim }, new ScriptedPublisher(), clock)
   await clock.passUntil(20_100)
   await pass
-  expect(Math.min(...(claimed.get('first-crash') ?? []))).toBe(0)
+  expect(Math.min(...(claimed.get('second-crash') ?? []))).toBe(0)
   expect(Math.min(...(claimed.get('all') ?? []))).toBeGreaterThan(5_000)
 })
 
@@ -132,7 +132,7 @@ it('a relay pass that ends on a failed settlement releases the events of a claim
           return Promise.reject(new Error('the database refused it'))
         }
         settled.push(...ids)
-        return Promise.resolve(new Set())
+        return Promise.resolve({ lost: new Set(), modes: new Map() })
       },
     },
     publisher,
@@ -142,7 +142,7 @@ it('a relay pass that ends on a failed settlement releases the events of a claim
   expect(settled).toEqual(['event 2'])
 })
 
-it('a pass that drains waits for the first probes after rejections, and not for later ones', async () => {
+it('a pass that drains waits for the first probes after misses, and not for later ones', async () => {
   const [clock, publisher] = [new SteadyClock(), new ScriptedPublisher({ maxEntries: 1 })]
   publisher.script = () => fault('Internal')
   const state = { failures: 0, pausedUntilMs: 0 }
@@ -154,9 +154,9 @@ it('a pass that drains waits for the first probes after rejections, and not for 
       return Promise.resolve([{ destination: 'q', failures: state.failures, events }])
     },
     settle: ([report]) => {
-      if (report?.pause)
-        Object.assign(state, { failures: state.failures + 1, pausedUntilMs: clock.nowMs() + report.pause.pauseMs })
-      return Promise.resolve(new Set())
+      const pause = report?.pause ?? report?.misses?.pause
+      if (pause) Object.assign(state, { failures: state.failures + 1, pausedUntilMs: clock.nowMs() + pause.pauseMs })
+      return Promise.resolve({ lost: new Set(), modes: new Map([['q', 'backing_off']]) })
     },
   }
   const pass = start(store, publisher, clock, 'drain')
@@ -215,7 +215,7 @@ describe('a claim', () => {
       waits.push(waitMs)
       return Promise.resolve(waits.length > 1 ? [] : [{ destination: 'q', failures: 0, events: [outboundEvent({ lease })] }])
     }
-    const pass = start({ claim, settle: () => Promise.resolve(new Set()) }, publisher, clock)
+    const pass = start({ claim, settle: () => Promise.resolve({ lost: new Set(), modes: new Map() }) }, publisher, clock)
     await clock.passUntil(10_000)
     expect(waits.length).toBeGreaterThan(35)
     expect(waits.slice(1).every((waitMs) => waitMs === 0)).toBe(true)

@@ -28,7 +28,7 @@ function simulate(changes: Partial<typeof backlog> = {}) {
       const events = Array.from({ length: load.events }, (_, index) => event(index))
       return Promise.resolve(events.length === 0 ? [] : [{ destination: 'queue', failures: 0, events }])
     },
-    settle: () => Promise.resolve(new Set()),
+    settle: () => Promise.resolve({ lost: new Set(), modes: new Map() }),
   }
   const pass = async (watched: OutboxStore, seconds = 10): Promise<string> => {
     for (let second = 0; second < seconds; second++) {
@@ -119,6 +119,24 @@ test('an invocation that Lambda delivers twice does not share its slot', async (
   const [first, firstRelease, duplicate] = takeSlot.mock.calls.map(([{ holder }]) => holder)
   expect(firstRelease).toBe(first)
   expect(duplicate).not.toBe(first)
+})
+
+test.each([
+  ['many keys', 1, 2],
+  ['the same few keys', 0, 0],
+])('the small claims for a slow destination, with %s, start helpers only if they could help', async (_, isNew, helpers) => {
+  const { options, start, pass } = simulate({ events: 20, keys: 4 })
+  const limits = new Map([['queue', { maxRows: 20 }]])
+  let claims = 0
+  const claim: OutboxStore['claim'] = async (request) =>
+    (await options.store.claim(request)).map((one) => {
+      claims += isNew
+      return { ...one, events: one.events.map((event) => ({ ...event, orderingKey: `${claims} ${event.orderingKey}` })) }
+    })
+  await runWithHelpers({ ...options, store: { ...options.store, claim } }, start, (store) =>
+    pass({ ...store, claim: (request) => store.claim({ ...request, limits }) }),
+  )
+  expect(start).toHaveBeenCalledTimes(helpers)
 })
 
 test('a backlog at a destination with maxPerSecond starts no helper', async () => {

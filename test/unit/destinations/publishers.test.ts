@@ -102,10 +102,10 @@ describe.each(names)('a failed request to %s', (name) => {
   }
 
   it.each([
-    [400, 'ThrottlingException', 'busy'],
-    [400, 'RequestThrottled', 'busy'],
-    [400, 'KmsThrottled', 'busy'],
-    [429, 'TooManyRequestsException', 'busy'],
+    [400, 'ThrottlingException', 'throttled'],
+    [400, 'RequestThrottled', 'throttled'],
+    [400, 'KmsThrottled', 'throttled'],
+    [429, 'TooManyRequestsException', 'throttled'],
     [500, 'InternalFailure', 'unclear'],
     [500, 'InternalException', 'unclear'],
     [503, 'ServiceUnavailable', 'unclear'],
@@ -124,7 +124,7 @@ describe.each(names)('a failed request to %s', (name) => {
   ])('is a fault of the destination with %i %s (%s)', async (status, code, fault) => {
     expect(await answerTo(errorOf(name, status, code, 'not now'))).toEqual({
       kind: 'destination-fault',
-      fault,
+      ...(fault === 'throttled' ? { fault: 'busy', throttled: true } : { fault }),
       code,
       reason: 'not now',
     })

@@ -4,7 +4,7 @@ import { violationsOf } from '../../rigs/chaos/fan-out/rig.js'
 import { Arrivals, coveredMs, judgeLedger } from '../../rigs/ledger/ledger.js'
 import { LedgerSink } from '../../rigs/ledger/sink.js'
 
-// oracles.test.ts and waiting.test.ts cover the ledger's exemptions and waits.
+// oracles.test.ts covers the ledger's exemptions.
 
 it.each([
   ['keys that overtake each other', [1, 3, 0, 2], { lost: 0, outOfOrder: 0, duplicates: 0 }],
@@ -29,6 +29,17 @@ it.each([
     await fetch(await sink.listen(tools), { method: 'POST', body: numbers.map((number) => `event#${number}`).join() })
   })
   expect(sink.judge().figures).toEqual(figures)
+})
+
+it.each([
+  ['no excuse', {}, [], 1],
+  ['an excuse that began in time', {}, [{ fromMs: 500, toMs: 2500 }], 0],
+  ['an excuse that began when it was late already', {}, [{ fromMs: 1500, toMs: 2500 }], 1],
+  ['a stall of the machine', { uncounted: [{ fromMs: 0, toMs: 2500 }] }, [], 0],
+])('the ledger judges a wait of 3 s, where 1 s is allowed, with %s', (_, options, excuses, waitedTooLong) => {
+  const arrival = { rank: 0, firstMs: 3000, lastMs: 3000, count: 1 }
+  const entry = { id: '1', destination: 'queue', key: null, arrival, limit: { committedMs: 0, allowedMs: 1000, excuses } }
+  expect(judgeLedger([entry], options).waits).toMatchObject({ judged: 1, waitedTooLong })
 })
 
 it('overlapping intervals cover their time once, and only within the whole', () => {

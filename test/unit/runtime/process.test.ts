@@ -16,7 +16,7 @@ it('a silent database fails readiness, and only a stuck pass fails liveness', as
   const clock = new TestClock()
   const health = new Health(clock, 5000, new AbortController().signal)
   const liveAndReady = () => [health.livenessProblem(), health.readinessProblem()].map((problem) => problem === undefined)
-  const store: Partial<OutboxStore> = { settle: () => Promise.resolve(new Set()) }
+  const store: Partial<OutboxStore> = { settle: () => Promise.resolve({ lost: new Set(), modes: new Map() }) }
   health.passDeadline = deadlineAfter(clock, 10_000)
   expect(liveAndReady()).toEqual([true, false])
   await health.watch(store as OutboxStore).settle([])

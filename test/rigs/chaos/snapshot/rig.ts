@@ -31,8 +31,8 @@ const config = { relay, destinations: { [DESTINATION]: { type: 'sqs', queueArn: 
 const ALLOWED_MS = 6000
 /** The step is much longer than any wait that is allowed, so a floor that lasts for it is noticed. */
 const CLOCK_STEP_SECONDS = 15
-/** The events of a killed relay wait for its lease, for a claim that notices this, and for five seconds as suspects. */
-const TAKEOVER_MS = relay.leaseSeconds * 1000 + 1000 + 5000
+/** The events of a killed relay wait for its lease, and for a claim that notices this. */
+const TAKEOVER_MS = relay.leaseSeconds * 1000 + 1000
 const ROUTE_INTERVAL_MS = 7000
 /** Real deliveries leave dead rows in every key, and imitated ones make the queue slow enough for floors on both engines. */
 const BURST_EVENTS = 2000

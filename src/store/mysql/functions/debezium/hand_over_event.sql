@@ -21,7 +21,9 @@ BEGIN
       settings.source,
       settings.max_bytes,
       -- A deployment of an earlier release changes `configured` and `target`, but does not know this trigger.
-      destination.failures = 0 AND destination.configured AND destination.target = CONCAT('debezium:', settings.topic)
+      destination_mode(destination.failures, destination.paused_until, destination.error_code) = 'up'
+        AND destination.configured
+        AND destination.target = CONCAT('debezium:', settings.topic)
     FROM queue queued FORCE INDEX (queue_event)
     LEFT JOIN debezium_destinations settings
       ON settings.generation = p_generation

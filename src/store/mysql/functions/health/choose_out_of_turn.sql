@@ -17,22 +17,19 @@ BEGIN
   DECLARE c_beside_sent INT DEFAULT 2;
   DECLARE c_narrow_window INT DEFAULT 100;
   DECLARE c_wide_window INT DEFAULT 10000;
-  -- After this many rejections without a delivery, retries are limited to c_probes in each pause.
-  DECLARE c_max_rejections INT DEFAULT 20;
-  DECLARE c_retry_pause_seconds INT DEFAULT 10;
 
-  DECLARE v_is_probe, v_unavailable, v_retries_are_paused BOOLEAN;
-  DECLARE v_rejections, v_retries, v_sent INT;
+  DECLARE v_is_probe, v_has_misses, v_retries_are_delayed BOOLEAN;
+  DECLARE v_retries, v_sent INT;
 
-  SELECT failures > 0, unavailable, rejections, retries_paused_until > UTC_TIMESTAMP(3)
-  INTO v_is_probe, v_unavailable, v_rejections, v_retries_are_paused
+  SELECT destination_mode(failures, paused_until, error_code) <> 'up', rejections > 0, retries_paused_until > UTC_TIMESTAMP(3)
+  INTO v_is_probe, v_has_misses, v_retries_are_delayed
   FROM destinations
   WHERE name = p_destination;
 
   SET p_chosen = JSON_ARRAY();
 
-  IF v_is_probe AND v_unavailable THEN
-    -- Any one event shows whether a destination is available again.
+  IF v_is_probe AND NOT v_has_misses THEN
+    -- The destination has asked for this backoff, and any one event shows whether it takes events again.
     CALL choose_heads(p_destination, c_sent, 1, c_narrow_window, p_in_flight, p_chosen);
     CALL choose_heads(p_destination, c_ordinary, 1 - JSON_LENGTH(p_chosen), c_narrow_window, p_in_flight, p_chosen);
     CALL choose_heads(p_destination, c_rejected, 1 - JSON_LENGTH(p_chosen), c_narrow_window, p_in_flight, p_chosen);
@@ -49,15 +46,8 @@ BEGIN
       -- One probe is left for an event that was rejected before, in case the destination has been fixed for those.
       CALL choose_heads(p_destination, c_ordinary, c_probes - 1, c_wide_window, p_in_flight, p_chosen);
       CALL choose_heads(p_destination, c_rejected, c_probes - JSON_LENGTH(p_chosen), c_wide_window, p_in_flight, p_chosen);
-    ELSEIF v_rejections < c_max_rejections THEN
+    ELSEIF NOT v_retries_are_delayed THEN
       CALL choose_heads(p_destination, c_rejected, v_retries, v_retries + c_narrow_window, p_in_flight, p_chosen);
-    ELSEIF NOT v_retries_are_paused THEN
-      CALL choose_heads(p_destination, c_rejected, LEAST(v_retries, c_probes), c_wide_window, p_in_flight, p_chosen);
-
-      UPDATE destinations destination
-      SET destination.retries_paused_until = UTC_TIMESTAMP(3) + INTERVAL c_retry_pause_seconds SECOND
-      WHERE destination.name = p_destination
-        AND JSON_LENGTH(p_chosen) > v_sent;
     END IF;
   END IF;
 END

@@ -34,9 +34,9 @@ SELECT
   known.name AS destination,
   COALESCE(d.configured, FALSE) AS configured,
   d.target,
-  IF(d.failures > 0, GREATEST(0, TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), d.paused_until) DIV 1000), NULL) AS paused_ms,
-  IF(d.failures > 0, d.error_code, NULL) AS error_code,
-  IF(d.failures > 0, d.error, NULL) AS error,
+  IF(d.mode <> 'up', GREATEST(0, TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), d.paused_until) DIV 1000), NULL) AS paused_ms,
+  IF(d.mode <> 'up', d.error_code, NULL) AS error_code,
+  IF(d.mode <> 'up', d.error, NULL) AS error,
   TIMESTAMPDIFF(MICROSECOND, oldest_due.due_at, UTC_TIMESTAMP(3)) DIV 1000 AS oldest_due_ms,
   GREATEST(COALESCE(counts.due, 0), oldest_due.due_at IS NOT NULL) AS due,
   COALESCE(counts.scheduled, 0) AS scheduled,
@@ -61,7 +61,12 @@ FROM (
   UNION
   SELECT destination FROM oldest_failed
 ) known
-LEFT JOIN outbox.destinations d ON d.name = known.name
+LEFT JOIN (
+  SELECT
+    name, configured, target, paused_until, error_code, error,
+    outbox.destination_mode(failures, paused_until, error_code) AS mode
+  FROM outbox.destinations
+) d ON d.name = known.name
 LEFT JOIN counts ON counts.destination = known.name
 LEFT JOIN oldest_waiting oldest_due ON oldest_due.destination = known.name AND oldest_due.due_at <= UTC_TIMESTAMP(3)
 LEFT JOIN oldest_failed ON oldest_failed.destination = known.name

@@ -22,9 +22,9 @@ BEGIN
       THEN CONCAT(IF(earlier.failed_at IS NULL, 'event ', 'failed event '), earlier.event_id, ' of its ordering key')
     WHEN d.configured IS NOT TRUE
       THEN CONCAT('destination "', q.destination, '", which is not configured')
-    WHEN d.error_code = 'PausedByOperator' AND d.paused_until > v_now
+    WHEN destination_mode(d.failures, d.paused_until, d.error_code) = 'paused'
       THEN CONCAT('destination "', q.destination, '", which is paused by an operator')
-    WHEN d.paused_until > v_now
+    WHEN destination_mode(d.failures, d.paused_until, d.error_code) IN ('backing_off', 'retry_after')
       THEN CONCAT('destination "', q.destination, '", which is down: ', d.error_code)
     WHEN q.crashes > 1 AND q.next_at > v_now
       THEN CONCAT('its next try: ', q.crashes, ' relays in a row ended while they held it')

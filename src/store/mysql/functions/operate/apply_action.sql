@@ -18,8 +18,6 @@ CREATE PROCEDURE outbox.apply_action(
 )
 MODIFIES SQL DATA
 BEGIN
-  DECLARE c_not_paused DATETIME(3) DEFAULT '1970-01-01';
-
   DECLARE v_now DATETIME(6) DEFAULT UTC_TIMESTAMP(6);
   DECLARE v_outcome VARCHAR(20) DEFAULT CASE p_action
     WHEN 'discard' THEN 'discarded'
@@ -106,9 +104,7 @@ BEGIN
         queued.priority = 1,
         queued.due_at = LEAST(queued.due_at, v_now);
 
-    UPDATE destinations destination FORCE INDEX (PRIMARY) -- A scan would wait for the locks of other destinations.
-    SET destination.paused_until = c_not_paused
-    WHERE destination.name = p_destination;
+    CALL move_backoff_end(p_destination, NULL);
 
   WHEN p_action = 'redrive' THEN
     UPDATE JSON_TABLE(p_seqs, '$[*]' COLUMNS (seq BIGINT PATH '$')) chosen

@@ -88,13 +88,13 @@ BEGIN
       -- An event without next_at waits for an earlier event of its key.
       WHEN 'send' THEN queued.next_at IS NOT NULL
         AND destination.configured
-        AND NOT (destination.error_code <=> 'PausedByOperator')
-        AND (
-          GREATEST(queued.next_at, destination.paused_until) > v_now
+        AND CASE destination_mode(destination.failures, destination.paused_until, destination.error_code)
+          WHEN 'paused' THEN FALSE
           -- An event that is due may still wait for its turn among the retries or the probes.
-          OR queued.priority < 0
-          OR (queued.priority = 0 AND destination.failures > 0)
-        )
+          WHEN 'up' THEN queued.next_at > v_now OR queued.priority < 0
+          WHEN 'probing' THEN queued.next_at > v_now OR queued.priority <= 0
+          ELSE TRUE
+        END
       ELSE TRUE
     END;
 END

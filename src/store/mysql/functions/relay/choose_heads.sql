@@ -3,6 +3,7 @@
 --
 -- The choice is varied, because many of these events may be rejected for the same reason, and an acceptable one must not wait for
 -- them. It takes turns between the newest event, the rarest type and the oldest event, and chooses the rest at random.
+-- Ordinary events of a destination that is up are simply chosen from the newest end.
 --
 -- Call it under the destination lock. take.sql explains the hints.
 CREATE PROCEDURE outbox.choose_heads(
@@ -22,7 +23,7 @@ search: BEGIN
   DECLARE c_max_parked_rows INT DEFAULT 2000;
 
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
-  DECLARE v_is_due BOOLEAN;
+  DECLARE v_is_due, v_wants_newest BOOLEAN;
   DECLARE v_heads, v_followers JSON;
 
   SELECT p_count > 0 AND first_due_at(p_destination, p_priority, NULL) IS NOT NULL
@@ -31,6 +32,11 @@ search: BEGIN
   IF NOT v_is_due THEN
     LEAVE search;
   END IF;
+
+  SELECT p_priority = 0 AND destination_mode(failures, paused_until, error_code) = 'up'
+  INTO v_wants_newest
+  FROM destinations
+  WHERE name = p_destination;
 
   WITH in_flight AS (
     -- DISTINCT makes MySQL materialise the list and index it.
@@ -102,6 +108,7 @@ search: BEGIN
     SELECT seq
     FROM ranked
     ORDER BY
+      IF(v_wants_newest, newest_rank, 0),
       LEAST(
         IF(newest_rank <= c_from_each_end, 3 * newest_rank, c_last_turn),
         IF(rank_in_type = 1 AND type_rank <= c_max_types, 3 * type_rank + 1, c_last_turn),

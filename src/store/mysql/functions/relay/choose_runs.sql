@@ -7,6 +7,7 @@ CREATE PROCEDURE outbox.choose_runs(
   p_destination VARCHAR(255),
   p_max_crashes INT,
   p_rows INT,
+  p_is_probe BOOLEAN,
   p_heads_only BOOLEAN,
   p_in_flight JSON,
   p_out_of_turn JSON,
@@ -27,17 +28,16 @@ choosing: BEGIN
   -- Events in flight are still due in the index, so the scan has to read past them.
   DECLARE v_scan_rows INT DEFAULT p_rows + COALESCE(JSON_LENGTH(p_in_flight), 0);
   DECLARE v_max_keys INT DEFAULT v_scan_rows + JSON_LENGTH(p_out_of_turn);
-  DECLARE v_is_probe, v_unavailable BOOLEAN;
-  DECLARE v_recovered_at, v_from DATETIME(3);
+  DECLARE v_from DATETIME(3);
   DECLARE v_run_length, v_heads, v_examined_keys INT;
   DECLARE v_firsts JSON;
 
-  SELECT failures > 0, unavailable, recovered_at, COALESCE(floor_next_at, '1000-01-01')
-  INTO v_is_probe, v_unavailable, v_recovered_at, v_from
+  SELECT COALESCE(floor_next_at, '1000-01-01')
+  INTO v_from
   FROM destinations
   WHERE name = p_destination;
 
-  IF v_is_probe OR p_heads_only THEN
+  IF p_is_probe OR p_heads_only THEN
     SET v_run_length = 1;
   ELSEIF JSON_LENGTH(p_out_of_turn) > 0 THEN
     -- The events behind a retry are likely to be released again, so they must not fill the claim.
@@ -81,7 +81,7 @@ choosing: BEGIN
   ),
   front AS (
     (
-      SELECT /*+ NO_ICP(queued) */ queued.seq, queued.next_at, queued.ordering_key, queued.tries
+      SELECT /*+ NO_ICP(queued) */ queued.seq, queued.next_at, queued.ordering_key
       FROM queue queued FORCE INDEX (queue_priority)
       WHERE NOT v_suspects
         AND queued.destination = p_destination
@@ -94,7 +94,7 @@ choosing: BEGIN
     )
     UNION ALL
     (
-      SELECT /*+ NO_ICP(queued) */ queued.seq, queued.next_at, queued.ordering_key, queued.tries
+      SELECT /*+ NO_ICP(queued) */ queued.seq, queued.next_at, queued.ordering_key
       FROM queue queued FORCE INDEX (queue_next)
       WHERE v_suspects
         AND queued.destination = p_destination
@@ -116,12 +116,10 @@ choosing: BEGIN
     SELECT front.seq, front.next_at, front.ordering_key, FALSE
     FROM front
     WHERE v_suspects
-      OR NOT v_is_probe
-      -- An event that is older than the last recovery gets its first try, even if younger ones have caused a new pause.
-      OR (NOT v_unavailable AND front.tries = 0 AND front.next_at <= v_recovered_at)
+      OR NOT p_is_probe
   ),
   firsts AS (
-    -- Only the first available event of a key can be its head. If not all probes fit, the newest are kept.
+    -- Only the first available event of a key can be its head. If not all that are out of turn fit, the newest are kept.
     SELECT MIN(due.seq) AS seq, due.ordering_key
     FROM due
     LEFT JOIN in_flight
@@ -129,7 +127,7 @@ choosing: BEGIN
     WHERE in_flight.seq IS NULL
     -- An event without a key is its own head.
     GROUP BY due.ordering_key, IF(due.ordering_key IS NULL, due.seq, 0)
-    ORDER BY MAX(due.is_out_of_turn) DESC, IF(v_is_probe, -MIN(due.seq), 0), MIN(due.next_at), MIN(due.seq)
+    ORDER BY MAX(due.is_out_of_turn) DESC, IF(MAX(due.is_out_of_turn), -MIN(due.seq), 0), MIN(due.next_at), MIN(due.seq)
     LIMIT v_max_keys -- Without a limit, MySQL ignores the order.
   )
   SELECT JSON_ARRAYAGG(JSON_ARRAY(seq, ordering_key))

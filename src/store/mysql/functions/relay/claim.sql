@@ -2,6 +2,8 @@
 -- and about p_max_bytes.
 --
 -- p_destinations is a JSON object that maps each name to its limits, all of which are optional:
+--   "maxRows"        at most this many events, unless they are probes or suspects
+--   "newestFirst"    the newest events instead of the oldest
 --   "maxRetries"     at most this many events that were rejected before
 --   "noSuspects"     no suspected poison events
 --   "extraLeaseMs"   a lease that is this much longer
@@ -32,6 +34,8 @@ BEGIN
 
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
   DECLARE v_destinations JSON DEFAULT JSON_KEYS(p_destinations);
+  -- A pass that drains ends if a claim that admits all suspects is empty.
+  DECLARE v_may_be_last BOOLEAN DEFAULT p_max_crashes > 2;
   DECLARE v_limits JSON;
   DECLARE v_rows_left INT DEFAULT p_max_rows;
   DECLARE v_bytes_left INT DEFAULT p_max_bytes;
@@ -46,7 +50,7 @@ BEGIN
     FROM destinations destination
     CROSS JOIN (SELECT 0 AS max_crashes UNION SELECT p_max_crashes) lane
     WHERE destination.name MEMBER OF (v_destinations)
-      AND destination.paused_until <= v_now
+      AND destination_mode(destination.failures, destination.paused_until, destination.error_code) IN ('up', 'probing')
       AND has_due_events(destination.name, lane.max_crashes > 0, destination.floor_next_at)
     ORDER BY
       lane.max_crashes DESC,
@@ -85,7 +89,7 @@ BEGIN
     CALL reroute();
     CALL expire_leases(v_destinations);
     CALL reset_idle_destinations(v_destinations);
-    CALL renew_floors(v_destinations, p_max_crashes > 1);
+    CALL renew_floors(v_destinations, v_may_be_last);
 
     OPEN due_queues;
     fill_claim: LOOP
@@ -120,11 +124,7 @@ BEGIN
     queued.attempts,
     queued.tries,
     queued.crashes,
-    -- This is others_accepted. An untried event is marked if it is older than the last recovery.
-    CASE
-      WHEN queued.tries > 0 THEN IF(destination.accepted_at > queued.tried_at, 1, 0)
-      ELSE IF(COALESCE(queued.next_at, queued.due_at) <= destination.recovered_at, 1, 0)
-    END,
+    IF(queued.tries > 0 AND destination.accepted_at > queued.tried_at, 1, 0), -- This is others_accepted.
     queued.skips,
     queued.replay_id,
     queued.again,

@@ -1,14 +1,13 @@
 -- Deletes the expired leases of p_destinations, a JSON array of names. An event that such a lease still holds may have crashed
--- its relay, so it becomes a suspect and is delayed. The caller is claim(), which holds the destination locks.
+-- its relay, so it becomes a suspect. The caller is claim(), which holds the destination locks.
 --
 -- Rows are read first and then changed by primary key. A statement that searches and changes would lock gaps, and the leases of
 -- other destinations.
 CREATE PROCEDURE outbox.expire_leases(p_destinations JSON)
 MODIFIES SQL DATA
 BEGIN
-  -- A suspect waits 5 seconds, then a minute, then twice as long each time, up to an hour. Other events are delivered before
-  -- it can crash the next relay.
-  DECLARE c_first_delay_seconds INT DEFAULT 5;
+  -- After one or two crashes a suspect is not delayed, because most such events are innocent. After three it waits a minute, and
+  -- then twice as long each time, up to an hour.
   DECLARE c_max_delay_minutes INT DEFAULT 60;
 
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
@@ -32,8 +31,8 @@ BEGIN
       'destination', queued.destination,
       'crashes', queued.crashes + 1,
       'delay_seconds', CASE
-        WHEN queued.crashes = 0 THEN c_first_delay_seconds
-        ELSE 60 * LEAST(c_max_delay_minutes, POW(2, LEAST(queued.crashes, 9) - 1))
+        WHEN queued.crashes < 2 THEN 0
+        ELSE 60 * LEAST(c_max_delay_minutes, POW(2, LEAST(queued.crashes, 9) - 2))
       END
     ))
     INTO v_suspects

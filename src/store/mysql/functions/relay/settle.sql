@@ -3,30 +3,34 @@
 -- p_reports is a JSON array of {"destination", "lease", "outcomes", "pause"}. Each outcome has an "id", and:
 --   "messageId"                                 if the event was delivered,
 --   "charge", "errorCode", "error", "delayMs"   if it is to be retried after the delay,
---   "rejected"                                  in addition, if the destination was available and rejected this very event,
+--   "rejected"                                  in addition, if this very event has failed, and not a request that it shared,
 --   "charge", "errorCode", "error"              if it has failed,
 --   nothing else                                if it was not sent.
--- "pause" is null, or {"failures", "pauseMs", "code", "reason"} if the destination is down. "failures" is the claim's value.
--- It also has "rejecting" if the destination responds, and rejects all that it gets.
+-- "pause" is null, or {"failures", "pauseMs", "code", "reason"} for a backoff. "failures" comes from the claim. It may also have:
+--   "missed"          if the destination has accepted nothing, and has not asked for the backoff itself
+--   "rejecting"       in addition, if it responds
+--   "destinationUp"   in addition, if its response says that it works
+--   "misses"          the relay's misses in a row, if record_health() is to decide whether the backoff starts
 --
 -- Returns the events whose lease was lost, as a JSON array of {"destination", "id"}. Nothing is recorded for them.
+-- For each report, the array also has its destination's mode in place of an id, such as 'mode paused'.
 CREATE FUNCTION outbox.settle(p_reports LONGTEXT)
 RETURNS JSON
 MODIFIES SQL DATA
 BEGIN
   DECLARE v_reports JSON DEFAULT p_reports;
-  DECLARE v_lost JSON DEFAULT JSON_ARRAY();
+  DECLARE v_results JSON DEFAULT JSON_ARRAY();
   DECLARE v_index INT DEFAULT 0;
 
   -- Take the destination locks before reading anything: the function's only snapshot begins with its first SELECT.
   CALL lock_destinations(JSON_EXTRACT(v_reports, '$[*].destination'));
 
   WHILE v_index < JSON_LENGTH(v_reports) DO
-    CALL settle_report(JSON_EXTRACT(v_reports, CONCAT('$[', v_index, ']')), v_lost);
+    CALL settle_report(JSON_EXTRACT(v_reports, CONCAT('$[', v_index, ']')), v_results);
     SET v_index = v_index + 1;
   END WHILE;
 
-  RETURN v_lost;
+  RETURN v_results;
 END
 //
 GRANT EXECUTE ON FUNCTION outbox.settle TO outbox_relay

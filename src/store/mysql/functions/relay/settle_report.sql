@@ -1,21 +1,18 @@
--- Settles one report of settle(), and appends its events to p_lost if the lease is gone. Call it under the destination lock.
+-- Settles one report of settle(), and appends to p_results what settle() returns for it. Call it under the destination lock.
 --
 -- STRAIGHT_JOIN and FORCE INDEX make each join one lookup for each event, whatever the statistics say. Statements that lock
 -- look up only rows that exist, by primary key: a scan or a miss would lock gaps in which services insert.
-CREATE PROCEDURE outbox.settle_report(p_report JSON, INOUT p_lost JSON)
+CREATE PROCEDURE outbox.settle_report(p_report JSON, INOUT p_results JSON)
 MODIFIES SQL DATA
 BEGIN
-  DECLARE c_not_paused DATETIME(3) DEFAULT '1970-01-01';
-  -- This keeps the counter from overflowing.
-  DECLARE c_max_rejections INT DEFAULT 1000000000;
-
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
   DECLARE v_destination VARCHAR(255) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_report, '$.destination'));
   DECLARE v_token CHAR(36) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_report, '$.lease'));
-  DECLARE v_reports_pause BOOLEAN DEFAULT JSON_CONTAINS_PATH(p_report, 'one', '$.pause.code');
-  DECLARE v_taken_at, v_lease_until, v_retry_after DATETIME(3);
+  DECLARE v_taken_at, v_lease_until DATETIME(3);
   DECLARE v_leased, v_outcomes, v_settled, v_refusals, v_keys JSON;
   DECLARE v_delivered_count, v_keyed_count INT;
+  DECLARE v_refused_in_line, v_refused_retries INT DEFAULT 0;
+  DECLARE v_mode VARCHAR(20);
 
   -- The aggregates return NULL if the lease is gone.
   SELECT MAX(lease.taken_at), MAX(lease.until), JSON_EXTRACT(JSON_ARRAYAGG(lease.events), '$[0]')
@@ -23,15 +20,6 @@ BEGIN
   FROM leases lease
   WHERE lease.destination = v_destination
     AND lease.token = v_token;
-
-  -- No settlement may shorten a pause that the destination asked for. The wait for this lease's probe is not such a pause.
-  SELECT MAX(destination.paused_until)
-  INTO v_retry_after
-  FROM destinations destination
-  WHERE destination.name = v_destination
-    AND destination.error_code = 'RetryAfter'
-    AND destination.paused_until > v_now
-    AND NOT (destination.paused_until <=> v_lease_until);
 
   -- Find the reported events that the lease still holds.
   WITH leased AS (
@@ -95,31 +83,19 @@ BEGIN
       ON queued.seq = delivery.seq
       AND queued.destination = v_destination
     WHERE delivery.message_id IS NOT NULL;
-
-    -- The destination is up. If this lease held probes, it has recovered.
-    UPDATE destinations destination
-    SET destination.accepted_at = GREATEST(COALESCE(destination.accepted_at, v_taken_at), v_taken_at),
-        destination.recovered_at = CASE
-          WHEN destination.paused_until = v_lease_until THEN v_now
-          -- Another relay's events end a pause for rejections as a probe would, unless that relay has met an outage since.
-          WHEN destination.failures > 0 AND NOT destination.unavailable AND NOT v_reports_pause THEN v_now
-          ELSE destination.recovered_at
-        END,
-        destination.failures = IF(v_retry_after IS NULL, 0, destination.failures),
-        destination.paused_until = COALESCE(v_retry_after, c_not_paused),
-        destination.rejections = 0,
-        destination.retries_paused_until = c_not_paused
-    WHERE destination.name = v_destination;
   END IF;
 
-  -- A refused event is retried after its delay. Without a delay it has failed.
   IF JSON_LENGTH(v_settled) > v_delivered_count THEN
     -- An event keeps its place among the untried ones only after one failure that may not have been about it.
-    SELECT JSON_ARRAYAGG(JSON_ARRAY(queued.seq, reported.outcome, IF(reported.rejected OR queued.tries > 0, -1, 0)))
-    INTO v_refusals
+    SELECT
+      JSON_ARRAYAGG(JSON_ARRAY(queued.seq, reported.outcome, IF(reported.rejected OR queued.tries > 0, -1, 0))),
+      COUNT(IF(reported.is_retried AND queued.priority >= 0, 1, NULL)),
+      COUNT(IF(reported.is_retried AND queued.priority < 0, 1, NULL))
+    INTO v_refusals, v_refused_in_line, v_refused_retries
     FROM JSON_TABLE(p_report, '$.outcomes[*]' COLUMNS (
       id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$.id',
       is_refused INT EXISTS PATH '$.errorCode',
+      is_retried INT EXISTS PATH '$.delayMs',
       rejected INT EXISTS PATH '$.rejected',
       outcome JSON PATH '$'
     )) reported
@@ -128,7 +104,17 @@ BEGIN
       AND queued.destination = v_destination
     WHERE reported.is_refused
       AND queued.seq MEMBER OF (v_settled);
+  END IF;
 
+  -- This comes first, while the refused events are still in their places.
+  CALL record_health(
+    v_destination, v_taken_at, v_lease_until, JSON_LENGTH(v_leased), JSON_EXTRACT(p_report, '$.pause'),
+    COALESCE(JSON_LENGTH(v_settled), 0), v_delivered_count, v_refused_in_line, v_refused_retries, v_mode
+  );
+  SET p_results = JSON_ARRAY_APPEND(p_results, '$', JSON_OBJECT('destination', v_destination, 'id', CONCAT('mode ', v_mode)));
+
+  -- A refused event is retried after its delay. Without a delay it has failed.
+  IF v_refusals IS NOT NULL THEN
     UPDATE JSON_TABLE(v_refusals, '$[*]' COLUMNS (
       seq BIGINT PATH '$[0]',
       delay_ms BIGINT PATH '$[1].delayMs',
@@ -153,12 +139,6 @@ BEGIN
         queued.crashes = 0,
         queued.last_error_code = refusal.error_code,
         queued.last_error = refusal.error;
-
-    UPDATE destinations destination
-    SET destination.rejections = LEAST(destination.rejections + JSON_LENGTH(v_refusals), c_max_rejections)
-    WHERE destination.name = v_destination
-      AND v_delivered_count = 0
-      AND v_refusals IS NOT NULL;
   END IF;
 
   IF v_settled IS NOT NULL THEN
@@ -198,40 +178,13 @@ BEGIN
     CALL wake(v_keys);
   END IF;
 
-  -- If this lease held probes that are all settled and proved nothing, the next events may probe at once.
-  UPDATE destinations destination
-  SET destination.paused_until = c_not_paused
-  WHERE destination.name = v_destination
-    AND destination.paused_until = v_lease_until
-    AND JSON_LENGTH(v_settled) = JSON_LENGTH(v_leased);
-
-  -- Only a relay that knew of the latest pause may add another, so several reports of one outage count once.
-  -- RetryAfter always counts, except in a repeated call.
-  UPDATE JSON_TABLE(p_report, '$.pause' COLUMNS (
-    failures INT PATH '$.failures',
-    pause_ms BIGINT PATH '$.pauseMs',
-    rejecting INT EXISTS PATH '$.rejecting',
-    code VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.code',
-    reason VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.reason'
-  )) pause
-  STRAIGHT_JOIN destinations destination FORCE INDEX (PRIMARY)
-    ON destination.name = v_destination
-    AND (destination.failures = pause.failures OR (pause.code = 'RetryAfter' AND v_settled IS NOT NULL))
-    -- Rejections from before the last recovery must not interrupt the first tries that it has allowed.
-    AND (pause.rejecting AND v_taken_at < destination.recovered_at) IS NOT TRUE
-  SET destination.failures = destination.failures + 1,
-      destination.unavailable = NOT pause.rejecting,
-      destination.paused_until = GREATEST(v_now + INTERVAL pause.pause_ms * 1000 MICROSECOND, COALESCE(v_retry_after, v_now)),
-      destination.error_code = pause.code,
-      destination.error = pause.reason;
-
   -- The lease has expired. Its events are lost, except for deliveries that an earlier attempt of this call recorded.
   IF v_lease_until IS NULL THEN
     SELECT JSON_MERGE_PRESERVE(
-      p_lost,
+      p_results,
       COALESCE(JSON_ARRAYAGG(JSON_OBJECT('destination', v_destination, 'id', reported.id)), JSON_ARRAY())
     )
-    INTO p_lost
+    INTO p_results
     FROM JSON_TABLE(p_report, '$.outcomes[*]' COLUMNS (
       id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$.id',
       message_id VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.messageId'

@@ -1,10 +1,12 @@
 -- Leases the next events of one queue, and subtracts them from p_rows_left and p_bytes_left. Call it under the destination lock.
 --
+-- claim.sql describes p_limits.
+--
 -- Order: only the first event of a key, its head, can be claimed, together with a run of the events directly behind it. Events
 -- whose head is not available are parked (next_at is NULL) until wake() finds them first, so a blocked key costs nothing.
 --
--- Rejections: the scan of the queue sees neither events that were rejected nor those that an operator has sent. They are chosen
--- by choose_out_of_turn(), and so are the probes after a pause. claim.sql describes p_limits.
+-- Health: the scan of the queue sees neither events that were rejected nor those that an operator has sent. They are chosen by
+-- choose_out_of_turn(), and so are the probes after a backoff. A relay whose requests keep missing asks for the newest events.
 --
 -- Suspects: with p_max_crashes above 0 it takes only events that were in flight when a relay crashed. They go in small groups
 -- after one crash and alone after two, which isolates a poison event.
@@ -33,6 +35,8 @@ taking: BEGIN
   -- A claim may use up the rate of this much time to come, so that nothing is lost between two claims.
   DECLARE c_rate_advance_us INT DEFAULT 150000;
   DECLARE c_retry_share DECIMAL(3, 2) DEFAULT 0.25;
+  -- The newest end of a queue also holds events that are not the heads of their keys.
+  DECLARE c_newest_margin INT DEFAULT 100;
 
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
   DECLARE v_lease_ms INT DEFAULT p_lease_ms + COALESCE(JSON_UNQUOTE(JSON_EXTRACT(p_limits, '$.extraLeaseMs')), 0);
@@ -41,6 +45,7 @@ taking: BEGIN
   DECLARE v_retries INT DEFAULT COALESCE(JSON_UNQUOTE(JSON_EXTRACT(p_limits, '$.maxRetries')), p_rows_left);
   DECLARE v_heads_only BOOLEAN DEFAULT JSON_CONTAINS(p_limits, '{"headsOnly": true}');
   DECLARE v_rows INT DEFAULT p_rows_left;
+  DECLARE v_max_rows INT DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_limits, '$.maxRows'));
   DECLARE v_suspects BOOLEAN DEFAULT p_max_crashes > 0;
   DECLARE v_is_probe, v_was_rate_limited BOOLEAN;
   DECLARE v_from DATETIME(3);
@@ -52,7 +57,7 @@ taking: BEGIN
   DECLARE v_blocked_keys, v_out_of_turn JSON DEFAULT JSON_ARRAY();
 
   SELECT
-    failures > 0,
+    destination_mode(failures, paused_until, error_code) <> 'up',
     max_per_second IS NOT NULL,
     GREATEST(rate_used_until, v_now),
     COALESCE(floor_next_at, '1000-01-01'),
@@ -61,19 +66,24 @@ taking: BEGIN
   FROM destinations
   WHERE name = p_destination;
 
+  IF NOT v_is_probe AND NOT v_suspects AND v_max_rows < v_rows THEN
+    SET v_rows = v_max_rows;
+  END IF;
+
   -- Each event uses up an equal part of a second. The row remembers when the last of these parts ends.
   IF v_max_per_second IS NOT NULL THEN
     SET v_rows = LEAST(
-      p_rows_left,
+      v_rows,
       1 + FLOOR(v_max_per_second * (c_rate_advance_us - TIMESTAMPDIFF(MICROSECOND, v_now, v_rate_from)) / 1000000)
     );
-    IF v_rows <= 0 THEN
-      LEAVE taking;
-    END IF;
 
     -- Retries get only a share of the rate while others wait. Rounding at random keeps that share in claims of a single event.
     SELECT IF(first_due_at(p_destination, 0, v_from) IS NULL, v_retries, LEAST(v_retries, FLOOR(v_rows * c_retry_share + RAND())))
     INTO v_retries;
+  END IF;
+
+  IF v_rows <= 0 THEN
+    LEAVE taking;
   END IF;
 
   SELECT JSON_ARRAYAGG(leased.seq)
@@ -84,6 +94,14 @@ taking: BEGIN
 
   IF NOT v_suspects THEN
     CALL choose_out_of_turn(p_destination, v_rows, v_retries, v_in_flight, v_out_of_turn);
+
+    IF NOT v_is_probe AND JSON_CONTAINS(p_limits, '{"newestFirst": true}') THEN
+      CALL choose_heads(
+        p_destination, 0, v_rows - JSON_LENGTH(v_out_of_turn), v_rows + COALESCE(JSON_LENGTH(v_in_flight), 0) + c_newest_margin,
+        v_in_flight, v_out_of_turn
+      );
+    END IF;
+
     -- Probes may exceed the rate. No other relay sends meanwhile, so this one spaces them out.
     SET v_rows = LEAST(p_rows_left, GREATEST(v_rows, JSON_LENGTH(v_out_of_turn)));
   END IF;
@@ -100,7 +118,7 @@ taking: BEGIN
     -- If a round finds only blocked keys, the next one looks behind them.
     REPEAT
       CALL choose_runs(
-        p_destination, p_max_crashes, v_rows, v_heads_only, v_in_flight, v_out_of_turn, v_blocked_keys, v_epoch,
+        p_destination, p_max_crashes, v_rows, v_is_probe, v_heads_only, v_in_flight, v_out_of_turn, v_blocked_keys, v_epoch,
         v_candidates, v_newly_blocked_keys
       );
       CALL fit_claim(v_candidates, p_bytes_left, v_horizon, v_is_probe, v_taken, v_taken_bytes);
@@ -124,11 +142,8 @@ taking: BEGIN
     INSERT INTO leases (destination, token, relay, taken_at, until, events)
     VALUES (p_destination, p_token, p_relay, v_now, v_lease_until, v_taken);
 
-    -- Other relays wait for the outcome of the probes.
     IF v_is_probe THEN
-      UPDATE destinations destination
-      SET destination.paused_until = v_lease_until
-      WHERE destination.name = p_destination;
+      CALL move_backoff_end(p_destination, v_lease_until);
     END IF;
 
     IF v_max_per_second IS NOT NULL OR v_was_rate_limited THEN

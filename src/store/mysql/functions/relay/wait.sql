@@ -26,19 +26,14 @@ BEGIN
     SELECT COUNT(*), UTC_TIMESTAMP(3)
     INTO v_due_queues, v_now
     FROM destinations destination
-    WHERE (
-        destination.name = c_unrouted
-        OR (destination.name MEMBER OF (v_destinations) AND destination.paused_until <= UTC_TIMESTAMP(3))
-      )
+    WHERE (destination.name = c_unrouted OR destination.name MEMBER OF (v_destinations))
       AND CASE
+        WHEN destination_mode(destination.failures, destination.paused_until, destination.error_code) NOT IN ('up', 'probing')
+          THEN FALSE
         -- The claim renews the floor, and finds the events below it.
         WHEN destination.floors_set_at IS NOT NULL AND has_floor_expired(destination.floors_set_at) THEN TRUE
         WHEN has_due_events(destination.name, TRUE, NULL) THEN TRUE
-        -- Retries that are paused must not end the wait.
-        WHEN destination.failures = 0 AND destination.retries_paused_until > UTC_TIMESTAMP(3)
-          THEN COALESCE(first_due_at(destination.name, 0, destination.floor_next_at), first_due_at(destination.name, 1, NULL))
-            IS NOT NULL
-        ELSE has_due_events(destination.name, FALSE, destination.floor_next_at)
+        ELSE needs_claim(destination.name, destination.failures, destination.retries_paused_until, destination.floor_next_at)
       END;
   UNTIL v_due_queues > 0 OR v_now >= v_deadline OR SLEEP(v_poll_seconds)
   END REPEAT;

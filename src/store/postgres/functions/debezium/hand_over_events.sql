@@ -40,7 +40,7 @@ BEGIN
     FROM debezium_destinations AS settings
     JOIN destinations USING (name)
     WHERE settings.generation = c_generation
-      AND destinations.failures = 0
+      AND destination_mode(destinations, clock_timestamp()) = 'up'
       -- A deployment of an earlier release changes these two, but does not know this trigger.
       AND destinations.configured
       AND destinations.target = 'debezium:' || settings.topic

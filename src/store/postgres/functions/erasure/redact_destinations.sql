@@ -17,16 +17,9 @@ BEGIN
     FOR UPDATE
   LOOP
     CONTINUE WHEN (redact(v_destination.error, p_selector) <> v_destination.error) IS NOT TRUE;
-    CONTINUE WHEN v_destination.error_code <> 'PausedByOperator' AND length(p_selector ->> 'value') < c_min_value_chars;
+    CONTINUE WHEN destination_mode(v_destination, now()) <> 'paused' AND length(p_selector ->> 'value') < c_min_value_chars;
 
-    -- The trigger keep_pause allows no change during an operator's pause. Nobody else sees the row without its pause.
-    UPDATE destinations
-    SET paused_until = '-infinity', error_code = NULL
-    WHERE name = v_destination.name;
-
-    UPDATE destinations
-    SET paused_until = v_destination.paused_until, error_code = v_destination.error_code, error = '[erased]'
-    WHERE name = v_destination.name;
+    PERFORM replace_errors(ARRAY[v_destination.name], '[erased]');
   END LOOP;
 
   DELETE FROM key_floors

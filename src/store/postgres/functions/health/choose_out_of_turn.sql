@@ -14,16 +14,14 @@ DECLARE
   c_beside_sent    CONSTANT integer := 2;
   c_narrow_window  CONSTANT integer := 100;
   c_wide_window    CONSTANT integer := 10000;
-  -- After this many rejections without a delivery, retries are limited to c_probes in each c_retry_pause.
-  c_max_rejections CONSTANT integer := 20;
-  c_retry_pause    CONSTANT interval := '10 seconds';
+  v_now            timestamptz := clock_timestamp();
+  v_is_probe       boolean := destination_mode(p_state, v_now) <> 'up';
   v_chosen         uuid[];
   v_sent           integer;
   v_retries        integer;
-  v_retried        uuid[];
 BEGIN
-  -- Any one event shows whether a destination is available again.
-  IF p_state.failures > 0 AND p_state.unavailable THEN
+  -- The destination has asked for this backoff, and any one event shows whether it takes events again.
+  IF v_is_probe AND p_state.rejections = 0 THEN
     FOR priority IN REVERSE c_sent .. c_rejected LOOP
       v_chosen := choose_heads(p_state, priority, 1, c_narrow_window, p_leased);
       EXIT WHEN v_chosen <> '{}';
@@ -31,32 +29,20 @@ BEGIN
     RETURN v_chosen;
   END IF;
 
-  v_sent := CASE WHEN p_state.failures > 0 THEN greatest(1, p_rows - c_beside_sent) ELSE p_rows END;
+  v_sent := CASE WHEN v_is_probe THEN greatest(1, p_rows - c_beside_sent) ELSE p_rows END;
   v_chosen := choose_heads(p_state, c_sent, v_sent, v_sent + cardinality(p_leased), p_leased);
 
   -- What an operator has sent takes the place of most probes, but must not keep new events from being tried.
-  IF p_state.failures > 0 AND v_chosen <> '{}' THEN
+  IF v_is_probe AND v_chosen <> '{}' THEN
     RETURN v_chosen || choose_heads(p_state, c_ordinary, c_beside_sent, c_wide_window, p_leased);
   END IF;
 
   -- One probe is left for an event that was rejected before, in case the destination has been fixed for those.
-  IF p_state.failures > 0 THEN
+  IF v_is_probe THEN
     v_chosen := choose_heads(p_state, c_ordinary, c_probes - 1, c_wide_window, p_leased);
     RETURN v_chosen || choose_heads(p_state, c_rejected, c_probes - cardinality(v_chosen), c_wide_window, p_leased);
   END IF;
 
-  v_retries := least(p_retries, p_rows - cardinality(v_chosen));
-
-  IF p_state.rejections < c_max_rejections THEN
-    v_retried := choose_heads(p_state, c_rejected, v_retries, v_retries + c_narrow_window, p_leased);
-  ELSIF p_state.retries_paused_until <= clock_timestamp() THEN
-    v_retried := choose_heads(p_state, c_rejected, least(v_retries, c_probes), c_wide_window, p_leased);
-
-    UPDATE destinations
-    SET retries_paused_until = clock_timestamp() + c_retry_pause
-    WHERE name = p_state.name
-      AND v_retried <> '{}';
-  END IF;
-
-  RETURN v_chosen || v_retried;
+  v_retries := CASE WHEN p_state.retries_paused_until > v_now THEN 0 ELSE least(p_retries, p_rows - cardinality(v_chosen)) END;
+  RETURN v_chosen || choose_heads(p_state, c_rejected, v_retries, v_retries + c_narrow_window, p_leased);
 END $$;

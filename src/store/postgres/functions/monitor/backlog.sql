@@ -82,9 +82,9 @@ AS $$
     COALESCE(d.configured, false),
     d.target,
     -- After a `send` or an inconclusive probe, paused_until is -infinity, which cannot be subtracted.
-    CASE WHEN d.failures > 0 THEN CAST(extract(epoch FROM greatest(d.paused_until, n.now) - n.now) * 1000 AS bigint) END,
-    CASE WHEN d.failures > 0 THEN d.error_code END,
-    CASE WHEN d.failures > 0 THEN d.error END,
+    CASE WHEN health.mode <> 'up' THEN CAST(extract(epoch FROM greatest(d.paused_until, n.now) - n.now) * 1000 AS bigint) END,
+    CASE WHEN health.mode <> 'up' THEN d.error_code END,
+    CASE WHEN health.mode <> 'up' THEN d.error END,
     CAST(extract(epoch FROM n.now - q.oldest_due) * 1000 AS bigint),
     greatest(q.due, num_nonnulls(q.oldest_due)),
     COALESCE(q.scheduled, 0),
@@ -97,6 +97,7 @@ AS $$
   FROM destinations d
   FULL JOIN (counts FULL JOIN heads USING (destination)) q ON q.destination = d.name
   CROSS JOIN clock n
+  CROSS JOIN LATERAL (SELECT destination_mode(d, n.now) AS mode) AS health
   WHERE d.configured OR q.destination IS NOT NULL
   ORDER BY 1
 $$;

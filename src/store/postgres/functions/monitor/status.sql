@@ -22,9 +22,9 @@ AS $$
       THEN 'event ' || head.event_id || ' of its ordering key'
     WHEN d.configured IS NOT TRUE
       THEN 'destination "' || q.destination || '", which is not configured'
-    WHEN d.error_code = 'PausedByOperator' AND d.paused_until > clock_timestamp()
+    WHEN destination_mode(d, clock_timestamp()) = 'paused'
       THEN 'destination "' || q.destination || '", which is paused by an operator'
-    WHEN d.paused_until > clock_timestamp()
+    WHEN destination_mode(d, clock_timestamp()) IN ('backing_off', 'retry_after')
       THEN 'destination "' || q.destination || '", which is down: ' || d.error_code
     WHEN q.crashes > 1 AND q.next_at > clock_timestamp()
       THEN 'its next try: ' || q.crashes || ' relays in a row ended while they held it'

@@ -87,9 +87,7 @@ BEGIN
     WHERE event_id = ANY (p_ids)
       AND destination = p_destination;
 
-    UPDATE destinations
-    SET paused_until = '-infinity'
-    WHERE name = p_destination;
+    PERFORM move_backoff_end(p_destination, NULL);
 
   WHEN 'redrive' THEN
     UPDATE queue

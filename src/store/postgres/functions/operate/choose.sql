@@ -147,13 +147,13 @@ BEGIN
         FROM destinations d
         WHERE d.name = q.destination
           AND d.configured
-          AND d.error_code IS DISTINCT FROM 'PausedByOperator'
-          AND (
-            greatest(q.next_at, d.paused_until) > clock_timestamp()
+          AND CASE destination_mode(d, clock_timestamp())
+            WHEN 'paused' THEN false
             -- An event that is due may still wait for its turn among the retries or the probes.
-            OR q.priority < 0
-            OR (q.priority = 0 AND d.failures > 0)
-          )
+            WHEN 'up' THEN q.next_at > clock_timestamp() OR q.priority < 0
+            WHEN 'probing' THEN q.next_at > clock_timestamp() OR q.priority <= 0
+            ELSE true
+          END
       )
       ELSE true
     END

@@ -2,6 +2,8 @@
 -- p_destinations that are not paused.
 --
 -- p_destinations is a JSON object that maps each name to its limits, all of which are optional:
+--   "maxRows"        at most this many events, unless they are probes or suspects
+--   "newestFirst"    the newest events instead of the oldest
 --   "maxRetries"     at most this many events that were rejected before
 --   "noSuspects"     no suspected poison events
 --   "extraLeaseMs"   a lease that is this much longer
@@ -76,13 +78,14 @@ DECLARE
   c_request_locks    CONSTANT integer := 1869968483;
   -- The Data API returns at most 64 KB a row. The relay reads larger payloads with payload_chunks().
   c_max_inline_bytes CONSTANT integer := 48000;
-  c_any_crashes      CONSTANT integer := 2147483647;
   v_limits           jsonb := p_destinations;
   v_has_limits       boolean := jsonb_typeof(v_limits) = 'object';
+  -- A pass that drains ends if a claim that admits all suspects is empty.
+  v_may_be_last      boolean := p_crashes > 2 AND p_wait_ms = 0;
   v_destinations     text[];
   v_scanned          bigint;
   v_has_dead_rows    boolean;
-  v_locked           record;
+  v_locked           destinations;
   v_turn             record;
   v_lease            record;
   v_rows_left        integer := p_rows;
@@ -111,8 +114,8 @@ BEGIN
       v_destinations := ARRAY(SELECT jsonb_array_elements_text(v_limits));
     END IF;
 
-    -- A pass that drains ends if such a claim is empty. No later claim would find an event below a floor in time.
-    IF p_crashes > 1 AND p_wait_ms = 0 THEN
+    -- No later claim would find an event below a floor in time.
+    IF v_may_be_last THEN
       PERFORM expire_floors(p_relay, v_destinations);
     END IF;
 
@@ -121,7 +124,7 @@ BEGIN
     v_has_dead_rows := has_met_dead_rows(v_scanned);
 
     FOR v_locked IN
-      SELECT name, failures, floors_set_at
+      SELECT *
       FROM destinations
       WHERE name = ANY (v_destinations)
     LOOP
@@ -129,13 +132,7 @@ BEGIN
         PERFORM renew_floors(v_locked.name);
       END IF;
 
-      -- No probe could show that a destination without events is up again.
-      IF v_locked.failures > 0 AND NOT has_events_to_send(v_locked.name) AND NOT has_due_events(v_locked.name, c_any_crashes) THEN
-        UPDATE destinations
-        SET failures = 0
-        WHERE name = v_locked.name;
-      END IF;
-
+      PERFORM reset_idle_destination(v_locked);
       PERFORM expire_leases(v_locked.name);
     END LOOP;
 
@@ -171,7 +168,7 @@ BEGIN
       FROM leases
       WHERE token = p_token
     )
-    SELECT lease.destination, lease.events, destinations.accepted_at, destinations.recovered_at, destinations.failures
+    SELECT lease.destination, lease.events, destinations.accepted_at, destinations.failures
     FROM lease
     JOIN destinations ON destinations.name = lease.destination
     ORDER BY lease.destination
@@ -190,11 +187,7 @@ BEGIN
       queued.attempts,
       queued.tries,
       queued.crashes,
-      CASE
-        WHEN queued.tries > 0 THEN COALESCE(v_lease.accepted_at > queued.tried_at, false)
-        -- An untried event is marked if it is older than the last recovery. An earlier relay would charge it for that.
-        ELSE v_has_limits AND COALESCE(queued.next_at, queued.due_at) <= v_lease.recovered_at
-      END,
+      queued.tries > 0 AND COALESCE(v_lease.accepted_at > queued.tried_at, false),
       queued.skips,
       CAST(queued.replay_id AS text),
       queued.again,

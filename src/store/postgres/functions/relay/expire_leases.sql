@@ -1,5 +1,5 @@
 -- Deletes the expired leases of a destination. An event that such a lease still holds may have crashed its relay, so it
--- becomes a suspect and is delayed. The caller is claim(), which holds the destination lock and provides the planner settings.
+-- becomes a suspect. The caller is claim(), which holds the destination lock and provides the planner settings.
 CREATE OR REPLACE FUNCTION expire_leases(p_destination text)
 RETURNS void
 LANGUAGE plpgsql

@@ -37,15 +37,11 @@ BEGIN
       SELECT name
       FROM destinations
       WHERE name = ANY (p_destinations)
-        AND paused_until <= v_now
+        AND destination_mode(destinations, v_now) IN ('up', 'probing')
         AND CASE
           WHEN floors_have_expired(floors_set_at) THEN true
           WHEN has_due_events(name, c_any_crashes) THEN true
-          WHEN failures > 0 THEN first_due_at(name, floor_next_at) IS NOT NULL OR NOT has_events_to_send(name)
-          -- Retries that are paused must not end the wait.
-          WHEN retries_paused_until > v_now
-            THEN has_due_priority(name, 0, floor_next_at) OR has_due_priority(name, 1, floor_next_at)
-          ELSE first_due_at(name, floor_next_at) IS NOT NULL
+          ELSE needs_claim(destinations, v_now)
         END
     );
 
@@ -64,7 +60,7 @@ BEGIN
     SELECT name
     FROM destinations
     WHERE name = ANY (v_due)
-      AND v_now >= paused_until
+      AND destination_mode(destinations, v_now) = ANY ('{up, probing}')
     ORDER BY name
     FOR UPDATE
   );

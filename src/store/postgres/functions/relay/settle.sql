@@ -3,14 +3,18 @@
 -- p_reports is a JSON array of {"destination", "lease", "outcomes", "pause"}. Each outcome has an "id", and also:
 --   "messageId"                                 if the event was delivered
 --   "delayMs", "charge", "errorCode", "error"   if it is to be retried after that delay
---   "rejected"                                  in addition, if the destination was available and rejected this very event
+--   "rejected"                                  in addition, if this very event has failed, and not a request that it shared
 --   "charge", "errorCode", "error"              if it failed
 --   nothing else                                if it was not sent
--- "pause" is null, or {"failures", "pauseMs", "code", "reason"} if the destination is down. "failures" comes from the claim.
--- It also has "rejecting" if the destination responds, and rejects all that it gets.
+-- "pause" is null, or {"failures", "pauseMs", "code", "reason"} for a backoff. "failures" comes from the claim. It may also have:
+--   "missed"          if the destination has accepted nothing, and has not asked for the backoff itself
+--   "rejecting"       in addition, if it responds
+--   "destinationUp"   in addition, if its response says that it works
+--   "misses"          the relay's misses in a row, if record_health() is to decide whether the backoff starts
 -- The code RetryAfter means that the destination itself asked for the pause, so no other settlement may shorten it.
 --
--- Returns the events whose lease was lost. Nothing is recorded for them.
+-- Returns the events whose lease was lost. Nothing is recorded for them. A report with "wantsMode" also returns a
+-- row with its destination's mode in place of an id, such as 'mode paused'.
 CREATE OR REPLACE FUNCTION settle(p_reports text)
 RETURNS TABLE (destination text, id text)
 LANGUAGE plpgsql
@@ -27,10 +31,9 @@ AS $$
 #variable_conflict use_column
 DECLARE
   c_max_error_chars CONSTANT integer := 2000;
-  -- This keeps the counter from overflowing.
-  c_max_rejections  CONSTANT integer := 1000000000;
   v_report          record;
   v_now             timestamptz;
+  v_state           destinations%ROWTYPE;
   v_lease           leases%ROWTYPE;
   -- This maps the ids of rejected events to outcomes. Unlike a join, a lookup in it cannot become quadratic.
   v_outcomes        jsonb;
@@ -41,25 +44,21 @@ DECLARE
   -- The events that leave an ordering key in this settlement have these keys and this seq.
   v_keys            text[];
   v_seqs            bigint[];
-  v_delivered       bigint;
-  v_retry_after     timestamptz;
-  v_paused_until    timestamptz;
-  -- This is set only if the queue has floors, and a delivery would change nothing else in the destination's row.
-  v_accepted_at     timestamptz;
+  v_refused_in_line integer;
+  v_refused_retries integer;
+  v_mode            text;
 BEGIN
   PERFORM require_read_committed();
 
   FOR v_report IN
     SELECT *
-    FROM jsonb_to_recordset(CAST(p_reports AS jsonb)) AS report (destination text, lease uuid, outcomes jsonb, pause jsonb)
+    FROM jsonb_to_recordset(CAST(p_reports AS jsonb))
+      AS report (destination text, lease uuid, outcomes jsonb, pause jsonb, "wantsMode" boolean)
     -- Everybody takes destination locks in this order, which prevents deadlocks.
     ORDER BY report.destination COLLATE "C"
   LOOP
-    SELECT
-      CASE WHEN error_code = 'RetryAfter' THEN paused_until END,
-      paused_until,
-      CASE WHEN isfinite(floor_next_at) AND failures = 0 AND rejections = 0 AND paused_until = '-infinity' THEN accepted_at END
-    INTO v_retry_after, v_paused_until, v_accepted_at
+    SELECT *
+    INTO v_state
     FROM destinations
     WHERE name = v_report.destination
     FOR UPDATE;
@@ -72,9 +71,6 @@ BEGIN
     WHERE token = v_report.lease
       -- IS TRUE keeps the planner from using the index leases_taken, which would read every lease of the destination.
       AND (destination = v_report.destination) IS TRUE;
-
-    -- A probe holds the destination until its lease ends, which is not a pause that the destination asked for.
-    v_retry_after := CASE WHEN v_retry_after > v_now THEN nullif(v_retry_after, v_lease.until) END;
 
     -- Step 1: keep the outcomes of the events that the lease still holds, and release those events.
     SELECT
@@ -96,9 +92,11 @@ BEGIN
     WHERE token = v_report.lease
       AND (destination = v_report.destination) IS TRUE;
 
-    -- Step 2: schedule the retry of each rejected event, or mark it as failed.
+    -- Step 2: record what the outcomes say about the destination, while their events are still in their places.
     v_keys := '{}';
     v_seqs := '{}';
+    v_refused_in_line := 0;
+    v_refused_retries := 0;
 
     IF v_rejected_ids IS NOT NULL THEN
       SELECT jsonb_object_agg(CAST(outcome ->> 'id' AS uuid), outcome)
@@ -106,13 +104,28 @@ BEGIN
       FROM jsonb_array_elements(v_report.outcomes) AS outcome
       WHERE outcome ->> 'errorCode' IS NOT NULL;
 
-      SELECT array_agg(ordering_key), array_agg(seq)
-      INTO v_keys, v_seqs
+      SELECT
+        array_agg(ordering_key) FILTER (WHERE skips),
+        array_agg(seq) FILTER (WHERE skips),
+        count(*) FILTER (WHERE v_outcomes -> CAST(event_id AS text) -> 'delayMs' IS NOT NULL AND priority >= 0),
+        count(*) FILTER (WHERE v_outcomes -> CAST(event_id AS text) -> 'delayMs' IS NOT NULL AND priority < 0)
+      INTO v_keys, v_seqs, v_refused_in_line, v_refused_retries
       FROM queue
       WHERE event_id = ANY (v_rejected_ids)
-        AND destination = v_report.destination
-        AND skips;
+        AND destination = v_report.destination;
+    END IF;
 
+    v_mode := record_health(
+      v_state, v_lease, v_report.pause,
+      COALESCE(cardinality(v_ids), 0), COALESCE(cardinality(v_delivered_ids), 0), v_refused_in_line, v_refused_retries
+    );
+
+    IF v_report."wantsMode" THEN
+      RETURN QUERY SELECT v_report.destination, 'mode ' || v_mode;
+    END IF;
+
+    -- Step 3: schedule the retry of each rejected event, or mark it as failed.
+    IF v_rejected_ids IS NOT NULL THEN
       UPDATE queue
       SET
         tries = tries + 1,
@@ -138,8 +151,7 @@ BEGIN
         AND destination = v_report.destination;
     END IF;
 
-    -- Step 3: replace each delivered event with a receipt. A delivery shows that the destination is up, and that of a probe
-    -- that it has recovered.
+    -- Step 4: replace each delivered event with a receipt.
     WITH delivered AS (
       DELETE FROM queue
       WHERE event_id = ANY (v_delivered_ids)
@@ -172,62 +184,15 @@ BEGIN
       WHERE num_nonnulls(delivered.seq) = 1
     )
     SELECT
-      count(*),
       v_keys || array_agg(ordering_key) FILTER (WHERE ordering_key IS NOT NULL),
       v_seqs || array_agg(seq) FILTER (WHERE ordering_key IS NOT NULL)
-    INTO v_delivered, v_keys, v_seqs
+    INTO v_keys, v_seqs
     FROM delivered;
 
-    IF v_delivered > 0 THEN
-      UPDATE destinations
-      SET
-        accepted_at = greatest(accepted_at, v_lease.taken_at),
-        recovered_at = CASE
-          WHEN v_paused_until = v_lease.until THEN v_now
-          -- Another relay's events end a pause for rejections as a probe would, unless that relay has met an outage since.
-          WHEN failures > 0 AND NOT unavailable AND v_report.pause IS NULL THEN v_now
-          ELSE recovered_at
-        END,
-        failures = CASE WHEN v_retry_after IS NULL THEN 0 ELSE failures END,
-        paused_until = COALESCE(v_retry_after, '-infinity'),
-        rejections = 0,
-        retries_paused_until = '-infinity'
-      WHERE name = v_report.destination
-        -- Under an old snapshot, each lookup of this row reads all its versions, so it gets only one a second.
-        AND (v_lease.taken_at < v_accepted_at + interval '1 second') IS NOT TRUE;
-    ELSIF v_rejected_ids IS NOT NULL THEN
-      UPDATE destinations
-      SET rejections = least(rejections + cardinality(v_rejected_ids), c_max_rejections)
-      WHERE name = v_report.destination;
-    END IF;
-
-    -- Step 4: let the next event of each key be claimed.
+    -- Step 5: let the next event of each key be claimed.
     IF v_keys <> '{}' THEN
       PERFORM wake_successors(v_report.destination, v_keys, v_seqs);
     END IF;
-
-    -- Step 5: end the wait for probes once all are settled, and pause the destination if the relay found it down.
-    UPDATE destinations
-    SET paused_until = '-infinity'
-    WHERE name = v_report.destination
-      AND v_paused_until = v_lease.until
-      AND paused_until = v_lease.until
-      AND cardinality(v_ids) = cardinality(v_lease.events);
-
-    UPDATE destinations
-    SET
-      failures = destinations.failures + 1,
-      paused_until = greatest(v_now + pause."pauseMs" * interval '1 millisecond', v_retry_after),
-      unavailable = pause.rejecting IS NOT TRUE,
-      error_code = pause.code,
-      error = pause.reason
-    FROM jsonb_to_record(v_report.pause) AS pause (failures integer, "pauseMs" bigint, code text, reason text, rejecting boolean)
-    WHERE destinations.name = v_report.destination
-      AND v_report.pause IS NOT NULL
-      -- Rejections from before the last recovery must not interrupt the first tries that it has allowed.
-      AND (pause.rejecting AND v_lease.taken_at < destinations.recovered_at) IS NOT TRUE
-      -- An outage that several relays report counts once. RetryAfter always counts, except in a repeated call.
-      AND (destinations.failures = pause.failures OR (pause.code = 'RetryAfter' AND v_ids IS NOT NULL));
 
     -- Step 6: report a lost lease. While a lease exists, an event that it lacks was settled by an earlier attempt of this call.
     IF v_lease.token IS NULL THEN

@@ -5,8 +5,8 @@
 -- head cannot be claimed is parked (next_at is null) until the event before it has left. A blocked key therefore costs later
 -- claims nothing.
 --
--- Rejections: the scan of the queue sees neither events that were rejected nor those that an operator has sent. They are chosen
--- by choose_out_of_turn(), and so are the probes after a pause.
+-- Health: the scan of the queue sees neither events that were rejected nor those that an operator has sent. They are chosen by
+-- choose_out_of_turn(), and so are the probes after a backoff. A relay whose requests keep missing asks for the newest events.
 --
 -- Floors: while an old snapshot keeps dead rows, scans start at the floors of renew_floors() and raise_key_floors().
 --
@@ -39,6 +39,8 @@ DECLARE
   -- A claim may use up the rate of this many seconds to come, so that nothing is lost between two claims.
   c_rate_advance   CONSTANT numeric := 0.15;
   c_retry_share    CONSTANT numeric := 0.25;
+  -- The newest end of a queue also holds events that are not the heads of their keys.
+  c_newest_margin  CONSTANT integer := 100;
   v_now            timestamptz := clock_timestamp();
   v_lease_ms       integer := p_lease_ms + COALESCE(CAST(p_limits ->> 'extraLeaseMs' AS integer), 0);
   v_lease_until    timestamptz := v_now + v_lease_ms * interval '1 millisecond';
@@ -78,16 +80,17 @@ BEGIN
 
   v_floor := v_state.floor_next_at;
   v_uses_floors := v_state.floors_set_at IS NOT NULL;
-  v_is_probe := v_state.failures > 0;
+  v_is_probe := destination_mode(v_state, v_now) <> 'up';
   v_heads_only := v_is_probe OR COALESCE(CAST(p_limits ->> 'headsOnly' AS boolean), false);
+
+  IF NOT v_is_probe AND NOT v_wants_suspects THEN
+    v_rows := least(v_rows, CAST(p_limits ->> 'maxRows' AS integer));
+  END IF;
 
   -- Each event uses up an equal part of a second. The row remembers when the last of these parts ends.
   IF v_max_per_second IS NOT NULL THEN
     v_rate_from := greatest(v_state.rate_used_until, v_now);
-    v_rows := least(p_rows, 1 + floor(v_max_per_second * (c_rate_advance - extract(epoch FROM v_rate_from - v_now))));
-    IF v_rows <= 0 THEN
-      RETURN;
-    END IF;
+    v_rows := least(v_rows, 1 + floor(v_max_per_second * (c_rate_advance - extract(epoch FROM v_rate_from - v_now))));
 
     -- Retries get only a share of the rate while others wait. Rounding at random keeps that share in claims of a single event.
     IF has_due_priority(p_destination, 0, v_floor) THEN
@@ -95,8 +98,19 @@ BEGIN
     END IF;
   END IF;
 
+  IF v_rows <= 0 THEN
+    RETURN;
+  END IF;
+
   IF NOT v_wants_suspects THEN
     v_out_of_turn := choose_out_of_turn(v_state, v_rows, v_retries, v_leased);
+
+    IF NOT v_is_probe AND CAST(p_limits ->> 'newestFirst' AS boolean) THEN
+      v_out_of_turn := v_out_of_turn || choose_heads(
+        v_state, 0, v_rows - cardinality(v_out_of_turn), v_rows + cardinality(v_leased) + c_newest_margin, v_leased
+      );
+    END IF;
+
     -- Probes may exceed the rate. No other relay sends meanwhile, so this one spaces them out.
     v_rows := least(p_rows, greatest(v_rows, cardinality(v_out_of_turn)));
   END IF;
@@ -126,19 +140,16 @@ BEGIN
         FROM queue_front(p_destination, p_crashes, v_floor, v_now, v_blocked_keys, v_scan_rows) AS front
         -- NOT IN with a subquery is a hash lookup, while <> ALL would search the array for each row.
         WHERE front.event_id NOT IN (SELECT unnest(v_leased || v_out_of_turn))
-          AND (
-            v_wants_suspects
-            OR NOT v_is_probe
-            -- An event that is older than the last recovery gets its first try, even if younger ones have caused a new pause.
-            OR (NOT v_state.unavailable AND front.tries = 0 AND front.next_at <= v_state.recovered_at)
-          )
+          AND (v_wants_suspects OR NOT v_is_probe)
         -- Most leased events of a key are far behind the front, so the scan usually ends long before v_scan_rows.
         LIMIT v_rows
       )
     ),
-    -- If not all probes fit, the newest are kept.
+    -- If not all that are out of turn fit, the newest are kept.
     ranked AS (
-      SELECT *, row_number() OVER (ORDER BY is_out_of_turn DESC, CASE WHEN v_is_probe THEN -seq END, next_at, seq) AS head_rank
+      SELECT
+        *,
+        row_number() OVER (ORDER BY is_out_of_turn DESC, CASE WHEN is_out_of_turn THEN -seq END, next_at, seq) AS head_rank
       FROM due
     ),
     -- The next three steps pass their rows on without sorting them, so the lookups stop as soon as the claim is full.
@@ -270,11 +281,9 @@ BEGIN
       PERFORM raise_key_floors(p_destination, v_taken);
     END IF;
 
-    -- Other relays wait for the outcome of the probes.
-    UPDATE destinations
-    SET paused_until = v_lease_until
-    WHERE name = p_destination
-      AND v_is_probe;
+    IF v_is_probe THEN
+      PERFORM move_backoff_end(p_destination, v_lease_until);
+    END IF;
 
     UPDATE destinations
     SET

@@ -1,14 +1,15 @@
 import { describe, expect, it } from 'vitest'
 import type { OutboundEvent } from '../../../src/core/model/event.js'
-import { rejectingPauseMs } from '../../../src/core/model/retry-delays.js'
+import { missedPauseMs } from '../../../src/core/model/retry-delays.js'
 import { dispatcherRig as rig } from '../../support/dispatcher-rig.js'
 import { acceptAll, fault, gate, perEntry, type Script } from '../../support/scripted-publisher.js'
 
-// Promise 20: how a dispatcher tells a destination that rejects some events from one that is unavailable.
+// Promise 20: what a dispatcher does while its destination accepts nothing, or only some events.
 
 const times = (count: number, changes: Partial<OutboundEvent> = {}) => Array.from({ length: count }, () => changes)
 const rejectsAll: Script = () => fault('Internal')
 const unavailable: Script = () => ({ ...fault(), fault: 'busy' })
+const throttles: Script = () => ({ ...fault(), fault: 'busy', throttled: true })
 const acceptsOnly =
   (id: string): Script =>
   (events, request) =>
@@ -17,12 +18,12 @@ const refusal = { kind: 'refused', code: 'X', reason: 'x' } as const
 const webhook = { maxEntries: 1 }
 
 describe('the probes of a claim', () => {
-  it('are each sent alone, and start a backoff of at most 10 s if all are rejected', async () => {
+  it('are each sent alone, and start a backoff of at most 9 s if all are rejected', async () => {
     const { dispatcher, claim, publisher, reported } = rig(rejectsAll)
     claim(times(10), { failures: 9 })
     await dispatcher.waitForRequests()
     expect(publisher.requests.map(({ length }) => length)).toEqual(times(10).map(() => 1))
-    expect(reported().pause).toMatchObject({ failures: 9, rejecting: true, pauseMs: 7500 })
+    expect(reported().pause).toMatchObject({ failures: 9, rejecting: true, pauseMs: 6750 })
   })
 
   it.each(['1', '10'])('start no backoff if probe %s is accepted', async (id) => {
@@ -32,17 +33,24 @@ describe('the probes of a claim', () => {
     expect([publisher.requests.length, reported().pause]).toEqual([10, null])
   })
 
-  it('end as soon as the destination is unavailable, which starts the long backoff', async () => {
-    const { dispatcher, claim, publisher, reported } = rig(unavailable)
+  it('end as soon as the destination throttles, which starts the long backoff', async () => {
+    const { dispatcher, claim, publisher, reported } = rig(throttles)
     claim(times(10), { failures: 9 })
     await dispatcher.waitForRequests()
-    expect(publisher.requests).toHaveLength(4)
+    expect(publisher.requests).toHaveLength(1)
     expect(reported().pause).toEqual({
       failures: 9,
       pauseMs: 45_000,
       code: 'ServiceUnavailable',
       reason: expect.any(String) as string,
     })
+  })
+
+  it('are due again within seconds, however often they have missed', async () => {
+    const { dispatcher, claim } = rig(unavailable)
+    claim(times(1, { attempts: 30 }), { failures: 30 })
+    await dispatcher.waitForRequests()
+    expect(dispatcher.flush()?.outcomes.map(([, outcome]) => outcome)).toMatchObject([{ delayMs: 4001 }])
   })
 
   it('are spaced out by maxPerSecond', async () => {
@@ -78,68 +86,72 @@ describe('the probes of a claim', () => {
   it('stay below 200 requests in the first minute, even with the shortest default backoff', () => {
     let rounds = 0
     for (let atMs = 0; ; rounds++) {
-      atMs += rejectingPauseMs(rounds, { baseMs: 500, capMs: 60_000 }, { next: () => 0 })
+      atMs += missedPauseMs(rounds, { baseMs: 500, capMs: 60_000 }, { next: () => 0 })
       if (atMs > 60_000) break
     }
-    const [beforeThePause, retries] = [15 + 8, 20 + 16]
+    const [beforeThePause, retries] = [20 + 8, 20]
     expect(beforeThePause + retries + 10 * rounds).toBeLessThanOrEqual(200)
   })
 })
 
-describe('events that are older than the last recovery', () => {
-  const older = (count: number) => times(count, { othersAccepted: true })
-
-  it('are all attempted at full speed, without a charge or a backoff', async () => {
-    const { dispatcher, claim, publisher, reported } = rig(rejectsAll)
-    claim(older(200))
-    await dispatcher.waitForRequests()
-    expect(publisher.requests).toHaveLength(20)
-    const { outcomes, pause } = reported()
-    expect([outcomes.filter((outcome) => outcome.endsWith('retry')).length, pause]).toEqual([200, null])
+describe('a run of misses', () => {
+  it.each([
+    ['rejections', rejectsAll],
+    ['errors of availability', unavailable],
+  ])('turns the claims to the other end of the queue and back, for %s', async (_, script) => {
+    const { dispatcher, claim, clock } = rig(script, webhook)
+    const ends: unknown[] = []
+    for (let run = 0; run < 3; run++) {
+      claim(times(100))
+      await dispatcher.waitForRequests()
+      dispatcher.flush()
+      ends.push(dispatcher.claimLimits.newestFirst)
+      clock.advance(1)
+    }
+    expect(dispatcher.claimLimits.maxRows).toBe(4)
+    clock.advance(10_000)
+    expect([...ends, dispatcher.claimLimits.newestFirst]).toEqual([true, false, true, false])
   })
 
-  it('start a backoff if the destination is unavailable, but not for timeouts among the rejections', async () => {
-    const down = rig(unavailable, webhook)
-    const flaky = rig((events, request) => (request % 10 === 0 ? unavailable : rejectsAll)(events, request), webhook)
-    for (const { claim, dispatcher } of [down, flaky]) {
-      claim(older(200))
+  it('makes the newest keys go first, each in its own order', async () => {
+    const { dispatcher, claim, publisher } = rig(rejectsAll, { ...webhook, pace: { requestsInFlight: 1 } })
+    claim(times(8))
+    await dispatcher.waitForRequests()
+    dispatcher.flush()
+    publisher.script = acceptAll
+    claim([{ orderingKey: 'a' }, {}, { orderingKey: 'b' }, { orderingKey: 'a' }, { orderingKey: 'b' }])
+    await dispatcher.waitForRequests()
+    expect(publisher.acceptedIds()).toEqual(['11', '13', '10', '9', '12'])
+  })
+
+  it('does not interrupt the first tries at a recovering destination, unless that is unavailable', async () => {
+    const rigs = [rig(rejectsAll), rig(unavailable)]
+    for (const { dispatcher, claim } of rigs) {
+      dispatcher.recordSettlement('recovering')
+      claim(times(200))
       await dispatcher.waitForRequests()
     }
-    expect([down.publisher.requests.length, flaky.publisher.requests.length]).toEqual([4, 200])
-    expect([down.reported().pause?.code, flaky.reported().pause]).toEqual(['ServiceUnavailable', null])
+    expect(rigs.map(({ publisher }) => publisher.requests.flat().length)).toEqual([200, 110])
   })
 })
 
-describe('a destination that is known to reject only some events', () => {
-  const returnsAll = perEntry(() => ({ ...refusal, fault: 'unclear', destinationUp: true }))
-
-  it('gets no backoff for a few rejections in a row', async () => {
-    const { dispatcher, claim, reported } = rig(acceptsOnly('2'), webhook)
-    claim(times(12))
-    await dispatcher.waitForRequests()
-    expect(reported().pause).toBeNull()
-  })
-
-  it('gets a backoff for many rejections, and then only one event of a claim that was under way', async () => {
-    const { dispatcher, claim, publisher, reported } = rig(returnsAll, webhook)
-    claim(times(200))
-    await dispatcher.waitForRequests()
-    expect([publisher.requests.length, reported().pause?.rejecting]).toEqual([18, true])
-    claim(times(200))
-    await dispatcher.waitForRequests()
-    expect(publisher.requests).toHaveLength(19)
-  })
-
-  it('gets no backoff for one rejection a second', async () => {
-    const { dispatcher, claim, clock, reported } = rig(returnsAll, webhook)
-    for (let second = 0; second < 30; second++) {
-      claim(times(1))
-      await dispatcher.waitForRequests()
-      clock.advance(1000)
-    }
-    expect(reported().pause).toBeNull()
-  })
+it('a destination that throttles gets one request at a time, and a backoff after the fourth', async () => {
+  const { dispatcher, claim, publisher, reported } = rig(throttles, { ...webhook, pace: { requestsInFlight: 2 } })
+  claim(times(100))
+  await dispatcher.waitForRequests()
+  expect([publisher.requests.length, reported().pause]).toMatchObject([4, { pauseMs: 375 }])
 })
+
+it.each(['paused', 'backing_off', 'retry_after'] as const)(
+  'a settlement that finds the mode %s stops the sending',
+  async (mode) => {
+    const { dispatcher, claim, publisher } = rig(acceptAll, webhook)
+    claim(times(100))
+    dispatcher.recordSettlement(mode)
+    await dispatcher.waitForRequests()
+    expect(publisher.requests).toHaveLength(4)
+  },
+)
 
 describe('a retry', () => {
   const outcomesOf = async (script: Script, count: number) => {
@@ -153,7 +165,8 @@ describe('a retry', () => {
     ['its request of its own failed', rejectsAll, 1, true],
     ['its entry was refused', perEntry(() => ({ ...refusal, fault: 'unclear' })), 2, true],
     ['a request that it shared failed', rejectsAll, 2, false],
-    ['the destination was unavailable', unavailable, 1, false],
+    ['its request of its own timed out', unavailable, 1, true],
+    ['the destination throttled', throttles, 1, false],
   ])('says whether the event itself was rejected, if %s', async (_, script, count, isRejected) => {
     expect((await outcomesOf(script, count)).map((outcome) => 'rejected' in outcome)).toEqual(times(count).map(() => isRejected))
   })
@@ -163,22 +176,13 @@ describe('a retry', () => {
     expect(await outcomesOf(nack, 1)).toMatchObject([{ kind: 'retry', delayMs: 6000, charge: false }])
   })
 
-  it('leaves half of the requests to first attempts until one succeeds', async () => {
+  it('leaves three quarters of the requests to first attempts until one succeeds', async () => {
     const { dispatcher, claim } = rig()
     const allowed = [dispatcher.claimLimits.maxRetries]
     claim(times(2, { attempts: 1 }))
     allowed.push(dispatcher.claimLimits.maxRetries)
     await dispatcher.waitForRequests()
-    expect([...allowed, dispatcher.claimLimits.maxRetries]).toEqual([2, 0, 8])
-  })
-
-  it('counts against the next claim until its rejection is settled', async () => {
-    const { dispatcher, claim } = rig(rejectsAll)
-    claim(times(7, { attempts: 1 }))
-    await dispatcher.waitForRequests()
-    const before = dispatcher.claimLimits.maxRetries
-    dispatcher.flush()
-    expect([before, dispatcher.claimLimits.maxRetries]).toEqual([1, 2])
+    expect([...allowed, dispatcher.claimLimits.maxRetries]).toEqual([1, 0, 8])
   })
 })
 

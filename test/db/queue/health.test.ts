@@ -12,7 +12,8 @@ const { write, claim, settle, act, query, dialect } = rig
 beforeEach(() => rig.clear(['a'], [{ eventType: '*', to: 'a' }]))
 
 const rejected = (delayMs = 0): Outcome => ({ kind: 'retry', delayMs, charge: false, rejected: true, errorCode: 'X', error: 'x' })
-const unavailable = (failures = 0): Pause => ({ failures, pauseMs: 0, code: 'X', reason: 'x' })
+const throttled = (failures = 0): Pause => ({ failures, pauseMs: 0, code: 'X', reason: 'x' })
+const unavailable = (failures = 0): Pause => ({ ...throttled(failures), missed: true })
 const rejecting = (failures = 0): Pause => ({ ...unavailable(failures), rejecting: true })
 const failures = async () => (await query<{ failures: number }>(`SELECT failures FROM outbox.destinations WHERE name = 'a'`))[0]
 const withId = (events: readonly ClaimedEvent[], id: string | undefined) => events.filter((event) => event.id === id)
@@ -22,7 +23,41 @@ async function pause(report: Pause): Promise<void> {
   await settle('a', await claim('a', { maxRows: 1 }), unsent, report)
 }
 
-describe('the probes of a rejecting destination', () => {
+/** Reports that a request for each of these events has missed. Returns the destination's mode. */
+async function miss(events: readonly ClaimedEvent[], backoff = rejecting()) {
+  const outcomes = events.map((event) => [event, rejected(60_000)] as const)
+  const misses = { count: events.length, pause: { ...backoff, pauseMs: 60_000 } }
+  return (await rig.store.settle([{ destination: 'a', outcomes, pause: null, misses }])).modes.get('a')
+}
+const claimRows = (maxRows: number) => claim('a', { limits: { maxRows } })
+
+describe('the misses of all relays together', () => {
+  test.each([
+    ['has been idle', false, unavailable(), 3],
+    ['has just accepted an event', true, unavailable(), 20],
+    ['says that it works', false, { ...rejecting(), destinationUp: true } as const, 20],
+  ])('start a backoff at a destination that %s', async (_, hasAccepted, backoff, misses) => {
+    await write('Bad', null, 30)
+    if (hasAccepted) await settle('a', await claimRows(1), delivered)
+    const first = await claimRows(misses - 1)
+    expect([await miss(first, backoff), await miss(first, backoff)]).toEqual(['up', 'up'])
+    expect(await miss(await claimRows(1), backoff)).toBe('backing_off')
+  })
+
+  test('do not include those of events that were rejected before', async () => {
+    await write('Bad', null, 5)
+    await settle('a', await claim('a'), rejected())
+    expect(await miss(await claim('a'))).toBe('up')
+  })
+})
+
+test('a claim can begin with the newest heads', async () => {
+  await write('Old', null, 30)
+  const newest = [...(await write('New')), ...(await write('New', 'key', 2))]
+  expect(ids(await claim('a', { limits: { maxRows: 3, newestFirst: true } }))).toEqual(newest)
+})
+
+describe('the probes of a destination that accepts nothing', () => {
   test('are ten events of different keys, while other relays wait for all their outcomes', async () => {
     for (let key = 0; key < 30; key++) await write('Bad', `key-${key}`, 2)
     await pause(rejecting())
@@ -60,58 +95,38 @@ describe('the probes of a rejecting destination', () => {
     expect([...reached].sort()).toEqual([...all].sort())
   })
 
-  test('are a single event again once the destination is unavailable', async () => {
+  test('are ten whatever the error, but a single event if the destination throttles', async () => {
     await write('Bad', null, 30)
+    await pause(unavailable())
+    const probes = await claim('a')
+    await settle('a', probes, unsent, throttled(1))
+    expect([probes.length, (await claim('a')).length]).toEqual([9, 1])
+  })
+})
+
+describe('a destination that accepts an event after a run of misses', () => {
+  beforeEach(async () => {
+    await write('Bad', null, 60)
     await pause(rejecting())
-    await settle('a', await claim('a'), unsent, unavailable(1))
-    expect(await claim('a')).toHaveLength(1)
-  })
-})
-
-describe('after a destination has accepted a probe', () => {
-  test('its older untried events are marked for a first attempt, and younger ones are not', async () => {
-    await write('Bad', null, 30)
-    await pause(unavailable())
     await settle('a', await claim('a'), delivered)
-    await query(`UPDATE outbox.queue SET next_at = next_at - ${dialect.ms(2000)}`)
+  })
+
+  test('may reject each older event once without a backoff, but no younger ones', async () => {
+    expect([await miss(await claimRows(25)), await miss(await claim('a'))]).toEqual(['recovering', 'recovering'])
     await query(`UPDATE outbox.destinations SET recovered_at = recovered_at - ${dialect.ms(1000)} WHERE name = 'a'`)
-    const [rerouted] = await write('Bad')
-    await query(`UPDATE outbox.queue SET due_at = due_at - ${dialect.ms(60_000)} WHERE event_id = '${rerouted}'`)
-    expect((await claim('a')).map(({ othersAccepted }) => othersAccepted)).toEqual([...Array<boolean>(29).fill(true), false])
+    await write('Bad', null, 20)
+    expect(await miss(await claim('a'))).toBe('backing_off')
   })
 
-  test('earlier rejections at another relay start no backoff', async () => {
-    await write('Bad', null, 30)
-    const stale = await claim('a', { maxRows: 3 })
-    await query(`UPDATE outbox.leases SET taken_at = taken_at - ${dialect.ms(1000)}`)
-    await pause(unavailable())
-    await settle('a', await claim('a'), delivered)
-    await settle('a', stale, rejected(60_000), rejecting())
-    expect(await failures()).toEqual({ failures: 0 })
-  })
-
-  test('the older events are attempted even if younger ones start a new backoff, unless it is unavailable', async () => {
-    await write('Bad', null, 31)
-    await pause(unavailable())
-    await settle('a', await claim('a'), delivered)
-    await pause(unavailable())
-    const probe = await claim('a')
-    expect(probe).toHaveLength(1)
-    await settle('a', probe, unsent, rejecting(1))
-    expect(await claim('a')).toHaveLength(30)
+  test('gets a backoff if it is unavailable again', async () => {
+    expect(await miss(await claimRows(25), unavailable())).toBe('backing_off')
   })
 })
 
-test.each([
-  ['rejections', true, rejecting(), null],
-  ['rejections, by a relay that has met them too', false, rejecting(), rejecting(1)],
-  ['an outage', false, unavailable(), null],
-])('a delivery other than a probe, during a backoff for %s, marks the older events: %s', async (_, isMarked, first, second) => {
-  await write('Bad', null, 30)
-  const early = await claim('a', { maxRows: 1 })
-  await pause(first)
-  await settle('a', early, delivered, second)
-  expect((await claim('a')).map(({ othersAccepted }) => othersAccepted)).toEqual(Array<boolean>(29).fill(isMarked))
+test('a delivery without misses before it does not send the backlog into an outage', async () => {
+  await write('Bad', null, 60)
+  await settle('a', await claimRows(1), delivered)
+  expect(await miss(await claimRows(25))).toBe('backing_off')
 })
 
 describe('the retries of rejected events', () => {
@@ -140,17 +155,17 @@ describe('the retries of rejected events', () => {
     expect(await claim('a', { limits: { maxRetries: 0 } })).toEqual([])
   })
 
-  test('are limited to ten in ten seconds while nothing is accepted; new events go on, and a delivery ends the limit', async () => {
+  test('are delayed after twenty failures while nothing is accepted; new events go on, and a delivery ends the delay', async () => {
     await write('Bad', null, 50)
     await settle('a', await claim('a'), rejected())
+    await settle('a', await claimRows(19), rejected())
     const retried = await claim('a')
-    expect(retried).toHaveLength(10)
+    expect(retried).toHaveLength(50)
     await settle('a', retried, rejected())
     const [paused] = await query<{ seconds: number }>(
       `SELECT ${dialect.secondsUntil('retries_paused_until')} AS seconds FROM outbox.destinations WHERE name = 'a'`,
     )
     expect(paused?.seconds).toBeLessThanOrEqual(10)
-    await query(`UPDATE outbox.destinations SET retries_paused_until = retries_paused_until + ${dialect.ms(60_000)}`)
     expect(await claim('a')).toEqual([])
 
     const good = await write('Good')
@@ -173,7 +188,7 @@ describe('the retries of rejected events', () => {
 describe("an operator's send", () => {
   test.each([
     ['rejects what it gets', rejecting(), 20],
-    ['is unavailable', unavailable(), 1],
+    ['throttles', throttled(), 1],
   ])('makes its events the probes of a destination that %s', async (_, report, count) => {
     const sent = (await write('Bad', null, 100)).slice(40, 60)
     await pause({ ...report, pauseMs: 60_000 })

@@ -1,0 +1,130 @@
+-- Applies an operator's action to events of one queue. p_seqs is a JSON array of their seq. The caller is act(), which holds the
+-- destination locks.
+--
+--   send          Makes the events due now, even if they wait for a retry, a schedule or a destination that was down.
+--   redrive       Retries failed events at their old position.
+--   release       Lets the keys of failed events continue without them.
+--   reroute       Moves the events to the queue of p_target, at their old position.
+--   discard       Removes the events without delivering them.
+--   acknowledge   Stops the events from raising alarms.
+--
+-- STRAIGHT_JOIN and FORCE INDEX make each join one lookup for each event. A scan would lock gaps in which services insert.
+CREATE PROCEDURE outbox.apply_action_95789d02(
+  p_action VARCHAR(20),
+  p_destination VARCHAR(255),
+  p_seqs JSON,
+  p_target VARCHAR(255),
+  p_audit_id BIGINT
+)
+MODIFIES SQL DATA
+BEGIN
+  DECLARE c_not_paused DATETIME(3) DEFAULT '1970-01-01';
+
+  DECLARE v_now DATETIME(6) DEFAULT UTC_TIMESTAMP(6);
+  DECLARE v_outcome VARCHAR(20) DEFAULT CASE p_action
+    WHEN 'discard' THEN 'discarded'
+    WHEN 'reroute' THEN 'rerouted'
+    WHEN 'redrive' THEN 'failed'
+  END;
+
+  IF v_outcome IS NOT NULL THEN
+    INSERT INTO receipts (
+      event_id, destination, at, outcome, attempts, replay_id, error_code, error, seq, event_type, ordering_key, act_id
+    )
+    SELECT
+      queued.event_id,
+      queued.destination,
+      IF(p_action = 'redrive', queued.failed_at, v_now),
+      v_outcome,
+      queued.tries,
+      queued.replay_id,
+      queued.last_error_code,
+      queued.last_error,
+      queued.seq,
+      queued.event_type,
+      queued.ordering_key,
+      p_audit_id
+    FROM JSON_TABLE(p_seqs, '$[*]' COLUMNS (seq BIGINT PATH '$')) chosen
+    STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
+      ON queued.seq = chosen.seq
+      AND queued.destination = p_destination;
+  END IF;
+
+  IF p_action = 'reroute' THEN
+    INSERT INTO queue (
+      seq, event_id, destination, next_at, due_at, event_type, ordering_key, skips, bytes, crashes, replay_id, again
+    )
+    SELECT
+      queued.seq,
+      queued.event_id,
+      p_target,
+      GREATEST(v_now, queued.due_at),
+      queued.due_at,
+      queued.event_type,
+      queued.ordering_key,
+      queued.skips,
+      queued.bytes,
+      queued.crashes,
+      queued.replay_id,
+      queued.again
+    FROM JSON_TABLE(p_seqs, '$[*]' COLUMNS (seq BIGINT PATH '$')) chosen
+    STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
+      ON queued.seq = chosen.seq
+      AND queued.destination = p_destination
+    -- The event may be in the target's queue already.
+    ON DUPLICATE KEY UPDATE seq = queue.seq;
+  END IF;
+
+  CASE
+  WHEN p_action IN ('discard', 'reroute') THEN
+    DELETE queued
+    FROM JSON_TABLE(p_seqs, '$[*]' COLUMNS (seq BIGINT PATH '$')) chosen
+    STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
+      ON queued.seq = chosen.seq
+      AND queued.destination = p_destination;
+
+  WHEN p_action = 'acknowledge' THEN
+    UPDATE JSON_TABLE(p_seqs, '$[*]' COLUMNS (seq BIGINT PATH '$')) chosen
+    STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
+      ON queued.seq = chosen.seq
+      AND queued.destination = p_destination
+    SET queued.acknowledged = TRUE;
+
+  WHEN p_action = 'release' THEN
+    UPDATE JSON_TABLE(p_seqs, '$[*]' COLUMNS (seq BIGINT PATH '$')) chosen
+    STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
+      ON queued.seq = chosen.seq
+      AND queued.destination = p_destination
+    SET queued.ordering_key = NULL;
+
+  WHEN p_action = 'send' THEN
+    UPDATE JSON_TABLE(p_seqs, '$[*]' COLUMNS (seq BIGINT PATH '$')) chosen
+    STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
+      ON queued.seq = chosen.seq
+      AND queued.destination = p_destination
+    SET queued.next_at = v_now,
+        queued.priority = 1,
+        queued.due_at = LEAST(queued.due_at, v_now);
+
+    UPDATE destinations destination FORCE INDEX (PRIMARY) -- A scan would wait for the locks of other destinations.
+    SET destination.paused_until = c_not_paused
+    WHERE destination.name = p_destination;
+
+  WHEN p_action = 'redrive' THEN
+    UPDATE JSON_TABLE(p_seqs, '$[*]' COLUMNS (seq BIGINT PATH '$')) chosen
+    STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
+      ON queued.seq = chosen.seq
+      AND queued.destination = p_destination
+    SET queued.next_at = v_now,
+        queued.due_at = v_now,
+        queued.failed_at = NULL,
+        queued.priority = 0,
+        queued.attempts = 0,
+        queued.tries = 0,
+        queued.tried_at = NULL,
+        queued.crashes = 0,
+        queued.acknowledged = FALSE,
+        queued.last_error_code = NULL,
+        queued.last_error = NULL;
+  END CASE;
+END

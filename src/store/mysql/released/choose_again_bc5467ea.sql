@@ -1,0 +1,100 @@
+-- Finds those of p_chosen that still match p_filter, and that p_action can still change. The caller is act(), which holds the
+-- destination locks. The conditions are those of choose() in mysql/operations.ts, without the ones on values that never change.
+--
+-- p_chosen is a JSON array of {"seq", "destination"}. p_events becomes a JSON array of {"seq", "destination", "id", "key"}, or
+-- NULL if no event is left.
+CREATE PROCEDURE outbox.choose_again_bc5467ea(p_action VARCHAR(20), p_filter JSON, p_chosen JSON, OUT p_events JSON)
+READS SQL DATA
+BEGIN
+  DECLARE c_epoch DATETIME(6) DEFAULT '1970-01-01';
+
+  DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
+  DECLARE v_status, v_error_code, v_source, v_target VARCHAR(2000);
+  DECLARE v_from, v_until DATETIME(6);
+
+  SELECT
+    given.status,
+    given.error_code,
+    given.source,
+    given.target,
+    c_epoch + INTERVAL given.from_ms * 1000 MICROSECOND,
+    c_epoch + INTERVAL given.until_ms * 1000 MICROSECOND
+  INTO v_status, v_error_code, v_source, v_target, v_from, v_until
+  FROM JSON_TABLE(p_filter, '$' COLUMNS (
+    status VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.status',
+    error_code VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.errorCode',
+    source VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.destination',
+    target VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.to',
+    from_ms DOUBLE PATH '$.fromMs',
+    until_ms DOUBLE PATH '$.untilMs'
+  )) given;
+
+  -- An event in flight may be rejected and rerouted later. The rest of its key must not reach the target before it.
+  WITH keys_in_flight AS (
+    SELECT leased.ordering_key, MIN(leased.seq) AS seq
+    FROM leases lease
+    CROSS JOIN JSON_TABLE(lease.events, '$[*]' COLUMNS (seq BIGINT PATH '$')) item
+    STRAIGHT_JOIN queue leased FORCE INDEX (PRIMARY)
+      ON leased.seq = item.seq
+      AND leased.destination = lease.destination
+    WHERE p_action = 'reroute'
+      AND lease.until > v_now
+      AND lease.destination <> v_target
+      AND (v_source IS NULL OR lease.destination = v_source)
+    GROUP BY leased.ordering_key
+  )
+  SELECT JSON_ARRAYAGG(JSON_OBJECT(
+    'seq', queued.seq,
+    'destination', queued.destination,
+    'id', queued.event_id,
+    'key', queued.ordering_key
+  ))
+  INTO p_events
+  FROM JSON_TABLE(p_chosen, '$[*]' COLUMNS (
+    seq BIGINT PATH '$.seq',
+    destination VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.destination'
+  )) chosen
+  STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY) -- One lookup for each event, whatever the statistics say.
+    ON queued.seq = chosen.seq
+    AND queued.destination = chosen.destination
+  STRAIGHT_JOIN destinations destination
+    ON destination.name = queued.destination
+  LEFT JOIN keys_in_flight
+    ON keys_in_flight.ordering_key = queued.ordering_key
+    AND keys_in_flight.seq < queued.seq
+  WHERE (v_error_code IS NULL
+      OR queued.last_error_code = v_error_code
+      OR v_error_code = 'TooLarge' AND queued.last_error_code LIKE '%TooLarge%')
+    AND (v_status IS NULL OR v_status = CASE
+      WHEN queued.failed_at IS NOT NULL THEN 'failed'
+      WHEN queued.due_at > v_now THEN 'scheduled'
+      ELSE 'pending'
+    END)
+    AND (v_from IS NULL OR COALESCE(queued.failed_at, queued.due_at) >= v_from)
+    AND (v_until IS NULL OR COALESCE(queued.failed_at, queued.due_at) < v_until)
+    -- An event that is in flight is left alone.
+    AND 0 = (
+      SELECT COUNT(*)
+      FROM leases lease
+      WHERE lease.destination = queued.destination
+        AND lease.until > v_now
+        AND queued.seq MEMBER OF (lease.events)
+    )
+    AND keys_in_flight.seq IS NULL
+    AND CASE p_action
+      WHEN 'redrive' THEN queued.failed_at IS NOT NULL
+      WHEN 'release' THEN queued.failed_at IS NOT NULL AND queued.ordering_key IS NOT NULL
+      WHEN 'acknowledge' THEN NOT queued.acknowledged
+      -- An event without next_at waits for an earlier event of its key.
+      WHEN 'send' THEN queued.next_at IS NOT NULL
+        AND destination.configured
+        AND NOT (destination.error_code <=> 'PausedByOperator')
+        AND (
+          GREATEST(queued.next_at, destination.paused_until) > v_now
+          -- An event that is due may still wait for its turn among the retries or the probes.
+          OR queued.priority < 0
+          OR (queued.priority = 0 AND destination.failures > 0)
+        )
+      ELSE TRUE
+    END;
+END

@@ -1,0 +1,131 @@
+-- Appends to p_chosen the seq of up to p_count due events of one priority, each of which is the head of its key and not in
+-- p_in_flight. It looks at the p_window events at either end of the queue, and parks those among them that are not heads.
+--
+-- The choice is varied, because many of these events may be rejected for the same reason, and an acceptable one must not wait for
+-- them. It takes turns between the newest event, the rarest type and the oldest event, and chooses the rest at random.
+--
+-- Call it under the destination lock. take.sql explains the hints.
+CREATE PROCEDURE outbox.choose_heads_64931839(
+  p_destination VARCHAR(255),
+  p_priority INT,
+  p_count INT,
+  p_window INT,
+  p_in_flight JSON,
+  INOUT p_chosen JSON
+)
+MODIFIES SQL DATA
+search: BEGIN
+  DECLARE c_from_each_end INT DEFAULT 2;
+  DECLARE c_max_types INT DEFAULT 4;
+  DECLARE c_last_turn INT DEFAULT 1000;
+  -- This bounds the time for which the destination lock is held.
+  DECLARE c_max_parked_rows INT DEFAULT 2000;
+
+  DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
+  DECLARE v_is_due BOOLEAN;
+  DECLARE v_heads, v_followers JSON;
+
+  SELECT p_count > 0 AND first_due_at_830fc121(p_destination, p_priority, NULL) IS NOT NULL
+  INTO v_is_due;
+
+  IF NOT v_is_due THEN
+    LEAVE search;
+  END IF;
+
+  WITH in_flight AS (
+    -- DISTINCT makes MySQL materialise the list and index it.
+    SELECT DISTINCT leased.seq
+    FROM JSON_TABLE(p_in_flight, '$[*]' COLUMNS (seq BIGINT PATH '$')) leased
+  ),
+  both_ends AS (
+    -- The index alone answers these two searches.
+    (
+      SELECT queued.seq
+      FROM queue queued FORCE INDEX (queue_priority)
+      WHERE queued.destination = p_destination
+        AND queued.suspect = FALSE
+        AND queued.priority = p_priority
+        AND queued.next_at <= v_now
+      ORDER BY queued.next_at, queued.seq
+      LIMIT p_window
+    )
+    UNION
+    (
+      SELECT queued.seq
+      FROM queue queued FORCE INDEX (queue_priority)
+      WHERE queued.destination = p_destination
+        AND queued.suspect = FALSE
+        AND queued.priority = p_priority
+        AND queued.next_at <= v_now
+      ORDER BY queued.next_at DESC, queued.seq DESC
+      LIMIT p_window
+    )
+  ),
+  available AS (
+    -- A checksum is much faster to sort than a type's name, and a collision only makes two types share a turn.
+    SELECT
+      queued.seq,
+      queued.next_at,
+      queued.tries,
+      CRC32(queued.event_type) AS type_checksum,
+      queued.ordering_key IS NULL OR queued.seq = (
+        SELECT head.seq
+        FROM queue head FORCE INDEX (queue_key)
+        WHERE head.destination = p_destination
+          AND head.ordering_key = queued.ordering_key
+        ORDER BY head.destination, head.ordering_key, head.seq
+        LIMIT 1
+      ) AS is_head
+    FROM both_ends
+    STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
+      ON queued.seq = both_ends.seq
+      AND queued.destination = p_destination
+    LEFT JOIN in_flight
+      ON in_flight.seq = both_ends.seq
+    WHERE in_flight.seq IS NULL
+  ),
+  heads AS (
+    SELECT
+      seq,
+      ROW_NUMBER() OVER (ORDER BY tries, seq DESC) AS newest_rank,
+      ROW_NUMBER() OVER (ORDER BY next_at, seq) AS oldest_rank,
+      ROW_NUMBER() OVER (PARTITION BY type_checksum ORDER BY tries, seq DESC) AS rank_in_type,
+      COUNT(*) OVER (PARTITION BY type_checksum) AS events_of_type
+    FROM available
+    WHERE is_head
+  ),
+  ranked AS (
+    SELECT heads.*, ROW_NUMBER() OVER (ORDER BY rank_in_type, events_of_type, newest_rank) AS type_rank
+    FROM heads
+  ),
+  chosen AS (
+    SELECT seq
+    FROM ranked
+    ORDER BY
+      LEAST(
+        IF(newest_rank <= c_from_each_end, 3 * newest_rank, c_last_turn),
+        IF(rank_in_type = 1 AND type_rank <= c_max_types, 3 * type_rank + 1, c_last_turn),
+        IF(oldest_rank <= c_from_each_end, 3 * oldest_rank + 2, c_last_turn)
+      ),
+      RAND()
+    LIMIT p_count
+  ),
+  followers AS (
+    SELECT seq
+    FROM available
+    WHERE NOT is_head
+    LIMIT c_max_parked_rows
+  )
+  SELECT (SELECT JSON_ARRAYAGG(seq) FROM chosen), (SELECT JSON_ARRAYAGG(seq) FROM followers)
+  INTO v_heads, v_followers;
+
+  SET p_chosen = JSON_MERGE_PRESERVE(p_chosen, COALESCE(v_heads, JSON_ARRAY()));
+
+  IF v_followers IS NOT NULL THEN
+    UPDATE JSON_TABLE(v_followers, '$[*]' COLUMNS (seq BIGINT PATH '$')) follower
+    STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
+      ON queued.seq = follower.seq
+      AND queued.destination = p_destination
+    SET queued.next_at = NULL;
+  END IF;
+END

@@ -1,0 +1,236 @@
+-- Chooses up to p_rows events of a queue: the heads of the keys in p_out_of_turn and at the front of the queue, each with a run
+-- of the events directly behind it. p_candidates is a list for fit_claim().
+--
+-- It passes over p_blocked_keys. p_newly_blocked_keys lists the other keys that it has found, whose head is not available.
+-- Call it under the destination lock. take.sql explains the other parameters, and the hints.
+CREATE PROCEDURE outbox.choose_runs_d9d9db9c(
+  p_destination VARCHAR(255),
+  p_max_crashes INT,
+  p_rows INT,
+  p_heads_only BOOLEAN,
+  p_in_flight JSON,
+  p_out_of_turn JSON,
+  p_blocked_keys JSON,
+  p_epoch VARCHAR(100),
+  OUT p_candidates JSON,
+  OUT p_newly_blocked_keys JSON
+)
+READS SQL DATA
+choosing: BEGIN
+  -- The keys of a claim share its rows. Short runs of many keys fill parallel requests, and long runs of few keys save claims.
+  DECLARE c_min_run_length INT DEFAULT 5;
+  DECLARE c_max_run_length INT DEFAULT 100;
+
+  DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
+  DECLARE v_suspects BOOLEAN DEFAULT p_max_crashes > 0;
+  DECLARE v_is_first_round BOOLEAN DEFAULT JSON_LENGTH(p_blocked_keys) = 0;
+  -- Events in flight are still due in the index, so the scan has to read past them.
+  DECLARE v_scan_rows INT DEFAULT p_rows + COALESCE(JSON_LENGTH(p_in_flight), 0);
+  DECLARE v_max_keys INT DEFAULT v_scan_rows + JSON_LENGTH(p_out_of_turn);
+  DECLARE v_is_probe, v_unavailable BOOLEAN;
+  DECLARE v_recovered_at, v_from DATETIME(3);
+  DECLARE v_run_length, v_heads, v_examined_keys INT;
+  DECLARE v_firsts JSON;
+
+  SELECT failures > 0, unavailable, recovered_at, COALESCE(floor_next_at, '1000-01-01')
+  INTO v_is_probe, v_unavailable, v_recovered_at, v_from
+  FROM destinations
+  WHERE name = p_destination;
+
+  IF v_is_probe OR p_heads_only THEN
+    SET v_run_length = 1;
+  ELSEIF JSON_LENGTH(p_out_of_turn) > 0 THEN
+    -- The events behind a retry are likely to be released again, so they must not fill the claim.
+    SET v_run_length = c_min_run_length;
+  ELSE
+    -- LIMIT takes no subquery, so the keys at the front of the queue are counted beforehand.
+    SELECT LEAST(c_max_run_length, GREATEST(c_min_run_length, p_rows DIV GREATEST(1, COUNT(DISTINCT front.ordering_key))))
+    INTO v_run_length
+    FROM (
+      (
+        SELECT /*+ NO_ICP(queued) */ queued.ordering_key
+        FROM queue queued FORCE INDEX (queue_priority)
+        WHERE NOT v_suspects
+          AND queued.destination = p_destination
+          AND queued.suspect = FALSE
+          AND queued.priority = 0
+          AND queued.next_at BETWEEN v_from AND v_now
+        ORDER BY queued.next_at, queued.seq
+        LIMIT p_rows
+      )
+      UNION ALL
+      (
+        SELECT /*+ NO_ICP(queued) */ queued.ordering_key
+        FROM queue queued FORCE INDEX (queue_next)
+        WHERE v_suspects
+          AND queued.destination = p_destination
+          AND queued.suspect = TRUE
+          AND queued.crashes <= p_max_crashes
+          AND queued.next_at <= v_now
+        ORDER BY queued.next_at, queued.seq
+        LIMIT p_rows
+      )
+    ) front;
+  END IF;
+
+  -- MySQL plans a common table expression again for each use, so the steps are separate statements.
+  WITH in_flight AS (
+    -- DISTINCT makes MySQL materialise the list and index it.
+    SELECT DISTINCT leased.seq
+    FROM JSON_TABLE(p_in_flight, '$[*]' COLUMNS (seq BIGINT PATH '$')) leased
+  ),
+  front AS (
+    (
+      SELECT /*+ NO_ICP(queued) */ queued.seq, queued.next_at, queued.ordering_key, queued.tries
+      FROM queue queued FORCE INDEX (queue_priority)
+      WHERE NOT v_suspects
+        AND queued.destination = p_destination
+        AND queued.suspect = FALSE
+        AND queued.priority = 0
+        AND queued.next_at BETWEEN v_from AND v_now
+        AND (v_is_first_round OR queued.ordering_key IS NULL OR NOT (queued.ordering_key MEMBER OF (p_blocked_keys)))
+      ORDER BY queued.next_at, queued.seq
+      LIMIT v_scan_rows
+    )
+    UNION ALL
+    (
+      SELECT /*+ NO_ICP(queued) */ queued.seq, queued.next_at, queued.ordering_key, queued.tries
+      FROM queue queued FORCE INDEX (queue_next)
+      WHERE v_suspects
+        AND queued.destination = p_destination
+        AND queued.suspect = TRUE
+        AND queued.crashes <= p_max_crashes
+        AND queued.next_at <= v_now
+        AND (v_is_first_round OR queued.ordering_key IS NULL OR NOT (queued.ordering_key MEMBER OF (p_blocked_keys)))
+      ORDER BY queued.next_at, queued.seq
+      LIMIT v_scan_rows
+    )
+  ),
+  due AS (
+    SELECT queued.seq, queued.next_at, queued.ordering_key, TRUE AS is_out_of_turn
+    FROM JSON_TABLE(p_out_of_turn, '$[*]' COLUMNS (seq BIGINT PATH '$')) out_of_turn
+    STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
+      ON queued.seq = out_of_turn.seq
+      AND queued.destination = p_destination
+    UNION ALL
+    SELECT front.seq, front.next_at, front.ordering_key, FALSE
+    FROM front
+    WHERE v_suspects
+      OR NOT v_is_probe
+      -- An event that is older than the last recovery gets its first try, even if younger ones have caused a new pause.
+      OR (NOT v_unavailable AND front.tries = 0 AND front.next_at <= v_recovered_at)
+  ),
+  firsts AS (
+    -- Only the first available event of a key can be its head. If not all probes fit, the newest are kept.
+    SELECT MIN(due.seq) AS seq, due.ordering_key
+    FROM due
+    LEFT JOIN in_flight
+      ON in_flight.seq = due.seq
+    WHERE in_flight.seq IS NULL
+    -- An event without a key is its own head.
+    GROUP BY due.ordering_key, IF(due.ordering_key IS NULL, due.seq, 0)
+    ORDER BY MAX(due.is_out_of_turn) DESC, IF(v_is_probe, -MIN(due.seq), 0), MIN(due.next_at), MIN(due.seq)
+    LIMIT v_max_keys -- Without a limit, MySQL ignores the order.
+  )
+  SELECT JSON_ARRAYAGG(JSON_ARRAY(seq, ordering_key))
+  INTO v_firsts
+  FROM firsts;
+
+  IF v_firsts IS NULL THEN
+    LEAVE choosing;
+  END IF;
+
+  WITH in_flight AS (
+    SELECT DISTINCT leased.seq
+    FROM JSON_TABLE(p_in_flight, '$[*]' COLUMNS (seq BIGINT PATH '$')) leased
+  ),
+  firsts AS (
+    SELECT *
+    FROM JSON_TABLE(v_firsts, '$[*]' COLUMNS (
+      run FOR ORDINALITY,
+      seq BIGINT PATH '$[0]',
+      ordering_key VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$[1]'
+    )) item
+  ),
+  runs AS (
+    -- The joins return each run in order. With an ORDER BY, MySQL would look up every key before it applies the limit.
+    (
+      SELECT firsts.run, firsts.seq AS head_seq, COALESCE(of_key.seq, firsts.seq) AS seq
+      FROM firsts
+      LEFT JOIN LATERAL (
+        SELECT queued.seq
+        FROM queue queued FORCE INDEX (queue_key)
+        WHERE queued.destination = p_destination
+          AND queued.ordering_key = firsts.ordering_key
+        ORDER BY queued.destination, queued.ordering_key, queued.seq
+        LIMIT v_run_length
+      ) of_key ON TRUE
+      WHERE p_epoch IS NULL
+        AND firsts.seq = COALESCE((
+          SELECT head.seq
+          FROM queue head FORCE INDEX (queue_key)
+          WHERE head.destination = p_destination
+            AND head.ordering_key = firsts.ordering_key
+          ORDER BY head.destination, head.ordering_key, head.seq
+          LIMIT 1
+        ), firsts.seq)
+      LIMIT p_rows
+    )
+    UNION ALL
+    (
+      SELECT firsts.run, firsts.seq, of_key.seq
+      FROM firsts
+      CROSS JOIN JSON_TABLE(
+        IF(
+          firsts.ordering_key IS NULL,
+          JSON_ARRAY(firsts.seq),
+          run_above_floor_b4259125(p_destination, firsts.ordering_key, firsts.seq, v_run_length, p_epoch)
+        ),
+        '$[*]' COLUMNS (seq BIGINT PATH '$')
+      ) of_key
+      WHERE p_epoch IS NOT NULL
+      LIMIT p_rows
+    )
+  )
+  SELECT
+    JSON_ARRAYAGG(JSON_ARRAY(
+      runs.seq,
+      runs.run,
+      queued.bytes,
+      queued.crashes,
+      IF(
+        queued.failed_at IS NULL
+          AND queued.suspect = v_suspects
+          AND (queued.next_at <= v_now OR queued.next_at IS NULL)
+          AND in_flight.seq IS NULL,
+        1,
+        0
+      )
+    )),
+    COUNT(IF(runs.seq = runs.head_seq, 1, NULL)),
+    -- The keys behind the end of a full claim were not looked up.
+    IF(COUNT(*) < p_rows, JSON_LENGTH(v_firsts), MAX(runs.run))
+  INTO p_candidates, v_heads, v_examined_keys
+  FROM runs
+  STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
+    ON queued.seq = runs.seq
+    AND queued.destination = p_destination
+  LEFT JOIN in_flight
+    ON in_flight.seq = runs.seq;
+
+  IF v_heads < v_examined_keys THEN
+    SELECT JSON_ARRAYAGG(firsts.ordering_key)
+    INTO p_newly_blocked_keys
+    FROM JSON_TABLE(v_firsts, '$[*]' COLUMNS (
+      run FOR ORDINALITY,
+      ordering_key VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$[1]'
+    )) firsts
+    LEFT JOIN (
+      SELECT DISTINCT candidate.run
+      FROM JSON_TABLE(p_candidates, '$[*]' COLUMNS (run BIGINT PATH '$[1]')) candidate
+    ) chosen
+      ON chosen.run = firsts.run
+    WHERE chosen.run IS NULL
+      AND firsts.run <= v_examined_keys;
+  END IF;
+END

@@ -1,0 +1,97 @@
+-- Hands a new event to Debezium in the transaction that writes it: the event leaves its queue and gets a receipt, as if a relay
+-- had delivered it. Whatever this procedure skips stays queued for the relay.
+--
+-- Its trigger, hand_over, exists only while a destination has the type debezium. It fires after the trigger enqueue, which has
+-- locked the ordering key and queued the event. Only rows of this transaction are changed, by primary key, so no gap is locked.
+CREATE PROCEDURE outbox.hand_over_event_af33fa10(p_generation VARCHAR(64), p_id CHAR(36), p_type VARCHAR(255), p_key VARCHAR(255))
+MODIFIES SQL DATA
+BEGIN
+  DECLARE v_may_hand_over, v_is_left_queued, v_is_key_idle, v_is_ready, v_written, v_is_done BOOLEAN;
+  DECLARE v_destination, v_topic VARCHAR(255);
+  DECLARE v_source VARCHAR(256);
+  DECLARE v_max_bytes INT;
+  DECLARE v_seq BIGINT;
+  DECLARE table_newer_than_snapshot CONDITION FOR 1412;
+
+  DECLARE due_rows CURSOR FOR
+    SELECT
+      queued.seq,
+      queued.destination,
+      settings.topic,
+      settings.source,
+      settings.max_bytes,
+      -- A deployment of an earlier release changes `configured` and `target`, but does not know this trigger.
+      destination.failures = 0 AND destination.configured AND destination.target = CONCAT('debezium:', settings.topic)
+    FROM queue queued FORCE INDEX (queue_event)
+    LEFT JOIN debezium_destinations settings
+      ON settings.generation = p_generation
+      AND settings.name = queued.destination
+    LEFT JOIN destinations destination
+      ON destination.name = settings.name
+    WHERE queued.event_id = p_id
+      AND queued.due_at = UTC_TIMESTAMP(3) -- This statement queued it, and not for later.
+      AND (settings.name IS NOT NULL OR queued.destination = '');
+
+  DECLARE CONTINUE HANDLER FOR NOT FOUND SET v_is_done = TRUE;
+  -- A transaction that began before the upgrade from 0.1.0 cannot update writer_locks.
+  DECLARE EXIT HANDLER FOR table_newer_than_snapshot BEGIN END;
+
+  -- Without the Performance Schema nobody hands over, so nothing needs to be recorded either.
+  IF @@performance_schema THEN
+    SET v_may_hand_over = may_hand_over_19afb9c8(p_generation);
+    SET v_is_left_queued = NOT v_may_hand_over;
+  END IF;
+
+  IF v_may_hand_over THEN
+    SET v_is_key_idle = IF(p_key IS NULL, TRUE, NULL);
+    OPEN due_rows;
+    each_row: LOOP
+      FETCH due_rows INTO v_seq, v_destination, v_topic, v_source, v_max_bytes, v_is_ready;
+      IF v_is_done THEN
+        LEAVE each_row;
+      END IF;
+
+      IF v_is_ready AND v_is_key_idle IS NULL THEN
+        CALL check_key_idle(p_generation, p_id, p_key, v_is_key_idle);
+      END IF;
+
+      SET v_written = FALSE;
+      IF v_is_ready AND v_is_key_idle THEN
+        CALL feed_event(p_id, v_topic, v_source, v_max_bytes, v_written);
+      END IF;
+
+      IF v_written THEN
+        DELETE queued
+        FROM queue queued FORCE INDEX (PRIMARY)
+        WHERE queued.seq = v_seq
+          AND queued.destination = v_destination;
+
+        INSERT INTO receipts (event_id, destination, at, outcome, attempts, broker_message_id, seq, event_type, ordering_key)
+        VALUES (
+          p_id,
+          v_destination,
+          -- A replay follows these times, and UTC_TIMESTAMP is from before the wait for the key.
+          UTC_TIMESTAMP(6) + INTERVAL TIMESTAMPDIFF(MICROSECOND, NOW(6), SYSDATE(6)) MICROSECOND,
+          'delivered',
+          1,
+          'handed to Debezium',
+          v_seq,
+          p_type,
+          p_key
+        );
+      ELSE
+        SET v_is_left_queued = TRUE;
+      END IF;
+    END LOOP;
+  END IF;
+
+  -- This tells check_key_idle() that older snapshots lack an event. The time always grows, even if the clock does not.
+  IF v_is_left_queued AND p_key IS NOT NULL THEN
+    UPDATE writer_locks FORCE INDEX (PRIMARY)
+    SET queued_at = GREATEST(UTC_TIMESTAMP(6), COALESCE(queued_at + INTERVAL 1 MICROSECOND, UTC_TIMESTAMP(6)))
+    WHERE bucket = CRC32(p_key) % 1024
+      AND kind = 'ordering'
+      AND lock_key = p_key
+      AND is_lock = TRUE;
+  END IF;
+END

@@ -1,0 +1,47 @@
+-- Waits until an event is due in one of p_destinations (a JSON array of names) or needs a route, for at most p_wait_ms.
+-- A relay calls it before it claims. claim() cannot wait itself, because a function has only one snapshot.
+CREATE PROCEDURE outbox.wait_19106720(p_destinations LONGTEXT, p_wait_ms INT)
+MODIFIES SQL DATA
+BEGIN
+  -- Polls are frequent for a second after a delivery, when more events are likely. An idle outbox is polled less often.
+  DECLARE c_busy_poll_seconds DECIMAL(4, 3) DEFAULT 0.008;
+  DECLARE c_idle_poll_seconds DECIMAL(4, 3) DEFAULT 0.025;
+  DECLARE c_unrouted VARCHAR(255) DEFAULT '';
+
+  -- In the session's time zone, the end of daylight saving time would add an hour to the wait.
+  DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
+  DECLARE v_deadline DATETIME(3) DEFAULT v_now + INTERVAL p_wait_ms * 1000 MICROSECOND;
+  DECLARE v_destinations JSON DEFAULT p_destinations;
+  DECLARE v_due_queues INT;
+  DECLARE v_poll_seconds DECIMAL(4, 3);
+
+  SELECT IF(MAX(accepted_at) > v_now - INTERVAL 1 SECOND, c_busy_poll_seconds, c_idle_poll_seconds)
+  INTO v_poll_seconds
+  FROM destinations;
+
+  REPEAT
+    -- Each poll needs a new snapshot.
+    COMMIT AND NO CHAIN NO RELEASE;
+
+    SELECT COUNT(*), UTC_TIMESTAMP(3)
+    INTO v_due_queues, v_now
+    FROM destinations destination
+    WHERE (
+        destination.name = c_unrouted
+        OR (destination.name MEMBER OF (v_destinations) AND destination.paused_until <= UTC_TIMESTAMP(3))
+      )
+      AND CASE
+        -- The claim renews the floor, and finds the events below it.
+        WHEN destination.floors_set_at IS NOT NULL AND has_floor_expired_769a181f(destination.floors_set_at) THEN TRUE
+        WHEN has_due_events_2fcdce6f(destination.name, TRUE, NULL) THEN TRUE
+        -- Retries that are paused must not end the wait.
+        WHEN destination.failures = 0 AND destination.retries_paused_until > UTC_TIMESTAMP(3)
+          THEN COALESCE(first_due_at_830fc121(destination.name, 0, destination.floor_next_at), first_due_at_830fc121(destination.name, 1, NULL))
+            IS NOT NULL
+        ELSE has_due_events_2fcdce6f(destination.name, FALSE, destination.floor_next_at)
+      END;
+  UNTIL v_due_queues > 0 OR v_now >= v_deadline OR SLEEP(v_poll_seconds)
+  END REPEAT;
+END
+//
+GRANT EXECUTE ON PROCEDURE outbox.wait_19106720 TO outbox_relay

@@ -1,0 +1,64 @@
+import { afterAll, expect, inject, test } from 'vitest'
+import { setPaused } from '../../src/store/queue/pause.js'
+import { sampleOfCrossing } from '../rigs/simulator/crossing.js'
+import { DESTINATION } from '../rigs/simulator/fleet.js'
+import { goals } from '../rigs/simulator/goals.js'
+import { openLab } from '../rigs/simulator/lab.js'
+import { measure } from '../rigs/simulator/measure.js'
+import { judge } from '../rigs/simulator/rules.js'
+import { ONSET_MS, parseScenario } from '../rigs/simulator/scenario.js'
+import { simulate, type World } from '../rigs/simulator/simulate.js'
+import { freshDatabase } from '../support/postgres.js'
+
+// Promises 6, 9 and 20, with real relay passes in simulated time. `npm run simulate` runs all scenarios.
+
+const seed = Number(process.env['OUTBOX_SEED'] ?? 1)
+const mysqlUrl = inject('mysqlUrl') as string | undefined
+const lab = await (mysqlUrl === undefined
+  ? openLab('postgres', (await freshDatabase('simulation')).url())
+  : openLab('mysql', mysqlUrl))
+afterAll(() => lab.database.close())
+
+// A scenario with an earlier relay builds that release, which only the upgrade tests can afford.
+test.each(goals.filter(({ quick }) => !quick.includes('earlier')))('each goal is met: $title', async ({ quick, limits }) => {
+  expect((await judge(lab, parseScenario(quick), seed, limits)).problems).toEqual([])
+})
+
+test.each(sampleOfCrossing(seed, 3))(`the promises hold in %s (OUTBOX_SEED=${seed})`, async (name) => {
+  expect((await judge(lab, parseScenario(name), seed)).problems).toEqual([])
+})
+
+test('a seed repeats a run exactly, and another seed does not', async () => {
+  const scenario = parseScenario('500/outage4/rate=0/backlog=60/relays=2/keys=20')
+  const digestOf = async (ofRun: number) => measure(await simulate(lab, scenario, { seed: ofRun })).digest
+  const first = await digestOf(seed)
+  expect(await digestOf(seed)).toBe(first)
+  expect(await digestOf(seed + 1)).not.toBe(first)
+})
+
+test("after an operator's pause, a relay begins at most two more rounds of requests", async () => {
+  let pausedMs = 0
+  const script = async ({ clock, executor }: World) => {
+    await clock.sleep(ONSET_MS + 2000)
+    const request = '00000000-0000-4000-8000-000000000000'
+    await setPaused(executor, 'outbox', { destination: DESTINATION, action: 'pause', actor: 'test', reason: 'test', request })
+    pausedMs = clock.nowMs()
+  }
+  const { destination } = await simulate(lab, parseScenario('none/backlog500/latency=200/rate=0/seconds=6'), { seed, script })
+  expect(destination.requests.length).toBeGreaterThan(50)
+  expect(destination.requests.filter(({ startedMs }) => startedMs > pausedMs).length).toBeLessThanOrEqual(16)
+})
+
+test('a draining pass does not mistake an exhausted rate limit for an empty backlog', async () => {
+  const run = await simulate(lab, parseScenario('none/backlog4/pace=3/host=drain/rate=0/seconds=5'), { seed })
+  expect(measure(run).left).toBe(0)
+})
+
+test('in drain, the first pass after a lease has expired delivers its events', async () => {
+  const script = async ({ clock, fleet }: World) => {
+    await clock.sleep(ONSET_MS + fleet.settings.leaseSeconds * 1000 + 100)
+    fleet.ring()
+  }
+  const run = await simulate(lab, parseScenario('crash/outage1/host=drain/rate=0/backlog=5/seconds=30'), { seed, script })
+  expect(measure(run)).toMatchObject({ crashes: 1, left: 0 })
+})

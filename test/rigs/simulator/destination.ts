@@ -1,0 +1,125 @@
+import type { Random } from '../../../src/core/model/clock.js'
+import type { EntryAnswer, PublishAnswer } from '../../../src/core/model/outcome.js'
+import type { Pace, Publisher } from '../../../src/core/ports/index.js'
+import { classifyFailure, classifyReply } from '../../../src/destinations/webhook/faults.js'
+import type { SimulatedClock } from './clock.js'
+import { ONSET_MS, type Scenario, type Trouble } from './scenario.js'
+import type { WrittenEvent } from './service.js'
+
+export const RETRY_AFTER_MS = 2000
+
+const replyWith = (status: number, retryAfter?: string): PublishAnswer =>
+  classifyReply({ status, retryAfter, date: undefined }, '', 0)
+
+/** The webhook publisher's own code classifies each trouble. */
+const answers: Readonly<Record<Trouble, PublishAnswer>> = {
+  500: replyWith(500),
+  503: replyWith(503),
+  429: replyWith(429),
+  '429ra': replyWith(429, String(RETRY_AFTER_MS / 1000)),
+  hang: classifyFailure({ code: 'ABORT_ERR' }, 0),
+  refused: classifyFailure({ code: 'ECONNREFUSED' }, 0),
+  crash: classifyFailure({ code: 'ECONNRESET' }, 0),
+}
+
+/** The pass that sends a request. */
+export interface Sender {
+  readonly relay: string
+  readonly pass: string
+  readonly timeoutMs: number
+  /** Ends the pass without a word to the database. */
+  crash(): void
+}
+
+export interface Request extends Pick<Sender, 'relay' | 'pass'> {
+  readonly events: readonly WrittenEvent[]
+  readonly trouble: Trouble | 'none'
+  readonly startedMs: number
+  readonly endedMs: number
+}
+
+/** Answers the requests of all relays, and records them. */
+export class SimulatedDestination {
+  readonly requests: Request[] = []
+  /** A script may change the trouble during a run. */
+  trouble: Scenario['trouble']
+  /** A script may change the pace as a deployment would. It applies from the next pass on. */
+  pace: Pace
+  #tokens = 0
+  #tokensAtMs = 0
+
+  constructor(
+    private readonly scenario: Scenario,
+    private readonly events: ReadonlyMap<string, WrittenEvent>,
+    private readonly clock: SimulatedClock,
+    private readonly random: Random,
+  ) {
+    this.trouble = scenario.trouble
+    this.pace = { maxPerSecond: scenario.pace === 0 ? undefined : scenario.pace }
+  }
+
+  publisherFor(sender: Sender): Publisher {
+    return {
+      limits: { maxEntries: this.scenario.size, maxBytes: 1_000_000 },
+      pace: this.pace,
+      prepare: ({ id }) => ({ ok: true, message: { eventId: id, bytes: 100, entry: id }, droppedHeaders: 0 }),
+      publish: (messages) =>
+        this.#answer(
+          sender,
+          messages.flatMap(({ eventId }) => this.events.get(eventId) ?? []),
+        ),
+    }
+  }
+
+  async #answer(sender: Sender, events: readonly WrittenEvent[]): Promise<PublishAnswer> {
+    const startedMs = this.clock.nowMs()
+    const troubled = this.#troubledAmong(events)
+    const trouble = troubled.length > 0 ? this.trouble : 'none'
+    const endedMs = startedMs + this.#durationMs(trouble, sender)
+    this.requests.push({ relay: sender.relay, pass: sender.pass, events, trouble, startedMs, endedMs })
+    await this.clock.sleep(endedMs - startedMs)
+
+    if (trouble === 'crash') sender.crash()
+    if (trouble === 'hang') for (const event of events) event.copies += 1
+    const fault = trouble === 'none' ? undefined : answers[trouble]
+    if (fault !== undefined && !this.#refusesEntries) return fault
+    const answerTo = (event: WrittenEvent): EntryAnswer => {
+      if (fault?.kind === 'destination-fault' && troubled.includes(event)) return { ...fault, kind: 'refused' }
+      event.copies += 1
+      event.acceptedMs = Math.min(event.acceptedMs, endedMs)
+      return { kind: 'accepted', messageId: event.id }
+    }
+    return { kind: 'answered', entries: events.map(answerTo) }
+  }
+
+  get #refusesEntries(): boolean {
+    return this.scenario.partial === 1 && ['500', '503', '429'].includes(this.trouble)
+  }
+
+  #durationMs(trouble: Request['trouble'], { timeoutMs }: Sender): number {
+    if (trouble === 'hang') return this.pace.requestTimeoutMs ?? timeoutMs
+    if (trouble === 'refused' || trouble === 'crash') return 1
+    return Math.ceil(this.scenario.latency * (0.75 + this.random.next() / 2))
+  }
+
+  #troubledAmong(events: readonly WrittenEvent[]): readonly WrittenEvent[] {
+    if (isInOutage(this.scenario, this.clock.nowMs())) return events
+    if (this.#refusesEntries) return events.filter(({ isBad }) => isBad || !this.#takeTokens(1))
+    return events.some(({ isBad }) => isBad) || !this.#takeTokens(events.length) ? events : []
+  }
+
+  /** The limit is a token bucket that holds a second's events, or at least one request. */
+  #takeTokens(count: number): boolean {
+    const { acceptsPerSecond, size } = this.scenario
+    if (acceptsPerSecond === Infinity) return true
+    const earned = ((this.clock.nowMs() - this.#tokensAtMs) / 1000) * acceptsPerSecond
+    this.#tokens = Math.min(Math.max(size, acceptsPerSecond), this.#tokens + earned)
+    this.#tokensAtMs = this.clock.nowMs()
+    if (this.#tokens < count) return false
+    this.#tokens -= count
+    return true
+  }
+}
+
+export const isInOutage = ({ outageSeconds }: Scenario, atMs: number): boolean =>
+  atMs >= ONSET_MS && atMs < ONSET_MS + outageSeconds * 1000

@@ -1,0 +1,189 @@
+import { resolveTuning } from '../../../src/config/relay-tuning.js'
+import type { Clock } from '../../../src/core/model/clock.js'
+import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { MAX_RESTARTS, RESTART_WINDOW_MS } from '../../../src/core/model/invocation.js'
+import type { LogFields, LogMessage, OutboxStore, Report, SqlExecutor } from '../../../src/core/ports/index.js'
+import type { RelayPassSettings } from '../../../src/core/relay/relay-pass.js'
+import type { SimulatedClock } from './clock.js'
+import type { SimulatedDestination } from './destination.js'
+import type { Product } from './lab.js'
+import { seeded } from './random.js'
+import type { Scenario } from './scenario.js'
+
+export const DESTINATION = 'out'
+
+const tuning = resolveTuning({})
+const PASS_MS = tuning.passSeconds * 1000
+/** A host ends a pass that takes this much longer. */
+const OVERTIME_MS = 20_000
+const RESTART_MS = 1000
+const TICK_MS = { ticks: 60_000, drain: 600_000 }
+
+export const defaultSettings: Omit<RelayPassSettings, 'profile'> = {
+  ...tuning,
+  policy: {
+    maxAttempts: tuning.maxAttempts,
+    baseMs: tuning.retryBaseMs,
+    capMs: tuning.retryCapMs,
+  },
+}
+
+export interface Relay {
+  readonly name: string
+  readonly product: Product
+}
+
+interface FleetContext {
+  readonly scenario: Scenario
+  readonly seed: number
+  readonly clock: SimulatedClock
+  readonly executor: SqlExecutor
+  readonly destination: SimulatedDestination
+}
+
+/** Runs the real relay passes as the scenario's host would, and records what they claim, settle and log. */
+export class Fleet {
+  /** A script may change the settings as a deployment would. They apply from the next pass on. */
+  settings = defaultSettings
+  claimed = 0
+  crashes = 0
+  readonly reports: Report[] = []
+  readonly logs: { readonly atMs: number; readonly message: LogMessage; readonly fields: LogFields | undefined }[] = []
+  readonly #stop = new AbortController()
+  readonly #running: Promise<void>[] = []
+  #passes = 0
+
+  constructor(
+    private readonly relays: readonly Relay[],
+    private readonly context: FleetContext,
+  ) {}
+
+  start(): void {
+    const { host } = this.context.scenario
+    this.relays.forEach((relay, index) => {
+      // Relays do not end their passes together.
+      const offset = index / this.relays.length
+      this.#spawn(host === 'process' ? this.#runProcess(relay, offset) : this.#runSchedule(relay, TICK_MS[host], offset))
+    })
+  }
+
+  /** In `drain`, the doorbell invokes the next relay, whether or not a pass is running. */
+  ring(): void {
+    const relay = this.relays[this.#passes % this.relays.length]
+    if (this.context.scenario.host === 'drain' && relay !== undefined) this.#spawn(this.#invoke(relay))
+  }
+
+  /** Waits for every pass to end, and throws the error of one that has failed. */
+  async stop(): Promise<void> {
+    this.#stop.abort()
+    for (const running of this.#running) await running
+  }
+
+  #spawn(work: Promise<void>): void {
+    work.catch(() => this.#stop.abort())
+    this.#running.push(work)
+  }
+
+  async #runProcess(relay: Relay, offset: number): Promise<void> {
+    for (let passMs = PASS_MS * (1 - offset); !this.#stop.signal.aborted; passMs = PASS_MS) {
+      if ((await this.#pass(relay, passMs)) === 'crashed') await this.context.clock.sleep(RESTART_MS)
+    }
+  }
+
+  async #runSchedule(relay: Relay, tickMs: number, offset: number): Promise<void> {
+    const { signal } = this.#stop
+    await this.context.clock.sleep(offset * tickMs, signal)
+    while (!signal.aborted) {
+      this.#spawn(this.#invoke(relay))
+      await this.context.clock.sleep(tickMs, signal)
+    }
+  }
+
+  /** Runs one invocation, and restarts it after a crash while a slot for that is free. */
+  async #invoke(relay: Relay): Promise<void> {
+    const { clock, executor } = this.context
+    const store = relay.product.createOutboxStore(executor, { schema: 'outbox' })
+    while ((await this.#pass(relay, PASS_MS)) === 'crashed') {
+      const holder = `restart ${this.crashes}`
+      await clock.sleep(RESTART_MS)
+      if (!(await store.takeSlot({ kind: 'restart', holder, slots: MAX_RESTARTS, holdMs: RESTART_WINDOW_MS }))) return
+    }
+  }
+
+  async #pass({ name, product }: Relay, passMs: number): Promise<'ended' | 'crashed'> {
+    const { scenario, seed, destination } = this.context
+    const pass = `${name} pass ${++this.#passes}`
+    const life = new Life()
+    const clock = life.clock(this.context.clock)
+    const sender = { relay: name, pass, timeoutMs: this.settings.requestTimeoutMs, crash: () => life.end() }
+    const publisher = destination.publisherFor(sender)
+    const running = product.relayPass({
+      store: this.#recording(product.createOutboxStore(life.executor(this.context.executor), { schema: 'outbox' })),
+      settings: { ...this.settings, profile: scenario.host === 'drain' ? 'drain' : 'continuous' },
+      publishers: new Map([[DESTINATION, { ...publisher, publish: (sent) => life.guard(() => publisher.publish(sent)) }]]),
+      clock,
+      random: seeded(seed, pass),
+      telemetry: { log: (message, fields) => this.logs.push({ atMs: clock.nowMs(), message, fields }), metric: () => undefined },
+      relay: pass,
+      deadline: deadlineAfter(clock, passMs),
+      hardDeadline: deadlineAfter(clock, passMs + OVERTIME_MS),
+      stop: this.#stop.signal,
+    })
+    const end = await Promise.race([running.then(() => 'ended' as const), life.ended.then(() => 'crashed' as const)])
+    if (end === 'crashed') this.crashes += 1
+    return end
+  }
+
+  #recording(store: OutboxStore): OutboxStore {
+    return {
+      ...store,
+      claim: async (request, options) => {
+        const claims = await store.claim(request, options)
+        for (const { events } of claims) this.claimed += events.length
+        return claims
+      },
+      settle: (reports, options) => {
+        this.reports.push(...reports)
+        return store.settle(reports, options)
+      },
+    }
+  }
+}
+
+/** Once the life of a pass has ended, none of its calls starts or returns. Those that are under way still take effect. */
+class Life {
+  #hasEnded = false
+  #onEnd: () => void = () => undefined
+  readonly ended = new Promise<void>((resolve) => (this.#onEnd = resolve))
+
+  end(): void {
+    this.#hasEnded = true
+    this.#onEnd()
+  }
+
+  async guard<Result>(call: () => Promise<Result>): Promise<Result> {
+    await this.#hangIfEnded()
+    const result = await call()
+    await this.#hangIfEnded()
+    return result
+  }
+
+  clock(clock: Clock): Clock {
+    return {
+      nowMs: () => clock.nowMs(),
+      epochMs: () => clock.epochMs(),
+      sleep: (ms, signal) => this.guard(() => clock.sleep(ms, signal)),
+    }
+  }
+
+  executor(executor: SqlExecutor): SqlExecutor {
+    return {
+      serverVersion: () => executor.serverVersion(),
+      execute: (statement) => this.guard(() => executor.execute(statement)),
+    }
+  }
+
+  #hangIfEnded(): Promise<void> {
+    return this.#hasEnded ? new Promise(() => undefined) : Promise.resolve()
+  }
+}
