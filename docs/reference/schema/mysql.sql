@@ -758,6 +758,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: released/erase_adopted_rows_b19ce72e.sql. Only earlier releases call it.
 --
 -- erase_events_4f163b9f(p_ids json, p_selector json, OUT p_erased int, OUT p_undelivered int, OUT p_held int)
+--   Source: released/erase_events_4f163b9f.sql. Only earlier releases call it.
+--
+-- erase_events_8c3950cc(p_ids json, p_selector json, OUT p_erased int, OUT p_undelivered int, OUT p_held int)
 --   Source: functions/erasure/erase_events.sql.
 --
 -- erase_progress(p_request longtext) RETURNS longtext
@@ -772,7 +775,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- erase_step_cf673cf1(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
 --   Source: released/erase_step_cf673cf1.sql. Only earlier releases call it.
 --
--- erase_step_e7c6ad65(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
+-- erase_step_d1a9bc08(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
 --   Source: functions/erasure/erase_step.sql.
 --
 -- erase_writer_locks_0c012048(p_selector json, INOUT p_after text, OUT p_held int)
@@ -1086,6 +1089,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- show_binlog_filters_7e9a3c26()
 --   Source: functions/debezium/show_binlog_filters.sql. Granted to outbox_monitor, outbox_operator.
+--
+-- spare_blockers_4aec667a(INOUT p_ids json, p_selector json)
+--   Source: functions/erasure/spare_blockers.sql.
 --
 -- take(p_token char(36), p_relay varchar(255), p_destination varchar(255), p_crashes int, INOUT p_rows int, INOUT p_bytes int,
 --     p_lease_ms int)

@@ -741,6 +741,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- lock_due_destinations(p_destinations text[], p_wait_ms integer) RETURNS text[]
 --   Source: functions/relay/lock_due_destinations.sql.
 --
+-- lock_erasable(p_ids uuid[]) RETURNS uuid[]
+--   Source: functions/erasure/lock_erasable.sql.
+--
 -- lock_key_rows(p_outbox bigint, p_keys text[]) RETURNS void
 --   Source: functions/write/lock_key_rows.sql.
 --
@@ -866,6 +869,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- settle(p_reports text) RETURNS TABLE(destination text, id text)
 --   Source: functions/relay/settle.sql. Granted to outbox_relay.
+--
+-- spare_blockers(p_ids uuid[], p_selector jsonb) RETURNS uuid[]
+--   Source: functions/erasure/spare_blockers.sql.
 --
 -- take(p_token uuid, p_relay text, p_destination text, p_crashes integer, p_rows integer, p_bytes integer, p_lease_ms integer,
 --     OUT events integer, OUT bytes integer) RETURNS record

@@ -324,6 +324,16 @@ describe('an erasure beside relays and writers', () => {
     },
   )
 
+  test('a failed head outlasts its followers if the search finds it first', async () => {
+    await insert({ id: 'ffffffff-0000-4000-8000-000000000000', ordering_key: MARKER })
+    await rig.settle('a', await rig.claim('a'), failed)
+    await rig.write('Made', MARKER, 300)
+    const step = begin({ containing: MARKER })
+    expect(await step()).toMatchObject({ done: false, erased: 249, waiting: 1 })
+    expect(await rig.claim('a')).toEqual([])
+    expect(await finish(step)).toMatchObject({ done: true, erased: 301 })
+  })
+
   test('it waits for an event in flight, and erases what its settlement stores', async () => {
     await rig.write('Made', MARKER)
     const claimed = await rig.claim('a')

@@ -7,7 +7,7 @@ export const mutantsOfErasure: readonly Mutant[] = [
   {
     name: 'erase-in-flight',
     breaks: 'an erasure reports success while a relay is still sending the event',
-    file: postgresFunction('erase_events'),
+    file: postgresFunction('lock_erasable'),
     find: 'WHERE until > clock_timestamp()',
     replace: 'WHERE false',
     mysql: { file: mysqlFunction('lock_erasable'), find: 'AND lease.until > UTC_TIMESTAMP(3)', replace: 'AND FALSE' },

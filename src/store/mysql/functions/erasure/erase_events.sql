@@ -1,8 +1,8 @@
 -- Deletes the events of the JSON array p_ids from every table, and lets their keys continue. The caller is erase_step().
 --
--- An event that is in flight, or that a writer has locked, is left whole and counted as held. Removing an event cannot change the
--- order of the others. STRAIGHT_JOIN and FORCE INDEX make each join one lookup for each event, because a scan would wait for
--- writers.
+-- An event that is in flight, that a writer has locked, or that blocks a later event of the erasure, is left whole and counted as
+-- held. Removing an event cannot change the order of the others. STRAIGHT_JOIN and FORCE INDEX make each join one lookup for each
+-- event, because a scan would wait for writers.
 CREATE PROCEDURE outbox.erase_events(p_ids JSON, p_selector JSON, OUT p_erased INT, OUT p_undelivered INT, OUT p_held INT)
 MODIFIES SQL DATA
 BEGIN
@@ -12,6 +12,7 @@ BEGIN
   DECLARE v_ids, v_locks, v_queued, v_floors, v_refusers JSON;
 
   CALL lock_erasable(p_ids, p_selector, v_ids, v_locks);
+  CALL spare_blockers(v_ids, p_selector);
   SET p_held = JSON_LENGTH(p_ids) - COALESCE(JSON_LENGTH(v_ids), 0);
 
   SELECT

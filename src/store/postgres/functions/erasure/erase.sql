@@ -27,6 +27,7 @@ DECLARE
   v_is_swept     boolean;
   v_waiting      integer;
   v_ids          uuid[];
+  v_free_ids     uuid[];
   v_erased       integer := 0;
   v_undelivered  integer := 0;
   v_held         integer := 0;
@@ -98,9 +99,11 @@ BEGIN
   END CASE;
 
   IF cardinality(v_ids) > 0 THEN
-    SELECT batch.erased, batch.undelivered, batch.held
+    v_free_ids := spare_blockers(lock_erasable(v_ids), v_selector);
+
+    SELECT batch.erased, batch.undelivered, batch.held + cardinality(v_ids) - cardinality(v_free_ids)
     INTO v_erased, v_undelivered, v_held
-    FROM erase_events(v_ids) AS batch;
+    FROM erase_events(v_free_ids) AS batch;
 
     v_is_swept := false;
     v_waiting := v_waiting + v_held;

@@ -1,7 +1,7 @@
 -- Deletes these events from every table, and lets their keys continue. The caller is erase().
 --
--- An event that is in flight, or whose row somebody has locked, is left whole and counted as held. Nothing here waits for a
--- writer, or takes the lock of an ordering key: removing an event cannot change the order of the others.
+-- An event that lock_erasable() does not return is left whole and counted as held. Nothing here waits for a writer, or takes the
+-- lock of an ordering key: removing an event cannot change the order of the others.
 CREATE OR REPLACE FUNCTION erase_events(p_ids uuid[], OUT erased integer, OUT undelivered integer, OUT held integer)
 LANGUAGE plpgsql
 SET search_path FROM CURRENT
@@ -10,46 +10,13 @@ SET enable_indexscan = on
 SET enable_seqscan = off
 AS $$
 DECLARE
-  v_locked       text[];
-  v_free_ids     uuid[];
   v_ids          uuid[];
   v_refusers     text[];
   v_keys         text[];
   v_queue_names  text[];
   v_queue_keys   text[];
 BEGIN
-  -- A destination that a writer misspelled has no row to lock yet.
-  INSERT INTO destinations (name, configured)
-  SELECT DISTINCT destination, false
-  FROM queue
-  WHERE event_id = ANY (p_ids)
-    AND destination NOT IN (SELECT name FROM destinations)
-  ORDER BY destination
-  ON CONFLICT DO NOTHING;
-
-  -- The events may move between the queues during the wait, so all are locked.
-  v_locked := ARRAY(
-    SELECT name
-    FROM destinations
-    ORDER BY name
-    FOR UPDATE
-  );
-
-  -- A replay holds such a lock until it has queued the event.
-  v_free_ids := ARRAY(
-    SELECT id
-    FROM events
-    WHERE id = ANY (p_ids)
-    FOR UPDATE SKIP LOCKED
-  );
-
-  v_ids := ARRAY(
-    SELECT candidate
-    FROM unnest(p_ids) AS candidate
-    WHERE (candidate IN (SELECT unnest(v_free_ids)) OR NOT EXISTS (SELECT FROM events WHERE id = candidate OFFSET 0))
-      AND candidate NOT IN (SELECT unnest(events) FROM leases WHERE until > clock_timestamp())
-      AND NOT EXISTS (SELECT FROM queue WHERE event_id = candidate AND destination <> ALL (v_locked) OFFSET 0)
-  );
+  v_ids := lock_erasable(p_ids);
   held := cardinality(p_ids) - cardinality(v_ids);
 
   WITH deleted AS (
@@ -93,7 +60,7 @@ BEGIN
 
   -- A key without floors only has a longer search.
   DELETE FROM key_floors
-  WHERE destination = ANY (v_locked)
+  WHERE destination = ANY (ARRAY(SELECT name FROM destinations))
     AND ordering_key = ANY (v_keys);
 
   -- The last error of a destination that has refused one of the events may quote it. keep_pause spares an operator's reason.

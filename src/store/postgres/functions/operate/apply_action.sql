@@ -43,6 +43,13 @@ BEGIN
 
   CASE p_action
   WHEN 'discard', 'reroute' THEN
+    -- Such a lease has expired. Its late settlement would otherwise apply to a replay of the event.
+    UPDATE leases
+    SET events = ARRAY(SELECT event_id FROM unnest(events) AS event_id WHERE event_id NOT IN (SELECT unnest(p_ids)))
+    WHERE destination = p_destination
+      AND until <= v_now
+      AND events && p_ids;
+
     -- The events may arrive below the floors of their keys.
     DELETE FROM key_floors
     WHERE p_action = 'reroute'

@@ -1,0 +1,91 @@
+-- Deletes the events of the JSON array p_ids from every table, and lets their keys continue. The caller is erase_step().
+--
+-- An event that is in flight, or that a writer has locked, is left whole and counted as held. Removing an event cannot change the
+-- order of the others. STRAIGHT_JOIN and FORCE INDEX make each join one lookup for each event, because a scan would wait for
+-- writers.
+CREATE PROCEDURE outbox.erase_events_4f163b9f(p_ids JSON, p_selector JSON, OUT p_erased INT, OUT p_undelivered INT, OUT p_held INT)
+MODIFIES SQL DATA
+BEGIN
+  -- key_floor.sql has the same number.
+  DECLARE c_floor_slots INT DEFAULT 16384;
+
+  DECLARE v_ids, v_locks, v_queued, v_floors, v_refusers JSON;
+
+  CALL lock_erasable_11cba381(p_ids, p_selector, v_ids, v_locks);
+  SET p_held = JSON_LENGTH(p_ids) - COALESCE(JSON_LENGTH(v_ids), 0);
+
+  SELECT
+    COUNT(*),
+    COUNT(*) - COUNT((
+      SELECT 1
+      FROM receipts receipt FORCE INDEX (PRIMARY)
+      WHERE receipt.event_id = event.id
+        AND receipt.outcome = 'delivered'
+      LIMIT 1
+    )),
+    JSON_ARRAYAGG(CRC32(event.ordering_key) % c_floor_slots)
+  INTO p_erased, p_undelivered, v_floors
+  FROM JSON_TABLE(v_ids, '$[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) item
+  STRAIGHT_JOIN events event FORCE INDEX (PRIMARY)
+    ON event.id = item.id;
+
+  SELECT JSON_ARRAYAGG(JSON_OBJECT(
+    'seq', queued.seq,
+    'destination', queued.destination,
+    'key', queued.ordering_key,
+    'refuser', IF(queued.last_error IS NULL, NULL, queued.destination)
+  ))
+  INTO v_queued
+  FROM JSON_TABLE(v_ids, '$[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) item
+  STRAIGHT_JOIN queue queued FORCE INDEX (queue_event)
+    ON queued.event_id = item.id;
+
+  SELECT JSON_ARRAYAGG(receipt.destination)
+  INTO v_refusers
+  FROM JSON_TABLE(v_ids, '$[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) item
+  STRAIGHT_JOIN receipts receipt FORCE INDEX (PRIMARY)
+    ON receipt.event_id = item.id
+  WHERE receipt.error IS NOT NULL;
+
+  DELETE queued
+  FROM JSON_TABLE(v_queued, '$[*]' COLUMNS (
+    seq BIGINT PATH '$.seq',
+    destination VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.destination'
+  )) item
+  STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
+    ON queued.seq = item.seq
+    AND queued.destination = item.destination;
+
+  DELETE receipt
+  FROM JSON_TABLE(v_ids, '$[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) item
+  STRAIGHT_JOIN receipts receipt FORCE INDEX (PRIMARY)
+    ON receipt.event_id = item.id;
+
+  DELETE event
+  FROM JSON_TABLE(v_ids, '$[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) item
+  STRAIGHT_JOIN events event FORCE INDEX (PRIMARY)
+    ON event.id = item.id;
+
+  CALL delete_unused_locks_ac7c3ab2(v_locks);
+  CALL wake_579ae268(v_queued);
+
+  -- A floor holds a hash of its key. A key without a floor only has a longer search.
+  DELETE known
+  FROM destinations destination
+  STRAIGHT_JOIN JSON_TABLE(v_floors, '$[*]' COLUMNS (slot INT PATH '$')) item
+  STRAIGHT_JOIN key_floors known FORCE INDEX (PRIMARY)
+    ON known.destination = destination.name
+    AND known.slot = item.slot;
+
+  -- The last error of a destination that has refused one of the events may quote it. keep_pause spares an operator's reason.
+  UPDATE destinations
+  SET error = '[erased]'
+  WHERE error IS NOT NULL
+    AND (name MEMBER OF (v_refusers) OR name MEMBER OF (JSON_EXTRACT(v_queued, '$[*].refuser')));
+
+  UPDATE event_scan
+  SET start_id = NULL
+  WHERE start_id MEMBER OF (v_ids);
+
+  CALL forget_audited_events_bedf5fc8(v_ids);
+END
