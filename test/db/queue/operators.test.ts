@@ -130,14 +130,6 @@ test('a replay sends delivered events again and keeps their history', async () =
   expect((await receipts(id)).map(({ destination }) => destination)).toEqual(['a', 'b', 'a'])
 })
 
-test('a replay can go to another destination', async () => {
-  const [id] = await write('A1')
-  await settle('a', await claim('a'), delivered)
-  expect(await replay({ destination: 'a', to: 'b', again: true })).toBe(1)
-  expect(await claim('a')).toEqual([])
-  expect(await claim('b')).toMatchObject([{ id, again: true }])
-})
-
 test('cleanup deletes only events that have left all their queues', async () => {
   await write('Both', null, 5) // delivered at a, still waiting at b
   await settle('a', await claim('a'), delivered)

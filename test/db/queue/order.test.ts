@@ -1,10 +1,10 @@
 import { beforeEach, expect, test } from 'vitest'
 import { retryAfter, delivered, failed, ids, startQueueRig, unsent } from '../../support/queue-rig.js'
 
-// Promises 3, 7 and 8: the order of a key at each destination, and what interrupts it.
+// Promises 3 and 7: the order of a key at each destination, and what interrupts it.
 
 const rig = await startQueueRig('order')
-const { write, claim, settle, act, query, dialect } = rig
+const { write, claim, settle, query, dialect } = rig
 const letMinutePass = () =>
   query(`UPDATE outbox.queue SET next_at = next_at - ${dialect.ms(60_000)}, due_at = due_at - ${dialect.ms(60_000)}`)
 
@@ -13,7 +13,6 @@ beforeEach(() =>
     ['a', 'b'],
     [
       { eventType: 'Both', to: ['a', 'b'] },
-      { eventType: 'Skip', to: 'a', onFailure: 'skip' },
       { eventType: 'A*', to: 'a' },
     ],
   ),
@@ -53,23 +52,6 @@ test('an event that waits for a retry blocks its own key only', async () => {
   expect(await claim('a')).toEqual([])
   await letMinutePass()
   await expect.poll(async () => ids(await claim('a'))).toEqual(all)
-})
-
-test('a failed event blocks its key until an operator acts, unless onFailure is "skip"', async () => {
-  await write('A1', 'k', 2)
-  const taken = await claim('a')
-  await settle('a', taken.slice(0, 1), failed)
-  await settle('a', taken.slice(1), unsent)
-  expect(await claim('a')).toEqual([])
-  expect(await act('release', {})).toBe(1)
-  expect(ids(await claim('a'))).toEqual(ids(taken.slice(1)))
-
-  await write('Skip', 's')
-  const after = await write('A1', 's')
-  const skipping = await claim('a')
-  await settle('a', skipping.slice(0, 1), failed)
-  await settle('a', skipping.slice(1), unsent)
-  expect(ids(await claim('a'))).toEqual(after)
 })
 
 test('a claim skips past all the events of a blocked key', async () => {

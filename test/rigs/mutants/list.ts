@@ -7,6 +7,7 @@ import { mutantsOfDebezium } from './debezium.js'
 import { mutantsOfErasure } from './erasure.js'
 import { mutantsOfKafka } from './kafka.js'
 import { mutantsOfKeyBatches } from './key-batches.js'
+import { mutantsOfTheModel } from './model.js'
 import { mutantsOfMysqlFloors } from './mysql-floors.js'
 import { mutantsOfMysql } from './mysql.js'
 import { mutantsOfOperators } from './operators.js'
@@ -44,6 +45,7 @@ export const mutants: readonly Mutant[] = [
   ...mutantsOfOperators,
   ...mutantsOfActions,
   ...mutantsOfErasure,
+  ...mutantsOfTheModel,
   ...mutantsOfWriters,
   ...mutantsOfAdoption,
   ...mutantsOfConsumers,

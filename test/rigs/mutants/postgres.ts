@@ -266,6 +266,14 @@ export const mutantsOfPostgres: readonly Mutant[] = [
     killers: [{ file: FLOORS, test: 'a delivery ends a backoff' }],
   },
   {
+    name: 'leave-a-discarded-event-in-its-lease',
+    breaks: 'the late settlement of an expired lease counts for a replay of its event',
+    file: postgresFunction('apply_action'),
+    find: 'AND events && p_ids',
+    replace: 'AND false',
+    killers: [{ file: 'test/db/model.test.ts', test: 'the status view agrees with the model' }],
+  },
+  {
     name: 'adopt-change-lastval',
     breaks: "the service reads a sequence of the outbox as its row's id",
     file: postgresFunction('forward_row'),

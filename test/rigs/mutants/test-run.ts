@@ -55,7 +55,7 @@ export async function runTests({ directory, mutants, environment, limitMs, signa
     ],
     {
       cwd: directory,
-      env: { ...ownEnvironment(), ...environment, OUTBOX_TEST_RESULTS: report },
+      env: { ...ownEnvironment(), ...environment, OUTBOX_TEST_RESULTS: report, OUTBOX_MODEL_SHRINK_SECONDS: '0' },
       logFile: path.join(directory, 'mutants.log'),
       signal: AbortSignal.any([signal, AbortSignal.timeout(limitMs)]),
     },

@@ -1,0 +1,140 @@
+// What relays do. A relay that crashes or hangs is a claim whose settlement comes late, or never.
+import { deadlineAfter } from '../../../../src/core/model/deadline.js'
+import type { Outcome } from '../../../../src/core/model/outcome.js'
+import type { Suspects } from '../../../../src/core/ports/index.js'
+import type { Entry } from '../model.js'
+import { DESTINATIONS, type Holding, type World } from '../world.js'
+import { action, choice, oneOf, pick, rarely } from './action.js'
+
+const LEASE_MS = 31_000
+const RETRY_MS = 9000
+const BACKOFF_MS = 5000
+
+const error = { errorCode: 'Refused', error: 'refused' }
+const troubles = {
+  none: null,
+  failed: { kind: 'failed', charge: true, ...error },
+  rejected: { kind: 'retry', delayMs: RETRY_MS, charge: true, rejected: true, ...error },
+  unavailable: { kind: 'retry', delayMs: RETRY_MS, charge: false, ...error },
+  unsent: { kind: 'unsent' },
+} satisfies Record<string, Outcome | null>
+
+interface Claiming {
+  readonly from?: readonly string[]
+  readonly maxRows?: number
+  readonly suspects?: Suspects
+  readonly losesResponse?: boolean
+}
+
+interface Settling {
+  /** One event has this trouble. The later ones of its key are not sent, and all others are delivered. */
+  readonly trouble?: keyof typeof troubles
+  readonly troubled?: number
+  readonly backsOff?: boolean
+  readonly losesResponse?: boolean
+}
+
+const from = oneOf<readonly string[]>(DESTINATIONS, ['a'], ['b'])
+const trouble = oneOf('none', 'failed', 'failed', 'rejected', 'unavailable', 'unsent')
+
+export const claim = action(
+  4,
+  { from, maxRows: oneOf(10, 1, 2), suspects: oneOf('all', 'all', 'first-crash', 'none'), losesResponse: rarely },
+  async (world, input) => {
+    await claimEvents(world, input)
+  },
+)
+
+export const settle = action(
+  3,
+  { lease: choice, trouble, troubled: choice, backsOff: rarely, losesResponse: rarely },
+  async (world, input) => {
+    const holding = pick(world.holdings, input.lease)
+    if (holding !== undefined) await settleLease(world, holding, input)
+  },
+)
+
+/** Claims and settles in one step, so that a plan reaches failed and delivered events quickly. */
+export const relay = action(4, { from, trouble, troubled: choice }, async (world, input) => {
+  for (const holding of await claimEvents(world, input)) await settleLease(world, holding, input)
+})
+
+/** The first time is enough for a retry, and the second for a lease, a schedule or a retention. */
+export const wait = action(2, { seconds: oneOf(10, 70) }, (world, { seconds }) => world.beginStep(seconds * 1000))
+
+/** Delivers what one claim brings, and tells whether that was anything. */
+export async function deliver(world: World): Promise<boolean> {
+  const holdings = await claimEvents(world, {})
+  for (const holding of holdings) await settleLease(world, holding, {})
+  return holdings.length > 0
+}
+
+async function claimEvents(world: World, claiming: Claiming): Promise<Holding[]> {
+  const { from = DESTINATIONS, maxRows = 100, suspects = 'all', losesResponse = false } = claiming
+  const { model, store, clock } = world
+  const token = world.uuid()
+  const request = {
+    lease: { token, sendBy: deadlineAfter(clock, LEASE_MS) },
+    leaseMs: LEASE_MS,
+    relay: 'test',
+    limits: new Map(from.map((destination) => [destination, {}])),
+    suspects,
+    maxRows,
+    maxBytes: 700_000,
+    waitMs: 0,
+  }
+  // An empty claim leaves no lease, so its repetition is a claim of its own.
+  const claims = await store.claim(request)
+  if (losesResponse && claims.length > 0) await world.repeat(claims, () => store.claim(request))
+  world.observe('routed', { entries: await world.readDequeued(model.entries.filter((entry) => model.awaitsRouting(entry))) })
+
+  return claims.map(({ destination, events: claimed, failures }) => {
+    const entries = claimed.map(({ id }) => world.entryOf(id, destination))
+    const holding = { lease: { destination, entries, untilMs: model.nowMs + LEASE_MS }, token, claimed, failures }
+    world.observe('claimed', holding)
+    world.holdings.push(holding)
+    return holding
+  })
+}
+
+async function settleLease(world: World, holding: Holding, settling: Settling): Promise<void> {
+  const { lease, token, claimed, failures } = holding
+  const { destination, entries } = lease
+  world.holdings = world.holdings.filter((other) => other !== holding)
+
+  const outcomes = entries.map((entry) => [entry, outcomeOf(entry, holding, settling, world)] as const)
+  const backsOff = settling.backsOff === true && settling.trouble !== 'none'
+  const report = {
+    destination,
+    outcomes: outcomes.map(([, outcome], index) => [claimed[index]!, outcome] as const),
+    pause: backsOff ? { failures, pauseMs: BACKOFF_MS, code: error.errorCode, reason: error.error } : null,
+  }
+  const send = async (): Promise<void> => {
+    await world.store.settle([report])
+  }
+
+  // A lease that has expired stays valid until a claim ends it.
+  const stored = await world.query(`SELECT 1 FROM outbox.leases WHERE token = '${token}' AND destination = '${destination}'`)
+  if (stored.length === 0) {
+    const before = await world.readStatus()
+    await send()
+    world.observe('settledTooLate', { lease, before, after: await world.readStatus() })
+    return
+  }
+
+  await send()
+  if (settling.losesResponse === true) await world.repeat(undefined, send)
+  world.observe('settled', { lease, outcomes })
+}
+
+function outcomeOf(entry: Entry, { lease, token }: Holding, { trouble = 'none', troubled = 0 }: Settling, world: World): Outcome {
+  // If operators have moved an event away and back after its lease had expired, either engine may take or ignore its outcome.
+  const current = world.model.entryOf(entry.event, entry.destination)
+  if (current !== entry && current?.position === entry.position) return troubles.unsent
+
+  const bad = pick(lease.entries, troubled)
+  const outcome = troubles[trouble]
+  if (outcome !== null && entry === bad) return outcome
+  if (outcome !== null && entry.key !== null && entry.key === bad?.key && entry.position > bad.position) return troubles.unsent
+  return { kind: 'delivered', messageId: `${token} ${entry.event.number}` }
+}

@@ -1,0 +1,72 @@
+// A plan is a list of steps, each of which names an action and its input.
+import fc, { type Random } from 'fast-check'
+import type { Action } from './actions/action.js'
+import { cleanUp, erase, monitor } from './actions/jobs.js'
+import { acknowledge, discard, pause, redrive, release, replay, reroute, send } from './actions/operator.js'
+import { claim, relay, settle, wait } from './actions/relay.js'
+import { deploy, write } from './actions/service.js'
+
+/** Every plan may have these. */
+const basic = { write, claim, settle, relay, wait }
+/** Each plan has only some of these, so that they meet each other often. */
+const optional = { deploy, pause, send, redrive, release, acknowledge, discard, reroute, replay, monitor, cleanUp, erase }
+
+const all = { ...basic, ...optional }
+type Name = keyof typeof all
+
+export const actions: Readonly<Record<Name, Action<unknown>>> = all
+
+export type Step = { [One in Name]: readonly [One, (typeof all)[One] extends Action<infer Input> ? Input : never] }[Name]
+export type Plan = readonly Step[]
+
+const MAX_STEPS = 120
+
+const anyStep = fc.oneof(
+  ...Object.entries(actions).map(([name, { weight, input }]) => ({ weight, arbitrary: fc.tuple(fc.constant(name), input) })),
+) as fc.Arbitrary<Step>
+
+const anyPlan = fc
+  .tuple(fc.array(anyStep, { maxLength: MAX_STEPS, size: 'max' }), fc.subarray(Object.keys(optional), { minLength: 4 }))
+  .map(([steps, chosen]) => steps.filter(([name]) => name in basic || chosen.includes(name)))
+
+/** Shrinking goes on with leaving out `size` steps before the index `end`. */
+interface Progress {
+  readonly size: number
+  readonly end: number
+}
+
+/** An array of fast-check shrinks from its beginning again after each success, which takes too long with a database. */
+class Plans extends fc.Arbitrary<Plan> {
+  generate(random: Random): fc.Value<Plan> {
+    return new fc.Value(anyPlan.generate(random, undefined).value, undefined)
+  }
+
+  canShrinkWithoutContext(value: unknown): value is Plan {
+    return Array.isArray(value)
+  }
+
+  shrink(plan: Plan, progress: Progress = { size: Math.ceil(plan.length / 2), end: plan.length }): fc.Stream<fc.Value<Plan>> {
+    const singleSteps = { size: 1, end: plan.length }
+    return fc.stream(withFewerSteps(plan, progress)).join(withSimplerInput(plan), withFewerSteps(plan, singleSteps))
+  }
+}
+
+function* withFewerSteps(plan: Plan, from: Progress): Generator<fc.Value<Plan>> {
+  for (let size = from.size; size > 0; size = Math.floor(size / 2)) {
+    for (let end = size === from.size ? from.end : plan.length; end > 0; end -= size) {
+      const start = Math.max(0, end - size)
+      yield new fc.Value([...plan.slice(0, start), ...plan.slice(end)], { size, end: start })
+    }
+  }
+}
+
+function* withSimplerInput(plan: Plan): Generator<fc.Value<Plan>> {
+  for (const [index, [name, input]] of plan.entries()) {
+    for (const { value } of actions[name].input.shrink(input, undefined)) {
+      const simpler = plan.map((step, other) => (other === index ? ([name, value] as Step) : step))
+      yield new fc.Value(simpler, { size: 0, end: 0 })
+    }
+  }
+}
+
+export const plans: fc.Arbitrary<Plan> = new Plans()

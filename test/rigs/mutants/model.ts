@@ -1,0 +1,87 @@
+import { mutantsOfActions } from './actions.js'
+import { mutantsOfErasure } from './erasure.js'
+import { mysqlFunction, postgresFunction, type Killer, type Mutant } from './mutant.js'
+import { mutantsOfOperators } from './operators.js'
+import { mutantsOfTheQueue } from './queue.js'
+
+const rule = (test: string): readonly Killer[] => [{ file: 'test/db/model.test.ts', test }]
+
+/** Returns a copy of another list's mutant, which only this rule may kill. */
+function again(name: string, test: string, twin: Partial<Mutant['mysql']> = {}): Mutant {
+  const lists = [...mutantsOfTheQueue, ...mutantsOfOperators, ...mutantsOfActions, ...mutantsOfErasure]
+  const mutant = lists.find((other) => other.name === name)
+  if (mutant?.mysql === undefined) throw new Error(`No mutant of both engines is named ${name}.`)
+  return {
+    ...mutant,
+    name: `${name}-in-the-model`,
+    killers: rule(test),
+    mysql: { ...mutant.mysql, killers: rule(test), ...twin },
+  }
+}
+
+/** MySQL chooses an action's events twice, so a mutant of the first choice shows only in the dry run. */
+const DRY_RUN = rule('the dry run, the result and the audit log of an action agree')
+const MYSQL_OPERATIONS = 'src/store/mysql/operations.ts'
+
+/** Each rule of test/rigs/model/rules.ts has a mutant here, in the same order. */
+export const mutantsOfTheModel: readonly Mutant[] = [
+  again('wake-nobody', 'every event is delivered in the end'),
+  again('pass-an-earlier-event-of-the-key', 'no event is claimed before an earlier one of its key'),
+  again('reroute-past-an-event-in-flight', 'a reroute leaves no earlier event of a key behind', { killers: DRY_RUN }),
+  again('claim-what-is-leased', 'no two relays hold an event'),
+  again('settle-without-the-lease', 'a relay that lost its lease changes nothing'),
+  again('forget-what-an-act-did', 'a repeated call has the same answer'),
+  again('charge-is-not-recorded', 'an attempt is charged only if'),
+  again('retry-without-delay', 'no event is claimed before its time'),
+  again('cleanup-without-the-undelivered-check', 'cleanup removes what is past its retention'),
+  again('act-on-what-a-relay-holds', 'an action leaves events in flight alone', {
+    file: MYSQL_OPERATIONS,
+    find: 's.seq MEMBER OF (l.events)',
+    replace: 'FALSE',
+    killers: DRY_RUN,
+  }),
+  {
+    name: 'acknowledge-only-failed-events',
+    breaks: 'an operator cannot silence the alarm for a pending event',
+    file: postgresFunction('choose'),
+    find: 'THEN NOT q.acknowledged',
+    replace: 'THEN NOT q.acknowledged AND q.failed_at IS NOT NULL',
+    mysql: {
+      file: MYSQL_OPERATIONS,
+      find: "'NOT s.acknowledged'",
+      replace: "'NOT s.acknowledged AND s.failed_at IS NOT NULL'",
+    },
+    killers: rule('an action fills its batch'),
+  },
+  {
+    name: 'dry-run-without-its-limit',
+    breaks: 'a dry run announces more events than the action changes',
+    file: 'src/store/queue/actions.ts',
+    find: 'planned.maxRows && planned.maxRows - total.events',
+    replace: 'undefined',
+    killers: DRY_RUN,
+  },
+  again('replay-without-an-order', 'a replay takes each event once'),
+  again('route-a-replay-without-its-mark', 'a replayed event keeps its mark'),
+  {
+    name: 'acknowledged-events-are-due',
+    breaks: 'the backlog counts an acknowledged event twice',
+    file: postgresFunction('backlog'),
+    find: 'x.due_at <= t.now AND NOT x.acknowledged',
+    replace: 'x.due_at <= t.now',
+    mysql: { file: mysqlFunction('backlog'), find: ' AND NOT q.acknowledged, 1, NULL)) AS due', replace: ', 1, NULL)) AS due' },
+    killers: rule('the backlog counts what the model has'),
+  },
+  again('failure-is-an-end', 'the status view agrees with the model'),
+  again('settle-ends-a-pause', 'a paused destination gets no request'),
+  {
+    name: 'erase-a-blocker-first',
+    breaks: "an erasure releases its person's blocked event",
+    file: postgresFunction('erase'),
+    find: 'spare_blockers(lock_erasable(v_ids), v_selector)',
+    replace: 'v_ids',
+    mysql: { file: mysqlFunction('erase_events'), find: 'CALL spare_blockers(v_ids, p_selector);', replace: '' },
+    killers: rule('an erasure never causes a request'),
+  },
+  again('erase-in-flight', 'an erasure removes all of its events and no other'),
+]
