@@ -1,3 +1,4 @@
+import { performance } from 'node:perf_hooks'
 import { longestRequestTimeoutMs } from '../config/destinations.js'
 import type { SettingValues, relaySettings } from '../config/settings.js'
 import { deadlineAfter, earlier } from '../core/model/deadline.js'
@@ -50,6 +51,7 @@ export function createRelay(
       systemClock,
       hardDeadline.remainingMs() - longestRequestTimeoutMs(settings) - END_OF_PASS_MS,
     )
+    const loopAtStart = performance.eventLoopUtilization()
     const totals = await relayPass({
       store,
       publishers: await publishers.open(telemetry, account),
@@ -58,6 +60,7 @@ export function createRelay(
       random: systemRandom,
       telemetry,
       observer: await tracing.observer(),
+      cpuShare: () => performance.eventLoopUtilization(loopAtStart).utilization,
       relay: id,
       deadline: earlier(endOfPass, lastRequest),
       hardDeadline,

@@ -13,8 +13,13 @@ export function Problem({ check }: { readonly check: Check }): JSX.Element {
   const { plan } = useOutbox()
   const nowMs = useNowMs()
   const { diagnostic, heals, filter } = check
-  const { title, detail, advice }: DiagnosticText =
-    diagnostic === undefined ? { title: check.text, advice: check.help ?? '' } : describeDiagnostic(diagnostic, nowMs)
+  const {
+    title,
+    evidence = [],
+    advice,
+  }: DiagnosticText = diagnostic === undefined
+    ? { title: check.text, advice: check.help ?? '' }
+    : describeDiagnostic(diagnostic, nowMs)
   const error = diagnostic !== undefined && 'error' in diagnostic ? diagnostic.error.message : null
   const affected = diagnostic?.affected
   const onlyId = filter?.ids?.length === 1 ? filter.ids[0] : undefined
@@ -35,7 +40,7 @@ export function Problem({ check }: { readonly check: Check }): JSX.Element {
         )}
         <span class="heals">{heals === true ? 'recovers automatically' : 'action required'}</span>
       </p>
-      {detail !== undefined && <p class="detail">{capitalized(detail)}.</p>}
+      {evidence.length > 0 && <p class="detail">{evidence.map((fact) => `${capitalized(fact)}.`).join(' ')}</p>}
       {advice !== '' && <p class="help">{capitalized(advice)}.</p>}
       <p class="buttons">
         {diagnostic?.actions.map((intent, index) => (

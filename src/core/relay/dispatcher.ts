@@ -21,6 +21,7 @@ import { inProbeOrder, newestFirst } from './claim-order.js'
 import { DestinationHealth, type AnsweredRequest } from './destination-health.js'
 import { HeldEvents } from './held-events.js'
 import { KeyedBuffer } from './keyed-buffer.js'
+import { LoadMeter, type RequestLoad } from './request-load.js'
 import { RequestsInFlight } from './requests-in-flight.js'
 
 const UNSENT: Outcome = { kind: 'unsent' }
@@ -54,6 +55,7 @@ export class Dispatcher {
   readonly #buffer = new KeyedBuffer()
   readonly #held: HeldEvents
   readonly #health: DestinationHealth
+  readonly #meter: LoadMeter
   /** These leases may still have events in the buffer. The oldest comes first. */
   readonly #leases = new Set<Lease>()
   /** Holds rejected events until `#resolveUnclear` knows whether they or the destination are at fault. */
@@ -72,6 +74,7 @@ export class Dispatcher {
     const { settings, clock } = context
     this.requests = new RequestsInFlight(clock, publisher.pace?.requestTimeoutMs ?? settings.requestTimeoutMs)
     this.#maxInFlight = publisher.pace?.requestsInFlight ?? settings.requestsInFlight
+    this.#meter = new LoadMeter(this.#maxInFlight)
     this.#held = new HeldEvents(clock, settings)
     this.#health = new DestinationHealth(destination, context)
   }
@@ -111,6 +114,14 @@ export class Dispatcher {
   /** True while any event has no outcome. */
   get isBusy(): boolean {
     return this.#held.hasPending
+  }
+
+  /** It is null if there was no request. */
+  get load(): Omit<RequestLoad, 'cpuPercent'> | null {
+    const { averageMs } = this.requests
+    if (averageMs === null) return null
+    const keysInFlight = this.#maxInFlight * (this.publisher.keepsKeyOrder === true ? 1 : this.publisher.limits.maxEntries)
+    return { requestMs: Math.round(averageMs), keysInFlight, ...this.#meter.read() }
   }
 
   get #isRateLimited(): boolean {
@@ -220,6 +231,7 @@ export class Dispatcher {
     if (answers.some(({ kind }) => kind !== 'unsent')) this.requests.recordLatency(clock.nowMs() - startedMs)
     const unknown = answers.filter(({ kind }) => kind === 'missing').length
     if (unknown > 0) telemetry.log('unknown-entry', { destination: this.destination, entries: unknown })
+    this.#meter.record(request, clock.nowMs())
     this.#health.recordRequest(request)
     this.#applyAnswers(request)
     this.#resolveUnclear()

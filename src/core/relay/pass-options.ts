@@ -19,6 +19,8 @@ export interface RelayPassOptions {
   readonly telemetry: Telemetry
   /** It is undefined if tracing is off, so that a pass then does no work for it. */
   readonly observer?: AttemptObserver | undefined
+  /** Returns the share of the time since the pass began in which the event loop was working. */
+  readonly cpuShare?: (() => number) | undefined
   /** Identifies this pass in leases and heartbeats. */
   readonly relay: string
   /** The pass ends with the requests that are in flight at this deadline. */

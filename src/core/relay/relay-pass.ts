@@ -6,7 +6,8 @@ import { Dispatcher } from './dispatcher.js'
 import type { RelayPassOptions } from './pass-options.js'
 import { sendDeadline } from './send-deadline.js'
 import { PollSchedule } from './poll-schedule.js'
-import { backoffOf, reportSettled, type RelayPassTotals, requestLatencyPrefix } from './report.js'
+import { backoffOf, reportSettled, type RelayPassTotals } from './report.js'
+import { loadTotals } from './request-load.js'
 
 export type { RelayPassSettings } from './pass-options.js'
 
@@ -76,7 +77,7 @@ class RelayPass {
     } finally {
       await this.#releaseAll()
     }
-    const totals = { ...this.#totals, ...requestLatencies(this.#dispatchers) }
+    const totals = { ...this.#totals, ...requestLoads(this.#dispatchers, this.options) }
     await store.recordPass({ id, kind: 'relay', totals }, { deadline: hardDeadline })
     return this.#totals
   }
@@ -248,10 +249,9 @@ function longestRateIntervalMs(dispatchers: readonly Dispatcher[]): number {
 }
 
 /** These figures let `outbox status` tell a slow destination from a slow relay. */
-function requestLatencies(dispatchers: readonly Dispatcher[]): Record<string, number> {
+function requestLoads(dispatchers: readonly Dispatcher[], { cpuShare }: RelayPassOptions): Record<string, number> {
+  const cpuPercent = Math.round(100 * (cpuShare?.() ?? 0))
   return Object.fromEntries(
-    dispatchers.flatMap(({ destination, requests: { averageMs } }) =>
-      averageMs === null ? [] : [[requestLatencyPrefix + destination, Math.round(averageMs)]],
-    ),
+    dispatchers.flatMap(({ destination, load }) => (load === null ? [] : loadTotals(destination, { ...load, cpuPercent }))),
   )
 }

@@ -1,9 +1,6 @@
 import type { Clock } from '../model/clock.js'
 import type { Pause, Report, Settlement, Telemetry } from '../ports/index.js'
 
-/** Prefix of the entries in a relay pass's totals that hold the recent request latency of a destination, in milliseconds. */
-export const requestLatencyPrefix = 'requestMs:'
-
 /** Counts the work of a relay pass. `delivered`, `retried` and `failed` include only what the database confirmed. */
 export type RelayPassTotals = Record<'claims' | 'claimed' | 'delivered' | 'retried' | 'failed' | 'leaseLost', number>
 

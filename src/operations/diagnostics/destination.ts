@@ -2,7 +2,6 @@ import { nearest } from '../../config/nearest.js'
 import type { Backlog } from '../../core/model/backlog.js'
 import { parseRecordedTarget } from '../../core/model/former-name.js'
 import { gaveUp } from '../../core/model/retry-policy.js'
-import { requestLatencyPrefix } from '../../core/relay/report.js'
 import { adviseOnError } from '../../destinations/kinds.js'
 import { isAccessDenied, isConfiguration, isMissing, isThrottling, plainCode } from '../../destinations/shared/fault-codes.js'
 import type { Cause } from '../../store/queries/causes.js'
@@ -181,7 +180,7 @@ function findBottleneck(cause: Cause, throughput: Throughput, { traffic, life, p
 
   const { ended } = life.relay
   // A pass that ended before the backlog began says nothing about its cause.
-  const requestMs = ended !== null && ended.atMs > oldestMs ? ended.totals[requestLatencyPrefix + destination] : undefined
+  const requestMs = ended !== null && ended.atMs > oldestMs ? ended.totals[`requestMs:${destination}`] : undefined
   if (typeof requestMs !== 'number') return rateLimit ?? { kind: 'unknown' }
   return { kind: requestMs >= slowRequestMs ? 'destination' : 'relay', requestMs }
 }

@@ -86,11 +86,11 @@ export function checkLine({ ok, text, heals, help }: Check): string {
 
 function failedCheck(diagnostic: Diagnostic, nowMs: number, schema: string): Check {
   const { cause, heals, affected, filter, actions } = diagnostic
-  const { title, detail, advice } = describeDiagnostic(diagnostic, nowMs)
+  const { title, evidence = [], advice } = describeDiagnostic(diagnostic, nowMs)
   const target = 'target' in diagnostic && diagnostic.target !== null ? ` (${diagnostic.target})` : ''
-  // The detail of blocking events has its own counts.
+  // The evidence of blocking events has its own counts.
   const waiting = affected === null || 'blocked' in diagnostic ? undefined : eventsWait(affected.events, affected.sinceMs, nowMs)
-  const facts = [waiting, detail].filter((fact) => fact !== undefined).join('; ')
+  const facts = [waiting, ...evidence].filter((fact) => fact !== undefined).join('; ')
   const message = 'error' in diagnostic ? diagnostic.error.message : null
   const lastError = message ? `. The last error: ${shortened(message, 300).replace(/\.$/, '')}` : ''
   const commands = actions.map(

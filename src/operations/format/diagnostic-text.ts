@@ -1,6 +1,5 @@
 import type { ReplicationSlot } from '../../core/model/debezium.js'
 import type { HorizonHolder } from '../../core/model/horizon.js'
-import { requestLatencyPrefix } from '../../core/relay/report.js'
 import type { Heartbeats } from '../../store/queries/heartbeats.js'
 import type { BlockingEvents, Bottleneck, Diagnostic } from '../diagnostics/diagnostic.js'
 import type { Throughput } from '../diagnostics/throughput.js'
@@ -10,7 +9,8 @@ import { formatAge, countOf, quotedUnlessPlain } from './text.js'
 /** A diagnostic in words. The parts may quote event text, so they are only ever shown, never parsed. They hold no command. */
 export interface DiagnosticText {
   readonly title: string
-  readonly detail?: string | undefined
+  /** The facts from which the advice follows. Each is a sentence without its capital and its period. */
+  readonly evidence?: readonly string[] | undefined
   /** What to do outside of the outbox, or what will happen without anybody. */
   readonly advice: string
 }
@@ -47,7 +47,7 @@ export function describeDiagnostic(diagnostic: Diagnostic, nowMs: number): Diagn
     case 'cleanup-behind':
       return {
         title: 'cleanup timed out before all was deleted',
-        detail: describePass(diagnostic.pass, nowMs),
+        evidence: [describePass(diagnostic.pass, nowMs)],
         advice: 'the next cleanup continues',
       }
     case 'horizon-held': {
@@ -55,7 +55,7 @@ export function describeDiagnostic(diagnostic: Diagnostic, nowMs: number): Diagn
       const more = others === 0 ? '' : `, the oldest of ${others + 1},`
       return {
         title: 'a long transaction slows down claims',
-        detail: `${describeHolder(holder)}${more} keeps dead rows in the queue`,
+        evidence: [`${describeHolder(holder)}${more} keeps dead rows in the queue`],
         advice: horizonAdvice[holder.kind],
       }
     }
@@ -69,7 +69,7 @@ export function describeDiagnostic(diagnostic: Diagnostic, nowMs: number): Diagn
     case 'events-lost':
       return {
         title: `at least ${countOf(diagnostic.count, 'event')} in no queue and without a receipt`,
-        detail: 'no relay delivers such an event',
+        evidence: ['no relay delivers such an event'],
         advice: 'run outbox doctor, which counts all of them and checks the trigger',
       }
     case 'rows-refused': {
@@ -78,22 +78,20 @@ export function describeDiagnostic(diagnostic: Diagnostic, nowMs: number): Diagn
       const which = `${count === 1 ? '' : 'the oldest is '}row ${oldest.row}${sourceId}, ${ago(oldest.refusedAtMs, nowMs)}`
       return {
         title: `${isPartial ? 'at least ' : ''}${countOf(count, 'refused row')} of ${quotedUnlessPlain(oldest.table)}`,
-        detail: `${which}: ${oldest.reason}`,
+        evidence: [`${which}: ${oldest.reason}`],
         advice: 'run outbox refused to correct and send such a row, or to discard it',
       }
     }
     case 'rows-held':
       return {
         title: `an unfinished adoption holds back at least ${countOf(diagnostic.count, 'row')}`,
-        detail: 'new rows with an ordering key wait until the pending ones have been moved',
+        evidence: ['new rows with an ordering key wait until the pending ones have been moved'],
         advice: 'unless outbox adopt is still running, repeat that command',
       }
     case 'no-route':
       return {
         title: `no route for ${describeTypes(diagnostic.eventTypes)}`,
-        detail: diagnostic.hasOrderingKeys
-          ? 'later events of their ordering keys overtake them if those have a route'
-          : undefined,
+        evidence: diagnostic.hasOrderingKeys ? ['later events of their ordering keys overtake them if those have a route'] : [],
         advice: 'deploy a route (without a stack, migrate with the new configuration file), or reroute the events',
       }
     case 'destination-not-configured':
@@ -102,7 +100,9 @@ export function describeDiagnostic(diagnostic: Diagnostic, nowMs: number): Diagn
       const { actor, atMs, reason } = diagnostic
       return {
         title: `${place} is paused`,
-        detail: `paused by ${actor ?? 'an operator'}${atMs === null ? '' : ` ${ago(atMs, nowMs)}`}: ${JSON.stringify(reason)}`,
+        evidence: [
+          `paused by ${actor ?? 'an operator'}${atMs === null ? '' : ` ${ago(atMs, nowMs)}`}: ${JSON.stringify(reason)}`,
+        ],
         advice: 'nothing is delivered there until it is resumed',
       }
     }
@@ -111,7 +111,7 @@ export function describeDiagnostic(diagnostic: Diagnostic, nowMs: number): Diagn
       const state = rejectsAll ? 'it responds, but has rejected all recent requests' : affected ? '' : 'all requests fail'
       return {
         title: `${error.code} at ${place}`,
-        detail: [state, describeShared(shared, error)].filter((part) => part !== '').join('; ') || undefined,
+        evidence: [state, describeShared(shared, error)].filter((part) => part !== ''),
         advice: adviseOnOutage(diagnostic),
       }
     }
@@ -121,7 +121,7 @@ export function describeDiagnostic(diagnostic: Diagnostic, nowMs: number): Diagn
       const faster = remedy === undefined ? '' : `, which is too late for its alarm; ${remedy}`
       return {
         title: `late at ${place}`,
-        detail: throughput === null ? undefined : describeThroughput(throughput),
+        evidence: throughput === null ? [] : [describeThroughput(throughput)],
         advice: throughput?.secondsLeft
           ? `it drains in ${formatAge(throughput.secondsLeft)}${faster}`
           : (remedy ?? 'look at what the pending events wait for'),
@@ -130,7 +130,7 @@ export function describeDiagnostic(diagnostic: Diagnostic, nowMs: number): Diagn
     case 'backlog-growing':
       return {
         title: `the backlog of ${place} grows`,
-        detail: describeThroughput(diagnostic.throughput),
+        evidence: [describeThroughput(diagnostic.throughput)],
         advice: adviseOn(diagnostic.bottleneck),
       }
     case 'events-retrying': {
@@ -139,20 +139,22 @@ export function describeDiagnostic(diagnostic: Diagnostic, nowMs: number): Diagn
         count <= 1 ? `event ${eventId} is rejected repeatedly,` : `${count} events are rejected repeatedly, the oldest`
       return {
         title: `${error.code} at ${place}`,
-        detail: withShared(`${refused} for ${age}${describeBlocked(diagnostic)}`, diagnostic),
+        evidence: [withShared(`${refused} for ${age}${describeBlocked(diagnostic)}`, diagnostic)],
         advice: adviseOnRejections(diagnostic),
       }
     }
     case 'events-failed':
       return {
         title: `${diagnostic.error.code} at ${place}`,
-        detail: withShared(describeFailed(diagnostic, age) + describeBlocked(diagnostic), diagnostic),
+        evidence: [withShared(describeFailed(diagnostic, age) + describeBlocked(diagnostic), diagnostic)],
         advice: adviseOnFailures(diagnostic),
       }
     case 'poison-event':
       return {
         title: `suspected poison event at ${place}`,
-        detail: `${diagnostic.crashes} relays in a row crashed with event ${diagnostic.eventId} in flight${describeBlocked(diagnostic)}`,
+        evidence: [
+          `${diagnostic.crashes} relays in a row crashed with event ${diagnostic.eventId} in flight${describeBlocked(diagnostic)}`,
+        ],
         advice: 'give the relay more memory; if that does not help, discard or reroute the event',
       }
   }
@@ -161,7 +163,7 @@ export function describeDiagnostic(diagnostic: Diagnostic, nowMs: number): Diagn
 /** Says when a pass of the relay or the cleanup ended, and what it did. */
 export function describePass({ atMs, version, totals }: NonNullable<Heartbeats['ended']>, nowMs: number): string {
   const counts = Object.entries(totals).flatMap(([name, value]) =>
-    typeof value === 'number' && value > 0 && !name.startsWith(requestLatencyPrefix) ? [`${name} ${value}`] : [],
+    typeof value === 'number' && value > 0 && !name.includes(':') ? [`${name} ${value}`] : [],
   )
   return `a pass of version ${version} ended ${ago(atMs, nowMs)}: ${counts.length === 0 ? 'nothing to do' : counts.join(', ')}`
 }
@@ -218,7 +220,7 @@ function describeReplicationSlot({ name, state, lagBytes }: ReplicationSlot): Di
   if (state === 'unpublished') {
     return {
       title: "Debezium's publication lacks the inserts into the table debezium_feed",
-      detail: 'events that are handed to Debezium do not reach Kafka',
+      evidence: ['events that are handed to Debezium do not reach Kafka'],
       advice:
         `run ALTER PUBLICATION ${name} ADD TABLE <schema>.debezium_feed, or remove its filters and publish inserts, ` +
         'and replay those events, as the runbook describes under "Replication slot down"',
@@ -228,13 +230,13 @@ function describeReplicationSlot({ name, state, lagBytes }: ReplicationSlot): Di
   if (state === 'missing' || state === 'lost') {
     return {
       title,
-      detail: 'events that are handed to Debezium do not reach Kafka',
+      evidence: ['events that are handed to Debezium do not reach Kafka'],
       advice: 'create the slot and replay those events, as the runbook describes under "Replication slot down"',
     }
   }
   return {
     title,
-    detail: `${Math.ceil(lagBytes / 2 ** 20)} MiB of WAL wait for the connector`,
+    evidence: [`${Math.ceil(lagBytes / 2 ** 20)} MiB of WAL wait for the connector`],
     advice: "check the connector's state and log in Kafka Connect",
   }
 }

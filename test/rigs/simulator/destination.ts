@@ -8,7 +8,7 @@ import type { WrittenEvent } from './service.js'
 
 export const RETRY_AFTER_MS = 2000
 
-const replyWith = (status: number, retryAfter?: string): PublishAnswer =>
+export const replyWith = (status: number, retryAfter?: string): PublishAnswer =>
   classifyReply({ status, retryAfter, date: undefined }, '', 0)
 
 /** The webhook publisher's own code classifies each trouble. */
@@ -43,6 +43,8 @@ export class SimulatedDestination {
   readonly requests: Request[] = []
   /** A script may change the trouble during a run. */
   trouble: Scenario['trouble']
+  /** A script may replace the answer that the trouble gives. */
+  fault: PublishAnswer | undefined
   /** A script may change the pace as a deployment would. It applies from the next pass on. */
   pace: Pace
   #tokens = 0
@@ -81,7 +83,7 @@ export class SimulatedDestination {
 
     if (trouble === 'crash') sender.crash()
     if (trouble === 'hang') for (const event of events) event.copies += 1
-    const fault = trouble === 'none' ? undefined : answers[trouble]
+    const fault = trouble === 'none' ? undefined : (this.fault ?? answers[trouble])
     if (fault !== undefined && !this.#refusesEntries) return fault
     const answerTo = (event: WrittenEvent): EntryAnswer => {
       if (fault?.kind === 'destination-fault' && troubled.includes(event)) return { ...fault, kind: 'refused' }

@@ -45,6 +45,7 @@ interface FleetContext {
 export class Fleet {
   /** A script may change the settings as a deployment would. They apply from the next pass on. */
   settings = defaultSettings
+  passMs = PASS_MS
   claimed = 0
   crashes = 0
   readonly reports: Report[] = []
@@ -67,6 +68,12 @@ export class Fleet {
     })
   }
 
+  /** Starts one more process like the first. */
+  addProcess(): void {
+    const [first] = this.relays
+    if (first !== undefined) this.#spawn(this.#runProcess({ ...first, name: `added relay ${this.#running.length}` }, 0))
+  }
+
   /** In `drain`, the doorbell invokes the next relay, whether or not a pass is running. */
   ring(): void {
     const relay = this.relays[this.#passes % this.relays.length]
@@ -85,7 +92,7 @@ export class Fleet {
   }
 
   async #runProcess(relay: Relay, offset: number): Promise<void> {
-    for (let passMs = PASS_MS * (1 - offset); !this.#stop.signal.aborted; passMs = PASS_MS) {
+    for (let passMs = this.passMs * (1 - offset); !this.#stop.signal.aborted; passMs = this.passMs) {
       if ((await this.#pass(relay, passMs)) === 'crashed') await this.context.clock.sleep(RESTART_MS)
     }
   }
@@ -103,7 +110,7 @@ export class Fleet {
   async #invoke(relay: Relay): Promise<void> {
     const { clock, executor } = this.context
     const store = relay.product.createOutboxStore(executor, { schema: 'outbox' })
-    while ((await this.#pass(relay, PASS_MS)) === 'crashed') {
+    while ((await this.#pass(relay, this.passMs)) === 'crashed') {
       const holder = `restart ${this.crashes}`
       await clock.sleep(RESTART_MS)
       if (!(await store.takeSlot({ kind: 'restart', holder, slots: MAX_RESTARTS, holdMs: RESTART_WINDOW_MS }))) return

@@ -42,6 +42,8 @@ const defaultOptions = {
   earlier: 0,
   /** 1 gives bad events a type of their own. */
   othertype: 0,
+  /** 1 gives bad events a version of their own. */
+  otherversion: 0,
   /** The events that the service writes in a second. */
   rate: 10,
   /** Further events at the onset, behind those of the scope. */

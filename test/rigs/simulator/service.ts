@@ -50,7 +50,7 @@ export class SimulatedService {
   async write(groups: readonly EventGroup[]): Promise<void> {
     const rows = groups.flatMap(({ count, isBad }) => Array.from({ length: count }, () => this.#newRow(isBad)))
     if (rows.length === 0) return
-    const sql = `INSERT INTO outbox.events (id, event_type, ordering_key, payload) VALUES ${rows.join(', ')}`
+    const sql = `INSERT INTO outbox.events (id, event_type, event_version, ordering_key, payload) VALUES ${rows.join(', ')}`
     await this.executor.execute({ sql, repeatable: false })
     this.onCommit()
   }
@@ -61,14 +61,15 @@ export class SimulatedService {
   }
 
   #newRow(isBad: boolean): string {
-    const { keys, othertype } = this.scenario
+    const { keys, othertype, otherversion } = this.scenario
     const id = this.random.uuid()
     const key = isBad ? `bad${Math.floor(this.random.next() * 2 * keys)}` : `key${Math.floor(this.random.next() * keys)}`
     const previous = keys === 0 ? undefined : this.#lastOfKey.get(key)
     const event = { id, isBad, writtenMs: this.clock.nowMs(), previous, acceptedMs: Infinity, copies: 0 }
     this.events.set(id, event)
     this.#lastOfKey.set(key, event)
-    return `('${id}', '${isBad && othertype === 1 ? 'Other' : 'Usual'}', ${keys === 0 ? 'NULL' : `'${key}'`}, '{}')`
+    const version = isBad && otherversion === 1 ? 2 : 1
+    return `('${id}', '${isBad && othertype === 1 ? 'Other' : 'Usual'}', ${version}, ${keys === 0 ? 'NULL' : `'${key}'`}, '{}')`
   }
 
   #hasRecovered(): boolean {

@@ -26,12 +26,14 @@ export interface Run extends World {
 export interface SimulationOptions {
   /** The same seed gives the same run. The default is 1. */
   readonly seed?: number
+  /** The length of a relay pass. The default is that of the product. */
+  readonly passMs?: number
   /** Runs beside the scenario from its start, and the run lasts until both have ended. It must wait only on the world's parts. */
   readonly script?: (world: World) => Promise<unknown>
 }
 
 /** Runs the real relay passes over the real SQL, between a scripted service and a scripted destination. */
-export async function simulate(lab: Lab, scenario: Scenario, { seed = 1, script }: SimulationOptions = {}): Promise<Run> {
+export async function simulate(lab: Lab, scenario: Scenario, { seed = 1, passMs, script }: SimulationOptions = {}): Promise<Run> {
   const earlier = scenario.earlier > 0 ? await loadProduct(EARLIER_RELEASE) : lab.product
   const relays = Array.from({ length: scenario.relays }, (_, index) => ({
     name: `relay ${index + 1}`,
@@ -42,6 +44,7 @@ export async function simulate(lab: Lab, scenario: Scenario, { seed = 1, script 
   const service = new SimulatedService(scenario, executor, clock, seeded(seed, 'service'))
   const destination = new SimulatedDestination(scenario, service.events, clock, seeded(seed, 'destination'))
   const fleet = new Fleet(relays, { scenario, seed, clock, executor, destination })
+  fleet.passMs = passMs ?? fleet.passMs
   const world = { scenario, clock, executor, service, destination, fleet }
   service.onCommit = () => fleet.ring()
 
