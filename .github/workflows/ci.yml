@@ -5,6 +5,10 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
+  # These two run the stages of `npm run check:full`.
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
 
 permissions:
   contents: read
@@ -19,7 +23,9 @@ jobs:
         with:
           persist-credentials: false
       - id: list
-        run: echo "names=$(.ci/run --list | jq --raw-input --null-input --compact-output '[inputs]')" >> "$GITHUB_OUTPUT"
+        run: echo "names=$(.ci/run "$LIST" | jq --raw-input --null-input --compact-output '[inputs]')" >> "$GITHUB_OUTPUT"
+        env:
+          LIST: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '--list-full' || '--list' }}
 
   check:
     name: ${{ matrix.stage }}
@@ -29,7 +35,7 @@ jobs:
       matrix:
         stage: ${{ fromJSON(needs.stages.outputs.names) }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 20
+    timeout-minutes: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 360 || 20 }}
     # .ci/run installs Debian packages. The tests kill processes, which an init process has to reap.
     container:
       image: node:20-bookworm
