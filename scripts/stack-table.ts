@@ -1,14 +1,44 @@
-// What docs/reference/configuration.md says of the stack's configuration, from its schema. Written by settings-table.ts.
+// The tables of docs/reference/configuration.md, from the schema of the file. settings-table.ts puts them into the page.
 import { z } from 'zod'
 import type { PropertyDoc } from '../src/destinations/shared/config-property.js'
 import { whatItMustBe } from '../src/config/problem.js'
 import { stackConfigSchema } from '../src/config/file/schema.js'
+import { tuningNames } from '../src/config/relay-tuning.js'
+import { relaySettings } from '../src/config/settings.js'
+import { rangeOf } from './config-schema.js'
 
-/** The stack's own properties: each with what it may be, its default and its meaning. */
-export const stackTable = (): readonly string[] => table(rows(stackConfigSchema, ''))
+type Table = readonly string[]
+type Property = keyof typeof stackConfigSchema.shape
 
-/** What destinations have in common, and then what each kind has besides. */
-export function destinationTables(): readonly string[] {
+/** The properties of each table. */
+const topics: Readonly<Record<string, readonly Property[]>> = {
+  installation: ['installation', 'source', 'schema', 'schemaManagement', 'takeOverFrom'],
+  cluster: ['cluster'],
+  functions: ['profile', 'tickMinutes', 'relays', 'relayMemoryMiB', 'reservedConcurrency'],
+  retention: ['retentionDays', 'failedRetentionDays', 'logRetentionDays'],
+  monitoring: ['alarms', 'dashboard', 'canary', 'canaryMinutes', 'tracing', 'openTelemetry'],
+  network: ['connection', 'network'],
+  security: ['passwordRotationDays', 'userSecretsKeyArn', 'permissionsBoundaryArn', 'tags'],
+}
+const withOwnSection: readonly Property[] = ['$schema', 'destinations', 'routes', 'relay']
+
+/** Returns each table by the name with which the page asks for it. */
+export function configurationTables(): Readonly<Record<string, Table>> {
+  const placed: readonly string[] = [...withOwnSection, ...Object.values(topics).flat()]
+  const missing = Object.keys(stackConfigSchema.shape).find((name) => !placed.includes(name))
+  if (missing !== undefined) throw new Error(`${missing} is in no table: add it to a topic in scripts/stack-table.ts`)
+
+  const tableOf = (names: readonly Property[]): Table =>
+    table(names.flatMap((name) => rows(z.object({ [name]: stackConfigSchema.shape[name] }), '')))
+  return {
+    ...Object.fromEntries(Object.entries(topics).map(([topic, names]) => [topic, tableOf(names)])),
+    ...destinationTables(),
+    relay: relayTable(),
+  }
+}
+
+/** Returns the table of what all destinations have in common, and one for each kind with what it has besides. */
+function destinationTables(): Readonly<Record<string, Table>> {
   const { valueType } = stackConfigSchema.shape.destinations
   const kinds = (valueType as z.ZodType as z.ZodDiscriminatedUnion<readonly z.ZodObject[]>).options.map((kind) => {
     const [type] = (kind.shape.type as z.ZodLiteral<string>).values
@@ -16,24 +46,21 @@ export function destinationTables(): readonly string[] {
   })
   const isCommon = (row: string) => kinds.every((kind) => kind.rows.includes(row))
   const types = `| \`type\` | ${shown(kinds.map(({ type }) => type))} | required | The kind of destination |`
-  return [
-    ...table([types, ...(kinds[0]?.rows ?? []).filter(isCommon)]),
-    ...kinds.flatMap((kind, index) => {
-      const own = kind.rows.filter((row) => !isCommon(row))
-      // Rows that an earlier kind has too, such as those of the credentials, stand only in its table.
-      const shared = (other: typeof kind): number => own.filter((row) => other.rows.includes(row)).length
-      const [earlier] = kinds
-        .slice(0, index)
-        .filter(shared)
-        .toSorted((one, other) => shared(other) - shared(one))
-      const repeated = own.filter((row) => earlier?.rows.includes(row))
-      const asEarlier = earlier === undefined ? '' : ` ${repeated.map(propertyOf).join(', ')} as \`${earlier.type}\` does, and`
-      return ['', `**\`${kind.type}\`** also has${asEarlier}:`, '', ...table(own.filter((row) => !repeated.includes(row)))]
-    }),
-  ]
+  return {
+    destinations: table([types, ...(kinds[0]?.rows ?? []).filter(isCommon)]),
+    ...Object.fromEntries(kinds.map((kind) => [kind.type, table(kind.rows.filter((row) => !isCommon(row)))])),
+  }
 }
 
-const propertyOf = (row: string): string => row.slice('| '.length, row.indexOf(' | '))
+const relayTable = (): Table => [
+  '| property | default | range | unit | meaning |',
+  '| --- | --- | --- | --- | --- |',
+  ...tuningNames.map((name) => {
+    const setting = relaySettings[name]
+    const { min, max } = rangeOf(setting)
+    return `| \`${name}\` | ${setting.default} | ${min} to ${max} | ${setting.unit} | ${setting.doc} |`
+  }),
+]
 
 const table = (rows: readonly string[]): readonly string[] => [
   '| property | value | default | meaning |',

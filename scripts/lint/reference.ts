@@ -3,6 +3,9 @@ import { alarmCatalogue, runbook } from '../../lib/monitoring/alarm-catalogue.js
 import { createProgram } from '../../src/cli/main.js'
 import { filterFlags } from '../../src/cli/options/filter.js'
 import { exitCodeLines } from '../../src/cli/output/exit-code.js'
+import { MAX_DEPTH, MAX_VALUES } from '../../src/config/file/document.js'
+import { parseStackConfig } from '../../src/config/file/parse.js'
+import { MAX_FILE_MEBIBYTES } from '../../src/config/file/text.js'
 import { alarmSettings, stackSettings } from '../../src/config/stack-settings.js'
 import { MAX_ENTRIES as EVENTBRIDGE_ENTRIES } from '../../src/destinations/eventbridge/connect.js'
 import { MAX_ENTRIES as EVENTBRIDGE_V2_ENTRIES } from '../../src/destinations/eventbridgev2/connect.js'
@@ -37,6 +40,20 @@ function* generatedPagesAreCurrent(): Iterable<Problem> {
       yield { ...problem, message: 'the page differs from the code: run "npx tsx scripts/settings-table.ts"' }
     }
   }
+}
+
+/** Each example adds to the complete file with which the page begins. */
+function* configurationExamplesAreValid(): Iterable<Problem> {
+  const file = 'docs/reference/configuration.md'
+  const complete = JSON.parse(read('examples/config/existing-cluster.json')) as object
+  for (const { text, line } of find(read(file), /^```json\n([^]*?)^```$/gm)) {
+    try {
+      parseStackConfig({ ...complete, ...(JSON.parse(text) as object) })
+    } catch (error) {
+      yield { file, line, message: String(error) }
+    }
+  }
+  yield* requireTexts(file, [`${MAX_FILE_MEBIBYTES} MiB, ${MAX_VALUES.toLocaleString('en')} values and ${MAX_DEPTH} levels`])
 }
 
 function* releasedCopiesAreCurrent(): Iterable<Problem> {
@@ -123,6 +140,7 @@ function* phpComesFromExamples(): Iterable<Problem> {
 
 export const referenceRules: readonly Rule[] = [
   generatedPagesAreCurrent,
+  configurationExamplesAreValid,
   releasedCopiesAreCurrent,
   commandLineMatchesHelp,
   constructPageListsProps,
