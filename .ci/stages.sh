@@ -32,6 +32,7 @@ stage_static() {
   need mysql-8.4 actionlint
   for script in lint types imports unused; do check npm run --silent "$script"; done
   check npm run --silent schema -- --check
+  check npx tsx scripts/transcripts.ts --check
   check actionlint .github/workflows/*.yml
 }
 
