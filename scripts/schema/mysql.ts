@@ -11,8 +11,10 @@ const VERSION = '8.4.'
 /** information_schema escapes the quotes in an expression, and marks each string with its character set. */
 const expression = (column: string): string => String.raw`REPLACE(REPLACE(${column}, '\\\'', '\''), '_utf8mb4\'', '\'')`
 
-const columnList =
-  "CONCAT('(', GROUP_CONCAT(i.column_name, IF(i.collation = 'D', ' DESC', '') ORDER BY i.seq_in_index SEPARATOR ', '), ')')"
+const columnList = `CONCAT('(', GROUP_CONCAT(
+    i.column_name, COALESCE(CONCAT('(', i.sub_part, ')'), ''), IF(i.collation = 'D', ' DESC', '')
+    ORDER BY i.seq_in_index SEPARATOR ', '
+  ), ')')`
 
 const tablesSql = `
   SELECT

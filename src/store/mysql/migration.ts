@@ -156,7 +156,8 @@ async function define(
   try {
     for (const sql of [openSession, ...statements, resetSession]) {
       const statement = { sql: inSchema(sql, context.schema), repeatable: false, longRunning: true, resetBy: resetSession }
-      await session.execute(statement, context)
+      // An index may take longer than the Data API's 45 seconds. Later attempts wait for its build, until one finds it done.
+      await session.execute({ ...statement, continueAfterTimeout: /^ALTER TABLE \S+ ADD (UNIQUE )?KEY /.test(sql) }, context)
     }
   } catch (error) {
     if (!(error instanceof SqlError)) throw error

@@ -32,7 +32,7 @@ export const tables: MigrationEngine['tables'] = (schema) => ({
   repeatable: true,
 })
 
-/** An index on a queue of this size is built in a fraction of a second. */
+/** An index on a table of this size is built in a fraction of a second. */
 const SMALL_TABLE_BYTES = 16 * 2 ** 20
 
 const catalogueSql = `
@@ -56,7 +56,7 @@ const catalogueSql = `
   UNION ALL
   SELECT 'small table ' || r.name, ''
   FROM relations r
-  WHERE CASE WHEN r.relkind = 'r' AND r.name = 'queue' THEN pg_relation_size(r.oid) < ${SMALL_TABLE_BYTES} END
+  WHERE CASE WHEN r.relkind = 'r' AND r.name IN ('queue', 'receipts') THEN pg_relation_size(r.oid) < ${SMALL_TABLE_BYTES} END
   UNION ALL
   SELECT 'column ' || r.name || '.' || a.attname,
          replace(replace(replace(format_type(a.atttypid, a.atttypmod), chr(34), ''), ' with time zone', 'tz'),

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto'
+import type { ExecuteStatementCommandInput } from '@aws-sdk/client-rds-data'
 import { afterAll, describe, expect, it, vi } from 'vitest'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import { createRdsDataClient } from '../../../src/db/data-api/client.js'
@@ -64,12 +65,15 @@ describe('a migration', () => {
     expect(await collation()).toEqual(before)
   })
 
-  it('installs the outbox in fewer than 1,000 calls of the Data API', async () => {
+  it('installs the outbox in fewer than 1,000 calls of the Data API, whose timeout ends no build of an index', async () => {
     const client = createRdsDataClient(api.clientConfig)
     const send = vi.spyOn(client, 'send')
     expect((await migrate(createDataApiDatabase({ client, ...api }), within(altered))).applied).toHaveLength(files.length)
     expect(send.mock.calls.length).toBeGreaterThan(files.length)
     expect(send.mock.calls.length).toBeLessThan(1000)
+    const inputs = send.mock.calls.map(([{ input }]) => input as ExecuteStatementCommandInput)
+    const builds = inputs.filter(({ sql }) => sql?.includes(' ADD KEY '))
+    expect(new Set(builds.map(({ continueAfterTimeout }) => continueAfterTimeout))).toEqual(new Set([true]))
   })
 
   it('rejects a file that was edited after it was applied', async () => {

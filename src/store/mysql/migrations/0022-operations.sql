@@ -1,0 +1,5 @@
+-- A search finds the deliveries or discards of one destination without reading other receipts.
+ALTER TABLE outbox.receipts ADD KEY receipts_outcome (outcome, destination, at), ALGORITHM=INPLACE, LOCK=NONE
+//
+-- The same holds for an error code. A whole one could exceed the size of an index entry.
+ALTER TABLE outbox.receipts ADD KEY receipts_error (error_code(100), at), ALGORITHM=INPLACE, LOCK=NONE
