@@ -2,8 +2,8 @@
 //   dist/lambdas/<name>/   a handler and its chunks, ready for Code.fromAsset; migrate has its SQL beside it
 //   dist/local/            the process that runs a handler on a laptop, and the emulator of SQS and SNS
 //   dist/console/          the page of `outbox console`
-//   dist/esm/              what the package's entry points and its command reach, transpiled file by file, with the SQL where
-//                          it is looked for
+//   dist/esm/              what the package's entry points reach, transpiled file by file, with the SQL where it is looked for
+//   dist/esm/bin/          the command and its chunks
 // (build-package.mjs adds CommonJS and types.)
 // Nothing is built if no source has changed. Files are replaced atomically, so several builds may run at once.
 import { build as bundle } from 'esbuild'
@@ -222,20 +222,60 @@ const withoutPackagesInMaps = {
 
 /** No type is checked here (`npm run types` does); imports already end in `.js`, so each file stands as it is. */
 async function transpileTree() {
-  const sources = await reachedFrom([...Object.values(entryPoints), command])
+  const sources = await reachedFrom(Object.values(entryPoints))
   const written = await Promise.all(
     sources.map(async (source) => {
       const file = path.join('dist/esm', source.replace(/\.ts$/, '.js'))
-      const code = await transpile(source, { format: 'esm' })
-      const isCommand = source === command
-      await replaceFile(file, isCommand && !code.startsWith('#!') ? `#!/usr/bin/env node\n${code}` : code)
-      if (isCommand) await chmod(path.join(root, file), 0o755)
+      await replaceFile(file, await transpile(source, { format: 'esm' }))
       return file
     }),
   )
+  written.push(...(await bundleCommand()))
   const copied = await copySql('src', 'dist/esm/src')
   await removeOthers('dist/esm', '.js', written)
   return [...written, ...copied]
+}
+
+/** Loading its several hundred modules one by one would take most of a command's time. A hundred of those are zod's. */
+async function bundleCommand() {
+  const { outputFiles } = await bundle({
+    absWorkingDir: root,
+    entryPoints: [command],
+    outdir: 'dist/esm/bin',
+    bundle: true,
+    splitting: true,
+    platform: 'node',
+    format: 'esm',
+    target,
+    external: Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies }).filter((name) => name !== 'zod'),
+    keepNames: true,
+    plugins: [withVersionInlined, withoutUnusedData, besideTheTree],
+    write: false,
+    logLevel: 'silent',
+  })
+  const entry = path.join('dist/esm', command.replace(/\.ts$/, '.js'))
+  const files = new Map(outputFiles.map((output) => [path.relative(root, output.path), output.contents]))
+  // The entry is written last, so that it never names a chunk that does not exist yet.
+  for (const [file, contents] of files) if (file !== entry) await replaceFile(file, contents)
+  await replaceFile(entry, files.get(entry))
+  await chmod(path.join(root, entry), 0o755)
+  return [...files.keys()]
+}
+
+/** Lets the command use the self-contained modules of dist/esm, and find the SQL and the page as a module there does. */
+const besideTheTree = {
+  name: 'beside-the-tree',
+  setup({ onResolve, onLoad }) {
+    const inTree = (file) => `../${path.relative(root, file).replaceAll(path.sep, '/').replace(/\.ts$/, '.js')}`
+    for (const source of selfContainedModules) {
+      const filter = new RegExp(`/${path.basename(source, '.ts')}\\.js$`)
+      onResolve({ filter }, () => ({ path: inTree(path.join(root, source)), external: true }))
+    }
+    onLoad({ filter: /\.ts$/ }, ({ path: file }) => ({
+      contents: readSource(file).replaceAll('import.meta.url', `new URL('${inTree(file)}', import.meta.url).href`),
+      loader: 'ts',
+    }))
+  },
 }
 
 /**

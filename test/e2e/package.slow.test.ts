@@ -130,7 +130,10 @@ describe("the package's imports", () => {
       [`${kind}/src/runtime/process/index.js`, [dataApi, secrets, ...local, ...clients]] as const,
     ]),
     ['local/fauxqs.cjs', []],
-    ['esm/bin/outbox.js', [dataApi, secrets, '@aws-sdk/client-sts', 'commander', ...local, ...clients]],
+    [
+      'esm/bin/outbox.js',
+      [dataApi, secrets, '@aws-sdk/client-sts', 'commander', ...local.filter((name) => name !== 'zod'), ...clients],
+    ],
     ...['local/lambda-host', ...['relay', 'cleanup', 'monitor', 'migrate', 'canary'].map((name) => `lambdas/${name}/index`)].map(
       (file) => [`${file}.mjs`, []] as const,
     ),
