@@ -86,7 +86,9 @@ const program = (more: readonly string[]): ServerProgram => ({
         ...['/bin/sh', '-c', 'echo $$ > "$0" && exec "$@"', pidFile],
         ...[mysqld, ...settings, `--pid-file=${pidFile}`, `--tmpdir=${temporary}`, `--init-file=${firstSql}`],
         ...['--bind-address=127.0.0.1', `--port=${port}`, '--socket=', '--mysqlx=OFF', '--skip-name-resolve'],
-        ...['--default-time-zone=+00:00', '--max-connections=300', '--performance-schema=OFF', ...more],
+        ...['--default-time-zone=+00:00', '--max-connections=300', '--performance-schema=OFF'],
+        // Spinning and threads of its own for the log pay off only on a machine with many idle cores.
+        ...['--innodb-log-writer-threads=OFF', '--innodb-sync-spin-loops=0', '--innodb-log-wait-for-flush-spin-hwm=0', ...more],
       ],
     }
   },
