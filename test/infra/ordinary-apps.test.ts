@@ -20,11 +20,6 @@ import { policyStatements, propsOf, resourcesOf, temporaryApp, warningIdsOf } fr
 
 const env = { account: '111122223333', region: 'eu-central-1' }
 
-function newApp() {
-  const app = temporaryApp()
-  app.node.setContext('aws:cdk:disable-asset-staging', true)
-  return app
-}
 const stackIn = (scope: cdk.Stage, id = 'Shop', props: cdk.StackProps = {}) => new cdk.Stack(scope, id, { env, ...props })
 const outboxIn = (stack: cdk.Stack, changes: object = {}) => new OutboxRelay(stack, 'Outbox', propsOf(stack, changes))
 const secretIn = (stack: cdk.Stack, id = 'Login') => Secret.fromSecretNameV2(stack, id, id)
@@ -129,21 +124,21 @@ describe('context lookups', () => {
       },
     ],
   ])('the first synthesis ends, and asks for %s', (_, props) => {
-    const app = newApp()
+    const app = temporaryApp()
     const stack = stackIn(app)
     outboxIn(stack, props(stack))
     expect(app.synth().manifest.missing).not.toHaveLength(0)
   })
 
   it('the second synthesis checks the value that was looked up, even one that looks like a dummy', () => {
-    const app = newApp()
+    const app = temporaryApp()
     app.node.setContext(`ssm:account=${env.account}:parameterName=schema:region=${env.region}`, 'dummy-value-for-schema')
     const stack = stackIn(app)
     expect(() => outboxIn(stack, { schema: StringParameter.valueFromLookup(stack, 'schema') })).toThrow(/^schema must be/)
   })
 
   it('a cluster that was looked up has no secret, and the error says what to write', () => {
-    const stack = stackIn(newApp())
+    const stack = stackIn(temporaryApp())
     expect(() => outboxIn(stack, { cluster: cluster(stack) })).toThrow(
       'cluster: { clusterArn: cluster.clusterArn, secret, database }',
     )
@@ -214,7 +209,7 @@ describe('several stacks', () => {
       },
     ],
   ])('a service %s may invoke the relay by its %s', (_, how, build) => {
-    const app = newApp()
+    const app = temporaryApp()
     const { stack, outbox } = build(app, stackIn(app))
     const invoke = policyStatements(synthesise(stack), 'AWS::IAM::Policy').filter(
       ({ Action }) => Action === 'lambda:InvokeFunction',
@@ -234,7 +229,7 @@ describe('several stacks', () => {
     ['queue', (shop, other) => outboxIn(shop, { destinations: { queue: new Queue(other, 'Queue') } }), 'needs Other/Shop/Queue/'],
     ["service's cluster", (shop, other) => writeFrom(other, outboxIn(shop, clusterIn(shop))), 'Service needs Shop/Database/'],
   ])('a %s in another stage is refused', (_, build, message) => {
-    const app = newApp()
+    const app = temporaryApp()
     const shop = stackIn(app)
     expect(() => [build(shop, stackIn(new cdk.Stage(app, 'Other'))), app.synth()]).toThrow(
       new RegExp(`${message}.*which is in another stage`),
@@ -242,7 +237,7 @@ describe('several stacks', () => {
   })
 
   it('a service in another account gets a warning', () => {
-    const app = newApp()
+    const app = temporaryApp()
     const shop = stackIn(app)
     writeFrom(stackIn(app, 'Partner', { env: { ...env, account: '444455556666' } }), outboxIn(shop))
     expect(warningIdsOf(shop)).toEqual(['writerInOtherAccount'])
@@ -252,7 +247,7 @@ describe('several stacks', () => {
 describe('governed roles', () => {
   /** An outbox with every role that there is. */
   function governed(govern: (stack: cdk.Stack) => void, props: cdk.StackProps = {}) {
-    const stack = stackIn(newApp(), 'Shop', props)
+    const stack = stackIn(temporaryApp(), 'Shop', props)
     govern(stack)
     outboxIn(stack, { canary: 'on', vpc: ec2.Vpc.fromVpcAttributes(stack, 'Vpc', vpcAttributes) })
     return stack
@@ -365,7 +360,7 @@ describe('governed roles', () => {
       },
     ],
   ])('%s gets the warning %s', (_, id, build) => {
-    const stack = stackIn(newApp())
+    const stack = stackIn(temporaryApp())
     build(stack)
     expect(warningIdsOf(stack)).toContain(id)
   })
@@ -375,7 +370,7 @@ it.each([
   [128, ['littleMemory']],
   [192, []],
 ])('a relay with %i MiB gets the warnings %j', (mebibytes, ids) => {
-  const stack = stackIn(newApp())
+  const stack = stackIn(temporaryApp())
   outboxIn(stack, { relayMemory: cdk.Size.mebibytes(mebibytes) })
   expect(warningIdsOf(stack)).toEqual(ids)
 })

@@ -1,13 +1,14 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { App, Stack } from 'aws-cdk-lib'
+import { type App, Stack } from 'aws-cdk-lib'
 import { Template } from 'aws-cdk-lib/assertions'
 import { EventBus } from 'aws-cdk-lib/aws-events'
 import { Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import { OutboxDestination, type OutboxRelayProps } from '../../lib/index.js'
 import { OutboxRelayStack } from '../../lib/stack/outbox-relay-stack.js'
 import { parseStackConfig } from '../../src/config/file/parse.js'
+import { createApp } from '../support/cdk-app.js'
 
 /** A resource as a template has it. */
 export interface Resource {
@@ -20,9 +21,6 @@ export interface Resource {
 export const exampleConfig = (): Record<string, unknown> =>
   JSON.parse(readFileSync('examples/config/existing-cluster.json', 'utf8')) as Record<string, unknown>
 
-// CDK's own template rules take seconds to load in every file: app.slow.test.ts runs them, by the real command
-process.env.CDK_VALIDATION = 'false'
-
 const assemblies: string[] = []
 
 const { context } = JSON.parse(readFileSync('cdk.json', 'utf8')) as { readonly context: Record<string, unknown> }
@@ -31,7 +29,7 @@ const { context } = JSON.parse(readFileSync('cdk.json', 'utf8')) as { readonly c
 export function temporaryApp(): App {
   const outdir = mkdtempSync(path.join(tmpdir(), 'outbox-synth-'))
   assemblies.push(outdir)
-  return new App({ outdir, context, analyticsReporting: false })
+  return createApp(outdir, context)
 }
 
 export function removeAssemblies(): void {

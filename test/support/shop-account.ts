@@ -7,21 +7,19 @@ import { EventBridge } from '@aws-sdk/client-eventbridge'
 import { ExecuteStatementCommand } from '@aws-sdk/client-rds-data'
 import { SecretsManager } from '@aws-sdk/client-secrets-manager'
 import { DeleteMessageCommand } from '@aws-sdk/client-sqs'
-import { App, Stack } from 'aws-cdk-lib'
+import { Stack } from 'aws-cdk-lib'
 import { CfnRule, EventBus } from 'aws-cdk-lib/aws-events'
 import { type CfnSecret, Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Queue } from 'aws-cdk-lib/aws-sqs'
 import { afterAll, inject, onTestFinished } from 'vitest'
 import { OutboxRelay, type OutboxRelayProps } from '../../lib/index.js'
 import { ACCOUNT, REGION } from '../../src/local/protocol/service-call.js'
+import { createApp } from './cdk-app.js'
 import { startCloudFormationEndpoint } from './cloudformation-endpoint.js'
 import { PlayedStack, type Resources } from './cloudformation-player.js'
 import { received, sdkOptions } from './local-services.js'
 import { runOutbox } from './outbox-command.js'
 import { startTestStack } from './test-stack.js'
-
-// The CDK's own template rules take seconds to load.
-process.env.CDK_VALIDATION = 'false'
 
 /** One version of the team's CDK app. */
 export interface ShopApp extends Pick<OutboxRelayProps, 'installation' | 'takeOverFrom' | 'source' | 'schema' | 'routes'> {
@@ -65,7 +63,7 @@ export async function startShopAccount() {
     const { stackId = 'Shop', id = 'Outbox', destination = 'orders', target, cluster, masterSecret, relaySecret, ...props } = app
     if (id === null) return {}
     const outdir = mkdtempSync(path.join(tmpdir(), 'outbox-synth-'))
-    const root = new App({ outdir, context: { 'aws:cdk:disable-asset-staging': true }, analyticsReporting: false })
+    const root = createApp(outdir)
     const stack = new Stack(root, team + stackId, { env: { account: ACCOUNT, region: REGION } })
     const queue = (name: string) => Queue.fromQueueAttributes(stack, name, { queueArn: queueArn(name), queueUrl: queues[name]! })
     const bus = typeof target === 'object' ? new EventBus(stack, 'Bus', { eventBusName: team + target.busName }) : undefined

@@ -1,20 +1,20 @@
 import { mkdtempSync, readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
-import { App, Duration, Stack } from 'aws-cdk-lib'
+import { type App, Duration, Stack } from 'aws-cdk-lib'
 import { Annotations, Match, Template } from 'aws-cdk-lib/assertions'
 import type { Metric } from 'aws-cdk-lib/aws-cloudwatch'
 import { Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Queue } from 'aws-cdk-lib/aws-sqs'
 import { describe, expect, it } from 'vitest'
 import * as current from '../../lib/index.js'
+import { createApp } from '../support/cdk-app.js'
 import { firstRelease, loadReleased, scratchFolder } from './programs-support.js'
 
-process.env.CDK_VALIDATION = 'false'
 const released = loadReleased('lib/index.js') as typeof current
 const scratch = await scratchFolder()
 const readJson = (file: string): unknown => JSON.parse(readFileSync(path.join(firstRelease, file), 'utf8'))
 const { context } = readJson('cdk.json') as { context: Record<string, unknown> }
-const createApp = (): App => new App({ context, outdir: mkdtempSync(path.join(scratch, 'app-')) })
+const newApp = (): App => createApp(mkdtempSync(path.join(scratch, 'app-')), context)
 
 /** The resources that hold data, and the properties whose change would replace them or reset a password. */
 const IDENTIFYING_PROPERTIES = {
@@ -49,7 +49,7 @@ function resourcesWithData(stack: Stack): Record<string, unknown[]> {
 }
 
 function stackOf(release: typeof current, json: unknown): current.OutboxRelayStack {
-  return new release.OutboxRelayStack(createApp(), 'outbox', { config: release.parseStackConfig(json) })
+  return new release.OutboxRelayStack(newApp(), 'outbox', { config: release.parseStackConfig(json) })
 }
 
 describe('the configuration files of 6b76a10', () => {
@@ -79,7 +79,7 @@ describe('the configuration files of 6b76a10', () => {
 
 describe('an app with the construct of 6b76a10', () => {
   function createOutbox({ OutboxRelay, OutboxDestination }: typeof current): current.OutboxRelay {
-    const stack = new Stack(createApp(), 'Shop')
+    const stack = new Stack(newApp(), 'Shop')
     const outbox = new OutboxRelay(stack, 'Outbox', {
       cluster: {
         clusterArn: 'arn:aws:rds:eu-central-1:111122223333:cluster:orders',

@@ -1,0 +1,23 @@
+import { App, FileSystem } from 'aws-cdk-lib'
+
+// The CDK's own template rules take seconds to load. test/infra/app.slow.test.ts runs them, by the real command.
+process.env.CDK_VALIDATION = 'false'
+
+// Each app would read and hash the handlers again, although they do not change during a run.
+const fingerprint = FileSystem.fingerprint.bind(FileSystem)
+const fingerprints = new Map<string, string>()
+FileSystem.fingerprint = (folder, options) => {
+  const key = JSON.stringify([folder, options])
+  if (!fingerprints.has(key)) fingerprints.set(key, fingerprint(folder, options))
+  return fingerprints.get(key)!
+}
+
+/** Creates an app that synthesises the same templates as any other, but no copies of assets, stack traces or `tree.json`. */
+export const createApp = (outdir: string, context: Readonly<Record<string, unknown>> = {}): App =>
+  new App({
+    outdir,
+    context: { ...context, 'aws:cdk:disable-asset-staging': true, 'aws:cdk:disable-creation-stack-traces': true },
+    analyticsReporting: false,
+    stackTraces: false,
+    treeMetadata: false,
+  })
