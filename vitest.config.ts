@@ -7,9 +7,10 @@ import { chromiumPath, hasChromium } from './test/support/chromium.js'
 type Options = NonNullable<TestProjectInlineConfiguration['test']>
 
 // No project has an `exclude`, because it would override the one with which `npm test` leaves out the slow files.
+// With `maxWorkers: 0`, a project follows the run, and so the flag `--maxWorkers`, which an inherited number would override.
 const project = (name: string, include: string[], options: Options): TestProjectInlineConfiguration => ({
   extends: true,
-  test: { name, include, testTimeout: 120_000, hookTimeout: 120_000, ...options },
+  test: { name, include, maxWorkers: 0, testTimeout: 120_000, hookTimeout: 120_000, ...options },
 })
 
 const postgres: Options = { globalSetup: ['test/support/global-setup.ts'] }
@@ -56,6 +57,10 @@ export default defineConfig({
   test: {
     // Most tests wait for a database, a timer or a process, so more files run at once than there are cores.
     maxWorkers: 4,
+    // A worker lives too briefly to gain from V8's most expensive optimisation.
+    execArgv: ['--no-turbo-inlining'],
+    // Each file is transformed once, and not again for each project and run.
+    experimental: { fsModuleCache: true },
     expect: { poll: { timeout: 15_000 } },
     // On Node.js 20, each process would print this warning of seven lines.
     env: { AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true' },
