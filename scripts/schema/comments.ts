@@ -44,7 +44,7 @@ export const tableComments: Readonly<Record<string, TableComments>> = {
       headers: 'A JSON object.',
       payload: 'JSON text, which is delivered byte for byte.',
       idempotency_key: 'Prevents a second event with the same key while this one is stored.',
-      available_at: 'Schedules the event. It is due at once if this is null.',
+      available_at: 'Schedules the event. It is due at once if this is null, or at most one second ahead with an ordering key.',
       created_at: 'When the event was written.',
     },
   },
@@ -265,6 +265,7 @@ export const tableComments: Readonly<Record<string, TableComments>> = {
       source: 'Refers to adoptions.source.',
       listed: 'The number of pending rows. It is null until they have been listed.',
       moved: 'The position of the last row that was moved.',
+      progressed_at: 'When a batch last sent pending or held rows.',
     },
   },
   pending_rows: {

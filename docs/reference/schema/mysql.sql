@@ -35,7 +35,7 @@ CREATE TABLE events (
   -- Prevents a second event with the same key while this one is stored.
   idempotency_key varchar(255)
     CONSTRAINT idempotency_key_length CHECK (length(idempotency_key) between 1 and 255),
-  -- Schedules the event. It is due at once if this is null.
+  -- Schedules the event. It is due at once if this is null, or at most one second ahead with an ordering key.
   available_at datetime(3),
   -- When the event was written.
   created_at datetime(3) NOT NULL DEFAULT (utc_timestamp(3)),
@@ -415,6 +415,8 @@ CREATE TABLE adoption_moves (
   listed bigint,
   -- The position of the last row that was moved.
   moved bigint NOT NULL DEFAULT 0,
+  -- When a batch last sent pending or held rows.
+  progressed_at datetime(3),
   PRIMARY KEY (source)
 );
 
@@ -725,8 +727,11 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- delete_unused_locks_ac7c3ab2(p_taken json)
 --   Source: functions/cleanup/delete_unused_locks.sql.
 --
+-- describe_adopted_table_ce35e85c(p_schema varchar(64), p_table varchar(64)) RETURNS longtext
+--   Source: functions/adoption/describe_adopted_table.sql. Granted to outbox_monitor, outbox_operator.
+--
 -- describe_adopted_table_f1027901(p_schema varchar(64), p_table varchar(64)) RETURNS longtext
---   Source: functions/adoption/describe_adopted_table.sql. Granted to outbox_operator.
+--   Source: released/describe_adopted_table_f1027901.sql. Only earlier releases call it. Granted to outbox_operator.
 --
 -- destination_mode_d674999e(p_failures int, p_paused_until datetime(3), p_error_code text) RETURNS varchar(20)
 --   Source: functions/health/destination_mode.sql. Granted to outbox_operator.
@@ -816,8 +821,11 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- find_failed_f9c48bdc(p_retention_seconds bigint, p_max_rows int) RETURNS longtext
 --   Source: functions/cleanup/find_failed.sql. Granted to outbox_cleanup.
 --
--- find_lost_events_8592dda4(p_rows int) RETURNS json
+-- find_lost_events_0323b96b(p_rows int) RETURNS json
 --   Source: functions/monitor/find_lost_events.sql. Granted to outbox_monitor, outbox_operator.
+--
+-- find_lost_events_8592dda4(p_rows int) RETURNS json
+--   Source: released/find_lost_events_8592dda4.sql. Only earlier releases call it. Granted to outbox_monitor, outbox_operator.
 --
 -- find_row_problem_46397588(p_source_id longtext, p_event_type longtext, p_event_version longtext, p_aggregate_type longtext,
 --     p_aggregate_id longtext, p_ordering_key longtext, p_destination longtext, p_headers longtext, p_payload longtext,
@@ -834,11 +842,17 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- forget_audited_events_bedf5fc8(p_ids json)
 --   Source: functions/erasure/forget_audited_events.sql.
 --
--- forward_row_b4bb565b(p_revision varchar(64), p_source varchar(255), p_source_id longtext, p_event_type longtext,
+-- forward_row_8b23bc90(p_revision varchar(64), p_source varchar(255), p_source_id longtext, p_event_type longtext,
 --     p_event_version longtext, p_aggregate_type longtext, p_aggregate_id longtext, p_ordering_key longtext, p_destination
 --     longtext, p_headers longtext, p_payload longtext, p_idempotency_key longtext, p_available_at longtext, p_created_at
 --     longtext, p_reason text, p_source_row longtext) RETURNS text
 --   Source: functions/adoption/forward_row.sql.
+--
+-- forward_row_b4bb565b(p_revision varchar(64), p_source varchar(255), p_source_id longtext, p_event_type longtext,
+--     p_event_version longtext, p_aggregate_type longtext, p_aggregate_id longtext, p_ordering_key longtext, p_destination
+--     longtext, p_headers longtext, p_payload longtext, p_idempotency_key longtext, p_available_at longtext, p_created_at
+--     longtext, p_reason text, p_source_row longtext) RETURNS text
+--   Source: released/forward_row_b4bb565b.sql. Only earlier releases call it.
 --
 -- hand_over_event(p_generation varchar(64), p_id char(36), p_type varchar(255), p_key varchar(255))
 --   Source: released/hand_over_event.sql. Only earlier releases call it.
@@ -899,6 +913,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- lock_history_40ccb089()
 --   Source: functions/operate/lock_history.sql.
+--
+-- lock_moved_key_cad9bbc9(p_key longtext, p_may_wait tinyint(1)) RETURNS tinyint(1)
+--   Source: functions/adoption/lock_moved_key.sql.
 --
 -- logs_full_rows() RETURNS tinyint(1)
 --   Source: functions/debezium/logs_full_rows.sql.
@@ -988,6 +1005,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: functions/relay/refuse.sql. Granted to outbox_cleanup, outbox_relay.
 --
 -- release_held_rows_4b0f087c(p_source varchar(255), p_max_rows int) RETURNS int
+--   Source: released/release_held_rows_4b0f087c.sql. Only earlier releases call it.
+--
+-- release_held_rows_6561700c(p_source varchar(255), p_max_rows int) RETURNS int
 --   Source: functions/adoption/release_held_rows.sql.
 --
 -- renew_floors_3894626b(p_destinations json, p_is_exhaustive tinyint(1))
@@ -1000,6 +1020,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: released/repair.sql. Only earlier releases call it. Granted to outbox_operator.
 --
 -- repair_3b938765(p_after char(36), p_scan int, p_actor varchar(255), p_reason longtext, p_request char(36)) RETURNS json
+--   Source: released/repair_3b938765.sql. Only earlier releases call it. Granted to outbox_operator.
+--
+-- repair_79efad88(p_after char(36), p_scan int, p_actor varchar(255), p_reason longtext, p_request char(36)) RETURNS json
 --   Source: functions/operate/repair.sql. Granted to outbox_operator.
 --
 -- replace_errors_54b84172(p_destinations json, p_text varchar(2000))
@@ -1009,15 +1032,22 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --     longtext, p_request char(36)) RETURNS int
 --   Source: released/replay.sql. Only earlier releases call it. Granted to outbox_operator.
 --
--- replay_e51a06fe(p_events longtext, p_replay_id char(36), p_again tinyint(1), p_filter longtext, p_actor varchar(255),
+-- replay_8c7855c0(p_events longtext, p_replay_id char(36), p_again tinyint(1), p_filter longtext, p_actor varchar(255),
 --     p_reason longtext, p_request char(36)) RETURNS int
 --   Source: functions/operate/replay.sql. Granted to outbox_operator.
+--
+-- replay_e51a06fe(p_events longtext, p_replay_id char(36), p_again tinyint(1), p_filter longtext, p_actor varchar(255),
+--     p_reason longtext, p_request char(36)) RETURNS int
+--   Source: released/replay_e51a06fe.sql. Only earlier releases call it. Granted to outbox_operator.
 --
 -- requeue(p_events json, p_replay_id char(36), p_again tinyint(1), OUT p_count int)
 --   Source: released/requeue.sql. Only earlier releases call it.
 --
--- requeue_94f514d6(p_events json, p_replay_id char(36), p_again tinyint(1), OUT p_queued_rows int)
+-- requeue_104c748d(p_events json, p_replay_id char(36), p_again tinyint(1), OUT p_queued_rows int)
 --   Source: functions/operate/requeue.sql.
+--
+-- requeue_94f514d6(p_events json, p_replay_id char(36), p_again tinyint(1), OUT p_queued_rows int)
+--   Source: released/requeue_94f514d6.sql. Only earlier releases call it.
 --
 -- require_writer_c51abe07() RETURNS tinyint(1)
 --   Source: functions/relay/require_writer.sql. Granted to outbox_cleanup, outbox_relay.
@@ -1049,9 +1079,19 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- send_corrected_row_70898a19(p_id bigint, p_correction longtext, p_actor varchar(255), p_reason longtext, p_request char(36))
 --     RETURNS text
+--   Source: released/send_corrected_row_70898a19.sql. Only earlier releases call it. Granted to outbox_operator.
+--
+-- send_corrected_row_974e638b(p_id bigint, p_correction longtext, p_actor varchar(255), p_reason longtext, p_request char(36))
+--     RETURNS text
 --   Source: functions/adoption/send_corrected_row.sql. Granted to outbox_operator.
 --
 -- send_row_6a7eaafe(p_origin varchar(20), p_event_id char(36), p_source varchar(255), p_source_id longtext, p_event_type
+--     longtext, p_event_version longtext, p_aggregate_type longtext, p_aggregate_id longtext, p_ordering_key longtext,
+--     p_destination longtext, p_headers longtext, p_payload longtext, p_idempotency_key longtext, p_available_at longtext,
+--     p_created_at longtext, p_reason text, p_source_row longtext) RETURNS text
+--   Source: released/send_row_6a7eaafe.sql. Only earlier releases call it.
+--
+-- send_row_fe50e2c9(p_origin varchar(20), p_event_id char(36), p_source varchar(255), p_source_id longtext, p_event_type
 --     longtext, p_event_version longtext, p_aggregate_type longtext, p_aggregate_id longtext, p_ordering_key longtext,
 --     p_destination longtext, p_headers longtext, p_payload longtext, p_idempotency_key longtext, p_available_at longtext,
 --     p_created_at longtext, p_reason text, p_source_row longtext) RETURNS text

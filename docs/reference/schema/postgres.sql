@@ -34,7 +34,7 @@ CREATE TABLE events (
   -- Prevents a second event with the same key while this one is stored.
   idempotency_key text
     CONSTRAINT idempotency_key_length CHECK (octet_length(idempotency_key) >= 1 AND octet_length(idempotency_key) <= 255),
-  -- Schedules the event. It is due at once if this is null.
+  -- Schedules the event. It is due at once if this is null, or at most one second ahead with an ordering key.
   available_at timestamptz,
   -- When the event was written.
   created_at timestamptz NOT NULL DEFAULT now()
@@ -379,6 +379,8 @@ CREATE TABLE adoption_moves (
   listed bigint,
   -- The position of the last row that was moved.
   moved bigint NOT NULL DEFAULT 0,
+  -- When a batch last sent pending or held rows.
+  progressed_at timestamptz,
   PRIMARY KEY (source)
 );
 
@@ -752,6 +754,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- lock_keys(p_outbox oid, p_keys text[]) RETURNS void
 --   Source: functions/retired/lock_keys.sql.
+--
+-- lock_moved_key(p_key text, p_may_wait boolean) RETURNS boolean
+--   Source: functions/adoption/lock_moved_key.sql.
 --
 -- lock_ordering_keys(p_outbox bigint, p_keys text[]) RETURNS void
 --   Source: functions/write/lock_ordering_keys.sql.

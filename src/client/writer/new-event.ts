@@ -32,6 +32,9 @@ export interface NewEvent {
    * existing event's id is returned, and the transaction continues. The key has 1 to 255 bytes.
    */
   readonly idempotencyKey?: string | undefined
-  /** Delays delivery until this time. A scheduled event is not ordered within its ordering key. By default there is no delay. */
+  /**
+   * Delays delivery until this time. A scheduled event is not ordered within its ordering key. An event with such a key is due at
+   * once, and keeps its order, if the time is at most one second ahead. By default there is no delay.
+   */
   readonly availableAt?: Date | undefined
 }

@@ -36,6 +36,7 @@ const kindByNumber: Readonly<Record<number, SqlFailureKind>> = {
   1213: 'rolled-back', // deadlock
   1305: 'rolled-back', // no such function: a migration may be about to create it
   3024: 'rolled-back', // max_execution_time
+  3572: 'rolled-back', // NOWAIT
 }
 
 const ROUTINE_ACCESS_DENIED = 1370

@@ -10,6 +10,7 @@ import {
   lockRowsStatement,
   markStatement,
   sendStatement,
+  waitForPendingKeyStatement,
   type Batch,
   type Move,
 } from '../../store/adoption/move-sql.js'
@@ -17,7 +18,7 @@ import { lockAdoption, type AdoptionRecord } from '../../store/adoption/records.
 import type { EventField, RunSql } from '../../store/shared/adoption-port.js'
 import { isPermissionDenied } from '../../store/shared/check-schema.js'
 import { integer, single, text } from '../../store/shared/row.js'
-import { FIRST_BATCH_ROWS, isStillMoving, nextSize } from './batches.js'
+import { FIRST_BATCH_ROWS, halving, isStillMoving, nextSize, withoutWaiting } from './batches.js'
 import { columnsIn } from './sql-text.js'
 
 /** Counts the listed rows that this command handled. */
@@ -56,13 +57,15 @@ export async function movePendingRows(
   const { clock, engine } = context
   const { table, mark } = move.adoption
   const mayFail = fieldsThatMayFail(move.adoption)
+  const hasOrderingKey = move.adoption.fields.some(({ field }) => field === 'ordering_key')
   const totals: MoveTotals = { sent: 0, refused: 0, duplicate: 0, new: 0, gone: 0, unmarked: 0 }
   let size = FIRST_BATCH_ROWS
   let broken: { readonly after: number; readonly fields: readonly EventField[] } | undefined
   let unmarkableAfter: number | undefined
   const isUnmarkable = (batch: Batch): boolean => batch.after === unmarkableAfter && batch.size === 1
 
-  const step = async (run: RunSql): Promise<MovedBatch | 'listed' | 'done'> => {
+  const step = async (run: RunSql, maxRows: number): Promise<MovedBatch | 'listed' | 'done'> => {
+    size = maxRows
     const locked = await lockAdoption(context, run, table)
     if (!isStillMoving(locked, record)) return 'done'
     const { listed, moved } = locked
@@ -72,19 +75,24 @@ export async function movePendingRows(
     const batch = { after: moved, size: Math.min(size, listed - moved) }
     const failed = broken?.after === moved && batch.size === 1 ? broken.fields : []
     await run(engine.limitIdleTime)
-    if (mark.length > 0) await run(lockRowsStatement(move, batch))
     if (failed.length === 0) await evaluate(run, move, batch, mayFail)
-    const rows = await run(sendStatement(move, batch, failed))
-    const unmarked = isUnmarkable(batch) ? 1 : await markRows(run, move, batch)
-    await runAll(run, finishBatchStatements(move, batch))
-    const counts: Counts = rows.map((row) => [text(row, 'outcome') as keyof MoveTotals, integer(row, 'total')])
-    return { batch, listed, counts, unmarked }
+    if (hasOrderingKey && failed.length === 0) await run(waitForPendingKeyStatement(move, batch))
+    return withoutWaiting(context, run, batch.size, async () => {
+      if (mark.length > 0) await run(lockRowsStatement(move, batch))
+      const rows = await run(sendStatement(move, batch, failed))
+      const unmarked = isUnmarkable(batch) ? 1 : await markRows(run, move, batch)
+      await runAll(run, finishBatchStatements(move, batch))
+      const counts: Counts = rows.map((row) => [text(row, 'outcome') as keyof MoveTotals, integer(row, 'total')])
+      return { batch, listed, counts, unmarked }
+    })
   }
 
   for (;;) {
     const startedMs = clock.nowMs()
     try {
-      const result = await retrying(context, () => inTransaction(context, table.searchPath, step))
+      const result = await retrying(context, () =>
+        halving(size, (maxRows) => inTransaction(context, table.searchPath, (run) => step(run, maxRows))),
+      )
       if (result === 'done') return totals
       if (result === 'listed') continue
       const { batch, listed, counts, unmarked } = result

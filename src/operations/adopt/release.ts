@@ -1,10 +1,15 @@
 // Sends the rows that were held during a move, and ends the move.
 import { inTransaction, retrying, runAll, type AdoptionContext } from '../../store/adoption/context.js'
-import { newestHeldStatement, releaseStatement } from '../../store/adoption/move-sql.js'
+import {
+  newestHeldStatement,
+  noteProgressStatement,
+  releaseStatement,
+  waitForHeldKeyStatement,
+} from '../../store/adoption/move-sql.js'
 import { lockAdoption, type AdoptionRecord } from '../../store/adoption/records.js'
 import type { TableName } from '../../store/shared/adoption-port.js'
 import { integer, integerOrNull, single } from '../../store/shared/row.js'
-import { FIRST_BATCH_ROWS, isStillMoving, nextSize } from './batches.js'
+import { FIRST_BATCH_ROWS, halving, isStillMoving, nextSize, withoutWaiting } from './batches.js'
 
 export interface LastStep {
   /** The tables whose writers must wait. */
@@ -15,6 +20,7 @@ export interface LastStep {
 }
 
 interface Released {
+  readonly maxRows: number
   readonly rows: number
   /** The position of the newest held row, which tells how many arrive. */
   readonly newest: number | null
@@ -38,12 +44,12 @@ export async function releaseHeldRows(context: AdoptionContext, record: Adoption
     let previous: Released | undefined
     for (;;) {
       const startedMs = clock.nowMs()
-      const free = await releaseBatch(context, record, last, size, 'go on')
+      const free = await halving(size, (maxRows) => releaseBatch(context, record, last, maxRows, 'go on'))
       if (free === 'finished') return
       // If no row was held before the batch, it has caught up, even if enough arrived just in time to fill it.
-      const isLast = free.rows < size || free.newest === null
+      const isLast = free.rows < free.maxRows || free.newest === null
       if (!isLast) onProgress()
-      size = nextSize(size, clock.nowMs() - startedMs)
+      size = nextSize(free.maxRows, clock.nowMs() - startedMs)
       if (previous !== undefined) {
         const isBehind = (free.newest ?? 0) - (previous.newest ?? 0) > MAX_ARRIVALS_PER_ROW * previous.rows
         lockedBatches = Math.max(0, lockedBatches + (isBehind ? 1 : -1))
@@ -51,11 +57,11 @@ export async function releaseHeldRows(context: AdoptionContext, record: Adoption
 
       let rows = free.rows
       for (let count = Math.max(lockedBatches, isLast ? 1 : 0); count > 0; count--) {
-        const locked = await releaseBatch(context, record, last, size, 'wait')
+        const locked = await halving(size, (maxRows) => releaseBatch(context, record, last, maxRows, 'wait'))
         if (locked === 'finished') return
         rows += locked.rows
       }
-      previous = { rows, newest: free.newest }
+      previous = { ...free, rows }
       total += rows
       context.onRelease?.(total, lockedBatches > 0 ? 'slowed' : 'free')
     }
@@ -71,13 +77,19 @@ function releaseBatch(
 ): Promise<Released | 'finished'> {
   const { engine, schema } = context
   const { table } = record.definition
-  const lockWriters = writers === 'wait' ? locks.flatMap((one) => engine.lockWriters(schema, one)) : []
+  // A batch waits only for its first lock. A writer that waits for the table may hold a key.
+  const firstLock =
+    writers === 'wait'
+      ? locks.flatMap((one) => engine.lockWriters(schema, one))
+      : [waitForHeldKeyStatement(engine, schema, table)]
   return inTransaction(context, searchPath, async (run) => {
     if (!isStillMoving(await lockAdoption(context, run, table), record)) return 'finished'
     const newest = integerOrNull(single(await run(newestHeldStatement(engine, schema, table))), 'newest')
-    await runAll(run, [engine.limitIdleTime, ...lockWriters])
-    const rows = integer(single(await run(releaseStatement(engine, schema, table, maxRows))), 'released')
-    if (writers === 'go on' || rows === maxRows) return { rows, newest }
+    await runAll(run, [engine.limitIdleTime, ...firstLock])
+    const released = await withoutWaiting(context, run, maxRows, () => run(releaseStatement(engine, schema, table, maxRows)))
+    const rows = integer(single(released), 'released')
+    if (rows > 0) await run(noteProgressStatement(engine, schema, table))
+    if (writers === 'go on' || rows === maxRows) return { maxRows, rows, newest }
     await runAll(run, statements)
     return 'finished'
   })

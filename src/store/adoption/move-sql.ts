@@ -99,12 +99,42 @@ const hasListedKey = (move: Move): string => move.engine.matchesKey(move.pending
 const fromBatch = (move: Move, batch: Batch): string => `FROM ${listed(move, batch)}
     JOIN ${tableSql(move.engine, move.adoption.table)} ON ${hasListedKey(move)}`
 
-/** Without this lock, a poller could make a row pending between the statement that sends and the one that marks. */
+const waitForKey = (engine: AdoptionEngine, schema: string, firstRow: string): string =>
+  `SELECT ${engine.call(schema, 'lock_moved_key', ['first_row.ordering_key', 'TRUE'])} AS locked
+FROM (
+    ${firstRow}
+    LIMIT 1
+) AS first_row`
+
+/** Waits for the ordering key of a batch's first row. Otherwise a key that always has a writer would stop the move. */
+export const waitForPendingKeyStatement = (move: Move, { after }: Batch): string =>
+  waitForKey(
+    move.engine,
+    move.adoption.schema,
+    `SELECT ${fieldSql(move.engine, move.adoption, 'ordering_key')} AS ordering_key
+    ${fromBatch(move, { after, size: 1 })}
+    WHERE (${move.pending.condition})`,
+  )
+
+export const waitForHeldKeyStatement = (engine: AdoptionEngine, schema: string, table: TableName): string =>
+  waitForKey(
+    engine,
+    schema,
+    `SELECT ordering_key
+    FROM ${engine.ownTable(schema, 'held_rows')}
+    WHERE ${isSource({ engine, schema }, table)}
+    ORDER BY position`,
+  )
+
+/**
+ * Without this lock, a poller could make a row pending between the statement that sends and the one that marks. In a table without
+ * a key, MySQL locks each row that it reads, so NOWAIT would fail for any open INSERT.
+ */
 export const lockRowsStatement = (move: Move, batch: Batch): string => `SELECT COUNT(*) AS locked
 FROM (
     SELECT ${listedPosition(move)}
     ${fromBatch(move, batch)}
-    FOR UPDATE OF ${move.engine.quoteName(move.adoption.table.name)}
+    FOR UPDATE OF ${move.engine.quoteName(move.adoption.table.name)}${move.adoption.table.key.length > 0 ? ' NOWAIT' : ''}
 ) AS locked_rows`
 
 /** Computes some fields of a batch, only to see whether that fails. */
@@ -158,13 +188,16 @@ export function finishBatchStatements(move: Move, batch: Batch): readonly string
   return [
     `DELETE FROM ${engine.ownTable(schema, 'pending_rows')} WHERE ${inBatch(move, batch)}`,
     `UPDATE ${engine.ownTable(schema, 'adoption_moves')}
-SET moved = LEAST(listed, ${batch.after + batch.size})
+SET moved = LEAST(listed, ${batch.after + batch.size}), progressed_at = ${engine.now}
 WHERE ${isSource({ engine, schema }, table)}`,
   ]
 }
 
 export const releaseStatement = (engine: AdoptionEngine, schema: string, table: TableName, maxRows: number): string =>
   `SELECT ${engine.call(schema, 'release_held_rows', [engine.quoteText(sourceOf(table)), String(maxRows)])} AS released`
+
+export const noteProgressStatement = (engine: AdoptionEngine, schema: string, table: TableName): string =>
+  `UPDATE ${engine.ownTable(schema, 'adoption_moves')} SET progressed_at = ${engine.now} WHERE ${isSource({ engine, schema }, table)}`
 
 export const newestHeldStatement = (engine: AdoptionEngine, schema: string, table: TableName): string =>
   `SELECT MAX(position) AS newest FROM ${engine.ownTable(schema, 'held_rows')} WHERE ${isSource({ engine, schema }, table)}`

@@ -16,6 +16,10 @@ GRANT SELECT ON outbox.debezium_destinations TO outbox_monitor
 //
 GRANT SELECT (id) ON outbox.refused_rows TO outbox_monitor
 //
-GRANT SELECT (is_sent, held_at) ON outbox.held_rows TO outbox_monitor
+GRANT SELECT (source, is_sent, held_at) ON outbox.held_rows TO outbox_monitor
+//
+GRANT SELECT ON outbox.adoptions TO outbox_monitor
+//
+GRANT SELECT ON outbox.adoption_moves TO outbox_monitor
 //
 GRANT SELECT ON outbox.* TO outbox_operator

@@ -170,6 +170,8 @@ export interface AdoptionEngine {
   readonly opening: (searchPath: readonly string[]) => readonly string[]
   /** Makes the server end the transaction if this client stops, because the Data API would keep its locks for minutes. */
   readonly limitIdleTime: string
+  /** Ends the waits for locks that a statement cannot refuse with NOWAIT, as far as the engine can. */
+  readonly stopWaiting: readonly string[]
   /** Precedes the end of the transaction, and restores what the session must not keep. */
   readonly closing: (ending: 'commit' | 'rollback') => readonly string[]
   /** Restores the session's settings after a failure, on an engine where a rollback does not. */
@@ -204,7 +206,7 @@ export interface AdoptionEngine {
   readonly findRowProblem: (schema: string) => string
   readonly call: (
     schema: string,
-    routine: 'release_held_rows' | 'adopted_event_id' | 'adopted_headers',
+    routine: 'release_held_rows' | 'lock_moved_key' | 'adopted_event_id' | 'adopted_headers',
     args: readonly string[],
   ) => string
   /** Converts a key to JSON text. */

@@ -151,6 +151,51 @@ it.each(connections)('lets the writers go on when the command freezes while it h
   expect(await rig.sourceIds()).toEqual(['1'])
 })
 
+const uuid = (digit: number): string => `00000000-0000-4000-8000-00000000000${digit}`
+const event = (column: string, value: string): string =>
+  `INSERT INTO outbox.events (event_type, payload, ${column}) VALUES ('A', '{}', '${value}')`
+
+// The service holds something of the second row, and then wants the key of the first, which the batch has sent by then.
+it.each([
+  ['pending', 'ordering key', event('ordering_key', 'b')],
+  ['pending', 'id', event('id', uuid(2))],
+  ['pending', 'lock', `UPDATE box SET payload = '[]' WHERE id = '${uuid(2)}'`],
+  ['held', 'ordering key', event('ordering_key', 'b')],
+])('gives way to a service that holds a %s row’s %s', async (kind, _, holding) => {
+  await admin.query('CREATE TABLE box (id char(36) PRIMARY KEY, event_type text, k text, payload text, sent boolean)')
+  const insert = () =>
+    admin.query(`INSERT INTO box VALUES ('${uuid(1)}', 'A', 'a', '{}', false), ('${uuid(2)}', 'A', 'b', '{}', false)`)
+  if (!rig.isMysql) await admin.query(`GRANT USAGE ON SCHEMA outbox TO ${rig.user}`)
+  await admin.query(`GRANT INSERT ON outbox.events TO ${rig.user}`)
+  const service = await rig.service()
+  if (kind === 'pending') await insert()
+  const hold = once(kind === 'pending' ? isListing : (sql) => sql.includes('AS newest'), async () => {
+    if (kind === 'held') await insert()
+    await service.query('BEGIN')
+    await service.query(holding)
+  })
+  const map = ['ordering_key=k', "idempotency_key=CONCAT('of ', k)"]
+  const adopted = rig.adopt({ map, pending: 'NOT sent', mark: 'sent = true', orderBy: 'k' }, { before: hold })
+
+  await expect.poll(() => rig.sourceIds(), { timeout: 15_000 }).toEqual([uuid(1)])
+  await service.query(event('ordering_key', 'a'))
+  await service.query('ROLLBACK')
+  await adopted
+  expect(await rig.sourceIds()).toEqual([uuid(1), uuid(2)])
+})
+
+it.skipIf(rig.isMysql)('holds new rows on a copy that has lost its sequences', async () => {
+  await rig.createTable()
+  const before = once(isListing, async () => {
+    for (const key of ["'k'", "'k'", 'NULL']) {
+      await admin.query('ALTER SEQUENCE outbox.held_rows_position_seq RESTART')
+      await write(admin, 1, key)
+    }
+  })
+  await rig.adopt(ordered, { before })
+  expect(await rig.sourceIds()).toEqual(['3', '1', '2'])
+})
+
 it('shares the work between two commands, and sends each row once', async () => {
   await rig.createTable()
   await write(await rig.service(), 400)

@@ -283,7 +283,7 @@ it.skipIf(isMysql)('covers the partitions that the owner adds later', async () =
   expect(await admin.query('SELECT id FROM box WHERE NOT sent')).toEqual([])
 })
 
-it.skipIf(isMysql)('works again after a migration, on a copy that has lost its sequences and privileges', async () => {
+it.skipIf(isMysql)('works on a copy that has lost its sequences, and gets its privileges back from a migration', async () => {
   await rig.createTable()
   await rig.adopt()
   const service = await rig.service()
@@ -291,9 +291,12 @@ it.skipIf(isMysql)('works again after a migration, on a copy that has lost its s
   const broken = `INSERT INTO box (event_type, payload) VALUES ('A', '{')`
   await admin.query(restart)
   await service.query(broken)
+  await admin.query(restart)
+  await service.query(broken)
+  expect(await rig.refused()).toHaveLength(2)
   await admin.script(`${restart}; REVOKE ALL ON outbox.kept_lastval FROM PUBLIC`)
 
   expect(await rig.cli(['migrate'])).toMatchObject({ code: 0 })
   await service.query(broken)
-  expect(await service.query('SELECT lastval()')).toEqual([{ lastval: '2' }])
+  expect(await service.query('SELECT lastval()')).toEqual([{ lastval: '3' }])
 })

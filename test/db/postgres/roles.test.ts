@@ -38,6 +38,9 @@ const allowed: Readonly<Record<(typeof roles)[number], readonly string[]>> = {
     'SELECT routes',
     'SELECT debezium_destinations',
     'SELECT refused_rows.id',
+    'SELECT adoptions',
+    'SELECT adoption_moves',
+    'SELECT held_rows.source',
     'SELECT held_rows.is_sent',
     'SELECT held_rows.held_at',
     'call backlog',
@@ -52,6 +55,7 @@ const allowed: Readonly<Record<(typeof roles)[number], readonly string[]>> = {
     'use audit_id_seq',
     'use queue_seq',
     'SELECT adoptions',
+    'SELECT adoption_moves',
     'SELECT held_rows',
     'SELECT refused_rows',
     ...['audit', 'destinations', 'events', 'leases', 'meta', 'passes', 'queue', 'receipts', 'routes', 'slots', 'status'].map(

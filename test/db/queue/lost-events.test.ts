@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto'
 import { beforeEach, expect, test } from 'vitest'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import type { SqlDatabase } from '../../../src/core/ports/index.js'
@@ -74,6 +75,13 @@ test('in a large table, each run examines one page, and stays at a lost event wh
   await lose(newest)
   expect(await monitor()).toBe(1)
   await rig.write('Made', null, 2500)
+  expect(await monitor()).toBe(1)
+})
+
+test('random ids do not crowd a new loss out of the newest events', async () => {
+  const rows = Array.from({ length: 2000 }, () => `('f${randomUUID().slice(1)}', 'Made', '{}')`)
+  await rig.query(`INSERT INTO outbox.events (id, event_type, payload) VALUES ${rows.join()}`)
+  await lose((await rig.write('Made'))[0])
   expect(await monitor()).toBe(1)
 })
 

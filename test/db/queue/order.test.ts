@@ -1,4 +1,6 @@
 import { beforeEach, expect, test } from 'vitest'
+import type { SqlDatabase } from '../../../src/core/ports/index.js'
+import { queueLostEvents } from '../../../src/operations/actions/lost-events.js'
 import { retryAfter, delivered, failed, ids, startQueueRig, unsent } from '../../support/queue-rig.js'
 
 // Promises 3 and 7: the order of a key at each destination, and what interrupts it.
@@ -60,6 +62,25 @@ test('a claim skips past all the events of a blocked key', async () => {
   await settle('a', taken, failed)
   const [other] = await write('A1')
   expect(ids(await claim('a', { maxRows: 1 }))).toEqual([other])
+})
+
+test('an event whose time is at most one second ahead is due at once and keeps its key, also when it is queued again', async () => {
+  const written = [...(await write('A1', 'k', 1, { inMs: 1000 })), ...(await write('A1', 'k'))]
+  const first = await claim('a', { maxRows: 1 })
+  expect([ids(first), await claim('a')]).toEqual([written.slice(0, 1), []])
+
+  await query('DELETE FROM outbox.queue')
+  await query(`UPDATE outbox.events SET available_at = ${dialect.now} + ${dialect.ms(1000)}`)
+  await queueLostEvents(rig.executor as SqlDatabase, 'outbox', { actor: 'test', reason: 'test' })
+  const isDue = `due_at <= ${dialect.now} AND ordering_key = 'k'`
+  expect(await query(`SELECT 1 FROM outbox.queue WHERE ${isDue}`)).toHaveLength(2)
+})
+
+test('an event without a key keeps even the shortest delay', async () => {
+  await write('A1', null, 1, { inMs: 1000 })
+  expect(await query('SELECT 1 FROM outbox.queue JOIN outbox.events ON id = event_id WHERE due_at >= available_at')).toHaveLength(
+    1,
+  )
 })
 
 test('a scheduled event is not ordered within its key', async () => {

@@ -1,7 +1,7 @@
 // These plans run before the generated ones. Each shows a fault, or kills a mutant, that a small sample would rarely find.
 import type { Plan, Step } from './plans.js'
 
-const event = { key: 'k', person: 'jane@example.com', count: 1, isScheduled: false } as const
+const event = { key: 'k', person: 'jane@example.com', count: 1, aheadMs: null } as const
 const wholeQueue = { aim: 0, isSingle: false, maxRows: 100, losesResponse: false } as const
 
 const claim = (from: string): Step => ['claim', { from: [from], maxRows: 1, suspects: 'all', losesResponse: false }]

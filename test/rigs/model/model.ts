@@ -109,9 +109,10 @@ export class Model {
 
   /** Puts an event at the end of these queues. */
   append(event: Event, destinations: readonly string[], replay: Entry['replay'] = null): void {
-    // A scheduled event must not block its key.
-    const key = event.availableMs > this.nowMs ? null : event.key
-    const dueMs = Math.max(this.nowMs, event.availableMs)
+    // A scheduled event must not block its key. With a key, a time at most one second ahead is no schedule.
+    const isScheduled = event.availableMs > this.nowMs + (event.key === null ? 0 : 1000)
+    const key = isScheduled ? null : event.key
+    const dueMs = isScheduled ? event.availableMs : this.nowMs
     const place = { event, position: ++this.#lastPosition, skips: this.routeOf(event).skips, replay, key, dueMs }
     for (const destination of destinations) this.insert({ ...place, destination })
   }

@@ -48,6 +48,15 @@ export const mutantsOfAdoption: readonly Mutant[] = [
     killers: inMove('ends a move although more rows arrive'),
   },
   {
+    name: 'adopt-wait-with-a-key',
+    breaks: 'a batch that holds a key waits for another, and deadlocks with a service',
+    file: postgresFunction('send_row'),
+    find: "IF p_origin IN ('pending', 'held') AND",
+    replace: 'IF false AND',
+    killers: inMove('gives way to a service'),
+    mysql: { file: mysqlFunction('send_row'), find: "IF p_origin IN ('pending', 'held') AND", replace: 'IF FALSE AND' },
+  },
+  {
     name: 'adopt-state-from-snapshot',
     breaks: 'a transaction with an old snapshot holds its row after the move',
     file: mysqlFunction('adoption_state'),

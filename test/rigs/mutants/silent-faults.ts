@@ -19,13 +19,13 @@ export const mutantsOfSilentFaults: readonly Mutant[] = [
     name: 'scan-all-events-at-once',
     breaks: 'each run of the monitor reads the whole table',
     file: findLostEvents,
-    find: 'FROM events\n    ORDER BY id DESC\n    LIMIT p_rows',
-    replace: 'FROM events\n    ORDER BY id DESC',
+    find: '<= c_newest_id\n    ORDER BY id DESC\n    LIMIT p_rows',
+    replace: '<= c_newest_id\n    ORDER BY id DESC',
     killers: killedBy('db/plans.test.ts', 'the scan for lost events'),
     mysql: {
       file: mysqlFunction('find_lost_events'),
-      find: '(PRIMARY)\n    ORDER BY id DESC\n    LIMIT p_rows',
-      replace: '(PRIMARY)\n    ORDER BY id DESC',
+      find: '<= c_newest_id\n    ORDER BY id DESC\n    LIMIT p_rows',
+      replace: '<= c_newest_id\n    ORDER BY id DESC',
     },
   },
   {

@@ -38,6 +38,7 @@ export const mysqlAdoption: AdoptionEngine = {
     'START TRANSACTION',
   ],
   limitIdleTime: 'SET SESSION wait_timeout = 1',
+  stopWaiting: [],
   closing: (ending) => [ending.toUpperCase(), resetSettings],
   resetSettings,
   hasTransactionalDdl: false,

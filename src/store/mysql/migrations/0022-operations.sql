@@ -3,3 +3,6 @@ ALTER TABLE outbox.receipts ADD KEY receipts_outcome (outcome, destination, at),
 //
 -- The same holds for an error code. A whole one could exceed the size of an index entry.
 ALTER TABLE outbox.receipts ADD KEY receipts_error (error_code(100), at), ALGORITHM=INPLACE, LOCK=NONE
+//
+-- The monitor tells a move that has stopped from one that takes long.
+ALTER TABLE outbox.adoption_moves ADD COLUMN progressed_at DATETIME(3), ALGORITHM=INSTANT

@@ -41,6 +41,8 @@ export const postgresAdoption: AdoptionEngine = {
       .join(',\n  ')}`,
   ],
   limitIdleTime: "SET LOCAL idle_in_transaction_session_timeout = '700ms'",
+  // Writers lock a table briefly to extend it, so an even shorter limit would fail many batches.
+  stopWaiting: ["SET LOCAL lock_timeout = '10ms'"],
   closing: () => [],
   hasTransactionalDdl: true,
 

@@ -5,3 +5,6 @@ CREATE INDEX CONCURRENTLY receipts_delivered ON receipts (destination, at) WHERE
 -- An ordinary delivery has no entry in these two. A whole error code could exceed the size of an index entry.
 CREATE INDEX CONCURRENTLY receipts_discarded ON receipts (destination, at, event_id) WHERE outcome = 'discarded';
 CREATE INDEX CONCURRENTLY receipts_error ON receipts (substr(error_code, 1, 100), at, event_id) WHERE error_code IS NOT NULL;
+
+-- The monitor tells a move that has stopped from one that takes long.
+ALTER TABLE adoption_moves ADD COLUMN progressed_at timestamptz;

@@ -4,6 +4,7 @@ import { configure } from '../../../../src/store/queue/configure.js'
 import { DESTINATIONS, SCHEMA } from '../world.js'
 import { action, oneOf } from './action.js'
 
+const NEARLY_NOW_MS = 1000
 const SCHEDULE_MS = 41_000
 
 const PEOPLE = ['jane@example.com', 'john@example.com'] as const
@@ -35,16 +36,16 @@ export const write = action(
     key: oneOf('k', 'k', 'k', 'j', null),
     person: oneOf(PEOPLE[0], ...PEOPLE),
     count: oneOf(1, 2, 3),
-    isScheduled: oneOf(false, false, false, false, false, true),
+    aheadMs: oneOf(null, null, null, null, NEARLY_NOW_MS, SCHEDULE_MS),
   },
-  async (world, { type, key, person, count, isScheduled }) => {
-    const availableMs = isScheduled ? world.model.nowMs + SCHEDULE_MS : 0
+  async (world, { type, key, person, count, aheadMs }) => {
+    const availableMs = aheadMs === null ? 0 : world.model.nowMs + aheadMs
     const time = new Date(availableMs).toISOString().replace('Z', world.engine === 'mysql' ? '' : 'Z')
     const sql = `INSERT INTO outbox.events (id, event_type, ordering_key, aggregate_id, payload, available_at)
       VALUES (:id, :type, :key, :person, :payload, :time)`
     for (let index = 0; index < count; index++) {
       const event = { number: world.written.size + 1, id: world.uuid(), type, key, person, availableMs }
-      const parameters = { id: event.id, type, key, person, payload: JSON.stringify({ person }), time: isScheduled ? time : null }
+      const parameters = { id: event.id, type, key, person, payload: JSON.stringify({ person }), time: aheadMs && time }
       await world.executor.execute({ sql, parameters, repeatable: false })
       world.written.set(event.id, event)
       world.observe('written', { event })

@@ -1,5 +1,5 @@
--- Returns the columns and triggers of an adopted table as JSON, for `outbox doctor`. information_schema hides them from an
--- operator, who has no privilege on the service's tables.
+-- Returns the columns and triggers of an adopted table as JSON. information_schema hides them from the monitor and from
+-- operators, who have no privilege on the service's tables. It shows what "account", the user who migrated, may see.
 CREATE FUNCTION outbox.describe_adopted_table(p_schema VARCHAR(64), p_table VARCHAR(64))
 RETURNS LONGTEXT
 READS SQL DATA
@@ -12,6 +12,14 @@ BEGIN
   END IF;
 
   RETURN JSON_OBJECT(
+    'account', CONVERT(CURRENT_USER() USING utf8mb4),
+    -- Any privilege on a table shows its name, but not every privilege shows its columns.
+    'name', (
+      SELECT CONVERT(t.table_name USING utf8mb4)
+      FROM information_schema.tables t
+      WHERE t.table_schema = v_schema
+        AND t.table_name = v_table
+    ),
     'columns', (
       SELECT JSON_OBJECTAGG(c.column_name, CONVERT(c.column_type USING utf8mb4))
       FROM information_schema.columns c
@@ -27,4 +35,4 @@ BEGIN
   );
 END
 //
-GRANT EXECUTE ON FUNCTION outbox.describe_adopted_table TO outbox_operator
+GRANT EXECUTE ON FUNCTION outbox.describe_adopted_table TO outbox_monitor, outbox_operator

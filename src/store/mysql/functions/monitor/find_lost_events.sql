@@ -1,8 +1,8 @@
 -- Counts lost events, which are in no queue and have no receipt, at a cost that does not grow with the table.
 -- Returns {"lost", "start_id", "next_id"}.
 --
--- It examines the p_rows events with the highest ids, which are the newest, and p_rows more from the position of a scan that runs
--- through the table from high ids to low ones. In that direction the scan always reaches the end, however fast services write.
+-- It examines the p_rows newest events by their UUIDv7, and p_rows more from the position of a scan that runs through the table
+-- from high ids to low ones. In that direction the scan always reaches the end, however fast services write.
 -- next_id is where it goes on, or null to begin again. It stays at a lost event, so that one is counted until it is repaired.
 CREATE FUNCTION outbox.find_lost_events(p_rows INT)
 RETURNS JSON
@@ -10,6 +10,9 @@ READS SQL DATA
 BEGIN
   -- The column takes any text, and the last code point sorts after all of it.
   DECLARE c_highest_id CHAR(36) DEFAULT CONVERT(x'F48FBFBF' USING utf8mb4);
+  -- Nearly all random ids, such as those of adopted tables, lie above tomorrow's UUIDv7. The day allows for a service's clock.
+  DECLARE c_tomorrow BIGINT DEFAULT TIMESTAMPDIFF(SECOND, '1970-01-01', UTC_TIMESTAMP() + INTERVAL 1 DAY) * 1000;
+  DECLARE c_newest_id CHAR(36) DEFAULT LOWER(LEFT(LPAD(HEX(c_tomorrow), 12, '0'), 8));
 
   DECLARE v_start, v_from, v_page_end, v_highest_lost CHAR(36);
   DECLARE v_lost INT;
@@ -31,6 +34,7 @@ BEGIN
   newest AS (
     SELECT id
     FROM events FORCE INDEX (PRIMARY)
+    WHERE id <= c_newest_id
     ORDER BY id DESC
     LIMIT p_rows
   )

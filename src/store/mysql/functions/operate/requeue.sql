@@ -9,6 +9,8 @@ BEGIN
   DECLARE c_max_inline_payload_bytes INT DEFAULT 48000;
 
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
+  -- The trigger enqueue explains this second.
+  DECLARE v_nearly_now DATETIME(3) DEFAULT v_now + INTERVAL 1 SECOND;
   DECLARE v_new_rows JSON;
 
   -- The INSERT below locks what it reads, so the routes and the queues are read here.
@@ -42,11 +44,11 @@ BEGIN
   SELECT
     event.id,
     new_row.target,
-    GREATEST(v_now, COALESCE(event.available_at, v_now)),
-    GREATEST(v_now, COALESCE(event.available_at, v_now)),
+    IF(event.available_at > IF(event.ordering_key IS NULL, v_now, v_nearly_now), event.available_at, v_now),
+    IF(event.available_at > IF(event.ordering_key IS NULL, v_now, v_nearly_now), event.available_at, v_now),
     event.event_type,
     -- A scheduled event must not block its key.
-    IF(event.available_at > v_now, NULL, event.ordering_key),
+    IF(event.available_at > v_nearly_now, NULL, event.ordering_key),
     new_row.skips,
     c_row_overhead_bytes
       + OCTET_LENGTH(CONCAT_WS('', event.event_type, event.aggregate_type, event.aggregate_id, event.ordering_key, event.headers))

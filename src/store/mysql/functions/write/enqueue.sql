@@ -22,7 +22,9 @@ BEGIN
   DECLARE c_max_inline_payload_bytes INT DEFAULT 48000;
 
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
-  DECLARE v_due_at DATETIME(3) DEFAULT GREATEST(v_now, COALESCE(NEW.available_at, v_now));
+  -- A rounded "now", or that of another clock, can lie just ahead. It is no schedule, and must not cost an event its order.
+  DECLARE v_due_at DATETIME(3) DEFAULT
+    IF(NEW.available_at > v_now + INTERVAL IF(NEW.ordering_key IS NULL, 0, 1) SECOND, NEW.available_at, v_now);
   DECLARE v_destination VARCHAR(255);
   DECLARE v_further_destinations JSON;
   DECLARE v_skips, v_is_usual_case, v_is_upgraded, v_snapshot_too_old BOOLEAN;
@@ -39,7 +41,7 @@ BEGIN
     FROM routes
     JOIN trigger_version
       ON one = TRUE
-      AND version >= 16
+      AND version >= 21
     WHERE NEW.event_type LIKE event_type
     GROUP BY place
     ORDER BY place
@@ -55,7 +57,7 @@ BEGIN
       INTO v_is_upgraded
       FROM trigger_version
       WHERE one = TRUE
-        AND version >= 16;
+        AND version >= 21;
     END IF;
 
     IF v_is_upgraded IS NULL THEN
@@ -156,7 +158,7 @@ BEGIN
 END
 //
 INSERT INTO outbox.trigger_version (version)
-VALUES (16)
-ON DUPLICATE KEY UPDATE version = 16
+VALUES (21)
+ON DUPLICATE KEY UPDATE version = 21
 //
 CREATE OR REPLACE VIEW outbox.trigger_upgrade AS SELECT FALSE AS in_progress

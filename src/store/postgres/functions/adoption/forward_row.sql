@@ -28,23 +28,30 @@ BEGIN
 
   IF v_mapped.is_moving AND v_row.ordering_key IS NOT NULL THEN
     -- The row must not overtake the pending rows of its key.
-    INSERT INTO held_rows (
-      source, source_id, reason, event_type, event_version, aggregate_type, aggregate_id, ordering_key, destination, headers,
-      payload, idempotency_key, available_at, created_at, source_row
-    )
-    VALUES (
-      v_row.source, v_row.source_id, v_row.reason, v_row.event_type, v_row.event_version, v_row.aggregate_type,
-      v_row.aggregate_id, v_row.ordering_key, v_row.destination, v_row.headers, v_row.payload, v_row.idempotency_key,
-      v_row.available_at, v_row.created_at, v_row.source_row
-    );
+    -- send_row.sql explains the loop.
+    LOOP
+      INSERT INTO held_rows (
+        source, source_id, reason, event_type, event_version, aggregate_type, aggregate_id, ordering_key, destination, headers,
+        payload, idempotency_key, available_at, created_at, source_row
+      )
+      VALUES (
+        v_row.source, v_row.source_id, v_row.reason, v_row.event_type, v_row.event_version, v_row.aggregate_type,
+        v_row.aggregate_id, v_row.ordering_key, v_row.destination, v_row.headers, v_row.payload, v_row.idempotency_key,
+        v_row.available_at, v_row.created_at, v_row.source_row
+      )
+      ON CONFLICT (source, position) DO NOTHING;
+      EXIT WHEN FOUND;
+    END LOOP;
   ELSE
     v_ignored := send_row(v_row, 'new');
 
     -- The move must not take this row for a pending one.
-    IF v_mapped.is_moving THEN
+    WHILE v_mapped.is_moving LOOP
       INSERT INTO held_rows (source, source_id, is_sent)
-      VALUES (v_row.source, v_row.source_id, true);
-    END IF;
+      VALUES (v_row.source, v_row.source_id, true)
+      ON CONFLICT (source, position) DO NOTHING;
+      EXIT WHEN FOUND;
+    END LOOP;
   END IF;
 
   -- Drivers read the new row's id with lastval(), which our sequences have changed. It returns this session's latest value of

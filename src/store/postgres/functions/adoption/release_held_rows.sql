@@ -21,7 +21,7 @@ BEGIN
     FOR UPDATE
   LOOP
     IF NOT v_held.is_sent THEN
-      PERFORM send_row(json_populate_record(CAST(NULL AS refused_rows), to_json(v_held)), 'new');
+      PERFORM send_row(json_populate_record(CAST(NULL AS refused_rows), to_json(v_held)), 'held');
     END IF;
 
     DELETE FROM held_rows

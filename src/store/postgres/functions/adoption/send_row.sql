@@ -1,7 +1,8 @@
 -- Writes the event for a row of an adopted table, or stores the row as refused. Returns 'sent', 'duplicate' or the reason.
 --
--- p_origin is 'new' for a row that was just inserted, 'pending' for one that is being moved and may have been sent before, and
--- 'refused' for one that is stored already. A reason in p_row refuses the row without a check.
+-- p_origin is 'new' for a row that was just inserted, 'held' for one that waited for a move, 'pending' for one that is being
+-- moved and may have been sent before, and 'refused' for one that is stored already.
+-- A reason in p_row refuses the row without a check.
 CREATE OR REPLACE FUNCTION send_row(p_row refused_rows, p_origin text)
 RETURNS text
 LANGUAGE plpgsql
@@ -14,6 +15,10 @@ DECLARE
   v_reason text := COALESCE(p_row.reason, find_row_problem(p_row));
   v_twin   events;
 BEGIN
+  IF p_origin IN ('pending', 'held') AND v_reason IS NULL THEN
+    PERFORM lock_moved_key(p_row.ordering_key, false);
+  END IF;
+
   WHILE v_reason IS NULL LOOP
     INSERT INTO events (
       id, event_type, event_version, aggregate_type, aggregate_id, ordering_key, destination, headers, payload, idempotency_key,
@@ -50,7 +55,7 @@ BEGIN
     -- Cleanup has just deleted the other event.
     CONTINUE WHEN NOT FOUND;
 
-    IF p_origin = 'new'
+    IF p_origin IN ('new', 'held')
       AND (v_twin.idempotency_key = p_row.idempotency_key) IS NOT TRUE
       AND replace(CAST(v_id AS text), '-', '') IS DISTINCT FROM replace(lower(p_row.source_id), '-', '')
     THEN
@@ -74,15 +79,20 @@ BEGIN
   END IF;
 
   IF p_origin <> 'refused' THEN
-    INSERT INTO refused_rows (
-      source, source_id, event_id, reason, event_type, event_version, aggregate_type, aggregate_id, ordering_key, destination,
-      headers, payload, idempotency_key, available_at, created_at, source_row
-    )
-    VALUES (
-      p_row.source, p_row.source_id, v_id, v_reason, p_row.event_type, p_row.event_version, p_row.aggregate_type,
-      p_row.aggregate_id, p_row.ordering_key, p_row.destination, p_row.headers, p_row.payload, p_row.idempotency_key,
-      p_row.available_at, p_row.created_at, p_row.source_row
-    );
+    -- Logical replication copies rows but not sequences, so until the next migration an id may be in use.
+    LOOP
+      INSERT INTO refused_rows (
+        source, source_id, event_id, reason, event_type, event_version, aggregate_type, aggregate_id, ordering_key, destination,
+        headers, payload, idempotency_key, available_at, created_at, source_row
+      )
+      VALUES (
+        p_row.source, p_row.source_id, v_id, v_reason, p_row.event_type, p_row.event_version, p_row.aggregate_type,
+        p_row.aggregate_id, p_row.ordering_key, p_row.destination, p_row.headers, p_row.payload, p_row.idempotency_key,
+        p_row.available_at, p_row.created_at, p_row.source_row
+      )
+      ON CONFLICT (id) DO NOTHING;
+      EXIT WHEN FOUND;
+    END LOOP;
   END IF;
   RETURN v_reason;
 END $$;

@@ -1,7 +1,7 @@
 -- Counts lost events, which are in no queue and have no receipt, at a cost that does not grow with the table.
 --
--- It examines the p_rows events with the highest ids, which are the newest, and p_rows more from the position of a scan that runs
--- through the table from high ids to low ones. In that direction the scan always reaches the end, however fast services write.
+-- It examines the p_rows newest events by their UUIDv7, and p_rows more from the position of a scan that runs through the table
+-- from high ids to low ones. In that direction the scan always reaches the end, however fast services write.
 -- next_id is where it goes on, or null to begin again. It stays at a lost event, so that one is counted until it is repaired.
 CREATE OR REPLACE FUNCTION find_lost_events(p_rows integer)
 RETURNS TABLE (lost bigint, start_id text, next_id text)
@@ -19,6 +19,9 @@ SET jit = off
 AS $$
 DECLARE
   c_highest_id CONSTANT uuid := 'ffffffff-ffff-ffff-ffff-ffffffffffff';
+  -- Nearly all random ids, such as those of adopted tables, lie above tomorrow's UUIDv7. The day allows for a service's clock.
+  c_tomorrow   CONSTANT bigint := extract(epoch FROM now() + interval '1 day') * 1000;
+  c_newest_id  CONSTANT uuid := rpad(lpad(to_hex(c_tomorrow), 12, '0'), 32, 'f');
   v_start      uuid := (SELECT scan.start_id FROM event_scan AS scan);
   v_newest     uuid[];
   v_page       uuid[];
@@ -26,6 +29,7 @@ BEGIN
   v_newest := ARRAY(
     SELECT id
     FROM events
+    WHERE id <= c_newest_id
     ORDER BY id DESC
     LIMIT p_rows
   );

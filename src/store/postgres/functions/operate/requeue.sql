@@ -21,11 +21,11 @@ AS $$
       event.id,
       route.destination,
       event.seq,
-      greatest(event.now, event.available_at),
-      greatest(event.now, event.available_at),
+      COALESCE(schedule.due_at, event.now),
+      COALESCE(schedule.due_at, event.now),
       event.event_type,
       -- A scheduled event must not block its key.
-      CASE WHEN event.available_at > event.now THEN NULL ELSE event.ordering_key END,
+      CASE WHEN schedule.due_at IS NULL THEN event.ordering_key END,
       route.skips,
       answer_bytes(
         event.payload,
@@ -40,6 +40,13 @@ AS $$
       -- OFFSET 0 keeps this a subquery, so all destinations of an event get the same seq and time.
       OFFSET 0
     ) AS event
+    -- enqueue.sql explains this second.
+    CROSS JOIN LATERAL (
+      SELECT CASE
+        WHEN event.available_at > event.now + interval '1 second' THEN event.available_at
+        WHEN event.available_at > event.now AND event.ordering_key IS NULL THEN event.available_at
+      END AS due_at
+    ) AS schedule
     CROSS JOIN LATERAL destinations_of(event.event_type, COALESCE(event.target, event.destination)) AS route
     ON CONFLICT DO NOTHING
     RETURNING 1

@@ -1,0 +1,54 @@
+-- Queues the events that are in no queue and have no receipt, because they were written while the trigger was missing.
+--
+-- One call examines the p_scan events after p_after, or the first ones if that is NULL. It returns {"next_after", "lost"}: the
+-- next p_after, which is null after the last page, and the number of lost events. If p_request is NULL, it only counts them.
+CREATE FUNCTION outbox.repair_3b938765(p_after CHAR(36), p_scan INT, p_actor VARCHAR(255), p_reason LONGTEXT, p_request CHAR(36))
+RETURNS JSON
+MODIFIES SQL DATA
+BEGIN
+  DECLARE v_earlier_result, v_page_size, v_lost_count, v_queued_rows INT;
+  DECLARE v_last_id CHAR(36);
+  DECLARE v_lost JSON;
+
+  -- Repairs take turns. Otherwise one could queue an event that another has queued and a relay has delivered since.
+  CALL lock_history_40ccb089();
+  SET v_earlier_result = done_before_cedf0da4(p_request);
+
+  WITH page AS (
+    SELECT event.id
+    FROM events event FORCE INDEX (PRIMARY) -- Stale statistics could suggest a scan of another index, and a sort.
+    WHERE event.id > COALESCE(p_after, '')
+    ORDER BY event.id
+    LIMIT p_scan
+  ),
+  examined AS (
+    SELECT
+      page.id,
+      0 = (SELECT COUNT(*) FROM queue queued WHERE queued.event_id = page.id)
+        AND 0 = (SELECT COUNT(*) FROM receipts receipt WHERE receipt.event_id = page.id) AS is_lost
+    FROM page
+  )
+  -- MySQL's aggregates have no FILTER, so v_lost has a null for each event that is not lost.
+  SELECT COUNT(*), MAX(id), COUNT(IF(is_lost, 1, NULL)), JSON_ARRAYAGG(IF(is_lost, JSON_OBJECT('id', id), NULL))
+  INTO v_page_size, v_last_id, v_lost_count, v_lost
+  FROM examined;
+
+  IF p_request IS NOT NULL AND v_earlier_result IS NULL AND v_lost_count > 0 THEN
+    CALL requeue_94f514d6(v_lost, NULL, FALSE, v_queued_rows);
+
+    INSERT INTO audit (actor, action, reason, filter, request, events)
+    VALUES (p_actor, 'repair', p_reason, JSON_OBJECT('after', p_after, 'scan', p_scan), p_request, v_lost_count);
+
+    INSERT INTO audit_events (event_id, act_id)
+    SELECT lost.id, LAST_INSERT_ID()
+    FROM JSON_TABLE(v_lost, '$[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$.id')) lost
+    WHERE lost.id IS NOT NULL;
+  END IF;
+
+  RETURN JSON_OBJECT(
+    'next_after', IF(v_page_size = p_scan, v_last_id, NULL),
+    'lost', COALESCE(v_earlier_result, v_lost_count)
+  );
+END
+//
+GRANT EXECUTE ON FUNCTION outbox.repair_3b938765 TO outbox_operator

@@ -1,0 +1,44 @@
+-- Queues delivered or discarded events once more, with the same ids, behind what is queued now, and returns their number. With
+-- p_again, consumers' inboxes handle them again. A repeated p_request returns the earlier result and changes nothing.
+--
+-- The caller has chosen the events (mysql/operations.ts). p_events is a JSON array of {"id", "destination"}, in their order.
+CREATE FUNCTION outbox.replay_e51a06fe(
+  p_events LONGTEXT,
+  p_replay_id CHAR(36),
+  p_again BOOLEAN,
+  p_filter LONGTEXT,
+  p_actor VARCHAR(255),
+  p_reason LONGTEXT,
+  p_request CHAR(36)
+)
+RETURNS INT
+MODIFIES SQL DATA
+BEGIN
+  DECLARE v_earlier_result, v_queued_rows INT;
+
+  -- This lock keeps cleanup away from the events. Those that it has deleted already are skipped.
+  CALL lock_history_40ccb089();
+
+  SET v_earlier_result = done_before_cedf0da4(p_request);
+  IF v_earlier_result IS NOT NULL THEN
+    RETURN v_earlier_result;
+  END IF;
+
+  CALL requeue_94f514d6(p_events, p_replay_id, p_again, v_queued_rows);
+
+  IF v_queued_rows > 0 THEN
+    INSERT INTO audit (actor, action, reason, filter, request, events)
+    VALUES (p_actor, 'replay', p_reason, p_filter, p_request, v_queued_rows);
+
+    INSERT INTO audit_events (event_id, act_id, destination)
+    SELECT DISTINCT chosen.id, LAST_INSERT_ID(), chosen.destination
+    FROM JSON_TABLE(p_events, '$[*]' COLUMNS (
+      id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$.id',
+      destination VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.destination'
+    )) chosen;
+  END IF;
+
+  RETURN v_queued_rows;
+END
+//
+GRANT EXECUTE ON FUNCTION outbox.replay_e51a06fe TO outbox_operator

@@ -1,0 +1,67 @@
+-- Appends stored events to the queues again, in the order of p_events, and sets p_queued_rows to the number of new queue rows.
+-- p_events is a JSON array of {"id", "destination"}. An event without a destination is routed like a new event.
+-- The caller holds the lock of lock_history().
+CREATE PROCEDURE outbox.requeue_94f514d6(p_events JSON, p_replay_id CHAR(36), p_again BOOLEAN, OUT p_queued_rows INT)
+MODIFIES SQL DATA
+BEGIN
+  -- The trigger enqueue explains these two.
+  DECLARE c_row_overhead_bytes INT DEFAULT 300;
+  DECLARE c_max_inline_payload_bytes INT DEFAULT 48000;
+
+  DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
+  DECLARE v_new_rows JSON;
+
+  -- The INSERT below locks what it reads, so the routes and the queues are read here.
+  WITH routed AS (
+    SELECT
+      requested.id,
+      COALESCE(requested.destination, route.destination) AS target,
+      MIN(requested.position) AS position,
+      MIN(route.skips) AS skips
+    FROM JSON_TABLE(p_events, '$[*]' COLUMNS (
+      position FOR ORDINALITY,
+      id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$.id',
+      destination VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.destination'
+    )) requested
+    STRAIGHT_JOIN destinations_of route -- One lookup for each event, whatever the statistics say.
+      ON route.event_id = requested.id
+    GROUP BY requested.id, target
+  )
+  SELECT COUNT(*), JSON_ARRAYAGG(JSON_OBJECT('position', position, 'id', id, 'target', target, 'skips', skips))
+  INTO p_queued_rows, v_new_rows
+  FROM routed
+  -- NOT EXISTS could become an antijoin that reads the whole queue.
+  WHERE 0 = (
+    SELECT COUNT(*)
+    FROM queue queued
+    WHERE queued.event_id = routed.id
+      AND queued.destination = routed.target
+  );
+
+  INSERT INTO queue (event_id, destination, next_at, due_at, event_type, ordering_key, skips, bytes, replay_id, again)
+  SELECT
+    event.id,
+    new_row.target,
+    GREATEST(v_now, COALESCE(event.available_at, v_now)),
+    GREATEST(v_now, COALESCE(event.available_at, v_now)),
+    event.event_type,
+    -- A scheduled event must not block its key.
+    IF(event.available_at > v_now, NULL, event.ordering_key),
+    new_row.skips,
+    c_row_overhead_bytes
+      + OCTET_LENGTH(CONCAT_WS('', event.event_type, event.aggregate_type, event.aggregate_id, event.ordering_key, event.headers))
+      + IF(OCTET_LENGTH(event.payload) <= c_max_inline_payload_bytes, OCTET_LENGTH(event.payload), 0),
+    p_replay_id,
+    p_again
+  FROM JSON_TABLE(v_new_rows, '$[*]' COLUMNS (
+    position INT PATH '$.position',
+    id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$.id',
+    target VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$.target',
+    skips BOOLEAN PATH '$.skips'
+  )) new_row
+  STRAIGHT_JOIN events event FORCE INDEX (PRIMARY)
+    ON event.id = new_row.id
+  -- AUTO_INCREMENT draws each seq in this order.
+  ORDER BY new_row.position
+  ON DUPLICATE KEY UPDATE seq = queue.seq;
+END
