@@ -26,11 +26,18 @@ describe('the probes of a claim', () => {
     expect(reported().pause).toMatchObject({ failures: 9, rejecting: true, pauseMs: 6750 })
   })
 
-  it.each(['1', '10'])('start no backoff if probe %s is accepted', async (id) => {
-    const { dispatcher, claim, publisher, reported } = rig(acceptsOnly(id), webhook)
+  it.each([1, 4, 10])('end without a backoff if probe %s is accepted', async (position) => {
+    const { dispatcher, claim, publisher, reported } = rig(acceptsOnly(String(11 - position)), webhook)
     claim(times(10), { failures: 1 })
     await dispatcher.waitForRequests()
-    expect([publisher.requests.length, reported().pause]).toEqual([10, null])
+    expect([publisher.requests.length, dispatcher.isBusy, reported().pause]).toEqual([position, false, null])
+  })
+
+  it('keep the order of each key, in case they are an ordinary claim that was repeated after a backoff began', async () => {
+    const { dispatcher, claim, publisher } = rig(acceptAll, webhook)
+    claim(times(3, { orderingKey: 'a' }), { failures: 1 })
+    await dispatcher.waitForRequests()
+    expect(publisher.acceptedIds()).toEqual(['1'])
   })
 
   it('end as soon as the destination throttles, which starts the long backoff', async () => {
