@@ -13,13 +13,13 @@ const citation = /`([\w./-]+\.ts)` ("[^"]+"(?:, "[^"]+")*)/g
 const onlyCitations = new RegExp(`^${citation.source}(?:; ${citation.source})*$`)
 
 /** Matches the title after `it(`, `describe.each(cases)(` and the like, wherever the formatter has broken the line. */
-const title = /(?:\b(?:it|test|describe|rule)(?:\.(?!skip\b|todo\b|fails\b)\w+)*|\))\(\s*(['"`])((?:\\.|(?!\1).)*)\1/g
+const title = /(?:\b(?:it|test|describe|rule|goal)(?:\.(?!skip\b|todo\b|fails\b)\w+)*|\))\(\s*(['"`])((?:\\.|(?!\1).)*)\1/g
 
-/** Returns the titles in a test file, and in the shared suites and rules that it imports. */
+/** Returns the titles in a test file, and in the shared suites, rules and goals that it imports. */
 function titlesOf(file: string): string[] {
   if (!existsSync(file)) return []
   const source = read(file)
-  const suites = find(source, /from '(\.[^']*(?:-contract|-suite|\/rules))\.js'/g).map(({ text }) =>
+  const suites = find(source, /from '(\.[^']*(?:-contract|-suite|\/rules|\/goals))\.js'/g).map(({ text }) =>
     path.join(path.dirname(file), `${text}.ts`),
   )
   return [...[...source.matchAll(title)].map(([, , text = '']) => text.replace(/\\(.)/g, '$1')), ...suites.flatMap(titlesOf)]

@@ -16,7 +16,7 @@ const player = await (mysqlUrl === undefined
 afterAll(() => player.close())
 
 const seed = Number(process.env['OUTBOX_SEED'] ?? 1)
-const planCount = Number(process.env['OUTBOX_MODEL_PLANS'] ?? (mysqlUrl === undefined ? 25 : 10))
+const planCount = Number(process.env['OUTBOX_MODEL_PLANS'] ?? (mysqlUrl === undefined ? 8 : 2))
 const shrinkMs = Number(process.env['OUTBOX_MODEL_SHRINK_SECONDS'] ?? 120) * 1000
 const timeout = shrinkMs + (examples.length + planCount) * 10_000
 

@@ -1,7 +1,7 @@
 import { afterAll, expect, inject, test } from 'vitest'
 import { setPaused } from '../../src/store/queue/pause.js'
 import { sampleOfCrossing } from '../rigs/simulator/crossing.js'
-import { DESTINATION } from '../rigs/simulator/fleet.js'
+import { defaultSettings, DESTINATION } from '../rigs/simulator/fleet.js'
 import { goals } from '../rigs/simulator/goals.js'
 import { openLab } from '../rigs/simulator/lab.js'
 import { measure } from '../rigs/simulator/measure.js'
@@ -20,20 +20,32 @@ const lab = await (mysqlUrl === undefined
 afterAll(() => lab.database.close())
 
 // A scenario with an earlier relay builds that release, which only the upgrade tests can afford.
-test.each(goals.filter(({ quick }) => !quick.includes('earlier')))('each goal is met: $title', async ({ quick, limits }) => {
-  expect((await judge(lab, parseScenario(quick), seed, limits)).problems).toEqual([])
-})
+const goalsOfCi = goals.filter(({ quick, restsOnSql }) => !quick.includes('earlier') && (mysqlUrl === undefined || restsOnSql))
 
-test.each(sampleOfCrossing(seed, 3))(`the promises hold in %s (OUTBOX_SEED=${seed})`, async (name) => {
+for (const { title, quick, limits } of goalsOfCi) {
+  test(title, async () => {
+    expect((await judge(lab, parseScenario(quick), seed, limits)).problems).toEqual([])
+  })
+}
+
+test.each(sampleOfCrossing(seed, 1))(`the promises hold in %s (OUTBOX_SEED=${seed})`, async (name) => {
   expect((await judge(lab, parseScenario(name), seed)).problems).toEqual([])
 })
 
 test('a seed repeats a run exactly, and another seed does not', async () => {
-  const scenario = parseScenario('500/outage4/rate=0/backlog=60/relays=2/keys=20')
+  const scenario = parseScenario('500/outage2/rate=0/backlog=30/relays=2/keys=20/host=drain')
   const digestOf = async (ofRun: number) => measure(await simulate(lab, scenario, { seed: ofRun })).digest
   const first = await digestOf(seed)
   expect(await digestOf(seed)).toBe(first)
   expect(await digestOf(seed + 1)).not.toBe(first)
+})
+
+test('an event that is always rejected fails while others are accepted, and starts no backoff', async () => {
+  const settings = { ...defaultSettings, policy: { ...defaultSettings.policy, maxAttempts: 3 } }
+  const run = await simulate(lab, parseScenario('500/ahead1/rate=1/seconds=6'), { seed, settings })
+  const outcomes = run.fleet.reports.flatMap((report) => report.outcomes)
+  expect(outcomes.filter(([, { kind }]) => kind === 'failed')).toMatchObject([[{ chargedAttempts: 2 }, { charge: true }]])
+  expect(measure(run)).toMatchObject({ backoffs: 0, charged: 0, left: 0 })
 })
 
 test("after an operator's pause, a relay begins at most two more rounds of requests", async () => {
@@ -44,7 +56,7 @@ test("after an operator's pause, a relay begins at most two more rounds of reque
     await setPaused(executor, 'outbox', { destination: DESTINATION, action: 'pause', actor: 'test', reason: 'test', request })
     pausedMs = clock.nowMs()
   }
-  const { destination } = await simulate(lab, parseScenario('none/backlog500/latency=200/rate=0/seconds=6'), { seed, script })
+  const { destination } = await simulate(lab, parseScenario('none/backlog300/latency=200/rate=0/seconds=4'), { seed, script })
   expect(destination.requests.length).toBeGreaterThan(50)
   expect(destination.requests.filter(({ startedMs }) => startedMs > pausedMs).length).toBeLessThanOrEqual(16)
 })

@@ -134,9 +134,10 @@ export class AlarmRig {
 
   /** So many relays in a row end without a word while they hold the one event that waits for the queue. */
   async crashRelays(count: number): Promise<void> {
-    // one claim takes the event, and the next one finds out that its relay ended
-    for (let claims = 0; claims < 2 * count; claims++) {
+    for (let crashes = 0; crashes < count; crashes++) {
       await this.database.query(`SELECT outbox.claim(gen_random_uuid(), 'gone', '["queue"]', 9, 1, 700000, 0, 0)`)
+      // A second claim would find the expired lease too, but would take the event again at once.
+      await this.database.query(`SELECT outbox.expire_leases('queue')`)
       await this.pass(3600)
     }
   }

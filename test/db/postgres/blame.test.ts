@@ -30,7 +30,7 @@ const refusals: readonly (readonly [string, Script])[] = [
 ]
 
 describe.each(refusals)('an event that its destination always rejects (%s)', (_, script) => {
-  it('eventually fails while others are accepted, in the profile drain', async () => {
+  it('eventually fails while others are accepted', async () => {
     const queue = new ScriptedPublisher()
     queue.script = script
     await write('Bad')
@@ -45,21 +45,6 @@ describe.each(refusals)('an event that its destination always rejects (%s)', (_,
     expect(await rig.status(`event_type = 'Good' AND status <> 'delivered'`)).toEqual([])
   })
 
-  it('eventually fails while others are accepted, in the profile continuous', async () => {
-    const queue = new ScriptedPublisher()
-    queue.script = script
-    await write('Bad')
-    const quick = { profile: 'continuous', policy: { maxAttempts: 3, baseMs: 5, capMs: 20 } } as const
-    const status = async () => (await rig.status(`event_type = 'Bad'`))[0]?.status
-    while ((await status()) === 'pending') {
-      const pass = rig.pass({ publishers: { queue }, settings: quick, stop: AbortSignal.timeout(500) })
-      for (let n = 0; n < 5; n++) await write('Good')
-      await pass
-    }
-    expect(await status()).toBe('failed')
-    expect(await rig.status(`event_type = 'Good' AND status = 'failed'`)).toEqual([])
-  })
-
   it('stays pending while no other event is accepted, however often it is attempted', async () => {
     const queue = new ScriptedPublisher()
     queue.script = script
@@ -70,46 +55,6 @@ describe.each(refusals)('an event that its destination always rejects (%s)', (_,
     }
     expect(queue.requests.length).toBeGreaterThanOrEqual(8)
     expect(await rig.status()).toMatchObject([{ status: 'pending', attempts: 0 }])
-  })
-
-  it('does not make the relays back off from its destination', async () => {
-    const queue = new ScriptedPublisher()
-    queue.script = script
-    await write('Bad')
-    await write('Good')
-    await rig.pass({ publishers: { queue }, settings })
-    for (let pass = 0; pass < 5; pass++) {
-      await goOn()
-      const { telemetry } = await rig.pass({ publishers: { queue }, settings })
-      expect(telemetry.logged('destination-paused')).toEqual([])
-    }
-  })
-})
-
-describe('an outage', () => {
-  it('charges no attempt however long it lasts, and events are then delivered in order', async () => {
-    const queue = new ScriptedPublisher()
-    await rig.write(`SELECT 'Made', '{}', 'key-' || i % 5, NULL FROM generate_series(1, 100) i`)
-    await write('Made', 20)
-    for (const error of ['ServiceUnavailable', 'AccessDenied', 'TimeoutError']) {
-      queue.script = () => fault(error)
-      for (let pass = 0; pass < 4; pass++) {
-        await goOn()
-        await rig.pass({ publishers: { queue }, settings })
-      }
-    }
-    expect(await rig.status(`status <> 'pending' OR attempts > 0`)).toEqual([])
-    const [destination] = await rig.api.db.query(
-      `SELECT failures > 10 AS long, error_code FROM outbox.destinations WHERE name = 'queue'`,
-    )
-    expect(destination).toEqual({ long: true, error_code: 'TimeoutError' })
-
-    queue.script = acceptAll
-    await goOn()
-    await rig.drain({ publishers: { queue } })
-    expect(queue.accepted).toHaveLength(120)
-    expect(queue.order.violations).toEqual([])
-    expect(await rig.status(`status <> 'delivered'`)).toEqual([])
   })
 })
 

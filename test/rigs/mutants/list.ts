@@ -23,6 +23,7 @@ import { mutantsOfWaiting } from './waiting.js'
 import { mutantsOfWebhooks } from './webhooks.js'
 import { mutantsOfWriters } from './writers.js'
 import { mutantsOfTheTakeover } from './takeover.js'
+import { mutantsOfTheSimulator } from './simulator.js'
 import { mutantsOfPostgres } from './postgres.js'
 import { mutantsOfTheMigrator } from './migrator.js'
 
@@ -46,6 +47,7 @@ export const mutants: readonly Mutant[] = [
   ...mutantsOfActions,
   ...mutantsOfErasure,
   ...mutantsOfTheModel,
+  ...mutantsOfTheSimulator,
   ...mutantsOfWriters,
   ...mutantsOfAdoption,
   ...mutantsOfConsumers,

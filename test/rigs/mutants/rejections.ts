@@ -156,7 +156,7 @@ export const mutantsOfRejections: readonly Mutant[] = [
     file: postgresFunction('record_health'),
     find: 'least(v_pause.misses, p_refused_in_line)',
     replace: '0',
-    killers: [{ file: SIMULATION, test: 'each goal is met' }],
+    killers: [{ file: SIMULATION, test: 'delivery resumes within 15 s' }],
     mysql: { file: mysqlFunction('record_health'), find: 'LEAST(v_misses, p_refused_in_line)', replace: '0' },
   },
   {
@@ -228,7 +228,7 @@ export const mutantsOfRejections: readonly Mutant[] = [
     file: postgresFunction('take_events'),
     find: "'maxRows'",
     replace: "'none'",
-    killers: [{ file: SIMULATION, test: 'each goal is met' }],
+    killers: [{ file: SIMULATION, test: 'a relay claims at most 1.5 events' }],
     mysql: { file: mysqlFunction('take'), find: '$.maxRows', replace: '$.none' },
   },
   {

@@ -66,7 +66,7 @@ export const mutantsOfRelays: readonly Mutant[] = [
     file: RETRY_POLICY,
     find: 'const charge = othersAccepted && isUnclear(answer)',
     replace: 'const charge = isUnclear(answer)',
-    killers: [{ file: 'test/db/postgres/blame.test.ts', test: 'charges no attempt however long it lasts' }],
+    killers: [{ file: 'test/db/simulation.test.ts', test: 'delivery resumes within 15 s' }],
   },
   {
     name: 'charge-when-an-outage-begins',

@@ -3,6 +3,9 @@ import path from 'node:path'
 import { ownEnvironment, runProgram, tail } from '../deploy-check/program.js'
 import { projectOf, type Killer, type Mutant } from './mutant.js'
 
+/** Some mutants of the model's rules need more plans than CI plays, and nobody reads a shrunk plan here. */
+const MODEL_SAMPLE = { OUTBOX_MODEL_PLANS: '25', OUTBOX_MODEL_SHRINK_SECONDS: '0' }
+
 /** Of one test in vitest's JSON report. */
 interface Assertion {
   readonly fullName: string
@@ -55,7 +58,7 @@ export async function runTests({ directory, mutants, environment, limitMs, signa
     ],
     {
       cwd: directory,
-      env: { ...ownEnvironment(), ...environment, OUTBOX_TEST_RESULTS: report, OUTBOX_MODEL_SHRINK_SECONDS: '0' },
+      env: { ...ownEnvironment(), ...environment, ...MODEL_SAMPLE, OUTBOX_TEST_RESULTS: report },
       logFile: path.join(directory, 'mutants.log'),
       signal: AbortSignal.any([signal, AbortSignal.timeout(limitMs)]),
     },

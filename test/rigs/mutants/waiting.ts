@@ -176,6 +176,23 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     killers: [{ file: HEALTH_TESTS, test: 'begin with the newest of each type' }],
   },
   {
+    name: 'reverse-a-key-among-probes',
+    breaks: "a claim that is repeated after another relay's backoff sends the last event of a key first",
+    file: 'src/core/relay/claim-order.ts',
+    find: 'event.orderingKey ?? event, []',
+    replace: 'event, []',
+    also: { find: 'runs.get(event.orderingKey ?? event)', replace: 'runs.get(event)' },
+    killers: [{ file: HEALTH_TESTS, test: 'keep the order of each key' }],
+  },
+  {
+    name: 'send-the-other-probes',
+    breaks: 'the probes behind an accepted one take every request, and hang',
+    file: DISPATCHER,
+    find: 'wasProbing &&',
+    replace: 'false &&',
+    killers: [{ file: HEALTH_TESTS, test: 'end without a backoff if probe' }],
+  },
+  {
     name: 'batch-the-probes',
     breaks: 'the probes behind an accepted one exceed maxPerSecond in one batch',
     file: DISPATCHER,
@@ -213,7 +230,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: 'src/core/model/retry-policy.ts',
     find: 'answer.throttled === true',
     replace: 'false',
-    killers: [{ file: SIMULATION, test: 'each goal is met' }],
+    killers: [{ file: SIMULATION, test: 'a rate limit refuses at most 400 requests' }],
   },
   {
     name: 'send-during-a-pause',
@@ -237,7 +254,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: PASS,
     find: 'WAITS_FOR_THROTTLING = 5',
     replace: 'WAITS_FOR_THROTTLING = 0',
-    killers: [{ file: SIMULATION, test: 'each goal is met' }],
+    killers: [{ file: SIMULATION, test: 'brief throttling does not end a pass' }],
   },
   {
     name: 'neighbours-wait-for-the-end-of-a-pass',
@@ -245,6 +262,6 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: PASS,
     find: "'all' : 'second-crash'",
     replace: "'all' : 'first-crash'",
-    killers: [{ file: SIMULATION, test: 'each goal is met' }],
+    killers: [{ file: SIMULATION, test: 'neighbours arrive within 90 s' }],
   },
 ]

@@ -8,89 +8,101 @@ export interface Goal {
   /** `npm run simulate -- goals` runs these as well. */
   readonly more: readonly string[]
   readonly limits: Limits
+  /** True if the goal rests on the SQL more than on the relay, so that CI runs it on MySQL too. */
+  readonly restsOnSql?: true
 }
+
+const goal = (title: string, parts: Omit<Goal, 'title'>): Goal => ({ title, ...parts })
 
 /** The goal's own limit on the wait is the stricter one, which saves the run without trouble. */
 const withoutControl = { longestDelay: Infinity }
 
 export const goals: readonly Goal[] = [
-  {
-    title: '200 events behind 500 that fail quickly arrive within 5 s',
+  goal('200 events behind 500 that fail quickly arrive within 5 s', {
     quick: '503/burst500/rate=0/seconds=6',
     more: ['500', '503', 'refused'].flatMap((trouble) => [
       `${trouble}/burst500/rate=0/seconds=20`,
       `${trouble}/burst500/seconds=30`,
     ]),
     limits: { longestWait: 5, ...withoutControl },
-  },
-  {
-    title: '200 events behind 500 that hang arrive within 60 s',
-    quick: 'hang/burst500/rate=0/seconds=35',
+    restsOnSql: true,
+  }),
+  goal('200 events behind 500 that hang arrive within 60 s', {
+    quick: 'hang/burst500/rate=0/seconds=25',
     more: ['hang/burst500/rate=0', 'hang/burst500/keys=50/rate=0'],
     limits: { longestWait: 60, left: 0 },
-  },
-  {
-    // One try of each takes seven rounds of eight requests, of 5 s each.
-    title: 'a new event behind 50 that hang waits for one try of each at most',
-    quick: 'hang/ahead50/rate=0.2/seconds=45',
+    restsOnSql: true,
+  }),
+  // One try of each takes seven rounds of eight requests, of 5 s each.
+  goal('a new event behind 50 that hang waits for one try of each at most', {
+    quick: 'hang/ahead50/rate=0.2/seconds=70',
     more: ['hang/ahead50/rate=0.1/seconds=600', 'hang/ahead50'],
     limits: { longestWait: 35 },
-  },
-  {
-    title: 'the backlog does not grow if 5 % of the events hang',
+  }),
+  goal('the backlog does not grow if 5 % of the events hang', {
     quick: 'hang/steady5/seconds=30',
     more: ['hang/steady5/seconds=600'],
     limits: { medianWait: 0.999, longestWait: 10 },
-  },
-  {
-    title: 'delivery resumes within 15 s of the end of an outage',
-    quick: '503/outage60/rate=0/backlog=300',
+  }),
+  goal('delivery resumes within 15 s of the end of an outage', {
+    quick: '500/outage60/rate=0/backlog=100/keys=50',
     more: ['500', '503', 'hang', 'refused'].flatMap((trouble) => [
       `${trouble}/outage300/rate=2`,
       `${trouble}/outage300/rate=0.1`,
     ]),
     limits: { resumedAfter: 15 },
-  },
-  {
-    title: 'a relay claims at most 1.5 events for each one that a slow destination accepts',
-    quick: 'none/backlog1500/latency=200/rate=0/seconds=20',
+    restsOnSql: true,
+  }),
+  goal('delivery resumes after an outage in which requests hang, and no lease is lost', {
+    quick: 'hang/outage70/rate=0/backlog=30',
+    more: [],
+    limits: { resumedAfter: 15, lostLeases: 0 },
+  }),
+  goal('a relay claims at most 1.5 events for each one that a slow destination accepts', {
+    quick: 'none/backlog600/latency=200/rate=0/seconds=6',
     more: ['', '/keys=50', '/keys=5', '/relays=3'].map((shape) => `none/backlog5000/latency=200/seconds=60${shape}`),
     limits: { claimedPerAccepted: 1.5 },
-  },
-  {
-    title: 'events that are buried among 500s arrive once another is accepted',
+    restsOnSql: true,
+  }),
+  goal('events that are buried among 500s arrive once another is accepted', {
     quick: '500/sandwich400/rate=0/backlog=1/seconds=6',
     more: ['', '/size=10', '/size=10/partial', '/relays=3', '/host=drain'].map(
       (shape) => `500/sandwich1000/rate=0/backlog=5/seconds=20${shape}`,
     ),
     limits: { longestWait: 10, left: 0, ...withoutControl },
-  },
-  {
-    title: 'a rate limit refuses at most 400 requests for 2,000 events in batches of ten',
+  }),
+  goal('a rate limit refuses at most 400 requests for 2,000 events in batches of ten', {
     quick: '429/limit400/size=10/rate=0/seconds=8',
     more: ['429/limit100/size=10/rate=2/seconds=60', '429/limit100/size=10/rate=2/seconds=60/db=30'],
     limits: { troubled: 400, left: 0 },
-  },
-  {
-    title: 'brief throttling does not end a pass that drains',
+  }),
+  goal('brief throttling does not end a pass that drains', {
     quick: '429/outage2/host=drain/rate=0/backlog=30/seconds=15',
-    more: ['429/outage1/host=drain/rate=0/backlog=1/seconds=15', '429ra/outage3/host=drain/rate=0/backlog=30/seconds=15'],
+    more: ['429/outage1/host=drain/rate=0/backlog=1/seconds=15'],
     limits: { left: 0 },
-  },
-  {
-    title: "a poison event's neighbours arrive within 90 s, even if another follows every minute",
+  }),
+  goal('a pass that drains waits for a brief Retry-After, and sends nothing meanwhile', {
+    quick: '429ra/outage3/host=drain/rate=0/backlog=30/seconds=15',
+    more: [],
+    limits: { left: 0, tooEarly: 0 },
+  }),
+  goal('events that fail quickly add at most 10 s to the wait of any other', {
+    quick: '503/ahead200/rate=0/backlog=20/seconds=12',
+    more: ['503/steady30/seconds=60', '503/burst500/keys=50/seconds=30'],
+    limits: { longestDelay: 10 },
+  }),
+  goal("a poison event's neighbours arrive within 90 s, even if another follows every minute", {
     quick: 'crash/ahead1/backlog=9/rate=0/every=20/seconds=40',
     more: ['/rate=0', '/rate=2', '/rate=2/keys=5', '/rate=2/size=10'].map(
       (shape) => `crash/ahead1/backlog=9/every=60/seconds=420${shape}`,
     ),
     limits: { longestWait: 90, medianWait: 35 },
-  },
-  {
-    title: 'a relay of the earlier release works beside a current one',
+  }),
+  goal('a relay of the earlier release works beside a current one', {
     quick: '500/burst100/relays=2/earlier=1/rate=2/seconds=10',
     more: ['500/burst500/seconds=60', '503/burst500/seconds=60', '429ra/steady1/seconds=60'].map(
       (name) => `${name}/relays=2/earlier=1`,
     ),
     limits: { medianWait: 5, ...withoutControl },
-  },
+  }),
 ]

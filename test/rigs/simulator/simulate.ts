@@ -1,7 +1,7 @@
 import { SimulatedClock } from './clock.js'
 import { SimulatedExecutor } from './database.js'
 import { SimulatedDestination } from './destination.js'
-import { DESTINATION, Fleet } from './fleet.js'
+import { defaultSettings, DESTINATION, Fleet } from './fleet.js'
 import { EARLIER_RELEASE, loadProduct, type Lab } from './lab.js'
 import { seeded } from './random.js'
 import type { Scenario } from './scenario.js'
@@ -28,12 +28,15 @@ export interface SimulationOptions {
   readonly seed?: number
   /** The length of a relay pass. The default is that of the product. */
   readonly passMs?: number
+  /** The relays' settings from their first pass on. */
+  readonly settings?: Fleet['settings']
   /** Runs beside the scenario from its start, and the run lasts until both have ended. It must wait only on the world's parts. */
   readonly script?: (world: World) => Promise<unknown>
 }
 
 /** Runs the real relay passes over the real SQL, between a scripted service and a scripted destination. */
-export async function simulate(lab: Lab, scenario: Scenario, { seed = 1, passMs, script }: SimulationOptions = {}): Promise<Run> {
+export async function simulate(lab: Lab, scenario: Scenario, options: SimulationOptions = {}): Promise<Run> {
+  const { seed = 1, passMs, settings = defaultSettings, script } = options
   const earlier = scenario.earlier > 0 ? await loadProduct(EARLIER_RELEASE) : lab.product
   const relays = Array.from({ length: scenario.relays }, (_, index) => ({
     name: `relay ${index + 1}`,
@@ -45,6 +48,7 @@ export async function simulate(lab: Lab, scenario: Scenario, { seed = 1, passMs,
   const destination = new SimulatedDestination(scenario, service.events, clock, seeded(seed, 'destination'))
   const fleet = new Fleet(relays, { scenario, seed, clock, executor, destination })
   fleet.passMs = passMs ?? fleet.passMs
+  fleet.settings = settings
   const world = { scenario, clock, executor, service, destination, fleet }
   service.onCommit = () => fleet.ring()
 

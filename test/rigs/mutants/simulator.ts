@@ -1,0 +1,65 @@
+import type { Mutant } from './mutant.js'
+
+const DISPATCHER = 'src/core/relay/dispatcher.ts'
+const RETRY_POLICY = 'src/core/model/retry-policy.ts'
+const killedBy = (test: string): Mutant['killers'] => [{ file: 'test/db/simulation.test.ts', test }]
+
+/** These break the simulator's rules that neither another mutant nor the earlier release breaks. */
+export const mutantsOfTheSimulator: readonly Mutant[] = [
+  {
+    name: 'simulate-sending-a-whole-key',
+    breaks: 'an event is sent before its predecessor was accepted',
+    file: 'src/core/relay/keyed-buffer.ts',
+    find: 'if (blocked !== undefined)',
+    replace: 'if (false)',
+    killers: killedBy('delivery resumes within 15 s'),
+  },
+  {
+    name: 'simulate-failing-at-once',
+    breaks: 'an outage fails healthy events',
+    file: RETRY_POLICY,
+    find: "answer.kind === 'refused' && answer.fault === 'event'",
+    replace: 'true',
+    killers: killedBy('delivery resumes within 15 s'),
+  },
+  {
+    name: 'simulate-sending-past-the-lease',
+    breaks: 'a healthy relay loses its lease while requests hang',
+    file: 'src/core/relay/claimer.ts',
+    find: 'leaseMs - settings.requestTimeoutMs - SETTLE_MS',
+    replace: '4 * leaseMs',
+    killers: killedBy('delivery resumes after an outage in which requests hang'),
+  },
+  {
+    name: 'simulate-one-more-request',
+    breaks: 'a relay exceeds requestsInFlight',
+    file: DISPATCHER,
+    find: 'all: this.#maxInFlight',
+    replace: 'all: this.#maxInFlight + 1',
+    killers: killedBy('a relay claims at most 1.5 events'),
+  },
+  {
+    name: 'simulate-ignoring-retry-after',
+    breaks: 'a relay sends during a Retry-After',
+    file: RETRY_POLICY,
+    find: '? answer.retryAfterMs :',
+    replace: '? undefined :',
+    killers: killedBy('waits for a brief Retry-After'),
+  },
+  {
+    name: 'simulate-no-recovery',
+    breaks: 'events that are buried among 500s wait for probes',
+    file: 'src/core/relay/destination-health.ts',
+    find: 'rejecting: true,',
+    replace: '',
+    killers: killedBy('events that are buried among 500s'),
+  },
+  {
+    name: 'simulate-real-randomness',
+    breaks: 'a seed does not repeat a run',
+    file: 'src/core/model/retry-delays.ts',
+    find: 'random.next() * longest',
+    replace: 'Math.random() * longest',
+    killers: killedBy('a seed repeats a run exactly'),
+  },
+]
