@@ -1,5 +1,5 @@
 import { Client } from 'pg'
-import { expect, vi } from 'vitest'
+import { expect } from 'vitest'
 import type { Template } from 'aws-cdk-lib/assertions'
 import type { AlarmName } from '../../lib/monitoring/alarm-catalogue.js'
 import { type InvocationResult, type LocalStack, startLocalStack } from '../../src/local/stack.js'
@@ -117,19 +117,6 @@ export class AlarmRig {
     this.#lambda(handler, 'Invocations', 1)
     this.#lambda(handler, 'Errors', result.error === null ? 0 : 1)
     return result
-  }
-
-  /**
-   * A relay waits for a slow queue, and its lease ends, as after a freeze. Another one finds that out.
-   * The queue must be slow already.
-   */
-  async takeOver(): Promise<readonly InvocationResult[]> {
-    await this.clients.insert('Made', '{}', 'queue')
-    const slow = this.invoke('relay')
-    const end = `UPDATE outbox.leases SET until = clock_timestamp() WHERE events <> '{}'`
-    await vi.waitFor(async () => expect((await this.database.query(end)).rowCount).toBe(1), { timeout: 60_000, interval: 20 })
-    const second = await this.invoke('relay')
-    return [await slow, second]
   }
 
   /** So many relays in a row end without a word while they hold the one event that waits for the queue. */
