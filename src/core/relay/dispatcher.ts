@@ -232,11 +232,11 @@ export class Dispatcher {
     const unknown = answers.filter(({ kind }) => kind === 'missing').length
     if (unknown > 0) telemetry.log('unknown-entry', { destination: this.destination, entries: unknown })
     this.#meter.record(request, clock.nowMs())
-    const wasProbing = this.#health.mode === 'probing'
+    const modeBefore = this.#health.mode
     this.#health.recordRequest(request)
     this.#applyAnswers(request)
     // The probes behind an accepted one may all hang, so they are released, unless their claim has used up a rate limit.
-    if (wasProbing && this.#health.mode !== 'probing' && !this.#isRateLimited) this.releaseUnsent()
+    if (modeBefore === 'probing' && this.#health.mode !== 'probing' && !this.#isRateLimited) this.releaseUnsent()
     this.#resolveUnclear()
     this.#send()
     answered.raise()

@@ -188,8 +188,8 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     name: 'send-the-other-probes',
     breaks: 'the probes behind an accepted one take every request, and hang',
     file: DISPATCHER,
-    find: 'wasProbing &&',
-    replace: 'false &&',
+    find: "modeBefore === 'probing'",
+    replace: 'false',
     killers: [{ file: HEALTH_TESTS, test: 'end without a backoff if probe' }],
   },
   {
