@@ -15,6 +15,7 @@ stage_long_tests() {
 stage_adoption() {
   need mysql-8.4 postgres-18
   OUTBOX_TEST_PENDING_ROWS=1000000 check npx vitest run test/db/adoption/load.slow.test.ts
+  OUTBOX_SEED=$(random_seed) OUTBOX_ADOPTED_TABLES=500 check npx vitest run test/db/adoption/generated.slow.test.ts
 }
 
 stage_versions() {

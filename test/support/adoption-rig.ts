@@ -8,7 +8,8 @@ import { createRdsDataClient } from '../../src/db/data-api/client.js'
 import { createDataApiDatabase } from '../../src/db/data-api/database.js'
 import { openDatabase } from '../../src/db/open-database.js'
 import { systemClock } from '../../src/db/shared/system-clock.js'
-import { adoptTable, type AdoptResult } from '../../src/operations/adopt/adopt.js'
+import { adoptTable, previewChange, type AdoptResult } from '../../src/operations/adopt/adopt.js'
+import { dryRun, type DryRun } from '../../src/operations/adopt/dry-run.js'
 import { planAdoption, type AdoptRequest } from '../../src/operations/adopt/plan.js'
 import type { Check } from '../../src/operations/format/checks.js'
 import { adoptionEngineOf, type AdoptionContext } from '../../src/store/adoption/context.js'
@@ -82,9 +83,10 @@ export async function startAdoptionRig() {
   const empty = async (tables: readonly string[]): Promise<void> => {
     for (const table of tables) await admin.query(`DELETE FROM outbox.${table}`)
   }
+  const clear = () => empty(['queue', 'events', 'refused_rows', 'held_rows', 'pending_rows', 'adoption_moves', 'adoptions'])
   beforeEach(async () => {
     await admin.query('DROP TABLE IF EXISTS box')
-    await empty(['queue', 'events', 'refused_rows', 'held_rows', 'pending_rows', 'adoption_moves', 'adoptions'])
+    await clear()
   })
   afterEach(async () => {
     await Promise.all(clients.splice(0).map((client) => client.end()))
@@ -126,6 +128,7 @@ export async function startAdoptionRig() {
     databaseName: api.database,
     contextOf,
     events,
+    clear,
     sourceIds: async () => (await events()).map(({ sourceId }) => sourceId),
     refused: () => admin.query<Record<string, string | null>>('SELECT * FROM outbox.refused_rows ORDER BY id'),
     /** Removes the events, as delivery and cleanup would. */
@@ -142,6 +145,11 @@ export async function startAdoptionRig() {
     async adopt(request: Partial<AdoptRequest> = {}, hooks?: AdoptHooks): Promise<AdoptResult> {
       const adoption = await planAdoption(await contextOf({ ...hooks, before: undefined }), { table: 'box', ...request })
       return adoptTable(await contextOf(hooks), adoption, () => undefined)
+    },
+    async dryRun(request: Partial<AdoptRequest> = {}): Promise<DryRun> {
+      const context = await contextOf()
+      const adoption = await planAdoption(context, { table: 'box', ...request })
+      return dryRun(context, adoption, await previewChange(context, adoption))
     },
     cli,
     /** Returns what `outbox doctor` finds about the adopted table. */

@@ -11,7 +11,7 @@ import { adoptionEngineOf, type AdoptionContext } from '../../store/adoption/con
 import { sourceOf } from '../../store/shared/adoption-port.js'
 import { isPermissionDenied } from '../../store/shared/check-schema.js'
 import { addConnectionOptions, readConnection, type ConnectionOptions } from '../options/connection.js'
-import { dryRunLines, mappingLines, notesOf, resultLines } from '../output/adopt-text.js'
+import { dryRunLines, mappingLines, notesOf, resultLines, warningLines, warningsOf } from '../output/adopt-text.js'
 import { withProgress } from '../output/progress.js'
 import { writeJson, type Terminal } from '../output/terminal.js'
 import { countOf } from '../output/text.js'
@@ -31,12 +31,16 @@ const toText = (lines: readonly string[]): string => `${lines.join('\n')}\n`
 
 const PROGRESS_MS = 5000
 
+const SEE_ALL_ROWS =
+  "adopt must see every row. Connect as a role with BYPASSRLS, or as the table's owner after ALTER TABLE ... NO FORCE ROW LEVEL SECURITY"
+
 /** Creates `outbox adopt`. */
 export function adoptCommand({ terminal }: CommandContext): Command {
   const command = new Command('adopt')
     .description("Forward the rows of a service's own outbox table, so that the relay replaces its poller.")
     .requiredOption('--table <name>', 'the table, as name or schema.name')
     .option('--map <field=value...>', 'the column or SQL expression of an event field; ordering_key turns on ordering')
+    .option('--where <condition>', 'the rows to forward and mark, if other workers share the table (default: all)')
     .option('--pending <condition>', 'the existing rows to send (default: none)')
     .option('--order-by <columns>', 'their order (default: a serial column, or else created_at)')
     .option('--mark <assignments>', 'mark each row as sent, as in the SET clause of an UPDATE')
@@ -75,6 +79,9 @@ export function adoptCommand({ terminal }: CommandContext): Command {
         } catch (error) {
           if (!(error instanceof SqlError) || !isPermissionDenied(error)) throw error
           const [denial] = error.message.split('; ')
+          // With the cause, the error would also advise a role of the outbox, which does not help here.
+          if (error.message.includes('row-level security'))
+            throw new OutboxError('MissingPrivilege', `${denial}; ${SEE_ALL_ROWS}`)
           throw new OutboxError('MissingPrivilege', `${denial}; adopt needs ${engine.requiredPrivileges}`, { cause: error })
         }
       })
@@ -87,11 +94,12 @@ async function adopt(context: AdoptionContext, options: AdoptOptions, terminal: 
 
   const preview = await previewChange(context, adoption)
   const notes = notesOf(adoption, preview)
-  const facts = { table: sourceOf(adoption.table), map: preview.record.definition.map, notes }
-  if (options.json !== true) terminal.out(toText([...mappingLines(adoption), '', ...notes, '']))
+  const warnings = warningsOf(adoption)
+  const facts = { table: sourceOf(adoption.table), map: preview.record.definition.map, notes, warnings }
+  if (options.json !== true) terminal.out(toText([...mappingLines(adoption), '', ...notes, '', ...warningLines(warnings)]))
 
   if (options.dryRun === true) {
-    const report = await withProgress(terminal, 'checking the rows', () => dryRun(context, adoption))
+    const report = await withProgress(terminal, 'checking the rows', () => dryRun(context, adoption, preview))
     return options.json === true ? { ...facts, dryRun: true, ...report } : toText(dryRunLines(report))
   }
   const result = await adoptTable(context, adoption, moveProgress(terminal))

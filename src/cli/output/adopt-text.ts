@@ -16,16 +16,16 @@ export function mappingLines({ table, fields }: Adoption): readonly string[] {
 }
 
 /** Says what follows from the options that were given, and from those that were not. */
-export function notesOf(
-  { table, fields, mark, markConstraints, markFlaw, pending }: Adoption,
-  change: Change,
-): readonly string[] {
+export function notesOf(adoption: Adoption, change: Change): readonly string[] {
+  const { table, fields, warnings, where, mark, markConstraints, markFlaw, pending } = adoption
   const isMapped = (name: string): boolean => fields.some(({ field }) => field === name)
   const hasIdFromKey = fields.some(({ field, columns }) => field === 'id' && columns.join() === table.key.join())
   const suggestions = eventFields.flatMap((field) => {
     const isOpen = !isMapped(field) || (field === 'id' && hasIdFromKey)
     const column = !isOpen || field === 'ordering_key' ? undefined : suggestColumn(table, field)
-    return column === undefined || fields.some(({ columns }) => columns.includes(column)) ? [] : [`--map ${field}=${column}`]
+    if (column === undefined || fields.some(({ columns }) => columns.includes(column))) return []
+    const flag = `--map ${field}=${column}`
+    return warnings.some((warning) => warning.includes(flag)) ? [] : [flag]
   })
   const orderingFlag = `--map ordering_key=${suggestColumn(table, 'ordering_key') ?? '<column>'}`
   const guarded = markConstraints.flatMap(({ kind, name, guard }) => {
@@ -40,6 +40,7 @@ export function notesOf(
     isMapped('ordering_key')
       ? 'Events are ordered by ordering_key. Transactions that write the same key wait for each other, and an INSERT can fail with a lock timeout or a deadlock.'
       : `Events are not ordered. ${orderingFlag} orders them, but makes transactions that write the same key wait for each other, with lock timeouts.`,
+    where !== undefined && `Only rows that meet ${where.sql} are forwarded. Others are neither sent nor marked.`,
     pending === undefined && 'No existing row is sent, because --pending is not given.',
     pending !== undefined && isMoving && `Pending rows are sent in the order of ${pending.orderBy}.`,
     pending !== undefined &&
@@ -48,12 +49,17 @@ export function notesOf(
     change.mayRepeatRows &&
       'Rows that were sent earlier without --mark look pending. Those whose events have been cleaned up are sent again.',
     mark.length === 0 && 'Rows are not marked, because --mark is not given. An old poller would send them again.',
-    markFlaw !== undefined && `${markFlaw}. Give a constant or another column instead.`,
+    markFlaw !== undefined && `${markFlaw}.`,
     ...guarded,
     breakable.length > 0 && `An INSERT fails if the mark breaks ${breakable.join(' or ')}. Mark another column instead.`,
     suggestions.length > 0 && `Other columns might fit: ${suggestions.join(' ')}`,
   ].flatMap((note) => (note === false ? [] : [printable(note)]))
 }
+
+export const warningsOf = ({ warnings }: Adoption): readonly string[] => warnings.map((warning) => printable(warning))
+
+export const warningLines = (warnings: readonly string[]): readonly string[] =>
+  warnings.flatMap((warning) => [`Warning: ${warning}`, ''])
 
 export function resultLines({ table }: Adoption, { change, totals }: AdoptResult): readonly string[] {
   const lines =
@@ -72,15 +78,29 @@ export function resultLines({ table }: Adoption, { change, totals }: AdoptResult
   return [...lines.filter((line) => line !== false), printable(`New rows of ${sourceOf(table)} ${state}.`)]
 }
 
-export function dryRunLines({ pending, checked, problems, unknownDestinations, example }: DryRun): readonly string[] {
-  const rows = pending === null || pending === 0 ? countOf(checked, 'existing row') : countOf(checked, 'pending row')
+export function dryRunLines(report: DryRun): readonly string[] {
+  const { pending, checked, isSample, excluded, sent, scheduled, withoutKey, skipped, problems, unknownDestinations, example } =
+    report
+  const rows = isSample ? `${countOf(checked, 'existing row')}, as if new` : countOf(checked, 'pending row')
+  const counts = [
+    excluded > 0 && `--where leaves out ${countOf(excluded, 'other row')}.`,
+    checked > 0 &&
+      (sent === null
+        ? 'An expression fails too often to count the rows that would be sent.'
+        : `${countOf(sent, 'row')} would be sent.`),
+    scheduled > 0 && `${countOf(scheduled, 'row')} would be scheduled, because available_at is in the future.`,
+    withoutKey > 0 && `${countOf(withoutKey, 'scheduled row')} would be sent without the ordering key, so in any order.`,
+    skipped > 0 && `${countOf(skipped, 'row')} would be skipped, because a stored event or an earlier row is the same.`,
+  ]
   const problemLines = problems.map(({ reason, rows: count, exampleId }) => {
     const which = count === null ? 'some rows' : countOf(count, 'row')
     return `${which}${exampleId === null ? '' : `, such as id ${exampleId}`}: ${reason}`
   })
   return [
     ...(example === null ? [] : ['An example event:', ...indented(fieldLines(Object.entries(example))), '']),
-    `${pending === 0 ? 'No row is pending. ' : ''}Checked ${rows}. ${problems.length === 0 ? 'None would be refused.' : 'These would be refused:'}`,
+    `${pending === 0 ? 'No row is pending. ' : ''}Checked ${rows}.`,
+    ...counts.filter((line) => line !== false),
+    problems.length === 0 ? 'None would be refused.' : 'These would be refused:',
     ...indented(problemLines),
     ...unknownDestinations.map((name) => `The destination ${JSON.stringify(name)} is not configured, so its events would wait.`),
     'Nothing was changed.',

@@ -12,6 +12,7 @@ import { clearListStatement } from '../../store/adoption/move-sql.js'
 import {
   lockAdoption,
   readRecords,
+  recordOf,
   recordStatements,
   reserveStatements,
   type AdoptionRecord,
@@ -26,7 +27,7 @@ import {
 import { decideChange, staleTriggers, type Change } from './change.js'
 import { movePendingRows, type MoveTotals, type OnProgress } from './move.js'
 import { undoCommandLine } from './options.js'
-import { checkPendingRows, findTable, parseTableName, requireCurrentSchema } from './plan.js'
+import { checkPendingRows, findTable, requireCurrentSchema, tableNamesOf } from './plan.js'
 import { releaseHeldRows } from './release.js'
 
 export interface AdoptResult {
@@ -47,9 +48,6 @@ export async function previewChange(context: AdoptionContext, adoption: Adoption
   }
   return decideChange(engine, adoption, recordOf(records, adoption.table), installed)
 }
-
-const recordOf = (records: readonly AdoptionRecord[], table: TableName): AdoptionRecord | undefined =>
-  records.find(({ definition }) => sourceOf(definition.table) === sourceOf(table))
 
 /**
  * Triggers stay on a table that is renamed.
@@ -179,10 +177,8 @@ export async function planUndo(context: AdoptionContext, given: string): Promise
   await requireCurrentSchema(context)
   const [records, installed] = [await readRecords(context), await engine.readTriggers(database)]
   const table = await findTable(context, given)
-  const named = parseTableName(given)
-  const candidates = records.filter(
-    ({ definition }) =>
-      definition.table.name === named.name && (named.schema ?? definition.table.schema) === definition.table.schema,
+  const candidates = records.filter(({ definition: { table: adopted } }) =>
+    tableNamesOf(given).some((named) => named.name === adopted.name && (named.schema ?? adopted.schema) === adopted.schema),
   )
   if (table === undefined && candidates.length !== 1) {
     const known = records.map(({ definition }) => sourceOf(definition.table)).join(', ') || 'none'

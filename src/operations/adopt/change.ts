@@ -29,13 +29,13 @@ export function decideChange(
   earlier: AdoptionRecord | undefined,
   installed: readonly InstalledTrigger[],
 ): Change {
-  const { schema, table, fields, mark, generated, markConstraints } = adoption
+  const { table, fields, where, mark, generated, markConstraints } = adoption
   const before = earlier?.definition
-  const pending = adoption.pending && { condition: adoption.pending.condition, orderBy: adoption.pending.orderBy }
+  const pending = adoption.pending && { condition: adoption.pending.given, orderBy: adoption.pending.orderBy, where: where?.sql }
   const map = Object.fromEntries(fields.map(({ field, sql }) => [field, sql]))
   const isSameMove = JSON.stringify([pending, map['id']]) === JSON.stringify([before?.pending, before?.map['id']])
   if (earlier?.state === 'moving' && !isSameMove) {
-    const options = `--pending ${JSON.stringify(before?.pending?.condition)}, and the same order and id`
+    const options = `--pending ${JSON.stringify(before?.pending?.condition)}, and the same order, id and --where`
     throw new ConfigurationError(
       '--pending',
       `the move of ${sourceOf(table)} is unfinished. Finish it with ${options}, or give --undo`,
@@ -55,7 +55,7 @@ export function decideChange(
   const state = startsMove || earlier?.state === 'moving' ? 'moving' : 'forwarding'
 
   const used = [
-    ...[...fields, ...mark, ...generated].flatMap(({ columns }) => columns),
+    ...[...fields, ...(where ? [where] : []), ...mark, ...generated].flatMap(({ columns }) => columns),
     ...[...mark, ...generated].map(({ target }) => target.name),
     ...markConstraints.flatMap(({ guard }) => guard?.columns ?? []),
   ]
@@ -76,12 +76,13 @@ export function decideChange(
   const definition: StoredDefinition = {
     table: { schema: table.schema, name: table.name },
     map,
+    where: where?.sql,
     mark: storedMark(adoption),
     pending: startsMove ? pending : earlierMove,
     wasAlwaysMarked: wasAlwaysMarked && mark.length > 0,
     columns,
     constraints,
-    triggers: engine.triggerNames(schema, table, revision, mark.length > 0),
+    triggers: engine.triggerNames(adoption, revision),
     checksum,
   }
   const inUse = earlier === undefined || earlier.state === 'undone' ? [] : triggerOptions(engine, earlier.definition)
@@ -105,6 +106,7 @@ export const isSameMark = (adoption: Adoption, { definition }: AdoptionRecord): 
 /** Earlier releases accepted such a mark. Where one is installed, its command can still be repeated. */
 function refuseBreakingMark(adoption: Adoption, earlier: AdoptionRecord | undefined): void {
   const isInstalled = earlier !== undefined && earlier.state !== 'undone' && isSameMark(adoption, earlier)
+  if (adoption.markFlaw !== undefined && !isInstalled) throw new ConfigurationError('--mark', adoption.markFlaw)
   const isAccepted = (name: string): boolean => isInstalled && (earlier.definition.constraints?.includes(name) ?? true)
   const broken = adoption.markConstraints.find(({ isBreakable, name }) => isBreakable && !isAccepted(name))
   if (broken === undefined) return

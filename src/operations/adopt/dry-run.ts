@@ -1,15 +1,19 @@
-// Checks the existing rows of a table against a mapping, and changes nothing.
+// Counts what would become of the existing rows of a table, and changes nothing.
 import { ConfigurationError } from '../../core/model/errors.js'
 import type { SqlRow } from '../../core/ports/index.js'
 import type { AdoptionContext } from '../../store/adoption/context.js'
 import { fieldsThatMayFail, fieldSql, mappedColumns, orderSql, tableSql } from '../../store/adoption/move-sql.js'
-import { eventFields, type Adoption, type EventField } from '../../store/shared/adoption-port.js'
+import { outcomesSql, SKIPPED, UNLIMITED } from '../../store/adoption/outcome-sql.js'
+import { eventFields, WHERE, type Adoption, type EventField } from '../../store/shared/adoption-port.js'
 import { integer, single, text, textOrNull } from '../../store/shared/row.js'
-import { checkPendingRows, probe } from './plan.js'
+import type { Change } from './change.js'
+import { DUE_WITHIN_SECONDS, isUnknownDestination, SAMPLE_ROWS, sampleSql } from './evidence.js'
+import { checkPendingRows } from './plan.js'
+import { probe } from './probe.js'
 
 export interface RowProblem {
   readonly reason: string
-  /** It is null if an expression fails, because the database stops at the first such row. */
+  /** It is null if an expression fails for too many rows to count them, because the database stops at the first. */
   readonly rows: number | null
   readonly exampleId: string | null
 }
@@ -17,7 +21,21 @@ export interface RowProblem {
 export interface DryRun {
   /** The number of pending rows, or null without --pending. */
   readonly pending: number | null
+  /** True if no row would be moved, so that existing rows stand in for the rows to come. */
+  readonly isSample: boolean
+  /** Each of these rows would be sent, skipped or refused. */
   readonly checked: number
+  /** The rows that --where leaves out. */
+  readonly excluded: number
+  /** This and `refused` are null if the rows of a problem could not be counted. */
+  readonly sent: number | null
+  /** The sent rows that would wait for their `available_at`. */
+  readonly scheduled: number
+  /** The scheduled rows that would lose their ordering key. */
+  readonly withoutKey: number
+  /** The rows that are the same as a stored event, a refused row or an earlier row. */
+  readonly skipped: number
+  readonly refused: number | null
   readonly problems: readonly RowProblem[]
   /** Destinations that some rows name and the outbox does not have. */
   readonly unknownDestinations: readonly string[]
@@ -25,74 +43,165 @@ export interface DryRun {
   readonly example: Readonly<Record<string, string>> | null
 }
 
-/** Without pending rows, so many others stand in for the rows to come. */
-const SAMPLE_ROWS = 1000
 const EXAMPLE_CHARACTERS = 500
 
-export async function dryRun(context: AdoptionContext, adoption: Adoption): Promise<DryRun> {
+/** The rows of a dry run. They are numbered, so that a statement can leave out those for which an expression fails. */
+interface Rows {
+  /** What follows FROM. */
+  readonly from: string
+  readonly place: string
+  readonly total: number
+  readonly condition: string
+}
+
+export async function dryRun(context: AdoptionContext, adoption: Adoption, change: Change): Promise<DryRun> {
   const { engine, schema } = context
   const { table, pending } = adoption
   const query = (sql: string): Promise<readonly SqlRow[]> => probe(context, table, '--map', (run) => run(sql))
   const pendingCount = pending === undefined ? null : await checkPendingRows(context, adoption, pending)
-  // A LIMIT also makes the database compute each value once.
-  const rowsOf = (columns: string, maxRows = Number.MAX_SAFE_INTEGER): string => {
-    const select = `SELECT ${columns} FROM ${tableSql(engine, table)}`
-    if (pending === undefined || pendingCount === 0) return `(${select} LIMIT ${SAMPLE_ROWS}) AS mapped`
-    const order = maxRows === SAMPLE_ROWS ? `ORDER BY ${orderSql({ engine, adoption, pending })}` : ''
-    return `(${select} WHERE (${pending.condition}) ${order} LIMIT ${maxRows}) AS mapped`
-  }
+  const isSample = pendingCount === 0 || change.record.state !== 'moving'
 
-  const problems: RowProblem[] = []
-  const failed: EventField[] = []
-  for (const field of fieldsThatMayFail(adoption)) {
-    try {
-      await probe(context, table, `--map ${field}`, async (run) => {
-        await run(`SELECT MAX(LENGTH(value)) AS longest FROM ${rowsOf(`${fieldSql(engine, adoption, field)} AS value`)}`)
-        await engine.requireNoWarning?.(run)
-      })
-    } catch (error) {
-      if (!(error instanceof ConfigurationError)) throw error
-      failed.push(field)
-      problems.push({ reason: error.message, rows: null, exampleId: null })
-    }
-  }
+  const place = engine.quoteName('outbox place')
+  const from = numberedRows(context, isSample ? { ...adoption, pending: undefined } : adoption, place)
+  const total = integer(single(await query(`SELECT COUNT(*) AS total FROM ${from}`)), 'total')
+  const { condition, failedFields, failures } = await leaveOutFailures(context, adoption, {
+    from,
+    place,
+    total,
+    condition: 'true',
+  })
+  const columns = `${place} AS place, ${mappedColumns(engine, adoption, failedFields)}`
+  const mapped = (limit = UNLIMITED): string =>
+    `(SELECT ${columns} FROM ${from} WHERE ${condition} ORDER BY 1 ${limit}) AS mapped`
 
-  const columns = mappedColumns(engine, adoption, failed)
-  const checked = `(SELECT ${engine.findRowProblem(schema)} AS problem, source_id FROM ${rowsOf(columns)} LIMIT ${Number.MAX_SAFE_INTEGER}) AS checked`
+  const losesKey = `is_keyed AND ahead > ${DUE_WITHIN_SECONDS}`
   // Reasons that differ only in a size are one problem.
-  const groups = await query(`SELECT MIN(problem) AS reason, COUNT(*) AS total, MIN(LEFT(source_id, 100)) AS example_id
-    FROM ${checked}
-    GROUP BY REGEXP_REPLACE(problem, '[0-9]+', '')
+  const groups = await query(`SELECT MIN(verdict) AS reason, COUNT(*) AS total, MIN(LEFT(source_id, 100)) AS example_id,
+      COUNT(CASE WHEN ${losesKey} OR (NOT is_keyed AND ahead > 0) THEN 1 END) AS scheduled,
+      COUNT(CASE WHEN ${losesKey} THEN 1 END) AS without_key
+    FROM ${outcomesSql(engine, schema, mapped(), isSample ? 'ignored' : 'compared')}
+    GROUP BY REGEXP_REPLACE(verdict, '[0-9]+', '')
     ORDER BY 2 DESC, 1`)
-  for (const group of groups) {
-    const reason = textOrNull(group, 'reason')
-    if (reason === null || failed.some((field) => reason.startsWith(`${field} `))) continue
-    problems.push({ reason, rows: integer(group, 'total'), exampleId: textOrNull(group, 'example_id') })
+  const countOf = (verdict: string | null, column = 'total'): number => {
+    const group = groups.find((one) => textOrNull(one, 'reason') === verdict)
+    return group === undefined ? 0 : integer(group, column)
   }
+  const problems = groups.flatMap((group): readonly RowProblem[] => {
+    const reason = textOrNull(group, 'reason')
+    if (reason === null || reason === SKIPPED || failedFields.some((field) => reason.startsWith(`${field} `))) return []
+    return [{ reason, rows: integer(group, 'total'), exampleId: textOrNull(group, 'example_id') }]
+  })
+  const checked = groups.reduce((sum, group) => sum + integer(group, 'total'), 0) + rowsOf(failures)
+  const isExact = failures.every(({ rows }) => rows !== null)
 
-  const hasDestination = adoption.fields.some(({ field }) => field === 'destination' && !failed.includes(field))
-  const unknown = hasDestination
+  const unknown = adoption.fields.some(({ field }) => field === 'destination' && !failedFields.includes(field))
     ? await query(`SELECT DISTINCT LEFT(destination, 255) AS name
-        FROM ${rowsOf(`${fieldSql(engine, adoption, 'destination')} AS destination`)}
-        WHERE destination <> '' AND NOT EXISTS (
-          SELECT 1 FROM ${engine.ownTable(schema, 'destinations')} AS known WHERE known.name = destination AND known.configured
-        )
+        FROM ${mapped()}
+        WHERE ${isUnknownDestination(context)}
         ORDER BY 1
         LIMIT 20`)
     : []
 
   const shown = eventFields.map((field) => `LEFT(${exampleSql(context, field)}, ${EXAMPLE_CHARACTERS}) AS ${field}`)
   const examples = await query(
-    `SELECT ${shown.join(', ')} FROM ${rowsOf(columns, SAMPLE_ROWS)} WHERE ${engine.findRowProblem(schema)} IS NULL LIMIT 1`,
+    `SELECT ${shown.join(', ')} FROM ${mapped(`LIMIT ${SAMPLE_ROWS}`)} WHERE ${engine.findRowProblem(schema)} IS NULL LIMIT 1`,
   )
   const example = examples.length === 0 ? undefined : Object.entries(single(examples)).filter(([, value]) => value !== null)
   return {
     pending: pendingCount,
-    checked: groups.reduce((sum, group) => sum + integer(group, 'total'), 0),
-    problems,
+    isSample,
+    checked,
+    excluded: Math.max(0, total - checked),
+    sent: isExact ? countOf(null) : null,
+    scheduled: countOf(null, 'scheduled'),
+    withoutKey: countOf(null, 'without_key'),
+    skipped: countOf(SKIPPED),
+    refused: isExact ? checked - countOf(null) - countOf(SKIPPED) : null,
+    problems: [...failures, ...problems],
     unknownDestinations: unknown.map((row) => text(row, 'name')),
     example: example === undefined ? null : Object.fromEntries(example.map(([name, value]) => [name, String(value)])),
   }
+}
+
+const rowsOf = (problems: readonly RowProblem[]): number => problems.reduce((sum, { rows }) => sum + (rows ?? 0), 0)
+
+/** Returns the pending rows before --where, or else the sample. It has only the columns that are read, because MySQL copies it. */
+function numberedRows({ engine }: AdoptionContext, adoption: Adoption, place: string): string {
+  const { table, fields, where, pending } = adoption
+  const columns = [...new Set([...fields, ...(where ? [where] : [])].flatMap((value) => value.columns))].map(engine.quoteName)
+  const [order, rows] =
+    pending === undefined
+      ? [table.key.map(engine.quoteName).join(', '), sampleSql(engine, table)]
+      : [orderSql({ engine, adoption, pending }), `${tableSql(engine, table)} WHERE (${pending.given})`]
+  const number = `ROW_NUMBER() OVER (${order === '' ? '' : `ORDER BY ${order}`}) AS ${place}`
+  return `(SELECT ${[...columns, number].join(', ')} FROM ${rows} ${UNLIMITED}) AS ${engine.quoteName(table.name)}`
+}
+
+interface Failures {
+  /** It selects the rows that --where chooses, and for which no counted expression fails. */
+  readonly condition: string
+  /** These fail for too many rows to count, so the rows are checked without them. */
+  readonly failedFields: readonly EventField[]
+  readonly failures: readonly RowProblem[]
+}
+
+async function leaveOutFailures(context: AdoptionContext, adoption: Adoption, rows: Rows): Promise<Failures> {
+  const { where } = adoption
+  const failures: RowProblem[] = []
+  const failedFields: EventField[] = []
+  let { condition } = rows
+  /** Returns false if the rows could not be counted. */
+  const leaveOut = async (flag: string, sql: string): Promise<boolean> => {
+    const found = await findFailingRows(context, adoption, { ...rows, condition }, flag, sql)
+    if (found === undefined) return true
+    failures.push({ reason: found.reason, rows: found.places?.length ?? null, exampleId: null })
+    if (found.places !== undefined) condition = `${rows.place} NOT IN (${[0, ...found.places].join(', ')}) AND ${condition}`
+    return found.places !== undefined
+  }
+
+  if (where !== undefined && (await leaveOut(WHERE, `CASE WHEN (${where.sql}) THEN 'yes' END`))) {
+    condition = `CASE WHEN ${condition} THEN (${where.sql}) END`
+  }
+  for (const field of fieldsThatMayFail(adoption)) {
+    if (!(await leaveOut(`--map ${field}`, fieldSql(context.engine, adoption, field)))) failedFields.push(field)
+  }
+  return { condition, failedFields, failures }
+}
+
+/** Each attempt reads the rows again, so the search for those of one expression ends after this time. */
+const MAX_SEARCH_MS = 10_000
+
+/** Halves each range of rows for which an expression fails. It returns undefined if the expression fails for none. */
+async function findFailingRows(
+  context: AdoptionContext,
+  { table }: Adoption,
+  { from, place, total, condition }: Rows,
+  flag: string,
+  sql: string,
+): Promise<{ readonly reason: string; readonly places?: readonly number[] } | undefined> {
+  const { clock, engine } = context
+  const giveUpAtMs = clock.nowMs() + MAX_SEARCH_MS
+  const places: number[] = []
+  const ranges: (readonly [first: number, last: number])[] = [[1, total]]
+  let reason: string | undefined
+  for (const [first, last] of ranges) {
+    if (reason !== undefined && clock.nowMs() > giveUpAtMs) return { reason }
+    try {
+      await probe(context, table, flag, async (run) => {
+        await run(
+          `SELECT MAX(LENGTH(${sql})) AS longest FROM ${from} WHERE ${place} BETWEEN ${first} AND ${last} AND ${condition}`,
+        )
+        await engine.requireNoWarning?.(run)
+      })
+    } catch (error) {
+      if (!(error instanceof ConfigurationError)) throw error
+      reason ??= error.message
+      const middle = Math.floor((first + last) / 2)
+      if (first < last) ranges.push([first, middle], [middle + 1, last])
+      else places.push(first)
+    }
+  }
+  return reason === undefined ? undefined : { reason, places }
 }
 
 function exampleSql({ engine, schema }: AdoptionContext, field: EventField): string {

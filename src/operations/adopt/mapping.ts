@@ -25,6 +25,8 @@ const usualNames: Readonly<Partial<Record<EventField, readonly string[]>>> = {
   created_at: ['occurredat', 'occurredon', 'occurredonutc', 'created', 'timestamp', 'creadoen'],
 }
 
+export const requiredFields: readonly EventField[] = ['event_type', 'payload']
+
 const plain = (name: string): string => name.toLowerCase().replaceAll('_', '')
 
 /** Returns the column that probably holds a field. */
@@ -49,7 +51,7 @@ export function unknownColumn(table: SourceTable, flag: string, name: string): C
 }
 
 /** Returns the text after `field=` of each --map. */
-function parseMap(entries: readonly string[]): ReadonlyMap<EventField, string> {
+export function parseMap(entries: readonly string[]): ReadonlyMap<EventField, string> {
   const given = new Map<EventField, string>()
   for (const entry of entries) {
     const [, name, value] = /^\s*(\w+)\s*=\s*(\S.*?)\s*$/s.exec(entry) ?? []
@@ -77,7 +79,7 @@ const fromColumn = (engine: AdoptionEngine, field: EventField, { name, kind }: S
 })
 
 /** A table without a column `id` is identified by its key. */
-function fromKey(engine: AdoptionEngine, table: SourceTable): readonly MappedField[] {
+export function fromKey(engine: AdoptionEngine, table: SourceTable): readonly MappedField[] {
   const parts = table.key
     .flatMap((name) => findColumn(table.columns, name) ?? [])
     .map((column) => fromColumn(engine, 'id', column))
@@ -86,9 +88,12 @@ function fromKey(engine: AdoptionEngine, table: SourceTable): readonly MappedFie
   return [{ field: 'id', kind: 'text', sql, columns: table.key, isExpression: true }]
 }
 
-/** The kind of an expression is `other` until the database has been asked. */
-export function mapFields(engine: AdoptionEngine, table: SourceTable, entries: readonly string[]): readonly MappedField[] {
-  const given = parseMap(entries)
+/** A field that is not given gets the column of its name. The kind of an expression is `other` until the database is asked. */
+export function mapFields(
+  engine: AdoptionEngine,
+  table: SourceTable,
+  given: ReadonlyMap<EventField, string>,
+): readonly MappedField[] {
   const fields = eventFields.flatMap((field): readonly MappedField[] => {
     const value = given.get(field)
     if (value?.toUpperCase() === 'NULL') return []
@@ -105,7 +110,7 @@ export function mapFields(engine: AdoptionEngine, table: SourceTable, entries: r
     splitSql(engine.name, `--map ${field}`, value)
     return [{ field, kind: 'other', sql: value, columns: columnsIn(engine.name, table.columns, value), isExpression: true }]
   })
-  const missing = (['event_type', 'payload'] as const).filter((field) => !fields.some((one) => one.field === field))
+  const missing = requiredFields.filter((field) => !fields.some((one) => one.field === field))
   if (missing.length === 0) {
     refuseLargeObject(table, fields)
     refuseVirtualColumn(table, fields)
@@ -153,7 +158,7 @@ export function parseMark(
     const target = findColumn(table.columns, name)
     if (target === undefined) throw unknownColumn(table, '--mark', name)
     if (/^default$/i.test(sql)) refuse(`sets ${target.name} to DEFAULT, which a trigger cannot read. Give the value itself`)
-    if (target.isPartitionKey)
+    if (target.isPartitionKey && engine.name === 'postgres')
       refuse(`sets ${target.name}, which chooses the partition. A trigger cannot change it, so omit --mark`)
     if (table.key.includes(target.name)) refuse(`sets ${target.name}, which is part of the table's key`)
     const reader = fields.find(({ columns }) => columns.includes(target.name))

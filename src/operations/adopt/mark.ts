@@ -82,14 +82,19 @@ export async function planMark(
   return { markConstraints, generated, markFlaw: await findMarkFlaw(marking, run, mark) }
 }
 
-/** MySQL numbers a row after the last trigger that may change it. */
+/** MySQL numbers a row, and chooses its partition, after the last trigger that may change it. */
 async function findMarkFlaw(marking: Marking, run: RunSql, mark: readonly MarkAssignment[]): Promise<string | undefined> {
+  const partitionKey = marking.table.columns.find(({ name, isPartitionKey }) => isPartitionKey && marking.changed.has(name))
+  if (partitionKey !== undefined) {
+    const problem = `--mark changes ${partitionKey.name}, which chooses the partition, so an INSERT fails if none takes the new value`
+    return `${problem}. Mark another column, or omit --mark`
+  }
   const serial = marking.table.columns.find(({ isSerial }) => isSerial)
   if (marking.engine.name !== 'mysql' || serial === undefined) return undefined
   for (const assignment of mark) {
     if (!(await readsColumn(marking, run, assignment, serial))) continue
     const source = `the AUTO_INCREMENT column ${serial.name}`
-    return `--mark sets ${assignment.target.name} from ${source}, which is still 0 when MySQL marks a new row`
+    return `--mark sets ${assignment.target.name} from ${source}, which is still 0 when MySQL marks a new row. Give a constant or another column instead`
   }
   return undefined
 }

@@ -15,10 +15,11 @@ export const undoCommandLine = (engine: Quoting, schema: string, table: TableNam
   inSchema(`outbox adopt --undo ${tableOption(engine, table)}`, schema)
 
 /** Returns the options that decide what the triggers do with a new row. */
-export function triggerOptions({ quoteName }: Quoting, { map, mark }: StoredDefinition): readonly string[] {
+export function triggerOptions({ quoteName }: Quoting, { map, where, mark }: StoredDefinition): readonly string[] {
   const assignments = Object.entries(mark).map(([name, sql]) => `${quoteName(name)} = ${sql}`)
   return [
     ...Object.entries(map).map(([field, sql]) => `--map ${shellQuote(`${field}=${sql}`)}`),
+    ...(where === undefined ? [] : [`--where ${shellQuote(where)}`]),
     ...(assignments.length > 0 ? [`--mark ${shellQuote(assignments.join(', '))}`] : []),
   ]
 }

@@ -1,30 +1,35 @@
 // Reads the table, and has the database check every option before anything is installed.
-import { ConfigurationError, SchemaError, SqlError } from '../../core/model/errors.js'
-import { inTransaction, retrying, runAll, type AdoptionContext } from '../../store/adoption/context.js'
+import { ConfigurationError, SchemaError } from '../../core/model/errors.js'
+import { runAll, type AdoptionContext } from '../../store/adoption/context.js'
 import { fieldSql, tableSql } from '../../store/adoption/move-sql.js'
-import { readRecords } from '../../store/adoption/records.js'
+import { readRecords, recordOf, type AdoptionRecord } from '../../store/adoption/records.js'
 import { readMeta } from '../../store/queries/meta.js'
 import {
   sourceOf,
   type Adoption,
   type MappedField,
+  type MappedValue,
   type PendingRows,
   type RunSql,
   type SourceColumn,
   type SourceTable,
 } from '../../store/shared/adoption-port.js'
-import { isPermissionDenied, schemaVersion } from '../../store/shared/check-schema.js'
+import { schemaVersion } from '../../store/shared/check-schema.js'
 import { integer, single } from '../../store/shared/row.js'
+import { shellQuote } from '../format/escape.js'
 import { countOf } from '../format/text.js'
 import { isSameMark } from './change.js'
-import { mapFields, parseMark, suggestColumn, unknownColumn } from './mapping.js'
+import { weighEvidence } from './evidence.js'
+import { mapFields, parseMap, parseMark, suggestColumn } from './mapping.js'
 import { planMark, readMarking } from './mark.js'
-import { findColumn, splitSql, unquoted } from './sql-text.js'
+import { probe } from './probe.js'
+import { columnsIn, findColumn, splitSql, unquoted } from './sql-text.js'
 
 /** The options of `outbox adopt`, as the user wrote them. */
 export interface AdoptRequest {
   readonly table: string
   readonly map?: readonly string[] | undefined
+  readonly where?: string | undefined
   readonly pending?: string | undefined
   readonly orderBy?: string | undefined
   readonly mark?: string | undefined
@@ -44,19 +49,24 @@ export async function requireCurrentSchema({ database, schema }: AdoptionContext
   )
 }
 
-export function parseTableName(given: string): { readonly schema: string | undefined; readonly name: string } {
-  const part = '("(?:[^"]|"")+"|`(?:[^`]|``)+`|[^."`]+)'
-  const [, schema, name] = new RegExp(`^(?:${part}\\.)?${part}$`).exec(given.trim()) ?? []
+/** Returns what `given` may mean, the likeliest first. A name may have a period in it, as CAP's `cap.published` has on MySQL. */
+export function tableNamesOf(given: string): readonly { readonly schema: string | undefined; readonly name: string }[] {
+  const quoted = '"(?:[^"]|"")+"|`(?:[^`]|``)+`'
+  const [whole = '', schema, name] = new RegExp(`^(?:(${quoted}|[^."\`]+)\\.)?(${quoted}|[^"\`]+)$`).exec(given.trim()) ?? []
   if (name === undefined) {
     throw new ConfigurationError('--table', `--table is ${JSON.stringify(given)}. It must be a name, or schema.name`)
   }
-  return { schema: schema && unquoted(schema), name: unquoted(name) }
+  const split = { schema: schema && unquoted(schema), name: unquoted(name) }
+  return schema === undefined ? [split] : [split, { schema: undefined, name: whole }]
 }
 
 /** A shell removes quotes, so a name is first taken as it stands, and then in lower case. */
 export async function findTable({ engine, database }: AdoptionContext, given: string): Promise<SourceTable | undefined> {
-  const { schema, name } = parseTableName(given)
-  return (await engine.readTable(database, schema, name)) ?? engine.readTable(database, schema?.toLowerCase(), name.toLowerCase())
+  for (const { schema, name } of [...tableNamesOf(given), ...tableNamesOf(given.toLowerCase())]) {
+    const table = await engine.readTable(database, schema, name)
+    if (table !== undefined) return table
+  }
+  return undefined
 }
 
 export async function planAdoption(context: AdoptionContext, request: AdoptRequest): Promise<Adoption> {
@@ -70,11 +80,26 @@ export async function planAdoption(context: AdoptionContext, request: AdoptReque
   const obstacle = table.schema === schema && ownTables.includes(table.name) ? 'belongs to the outbox itself' : table.obstacle
   if (obstacle !== null) throw new ConfigurationError('--table', `--table: ${sourceOf(table)} ${obstacle}`)
 
-  const fields: MappedField[] = []
-  for (const mapped of mapFields(engine, table, request.map ?? [])) fields.push(await withKind(context, table, mapped))
+  const earlier = recordOf(await readRecords(context), table)
+  const given = parseMap(request.map ?? [])
+  const named: MappedField[] = []
+  for (const mapped of mapFields(engine, table, given)) named.push(await withKind(context, table, mapped))
+  const where = await planWhere(context, table, request.where, earlier)
+  const bare: Adoption = {
+    schema,
+    table,
+    fields: named,
+    warnings: [],
+    where,
+    mark: [],
+    markConstraints: [],
+    generated: [],
+    pending: undefined,
+  }
+  const { fields, warnings } = await weighEvidence(context, bare, given, earlier)
   const mark = request.mark === undefined ? [] : parseMark(engine, table, fields, request.mark)
-  const pending = planPending(context, table, fields, request)
-  const adoption: Adoption = { schema, table, fields, mark, markConstraints: [], generated: [], pending }
+  const pending = planPending(context, { ...bare, fields }, request)
+  const adoption: Adoption = { ...bare, fields, warnings, mark, pending }
 
   if (pending !== undefined) {
     const select = `SELECT 1 AS one FROM ${tableSql(engine, table)}`
@@ -112,41 +137,46 @@ async function withKind(context: AdoptionContext, table: SourceTable, mapped: Ma
   return { ...mapped, kind }
 }
 
-/** Runs `work` and rolls it back. An error of the database is reported as a mistake in the option. */
-export async function probe<Result>(
+/** An omitted --where is refused, because the rows of other workers would be sent and marked, which cannot be undone. */
+async function planWhere(
   context: AdoptionContext,
   table: SourceTable,
-  flag: string,
-  work: (run: RunSql) => Promise<Result>,
-): Promise<Result> {
-  try {
-    return await retrying(context, () => inTransaction(context, table.searchPath, work, 'rollback'))
-  } catch (error) {
-    if (!(error instanceof SqlError) || error.sqlState === undefined || isPermissionDenied(error)) throw error
-    const [, name] = /column ["']([^"']+)["'] (?:does not exist|in ')/.exec(error.message) ?? []
-    if (name === undefined)
-      throw new ConfigurationError(flag, `${flag} fails on ${sourceOf(table)}: ${error.message}`, { cause: error })
-    const column = findColumn(table.columns, name)
-    if (column === undefined) throw unknownColumn(table, flag, name)
-    const quoted = context.engine.quoteName(column.name)
-    throw new ConfigurationError(
-      flag,
-      `${flag} must have the column in quotes, as ${quoted}. Check that your shell passes them on`,
-    )
+  sql: string | undefined,
+  earlier: AdoptionRecord | undefined,
+): Promise<MappedValue | undefined> {
+  const { engine } = context
+  const inUse = earlier?.state === 'undone' ? undefined : earlier?.definition.where
+  if (sql === undefined && inUse !== undefined) {
+    const advice = 'Give it again, or give --where true to forward every row'
+    throw new ConfigurationError('--where', `${sourceOf(table)} is adopted with --where ${shellQuote(inUse)}. ${advice}`)
   }
+  if (sql === undefined || sql.trim().toLowerCase() === 'true') return undefined
+  splitSql(engine.name, '--where', sql)
+  const { generated } = await probe(context, table, '--where', async (run) => {
+    await run(`SELECT 1 AS one FROM ${tableSql(engine, table)} WHERE (${sql}) LIMIT 0`)
+    return engine.readRules(run, table)
+  })
+  const columns = columnsIn(engine.name, table.columns, sql)
+  const late = table.columns.find(
+    ({ name, isSerial }) => columns.includes(name) && (generated.has(name) || (isSerial && engine.name === 'mysql')),
+  )
+  if (late === undefined) return { sql, columns, isExpression: true }
+  const advice = late.isSerial ? 'Choose the rows by another column' : `Give its expression instead: ${generated.get(late.name)}`
+  throw new ConfigurationError('--where', `--where reads ${late.name}, which has no value until the row is stored. ${advice}`)
 }
 
 function planPending(
   { engine }: AdoptionContext,
-  table: SourceTable,
-  fields: readonly MappedField[],
-  { pending: condition, orderBy }: AdoptRequest,
+  { table, fields, where }: Adoption,
+  { pending: given, orderBy }: AdoptRequest,
 ): PendingRows | undefined {
-  if (condition === undefined) {
+  if (given === undefined) {
     if (orderBy === undefined) return undefined
     throw new ConfigurationError('--order-by', '--order-by gives the order of the pending rows, so it requires --pending')
   }
-  splitSql(engine.name, '--pending', condition)
+  splitSql(engine.name, '--pending', given)
+  // The first part can use an index, and CASE keeps --where from rows that are not pending, for which it might fail.
+  const condition = where === undefined ? given : `(${given}) AND CASE WHEN (${given}) THEN (${where.sql}) END`
   const idColumns = fields.find(({ field }) => field === 'id')?.columns ?? []
   if (idColumns.length === 0) {
     const flag = `--map id=${suggestColumn(table, 'id') ?? '<column>'}`
@@ -156,12 +186,12 @@ function planPending(
     )
   }
   const key = (table.key.length > 0 ? table.key : idColumns).flatMap((name) => findColumn(table.columns, name) ?? [])
-  if (orderBy === undefined) return { condition, key, orderBy: findOrder(engine.quoteName, table, fields, key) }
+  if (orderBy === undefined) return { given, condition, key, orderBy: findOrder(engine.quoteName, table, fields, key) }
   const terms = splitSql(engine.name, '--order-by', orderBy, ',').map((term) => {
     const column = findColumn(table.columns, term)
     return column === undefined ? term : engine.quoteName(column.name)
   })
-  return { condition, key, orderBy: terms.join(', ') }
+  return { given, condition, key, orderBy: terms.join(', ') }
 }
 
 /** A number that grows is exact, and a time is the next best. A UUID says nothing about order. */
@@ -188,12 +218,24 @@ function findOrder(
  * or was installed has left just such rows pending.
  */
 export async function checkPendingRows(context: AdoptionContext, adoption: Adoption, pending: PendingRows): Promise<number> {
+  await checkWhere(context, adoption, pending)
   const total = await countPending(context, adoption, pending)
   if (total > 0 && adoption.mark.length > 0 && !(await hadThisMark(context, adoption))) {
     const statement = context.engine.markSomeRows(adoption, pending.condition, MARK_SAMPLE_ROWS)
     await probe(context, adoption.table, '--mark', (run) => runAll(run, [context.engine.limitIdleTime, statement]))
   }
   return total
+}
+
+/** One statement lists the pending rows, so a condition that fails for one of them would stop the move. */
+async function checkWhere(context: AdoptionContext, { table, where }: Adoption, pending: PendingRows): Promise<void> {
+  if (where === undefined) return
+  const { engine } = context
+  const chosen = `COUNT(CASE WHEN (${where.sql}) THEN 1 END) AS chosen`
+  await probe(context, table, '--where', async (run) => {
+    await run(`SELECT ${chosen} FROM ${tableSql(engine, table)} WHERE (${pending.given})`)
+    await engine.requireNoWarning?.(run)
+  })
 }
 
 /** Counts the pending rows. A move tells them from new rows by their ids, so each must have one of its own. */

@@ -12,8 +12,9 @@ export interface StoredDefinition {
   /** The column or expression of each field. */
   readonly map: Readonly<Record<string, string>>
   readonly mark: Readonly<Record<string, string>>
-  /** The condition and the order of the latest move, unless rows may have been missed since. */
-  readonly pending?: { readonly condition: string; readonly orderBy: string } | undefined
+  readonly where?: string | undefined
+  /** The conditions and the order of the latest move, unless rows may have been missed since. */
+  readonly pending?: { readonly condition: string; readonly orderBy: string; readonly where?: string | undefined } | undefined
   /** Whether every row that was ever forwarded or moved was marked, so that none of them can look pending. */
   readonly wasAlwaysMarked: boolean
   /** The type of each column that the triggers use. */
@@ -51,6 +52,9 @@ const toRecord = (row: SqlRow): AdoptionRecord => ({
   revision: text(row, 'revision'),
   definition: JSON.parse(text(row, 'definition')) as StoredDefinition,
 })
+
+export const recordOf = (records: readonly AdoptionRecord[], table: TableName): AdoptionRecord | undefined =>
+  records.find(({ definition }) => sourceOf(definition.table) === sourceOf(table))
 
 export async function readRecords(context: Sql & Pick<AdoptionContext, 'database'>): Promise<readonly AdoptionRecord[]> {
   const { rows } = await context.database.execute({ sql: `${selectRecords(context)} ORDER BY source`, repeatable: true })

@@ -40,6 +40,8 @@ export interface SourceColumn {
   /** Whether the database numbers the rows in this column. */
   readonly isSerial: boolean
   readonly isPartitionKey: boolean
+  /** Its default, as the catalogue shows it. */
+  readonly defaultSql: string | null
   /** On PostgreSQL, the expression of a virtual column, which is null in a trigger. */
   readonly virtualSql?: string | undefined
   /** On MySQL, the collation of a text column. */
@@ -109,6 +111,9 @@ export interface MarkConstraint extends Pick<TableConstraint, 'kind' | 'name'> {
 
 /** Says which existing rows are moved, and in which order. */
 export interface PendingRows {
+  /** The condition of --pending alone. */
+  readonly given: string
+  /** It includes --where. */
   readonly condition: string
   readonly orderBy: string
   /** The columns by which a listed row is found again. */
@@ -121,12 +126,16 @@ export interface Adoption {
   readonly schema: string
   readonly table: SourceTable
   readonly fields: readonly MappedField[]
+  /** Says where a column does not fit the field that has its name. */
+  readonly warnings: readonly string[]
+  /** The rows to forward and mark. It reads a new row before the mark. */
+  readonly where: MappedValue | undefined
   readonly mark: readonly MarkAssignment[]
   /** The constraints that read a marked column. */
   readonly markConstraints: readonly MarkConstraint[]
   /** The generated columns that the trigger computes to check the mark. */
   readonly generated: readonly MarkAssignment[]
-  /** Says why new rows would get a wrong value from the mark, if they would. */
+  /** Says why the mark is not safe whatever the constraints are, if it is not. */
   readonly markFlaw?: string | undefined
   readonly pending: PendingRows | undefined
 }
@@ -197,6 +206,16 @@ export interface AdoptionEngine {
 
   /** Converts a value to the text that our routines take. */
   readonly asText: (field: EventField, kind: ValueKind, sql: string) => string
+  /** Returns a short text that is equal only for equal texts, whatever their collation. */
+  readonly digest: (sql: string) => string
+  /** Returns how far a valid time, as `asText` gives it, lies in the future. */
+  readonly secondsAhead: (schema: string, sql: string) => string
+  /** The name of the session's time zone. */
+  readonly timeZone: string
+  /** Returns the expressions that `--map` needs for a local time, for a UUID in bytes, and for text as bytes. */
+  readonly fromLocalTime: (sql: string, zone: string) => string
+  readonly fromBinaryUuid: (sql: string) => string
+  readonly toBytes: (sql: string) => string
   /** Converts a value so that it compares as it would in the column. */
   readonly asColumn: (column: SourceColumn, sql: string) => string
   /** Returns the columns that the mapping reads, as JSON text. */
@@ -221,7 +240,7 @@ export interface AdoptionEngine {
   readonly afterListing: (schema: string) => readonly string[]
   readonly insertIfAbsent: (table: string, values: Readonly<Record<string, string>>) => string
 
-  readonly triggerNames: (schema: string, table: TableName, revision: string, isMarked: boolean) => readonly string[]
+  readonly triggerNames: (adoption: Adoption, revision: string) => readonly string[]
   /** Waits until no transaction that wrote to the table is open, and keeps new writers out until the commit. */
   readonly lockWriters: (schema: string, table: TableName) => readonly string[]
   readonly createTriggers: (
@@ -249,6 +268,9 @@ export const triggerPrefix = (schema: string, table: TableName): string =>
 
 /** The reason of a row whose mapping failed follows the field's name. */
 export const MAPPING_FAILED = ' could not be read: its column has changed, or its expression fails for this row'
+
+/** This takes the place of a field's name if the condition failed. */
+export const WHERE = '--where'
 
 /** In the same reason, this precedes each further field whose mapping failed. */
 export const ALSO_FAILED = '. Nor could '

@@ -95,9 +95,24 @@ it('shows an example and what would not fit in a dry run', async () => {
     unknownDestinations: ['a.b'],
     example: { event_type: 'B', payload: '[1]', headers: '{"source-id":"2"}' },
   })
-  expect((await adopt('--map', 'payload=CAST(payload AS json)', '--dry-run')).out).toContain('some rows: --map payload fails')
+  expect((await adopt('--map', 'payload=CAST(payload AS json)', '--dry-run')).out).toContain('2 rows: --map payload fails')
   expect(await admin.query('SELECT source FROM outbox.adoptions')).toEqual([])
   expect(await admin.query('SELECT id FROM box WHERE sent')).toEqual([])
+})
+
+it('counts in a dry run the rows that collide with stored events, with refused rows and with each other', async () => {
+  await admin.query('CREATE TABLE box (n int PRIMARY KEY, uuid text, once text, event_type text, payload text)')
+  const uuid = (digit: string): string => `${digit.repeat(8)}-0000-4000-8000-000000000000`
+  await admin.query(`INSERT INTO outbox.events (id, idempotency_key, event_type, payload)
+    VALUES ('${uuid('1')}', 'x', 'A', '1'), ('${uuid('2')}', 'y', 'A', '1')`)
+  await admin.query(`INSERT INTO box VALUES (1, '${uuid('1')}', NULL, 'A', '1'), (2, '${uuid('2')}', NULL, 'A', '2'),
+    (3, 'c', 'x', 'A', '1'), (4, 'd', 'y', 'A', '2'), (5, '${uuid('a')}', NULL, 'A', '1'), (6, '${uuid('A')}', NULL, 'A', '2')`)
+  const request = { map: ['id=uuid', 'idempotency_key=once'], pending: 'n < 6' }
+  expect(await rig.dryRun({ map: request.map })).toMatchObject({ isSample: true, sent: 5, refused: 1 })
+  expect(await rig.dryRun(request)).toMatchObject({ sent: 1, skipped: 2, refused: 2 })
+  expect((await rig.adopt(request)).totals).toMatchObject({ sent: 1, duplicate: 2, refused: 2 })
+  await adopt('--undo')
+  expect(await rig.dryRun(request)).toMatchObject({ sent: 0, skipped: 5, refused: 0 })
 })
 
 it('prints scripts that adopt and undo', async () => {

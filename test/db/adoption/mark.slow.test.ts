@@ -31,16 +31,6 @@ async function createStates(): Promise<void> {
   await admin.query(`INSERT INTO states VALUES ('new', 'a', 'new'), ('sent', 'a', 'sent'), (NULL, 'b', 'new')`)
 }
 
-it('stores a row as it was written if the mark fails for it', async () => {
-  await rig.createTable(`event_type text, payload text, k text, state varchar(4) NOT NULL DEFAULT 'new'`)
-  await rig.adopt({ mark: 'state = k' })
-  const service = await rig.service()
-  for (const k of ['sent', 'too long', null])
-    await service.query(`INSERT INTO box (event_type, payload, k) VALUES ('A', '{}', $1)`, [k])
-  expect(await admin.query('SELECT state FROM box ORDER BY id')).toEqual(['sent', 'new', 'new'].map((state) => ({ state })))
-  expect(await rig.events()).toHaveLength(3)
-})
-
 it('stores a row as it was written if the mark would break a CHECK constraint', async () => {
   await rig.createTable(`event_type text, payload text, k text, state varchar(4) NOT NULL DEFAULT 'new', tries int DEFAULT 0,
     CHECK (state = 'new' OR k <> 'it''s größer'), CHECK (tries < 3)`)
@@ -292,19 +282,27 @@ it('adopts a table again after --undo, although a row could not be marked', asyn
   expect(await rig.sourceIds()).toEqual(['1', '2'])
 })
 
-it.each(['ref = id', "state = 'sent', ref = box.ID + 0"])('warns if the mark %s cannot see the id', async (mark) => {
+it.each(['ref = id', "state = 'sent', ref = box.ID + 0"])('refuses the mark %s if it cannot see the id', async (mark) => {
   await rig.createTable(`${columns}, ref bigint`)
-  const { out } = await adopt(mark)
-  await write('a')
-  expect(out.includes('--mark sets ref from the AUTO_INCREMENT column id')).toBe(isMysql)
+  const { err } = await adopt(mark)
+  await writePending('a')
+  expect(err.includes('--mark sets ref from the AUTO_INCREMENT column id')).toBe(isMysql)
   expect(await admin.query('SELECT 1 FROM box WHERE ref = id')).toHaveLength(isMysql ? 0 : 1)
+})
+
+it.runIf(isMysql)('refuses to mark a partition key, unless that mark is installed', async () => {
+  await admin.query(`CREATE TABLE box (${columns})`)
+  await rig.adopt({ mark: "state = 'sent'" })
+  await admin.query(`ALTER TABLE box PARTITION BY LIST COLUMNS (state) (PARTITION p VALUES IN ('new', 'sent', 'done'))`)
+  expect(await adopt("state = 'done'")).toMatchObject({ code: 2, err: like('chooses the partition') })
+  expect(await adopt("state = 'sent'")).toMatchObject({ code: 0, out: like('chooses the partition') })
 })
 
 it.each(["'sent'", 'event_type'])('accepts a mark that looks up the id of another table by %s', async (code) => {
   await createStates()
   await admin.query(`INSERT INTO states VALUES ('A', 'a', 'A')`)
   await rig.createTable(columns)
-  expect((await adopt(`state = (SELECT id FROM states WHERE code = ${code})`)).out).not.toContain('AUTO_INCREMENT')
+  await rig.adopt({ mark: `state = (SELECT id FROM states WHERE code = ${code})` })
   expect(await write('a')).toEqual([true])
 })
 

@@ -273,17 +273,6 @@ it('moves the pending rows when --pending is added later, and skips those that w
   expect(await rig.sourceIds()).toEqual(['2', '1'])
 })
 
-it.each([
-  ['a composite key', `a varchar(9) ${on('', 'CHARACTER SET latin1')}, b int, PRIMARY KEY (a, b)`, [], ['é:1', 'é:2']],
-  ['no key', 'a varchar(9), b int', ['id=b'], ['1', '2']],
-])('moves the rows of a table with %s', async (_, columns, map, ids) => {
-  await admin.query(`CREATE TABLE box (event_type text, payload text, sent boolean, ${columns})`)
-  await admin.query(`INSERT INTO box VALUES ('A', '{}', false, 'é', 2), ('A', '{}', false, 'é', 1), ('A', '{}', true, 'é', 3)`)
-  await rig.adopt({ map, pending: 'NOT sent', mark: 'sent = true', orderBy: 'b' })
-  expect(await rig.sourceIds()).toEqual(ids)
-  expect(await admin.query('SELECT b FROM box WHERE NOT sent')).toEqual([])
-})
-
 it('asks for the order of rows whose ids are UUIDs', async () => {
   await admin.query(`CREATE TABLE box (id ${on('uuid', 'BINARY(16)')} PRIMARY KEY, event_type text, payload text, at date)`)
   const ids = ['f', '1', 'a'].map((digit) => `${digit.repeat(8)}-0000-4000-8000-000000000000`)

@@ -148,15 +148,6 @@ it('keeps a UUID as the id, skips its repetition, and refuses other content unde
   expect(await rig.refused()).toMatchObject([{ event_id: uuid, payload: '[2]', reason: like(/^event_id /) }])
 })
 
-it('treats an idempotency key that was seen before in the same way', async () => {
-  await rig.createTable('event_type text, payload text, idempotency_key text')
-  await rig.adopt()
-  const service = await rig.service()
-  await service.query(`INSERT INTO box VALUES (1, 'A', '[1]', 'once'), (2, 'A', '[1]', 'once'), (3, 'A', '[2]', 'once')`)
-  expect(await rig.sourceIds()).toEqual(['1'])
-  expect(await rig.refused()).toMatchObject([{ source_id: '3', reason: like(/^idempotency_key /) }])
-})
-
 it('gives different events to ids that TRUNCATE restarts, and to equal ids of two tables', async () => {
   await rig.createTable()
   await admin.query('CREATE TABLE other_box (id int PRIMARY KEY, event_type text, payload text)')
@@ -235,6 +226,15 @@ it('fails no INSERT after the table has changed, and doctor names the change', a
   expect(await rig.adoptionCheck()).toMatchObject({ ok: false, text: like('lacks the trigger') })
   await rig.adopt({ map: ['payload=body'] })
   expect(await rig.adoptionCheck()).toMatchObject({ ok: true })
+})
+
+it('refuses a row whose payload column was dropped, also in a session that wrote before', async () => {
+  await rig.createTable()
+  await rig.adopt()
+  await admin.query(insert)
+  await admin.query('ALTER TABLE box DROP COLUMN payload')
+  await admin.query(`INSERT INTO box (event_type) VALUES ('A')`)
+  expect(await rig.refused()).toMatchObject([{ source_id: '2' }])
 })
 
 it.skipIf(isMysql)('gives no row a subtransaction with an id', async () => {

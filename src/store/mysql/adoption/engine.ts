@@ -77,6 +77,12 @@ LIMIT ${maxRows}`,
   },
 
   asText,
+  digest: (sql) => `SHA2(${sql}, 256)`,
+  secondsAhead: (schema, sql) => `TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), ${routine(schema, 'parse_time')}(${sql})) / 1e6`,
+  timeZone: "IF(@@time_zone = 'SYSTEM' AND @@system_time_zone = 'UTC', 'UTC', @@time_zone)",
+  fromLocalTime: (sql, zone) => `CONVERT_TZ(${sql}, ${quoteText(zone)}, '+00:00')`,
+  fromBinaryUuid: (sql) => `BIN_TO_UUID(${sql})`,
+  toBytes: (sql) => `CAST(${sql} AS BINARY)`,
   asColumn,
   sourceRow: ({ fields }) => {
     const columns = new Set(fields.flatMap((field) => field.columns))

@@ -5,7 +5,7 @@ import type { AdoptionEngine, SourceColumn } from '../../shared/adoption-port.js
 import { isPermissionDenied } from '../../shared/check-schema.js'
 import { boolean, single, text, textOrNull } from '../../shared/row.js'
 import { quotedSchema, routine } from '../sql-name.js'
-import { kindOf, quotedTable } from './values.js'
+import { kindOf, quotedTable, quoteName } from './values.js'
 
 const tableSql = `SELECT CONVERT(t.table_schema USING utf8mb4) AS schema_name, CONVERT(t.table_name USING utf8mb4) AS name,
     CONVERT(t.engine USING utf8mb4) AS engine
@@ -15,10 +15,15 @@ const tableSql = `SELECT CONVERT(t.table_schema USING utf8mb4) AS schema_name, C
 /** MySQL shows a unique key without nulls as PRI if the table has no primary key. */
 const columnsSql = `SELECT CONVERT(c.column_name USING utf8mb4) AS name, CONVERT(c.column_type USING utf8mb4) AS type,
     c.is_nullable = 'YES' AS is_nullable, c.extra LIKE '%auto_increment%' AS is_serial, c.column_key = 'PRI' AS is_key,
-    CONVERT(c.collation_name USING utf8mb4) AS collation
+    CONVERT(c.collation_name USING utf8mb4) AS collation, CONVERT(c.column_default USING utf8mb4) AS default_sql
   FROM information_schema.columns c
   WHERE c.table_schema = :schema AND c.table_name = :name
   ORDER BY c.ordinal_position`
+
+const partitionKeysSql = `SELECT DISTINCT
+    CONVERT(CONCAT_WS(',', p.partition_expression, p.subpartition_expression) USING utf8mb4) AS expression
+  FROM information_schema.partitions p
+  WHERE p.table_schema = :schema AND p.table_name = :name`
 
 export const readTable: AdoptionEngine['readTable'] = async (executor, schema, name) => {
   const [row] = (await executor.execute({ sql: tableSql, parameters: { schema: schema ?? '', name }, repeatable: true })).rows
@@ -27,14 +32,16 @@ export const readTable: AdoptionEngine['readTable'] = async (executor, schema, n
   const { rows } = await executor.execute({ sql: columnsSql, parameters: table, repeatable: true })
   // A privilege such as SHOW VIEW shows the name of a table, and none of its columns.
   if (rows.length === 0) return undefined
+  const partitions = await executor.execute({ sql: partitionKeysSql, parameters: table, repeatable: true })
+  const partitionKeys = partitions.rows.map((partition) => textOrNull(partition, 'expression')).join()
   const columns = rows.map((column): SourceColumn => ({
     name: text(column, 'name'),
     type: text(column, 'type'),
     kind: kindOf(text(column, 'type')),
     isNullable: boolean(column, 'is_nullable'),
     isSerial: boolean(column, 'is_serial'),
-    // MySQL places a row after its triggers have run, so a mark may change any column.
-    isPartitionKey: false,
+    isPartitionKey: partitionKeys.includes(quoteName(text(column, 'name'))),
+    defaultSql: textOrNull(column, 'default_sql'),
     collation: textOrNull(column, 'collation'),
   }))
   const key = rows.filter((column) => boolean(column, 'is_key')).map((column) => text(column, 'name'))

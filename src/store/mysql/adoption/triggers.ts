@@ -7,6 +7,7 @@ import {
   sourceOf,
   storedName,
   triggerPrefix,
+  WHERE,
   type Adoption,
   type AdoptionEngine,
   type MappedValue,
@@ -21,8 +22,17 @@ const PASS_ON = 'DECLARE CONTINUE HANDLER FOR 1205, 1213, 1317, 3024, 3572 RESIG
 
 const newValue = (column: string): string => `NEW.${quoteName(column)}`
 
-export const triggerNames: AdoptionEngine['triggerNames'] = (schema, table, revision, isMarked) =>
-  ['send', ...(isMarked ? ['mark'] : [])].map((purpose) => `${triggerPrefix(schema, table)}${revision}_${purpose}`)
+export const triggerNames: AdoptionEngine['triggerNames'] = ({ schema, table, mark, where }, revision) => {
+  const purposes = ['send', ...(where ? ['where'] : mark.length > 0 ? ['mark'] : [])]
+  return purposes.map((purpose) => `${triggerPrefix(schema, table)}${revision}_${purpose}`)
+}
+
+/**
+ * Only a BEFORE trigger sees a row without its mark, so it leaves the result of --where in this variable: `yes`, `no` or `failed`.
+ * MySQL runs the AFTER trigger of a row before it begins the next row.
+ */
+const choiceVariable = ({ schema, table }: Adoption, revision: string): string =>
+  `@${triggerPrefix(schema, table)}${revision}_choice`
 
 /** An expression names columns without NEW, so it reads them from a derived table. */
 function fromNewRow(table: TableName, { columns }: Pick<MappedValue, 'columns'>, valueOf = newValue): string {
@@ -34,7 +44,9 @@ function fromNewRow(table: TableName, { columns }: Pick<MappedValue, 'columns'>,
 const variable = (name: string): string => quoteName(`outbox ${name}`)
 
 /** Each field has a statement of its own, so that one that fails leaves the others intact. */
-function sendBody({ schema, table, fields }: Adoption, revision: string): string {
+function sendBody(adoption: Adoption, revision: string): string {
+  const { schema, table, fields, where } = adoption
+  const choice = choiceVariable(adoption, revision)
   const [current, reason, row, outcome] = ['field', 'reason', 'row', 'outcome'].map(variable)
   const assignments = fields.map((mapped) => {
     const { field, kind, sql, isExpression } = mapped
@@ -43,11 +55,12 @@ function sendBody({ schema, table, fields }: Adoption, revision: string): string
       : `SET ${variable(field)} = ${asText(field, kind, `NEW.${sql}`)};`
     return `SET ${current} = '${storedName(field)}';\n    ${assignment}`
   })
-  const keepColumns = [...new Set(fields.flatMap(({ columns }) => columns))].map(
+  if (where) assignments.push(`SET ${current} = '${WHERE}';\n    IF ${choice} = 'failed' THEN SIGNAL SQLSTATE '45000'; END IF;`)
+  const keepColumns = [...new Set([...fields, ...(where ? [where] : [])].flatMap(({ columns }) => columns))].map(
     (name) => `SET ${row} = JSON_MERGE_PRESERVE(${row}, JSON_OBJECT(${quoteText(name)}, ${newValue(name)}));`,
   )
   const values = eventFields.map((field) => (fields.some((mapped) => mapped.field === field) ? variable(field) : 'NULL'))
-  return `BEGIN
+  const body = `BEGIN
   DECLARE ${fields.map(({ field }) => variable(field)).join(', ')},
     ${current}, ${reason}, ${row}, ${outcome} LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_bin;
 
@@ -71,6 +84,22 @@ function sendBody({ schema, table, fields }: Adoption, revision: string): string
     ${values.join(', ')},
     ${reason}, ${row}
   );
+END`
+  return where ? `IF NOT ${choice} <=> 'no' THEN\n${body};\nEND IF` : body
+}
+
+/** One trigger chooses and marks, so that their order does not depend on which was created first. */
+function whereBody(adoption: Adoption, where: MappedValue, revision: string): string {
+  const choice = choiceVariable(adoption, revision)
+  const marking = `IF ${choice} = 'yes' THEN\n${markBody(adoption, revision)};\n  END IF;`
+  return `BEGIN
+  BEGIN
+    ${PASS_ON}
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION, SQLWARNING SET ${choice} = 'failed';
+
+    SELECT IF((${where.sql}), 'yes', 'no') INTO ${choice}${fromNewRow(adoption.table, where)};
+  END;
+  ${adoption.mark.length > 0 ? marking : ''}
 END`
 }
 
@@ -108,13 +137,14 @@ END IF`
 }
 
 export const createTriggers: AdoptionEngine['createTriggers'] = (adoption, { revision }, installed) => {
-  const { schema, table, mark } = adoption
-  return triggerNames(schema, table, revision, mark.length > 0)
+  const { table, where } = adoption
+  const before = where ? whereBody(adoption, where, revision) : markBody(adoption, revision)
+  return triggerNames(adoption, revision)
     .filter((name) => !installed.some((trigger) => trigger.name === name))
     .map((name) => {
-      const [time, body] = name.endsWith('_send') ? ['AFTER', sendBody] : ['BEFORE', markBody]
+      const [time, body] = name.endsWith('_send') ? ['AFTER', sendBody(adoption, revision)] : ['BEFORE', before]
       return `CREATE TRIGGER IF NOT EXISTS ${quoteName(table.schema)}.${name} ${time} INSERT ON ${quotedTable(table)} FOR EACH ROW
-${body(adoption, revision)}`
+${body}`
     })
 }
 

@@ -28,7 +28,7 @@ const settings: Readonly<Record<string, string>> = {
 
 export const postgresAdoption: AdoptionEngine = {
   name: 'postgres',
-  requiredPrivileges: 'membership in the roles that own the table and the outbox, and no row security policy may hide rows',
+  requiredPrivileges: 'membership in the roles that own the table and the outbox',
   quoteName: quotedIdentifier,
   quoteText,
   ownTable,
@@ -66,6 +66,16 @@ WHERE ctid = ANY (ARRAY(SELECT place FROM outbox_sample))
   AND (tableoid, ctid) IN (SELECT part, place FROM outbox_sample)`,
 
   asText,
+  digest: (sql) => `encode(sha256(convert_to(${sql}, getdatabaseencoding())), 'hex')`,
+  // A time without an offset is in UTC, whatever the session's zone.
+  secondsAhead: (_schema, sql) => `extract(epoch FROM CASE
+    WHEN ${sql} ~ ':[0-9.]+ *[-+A-Za-z]' THEN CAST(${sql} AS timestamptz)
+    ELSE CAST(${sql} AS timestamp) AT TIME ZONE 'UTC'
+  END - clock_timestamp())`,
+  timeZone: "current_setting('timezone')",
+  fromLocalTime: (sql, zone) => `CAST(${sql} AS timestamp) AT TIME ZONE ${quoteText(zone)}`,
+  fromBinaryUuid: (sql) => `CAST(encode(${sql}, 'hex') AS uuid)`,
+  toBytes: (sql) => `convert_to(CAST(${sql} AS text), 'UTF8')`,
   asColumn: ({ type }, sql) => `CAST((${sql}) AS ${type})`,
   sourceRow: ({ table }) => `CAST(to_json(${quotedIdentifier(table.name)}.*) AS text)`,
   sendRow: ({ schema }) => `${ownTable(schema, 'send_row')}(${asRefusedRow(schema)}, 'pending')`,

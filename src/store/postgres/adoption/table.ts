@@ -42,6 +42,7 @@ const columnsSql = `SELECT CAST(a.attname AS text) AS name, format_type(a.atttyp
       )
       SELECT format_type(oid, NULL) FROM chain WHERE base = 0
     ) AS base_type, NOT a.attnotnull AS is_nullable,
+    CASE WHEN a.attgenerated = '' THEN pg_get_expr(d.adbin, d.adrelid) END AS default_sql,
     CASE WHEN a.attgenerated = 'v' THEN pg_get_expr(d.adbin, d.adrelid) END AS virtual_sql,
     a.attidentity <> '' OR COALESCE(starts_with(pg_get_expr(d.adbin, d.adrelid), 'nextval('), false) AS is_serial,
     EXISTS (
@@ -70,6 +71,7 @@ export const readTable: AdoptionEngine['readTable'] = async (executor, schema, n
     isNullable: boolean(column, 'is_nullable'),
     isSerial: boolean(column, 'is_serial'),
     isPartitionKey: boolean(column, 'is_partition_key'),
+    defaultSql: textOrNull(column, 'default_sql'),
     virtualSql: textOrNull(column, 'virtual_sql') ?? undefined,
     collation: null,
   }))

@@ -7,8 +7,11 @@ import {
   sourceOf,
   storedName,
   triggerPrefix,
+  WHERE,
   type Adoption,
   type AdoptionEngine,
+  type InstalledTrigger,
+  type MappedValue,
   type MarkAssignment,
   type MarkGuard,
   type TableName,
@@ -20,15 +23,33 @@ import { asText, exactSettings, quotedTable, quoteText } from './values.js'
 const PASS_ON = 'WHEN transaction_rollback OR lock_not_available OR insufficient_resources OR operator_intervention THEN RAISE;'
 
 /** PostgreSQL fires triggers in the order of their names. */
-function namesOf(schema: string, table: TableName): { readonly map: string; readonly send: string; readonly mark: string } {
+function namesOf(schema: string, table: TableName): Readonly<Record<'where' | 'mark' | 'map' | 'refuse' | 'send', string>> {
   const prefix = triggerPrefix(schema, table)
-  return { map: `${prefix}1_map`, send: `${prefix}2_send`, mark: `${prefix}mark` }
+  return {
+    where: `${prefix}0_where`,
+    mark: `${prefix}mark`,
+    map: `${prefix}1_map`,
+    refuse: `${prefix}1_refuse`,
+    send: `${prefix}2_send`,
+  }
 }
 
-export const triggerNames: AdoptionEngine['triggerNames'] = (schema, table, _revision, isMarked) => {
-  const { map, send, mark } = namesOf(schema, table)
-  return [map, send, ...(isMarked ? [mark] : [])]
+export const triggerNames: AdoptionEngine['triggerNames'] = (adoption) => {
+  const { where, mark, map, refuse, send } = namesOf(adoption.schema, adoption.table)
+  return [map, send, ...(adoption.mark.length > 0 ? [mark] : []), ...(adoption.where ? [where, refuse] : [])]
 }
+
+/**
+ * Only a BEFORE trigger sees a row without its mark, so it leaves the result of --where in a setting: `yes`, `no` or `failed`.
+ * AFTER triggers run when the statement ends, but their WHEN clauses are tested as each row is stored, so these read the setting.
+ * Its name has the depth, because another trigger may insert into the table in between.
+ */
+const choiceSetting = ({ schema, table }: Adoption, place: 'function' | 'clause'): string =>
+  `'outbox.${namesOf(schema, table).where}_' || (pg_trigger_depth()${place === 'function' ? ' - 1' : ''})`
+
+/** If the trigger that chooses is disabled, every row is sent. */
+const choiceIn = (adoption: Adoption, place: 'function' | 'clause'): string =>
+  `COALESCE(current_setting(${choiceSetting(adoption, place)}, true), '')`
 
 export const searchPathOf = (schemas: readonly string[]): string => [...schemas.map(quotedIdentifier), 'pg_temp'].join(', ')
 
@@ -44,6 +65,22 @@ AS ${quote}
 ${body}
 ${quote}`
 }
+
+/** A session's plan reads a dropped column of `NEW.*` as null. This statement fails instead. */
+function requireColumns(values: readonly MappedValue[]): string {
+  const columns = [...new Set(values.flatMap((value) => value.columns))].map((name) => `NEW.${quotedIdentifier(name)}`)
+  return `outbox_text := num_nulls(${['0', ...columns].join(', ')});`
+}
+
+/** The trigger for rows whose --where failed passes an argument. */
+const REFUSE_UNCHOSEN = `
+  IF TG_NARGS > 0 THEN
+    outbox_fields := CAST(outbox_fields AS jsonb) || jsonb_build_object(
+      'reason', COALESCE((outbox_fields ->> 'reason') || '${ALSO_FAILED}${WHERE}', '${WHERE}${MAPPING_FAILED}'),
+      'source_row', CAST(to_json(NEW) AS text)
+    );
+  END IF;
+`
 
 /**
  * The blocks that catch errors write nothing, so their subtransactions get no ids. The second attempt finds the fields at fault. It
@@ -66,6 +103,7 @@ BEGIN
   END;
 
   BEGIN
+    ${requireColumns(fields)}
     SELECT json_build_object(
       ${values.map(({ name, sql }) => `'${name}', ${sql}`).join(',\n      ')}
     )
@@ -94,12 +132,40 @@ BEGIN
       END LOOP;
       outbox_fields := outbox_found;
   END;
-
+${adoption.where ? REFUSE_UNCHOSEN : ''}
   outbox_text := json_build_object('fields', outbox_fields, 'is_moving', ${state === 'moving'}, 'last_value', outbox_last_value);
   outbox_text := set_config('outbox.adopted_row', outbox_text, true);
   RETURN NULL;
 END`
   return triggerFunction(adoption, namesOf(schema, table).map, body)
+}
+
+/** The second attempt serves a session whose plan is older than a column's type. */
+function whereFunction(adoption: Adoption, where: MappedValue): string {
+  const { schema, table } = adoption
+  const select = (row: string): string =>
+    `SELECT CASE WHEN (${where.sql}) THEN 'yes' ELSE 'no' END FROM (SELECT ${row}.*) AS ${quotedIdentifier(table.name)}`
+  const body = `DECLARE
+  outbox_text text;
+BEGIN
+  BEGIN
+    ${requireColumns([where])}
+    ${select('NEW')} INTO outbox_text;
+  EXCEPTION
+    ${PASS_ON}
+    WHEN OTHERS THEN
+      BEGIN
+        EXECUTE ${quoteText(select('($1)'))} INTO outbox_text USING NEW;
+      EXCEPTION
+        ${PASS_ON}
+        WHEN OTHERS THEN outbox_text := 'failed';
+      END;
+  END;
+
+  outbox_text := set_config(${choiceSetting(adoption, 'function')}, outbox_text, true);
+  RETURN NEW;
+END`
+  return triggerFunction(adoption, namesOf(schema, table).where, body)
 }
 
 /** A row that cannot be marked is stored as the service wrote it. PostgreSQL computes generated columns again. */
@@ -122,6 +188,7 @@ function markFunction(adoption: Adoption): string {
     ...markConstraints.flatMap(({ guard }) => (guard ? [violationOf(guard)] : [])),
   ]
   const statements = [
+    ...(adoption.where ? [`IF ${choiceIn(adoption, 'function')} IN ('no', 'failed') THEN RETURN NEW; END IF;`] : []),
     assign(mark, 'NEW'),
     ...(generated.length > 0 ? [assign(generated, 'outbox_marked')] : []),
     ...violations.map((sql) => `IF ${sql} THEN RETURN NEW; END IF;`),
@@ -139,21 +206,28 @@ END`
 }
 
 export const createTriggers: AdoptionEngine['createTriggers'] = (adoption, { isMoving }, installed) => {
-  const { schema, table } = adoption
+  const { schema, table, where } = adoption
   const names = namesOf(schema, table)
   const own = (name: string): string => `${quotedSchema(schema)}.${name}`
   const isMarked = adoption.mark.length > 0
-  const generated = [names.map, ...(isMarked ? [names.mark] : [])].map((name) => `${own(name)}()`).join(', ')
-  const trigger = (name: string, time: string, call: string): readonly string[] => {
-    const existing = installed.find((one) => one.name === name && sourceOf(one.table) === sourceOf(table))
-    if (existing?.isEnabled === true) return []
-    const create = `CREATE TRIGGER ${name} ${time} INSERT ON ${quotedTable(table)} FOR EACH ROW EXECUTE FUNCTION ${call}`
+  const functions = [names.map, ...(isMarked ? [names.mark] : []), ...(where ? [names.where] : [])]
+  const generated = functions.map((name) => `${own(name)}()`).join(', ')
+  const find = (name: string): InstalledTrigger | undefined =>
+    installed.find((one) => one.name === name && sourceOf(one.table) === sourceOf(table))
+  // A WHEN clause that is left from an earlier --where is true for every row, so only a first one replaces the triggers.
+  const gainsWhere = where !== undefined && find(names.where) === undefined
+  const trigger = (name: string, time: string, call: string, choice?: string): readonly string[] => {
+    const existing = find(name)
+    if (existing?.isEnabled === true && !gainsWhere) return []
+    const when = where && choice !== undefined ? `WHEN (${choiceIn(adoption, 'clause')} ${choice}) ` : ''
+    const create = `CREATE TRIGGER ${name} ${time} INSERT ON ${quotedTable(table)} FOR EACH ROW ${when}EXECUTE FUNCTION ${call}`
     // Before version 15, ENABLE TRIGGER does not reach the partitions.
     return existing === undefined ? [create] : [dropTrigger(existing), create]
   }
   return [
     mapFunction(adoption, isMoving ? 'moving' : 'forwarding'),
     ...(isMarked ? [markFunction(adoption)] : []),
+    ...(where ? [whereFunction(adoption, where)] : []),
     `REVOKE ALL ON FUNCTION ${generated} FROM PUBLIC`,
     // Whoever adds a partition creates its triggers, and so needs this privilege.
     ...(table.partitionOwner === null
@@ -161,8 +235,11 @@ export const createTriggers: AdoptionEngine['createTriggers'] = (adoption, { isM
       : [`GRANT EXECUTE ON FUNCTION ${generated}, ${own('forward_row')}() TO ${quotedIdentifier(table.partitionOwner)}`]),
     // lastval() checks this privilege.
     `GRANT SELECT ON SEQUENCE ${own('kept_lastval')} TO PUBLIC`,
-    ...trigger(names.map, 'AFTER', `${own(names.map)}()`),
-    ...trigger(names.send, 'AFTER', `${own('forward_row')}(${quoteText(sourceOf(table))})`),
+    ...trigger(names.map, 'AFTER', `${own(names.map)}()`, "NOT IN ('no', 'failed')"),
+    ...trigger(names.send, 'AFTER', `${own('forward_row')}(${quoteText(sourceOf(table))})`, "<> 'no'"),
+    ...(where ? trigger(names.refuse, 'AFTER', `${own(names.map)}('refuse')`, "= 'failed'") : []),
+    ...(where ? trigger(names.where, 'BEFORE', `${own(names.where)}()`) : []),
+    ...(!where && find(names.where) ? [`DROP FUNCTION IF EXISTS ${own(names.where)} CASCADE`] : []),
     ...(isMarked
       ? trigger(names.mark, 'BEFORE', `${own(names.mark)}()`)
       : [`DROP FUNCTION IF EXISTS ${own(names.mark)} CASCADE`]),
@@ -173,6 +250,6 @@ export const dropTrigger: AdoptionEngine['dropTrigger'] = ({ name, table }) =>
   `DROP TRIGGER IF EXISTS ${name} ON ${quotedTable(table)}`
 
 export const dropFunctions: AdoptionEngine['dropFunctions'] = (schema, table) => {
-  const { map, mark } = namesOf(schema, table)
-  return [`DROP FUNCTION IF EXISTS ${quotedSchema(schema)}.${map}, ${quotedSchema(schema)}.${mark}`]
+  const { where, mark, map } = namesOf(schema, table)
+  return [`DROP FUNCTION IF EXISTS ${[where, mark, map].map((name) => `${quotedSchema(schema)}.${name}`).join(', ')}`]
 }

@@ -1,0 +1,204 @@
+// Gathers the evidence on each column that would map by its name alone, and decides by `field-rules.ts` whether it does.
+import { ConfigurationError, SqlError } from '../../core/model/errors.js'
+import type { AdoptionContext } from '../../store/adoption/context.js'
+import { mappedColumns, tableSql } from '../../store/adoption/move-sql.js'
+import type { AdoptionRecord } from '../../store/adoption/records.js'
+import {
+  storedName,
+  type Adoption,
+  type AdoptionEngine,
+  type EventField,
+  type MappedField,
+  type SourceColumn,
+  type SourceTable,
+  type TableConstraint,
+} from '../../store/shared/adoption-port.js'
+import { isPermissionDenied } from '../../store/shared/check-schema.js'
+import { integer, single, text, textOrNull } from '../../store/shared/row.js'
+import { shellQuote } from '../format/escape.js'
+import { countOf } from '../format/text.js'
+import { fieldRules, type ColumnSample, type Evidence } from './field-rules.js'
+import { fromKey, requiredFields } from './mapping.js'
+import { probe } from './probe.js'
+import { columnsIn, findColumn } from './sql-text.js'
+
+export const SAMPLE_ROWS = 1000
+
+/** A keyed event that is at most this far ahead is due at once. */
+export const DUE_WITHIN_SECONDS = 1
+
+/** `adoption` maps each field that is not in `given` to the column of its name. */
+export async function weighEvidence(
+  context: AdoptionContext,
+  adoption: Adoption,
+  given: ReadonlyMap<EventField, string>,
+  earlier: AdoptionRecord | undefined,
+): Promise<Pick<Adoption, 'fields' | 'warnings'>> {
+  const { engine } = context
+  const { table } = adoption
+  const { constraints, timeZone } = await probe(context, table, '--table', async (run) => ({
+    ...(await engine.readRules(run, table)),
+    timeZone: text(single(await run(`SELECT ${engine.timeZone} AS zone`)), 'zone'),
+  }))
+  const fields: MappedField[] = []
+  const warnings: string[] = []
+  for (const mapped of adoption.fields) {
+    const { field } = mapped
+    const column = given.has(field) ? undefined : findColumn(table.columns, field)
+    const sample = column !== undefined || field === 'payload' ? await readSample(context, adoption, mapped) : noRows
+    if (field === 'payload') warnings.push(...findPlaceholders(sample))
+    if (column === undefined) {
+      fields.push(mapped)
+      continue
+    }
+
+    const hasOtherKey = table.key.length > 0 && table.key.join() !== column.name
+    const sql = /^[a-z_]+$/.test(column.name) ? column.name : mapped.sql
+    const uniqueWith = uniqueKeysOf(engine, table, constraints, column)
+    const finding = judge(field, { engine, column, sql, uniqueWith, hasOtherKey, timeZone, sample })
+    const fallback = field === 'id' && hasOtherKey ? fromKey(engine, table) : []
+    const isMapped = requiredFields.includes(field) || (wasMapped(earlier, mapped, fallback) ?? finding?.loses !== true)
+    fields.push(...(isMapped ? [mapped] : fallback))
+    if (finding === undefined && isMapped) continue
+    const outcome = isMapped ? (finding?.loses === true && !requiredFields.includes(field) ? kept : '') : notMapped(fallback)
+    const problem = finding?.problem ?? 'has the name of a field, but a repeated command keeps the recorded mapping'
+    warnings.push(`The column ${column.name} ${problem}.${outcome} ${advise(field, column, finding?.instead, fallback)}`)
+  }
+  return { fields, warnings }
+}
+
+interface Finding {
+  readonly problem: string
+  readonly loses: boolean
+  readonly instead: string | undefined
+}
+
+function judge(field: EventField, evidence: Evidence): Finding | undefined {
+  for (const { fields, finds, loses = false, instead } of fieldRules) {
+    const problem = fields.includes(field) && finds(evidence)
+    if (problem !== false) return { problem, loses, instead: instead?.(evidence) }
+  }
+  return undefined
+}
+
+/**
+ * Tells whether the record maps a field to this column or does without it. It is undefined if the record says neither. After
+ * --undo only the id counts, because rows that are moved again must get the event ids that they had.
+ */
+function wasMapped(
+  earlier: AdoptionRecord | undefined,
+  mapped: MappedField,
+  fallback: readonly MappedField[],
+): boolean | undefined {
+  if (earlier === undefined || (earlier.state === 'undone' && mapped.field !== 'id')) return undefined
+  const recorded = earlier.definition.map[mapped.field]
+  if (recorded === mapped.sql) return true
+  return recorded === fallback[0]?.sql ? false : undefined
+}
+
+const kept = ' It stays mapped, because an earlier command mapped it.'
+
+const notMapped = ([key]: readonly MappedField[]): string =>
+  key === undefined ? ' It is not mapped.' : ` The id comes from ${key.columns.join(' and ')} instead.`
+
+function advise(field: EventField, column: SourceColumn, instead: string | undefined, [key]: readonly MappedField[]): string {
+  const flag = (value: string): string =>
+    `--map ${/^\w+$/.test(value) ? `${field}=${value}` : quoteForShell(`${field}=${value}`)}`
+  const other = key === undefined ? 'NULL' : key.isExpression ? key.sql : key.columns.join()
+  const choices = [
+    ...(instead === undefined ? [] : [`${flag(instead)} to convert it`]),
+    `${flag(column.name)} to use it as it is`,
+    requiredFields.includes(field) ? `--map ${field}=<expression>` : `${flag(other)} to do without it`,
+  ]
+  return `Give ${choices.slice(0, -1).join(', ')}, or ${choices.at(-1)}.`
+}
+
+/** SQL has many single quotes, so it is easier to read between double ones. */
+const quoteForShell = (value: string): string => (/^[\w '(),:=+/-]+$/.test(value) ? `"${value}"` : shellQuote(value))
+
+/** Whatever gives the payload, no option can make a trigger see a later UPDATE. */
+function findPlaceholders({ rows, odd }: ColumnSample): readonly string[] {
+  if (odd === 0 || 2 * odd < rows) return []
+  return [
+    `The payload is empty in ${odd} of ${countOf(rows, 'row')} checked. Only an INSERT is forwarded. If the service inserts a ` +
+      'placeholder and fills it in with an UPDATE, consumers get the placeholder, so do not adopt this table.',
+  ]
+}
+
+/** An index that only one partition has, or that leaves out some values, does not keep a value from repeating. */
+function uniqueKeysOf(
+  engine: AdoptionEngine,
+  table: SourceTable,
+  constraints: readonly TableConstraint[],
+  column: SourceColumn,
+): Evidence['uniqueWith'] {
+  const skipsOnlyNulls = [
+    null,
+    ...[column.name, engine.quoteName(column.name)].map((name) => `((${name} IS NOT NULL)) IS NOT TRUE`),
+  ]
+  return constraints
+    .filter(
+      ({ kind, lineage, condition }) => kind === 'unique key' && lineage === undefined && skipsOnlyNulls.includes(condition),
+    )
+    .map(({ parts }) => columnsIn(engine.name, table.columns, parts.join(', ')))
+    .filter((names) => names.includes(column.name))
+    .map((names) => table.columns.filter((other) => other !== column && names.includes(other.name)))
+}
+
+/** Returns what follows FROM to read the sample. Only a key of one column is sure to give the newest rows without a sort. */
+export function sampleSql(engine: AdoptionEngine, table: SourceTable): string {
+  const order = table.key.length === 1 ? `ORDER BY ${table.key.map(engine.quoteName).join()} DESC` : ''
+  const columns = table.columns.map(({ name }) => engine.quoteName(name)).join(', ')
+  return `(SELECT ${columns} FROM ${tableSql(engine, table)} ${order} LIMIT ${SAMPLE_ROWS}) AS ${engine.quoteName(table.name)}`
+}
+
+/** Returns the condition that a destination has no configuration. */
+export const isUnknownDestination = ({ engine, schema }: AdoptionContext): string => `destination <> '' AND NOT EXISTS (
+  SELECT 1 FROM ${engine.ownTable(schema, 'destinations')} AS known WHERE known.name = destination AND known.configured
+)`
+
+function isOdd(context: AdoptionContext, field: EventField): string {
+  if (field.endsWith('_at')) return `${context.engine.secondsAhead(context.schema, field)} > ${DUE_WITHIN_SECONDS}`
+  if (field === 'destination') return isUnknownDestination(context)
+  return field === 'payload' ? "payload IN ('[]', '{}')" : 'false'
+}
+
+const noRows: ColumnSample = { rows: 0, filled: 0, distinct: 0, refused: 0, reason: null, odd: 0 }
+
+const constant = (field: EventField, sql: string): MappedField => ({ field, sql, kind: 'text', columns: [], isExpression: true })
+
+/** Checks one field, with valid constants for the others. Rows that cannot be read are no evidence. */
+async function readSample(context: AdoptionContext, adoption: Adoption, mapped: MappedField): Promise<ColumnSample> {
+  const { engine, schema } = context
+  const { table, where } = adoption
+  const fields = [mapped, constant('event_type', "'A'"), constant('payload', "'0'")]
+  const value = storedName(mapped.field)
+  const sql = `SELECT COUNT(*) AS total, COUNT(${value}) AS filled,
+      COUNT(DISTINCT CASE WHEN ${value} <> '' THEN ${engine.digest(value)} END) AS different,
+      COUNT(problem) AS refused, MIN(problem) AS reason,
+      COUNT(CASE WHEN problem IS NOT NULL THEN NULL WHEN ${isOdd(context, mapped.field)} THEN 1 END) AS odd
+    FROM (
+      SELECT ${value}, ${engine.findRowProblem(schema)} AS problem
+      FROM (
+        SELECT ${mappedColumns(engine, { ...adoption, fields })}
+        FROM ${sampleSql(engine, table)}
+        WHERE (${where?.sql ?? 'true'})
+        LIMIT ${SAMPLE_ROWS}
+      ) AS mapped
+      LIMIT ${SAMPLE_ROWS}
+    ) AS checked`
+  try {
+    const row = single(await probe(context, table, '--map', (run) => run(sql)))
+    return {
+      rows: integer(row, 'total'),
+      filled: integer(row, 'filled'),
+      distinct: integer(row, 'different'),
+      refused: integer(row, 'refused'),
+      reason: textOrNull(row, 'reason'),
+      odd: integer(row, 'odd'),
+    }
+  } catch (error) {
+    if (error instanceof ConfigurationError || (error instanceof SqlError && isPermissionDenied(error))) return noRows
+    throw error
+  }
+}

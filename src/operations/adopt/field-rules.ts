@@ -1,0 +1,193 @@
+// A column's name is no proof of its meaning. These rules compare its type, default, indexes and rows with the field of that name.
+import type { AdoptionEngine, EventField, SourceColumn } from '../../store/shared/adoption-port.js'
+import { countOf } from '../format/text.js'
+
+/** What a column holds in a sample of rows. Each number counts rows. */
+export interface ColumnSample {
+  readonly rows: number
+  /** The value is not null. */
+  readonly filled: number
+  /** The number of different values, without the empty text. */
+  readonly distinct: number
+  /** `events` would refuse the value. */
+  readonly refused: number
+  /** The reason of one of those rows. */
+  readonly reason: string | null
+  /** The value does not mean what the field does: a time in the future, an unknown destination or an empty payload. */
+  readonly odd: number
+}
+
+export interface Evidence {
+  readonly engine: AdoptionEngine
+  readonly column: SourceColumn
+  /** The column's name in an expression. */
+  readonly sql: string
+  /** For each unique key that has this column, its other columns. */
+  readonly uniqueWith: readonly (readonly SourceColumn[])[]
+  /** Whether the table has a key that is not this column alone. */
+  readonly hasOtherKey: boolean
+  readonly timeZone: string
+  readonly sample: ColumnSample
+}
+
+export interface FieldRule {
+  readonly fields: readonly EventField[]
+  /** True if the mapping would lose events or refuse all of them, so that it is not made. */
+  readonly loses?: true
+  /** Completes the sentence "The column …" if the evidence disagrees with the field. */
+  readonly finds: (evidence: Evidence) => string | false
+  /** Returns the expression that is likely to be right. */
+  readonly instead?: (evidence: Evidence) => string
+}
+
+const textFields: readonly EventField[] = ['event_type', 'aggregate_type', 'aggregate_id', 'destination', 'idempotency_key']
+const allButId: readonly EventField[] = [...textFields, 'event_version', 'headers', 'payload', 'available_at', 'created_at']
+
+const isTime = ({ kind }: SourceColumn): boolean => kind === 'instant' || kind === 'time'
+const isUnique = ({ uniqueWith }: Pick<Evidence, 'uniqueWith'>): boolean => uniqueWith.some((others) => others.length === 0)
+/** A partitioned table adds a time to each of its keys. */
+const isUniqueId = ({ column, uniqueWith }: Evidence): boolean =>
+  column.isSerial || /uuid/i.test(column.defaultSql ?? '') || uniqueWith.some((others) => others.every(isTime))
+const partnersOf = ({ uniqueWith }: Evidence): string => (uniqueWith[0] ?? []).map(({ name }) => name).join(' and ')
+const some = (count: number, { rows }: ColumnSample): string => `${count} of ${countOf(rows, 'row')} checked`
+const UTC = /^(?:Etc\/)?(?:UTC|UCT|GMT|Zulu|Universal|[-+]00:00)$/i
+
+/** The first rule that finds something decides, so those that lose events come first. */
+export const fieldRules: readonly FieldRule[] = [
+  {
+    fields: ['id'],
+    loses: true,
+    finds: ({ column, uniqueWith, sample }) =>
+      (column.isNullable || !isUnique({ uniqueWith })) &&
+      sample.distinct < sample.rows &&
+      `is empty or repeats in ${some(sample.rows - sample.distinct, sample)}, and consumers skip an event whose id they know`,
+  },
+  {
+    fields: ['id'],
+    loses: true,
+    finds: (evidence) =>
+      !isUniqueId(evidence) &&
+      evidence.hasOtherKey &&
+      evidence.uniqueWith.length > 0 &&
+      `is unique only together with ${partnersOf(evidence)}, and consumers skip an event whose id they know`,
+  },
+  {
+    fields: ['id'],
+    loses: true,
+    finds: (evidence) =>
+      !isUniqueId(evidence) &&
+      evidence.hasOtherKey &&
+      evidence.column.isNullable &&
+      evidence.sample.rows === 0 &&
+      'may be empty and has no unique index, and consumers skip an event whose id they know',
+  },
+  {
+    fields: ['idempotency_key'],
+    loses: true,
+    finds: (evidence) =>
+      !isUnique(evidence) &&
+      `${evidence.uniqueWith.length > 0 ? `is unique only together with ${partnersOf(evidence)}` : 'has no unique index'}, ` +
+        'and a row that repeats a key would not be sent',
+  },
+  {
+    fields: textFields,
+    loses: true,
+    finds: ({ column, sample }) =>
+      column.kind === 'binary' && sample.filled === 0 && 'holds bytes that may not be UTF-8, and such a row would be refused',
+    instead: ({ engine, sql }) => engine.fromBinaryUuid(sql),
+  },
+  {
+    fields: ['headers'],
+    loses: true,
+    finds: ({ column }) =>
+      (column.kind === 'integer' || isTime(column) || /hstore$|\[]$/.test(column.type)) &&
+      `has the type ${column.type}, and a row would be refused unless it has a JSON object`,
+  },
+  {
+    fields: ['available_at'],
+    loses: true,
+    finds: ({ column }) =>
+      /^'?(?:infinity|9999-|0000-)/.test(column.defaultSql ?? '') &&
+      `has the default ${column.defaultSql}, with which a row would never be sent`,
+  },
+  {
+    fields: ['payload'],
+    finds: ({ sample }) =>
+      sample.reason === 'payload is not JSON' && `is not JSON in ${some(sample.refused, sample)}, and such a row is refused`,
+    instead: ({ engine, sql }) => engine.toBytes(sql),
+  },
+  {
+    fields: allButId,
+    loses: true,
+    finds: ({ sample }) =>
+      sample.refused > 0 &&
+      sample.refused >= sample.filled &&
+      sample.filled > 0 &&
+      `has no value that fits (${sample.reason}), and such a row is refused`,
+  },
+  {
+    fields: allButId,
+    finds: ({ sample }) =>
+      sample.refused > 0 && `does not fit in ${some(sample.refused, sample)} (${sample.reason}), and such a row is refused`,
+  },
+  {
+    fields: ['id'],
+    finds: (evidence) =>
+      !isUniqueId(evidence) && evidence.hasOtherKey && 'has no unique index, and consumers skip an event whose id they know',
+  },
+  {
+    fields: ['event_type', 'payload'],
+    finds: ({ column }) =>
+      (column.kind === 'integer' || isTime(column)) && `has the type ${column.type}, so consumers get only that value`,
+  },
+  {
+    fields: ['payload'],
+    finds: ({ column }) => column.kind === 'binary' && 'holds bytes, so consumers get {"base64":"…"}, even if the bytes are JSON',
+    instead: ({ engine, sql }) => engine.asText('event_type', 'binary', sql),
+  },
+  {
+    fields: ['event_version'],
+    finds: (evidence) =>
+      evidence.uniqueWith.some((others) => others.length > 0) &&
+      `is unique together with ${partnersOf(evidence)}, so it seems to count events. The field is the version of the payload's shape`,
+  },
+  {
+    fields: ['event_version'],
+    finds: ({ column, sample }) =>
+      column.kind !== 'integer' &&
+      sample.filled === 0 &&
+      `has the type ${column.type}, and a row is refused unless it has an integer`,
+  },
+  {
+    fields: ['destination'],
+    finds: ({ sample }) =>
+      sample.odd > 0 &&
+      `names no configured destination in ${some(sample.odd, sample)}, and such an event waits instead of following the routes`,
+  },
+  {
+    fields: ['destination'],
+    finds: ({ sample }) =>
+      sample.filled === 0 &&
+      'has no values yet. It overrides the routes, and an event waits unless it names a configured destination',
+  },
+  {
+    fields: ['available_at', 'created_at'],
+    finds: ({ column, timeZone }) =>
+      column.kind === 'time' &&
+      !UTC.test(timeZone) &&
+      !/utc/i.test(column.defaultSql ?? '') &&
+      `has no time zone, so it is taken as UTC, but the database's zone is ${timeZone}. A local time would be hours off`,
+    instead: ({ engine, sql, timeZone }) => engine.fromLocalTime(sql, timeZone),
+  },
+  {
+    fields: ['available_at'],
+    finds: ({ sample }) =>
+      sample.odd > 0 &&
+      `is in the future in ${some(sample.odd, sample)}. Such an event is scheduled, and is sent without its ordering key`,
+  },
+  {
+    fields: ['created_at'],
+    finds: ({ sample }) =>
+      sample.odd > 0 && `is in the future in ${some(sample.odd, sample)}, so it may be a local time that is taken as UTC`,
+  },
+]

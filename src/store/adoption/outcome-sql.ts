@@ -1,0 +1,68 @@
+// Predicts what functions/adoption/send_row.sql would do with some rows, in one statement that writes and locks nothing.
+import type { AdoptionEngine } from '../shared/adoption-port.js'
+
+export const SKIPPED = 'skipped'
+
+/** A LIMIT makes the database run a subquery first, and compute each of its values once. */
+export const UNLIMITED = `LIMIT ${Number.MAX_SAFE_INTEGER}`
+
+/**
+ * Returns a relation with a row for each of `mapped`, which has the mapped columns and a `place` in the order of sending. Its
+ * `verdict` is null for a row that would be sent, `SKIPPED`, or the reason for a refusal. `ahead` is the seconds to `available_at`.
+ */
+export function outcomesSql(engine: AdoptionEngine, schema: string, mapped: string, stored: 'compared' | 'ignored'): string {
+  const events = engine.ownTable(schema, 'events')
+  const isCompared = String(stored === 'compared')
+  const contentOf = (row: string): string => {
+    const parts = ['event_type', 'payload', 'aggregate_id', 'destination'].map((name) => engine.digest(`${row}.${name}`))
+    return engine.digest(`CONCAT_WS(' ', ${parts.map((part) => `COALESCE(${part}, '')`).join(', ')})`)
+  }
+  const againstTwin = (field: string, content: string): string =>
+    `CASE WHEN content = ${content} THEN '${SKIPPED}' ELSE '${field} is that of another event, with different content' END`
+  const carried = 'place, source, source_id, event_id, content, is_keyed, ahead, same_key, same_uuid'
+
+  const checked = `SELECT place, source, source_id, idempotency_key, available_at,
+      ordering_key IS NOT NULL AS is_keyed,
+      ${engine.findRowProblem(schema)} AS problem,
+      ${engine.call(schema, 'adopted_event_id', ['source', 'source_id', 'event_type', 'payload'])} AS event_id,
+      ${contentOf('mapped')} AS content
+    FROM ${mapped}
+    ${UNLIMITED}`
+
+  // A new row whose derived id repeats gets a random one, so among the rows only UUIDs collide.
+  const againstStored = `SELECT place, source, source_id, event_id, content, is_keyed,
+      CASE WHEN problem IS NULL THEN ${engine.secondsAhead(schema, 'checked.available_at')} END AS ahead,
+      ${engine.digest('checked.idempotency_key')} AS same_key,
+      CASE WHEN REPLACE(CONCAT(event_id, ''), '-', '') = REPLACE(LOWER(source_id), '-', '') THEN event_id END AS same_uuid,
+      CASE
+        WHEN problem IS NOT NULL THEN problem
+        WHEN by_key.id IS NOT NULL THEN ${againstTwin('idempotency_key', contentOf('by_key'))}
+        WHEN by_id.id IS NOT NULL THEN ${againstTwin('event_id', contentOf('by_id'))}
+      END AS verdict
+    FROM (${checked}) AS checked
+    LEFT JOIN ${events} AS by_key ON ${isCompared} AND by_key.idempotency_key = checked.idempotency_key
+    LEFT JOIN ${events} AS by_id ON ${isCompared} AND by_id.id = checked.event_id
+    ${UNLIMITED}`
+
+  const againstEarlier = (rows: string, field: string, value: string): string => `SELECT ${carried},
+      CASE
+        WHEN verdict IS NOT NULL OR ${value} IS NULL OR ROW_NUMBER() OVER twins = 1 THEN verdict
+        ELSE ${againstTwin(field, 'FIRST_VALUE(content) OVER twins')}
+      END AS verdict
+    FROM (${rows}) AS judged
+    WINDOW twins AS (PARTITION BY verdict IS NULL, ${value} ORDER BY place)`
+
+  return `(
+    SELECT source_id, is_keyed, ahead,
+      CASE
+        WHEN verdict IS NOT NULL AND ${isCompared} AND EXISTS (
+          SELECT 1
+          FROM ${engine.ownTable(schema, 'refused_rows')} AS refused
+          WHERE refused.event_id = judged.event_id AND refused.source = judged.source
+        ) THEN '${SKIPPED}'
+        ELSE verdict
+      END AS verdict
+    FROM (${againstEarlier(againstEarlier(againstStored, 'idempotency_key', 'same_key'), 'event_id', 'same_uuid')}) AS judged
+    ${UNLIMITED}
+  ) AS outcomes`
+}

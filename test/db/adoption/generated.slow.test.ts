@@ -1,0 +1,205 @@
+// Generates tables and rows, adopts each table, inserts more, and compares the outcome with a model and with a copy of the table.
+import fc from 'fast-check'
+import { expect, it } from 'vitest'
+import { startAdoptionRig, type Client } from '../../support/adoption-rig.js'
+
+const rig = await startAdoptionRig()
+const { admin, on } = rig
+const seed = Number(process.env['OUTBOX_SEED'] ?? 1)
+const tableCount = Number(process.env['OUTBOX_ADOPTED_TABLES'] ?? 2)
+
+const integer = on('integer', 'SIGNED')
+const serial = on('bigserial', 'BIGINT AUTO_INCREMENT')
+const ids = {
+  serial: `id ${serial} PRIMARY KEY`,
+  uuid: `id ${on('uuid', 'char(36)')} PRIMARY KEY`,
+  empty: `id varchar(99), dbid ${serial} PRIMARY KEY`,
+  sharedByTenants: 'id char(36), PRIMARY KEY (id, tenant)',
+  composite: 'PRIMARY KEY (tenant, n)',
+  noKey: 'id int',
+}
+const idempotencyIndexes = {
+  none: '',
+  given: '',
+  unique: ', UNIQUE (idempotency_key)',
+  perTenant: ', UNIQUE (tenant, idempotency_key)',
+}
+const marks = { none: undefined, time: 'sent_at = now()', fallible: 'sent_at = now(), state = note' }
+const conditions = {
+  none: undefined,
+  worker: "worker = '1'",
+  unsent: 'sent_at IS NULL',
+  fallible: `CAST(worker AS ${integer}) = 1`,
+}
+const times = { none: null, past: '2020-01-01 00:00:00', future: '2037-01-01 00:00:00' }
+
+const keyOf = <Choices extends object>(choices: Choices) => fc.constantFrom(...(Object.keys(choices) as (keyof Choices)[]))
+const mostly = <Value>(usual: Value, ...others: Value[]) => fc.constantFrom(usual, usual, usual, usual, ...others)
+
+const rows = fc.record({
+  k: fc.constantFrom('a', 'A', 'b', null),
+  payload: mostly('[1]', '[2]', '{'),
+  idempotency_key: fc.constantFrom(null, null, 'x', 'X', 'y'),
+  version: mostly('1', 'no number'),
+  worker: mostly<string | null>('1', '2', 'no number', null),
+  note: mostly<string | null>('ok', 'bad', 'too long', null),
+  available_at: mostly<keyof typeof times>('none', 'past', 'future'),
+  sent_at: mostly<keyof typeof times>('none', 'past'),
+})
+const cases = fc.record({
+  id: keyOf(ids),
+  idempotency: keyOf(idempotencyIndexes),
+  mark: keyOf(marks),
+  where: keyOf(conditions),
+  isOrdered: mostly(true, false),
+  existing: fc.array(rows, { maxLength: 12, size: 'max' }),
+  statements: fc.array(fc.array(rows, { minLength: 1, maxLength: 4 }), { minLength: 1, maxLength: 8 }),
+})
+type Case = typeof cases extends fc.Arbitrary<infer Value> ? Value : never
+type Row = Case['existing'][number] & { readonly n: number }
+
+/** Every kind of table runs, whatever the seed. */
+const kinds = [
+  { id: 'serial', idempotency: 'given', mark: 'fallible', where: 'none' },
+  { id: 'uuid', idempotency: 'unique', mark: 'time', where: 'unsent' },
+  { id: 'empty', idempotency: 'perTenant', mark: 'fallible', where: 'fallible' },
+  { id: 'sharedByTenants', idempotency: 'none', mark: 'none', where: 'worker' },
+  { id: 'composite', idempotency: 'given', mark: 'time', where: 'worker' },
+  { id: 'noKey', idempotency: 'perTenant', mark: 'time', where: 'none' },
+] as const
+const examples = kinds.map((kind, index): [Case] => {
+  const some = fc.sample(rows, { seed: index, numRuns: 36, unbiased: true })
+  const statements = Array.from({ length: 8 }, (_, at) => some.slice(12 + 3 * at, 15 + 3 * at))
+  return [{ ...kind, isOrdered: true, existing: some.slice(0, 12), statements }]
+})
+
+function insertSql(table: string, { id }: Case, batch: readonly Row[]): string {
+  const uuid = (n: number): string => `00000000-0000-4000-8000-${String(n).padStart(12, '0')}`
+  const records = batch.map((row) => ({
+    ...row,
+    ...{
+      uuid: { id: uuid(row.n) },
+      empty: { id: '' },
+      sharedByTenants: { id: uuid(row.n >> 1) },
+      noKey: { id: row.n },
+      serial: {},
+      composite: {},
+    }[id],
+    tenant: row.n % 2 === 0 ? 'é' : 'b',
+    available_at: times[row.available_at],
+    sent_at: times[row.sent_at],
+  }))
+  const values = records.map(
+    (record) =>
+      `(${Object.values(record)
+        .map((value) => (value === null ? 'NULL' : `'${value}'`))
+        .join()})`,
+  )
+  return `INSERT INTO ${table} (${Object.keys(records[0] ?? {}).join()}) VALUES ${values.join()}`
+}
+
+/** Returns the rows that the table has accepted, which must be those that its copy accepts. */
+async function insert(service: Client, given: Case, batch: readonly Row[]): Promise<readonly Row[]> {
+  const attempt = (table: string) => service.query(insertSql(table, given, batch)).then(() => 'stored', String)
+  const [plain, adopted] = [await attempt('plain'), await attempt('box')]
+  expect(adopted).toBe(plain.replace('plain', 'box'))
+  return plain === 'stored' ? batch : []
+}
+
+type Fate = 'left' | 'sent' | 'skipped' | 'refused'
+
+/** The model. It takes the rows in the order of their inserts. */
+function fatesOf({ where, idempotency }: Case, all: readonly Row[]): readonly Fate[] {
+  const payloads = new Map<string | null, string>()
+  return all.map((row) => {
+    if (where === 'fallible' && row.worker === 'no number') return 'refused'
+    if (where === 'unsent' ? row.sent_at !== 'none' : where !== 'none' && row.worker !== '1') return 'left'
+    if (row.payload === '{' || row.version !== '1') return 'refused'
+    const twin = payloads.get(row.idempotency_key)
+    if (twin !== undefined) return twin === row.payload ? 'skipped' : 'refused'
+    if (idempotency === 'given' && row.idempotency_key !== null) payloads.set(row.idempotency_key, row.payload)
+    return 'sent'
+  })
+}
+
+async function play(service: Client, given: Case): Promise<void> {
+  await admin.query('DROP TABLE IF EXISTS box, plain')
+  await rig.clear()
+  for (const table of ['box', 'plain']) {
+    await admin.query(`CREATE TABLE ${table} (n int, tenant varchar(9) ${on('', 'CHARACTER SET latin1')},
+      event_type varchar(9) DEFAULT 'A', k varchar(9), payload text,
+      idempotency_key varchar(9), version text, worker text, note text, available_at timestamp NULL, sent_at timestamp NULL,
+      state varchar(4) NOT NULL DEFAULT 'new' CHECK (state <> 'bad'), ${ids[given.id]}${idempotencyIndexes[given.idempotency]})`)
+  }
+
+  let n = 0
+  const existing: Row[] = []
+  for (const row of given.existing) {
+    // The command refuses a mark or a condition that fails for a pending row.
+    const harmless = { ...row, n: ++n, note: 'ok', worker: row.worker === 'no number' ? '2' : row.worker }
+    existing.push(...(await insert(service, given, [harmless])))
+  }
+  const pending = existing.filter(({ sent_at }) => sent_at === 'none')
+  const request = {
+    map: [
+      'aggregate_type=n',
+      `event_version=CAST(version AS ${integer})`,
+      ...(given.isOrdered ? ['ordering_key=k'] : []),
+      ...(given.idempotency === 'given' ? ['idempotency_key=idempotency_key'] : []),
+    ],
+    where: conditions[given.where],
+    mark: marks[given.mark],
+    pending: 'sent_at IS NULL',
+    orderBy: 'n',
+  }
+  const predicted = await rig.dryRun(request)
+  await rig.adopt(request)
+  const added: Row[] = []
+  for (const batch of given.statements) {
+    added.push(
+      ...(await insert(
+        service,
+        given,
+        batch.map((row) => ({ ...row, n: ++n })),
+      )),
+    )
+  }
+
+  const all = [...pending, ...added]
+  const fates = fatesOf(given, all)
+  const withFate = (fate: Fate, among = all): Row[] => among.filter((row) => fates[all.indexOf(row)] === fate)
+  const keyOfEvent = (row: Row): string | null => (given.isOrdered && row.available_at !== 'future' ? row.k : null)
+  const queued = await admin.query(
+    'SELECT e.aggregate_type, q.ordering_key FROM outbox.events e JOIN outbox.queue q ON q.event_id = e.id ORDER BY q.seq',
+  )
+  expect(queued).toEqual(withFate('sent').map((row) => ({ aggregate_type: String(row.n), ordering_key: keyOfEvent(row) })))
+  expect((await rig.refused()).map((row) => Number(row['aggregate_type']))).toEqual(withFate('refused').map((row) => row.n))
+
+  const isChosen = (row: Row): boolean =>
+    withFate('left', [row]).length === 0 && !(given.where === 'fallible' && row.worker !== '1')
+  const isMarked = (row: Row): boolean =>
+    isChosen(row) && (given.mark === 'time' || (given.mark === 'fallible' && row.note === 'ok'))
+  const marked = await admin.query(`SELECT n FROM box WHERE sent_at > '2021-01-01' OR state <> 'new' ORDER BY n`)
+  expect(marked).toEqual(all.filter(isMarked).map((row) => ({ n: row.n })))
+
+  if (predicted.isSample) return
+  const scheduled = withFate('sent', pending).filter(({ available_at }) => available_at === 'future')
+  expect(predicted).toMatchObject({
+    excluded: withFate('left', pending).length,
+    sent: withFate('sent', pending).length,
+    skipped: withFate('skipped', pending).length,
+    refused: withFate('refused', pending).length,
+    scheduled: scheduled.length,
+    withoutKey: scheduled.filter(({ k }) => given.isOrdered && k !== null).length,
+  })
+}
+
+it(
+  `fails no INSERT, and sends each chosen row once and in order or refuses it, as the dry run said (OUTBOX_SEED=${seed})`,
+  { timeout: 120_000 + tableCount * 10_000 },
+  async () => {
+    const service = await rig.service()
+    const property = fc.asyncProperty(cases, (given) => play(service, given))
+    await fc.assert(property, { seed, examples, numRuns: examples.length + tableCount, endOnFailure: tableCount < 10 })
+  },
+)
