@@ -87,7 +87,8 @@ it('keeps the recorded mapping when the command is repeated, whatever the eviden
   await create('id', 'varchar(9), idempotency_key varchar(9)', ["''"])
   // Earlier releases recorded the same for a column that mapped by itself.
   await rig.adopt({ map: ['idempotency_key=idempotency_key'] })
-  await admin.script("UPDATE box SET id = 'a'; ALTER TABLE box ADD COLUMN aggregate_id text")
+  await admin.query("UPDATE box SET id = 'a'")
+  await admin.query('ALTER TABLE box ADD COLUMN aggregate_id text')
   const { out } = await rig.cli(['adopt', '--table', 'box', '--json'])
   expect(JSON.parse(out)).toMatchObject({
     changed: false,

@@ -3,6 +3,7 @@ import { mysqlFunction, postgresFunction, type Killer, type Mutant } from './mut
 const inMove = (test: string): readonly Killer[] => [{ file: 'test/db/adoption/move.slow.test.ts', test }]
 const inTrigger = (test: string): readonly Killer[] => [{ file: 'test/db/adoption/trigger.slow.test.ts', test }]
 const inMark = (test: string): readonly Killer[] => [{ file: 'test/db/adoption/mark.slow.test.ts', test }]
+const inGenerated: readonly Killer[] = [{ file: 'test/db/adoption/generated.slow.test.ts', test: 'fails no INSERT' }]
 
 /** The rules by which an adopted table loses, repeats and reorders no row. */
 export const mutantsOfAdoption: readonly Mutant[] = [
@@ -80,6 +81,23 @@ export const mutantsOfAdoption: readonly Mutant[] = [
     find: '{ isBreakable: true }',
     replace: '{ isBreakable: false }',
     killers: inMark('refuses a mark that puts'),
+  },
+  {
+    name: 'adopt-trust-a-name',
+    breaks: "a key that is unique only within a tenant maps by itself, and other tenants' events are skipped",
+    file: 'src/operations/adopt/evidence.ts',
+    find: '?? finding?.loses !== true',
+    replace: '?? true',
+    killers: inGenerated,
+  },
+  {
+    name: 'adopt-mark-rows-of-others',
+    breaks: 'a row that --where leaves out is marked, so its worker never sees it',
+    file: 'src/store/postgres/adoption/triggers.ts',
+    find: " IN ('no', 'failed') THEN RETURN NEW",
+    replace: " IN ('failed') THEN RETURN NEW",
+    killers: inGenerated,
+    mysql: { file: 'src/store/mysql/adoption/triggers.ts', find: "= 'yes' THEN", replace: "<> 'failed' THEN" },
   },
   {
     name: 'adopt-drop-refused-rows',

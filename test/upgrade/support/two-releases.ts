@@ -128,8 +128,10 @@ export function testTwoReleases(engine: EngineName) {
   test.each(adopters)('a table that %s has adopted is forwarded after an upgrade, and can be adopted again', async (commit) => {
     const released = await loadRelease(commit)
     const { database, query, oldCli, newCli } = await startSite(engine, released, released.startLocalStack)
-    await query(`CREATE TABLE box (id int PRIMARY KEY, event_type text, payload text, sent boolean NOT NULL DEFAULT false)`)
-    const insert = (id: number, payload = '{}') => query(`INSERT INTO box VALUES (${id}, 'Type${id}', '${payload}', false)`)
+    // A first command would no longer map this idempotency key, which has no unique index.
+    await query('CREATE TABLE box (id int PRIMARY KEY, event_type text, payload text, sent boolean, idempotency_key text)')
+    const insert = (id: number, payload = '{}') =>
+      query(`INSERT INTO box VALUES (${id}, 'Type${id}', '${payload}', false, 'key-${id}')`)
     const adopt = ['adopt', '--table', 'box', '--pending', 'NOT sent', '--mark', 'sent = true']
     await insert(1)
     await oldCli(...adopt)
@@ -143,8 +145,8 @@ export function testTwoReleases(engine: EngineName) {
     await newCli('adopt', '--undo', '--table', 'box')
     await insert(5)
 
-    const events = await query('SELECT event_type FROM outbox.events ORDER BY event_type')
-    expect(events.map((row) => row['event_type'])).toEqual(['Type1', 'Type2', 'Type3', 'Type4'])
+    const events = await query('SELECT event_type, idempotency_key FROM outbox.events ORDER BY event_type')
+    expect(events).toEqual([1, 2, 3, 4].map((id) => ({ event_type: `Type${id}`, idempotency_key: `key-${id}` })))
     expect(await query('SELECT id FROM box WHERE NOT sent')).toEqual([{ id: 5 }])
   })
 
