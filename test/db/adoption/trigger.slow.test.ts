@@ -77,7 +77,7 @@ it.each(on(['default'], ['DEFAULT', "''"]))('keeps each row that events would re
     ['created_at', 'infinity'],
   ]
   await rig.createTable([...new Set(cases.map(([name]) => `${name} text`))].join(', '))
-  await rig.adopt({ map: ['ordering_key=k'] })
+  await rig.adopt({ map: ['ordering_key=k', 'idempotency_key=idempotency_key'] })
   const service = await rig.service()
   if (isMysql) await service.query(`SET sql_mode = ${mode}`)
   await service.query('BEGIN')
