@@ -122,7 +122,7 @@ function fatesOf({ where, idempotency }: Case, all: readonly Row[]): readonly Fa
   })
 }
 
-async function play(service: Client, given: Case): Promise<void> {
+async function play(service: Client, given: Case) {
   await admin.query('DROP TABLE IF EXISTS box, plain')
   await rig.clear()
   for (const table of ['box', 'plain']) {
@@ -152,7 +152,7 @@ async function play(service: Client, given: Case): Promise<void> {
     pending: 'sent_at IS NULL',
     orderBy: 'n',
   }
-  const predicted = await rig.dryRun(request)
+  const dryRun = await rig.dryRun(request)
   await rig.adopt(request)
   const added: Row[] = []
   for (const batch of given.statements) {
@@ -165,33 +165,36 @@ async function play(service: Client, given: Case): Promise<void> {
     )
   }
 
+  const queued = await admin.query(
+    'SELECT e.aggregate_type, q.ordering_key FROM outbox.events e JOIN outbox.queue q ON q.event_id = e.id ORDER BY q.seq',
+  )
+  const refused = (await rig.refused()).map((row) => Number(row['aggregate_type']))
+  const marked = await admin.query(`SELECT n FROM box WHERE sent_at > '2021-01-01' OR state <> 'new' ORDER BY n`)
+  return { pending, added, outcome: { queued, refused, marked, dryRun } }
+}
+
+function expectedOutcome(given: Case, pending: readonly Row[], added: readonly Row[]) {
   const all = [...pending, ...added]
   const fates = fatesOf(given, all)
   const withFate = (fate: Fate, among = all): Row[] => among.filter((row) => fates[all.indexOf(row)] === fate)
   const keyOfEvent = (row: Row): string | null => (given.isOrdered && row.available_at !== 'future' ? row.k : null)
-  const queued = await admin.query(
-    'SELECT e.aggregate_type, q.ordering_key FROM outbox.events e JOIN outbox.queue q ON q.event_id = e.id ORDER BY q.seq',
-  )
-  expect(queued).toEqual(withFate('sent').map((row) => ({ aggregate_type: String(row.n), ordering_key: keyOfEvent(row) })))
-  expect((await rig.refused()).map((row) => Number(row['aggregate_type']))).toEqual(withFate('refused').map((row) => row.n))
-
-  const isChosen = (row: Row): boolean =>
-    withFate('left', [row]).length === 0 && !(given.where === 'fallible' && row.worker !== '1')
-  const isMarked = (row: Row): boolean =>
-    isChosen(row) && (given.mark === 'time' || (given.mark === 'fallible' && row.note === 'ok'))
-  const marked = await admin.query(`SELECT n FROM box WHERE sent_at > '2021-01-01' OR state <> 'new' ORDER BY n`)
-  expect(marked).toEqual(all.filter(isMarked).map((row) => ({ n: row.n })))
-
-  if (predicted.isSample) return
+  const isChosen = (row: Row): boolean => !withFate('left').includes(row) && !(given.where === 'fallible' && row.worker !== '1')
+  const isMarkable = (row: Row): boolean => given.mark === 'time' || (given.mark === 'fallible' && row.note === 'ok')
   const scheduled = withFate('sent', pending).filter(({ available_at }) => available_at === 'future')
-  expect(predicted).toMatchObject({
+  const counts = {
     excluded: withFate('left', pending).length,
     sent: withFate('sent', pending).length,
     skipped: withFate('skipped', pending).length,
     refused: withFate('refused', pending).length,
     scheduled: scheduled.length,
     withoutKey: scheduled.filter(({ k }) => given.isOrdered && k !== null).length,
-  })
+  }
+  return {
+    queued: withFate('sent').map((row) => ({ aggregate_type: String(row.n), ordering_key: keyOfEvent(row) })),
+    refused: withFate('refused').map(({ n }) => n),
+    marked: all.filter((row) => isChosen(row) && isMarkable(row)).map(({ n }) => ({ n })),
+    dryRun: pending.some(isChosen) ? counts : { isSample: true },
+  }
 }
 
 it(
@@ -199,7 +202,10 @@ it(
   { timeout: 120_000 + tableCount * 10_000 },
   async () => {
     const service = await rig.service()
-    const property = fc.asyncProperty(cases, (given) => play(service, given))
+    const property = fc.asyncProperty(cases, async (given) => {
+      const { pending, added, outcome } = await play(service, given)
+      expect(outcome).toMatchObject(expectedOutcome(given, pending, added))
+    })
     await fc.assert(property, { seed, examples, numRuns: examples.length + tableCount, endOnFailure: tableCount < 10 })
   },
 )
