@@ -1,4 +1,14 @@
 import { beforeEach, describe, expect, test } from 'vitest'
+import { deadlineAfter } from '../../src/core/model/deadline.js'
+import type { SqlExecutor } from '../../src/core/ports/index.js'
+import { systemClock } from '../../src/db/shared/system-clock.js'
+import { searchAuditLog } from '../../src/store/queries/audit-log.js'
+import { readQueueHealth } from '../../src/store/queries/doctor.js'
+import type { PartOptions } from '../../src/store/queries/queue-parts.js'
+import { countQueued, previewAction } from '../../src/store/queue/actions.js'
+import { configure } from '../../src/store/queue/configure.js'
+import { moveBacklog } from '../../src/store/queue/move-backlog.js'
+import type { ActionFilter, ActionName } from '../../src/store/shared/engine-port.js'
 import { startPlanRig, type MeasuredSession } from '../support/plan-rig.js'
 import { retryAfter, delivered } from '../support/queue-rig.js'
 
@@ -141,4 +151,66 @@ test(`the scan for lost events reads no more of ${many} events than of 4,000`, a
   }
   const few = await rowsOfScan(4000)
   expect(await rowsOfScan(many - 4000)).toBeLessThan(1.5 * few)
+})
+
+test('what must read a whole table does so in parts, and has the result of one statement', async () => {
+  const [total, partRows] = [3000, 150]
+  const isMysql = rig.engine === 'mysql'
+  // The ids, and the times of the failures and discards, are not in the order of seq.
+  await query(`INSERT INTO outbox.events (id, event_type, payload, ordering_key)
+    SELECT ${isMysql ? 'BIN_TO_UUID(UNHEX(MD5(i)))' : uuid}, CASE WHEN i % 40 = 0 THEN 'Rare' ELSE 'A' END, '{}', CONCAT('k', i % 499)
+    FROM ${series(total)}`)
+  await query(`INSERT INTO outbox.receipts (event_id, destination, at, outcome, attempts, seq)
+    SELECT event_id, 'other', ${rig.nowPlusMs('-seq')}, 'discarded', 1, seq FROM outbox.queue`)
+  await query(`UPDATE outbox.queue SET failed_at = ${rig.nowPlusMs('-seq')} WHERE seq % 70 = 0`)
+  await query(`UPDATE outbox.queue SET destination = 'removed' WHERE ordering_key = 'k1'`)
+  await query(`DELETE FROM outbox.events WHERE ordering_key = 'k2'`)
+  await query(`INSERT INTO outbox.audit (actor, action, reason, filter, request, ${isMysql ? 'events' : 'event_ids'})
+    SELECT 'test', 'discard', CONCAT('ticket ', i % 700, '.'), '{}', ${uuid}, ${isMysql ? '0' : `'{}'`} FROM ${series(total)}`)
+  await rig.analyze()
+
+  type Call = (executor: SqlExecutor, options: PartOptions) => Promise<unknown>
+  const preview =
+    (action: ActionName, filter: ActionFilter): Call =>
+    async (executor, options) => {
+      const { events, sample } = await previewAction(executor, 'outbox', { action, filter }, options)
+      expect(sample).toHaveLength(10)
+      return { events, sample }
+    }
+  const routing = { destinations: ['q', 'other'], routes: [{ eventType: '*', to: 'q' }] }
+  const context = { schema: 'outbox', clock: systemClock, deadline: deadlineAfter(systemClock, 120_000) }
+  const calls: Record<string, Call> = {
+    discard: preview('discard', {}),
+    redrive: preview('redrive', {}),
+    release: preview('release', {}),
+    reroute: preview('reroute', { eventType: 'Rare', to: 'other' }),
+    'replay of discards': preview('replay', { status: 'discarded' }),
+    counts: async (executor, options) => new Set(await countQueued(executor, 'outbox', {}, options)),
+    orphans: async (executor, options) => (await readQueueHealth(executor, 'outbox', options)).orphans,
+    'removed destinations': (executor, options) => configure(executor, 'outbox', routing, options),
+    'audit log': (executor, options) => searchAuditLog(executor, 'outbox', { search: 'ticket 7.', limit: 5 }, options),
+    'renamed destination': async (database, options) => [
+      await moveBacklog({ ...context, ...options, database }, 'removed', 'other'),
+      await countQueued(session.executor, 'outbox', { destination: 'removed' }),
+    ],
+  }
+
+  for (const [name, call] of Object.entries(calls)) {
+    let most = 0
+    let previous: Promise<unknown> = Promise.resolve()
+    const measured: SqlExecutor = {
+      ...session.executor,
+      async execute(statement) {
+        const measuring = previous.then(() => session.measure(() => session.executor.execute(statement)))
+        previous = measuring
+        const { result, entries } = await measuring
+        // PostgreSQL has no index with which configure() could find the events without a route.
+        if (!statement.sql.includes('.configure(')) most = Math.max(most, entries)
+        return result
+      },
+    }
+    const inParts = await call(measured, { partRows })
+    expect.soft(most, name).toBeLessThan(total)
+    expect.soft(inParts, name).toEqual(await call(measured, {}))
+  }
 })

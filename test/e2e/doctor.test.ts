@@ -172,10 +172,10 @@ test('doctor reports queue rows whose event was deleted manually, and a long-run
   await write('OrderPaid')
   await query('DELETE FROM outbox.events')
   // nobody can make a transaction older than it is: so its age is told 11 minutes too high
-  const [{ body } = {}] = await query<{ body: string }>("SELECT pg_get_functiondef('outbox.doctor'::regproc) AS body")
+  const [{ body } = {}] = await query<{ body: string }>("SELECT pg_get_functiondef('outbox.table_health'::regproc) AS body")
   await query(body!.replace('clock_timestamp() - min', "clock_timestamp() + interval '11 minutes' - min"))
   expect(await problems()).toEqual([
-    'schema: routine doctor differs from this release',
+    'schema: routine table_health differs from this release',
     'orphans: 1 event deleted by hand before delivery',
     expect.stringMatching(/^vacuum: the oldest transaction is open for 11 minutes; \d+ dead rows? in the queue$/),
   ])

@@ -692,7 +692,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --     p_max_bytes int, p_lease_ms int) RETURNS json
 --   Source: released/claim_3aa6a46a.sql. Only earlier releases call it. Granted to outbox_relay.
 --
--- claim_920f775f(p_token char(36), p_relay varchar(255), p_destinations longtext, p_max_crashes int, p_max_rows int,
+-- claim_7c3e5b0b(p_token char(36), p_relay varchar(255), p_destinations longtext, p_max_crashes int, p_max_rows int,
 --     p_max_bytes int, p_lease_ms int) RETURNS json
 --   Source: functions/relay/claim.sql. Granted to outbox_relay.
 --
@@ -747,7 +747,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: functions/adoption/discard_refused_rows.sql. Granted to outbox_operator.
 --
 -- doctor() RETURNS json
---   Source: functions/monitor/doctor.sql. Granted to outbox_operator.
+--   Source: released/doctor.sql. Only earlier releases call it. Granted to outbox_operator.
 --
 -- done_before_cedf0da4(p_request char(36)) RETURNS int
 --   Source: functions/operate/done_before.sql.
@@ -1061,7 +1061,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- reroute_horizon(p_destination varchar(255), OUT p_horizon bigint)
 --   Source: released/reroute_horizon.sql. Only earlier releases call it.
 --
--- reroute_horizon_18cc9bdf(p_destination varchar(255), OUT p_horizon bigint)
+-- reroute_horizon_49eae242(p_destination varchar(255), OUT p_horizon bigint)
 --   Source: functions/write/reroute_horizon.sql.
 --
 -- reroute_horizon_7c88dca5(p_destination varchar(255), OUT p_horizon bigint)
@@ -1135,17 +1135,20 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- spare_blockers_4aec667a(INOUT p_ids json, p_selector json)
 --   Source: functions/erasure/spare_blockers.sql.
 --
+-- table_health_2021a39a() RETURNS json
+--   Source: functions/monitor/table_health.sql. Granted to outbox_operator.
+--
 -- take(p_token char(36), p_relay varchar(255), p_destination varchar(255), p_crashes int, INOUT p_rows int, INOUT p_bytes int,
 --     p_lease_ms int)
 --   Source: released/take.sql. Only earlier releases call it.
 --
--- take_18777b74(p_token char(36), p_relay varchar(255), p_destination varchar(255), p_max_crashes int, INOUT p_rows_left int,
---     INOUT p_bytes_left int, p_lease_ms int, p_limits json)
---   Source: functions/relay/take.sql.
---
 -- take_55888c59(p_token char(36), p_relay varchar(255), p_destination varchar(255), p_max_crashes int, INOUT p_rows_left int,
 --     INOUT p_bytes_left int, p_lease_ms int, p_limits json)
 --   Source: released/take_55888c59.sql. Only earlier releases call it.
+--
+-- take_f083ad62(p_token char(36), p_relay varchar(255), p_destination varchar(255), p_max_crashes int, INOUT p_rows_left int,
+--     INOUT p_bytes_left int, p_lease_ms int, p_limits json)
+--   Source: functions/relay/take.sql.
 --
 -- take_slot(p_kind varchar(20), p_holder varchar(255), p_reservation varchar(255), p_slots int, p_hold_ms int) RETURNS
 --     tinyint(1)

@@ -637,7 +637,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: functions/adoption/discard_refused_rows.sql. Granted to outbox_operator.
 --
 -- doctor() RETURNS TABLE(trigger_on boolean, orphans bigint, oldest_transaction_ms bigint, dead_rows bigint)
---   Source: functions/monitor/doctor.sql. Granted to outbox_operator.
+--   Source: functions/retired/doctor.sql. Granted to outbox_operator.
 --
 -- done_before(p_request uuid) RETURNS bigint
 --   Source: functions/operate/done_before.sql.
@@ -880,6 +880,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- spare_blockers(p_ids uuid[], p_selector jsonb) RETURNS uuid[]
 --   Source: functions/erasure/spare_blockers.sql.
+--
+-- table_health() RETURNS TABLE(trigger_on boolean, oldest_transaction_ms bigint, dead_rows bigint)
+--   Source: functions/monitor/table_health.sql. Granted to outbox_operator.
 --
 -- take(p_token uuid, p_relay text, p_destination text, p_crashes integer, p_rows integer, p_bytes integer, p_lease_ms integer,
 --     OUT events integer, OUT bytes integer) RETURNS record

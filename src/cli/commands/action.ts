@@ -124,7 +124,7 @@ function hints(
       ? ''
       : `skipped because ${skipped} in flight until ${formatTimestamp(heldUntilMs)} at the latest: ${countOf(held, 'event')}. Try again then`,
     result.overtaking !== undefined && result.events > 0
-      ? `${countOf(result.overtaking, 'later event')} would overtake ${result.events === 1 ? 'it' : 'them'}`
+      ? `${result.mayHaveMoreOvertaking ? 'at least ' : ''}${countOf(result.overtaking, 'later event')} would overtake ${result.events === 1 ? 'it' : 'them'}`
       : '',
     action === 'release' && result.events > 0 && !dryRun
       ? 'the ordering keys are unblocked; the failed events stay until you retry, reroute, discard or acknowledge them'

@@ -21,6 +21,7 @@ export interface ActionReport {
     readonly sample?: readonly string[]
     readonly destinations?: ActionPreview['destinations']
     readonly overtaking?: number
+    readonly mayHaveMoreOvertaking?: true
     readonly actor?: string
     readonly reason?: string
     readonly request?: string

@@ -18,4 +18,5 @@ export const dialect: SqlDialect = {
   destinationMode: (schema, row) =>
     `${routine(schema, 'destination_mode')}(${row}.failures, ${row}.paused_until, ${row}.error_code)`,
   auditedEvents: (outbox) => `${outbox}.audit a JOIN ${outbox}.audit_events t ON t.act_id = a.id`,
+  queueOrder: { column: 'seq', type: 'SIGNED' },
 }

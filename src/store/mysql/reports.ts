@@ -170,11 +170,10 @@ export const reports: Engine['reports'] = {
     repeatable: true,
   }),
 
-  health: (schema) => ({
+  health: (schema, source) => ({
     sql: `SELECT d.*
-      FROM JSON_TABLE(${routine(schema, 'doctor')}(), '$' COLUMNS (
+      FROM JSON_TABLE(${source === 'doctor' ? `${quotedSchema(schema)}.doctor` : routine(schema, source)}(), '$' COLUMNS (
         trigger_on INT PATH '$.trigger_on',
-        orphans BIGINT PATH '$.orphans',
         oldest_transaction_ms BIGINT PATH '$.oldest_transaction_ms',
         dead_rows BIGINT PATH '$.dead_rows'
       )) d`,

@@ -27,4 +27,5 @@ export const dialect: SqlDialect = {
   destinationMode: (schema, row) => `${quotedSchema(schema)}.destination_mode(${row}, now())`,
   auditedEvents: (outbox) =>
     `${outbox}.audit a CROSS JOIN LATERAL unnest(a.event_ids, a.destinations) AS t(event_id, destination)`,
+  queueOrder: { column: 'event_id', type: 'uuid' },
 }

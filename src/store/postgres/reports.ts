@@ -109,7 +109,7 @@ export const reports: Engine['reports'] = {
     repeatable: true,
   }),
 
-  health: (schema) => ({ sql: `SELECT * FROM ${quotedSchema(schema)}.doctor()`, repeatable: true }),
+  health: (schema, source) => ({ sql: `SELECT * FROM ${quotedSchema(schema)}.${source}()`, repeatable: true }),
 
   cures: (schema) => ({ trigger: `ALTER TABLE ${schema}.events ENABLE ALWAYS TRIGGER enqueue` }),
 

@@ -1,9 +1,10 @@
 import type { ErasureProgress } from '../../core/model/erasure.js'
-import type { SqlCallOptions, SqlExecutor, SqlParameter } from '../../core/ports/index.js'
+import type { SqlExecutor, SqlParameter, SqlRow } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import type { ActionFilter } from '../shared/engine-port.js'
 import { readAllRows, readLongText } from '../shared/large-results.js'
-import { integer, text, textOrNull } from '../shared/row.js'
+import { integer, integerOrNull, single, text, textOrNull } from '../shared/row.js'
+import type { PartOptions } from './queue-parts.js'
 import type { RefusedRowFilter } from './refused-rows.js'
 
 /** Describes one entry of the audit log. */
@@ -27,6 +28,8 @@ export interface AuditSearch {
 
 /** A filter can list any number of ids. A longer one than this would not fit into a row of the Data API, and is read in parts. */
 const MAX_INLINE_FILTER_BYTES = 48_000
+/** A search reads this many entries in one statement. */
+const PART_ENTRIES = 10_000
 const filterText = `CONCAT(a.filter, '')`
 
 /**
@@ -39,14 +42,14 @@ export async function searchAuditLog(
   executor: SqlExecutor,
   schema: string,
   { search, limit }: AuditSearch,
-  options?: SqlCallOptions,
+  options?: PartOptions,
 ): Promise<readonly AuditEntry[]> {
   const { quoted, dialect } = await engineOf(executor, options)
   // People know these two actions as a retry.
   const isRetry = `a.action = 'redrive' OR a.action = 'send' AND ${dialect.jsonText('a.filter', 'status')} = 'pending'`
   const searched = `CONCAT_WS(' ', a.actor, a.action, a.reason, a.filter, CASE WHEN ${isRetry} THEN 'retry' END)`
   const found = search === undefined ? 'true' : `POSITION(:search IN LOWER(${searched})) > 0`
-  const sql = `SELECT
+  const select = `SELECT
       a.id,
       ${dialect.milliseconds('a.at', 'at_ms')},
       a.actor,
@@ -55,12 +58,18 @@ export async function searchAuditLog(
       CASE WHEN OCTET_LENGTH(${filterText}) <= ${MAX_INLINE_FILTER_BYTES} THEN ${filterText} END AS filter,
       a.events
     FROM ${quoted(schema)}.audit a
-    WHERE ${found}
-    ORDER BY a.id DESC
-    LIMIT ${limit}`
+    WHERE ${found}`
   const parameters: Record<string, SqlParameter> = search === undefined ? {} : { search: search.toLowerCase() }
+  const partEntries = options?.partRows ?? PART_ENTRIES
+  const newest = { sql: `SELECT MAX(id) AS id FROM ${quoted(schema)}.audit`, repeatable: true }
+  const rows: SqlRow[] = []
+  let through = integerOrNull(single((await executor.execute(newest, options)).rows), 'id') ?? 0
+  for (; through > 0 && rows.length < limit; through -= partEntries) {
+    const sql = `${select} AND a.id > ${through - partEntries} AND a.id <= ${through} ORDER BY a.id DESC LIMIT ${limit - rows.length}`
+    rows.push(...(await readAllRows(executor, { sql, parameters, repeatable: true }, ['id'], options)))
+  }
   const entries: AuditEntry[] = []
-  for (const row of await readAllRows(executor, { sql, parameters, repeatable: true }, ['id'], options)) {
+  for (const row of rows) {
     const id = integer(row, 'id')
     const filter =
       textOrNull(row, 'filter') ??

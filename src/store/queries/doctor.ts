@@ -3,6 +3,8 @@ import { engineOf } from '../engine.js'
 import type { Repair } from '../shared/engine-port.js'
 import { executeReadCommitted } from '../postgres/read-committed.js'
 import { boolean, integer, integerOrNull, single, text, textOrNull } from '../shared/row.js'
+import { isSchemaBehind } from './meta.js'
+import { countInParts, type PartOptions } from './queue-parts.js'
 
 /** Describes the health of the queue's tables. */
 export interface QueueHealth {
@@ -34,12 +36,15 @@ export interface RepairPage {
   readonly lost: number
 }
 
-export async function readQueueHealth(executor: SqlExecutor, schema: string, options?: SqlCallOptions): Promise<QueueHealth> {
-  const { reports } = await engineOf(executor, options)
-  const row = single((await executor.execute(reports.health(schema), options)).rows)
+export async function readQueueHealth(executor: SqlExecutor, schema: string, options?: PartOptions): Promise<QueueHealth> {
+  const { reports, quoted, dialect } = await engineOf(executor, options)
+  const source = (await isSchemaBehind(executor, schema, options)) ? 'doctor' : 'table_health'
+  const row = single((await executor.execute(reports.health(schema, source), options)).rows)
+  const isOrphan = dialect.notExists(`${quoted(schema)}.events e WHERE e.id = q.event_id`)
+  const orphans = await countInParts(executor, schema, isOrphan, options)
   return {
     triggerOn: boolean(row, 'trigger_on'),
-    orphans: integer(row, 'orphans'),
+    orphans: [...orphans.values()].reduce((sum, events) => sum + events, 0),
     oldestTransactionSeconds: (integerOrNull(row, 'oldest_transaction_ms') ?? 0) / 1000,
     deadRows: integer(row, 'dead_rows'),
   }

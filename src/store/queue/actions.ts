@@ -1,17 +1,18 @@
 import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { requireConfigured } from '../queries/destinations.js'
+import { type PartOptions, QUEUE_PART_ROWS } from '../queries/queue-parts.js'
 import { engineOf } from '../engine.js'
 import type { OperatorAction, ActionFilter, PlannedAction } from '../shared/engine-port.js'
 import { readAllRows } from '../shared/large-results.js'
 import { integer, integerOrNull, single, text } from '../shared/row.js'
-import { type ActionOptions, filterOfBatch, partsOf } from './replay-parts.js'
+import { chooseIds, filterOfBatch, partsOf } from './action-parts.js'
 
 /** Describes the events that an action would change. */
 export interface ActionPreview {
   readonly events: number
   /** Number of affected ordering keys, counted once for each destination. */
   readonly keys: number
-  /** True if a replay was counted in parts. `keys` is then the most that one part has. */
+  /** True if the events were counted in parts. `keys` is then the most that one part has. */
   readonly mayHaveMoreKeys?: true
   /** Counts the events by destination, which for a reroute or replay is the target. */
   readonly destinations: readonly { readonly destination: string; readonly events: number }[]
@@ -19,6 +20,8 @@ export interface ActionPreview {
   readonly sample: readonly string[]
   /** For a release, the number of queued events that will overtake the failed ones. */
   readonly overtaking?: number
+  /** True if `overtaking` is a lower bound, because the queue is too large to count at once. */
+  readonly mayHaveMoreOvertaking?: true
 }
 
 /** Counts an action's events by their current state, once for each destination. */
@@ -55,20 +58,44 @@ export async function previewAction(
   executor: SqlExecutor,
   schema: string,
   planned: PlannedAction,
-  options?: ActionOptions,
+  options?: PartOptions,
 ): Promise<ActionPreview> {
   await requireConfigured(executor, schema, planned, options)
+  const first = { ...planned, maxRows: Math.min(10, planned.maxRows ?? 10) }
+  const [counts, sample] = await Promise.all([
+    countChosen(executor, schema, planned, options),
+    filterOfBatch(executor, schema, first, options).then((filter) => chooseIds(executor, schema, { ...first, filter }, options)),
+  ])
+  return { ...counts, sample }
+}
+
+async function countChosen(
+  executor: SqlExecutor,
+  schema: string,
+  planned: PlannedAction,
+  options?: PartOptions,
+): Promise<ActionPreview> {
   let total: ActionPreview = { events: 0, keys: 0, destinations: [], sample: [] }
   for await (const filter of partsOf(executor, schema, planned, options)) {
     const maxRows = planned.maxRows && planned.maxRows - total.events
-    const part = await previewPart(executor, schema, { ...planned, filter, maxRows }, options)
+    const part = await countPart(executor, schema, { ...planned, filter, maxRows }, options)
     if (total.events === 0) total = part
-    else if (part.events > 0)
-      total = { ...addPreviews(total, part), keys: Math.max(total.keys, part.keys), mayHaveMoreKeys: true }
+    else if (part.events > 0) total = addParts(total, part)
     if (total.events === planned.maxRows) break
   }
   return total
 }
+
+/** A key can have events in both parts, so what is counted by key cannot be added. */
+const addParts = (first: ActionPreview, second: ActionPreview): ActionPreview => ({
+  ...addPreviews(first, second),
+  keys: Math.max(first.keys, second.keys),
+  mayHaveMoreKeys: true,
+  ...(first.overtaking !== undefined && {
+    overtaking: Math.max(first.overtaking, second.overtaking ?? 0),
+    mayHaveMoreOvertaking: true,
+  }),
+})
 
 type PreviewCounts = Pick<ActionPreview, 'events' | 'destinations' | 'sample'>
 
@@ -85,26 +112,22 @@ export function addPreviews(first: PreviewCounts, second: PreviewCounts): Previe
   }
 }
 
-async function previewPart(
+async function countPart(
   executor: SqlExecutor,
   schema: string,
   planned: PlannedAction,
-  options?: SqlCallOptions,
+  options?: PartOptions,
 ): Promise<ActionPreview> {
   const { operations, quoted } = await engineOf(executor, options)
-  const select = async (selection: PlannedAction, sql: (chosen: string) => string) => {
-    const { sql: chosen, parameters } = operations.chosen(schema, selection)
-    // Only the counts can be too many, and they have one row for each destination.
-    return readAllRows(executor, { sql: sql(`(${chosen}) c`), parameters, repeatable: true }, ['destination'], options)
-  }
-  const [counts, sample, overtaking] = await Promise.all([
-    select(planned, countsSql),
-    select(
-      { ...planned, maxRows: Math.min(10, planned.maxRows ?? 10) },
-      (chosen) => `SELECT CAST(c.id AS CHAR(36)) AS id FROM ${chosen} ORDER BY c.place`,
-    ),
-    planned.action === 'release' ? select(planned, (chosen) => overtakingSql(quoted(schema), chosen)) : null,
+  const { sql: chosen, parameters } = operations.chosen(schema, planned)
+  // Only the counts can be too many, and they have one row for each destination.
+  const select = (sql: string) => readAllRows(executor, { sql, parameters, repeatable: true }, ['destination'], options)
+  const maxOvertaking = options?.partRows ?? QUEUE_PART_ROWS
+  const [counts, later] = await Promise.all([
+    select(countsSql(`(${chosen}) c`)),
+    planned.action === 'release' ? select(overtakingSql(quoted(schema), `(${chosen}) c`, maxOvertaking)) : null,
   ])
+  const overtaking = later && integer(single(later), 'events')
   const destinations = counts.map((row) => ({
     destination: text(row, 'destination'),
     events: Number(text(row, 'events')),
@@ -114,8 +137,9 @@ async function previewPart(
     events: destinations.reduce((sum, { events }) => sum + events, 0),
     keys: destinations.reduce((sum, { keys }) => sum + keys, 0),
     destinations: destinations.map(({ destination, events }) => ({ destination, events })),
-    sample: sample.map((row) => text(row, 'id')),
-    ...(overtaking === null ? {} : { overtaking: integer(single(overtaking), 'events') }),
+    sample: [],
+    ...(overtaking !== null && { overtaking }),
+    ...(overtaking === maxOvertaking && { mayHaveMoreOvertaking: true }),
   }
 }
 
@@ -132,18 +156,31 @@ function countsSql(chosen: string): string {
     ORDER BY k.destination`
 }
 
-function overtakingSql(outbox: string, chosen: string): string {
+/** The subqueries keep this a lookup for each key. A join could read the whole queue. */
+function overtakingSql(outbox: string, chosen: string, maxRows: number): string {
   return `WITH released AS (
-      SELECT q.destination, q.ordering_key, MIN(q.seq) AS seq
+      SELECT
+        c.destination,
+        c.ordering_key,
+        MIN((SELECT q.seq FROM ${outbox}.queue q WHERE q.event_id = c.id AND q.destination = c.destination)) AS seq
       FROM ${chosen}
-      JOIN ${outbox}.queue q ON q.event_id = c.id AND q.destination = c.destination
-      GROUP BY q.destination, q.ordering_key
+      GROUP BY c.destination, c.ordering_key
     )
     SELECT COUNT(*) AS events
-    FROM released r
-    JOIN ${outbox}.queue later ON later.destination = r.destination AND later.ordering_key = r.ordering_key
-    WHERE later.seq > r.seq
-      AND later.failed_at IS NULL`
+    FROM (
+      SELECT 1
+      FROM released r
+      CROSS JOIN LATERAL (
+        SELECT 1
+        FROM ${outbox}.queue later
+        WHERE later.destination = r.destination
+          AND later.ordering_key = r.ordering_key
+          AND later.seq > r.seq
+          AND later.failed_at IS NULL
+        LIMIT ${maxRows}
+      ) of_key
+      LIMIT ${maxRows}
+    ) overtaking`
 }
 
 /** Each request is a batch of up to 1,000 events, and counting millions in one statement would outlast its timeout. */
@@ -206,20 +243,30 @@ export async function countQueued(
   executor: SqlExecutor,
   schema: string,
   filter: ActionFilter,
-  options?: SqlCallOptions,
+  options?: PartOptions,
 ): Promise<readonly QueuedEvents[]> {
   const { operations } = await engineOf(executor, options)
-  const rows = await readAllRows(executor, operations.count(schema, filter), ['destination'], options)
-  return rows.map((row) => ({
-    destination: text(row, 'destination'),
-    pending: integer(row, 'pending'),
-    failed: integer(row, 'failed'),
-    oldestMs: integerOrNull(row, 'oldest_ms'),
-    held: integer(row, 'held'),
-    heldUnacknowledged: integer(row, 'held_unacknowledged'),
-    heldUntilMs: integerOrNull(row, 'held_until_ms'),
-  }))
+  const counts = new Map<string, QueuedEvents>()
+  for await (const part of partsOf(executor, schema, { filter }, options)) {
+    for (const row of await readAllRows(executor, operations.count(schema, part), ['destination'], options)) {
+      const destination = text(row, 'destination')
+      const before = counts.get(destination)
+      counts.set(destination, {
+        destination,
+        pending: integer(row, 'pending') + (before?.pending ?? 0),
+        failed: integer(row, 'failed') + (before?.failed ?? 0),
+        oldestMs: pickTime(Math.min, integerOrNull(row, 'oldest_ms'), before?.oldestMs),
+        held: integer(row, 'held') + (before?.held ?? 0),
+        heldUnacknowledged: integer(row, 'held_unacknowledged') + (before?.heldUnacknowledged ?? 0),
+        heldUntilMs: pickTime(Math.max, integerOrNull(row, 'held_until_ms'), before?.heldUntilMs),
+      })
+    }
+  }
+  return [...counts.values()]
 }
+
+const pickTime = (pick: typeof Math.min, first: number | null, second: number | null = null): number | null =>
+  first === null || second === null ? (first ?? second) : pick(first, second)
 
 /**
  * Applies one batch of an action, and writes the audit log in the same transaction. Returns the number of changed events,
@@ -234,7 +281,7 @@ export async function applyAction(
   executor: SqlExecutor,
   schema: string,
   planned: OperatorAction,
-  options?: ActionOptions,
+  options?: PartOptions,
 ): Promise<number> {
   await requireConfigured(executor, schema, planned, options)
   const filter = await filterOfBatch(executor, schema, planned, options)

@@ -2,8 +2,8 @@ import type { SqlCallOptions, SqlDatabase, SqlExecutor } from '../../core/ports/
 import { destinationsOf, type Routing } from '../../core/model/route.js'
 import { engineOf } from '../engine.js'
 import { executeReadCommitted } from '../postgres/read-committed.js'
-import { readAllRows } from '../shared/large-results.js'
-import { integer, single, text } from '../shared/row.js'
+import { countInParts, type PartOptions } from '../queries/queue-parts.js'
+import { integer, single } from '../shared/row.js'
 
 const WAKE_BATCH_EVENTS = 50_000
 
@@ -23,7 +23,7 @@ export async function configure(
   executor: SqlExecutor | SqlDatabase,
   schema: string,
   { destinations, routes, targets = {} }: Routing,
-  options?: SqlCallOptions,
+  options?: PartOptions,
 ): Promise<readonly StrandedEvents[]> {
   const rows = routes.map((route) => ({
     eventType: likePattern(route.eventType),
@@ -34,15 +34,9 @@ export async function configure(
   const named = destinations.map((name) => ({ name, target: targets[name] }))
   if ('begin' in executor) await wakeUnroutedAhead(executor, schema, WAKE_BATCH_EVENTS, options)
   await executeReadCommitted(executor, operations.configure(schema, JSON.stringify(named), JSON.stringify(rows)), options)
-  // The queue is grouped before the join, which would otherwise run for each event.
-  const sql = `SELECT q.destination, q.events
-    FROM (SELECT destination, COUNT(*) AS events FROM ${quoted(schema)}.queue GROUP BY destination) q
-    LEFT JOIN ${quoted(schema)}.destinations d ON d.name = q.destination
-    WHERE d.configured IS NOT TRUE
-      AND q.destination <> ''
-    ORDER BY q.destination`
-  const stranded = await readAllRows(executor, { sql, repeatable: true }, ['destination'], options)
-  return stranded.map((row) => ({ destination: text(row, 'destination'), events: integer(row, 'events') }))
+  const configured = `SELECT d.name FROM ${quoted(schema)}.destinations d WHERE d.configured`
+  const stranded = await countInParts(executor, schema, `q.destination <> '' AND q.destination NOT IN (${configured})`, options)
+  return [...stranded].map(([destination, events]) => ({ destination, events }))
 }
 
 /**

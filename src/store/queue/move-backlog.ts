@@ -2,13 +2,15 @@ import { randomUUID } from 'node:crypto'
 import { deploymentActor } from '../../core/model/backlog.js'
 import { deadlineAfter } from '../../core/model/deadline.js'
 import { SqlError } from '../../core/model/errors.js'
-import type { SqlExecutor } from '../../core/ports/index.js'
+import type { SqlExecutor, SqlParameter } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
+import { type PartOptions, queueParts } from '../queries/queue-parts.js'
 import type { MigrationContext } from '../schema/port.js'
+import { inQueuePart, type QueuePart } from '../shared/dialect.js'
 import { text } from '../shared/row.js'
 import { applyAction } from './actions.js'
 
-export interface BacklogContext extends Omit<MigrationContext, 'database'> {
+export interface BacklogContext extends Omit<MigrationContext, 'database'>, Pick<PartOptions, 'partRows'> {
   readonly database: SqlExecutor
 }
 
@@ -53,16 +55,25 @@ async function readOpenTransactions(context: BacklogContext): Promise<readonly s
  * delivered, and only an operator may send it after them.
  */
 export async function moveBacklog(context: BacklogContext, from: string, to: string): Promise<boolean> {
+  for await (const part of queueParts(context.database, context.schema, context)) {
+    if (!(await movePart(context, part, from, to))) return false
+  }
+  return true
+}
+
+async function movePart(context: BacklogContext, part: QueuePart | undefined, from: string, to: string): Promise<boolean> {
   const { database, schema, clock, deadline } = context
   const { quoted, dialect } = await engineOf(database, context)
+  const parameters: Record<string, SqlParameter> = { destination: from }
   const sql = `SELECT ${dialect.asText('q.event_id')} AS id
     FROM ${quoted(schema)}.queue q
     WHERE q.destination = :destination
       AND (q.failed_at IS NULL OR q.ordering_key IS NOT NULL)
+      AND ${inQueuePart('q', part, parameters, dialect)}
     LIMIT ${BATCH_EVENTS}`
   const action = { action: 'reroute', maxRows: BATCH_EVENTS, actor: deploymentActor, reason: `Renamed to ${to}` } as const
   do {
-    const { rows } = await database.execute({ sql, parameters: { destination: from }, repeatable: true }, context)
+    const { rows } = await database.execute({ sql, parameters, repeatable: true }, context)
     if (rows.length === 0) return true
     const filter = { destination: from, to, ids: rows.map((row) => text(row, 'id')) }
     const moved = await applyAction(database, schema, { ...action, filter, request: randomUUID() }, context)

@@ -1,3 +1,5 @@
+import type { SqlParameter } from '../../core/ports/index.js'
+
 /** Provides the fragments that differ between the engines in otherwise shared SQL. */
 export interface SqlDialect {
   /** True if an event's id is any text, compared exactly, and false if it is a UUID. */
@@ -27,4 +29,28 @@ export interface SqlDialect {
   readonly destinationMode: (schema: string, row: string) => string
   /** Joins each audit entry `a` with a row `t` for each changed event, which has `event_id` and the resulting `destination`. */
   readonly auditedEvents: (outbox: string) => string
+  /** The first column of the primary key of `queue`, and the type to which a parameter is cast for it. */
+  readonly queueOrder: { readonly column: 'event_id' | 'seq'; readonly type: string }
+}
+
+/** A range of `queue`, in the values of `queueOrder`. It is open on a side without a bound. */
+export interface QueuePart {
+  readonly after?: string | undefined
+  readonly through?: string | undefined
+}
+
+/** Builds the condition that a row of `queue` is in a part, and adds its bounds to `parameters`. */
+export function inQueuePart(
+  row: string,
+  part: QueuePart | undefined,
+  parameters: Record<string, SqlParameter>,
+  { queueOrder: { column, type } }: SqlDialect,
+): string {
+  const compare = (operator: string, bound: keyof QueuePart): string => {
+    const value = part?.[bound]
+    if (value === undefined) return 'TRUE'
+    parameters[`part_${bound}`] = value
+    return `${row}.${column} ${operator} CAST(:part_${bound} AS ${type})`
+  }
+  return `${compare('>', 'after')} AND ${compare('<=', 'through')}`
 }

@@ -9,7 +9,7 @@ import type {
   SqlStatement,
 } from '../../core/ports/index.js'
 import type { MigrationContext, MigrationEngine } from '../schema/port.js'
-import type { SqlDialect } from './dialect.js'
+import type { QueuePart, SqlDialect } from './dialect.js'
 
 export const statusNames = ['scheduled', 'pending', 'failed', 'delivered', 'discarded'] as const
 export type StatusName = (typeof statusNames)[number]
@@ -47,6 +47,8 @@ export interface ActionFilter extends EventFilter {
   readonly replayId?: string | undefined
   /** If `fromMs` starts one part of a replay's period, this starts the whole. An event belongs to the part of its first receipt. */
   readonly periodFromMs?: number | undefined
+  /** Limits an action other than a replay to one part of the queue. */
+  readonly part?: QueuePart | undefined
   /** Marks replayed messages, so that consumers with an inbox handle them again. */
   readonly again?: boolean | undefined
 }
@@ -146,7 +148,8 @@ export interface Engine {
     list(schema: string, search: EventSearch): SqlStatement
     event(schema: string, id: string): SqlStatement
     history(schema: string, id: string): SqlStatement
-    health(schema: string): SqlStatement
+    /** Earlier releases installed only `doctor`, which also reads the whole queue. */
+    health(schema: string, source: 'table_health' | 'doctor'): SqlStatement
     /** Says how to restore the trigger on `events`. */
     cures(schema: string): { readonly trigger: string }
     now(): SqlStatement

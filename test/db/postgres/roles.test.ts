@@ -79,6 +79,7 @@ const allowed: Readonly<Record<(typeof roles)[number], readonly string[]>> = {
       'replay',
       'send_corrected_row',
       'set_paused',
+      'table_health',
       'waits_for',
     ].map((name) => `call ${name}`),
   ],

@@ -1,22 +1,25 @@
 // What would outlast the Data API's 45 s as one statement is split or bounded. The tests lower the sizes at which that begins.
 import { randomUUID } from 'node:crypto'
-import { readFileSync } from 'node:fs'
 import { beforeEach, describe, expect, inject, test } from 'vitest'
 import { maxCountedEvents } from '../../../src/core/model/backlog.js'
-import type { SqlDatabase } from '../../../src/core/ports/index.js'
+import type { SqlDatabase, SqlExecutor } from '../../../src/core/ports/index.js'
+import { partsOf } from '../../../src/store/queue/action-parts.js'
 import { applyAction, previewAction } from '../../../src/store/queue/actions.js'
 import { wakeUnroutedAhead } from '../../../src/store/queue/configure.js'
-import { partsOf } from '../../../src/store/queue/replay-parts.js'
+import { readSqlSources } from '../../../src/store/schema-files.js'
 import type { ActionFilter } from '../../../src/store/shared/engine-port.js'
+import { mysqlRoutines } from '../../../src/store/shared/generated.js'
 import { startTestDataApi } from '../../support/data-api.js'
 import { startMysqlDataApi } from '../../support/mysql.js'
-import { delivered, ids, mysqlQueueRig, queueRig } from '../../support/queue-rig.js'
+import { delivered, failed, ids, mysqlQueueRig, queueRig, unsent } from '../../support/queue-rig.js'
 
 const mysqlUrl = inject('mysqlUrl') as string | undefined
 const api = mysqlUrl === undefined ? await startTestDataApi() : await startMysqlDataApi()
 const rig = 'pgUrl' in api ? queueRig(api.pgUrl) : mysqlQueueRig(mysqlUrl!)
 const dataApi = api.databaseAs()
 const ago = (ms: number) => `${rig.dialect.now} - ${rig.dialect.ms(ms)}`
+const sourceOf = (name: string) =>
+  readSqlSources(rig.engine, mysqlRoutines).functions.find(({ path }) => path === `functions/${name}.sql`)!.text
 
 beforeEach(() => rig.clear(['a', 'b', 'c'], [{ eventType: 'Routed', to: ['a', 'b'] }]))
 
@@ -59,13 +62,17 @@ describe('waking unrouted events in batches', () => {
   })
 })
 
-test.runIf(rig.engine === 'mysql')('with too many events to route, the horizon holds back every destination', async () => {
-  const source = readFileSync('src/store/mysql/functions/write/reroute_horizon.sql', 'utf8')
-  await rig.query(source.replace('reroute_horizon(', 'lowered_horizon(').replace('DEFAULT 1000000;', 'DEFAULT 3;'))
+test('with too many events to route, the horizon holds back every destination', async () => {
+  const isMysql = rig.engine === 'mysql'
+  const lowered = sourceOf('reroute_horizon')
+    .replace(/reroute_horizon\w*\(/, 'lowered_horizon(')
+    .replace(/(c_too_many_events .*) \d+;/, '$1 3;')
+  await rig.query(isMysql ? lowered : `SET LOCAL search_path = outbox; ${lowered}`)
   const session = await rig.openSession()
   const isHeldBack = async () => {
-    await session.query(`CALL outbox.lowered_horizon('c', @horizon)`)
-    return (await session.query('SELECT 1 FROM outbox.queue HAVING MIN(seq) = @horizon')).length > 0
+    if (isMysql) await session.query(`CALL outbox.lowered_horizon('c', @horizon)`)
+    const horizon = isMysql ? '@horizon' : `outbox.lowered_horizon('c')`
+    return (await session.query(`SELECT 1 FROM outbox.queue WHERE seq < ${horizon}`)).length === 0
   }
   await rig.write('Unrouted', 'k', 2)
   expect(await isHeldBack()).toBe(false)
@@ -73,8 +80,36 @@ test.runIf(rig.engine === 'mysql')('with too many events to route, the horizon h
   expect(await isHeldBack()).toBe(true)
 })
 
+describe('an action on a queue in parts', () => {
+  const inParts = { partRows: 2 }
+
+  test('reroutes no event past an earlier one of its key that was in flight when its part was read', async () => {
+    const written = await rig.write('Other', 'k', 7, { destination: 'a' })
+    const inFlight = await rig.claim('a', { maxRows: 1 })
+    const releasingAfterFirstPart: SqlExecutor = {
+      ...dataApi,
+      async execute(statement) {
+        if (statement.parameters?.['part_after'] !== undefined && inFlight.length > 0) await rig.settle('a', inFlight, unsent)
+        return dataApi.execute(statement)
+      },
+    }
+    const planned = { action: 'reroute', filter: { to: 'c' }, maxRows: 4, actor: 'test', reason: 'test' } as const
+    const next = () => applyAction(releasingAfterFirstPart, 'outbox', { ...planned, request: randomUUID() }, inParts)
+    expect(await next()).toBe(4)
+    expect(ids(await rig.claim('c'))).toEqual(written.slice(0, 4))
+    expect([await next(), await next()]).toEqual([3, 0])
+  })
+
+  test('says that its count of overtaking events is a lower bound', async () => {
+    await rig.write('Other', 'k', 4, { destination: 'a' })
+    await rig.settle('a', await rig.claim('a', { maxRows: 1 }), failed)
+    const preview = await previewAction(dataApi, 'outbox', { action: 'release', filter: {} }, inParts)
+    expect(preview).toMatchObject({ events: 1, overtaking: 2, mayHaveMoreOvertaking: true })
+  })
+})
+
 describe('a replay in parts', () => {
-  const inParts = { partReceipts: 4 }
+  const inParts = { partRows: 4 }
   const audit = { actor: 'test', reason: 'test' }
   let written: string[]
   // Six events reach "a" a second apart, and "b" much later, so each has receipts in two parts.
@@ -134,8 +169,7 @@ test('beyond the counted events, the backlog still has the ages and each event t
     await rig.query(`UPDATE outbox.queue SET ${change} WHERE event_id = '${id}'`)
     await rig.query(`UPDATE outbox.queue SET due_at = ${ago(9_000_000)}, acknowledged = TRUE WHERE event_id = '${acknowledged}'`)
   }
-  const source = readFileSync(`src/store/${rig.engine}/functions/monitor/backlog.sql`, 'utf8')
-  const lowered = source.replace(`LIMIT ${maxCountedEvents}`, 'LIMIT 3')
+  const lowered = sourceOf('backlog').replace(`LIMIT ${maxCountedEvents}`, 'LIMIT 3')
   await rig.query(rig.engine === 'mysql' ? lowered : `SET LOCAL search_path = outbox; ${lowered}`)
 
   const minutes = (seconds: number) => Math.floor(seconds / 60)

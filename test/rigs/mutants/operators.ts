@@ -183,6 +183,14 @@ export const mutantsOfOperators: readonly Mutant[] = [
     mysql: { file: mysqlFunction('reroute'), find: ' OR queued.ordering_key IS NOT NULL', replace: '' },
   },
   {
+    name: 'reroute-in-parts-skips-an-event',
+    breaks: 'a reroute of a large queue moves events past an earlier one of their key',
+    file: 'src/store/queue/action-parts.ts',
+    find: "action === 'reroute' && ids.length > 0",
+    replace: 'false',
+    killers: [{ file: 'test/db/queue/statement-sizes.test.ts', test: 'reroutes no event past an earlier one of its key' }],
+  },
+  {
     name: 'replay-counts-receipts',
     breaks: 'a replay of events with several receipts stops before its limit',
     file: CHOOSE,

@@ -61,6 +61,7 @@ export function Form({ intent, preview, reason, setReason, begin }: Props) {
       {overtaking !== undefined && (
         <p class="error-banner">
           <strong>
+            {preview.mayHaveMoreOvertaking && 'At least '}
             {countText(overtaking, 'later event')} will overtake {events === 1 ? 'it' : 'them'}.
           </strong>{' '}
           So will new events of the same key. A later retry arrives out of order.

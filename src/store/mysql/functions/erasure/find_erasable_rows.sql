@@ -1,6 +1,6 @@
 -- Finds the next batch of rows of adopted tables that match a selector from read_selector(), and that are not events yet.
--- p_refused becomes a JSON array of the ids of refused rows, or p_held one of the positions of held rows. Each is NULL if there is
--- none. p_after is NULL at first, and is moved for the next call. It is NULL again at the end.
+-- p_refused becomes a JSON array of the ids of refused rows, or p_held one of the positions of held rows. Each is NULL if there
+-- is none. p_after is NULL at first, and is moved for the next call. It is NULL again at the end.
 --
 -- A held row may move to refused_rows. So the held rows come first, and one call reads only one of the tables.
 -- A row has a source_row only if an expression failed for it. A key that is then NULL is looked for in all of its columns.

@@ -1,6 +1,8 @@
 -- Finds the lowest seq among the keyed events that reroute() has yet to move into a destination's queue, or the largest BIGINT
 -- if there is none. reroute() works in batches, so a claim leases only events below this horizon: a later one could overtake an
 -- event of its ordering key that has not been moved yet. Call it under the destination lock, which keeps the routes unchanged.
+--
+-- If there are too many events to read in every claim, the horizon is 0, so all destinations wait until fewer are left.
 CREATE PROCEDURE outbox.reroute_horizon(p_destination VARCHAR(255), OUT p_horizon BIGINT)
 READS SQL DATA
 BEGIN
@@ -26,13 +28,7 @@ BEGIN
   IF v_events = 0 THEN
     SET p_horizon = c_no_horizon;
   ELSEIF v_events = c_too_many_events THEN
-    -- This reads only the index, which is many times faster. It also holds back the destinations that get none of the events.
-    SELECT MIN(q.seq)
-    INTO p_horizon
-    FROM queue q FORCE INDEX (queue_next)
-    WHERE q.destination = ''
-      AND q.suspect = FALSE
-      AND q.next_at <= v_keyed_until;
+    SET p_horizon = 0;
   ELSE
     WITH first_of_type AS (
       SELECT /*+ NO_ICP(q) */ q.event_type, MIN(q.seq) AS seq

@@ -67,7 +67,10 @@ BEGIN
           WHEN 'orderingKey' THEN COALESCE(ordering_key = v_value, source_row ~* v_pattern)
           WHEN 'aggregateId' THEN COALESCE(aggregate_id = v_value, source_row ~* v_pattern)
             AND (v_type IS NULL OR COALESCE(aggregate_type = v_type, source_row IS NOT NULL))
-          ELSE mentions(concat_ws(chr(10), payload, source_row, other_columns, aggregate_type, aggregate_id, ordering_key), v_value)
+          ELSE mentions(
+            concat_ws(chr(10), payload, source_row, other_columns, aggregate_type, aggregate_id, ordering_key),
+            v_value
+          )
         END AS is_match
       FROM page
     )

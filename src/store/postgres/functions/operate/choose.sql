@@ -8,6 +8,7 @@
 --   status            'scheduled', 'pending' or 'failed'; for a replay 'delivered' (the default) or 'discarded'
 --   fromMs, untilMs   when the event became due, failed, or was delivered or discarded
 --   periodFromMs      if fromMs starts one part of a replay's period, the start of the whole period
+--   part              {"after", "through"}, a range of the ids of queued events
 --   to                the target of a reroute or replay
 --   replayId          leaves out what this replay has taken already
 CREATE OR REPLACE FUNCTION choose(p_action text, p_filter text, p_max_rows integer)
@@ -21,13 +22,16 @@ SET plan_cache_mode = force_custom_plan
 AS $$
 #variable_conflict use_column
 DECLARE
-  f record;
+  f         record;
+  v_after   uuid;
+  v_through uuid;
 BEGIN
   SELECT *
   INTO f
   FROM json_to_record(CAST(p_filter AS json)) AS r(
     ids uuid[], "aggregateId" text, "orderingKey" text, "eventType" text, destination text, "errorCode" text, status text,
-    "fromMs" double precision, "untilMs" double precision, "periodFromMs" double precision, "to" text, "replayId" uuid
+    "fromMs" double precision, "untilMs" double precision, "periodFromMs" double precision, "to" text, "replayId" uuid,
+    part json
   );
 
   IF f."aggregateId" IS NOT NULL OR f."orderingKey" IS NOT NULL THEN
@@ -96,6 +100,9 @@ BEGIN
     RETURN;
   END IF;
 
+  v_after := f.part ->> 'after';
+  v_through := f.part ->> 'through';
+
   RETURN QUERY
   WITH in_flight AS (
     SELECT x.destination, unnest(x.events) AS event_id, x.until
@@ -123,6 +130,8 @@ BEGIN
   LEFT JOIN in_flight l ON l.event_id = q.event_id AND l.destination = q.destination
   LEFT JOIN keys_in_flight k ON k.ordering_key = q.ordering_key AND k.seq < q.seq
   WHERE (f.ids IS NULL OR q.event_id = ANY (f.ids))
+    AND (v_after IS NULL OR q.event_id > v_after)
+    AND (v_through IS NULL OR q.event_id <= v_through)
     AND (f.destination IS NULL OR q.destination = f.destination)
     AND (f."eventType" IS NULL OR q.event_type = f."eventType")
     AND (f."errorCode" IS NULL

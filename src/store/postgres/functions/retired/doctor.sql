@@ -1,4 +1,4 @@
--- Measures the health of the queue's tables for `outbox doctor`.
+-- `outbox doctor` of earlier releases calls this. It is table_health() with a count of orphans, which reads the whole queue.
 CREATE OR REPLACE FUNCTION doctor()
 RETURNS TABLE (trigger_on boolean, orphans bigint, oldest_transaction_ms bigint, dead_rows bigint)
 LANGUAGE sql

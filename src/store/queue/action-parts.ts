@@ -1,0 +1,146 @@
+// Splits an action into parts, so that no statement reads more than one part of the queue or of the receipts.
+import type { SqlCallOptions, SqlExecutor, SqlParameter } from '../../core/ports/index.js'
+import { engineOf } from '../engine.js'
+import { isSchemaBehind } from '../queries/meta.js'
+import { type PartOptions, queueParts } from '../queries/queue-parts.js'
+import { inQueuePart } from '../shared/dialect.js'
+import type { ActionFilter, OperatorAction, PlannedAction } from '../shared/engine-port.js'
+import { integer, text } from '../shared/row.js'
+import { conditionsFor } from '../shared/search.js'
+
+const PART_RECEIPTS = 250_000
+
+type Batch = Pick<OperatorAction, 'action' | 'filter' | 'maxRows'>
+
+/** Yields the filters of an action's parts. An action that needs no parts gets its own filter, and no other. */
+export async function* partsOf(
+  executor: SqlExecutor,
+  schema: string,
+  { action, filter }: Pick<PlannedAction, 'filter'> & Partial<PlannedAction>,
+  options?: PartOptions,
+): AsyncGenerator<ActionFilter, void, void> {
+  // Ids and keys have their own indexes.
+  if ((filter.ids ?? filter.aggregateId ?? filter.orderingKey) !== undefined) return yield filter
+  if (action === 'replay') return yield* partsOfPeriod(executor, schema, filter, options)
+  for await (const part of queueParts(executor, schema, options)) {
+    // An earlier release's choose.sql would ignore the part.
+    if (part === undefined || (part.after === undefined && (await isSchemaBehind(executor, schema, options)))) return yield filter
+    yield { ...filter, part }
+  }
+}
+
+async function* partsOfPeriod(
+  executor: SqlExecutor,
+  schema: string,
+  filter: ActionFilter,
+  options?: PartOptions,
+): AsyncGenerator<ActionFilter, void, void> {
+  const { quoted, dialect } = await engineOf(executor, options)
+  const partRows = options?.partRows ?? PART_RECEIPTS
+  if (filter.status === 'discarded') {
+    // Discards have their own index, so a few of them need no parts, however many deliveries lie between them.
+    const sql = `SELECT 1 AS found FROM ${quoted(schema)}.receipts r WHERE r.outcome = 'discarded' LIMIT 1 OFFSET ${partRows}`
+    if ((await executor.execute({ sql, repeatable: true }, options)).rows.length === 0) return yield filter
+  }
+  const sql = `SELECT ${dialect.milliseconds('r.at', 'at_ms')}
+    FROM ${quoted(schema)}.receipts r
+    WHERE r.at >= ${dialect.timestamp(':from_ms')}
+    ORDER BY r.at
+    LIMIT 1 OFFSET ${partRows}`
+  const { fromMs: periodFromMs = 0, untilMs = Infinity } = filter
+  for (let fromMs = periodFromMs; ;) {
+    const [next] = (await executor.execute({ sql, parameters: { from_ms: fromMs }, repeatable: true }, options)).rows
+    // A part has at least one millisecond, however many receipts share it.
+    const endMs = next === undefined ? Infinity : Math.max(integer(next, 'at_ms'), fromMs + 1)
+    if (endMs >= untilMs) return yield fromMs === periodFromMs ? filter : { ...filter, periodFromMs, fromMs }
+    yield { ...filter, periodFromMs, fromMs, untilMs: endMs }
+    fromMs = endMs
+  }
+}
+
+/** Returns the filter for the next batch of an action. If the action has parts, it lists the ids of that batch. */
+export async function filterOfBatch(
+  executor: SqlExecutor,
+  schema: string,
+  batch: Batch,
+  options?: PartOptions,
+): Promise<ActionFilter> {
+  const { action, filter: whole, maxRows } = batch
+  const { dialect } = await engineOf(executor, options)
+  // Unless the parts come in the action's own order, the first events may be in any of them.
+  const isInOrder =
+    action === 'replay'
+      ? whole.status !== 'discarded'
+      : dialect.queueOrder.column === 'seq' && action !== 'send' && action !== 'redrive'
+  const choose = (filter: ActionFilter) => chooseIds(executor, schema, { action, filter, maxRows }, options)
+  const parts: ActionFilter[] = []
+  let ids: readonly string[] = []
+  for await (const filter of partsOf(executor, schema, batch, options)) {
+    if (filter === whole) return filter
+    parts.push(filter)
+    const found = await choose(filter)
+    ids = [...ids, ...found]
+    if (isInOrder && ids.length >= maxRows) break
+    if (found.length > 0 && ids.length > maxRows) ids = await choose({ ...whole, ids })
+  }
+  ids = ids.slice(0, maxRows)
+  if (action === 'reroute' && ids.length > 0) {
+    for (const filter of parts) ids = await withEarlierEvents(executor, schema, { action, filter, maxRows }, ids, options)
+  }
+  return { ...whole, ids: [...new Set(ids)] }
+}
+
+/** Selects the ids of an action's events in its order, once for each destination. */
+export async function chooseIds(
+  executor: SqlExecutor,
+  schema: string,
+  batch: Batch,
+  options?: SqlCallOptions,
+): Promise<readonly string[]> {
+  const chosen = (await engineOf(executor, options)).operations.chosen(schema, batch)
+  const sql = `SELECT CAST(c.id AS CHAR(36)) AS id FROM (${chosen.sql}) c ORDER BY c.place`
+  const { rows } = await executor.execute({ ...chosen, sql, repeatable: true }, options)
+  return rows.map((row) => text(row, 'id'))
+}
+
+/**
+ * Adds to a reroute's events the earlier ones of their keys that are in one part, and returns the oldest of them all.
+ *
+ * Each part has a snapshot of its own. An event that was in flight or uncommitted when its part was read would otherwise be
+ * overtaken by the rest of its key.
+ */
+async function withEarlierEvents(
+  executor: SqlExecutor,
+  schema: string,
+  { filter, maxRows }: Batch,
+  ids: readonly string[],
+  options?: SqlCallOptions,
+): Promise<readonly string[]> {
+  const { quoted, dialect } = await engineOf(executor, options)
+  const outbox = quoted(schema)
+  const parameters: Record<string, SqlParameter> = { chosen: JSON.stringify(ids), to: filter.to ?? null }
+  const matches = `${conditionsFor(filter, parameters, dialect).ofQueue(outbox)} AND s.destination <> :to`
+  // Without the hint, MySQL would read each whole key. To PostgreSQL, it is a comment.
+  const sql = `WITH chosen AS (
+      SELECT s.event_id, s.destination, s.ordering_key, s.seq
+      FROM ${outbox}.queue s
+      WHERE ${dialect.isListed('s.event_id', ':chosen')}
+        AND ${matches}
+    ),
+    completed AS (
+      SELECT /*+ JOIN_ORDER(s, k) */ s.event_id, s.destination, s.seq
+      FROM ${outbox}.queue s
+      JOIN (SELECT ordering_key, MAX(seq) AS seq FROM chosen GROUP BY ordering_key) k ON k.ordering_key = s.ordering_key
+      WHERE ${inQueuePart('s', filter.part, parameters, dialect)}
+        AND s.seq < k.seq
+        AND ${matches}
+      UNION
+      SELECT event_id, destination, seq FROM chosen
+    )
+    SELECT CAST(c.event_id AS CHAR(36)) AS id
+    FROM completed c
+    ORDER BY c.seq
+    LIMIT ${maxRows}`
+  const { rows } = await executor.execute({ sql, parameters, repeatable: true }, options)
+  return rows.map((row) => text(row, 'id'))
+}
