@@ -1,10 +1,11 @@
 // What would outlast the Data API's 45 s as one statement is split or bounded. The tests lower the sizes at which that begins.
 import { randomUUID } from 'node:crypto'
-import { beforeEach, describe, expect, inject, test } from 'vitest'
+import { beforeEach, describe, expect, inject, onTestFinished, test, vi } from 'vitest'
 import { maxCountedEvents } from '../../../src/core/model/backlog.js'
 import type { SqlDatabase, SqlExecutor } from '../../../src/core/ports/index.js'
+import { readQueueHealth } from '../../../src/store/queries/doctor.js'
 import { partsOf } from '../../../src/store/queue/action-parts.js'
-import { applyAction, previewAction } from '../../../src/store/queue/actions.js'
+import { applyAction, countQueued, previewAction } from '../../../src/store/queue/actions.js'
 import { wakeUnroutedAhead } from '../../../src/store/queue/configure.js'
 import { readSqlSources } from '../../../src/store/schema-files.js'
 import type { ActionFilter } from '../../../src/store/shared/engine-port.js'
@@ -98,6 +99,18 @@ describe('an action on a queue in parts', () => {
     expect(await next()).toBe(4)
     expect(ids(await rig.claim('c'))).toEqual(written.slice(0, 4))
     expect([await next(), await next()]).toEqual([3, 0])
+  })
+
+  test("uses only an earlier release's routines on its schema, as doctor does", async () => {
+    await rig.write('Other', null, 3, { destination: 'a' })
+    await rig.query('DELETE FROM outbox.events')
+    await rig.query('UPDATE outbox.meta SET schema_version = schema_version - 1')
+    onTestFinished(async () => void (await rig.query('UPDATE outbox.meta SET schema_version = schema_version + 1')))
+    const execute = vi.fn(dataApi.execute)
+    const executor = { ...dataApi, execute }
+    expect(await countQueued(executor, 'outbox', {}, inParts)).toMatchObject([{ pending: 3 }])
+    expect(await readQueueHealth(executor, 'outbox')).toMatchObject({ triggerOn: true, orphans: 3 })
+    expect(JSON.stringify(execute.mock.calls.map(([statement]) => statement))).not.toMatch(/table_health|after/)
   })
 
   test('says that its count of overtaking events is a lower bound', async () => {
