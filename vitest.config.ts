@@ -68,8 +68,6 @@ export default defineConfig({
     maxWorkers: 4,
     // A worker lives too briefly to gain from V8's most expensive optimisation.
     execArgv: ['--no-turbo-inlining'],
-    // Each file is transformed once, and not again for each project and run.
-    experimental: { fsModuleCache: true },
     expect: { poll: { timeout: 15_000 } },
     // On Node.js 20, each process would print this warning of seven lines.
     env: { AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true' },
