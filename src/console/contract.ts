@@ -32,7 +32,7 @@ export interface Calls {
   /** Returns a payload, or its first `maxBytes`, and records that in the audit log. */
   payload: { request: { readonly id: string; readonly maxBytes?: number | undefined }; answer: { readonly payload: string } }
   /** Previews an action. Its batches must use the returned filter, which excludes later failures and deliveries. */
-  preview: { request: Intent; answer: ActionPreview & { readonly filter: ActionFilter } }
+  preview: { request: Intent; answer: ActionPreview & Skipped & { readonly filter: ActionFilter } }
   /**
    * Executes one batch of an action, and is refused unless `mayWrite`. The page repeats it with new request ids until it
    * returns 0 or the previewed count is reached.
@@ -93,6 +93,14 @@ export interface EventsRequest {
 
 /** Describes an action that the user has not confirmed yet. */
 export type Intent = EventIntent
+
+/** Counts the matching events that an action leaves alone. */
+export interface Skipped {
+  /** These are in flight, or for a reroute behind an event in flight. */
+  readonly held: number
+  /** The action does not apply to these. */
+  readonly skipped: number
+}
 
 export interface Batch {
   /** The maximum number of events to change, from 1 to 10,000. */

@@ -6,6 +6,7 @@ import type { SqlDatabase } from '../core/ports/index.js'
 import { boundFilter, requireBound } from '../operations/actions/bound-filter.js'
 import { resolveSelector } from '../operations/actions/erase.js'
 import { executeAction, executePause } from '../operations/actions/execute.js'
+import { countSkipped, queuesInFlight } from '../operations/actions/skipped.js'
 import { readDeliveryState } from '../operations/diagnostics/delivery-state.js'
 import { findVersionProblem } from '../operations/diagnostics/schema-version.js'
 import { checkDeliveries } from '../operations/format/checks.js'
@@ -14,7 +15,7 @@ import { databaseNowMs } from '../store/queries/doctor.js'
 import { readEventDetails } from '../store/queries/event-history.js'
 import { listEvents } from '../store/queries/events.js'
 import { readMeta } from '../store/queries/meta.js'
-import { previewAction, readActionProgress } from '../store/queue/actions.js'
+import { countQueued, previewAction, readActionProgress } from '../store/queue/actions.js'
 import { continueErasure, previewErasure } from '../store/queue/erasure.js'
 import { searchAuditLog, readAuditedEventIds } from '../store/queries/audit-log.js'
 import { readGroups } from '../store/queries/queued-groups.js'
@@ -57,7 +58,10 @@ const handlers: Handlers = {
   preview: async ({ database, schema }, { action, filter }) => {
     const resolved = await resolveFilter(database, schema, filter, 'filter.ids')
     const bound = boundFilter(action, resolved, await databaseNowMs(database))
-    return { ...(await previewAction(database, schema, { action, filter: bound })), filter: bound }
+    const preview = await previewAction(database, schema, { action, filter: bound })
+    const queued = await countQueued(database, schema, bound)
+    const held = queuesInFlight({ action, filter }, queued).reduce((sum, one) => sum + one.held, 0)
+    return { ...preview, held, skipped: countSkipped({ action, filter }, queued, preview.events), filter: bound }
   },
   act: async ({ database, schema, actor }, batch) => {
     requireBound(batch.action, batch.filter)

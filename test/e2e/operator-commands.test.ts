@@ -30,6 +30,11 @@ test('status shows who paused a destination and why, until it is resumed', async
   expect(ids(await claim('queue'))).toEqual(written)
 })
 
+test('pausing a destination that is no longer configured warns that no delivery stops', async () => {
+  await query(`UPDATE outbox.destinations SET configured = false WHERE name = 'bus'`)
+  expect((await run('pause', 'bus', '--reason', 'maintenance')).err).toContain('"bus" was removed or renamed')
+})
+
 test('ids and statuses are accepted in any case, and a dry run of release says what would overtake', async () => {
   const [id = ''] = await write('OrderPlaced', 'k')
   await settle('queue', await claim('queue'), failed)

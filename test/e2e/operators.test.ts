@@ -132,6 +132,22 @@ describe('every operator action', () => {
     )
   })
 
+  test('counts the matching events that it skips, and the ids that match nothing', async () => {
+    const [id = ''] = await writeFailed('OrderPaid', 'k')
+    await writeFailed('OrderPaid')
+    await write('OrderPaid', 'k', 3)
+    await write('Unrouted')
+    const hintsOf = async (...args: string[]) => (await run(...args, '--dry-run')).err
+    expect(await hintsOf('release', '--all')).toContain(
+      'skipped 1 matching event (release skips events that block no ordering key)',
+    )
+    expect(await hintsOf('retry', '--all')).toContain('skipped 4 matching events (retry skips')
+    expect(await hintsOf('reroute', '--all', '--to', 'queue')).toContain('skipped 5 matching events (reroute skips')
+    expect(await hintsOf('discard', '--id', id, randomUUID())).toContain('skipped at least 1 of the ids')
+    expect(await json('acknowledge', '--key', 'k', '--reason', 'r')).toMatchObject({ events: 4, skipped: 0 })
+    expect(await json('acknowledge', '--all', '--reason', 'r')).toMatchObject({ events: 2, skipped: 4 })
+  })
+
   test('says that there is more while it has skipped an event in flight, and exits with 3 only if it changed none', async () => {
     await write('OrderPaid', 'k', 3)
     await write('OrderPaid', null, 2)

@@ -108,11 +108,12 @@ function hints(
   { result, queues, isUnfinished, hasLeftovers }: ActionReport,
   { more, dryRun, limit }: { readonly more: boolean; readonly dryRun: boolean; readonly limit: number },
 ): string[] {
-  const { nowMs, queued, held, heldUntilMs } = queues
+  const { nowMs, queued, held, heldUntilMs, skipped } = queues
   const waits = queued.length === 0 ? 'all queues are empty' : `in the queues: ${describeQueues(queued, nowMs)}`
   const others = except === undefined ? '' : ` (${action} skips ${except})`
   const isOnlyHeld = isUnfinished && held > 0 && !hasLeftovers
-  const skipped = action === 'reroute' ? 'they or earlier events of their keys are' : 'they are'
+  const unmatchedIds = more ? 0 : new Set(filter.ids).size - result.events - held - skipped
+  const inFlight = action === 'reroute' ? 'they or earlier events of their keys are' : 'they are'
   if (result.events === 0 && filter.replayId !== undefined)
     return [`replay ${filter.replayId} is complete: nothing is left of it`]
   return [
@@ -122,7 +123,11 @@ function hints(
       : '',
     heldUntilMs === null
       ? ''
-      : `skipped because ${skipped} in flight until ${formatTimestamp(heldUntilMs)} at the latest: ${countOf(held, 'event')}. Try again then`,
+      : `skipped because ${inFlight} in flight until ${formatTimestamp(heldUntilMs)} at the latest: ${countOf(held, 'event')}. Try again then`,
+    result.events > 0 && skipped > 0 ? `skipped ${countOf(skipped, 'matching event')}${others}` : '',
+    result.events > 0 && unmatchedIds > 0
+      ? `skipped at least ${unmatchedIds} of the ids, for which no ${among} event matches`
+      : '',
     result.overtaking !== undefined && result.events > 0
       ? `${result.mayHaveMoreOvertaking ? 'at least ' : ''}${countOf(result.overtaking, 'later event')} would overtake ${result.events === 1 ? 'it' : 'them'}`
       : '',

@@ -6,6 +6,7 @@ import { pauseDescriptions } from '../../operations/actions/catalogue.js'
 import { executePause } from '../../operations/actions/execute.js'
 import { commandLine } from '../../operations/format/command-line.js'
 import { printable } from '../../operations/format/escape.js'
+import { readDestinations } from '../../store/queries/destinations.js'
 import type { PauseChange } from '../../store/shared/engine-port.js'
 import { readActor } from './actor.js'
 import { examples, jsonFlag, type CommandContext, withDatabase } from './command.js'
@@ -39,14 +40,21 @@ export function pauseCommand(action: PauseChange['action'], { terminal }: Comman
       const connection = readConnection(options, terminal)
       const destination = readDestination(argument, options.destination)
       const reason = readReason(options.reason)
-      const result = await withProgress(terminal, action, () =>
+      const { isConfigured, ...result } = await withProgress(terminal, action, () =>
         withDatabase(connection, async (database) => {
+          const known = await readDestinations(database, connection.schema)
+          const isConfigured = known.some(({ name, configured }) => configured && name === destination)
           const change = { action, destination, reason, actor: await readActor(connection, database), request: randomUUID() }
-          return { ...change, changed: await executePause(database, connection.schema, change) }
+          const changed = await executePause(database, connection.schema, change)
+          return { ...change, changed, isConfigured }
         }),
       )
       if (options.json === true) writeJson(terminal, result)
       else terminal.out(`"${printable(destination)}" ${resultText(result, connection.schema)}\n`)
+      if (isConfigured) return
+      terminal.err(
+        `outbox: "${printable(destination)}" was removed or renamed, so this has no effect on any delivery. See "outbox status"\n`,
+      )
     })
 }
 

@@ -190,6 +190,8 @@ function printChange({ terminal, finish, options, filter, more }: Selection, cha
     const sample = sampleLines(rows, ({ row, table, sourceId }) => `row ${row}: ${table}, source id ${sourceId ?? '-'}`)
     terminal.out([summary, ...sample, ''].join('\n'))
   } else if (stillRefused.length === 0) terminal.err(`outbox: ${describeNone(filter)} to ${action}\n`)
+  const absent = more ? [] : (filter.rows ?? []).filter((number) => ![...rows, ...stillRefused].some(({ row }) => row === number))
+  if (count > 0 && absent.length > 0) terminal.err(`outbox: skipped: there are ${describeNone({ ...filter, rows: absent })}\n`)
   if (more) terminal.err(`outbox: there are more than one command takes (--limit)${dryRun ? '' : ': repeat it'}\n`)
 }
 

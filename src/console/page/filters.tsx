@@ -1,3 +1,4 @@
+import { useState } from 'preact/hooks'
 import { printable } from '../../operations/format/escape.js'
 import { choices, readStatusTab, type PartName } from './shared/address.js'
 import { useOutbox } from './shared/outbox.js'
@@ -29,6 +30,12 @@ export function Filters({ query }: { readonly query: URLSearchParams }) {
     ...(destination === null ? [] : [destination]),
   ])
   const ids = query.getAll('id')
+  // Only a narrow screen hides the fields, so its button must say which of them are in use.
+  const [isOpen, setOpen] = useState(false)
+  const inUse = [
+    ...(destination === null ? [] : [destinationLabel(destination)]),
+    ...fields.flatMap(([name]) => (query.has(name) ? [`${name} ${printable(query.get(name) ?? '')}`] : [])),
+  ]
   return (
     <div class="filters">
       <nav aria-label="State" class="choices">
@@ -38,6 +45,9 @@ export function Filters({ query }: { readonly query: URLSearchParams }) {
           </a>
         ))}
       </nav>
+      <button type="button" class="toggle" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+        Filters: {inUse.length === 0 ? 'none' : inUse.join(', ')}
+      </button>
       <form onSubmit={(event) => event.preventDefault()}>
         <label>
           Destination

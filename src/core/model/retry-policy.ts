@@ -76,7 +76,10 @@ export function decide(
   const charge = othersAccepted && isUnclear(answer)
   const chargedAttempts = event.chargedAttempts + 1
   if (charge && chargedAttempts >= policy.maxAttempts) {
-    const reason = `gave up after ${chargedAttempts} charged attempts (allowed: ${policy.maxAttempts}); the last one: ${refusal.reason}`
+    const charged = `${chargedAttempts} charged attempts (allowed: ${policy.maxAttempts})`
+    const uncharged = event.attempts - event.chargedAttempts
+    const others = uncharged > 0 ? ` and ${uncharged} uncharged, ${event.attempts + 1} in all` : ''
+    const reason = `gave up after ${charged}${others}; the last one: ${refusal.reason}`
     return fail({ code: refusal.code, reason }, true)
   }
   const delayMs =

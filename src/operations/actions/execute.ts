@@ -8,8 +8,9 @@ import { setPaused } from '../../store/queue/pause.js'
 import { schemaVersion as currentVersion } from '../../store/shared/check-schema.js'
 import { nameOfEngine } from '../../store/shared/engine-name.js'
 import type { ActionName, OperatorAction, PauseChange } from '../../store/shared/engine-port.js'
-import { eventActions, type EventIntent } from './catalogue.js'
+import type { EventIntent } from './catalogue.js'
 import { requireKnown, requireTarget, requireDestination } from './destination-name.js'
+import { countSkipped, queuesInFlight } from './skipped.js'
 
 /** Says who executes an action, why, and on how many events at most. */
 export type Execution = Pick<OperatorAction, 'actor' | 'reason' | 'maxRows'>
@@ -37,6 +38,8 @@ export interface ActionReport {
     /** The number of events that were skipped because they are in flight, or for a reroute behind an event in flight. */
     readonly held: number
     readonly heldUntilMs: number | null
+    /** The number of other matching events to which the action does not apply. It is 0 if the action reached its limit. */
+    readonly skipped: number
   }
 }
 
@@ -59,7 +62,7 @@ export async function executeOrPreview(
   // The action has been committed, so a failure of this count must not fail the command.
   const after = isMoved ? await countQueued(database, schema, filter).catch(() => null) : null
   const left = (after ?? queued).filter((one) => one.destination !== filter.to)
-  const held = eventActions[action].statuses.includes('pending') ? left.filter((one) => one.held > 0) : []
+  const held = queuesInFlight({ action, filter }, left)
   const isNothing = result.events === 0 && queued.length === 0
   if (isNothing) await requireKnown(database, schema, filter.destination)
   const isBelowLimit = execution !== null && result.events < execution.maxRows
@@ -72,6 +75,7 @@ export async function executeOrPreview(
       queued: isNothing ? await countQueued(database, schema, {}) : queued,
       held: held.reduce((sum, one) => sum + one.held, 0),
       heldUntilMs: held.length === 0 ? null : Math.max(...held.map((one) => one.heldUntilMs ?? 0)),
+      skipped: execution === null || isBelowLimit ? countSkipped({ action, filter }, queued, result.events) : 0,
     },
   }
 }

@@ -30,7 +30,9 @@ export async function runRetry(
   if (filter.status === 'pending' || rest?.maxRows === 0) return pending
 
   const failed = await retryFailed(rest)
-  return { ...failed, result: combine(pending.result, failed.result) }
+  // An event in flight needs no retry, like any other that is due.
+  const queues = { ...failed.queues, skipped: pending.queues.skipped + pending.queues.held }
+  return { ...failed, queues, result: combine(pending.result, failed.result) }
 }
 
 function combine(pending: Result, failed: Result): Result {

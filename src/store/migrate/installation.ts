@@ -64,8 +64,9 @@ export async function wasServedBy(context: MigrationContext, installation: strin
 async function describePending(context: MigrationContext): Promise<string> {
   const queued = (outbox: string): string => `SELECT event_id FROM ${outbox}.queue LIMIT ${MAX_COUNTED_ROWS}`
   const events = await countRows(context, (outbox) => `SELECT DISTINCT event_id FROM (${queued(outbox)}) queued`)
-  const isCapped = (await countRows(context, queued)) === MAX_COUNTED_ROWS
-  return `${isCapped ? 'at least ' : ''}${events} pending ${events === 1 ? 'event' : 'events'}`
+  const rows = await countRows(context, queued)
+  const perDestination = rows > events ? ` (${rows} with each destination of an event counted, as a discard does)` : ''
+  return `${rows === MAX_COUNTED_ROWS ? 'at least ' : ''}${events} pending ${events === 1 ? 'event' : 'events'}${perDestination}`
 }
 
 /** Counts the rows of a query. There are none if its tables are not installed. */

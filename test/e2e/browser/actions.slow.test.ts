@@ -190,6 +190,22 @@ test('a refresh during a call is not dropped', async () => {
   await tab.unrouteAll({ behavior: 'wait' })
 })
 
+test('a discard says before and afterwards that it skips the events in flight', async () => {
+  await incident.query(`INSERT INTO outbox.events (event_type, payload, destination)
+    SELECT 'Held', '{}', 'nowhere' FROM generate_series(1, 2)`)
+  await incident.query(`INSERT INTO outbox.leases (token, destination, relay, taken_at, until, events)
+    SELECT gen_random_uuid(), 'nowhere', 'test', now(), now() + interval '1 hour', ARRAY[event_id]
+    FROM outbox.queue WHERE destination = 'nowhere' LIMIT 1`)
+  await open('#/events?status=pending&type=Held')
+  await page.getByRole('button', { name: 'Discard' }).click()
+  await page.getByText('Skipped: 1 event in flight').waitFor()
+  await page.getByLabel('Reason', { exact: true }).fill('a test')
+  await page.getByRole('button', { name: 'Discard 1 event' }).click()
+  await page.getByText('1 discarded', { exact: true }).waitFor()
+  expect(await page.getByRole('dialog').textContent()).toContain('Skipped: 1 event in flight')
+  await page.getByRole('button', { name: 'Done' }).click()
+})
+
 test('an erasure shows a preview, asks for the count, and keeps the value out of the address', async () => {
   await incident.query(`INSERT INTO outbox.events (event_type, payload, available_at)
     SELECT 'OrderPlaced', '["jane@example.com"]', '2100-01-01' FROM generate_series(1, 2)`)
@@ -198,6 +214,7 @@ test('an erasure shows a preview, asks for the count, and keeps the value out of
   await page.getByRole('textbox', { name: 'Text in the event' }).fill('jane@example.com')
   await page.getByRole('button', { name: 'Preview' }).click()
   await page.getByText('2 never delivered').waitFor()
+  await page.getByRole('table', { name: 'Matches' }).getByRole('rowheader', { name: 'jane@example.com' }).waitFor()
   await page.getByLabel('Reason', { exact: true }).fill('request 88')
   const confirm = page.getByRole('button', { name: 'Erase for good' })
   expect(await confirm.isDisabled()).toBe(true)

@@ -69,5 +69,8 @@ describe('the outcome of an attempt (promise 6)', () => {
       errorCode: 'Code',
       error: 'gave up after 3 charged attempts (allowed: 3); the last one: why',
     })
+    expect(decide(refused('unclear'), { chargedAttempts: 2, attempts: 6 }, true, policy, longest)).toMatchObject({
+      error: 'gave up after 3 charged attempts (allowed: 3) and 4 uncharged, 7 in all; the last one: why',
+    })
   })
 })

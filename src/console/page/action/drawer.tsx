@@ -1,6 +1,6 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { describeAction } from '../../../operations/actions/catalogue.js'
-import type { Intent } from '../../contract.js'
+import type { Intent, Skipped } from '../../contract.js'
 import { messageOf } from '../shared/call.js'
 import { Loading, ErrorBanner } from '../shared/components.js'
 import { useQuery } from '../shared/use-query.js'
@@ -11,6 +11,7 @@ import { Form } from './form.js'
 import { labelsOf } from './labels.js'
 import { executeInBatches, type Plan, type Progress } from './batches.js'
 import { OutcomeSummary } from './outcome.js'
+import { SkippedEvents } from './skipped.js'
 import { TargetFields } from './target-fields.js'
 
 type Phase = 'planning' | 'working' | 'done'
@@ -28,11 +29,13 @@ export function Drawer({ intent: initialIntent, close }: { readonly intent: Inte
   const preview = useQuery('preview', phase === 'planning' && isReady ? { action, filter } : null, 86_400)
   const [reason, setReason] = useState('')
   const [total, setTotal] = useState(0)
+  const [left, setLeft] = useState<Skipped>({ held: 0, skipped: 0 })
 
   useEffect(() => () => stop.abort(), [])
 
   const begin = async (plan: Plan) => {
     setTotal(plan.events)
+    if (preview.answer) setLeft(preview.answer)
     setPhase('working')
     try {
       await executeInBatches(plan, stop.signal, setProgress)
@@ -86,7 +89,7 @@ export function Drawer({ intent: initialIntent, close }: { readonly intent: Inte
               alone.
             </p>
           )}
-          {!stop.signal.aborted && error === null && progress.taken > 0 && progress.taken < total && (
+          {!stop.signal.aborted && error === null && progress.taken < total && (
             <p>
               {countText(total - progress.taken, 'event')} changed in the meantime, or a relay had claimed{' '}
               {total - progress.taken === 1 ? 'it' : 'them'}. Check again in a minute.
@@ -99,6 +102,7 @@ export function Drawer({ intent: initialIntent, close }: { readonly intent: Inte
             </p>
           )}
           <OutcomeSummary intent={intent} taken={progress.taken} requests={progress.requests} />
+          <SkippedEvents intent={intent} held={left.held} skipped={left.skipped} />
           <button type="button" class="main" ref={focus} onClick={() => dialog.current?.close()}>
             Done
           </button>

@@ -8,6 +8,7 @@ import { countText, numberText, destinationLabel } from '../shared/format.js'
 import { CommandLine } from '../shared/components.js'
 import { labelsOf } from './labels.js'
 import { ReasonField } from './reason.js'
+import { SkippedEvents } from './skipped.js'
 import type { Plan } from './batches.js'
 
 /** Above this number of events, the form offers a rate limit to protect consumers. */
@@ -24,7 +25,7 @@ interface Props {
 
 /** Shows the preview of an action, and asks for a reason and a confirmation. */
 export function Form({ intent, preview, reason, setReason, begin }: Props) {
-  const { events, keys, destinations, sample, filter, overtaking } = preview
+  const { events, keys, destinations, sample, filter, overtaking, held, skipped } = preview
   const mayWrite = useMayWrite()
   const [typed, setTyped] = useState('')
   const [rate, setRate] = useState(rates[1] ?? null)
@@ -37,9 +38,12 @@ export function Form({ intent, preview, reason, setReason, begin }: Props) {
 
   if (events === 0)
     return (
-      <p class="none" role="status">
-        There is nothing to do.{except === undefined ? '' : ` It skips ${except}.`}
-      </p>
+      <>
+        <p class="none" role="status">
+          There is nothing to do.{except === undefined || held + skipped > 0 ? '' : ` It skips ${except}.`}
+        </p>
+        <SkippedEvents {...{ intent, held, skipped }} />
+      </>
     )
   return (
     <form
@@ -58,6 +62,7 @@ export function Form({ intent, preview, reason, setReason, begin }: Props) {
         <strong>{countText(events, 'event')}</strong>
         {keys > 0 && ` of ${preview.mayHaveMoreKeys ? 'at least ' : ''}${countText(keys, 'ordering key')}`}
       </p>
+      <SkippedEvents {...{ intent, held, skipped }} />
       {overtaking !== undefined && (
         <p class="error-banner">
           <strong>

@@ -70,7 +70,7 @@ export function OutcomeSummary({
     <div class="outcome">
       <p role="status">
         <strong>
-          {taken === 0 ? 'Nothing was left to do' : `${numberText(taken)} ${describeAction(intent).done}`}
+          {taken === 0 ? 'Nothing was changed' : `${numberText(taken)} ${describeAction(intent).done}`}
           {became.length > 0 ? `: ${became.join(', ')}` : ''}
         </strong>
       </p>

@@ -1,0 +1,24 @@
+import type { JSX } from 'preact'
+import { describeAction } from '../../../operations/actions/catalogue.js'
+import type { Intent, Skipped } from '../../contract.js'
+import { countText } from '../shared/format.js'
+
+/** Names the matching events that an action leaves alone, so that its count adds up to that of the card or list. */
+export function SkippedEvents({ intent, held, skipped }: Skipped & { readonly intent: Intent }): JSX.Element {
+  const behind = intent.action === 'reroute' ? ', or behind one in flight' : ''
+  const advice = intent.action === 'send' ? '' : ' Repeat the action in a moment, or pause the destination first.'
+  return (
+    <>
+      {held > 0 && (
+        <p>
+          <strong>Skipped: {countText(held, 'event')}</strong> in flight{behind}.{advice}
+        </p>
+      )}
+      {skipped > 0 && (
+        <p>
+          <strong>Skipped: {countText(skipped, 'event')}.</strong> This action leaves out {describeAction(intent).except}.
+        </p>
+      )}
+    </>
+  )
+}
