@@ -183,7 +183,7 @@ export const logCatalogue: Readonly<Record<LogMessage, LogDefinition>> = {
     level: 'WARN',
     text: 'The configuration file and the database differ',
     meaning:
-      "A relay process's file, or the deployed stack, does not match the last migration, as `problem` explains. `destination` is null if that is about the routes or an alarm. This is normal during a rolling deployment",
+      "A relay process's file, or the deployed stack, does not match the last migration, as `problem` explains. `destination` is null if that is about the whole outbox. This is normal during a rolling deployment",
   },
   'spans-lost': {
     level: 'WARN',

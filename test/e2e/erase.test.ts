@@ -5,17 +5,19 @@ import { delivered } from '../support/queue-rig.js'
 const { run, json, write, claim, settle, query } = await operatorRig()
 const MARKER = 'jane@example.com'
 
-test('a dry run counts, an erasure removes, and no output repeats the value', async () => {
+test('a dry run counts, an erasure removes, and only the dry run repeats the value', async () => {
   await write('OrderPlaced', MARKER)
   await settle('queue', await claim('queue'), delivered)
   await write('OrderPaid', MARKER, 2)
   const preview = await run('erase', '--containing', MARKER, '--dry-run')
   expect(preview.out).toMatch(/^3 events would be erased: 2 never delivered, 2 still queued/)
+  expect(preview.out).toMatch(/^ +3 {2}ordering_key: jane@example.com {2}\S{36} {2}Order/m)
 
   const erasure = await run('erase', '--key', MARKER, '--reason', `${MARKER} asked`)
   expect(erasure).toEqual({ code: 0, out: '3 events erased, 2 of them never delivered. Nothing is left\n', err: '' })
   expect(await query('SELECT actor, reason FROM outbox.audit')).toEqual([{ actor: ann, reason: '[erased] asked' }])
   expect((await run('erase', '--key', MARKER, '--dry-run')).code).toBe(3)
+  expect((await run('erase', '--key', MARKER, '--reason', 'again')).err).toContain('no event matches. An aggregate id or')
   expect(await json('erase', '--key', MARKER, '--reason', 'again')).toMatchObject({ done: true, events: 0 })
 })
 

@@ -1,3 +1,4 @@
+import { writeFile } from 'node:fs/promises'
 import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { runCli } from '../../src/cli/main.js'
 import { type RelayLogEntry, runRelay, type RunRelayOptions } from '../../src/runtime/process/index.js'
@@ -16,7 +17,7 @@ const run = ['run', '--config', rig.file]
 const long = { timeout: 60_000 }
 
 beforeEach(async () => {
-  await database.query('DELETE FROM outbox.queue; DELETE FROM outbox.leases')
+  await database.query('DELETE FROM outbox.queue; DELETE FROM outbox.events; DELETE FROM outbox.leases')
   await database.query('UPDATE outbox.destinations SET paused_until = DEFAULT, failures = 0')
   rig.received.length = 0
   rig.respond = () => 200
@@ -34,9 +35,11 @@ async function embed(options: Partial<RunRelayOptions> = {}) {
   return { stop, logs, ended, url, get: async (path: string) => (await fetch(url + path)).text() }
 }
 
-async function command(...args: readonly string[]) {
+const command = (...args: readonly string[]) => outbox(...run, ...args)
+
+async function outbox(...args: readonly string[]) {
   const terminal = fakeTerminal({ environment: { OUTBOX_DATABASE_URL: databaseUrl } })
-  return { code: await runCli([...run, ...args], terminal), out: terminal.outText(), err: terminal.errText() }
+  return { code: await runCli(args, terminal), out: terminal.outText(), err: terminal.errText() }
 }
 
 describe('an embedded relay', () => {
@@ -128,6 +131,20 @@ describe('outbox run', () => {
     expect(await command('--once')).toMatchObject({ code: 0, err: '' })
     await database.query(insertEvents([2], 'blocked'))
     expect(await command('--once')).toMatchObject({ code: 1, err: expect.stringContaining('(0 failed, 1 waiting)') as string })
+  })
+
+  it('--once exits with 1 if no destination of its file has been migrated, and counts the events that wait', async () => {
+    const { hook } = rig.config.destinations
+    await writeFile(`${rig.file}.renamed`, JSON.stringify({ ...rig.config, destinations: { renamed: hook } }))
+    const runRenamed = () => outbox('run', '--once', '--config', `${rig.file}.renamed`)
+    expect(await runRenamed()).toMatchObject({ code: 1, err: expect.stringContaining('no destination of this file') as string })
+    await database.query(insertEvents([1]))
+    expect((await runRenamed()).err).toContain('(0 failed, 1 waiting)')
+  })
+
+  it('--once exits with 1 if an event is in no queue', async () => {
+    await database.query(`${insertEvents([1])}; DELETE FROM outbox.queue`)
+    expect(await command('--once')).toMatchObject({ code: 1, err: expect.stringContaining('events are in no queue') as string })
   })
 
   it('exits with 4 before the migration', async () => {

@@ -178,7 +178,29 @@ export async function describeHosting(engine: EngineName): Promise<void> {
       ).toEqual([
         'maxBytes is 400000 in this file, but the database applies 500000',
         'source is shop in this file, but the database applies orders',
+        'source differs between this file and the last migration, and this process applies its own',
       ])
+    })
+
+    it('logs a path, a format or a retention that was not migrated, without storing or logging the path', async () => {
+      const { hook } = rig.config.destinations
+      const file = { destinations: { hook: { ...hook, url: `${hook.url}/t0ken`, format: 'binary' } }, retentionDays: 1 }
+      const logs = await logsOf('configuration-drift', file)
+      expect(logs.map(({ destination, problem }) => [destination, String(problem).split(' differs')[0]])).toEqual([
+        ['hook', 'destinations.hook.format'],
+        ['hook', 'destinations.hook.url'],
+        [null, 'retentionDays'],
+      ])
+      expect(await outbox(adminUrl, `migrate ${await withFile(file)}`)).toMatchObject({ code: 0 })
+      expect(await logsOf('configuration-drift', file)).toEqual([])
+      const stored = await admin.query('SELECT * FROM outbox.meta CROSS JOIN outbox.destinations')
+      expect(JSON.stringify([logs, stored], (_, value: unknown) => (typeof value === 'bigint' ? 0 : value))).not.toContain(
+        't0ken',
+      )
+
+      // This is what a migration of an earlier release leaves.
+      await admin.query('UPDATE outbox.meta SET setting_digests = NULL')
+      expect(await logsOf('configuration-drift', {})).toEqual([])
     })
 
     it('logs a threshold of the backlog alarm that was not migrated', async () => {

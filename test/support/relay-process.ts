@@ -9,7 +9,7 @@ import { fakeTerminal } from './fake-terminal.js'
 
 /** A migrated outbox with one webhook destination, `hook`, and its configuration file. It does not depend on Vitest. */
 export interface ProcessRig {
-  readonly config: { readonly installation: string; readonly destinations: { readonly hook: object } }
+  readonly config: { readonly installation: string; readonly destinations: { readonly hook: { readonly url: string } } }
   readonly file: string
   /** The payloads that have arrived, in order. */
   readonly received: string[]

@@ -535,6 +535,8 @@ CREATE TABLE meta (
   service_database varchar(64),
   -- Whether a migration or relay that names another database is refused, and not only warned.
   refuses_other_databases boolean NOT NULL DEFAULT 0,
+  -- A JSON object with digests of the migrated settings, with which a relay process compares its own.
+  setting_digests mediumtext,
   PRIMARY KEY (one)
 );
 
@@ -767,23 +769,23 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- erase_events_4f163b9f(p_ids json, p_selector json, OUT p_erased int, OUT p_undelivered int, OUT p_held int)
 --   Source: released/erase_events_4f163b9f.sql. Only earlier releases call it.
 --
--- erase_events_8c3950cc(p_ids json, p_selector json, OUT p_erased int, OUT p_undelivered int, OUT p_held int)
+-- erase_events_b5eb3af1(p_ids json, p_selector json, OUT p_erased int, OUT p_undelivered int, OUT p_held int)
 --   Source: functions/erasure/erase_events.sql.
 --
 -- erase_progress(p_request longtext) RETURNS longtext
 --   Source: functions/erasure/erase_progress.sql. Granted to outbox_eraser, outbox_operator.
 --
--- erase_rows_4373f134(p_selector json, INOUT p_after text, OUT p_rows int)
+-- erase_rows_faec2443(p_selector json, INOUT p_after text, OUT p_rows int)
 --   Source: functions/erasure/erase_rows.sql.
+--
+-- erase_step_0c17d968(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
+--   Source: functions/erasure/erase_step.sql.
 --
 -- erase_step_4a8ac41d(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
 --   Source: released/erase_step_4a8ac41d.sql. Only earlier releases call it.
 --
 -- erase_step_cf673cf1(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
 --   Source: released/erase_step_cf673cf1.sql. Only earlier releases call it.
---
--- erase_step_d1a9bc08(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
---   Source: functions/erasure/erase_step.sql.
 --
 -- erase_writer_locks_0c012048(p_selector json, INOUT p_after text, OUT p_held int)
 --   Source: functions/erasure/erase_writer_locks.sql.
@@ -809,10 +811,13 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- find_adopted_rows_3b3a7008(p_selector json, OUT p_refused json, OUT p_held json)
 --   Source: released/find_adopted_rows_3b3a7008.sql. Only earlier releases call it.
 --
--- find_erasable_98bb262a(p_selector json, INOUT p_after text, OUT p_ids json)
+-- find_erasable_21bc5fb8(p_selector json, INOUT p_after text, OUT p_ids json)
 --   Source: functions/erasure/find_erasable.sql.
 --
--- find_erasable_rows_f10d56a0(p_selector json, INOUT p_after text, OUT p_refused json, OUT p_held json)
+-- find_erasable_98bb262a(p_selector json, INOUT p_after text, OUT p_ids json)
+--   Source: released/find_erasable_98bb262a.sql. Only earlier releases call it.
+--
+-- find_erasable_rows_32351316(p_selector json, INOUT p_after text, OUT p_refused json, OUT p_held json)
 --   Source: functions/erasure/find_erasable_rows.sql.
 --
 -- find_expired_events(p_retention_seconds bigint, p_max_rows int, OUT p_ids json)
@@ -820,6 +825,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- find_failed_f9c48bdc(p_retention_seconds bigint, p_max_rows int) RETURNS longtext
 --   Source: functions/cleanup/find_failed.sql. Granted to outbox_cleanup.
+--
+-- find_last_blockers_15dc1bcb(p_ids json, p_selector json, OUT p_found json)
+--   Source: functions/erasure/find_last_blockers.sql.
 --
 -- find_lost_events_0323b96b(p_rows int) RETURNS json
 --   Source: functions/monitor/find_lost_events.sql. Granted to outbox_monitor, outbox_operator.
@@ -952,14 +960,14 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- parse_time_83a25080(p_text longtext) RETURNS datetime(3)
 --   Source: functions/operate/parse_time.sql.
 --
--- preview_erasure_2303fddb(p_selector longtext, p_after text) RETURNS longtext
---   Source: functions/erasure/preview_erasure.sql. Granted to outbox_operator.
---
 -- preview_erasure_23bdb9e7(p_selector longtext, p_after text) RETURNS longtext
 --   Source: released/preview_erasure_23bdb9e7.sql. Only earlier releases call it. Granted to outbox_operator.
 --
 -- preview_erasure_9ab44540(p_selector longtext, p_after text) RETURNS longtext
 --   Source: released/preview_erasure_9ab44540.sql. Only earlier releases call it. Granted to outbox_operator.
+--
+-- preview_erasure_adee9472(p_selector longtext, p_after text) RETURNS longtext
+--   Source: functions/erasure/preview_erasure.sql. Granted to outbox_operator.
 --
 -- prune_locks(p_retention_seconds bigint, p_max_rows int)
 --   Source: released/prune_locks.sql. Only earlier releases call it. Granted to outbox_cleanup.
@@ -1132,8 +1140,11 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- show_binlog_filters_7e9a3c26()
 --   Source: functions/debezium/show_binlog_filters.sql. Granted to outbox_monitor, outbox_operator.
 --
--- spare_blockers_4aec667a(INOUT p_ids json, p_selector json)
+-- spare_blockers_cec3dba5(INOUT p_free json, p_ids json, p_last_blockers json)
 --   Source: functions/erasure/spare_blockers.sql.
+--
+-- spellings_502dbef5(p_value text) RETURNS json
+--   Source: functions/erasure/spellings.sql.
 --
 -- table_health_2021a39a() RETURNS json
 --   Source: functions/monitor/table_health.sql. Granted to outbox_operator.

@@ -494,6 +494,8 @@ CREATE TABLE meta (
   shared_roles boolean NOT NULL DEFAULT true,
   -- The threshold of the backlog age alarm, for `outbox status`. Null stands for the default.
   backlog_age_seconds integer,
+  -- A JSON object with digests of the migrated settings, with which a relay process compares its own.
+  setting_digests text,
   PRIMARY KEY (one)
 );
 
@@ -684,6 +686,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- find_event_id(p_idempotency_key text) RETURNS uuid
 --   Source: functions/write/find_event_id.sql. Granted to outbox_writer.
+--
+-- find_last_blockers(p_ids uuid[], p_selector jsonb) RETURNS text[]
+--   Source: functions/erasure/find_last_blockers.sql.
 --
 -- find_lost_events(p_rows integer) RETURNS TABLE(lost bigint, start_id text, next_id text)
 --   Source: functions/monitor/find_lost_events.sql. Granted to outbox_monitor, outbox_operator.
@@ -878,8 +883,11 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- settle(p_reports text) RETURNS TABLE(destination text, id text)
 --   Source: functions/relay/settle.sql. Granted to outbox_relay.
 --
--- spare_blockers(p_ids uuid[], p_selector jsonb) RETURNS uuid[]
+-- spare_blockers(p_free uuid[], p_ids uuid[], p_last_blockers text[]) RETURNS uuid[]
 --   Source: functions/erasure/spare_blockers.sql.
+--
+-- spellings(p_value text) RETURNS text[]
+--   Source: functions/erasure/spellings.sql.
 --
 -- table_health() RETURNS TABLE(trigger_on boolean, oldest_transaction_ms bigint, dead_rows bigint)
 --   Source: functions/monitor/table_health.sql. Granted to outbox_operator.

@@ -3,6 +3,7 @@ import { Command, Option } from 'commander'
 import { checkSelector, type ErasureProgress, type ErasureSelector, type SelectorNames } from '../../core/model/erasure.js'
 import type { SqlExecutor } from '../../core/ports/index.js'
 import { resolveSelector } from '../../operations/actions/erase.js'
+import { describeMatch, describeNoMatch, previewNotes } from '../../operations/format/erasure-text.js'
 import { printable } from '../../operations/format/escape.js'
 import { continueErasure, type ErasurePreview, previewErasure } from '../../store/queue/erasure.js'
 import type { Erasure } from '../../store/shared/erasure-sql.js'
@@ -11,7 +12,7 @@ import { integerBetween, readReason, reasonOption } from '../options/option.js'
 import { exitCode } from '../output/exit-code.js'
 import { withProgress } from '../output/progress.js'
 import { writeJson } from '../output/terminal.js'
-import { countOf } from '../output/text.js'
+import { countOf, tableLines } from '../output/text.js'
 import { readActor } from './actor.js'
 import { examples, jsonFlag, type CommandContext, withDatabase } from './command.js'
 
@@ -35,7 +36,7 @@ const flags: SelectorNames = {
   containing: '--containing',
 }
 
-/** Creates `outbox erase`. Its output never repeats the value, because the output of a job is logged. */
+/** Creates `outbox erase`. Only a dry run repeats the value, because the output of a job is logged. */
 export function eraseCommand(context: CommandContext): Command {
   const command = new Command('erase')
     .description('Remove events in every state, and every trace of them, for good. For personal data.')
@@ -44,7 +45,7 @@ export function eraseCommand(context: CommandContext): Command {
     .option('--aggregate-type <type>', 'only if the aggregate has this type')
     .option('--key <key>', 'events of this ordering key')
     .option('--containing <text>', 'events with this text in their payload, headers or keys; at least 6 characters, in any case')
-    .option('--dry-run', 'count the matching events, and those that were never delivered; change nothing')
+    .option('--dry-run', 'count the matching events, and show why they match; change nothing')
     .addOption(
       new Option('--max-seconds <seconds>', 'give up, and exit with 1, if something is still left after this time')
         .argParser(integerBetween(1, 86_400))
@@ -83,16 +84,29 @@ async function preview(
   )
   if (json === true) writeJson(terminal, { action: 'erase', dryRun: true, ...found })
   else if (found.events === 0)
-    terminal.err('outbox: no event matches. An erasure would still redact the audit log and stored errors\n')
+    terminal.err(`outbox: ${describeNoMatch(selector)}. An erasure would still redact the audit log and stored errors\n`)
   else terminal.out(describePreview(found))
   if (found.events === 0) finish(exitCode.nothing)
 }
 
-function describePreview({ events, undelivered, queued, sample }: ErasurePreview): string {
+function describePreview(found: ErasurePreview): string {
+  const { events, undelivered, queued, sample, matches } = found
+  const table = tableLines<ErasurePreview['matches'][number]>(
+    [
+      { title: 'EVENTS', align: 'right', value: (match) => String(match.events) },
+      { title: 'MATCH', value: describeMatch },
+      { title: 'EXAMPLE', value: ({ example }) => example },
+      { title: 'ITS TYPE', value: ({ eventType }) => eventType ?? '-' },
+    ],
+    matches,
+  )
   return [
     `${countOf(events, 'event')} would be erased: ${undelivered} never delivered, ${queued} still queued for a destination`,
     ...sample.map((id) => printable(id)),
     ...(sample.length > 0 && events > sample.length ? [`and ${events - sample.length} more`] : []),
+    '',
+    ...table,
+    ...previewNotes(found),
     '',
   ].join('\n')
 }
@@ -119,6 +133,7 @@ async function erase(
     return
   }
   terminal.out(`${countOf(erased, 'event')} erased, ${undelivered} of them never delivered${done ? '. Nothing is left' : ''}\n`)
+  if (done && erased === 0) terminal.err(`outbox: ${describeNoMatch(typed)}\n`)
   if (done) return
   const cause =
     waiting > 0

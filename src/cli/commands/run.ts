@@ -59,14 +59,15 @@ async function run(options: RunOptions, terminal: Terminal): Promise<ExitCode> {
   const { databaseOptions, schema } = readConnection({ ...options, ...outbox }, terminal)
   const port = once ? undefined : options.port
   const log = (entry: object): void => writeJson(terminal, entry)
-  const { failed, waiting } = await runProcess(
-    databaseOptions,
-    { ...settings, schema },
-    { signal, once, port, host, graceSeconds, log },
-  )
+  const {
+    failed,
+    waiting,
+    obstacles = [],
+  } = await runProcess(databaseOptions, { ...settings, schema }, { signal, once, port, host, graceSeconds, log })
   if (!once) return exitCode.ok
   if (signal.aborted) return exitCode.interrupted
-  if (failed + waiting === 0) return exitCode.ok
+  for (const obstacle of obstacles) terminal.err(`outbox: ${obstacle}\n`)
+  if (failed + waiting === 0) return obstacles.length === 0 ? exitCode.ok : exitCode.failed
   terminal.err(
     `outbox: ${countOf(failed + waiting, 'event')} could not be delivered (${failed} failed, ${waiting} waiting). See "outbox status"\n`,
   )

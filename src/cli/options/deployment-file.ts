@@ -2,8 +2,10 @@ import { upgradeConfig } from '../../compat/config.js'
 import { debeziumSettingsOf } from '../../config/destinations.js'
 import { undecidedBuses, parsePartialConfig } from '../../config/file/parse.js'
 import type { PartialConfig } from '../../config/file/schema.js'
+import { retentionOf } from '../../config/file/process-config.js'
 import { useConfigFile } from '../../config/file/read.js'
 import { routing } from '../../config/routing.js'
+import { digestSettings, type SettingDigests } from '../../config/setting-digests.js'
 import { databaseSettings } from '../../config/settings.js'
 import { ConfigurationError } from '../../core/model/errors.js'
 import type { Routing } from '../../core/model/route.js'
@@ -24,6 +26,7 @@ export interface DeploymentFile {
   readonly outbox: Outbox
   readonly undecidedBuses: readonly string[]
   readonly backlogAgeSeconds: number | undefined
+  readonly settingDigests: SettingDigests
 }
 
 /**
@@ -51,16 +54,8 @@ export function deploymentParser(
   return (json) => {
     const upgraded = upgradeConfig(json)
     for (const warning of upgraded.warnings) terminal.err(`outbox: ${warning}\n`)
-    const {
-      destinations,
-      routes = [],
-      cluster,
-      schema,
-      installation,
-      source,
-      takeOverFrom,
-      alarms,
-    } = parsePartialConfig(upgraded.value)
+    const config = parsePartialConfig(upgraded.value)
+    const { destinations, routes = [], cluster, schema, installation, source, takeOverFrom, alarms } = config
     if (destinations === undefined) throw new ConfigurationError('destinations', 'destinations is missing. It must be an object')
     // On MySQL the outbox is a database of its own, so a URL may leave out the service's.
     const inFile = { 'cluster.database': inUrl?.[1] === '' ? undefined : cluster?.database, schema, installation }
@@ -100,6 +95,7 @@ export function deploymentParser(
       outbox,
       undecidedBuses: undecidedBuses({ destinations }),
       backlogAgeSeconds: alarms?.backlogAgeSeconds,
+      settingDigests: digestSettings({ destinations, source: source ?? installation, ...retentionOf(config) }),
     }
   }
 }

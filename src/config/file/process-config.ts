@@ -37,12 +37,12 @@ export interface ProcessConfig {
  */
 export function parseProcessConfig(value: unknown): ProcessConfig {
   const config = parsePartialConfig(value)
-  const { installation, destinations, retentionDays, failedRetentionDays, cluster } = config
+  const { installation, destinations, cluster } = config
   if (installation === undefined) return refuse('installation', 'is missing. It must name this outbox, for example "orders"')
   if (destinations === undefined) return refuse('destinations', 'is missing. It must be an object')
   const { routes } = routing(Object.keys(destinations), config.routes ?? [])
-  const { schema, retentionSeconds, cleanupRows } = cleanupSettings
-  const defaults = parseSettings({ schema, retentionSeconds, cleanupRows }, {})
+  const { schema, cleanupRows } = cleanupSettings
+  const defaults = parseSettings({ schema, cleanupRows }, {})
   const settings: ProcessSettings = {
     ...resolveTuning(config.relay ?? {}),
     installation,
@@ -53,11 +53,22 @@ export function parseProcessConfig(value: unknown): ProcessConfig {
     backlogAgeSeconds: config.alarms?.backlogAgeSeconds ?? null,
     stackProperties: findStackProperties(config),
     profile: 'continuous',
-    retentionSeconds: retentionDays === undefined ? defaults.retentionSeconds : Math.round(retentionDays * 86_400),
-    failedRetentionSeconds: failedRetentionDays === undefined ? null : Math.round(failedRetentionDays * 86_400),
+    ...retentionOf(config),
     cleanupRows: defaults.cleanupRows,
   }
   return { settings, cluster }
+}
+
+/** Returns the retention that a file sets, with the defaults filled in. */
+export function retentionOf({
+  retentionDays,
+  failedRetentionDays,
+}: PartialConfig): Pick<ProcessSettings, 'retentionSeconds' | 'failedRetentionSeconds'> {
+  const defaults = parseSettings({ retentionSeconds: cleanupSettings.retentionSeconds }, {})
+  return {
+    retentionSeconds: retentionDays === undefined ? defaults.retentionSeconds : Math.round(retentionDays * 86_400),
+    failedRetentionSeconds: failedRetentionDays === undefined ? null : Math.round(failedRetentionDays * 86_400),
+  }
 }
 
 function existingDestination(name: string, destination: DestinationConfig): Destination {

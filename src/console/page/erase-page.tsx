@@ -2,11 +2,13 @@ import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import type { ErasureProgress, ErasureSelector } from '../../core/model/erasure.js'
 import { eraseCommandLine } from '../../operations/format/command-line.js'
+import { describeMatch, describeNoMatch, previewNotes } from '../../operations/format/erasure-text.js'
+import { printable } from '../../operations/format/escape.js'
 import type { Calls } from '../contract.js'
 import { ReasonField } from './action/reason.js'
 import { call, messageOf } from './shared/call.js'
 import { CommandLine } from './shared/components.js'
-import { countText, numberText } from './shared/format.js'
+import { capitalized, countText, numberText } from './shared/format.js'
 import { useMayWrite, useSchemaFlag } from './shared/outbox.js'
 
 type Preview = Calls['previewErasure']['answer']
@@ -133,6 +135,7 @@ function Confirmation({ preview, isBusy, setBusy, setError }: ConfirmationProps)
         <strong>{countText(events, 'event')}</strong>: {numberText(undelivered)} never delivered, {numberText(queued)} still
         queued for a destination
       </p>
+      <Matches preview={preview} />
       <ReasonField reason={reason} setReason={setReason} />
       {mayWrite && events > 1 && (
         <label>
@@ -150,6 +153,40 @@ function Confirmation({ preview, isBusy, setBusy, setError }: ConfirmationProps)
       {isBusy && progress !== null && <p role="status">{progressText(progress)} Keep this page open until nothing is left.</p>}
       <CommandLine command={eraseCommandLine(selector, reason.trim()) + schemaFlag} />
     </form>
+  )
+}
+
+/** Shows why the events match, so that the user can recognise a false match. */
+function Matches({ preview }: { readonly preview: Preview }): JSX.Element {
+  if (preview.events === 0) return <p>{capitalized(describeNoMatch(preview.selector))}.</p>
+  return (
+    <>
+      <table aria-label="Matches">
+        <thead>
+          <tr>
+            <th>Match</th>
+            <th class="number">Events</th>
+            <th>Example</th>
+          </tr>
+        </thead>
+        <tbody>
+          {preview.matches.map((match) => (
+            <tr key={match.example}>
+              <th scope="row">{printable(describeMatch(match))}</th>
+              <td class="number" data-name="Events">
+                {numberText(match.events)}
+              </td>
+              <td data-name="Example">
+                {printable(match.eventType ?? '')} <small class="id">{match.example}</small>
+              </td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+      {previewNotes(preview).map((note) => (
+        <p key={note}>{capitalized(note)}.</p>
+      ))}
+    </>
   )
 }
 

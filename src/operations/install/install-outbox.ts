@@ -1,8 +1,9 @@
+import type { SettingDigests } from '../../config/setting-digests.js'
 import type { DatabaseUser } from '../../core/model/database-user.js'
 import type { Routing } from '../../core/model/route.js'
 import { recordAlarmAge } from '../../store/queue/alarm-age.js'
 import { requireDebeziumLog, configureDebezium, renewDebeziumTrigger } from '../../store/queue/configure-debezium.js'
-import type { StrandedEvents } from '../../store/queue/configure.js'
+import { recordSettingDigests, type StrandedEvents } from '../../store/queue/configure.js'
 import { explainRefusedMigration, readLimitations } from '../../store/queries/privilege-advice.js'
 import type { MigrationContext } from '../../store/schema/port.js'
 import { migrate, type MigrationReport } from '../../store/migrate/migrator.js'
@@ -15,6 +16,8 @@ export interface InstallRequest extends UserClaim {
   readonly routing?: Routing | undefined
   /** The threshold of the backlog age alarm. It is recorded with the routes, and is the default if absent. */
   readonly backlogAgeSeconds?: number | undefined
+  /** These are recorded with the routes too, so that a relay process can tell whether its file is the migrated one. */
+  readonly settingDigests?: SettingDigests | undefined
   /** Reads the credentials of the functions' database users. It is called more than once, because they may rotate meanwhile. */
   readonly readUsers: () => Promise<readonly DatabaseUser[]>
   /** Makes those users and returns them, for a caller that may change their secrets. By default they are made as they are. */
@@ -47,6 +50,7 @@ export async function installOutbox(context: MigrationContext, request: InstallR
   else await configureDebezium(context, routing.debezium ?? [], report.installation)
   if (routing !== undefined) await recordAlarmAge(database, schema, request.backlogAgeSeconds ?? null, context)
   const { stranded, paused } = routing === undefined ? { stranded: [], paused: [] } : await changeDestinations(context, routing)
+  if (routing !== undefined) await recordSettingDigests(database, schema, request.settingDigests ?? {}, context)
   return {
     ...report,
     stranded,

@@ -50,4 +50,9 @@ export interface RunRelayResult {
    * With `once`, it also counts the due events of a destination at which one was left that was due from the start.
    */
   readonly waiting: number
+  /**
+   * With `once`, this has a sentence for each other reason why events are not delivered, such as a configuration of which no
+   * destination has been migrated. It is present only if there is one.
+   */
+  readonly obstacles?: readonly string[]
 }

@@ -1,5 +1,6 @@
 import { debeziumSettingsOf } from '../../config/destinations.js'
 import type { ProcessSettings } from '../../config/file/process-config.js'
+import { digestSettings, type SettingDigests } from '../../config/setting-digests.js'
 import type { Backlog } from '../../core/model/backlog.js'
 import { destinationsOf, type Route } from '../../core/model/route.js'
 import { type Destinations, targetOf } from '../../destinations/kinds.js'
@@ -29,7 +30,7 @@ export function findDrift(
 }
 
 export interface RoutingDifference {
-  /** This is null for a difference in the routes or the alarm's threshold. */
+  /** This is null for a difference in the routes, or in another setting of the whole outbox. */
   readonly destination: string | null
   readonly problem: string
 }
@@ -75,6 +76,17 @@ export function findRoutingDrift(
   if (backlogAgeSeconds !== null)
     compare(null, 'alarms.backlogAgeSeconds', String(backlogAgeSeconds), String(recorded.backlogAgeSeconds ?? 'the default'))
   return differences
+}
+
+/** Compares the settings of which the database has only digests. A missing digest is no difference. */
+export function findSettingDrift(settings: ProcessSettings, recorded: SettingDigests): readonly RoutingDifference[] {
+  const own = digestSettings({ ...settings, source: settings.source ?? settings.installation })
+  return Object.entries(own)
+    .filter(([path, digest]) => (recorded[path] ?? digest) !== digest)
+    .map(([path]) => ({
+      destination: /^destinations\.(.+)\.\w+$/.exec(path)?.[1] ?? null,
+      problem: `${path} differs between this file and the last migration, and this process applies its own. ${MIGRATE}`,
+    }))
 }
 
 function describeRoute(route: Route | undefined): string {

@@ -8,7 +8,7 @@ import type { DatabaseOptions } from '../../db/open-database.js'
 import { systemClock, systemRandom } from '../../db/shared/system-clock.js'
 import { preflightDestinations } from '../../destinations/publishers.js'
 import { explainMissingRoles } from '../../store/queries/privilege-advice.js'
-import { readRecordedRouting, type RecordedRouting } from '../../store/queries/recorded-routing.js'
+import { readRecordedRouting, readSettingDigests, type RecordedRouting } from '../../store/queries/recorded-routing.js'
 import { isPermissionDenied } from '../../store/shared/check-schema.js'
 import { RelayTracing } from '../../telemetry/tracing/relay-tracing.js'
 import { createCleanup } from '../cleanup.js'
@@ -16,8 +16,9 @@ import type { JobRun } from '../job.js'
 import { createMonitor } from '../monitor.js'
 import { openOutbox, type OutboxHandle } from '../outbox.js'
 import { createRelay, END_OF_PASS_MS } from '../relay.js'
-import { findDrift, findRoutingDrift } from './drift.js'
+import { findDrift, findRoutingDrift, findSettingDrift } from './drift.js'
 import { Health } from './health.js'
+import { countWaiting, findObstacles, isWorthWaiting, type Leftovers } from './leftovers.js'
 import type { ProcessTelemetry } from './telemetry.js'
 
 const CLEANUP_TIMEOUT_MS = 300_000
@@ -45,6 +46,7 @@ export class ProcessJobs {
   /** The time at which a single run began. */
   #drainStartedMs: number | undefined
   #leftovers: Leftovers = { backlogs: [], runSeconds: Infinity }
+  #obstacles: readonly string[] = []
   #drift: ReadonlySet<string> = new Set()
 
   constructor(
@@ -64,6 +66,11 @@ export class ProcessJobs {
   /** Counts the undelivered events at the monitor's last measurement. */
   get waiting(): number {
     return countWaiting(this.#leftovers)
+  }
+
+  /** Says what else kept events from being delivered at that measurement. */
+  get obstacles(): readonly string[] {
+    return this.#obstacles
   }
 
   /** Throws if a destination cannot work in this process. It does not use the network. */
@@ -113,10 +120,16 @@ export class ProcessJobs {
       await this.#requireSchema()
       return createMonitor({ ...this.#outbox, settings, telemetry })(this.#newRun(this.#timeoutMs))
     })
-    this.#leftovers = { runSeconds, backlogs: this.#served(backlogs) }
+    const names = Object.keys(settings.destinations)
+    const unmigrated = names.filter((name) => !backlogs.some((one) => one.configured && one.destination === name))
+    // The destinations that this file lacks may be its own under their former names, so their events count too.
+    this.#leftovers = { runSeconds, backlogs: unmigrated.length > 0 ? backlogs : this.#served(backlogs) }
+    this.#obstacles = findObstacles(unmigrated.length === names.length, (name) => this.telemetry.measured(name))
+    const digests = await readSettingDigests(this.#outbox.database, settings.schema, this.#newRun(this.#timeoutMs))
     const differences = [
       ...[...findDrift(settings.destinations, backlogs)].map(([destination, problem]) => ({ destination, problem })),
       ...findRoutingDrift(settings, await this.#readRouting()),
+      ...findSettingDrift(settings, digests),
     ]
     for (const difference of differences) {
       if (!this.#drift.has(JSON.stringify(difference))) this.telemetry.log('configuration-drift', { ...difference })
@@ -195,27 +208,4 @@ export class ProcessJobs {
     const { stop, closed } = this.signals
     return { id: systemRandom.uuid(), deadline: unlessStopped(deadlineAfter(systemClock, timeoutMs), closed), stop }
   }
-}
-
-/** The backlogs that a process is responsible for, at one moment. */
-export interface Leftovers {
-  readonly backlogs: readonly Backlog[]
-  /** A single run should have delivered the events that are older than this. For a process that keeps running it is infinite. */
-  readonly runSeconds: number
-}
-
-/** Counts the events that were left undelivered. Those that became due during the run are left to the next one. */
-function countWaiting({ backlogs, runSeconds }: Leftovers): number {
-  return backlogs.reduce((sum, { configured, paused, due, retrying, ageSeconds }) => {
-    if (!configured || paused !== null) return sum + due
-    return sum + (ageSeconds > runSeconds ? Math.max(due, retrying) : retrying)
-  }, 0)
-}
-
-/** Tells whether overdue events wait for nothing but another relay's lease. */
-function isWorthWaiting({ backlogs, runSeconds }: Leftovers): boolean {
-  return backlogs.some(
-    ({ configured, paused, ageSeconds, retrying, suspected, blockedKeys }) =>
-      configured && paused === null && ageSeconds > runSeconds && retrying + suspected + blockedKeys === 0,
-  )
 }

@@ -55,7 +55,7 @@ async function runJobs(connection: DatabaseOptions, settings: ProcessSettings, o
     }
     const result = { ...telemetry.totals(), waiting: jobs.waiting }
     telemetry.log('process-stopped', result)
-    return result
+    return options.once === true && jobs.obstacles.length > 0 ? { ...result, obstacles: jobs.obstacles } : result
   } finally {
     closed.abort()
     await Promise.all([server?.stop(), jobs.closeTracing(), endsWithin(jobs.close(), CLOSE_TIMEOUT_MS)])

@@ -61,6 +61,11 @@ export class ProcessTelemetry implements Telemetry {
     }
   }
 
+  /** Returns a value of the monitor's last measurement, or 0 if that has none. */
+  measured(name: MetricName): number {
+    return this.#gauges.get('monitor')?.find((sample) => sample.name === name)?.value ?? 0
+  }
+
   totals(): { readonly delivered: number; readonly failed: number } {
     return { delivered: this.#metrics.total('outbox_delivered_total'), failed: this.#metrics.total('outbox_failed_total') }
   }

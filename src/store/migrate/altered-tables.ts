@@ -44,6 +44,13 @@ export function findAlteredTables(
       )
     }
 
+    // Only MySQL's catalogue has this key, and only for a collation that ignores case.
+    const collation = columns.map(({ name }) => catalogue.get(`collation ${table}.${name}`)).find((found) => found !== undefined)
+    if (collation !== undefined) {
+      const cure = 'CONVERT TO CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_bin'
+      report(`table ${table} has the collation ${collation}, which takes keys that differ in case for the same`, cure)
+    }
+
     if (primaryKey !== undefined && !catalogue.has(`primary key ${table}`)) {
       report(`table ${table} has no primary key`, `ADD PRIMARY KEY ${primaryKey}`)
     }

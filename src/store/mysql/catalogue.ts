@@ -66,6 +66,10 @@ const catalogueSql = (names: string): string => `
   FROM information_schema.columns c
   WHERE c.table_schema = :schema AND c.table_name IN (${names})
   UNION ALL
+  ${select("CONCAT('collation ', CONVERT(c.table_name USING utf8mb4), '.', CONVERT(c.column_name USING utf8mb4))", 'c.collation_name')}
+  FROM information_schema.columns c
+  WHERE c.table_schema = :schema AND c.table_name IN (${names}) AND RIGHT(c.collation_name, 3) = '_ci'
+  UNION ALL
   ${select(`IF(i.index_name = 'PRIMARY', CONCAT('primary key ', i.table_name),
     CONCAT('index ', CONVERT(i.table_name USING utf8mb4), '.', CONVERT(i.index_name USING utf8mb4)))`)}
   FROM information_schema.statistics i

@@ -53,6 +53,18 @@ export async function readRecordedRouting(
   }
 }
 
+/** Reads the digests of the last migration, by the path of their setting. A migration of an earlier release recorded none. */
+export async function readSettingDigests(
+  executor: SqlExecutor,
+  schema: string,
+  options?: SqlCallOptions,
+): Promise<Readonly<Record<string, string>>> {
+  const { quoted } = await engineOf(executor, options)
+  const sql = `SELECT setting_digests FROM ${quoted(schema)}.meta`
+  const [row] = (await executor.execute({ sql, repeatable: true }, options)).rows
+  return JSON.parse((row && textOrNull(row, 'setting_digests')) ?? '{}') as Record<string, string>
+}
+
 export async function readAlarmAge(executor: SqlExecutor, schema: string, options?: SqlCallOptions): Promise<number | null> {
   const { quoted } = await engineOf(executor, options)
   const sql = `SELECT backlog_age_seconds FROM ${quoted(schema)}.meta`

@@ -86,6 +86,18 @@ export async function addDestinationRow(
   await executor.execute({ sql, parameters: { name, existing: name }, repeatable: true }, options)
 }
 
+/** Replaces the digests with which a relay process compares its settings. */
+export async function recordSettingDigests(
+  executor: SqlExecutor,
+  schema: string,
+  digests: Readonly<Record<string, string>>,
+  options?: SqlCallOptions,
+): Promise<void> {
+  const { quoted } = await engineOf(executor, options)
+  const sql = `UPDATE ${quoted(schema)}.meta SET setting_digests = :digests`
+  await executor.execute({ sql, parameters: { digests: JSON.stringify(digests) }, repeatable: true }, options)
+}
+
 /** Converts a glob to a LIKE pattern. */
 function likePattern(glob: string): string {
   return glob

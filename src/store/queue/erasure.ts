@@ -2,12 +2,14 @@ import type { ErasureProgress, ErasureSelector } from '../../core/model/erasure.
 import type { SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import { executeReadCommitted } from '../postgres/read-committed.js'
+import { type ErasureBatch, type Match, type MatchedKey, readMatchedKeys, readMatches } from '../queries/erasure-matches.js'
 import { nameOfEngine } from '../shared/engine-name.js'
 import { type Erasure, runErasureStep } from '../shared/erasure-sql.js'
 import { single, text } from '../shared/row.js'
 import type { Run } from '../shared/writing-port.js'
 
 const SAMPLE_EVENTS = 10
+const MAX_GROUPS = 100
 
 /** Describes the events that an erasure would remove. */
 export interface ErasurePreview {
@@ -18,25 +20,55 @@ export interface ErasurePreview {
   readonly queued: number
   /** The ids of up to ten of them. */
   readonly sample: readonly string[]
+  /** Groups them by why they match, the most frequent reason first. Events beyond the first hundred reasons are in no group. */
+  readonly matches: readonly MatchGroup[]
+  /** Counts the other events that wait behind these, and that relays will send once these are gone. */
+  readonly unblocked: number
 }
 
-/** Counts what an erasure would remove, in as many short statements as it takes. It changes nothing. */
+/** Counts the events that match for the same reason, and names one of them. */
+interface MatchGroup extends Match {
+  readonly events: number
+}
+
+type Counts = Omit<ErasurePreview, 'matches' | 'unblocked'>
+
+/** Describes what an erasure would remove, in as many short statements as it takes. It changes nothing. */
 export async function previewErasure(executor: SqlExecutor, schema: string, selector: ErasureSelector): Promise<ErasurePreview> {
   const { operations } = await engineOf(executor)
-  let total: ErasurePreview = { events: 0, undelivered: 0, queued: 0, sample: [] }
+  let total: Counts = { events: 0, undelivered: 0, queued: 0, sample: [] }
+  const groups = new Map<string, MatchGroup>()
+  const keys = new Map<string, MatchedKey>()
   let after: string | null = null
   do {
     const { rows } = await executor.execute(operations.previewErasure(schema, JSON.stringify(selector), after))
-    const batch = JSON.parse(text(single(rows), 'batch')) as ErasurePreview & { readonly after: string | null }
+    const batch = JSON.parse(text(single(rows), 'batch')) as Counts & ErasureBatch & { readonly after: string | null }
     total = {
       events: total.events + batch.events,
       undelivered: total.undelivered + batch.undelivered,
       queued: total.queued + batch.queued,
       sample: [...total.sample, ...batch.sample].slice(0, SAMPLE_EVENTS),
     }
+    for (const match of await readMatches(executor, schema, selector, batch)) addMatch(groups, match)
+    for (const key of await readMatchedKeys(executor, schema, batch)) addKey(keys, key)
     after = batch.after
   } while (after !== null)
-  return total
+  return {
+    ...total,
+    matches: [...groups.values()].sort((a, b) => b.events - a.events),
+    unblocked: [...keys.values()].reduce((sum, key) => sum + Math.max(0, key.blockedEvents - key.matches), 0),
+  }
+}
+
+function addMatch(groups: Map<string, MatchGroup>, match: Match): void {
+  const name = JSON.stringify([match.field, match.value])
+  const group = groups.get(name) ?? { ...match, events: 0 }
+  if (group.events > 0 || groups.size < MAX_GROUPS) groups.set(name, { ...group, events: group.events + 1 })
+}
+
+function addKey(keys: Map<string, MatchedKey>, key: MatchedKey): void {
+  const { matches, blockedEvents } = keys.get(key.name) ?? { matches: 0, blockedEvents: 0 }
+  keys.set(key.name, { ...key, matches: matches + key.matches, blockedEvents: Math.max(blockedEvents, key.blockedEvents) })
 }
 
 /** Does the next step of an erasure. Repeat it with the same request until it is done. */

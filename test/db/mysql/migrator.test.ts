@@ -9,6 +9,7 @@ import { startMysql } from '../../../src/local/mysql/server.js'
 import { schemaVersion } from '../../../src/store/shared/check-schema.js'
 import { configure } from '../../../src/store/queue/configure.js'
 import { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'
+import { inspectSchema } from '../../../src/store/migrate/inspect.js'
 import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
 import { readFunctions, readInboxMigrations, readMigrations } from '../../../src/store/schema-files.js'
 import { cannotInstall } from '../../../src/store/mysql/privileges.js'
@@ -74,6 +75,18 @@ describe('a migration', () => {
     const inputs = send.mock.calls.map(([{ input }]) => input as ExecuteStatementCommandInput)
     const builds = inputs.filter(({ sql }) => sql?.includes(' ADD KEY '))
     expect(new Set(builds.map(({ continueAfterTimeout }) => continueAfterTimeout))).toEqual(new Set([true]))
+  })
+
+  it('reports a table whose collation ignores case, with a cure that works', async () => {
+    await migrate(database, within(altered))
+    await api.query(`ALTER TABLE ${altered}.writer_locks CONVERT TO CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_ai_ci`)
+    const inspect = async () => (await inspectSchema({ ...within(altered), database })).problems
+    const problems = await inspect()
+    expect(problems.map(({ problem }) => problem)).toEqual([
+      expect.stringMatching(/^table writer_locks has the collation \w+_ci/),
+    ])
+    await api.query(problems[0]!.cure)
+    expect(await inspect()).toEqual([])
   })
 
   it('rejects a file that was edited after it was applied', async () => {

@@ -298,7 +298,79 @@ describe('the search for a text', () => {
   })
 })
 
+describe('a dry run', () => {
+  const matchesOf = async (selector: ErasureSelector): Promise<string[]> =>
+    (await previewErasure(rig.executor, 'outbox', selector)).matches
+      .map((one) => `${one.events} ${one.field} ${one.value}`)
+      .sort()
+
+  test('shows the field and the whole word of each match, and nothing else of a payload', async () => {
+    const padding = 'x '.repeat(100)
+    for (const customer of ['c-1042', 'c-1042', 'C-10421']) await insert({ payload: JSON.stringify({ padding, customer }) })
+    await insert({ payload: '{"note": "for abc-1042 and Joe", "name": "Zo\\u00eb Smithers"}' })
+    await insert({ ordering_key: 'c-1042.eu' })
+    const refused = `INSERT INTO outbox.refused_rows (source, event_id, reason, payload) VALUES ('shop.outbox', $1, 'payload', $2)`
+    await rig.query(refused, [randomUUID(), 'from c-10429'])
+    await rig.query(`INSERT INTO outbox.held_rows (source, aggregate_id) VALUES ('shop.outbox', 'c-10428')`)
+    expect(await matchesOf({ containing: 'c-1042' })).toEqual([
+      '1 aggregate_id c-10428',
+      '1 customer C-10421',
+      '1 note abc-1042',
+      '1 null c-10429',
+      '1 ordering_key c-1042.eu',
+      '2 customer c-1042',
+    ])
+    expect(await matchesOf({ containing: 'Zoë Smith' })).toEqual(['1 name Zo\\u00eb Smithers'])
+    expect(await rig.query('SELECT 1 FROM outbox.audit')).toEqual([])
+  })
+
+  test('shows the types of an aggregate id, and counts the other events that the erasure unblocks', async () => {
+    await insert({ aggregate_type: 'customer', aggregate_id: '500', ordering_key: 'key' })
+    await rig.settle('a', await rig.claim('a'), failed)
+    await insert({ aggregate_type: 'order', aggregate_id: '500', ordering_key: 'key' })
+    await rig.write('Made', 'key', 2)
+    expect(await matchesOf({ aggregateId: '500' })).toEqual(['1 customer 500', '1 order 500'])
+    expect(await previewErasure(rig.executor, 'outbox', { aggregateId: '500' })).toMatchObject({ unblocked: 2 })
+    const order = { aggregateId: '500', aggregateType: 'order' }
+    expect(await previewErasure(rig.executor, 'outbox', order)).toMatchObject({ unblocked: 0 })
+  })
+})
+
+test.each([
+  ['orderingKey', 'ordering_key'],
+  ['aggregateId', 'aggregate_id'],
+])('a UUID as %s matches in lower and upper case, and another value only exactly', async (field, column) => {
+  const uuid = 'abcdef01-0000-4000-8000-000000000000'
+  for (const value of [uuid, uuid.toUpperCase()]) await insert({ [column]: value })
+  await rig.query(`INSERT INTO outbox.held_rows (source, ${column}) VALUES ('shop.outbox', $1)`, [uuid])
+  const other = await insert({ [column]: 'aB' })
+  expect(await erase({ [field]: uuid.toUpperCase() })).toMatchObject({ done: true, erased: 3 })
+  expect(await erase({ [field]: 'ab' })).toMatchObject({ erased: 0 })
+  expect(await storedIds()).toEqual([other])
+})
+
 describe('an erasure beside relays and writers', () => {
+  test('a failed head outlasts a match however far behind it that waits', async () => {
+    const person = { aggregate_id: 'jane', ordering_key: 'key' }
+    await insert({ ...person, id: 'ffffffff-0000-4000-8000-000000000000' })
+    await rig.settle('a', await rig.claim('a'), failed)
+    await rig.write('Made', 'key', 1001)
+    await insert({ ...person, event_type: 'Both' })
+    const claimed = await rig.claim('b')
+    // The search meets the head in its first batch, and the match that is in flight to "b" in a later one.
+    await rig.query(`UPDATE outbox.events SET created_at = '2020-01-01' WHERE event_type = 'Both'`)
+    const others = Array.from({ length: 249 }, () => `('${nextEventId()}', 'Unrouted', '{}', 'jane')`)
+    await rig.query(`INSERT INTO outbox.events (id, event_type, payload, aggregate_id) VALUES ${others.join(', ')}`)
+    const step = begin({ aggregateId: 'jane' })
+    expect(await step()).toMatchObject({ erased: 249, waiting: 1 })
+    // Now both are in one batch.
+    await step()
+    expect(await step()).toMatchObject({ erased: 249, waiting: 2 })
+    expect(await rig.claim('a')).toEqual([])
+    await rig.settle('b', claimed, delivered)
+    expect(await finish(step)).toMatchObject({ done: true, erased: 251 })
+  })
+
   test('the key continues, in order, after its failed head is erased', async () => {
     const [head = ''] = await rig.write('Made', 'key')
     await rig.settle('a', await rig.claim('a'), failed)

@@ -8,3 +8,6 @@ CREATE INDEX CONCURRENTLY receipts_error ON receipts (substr(error_code, 1, 100)
 
 -- The monitor tells a move that has stopped from one that takes long.
 ALTER TABLE adoption_moves ADD COLUMN progressed_at timestamptz;
+
+-- A relay process compares its file with these digests. The settings themselves are not stored, because a URL may hold a token.
+ALTER TABLE meta ADD COLUMN setting_digests text;

@@ -9,10 +9,11 @@ BEGIN
   -- key_floor.sql has the same number.
   DECLARE c_floor_slots INT DEFAULT 16384;
 
-  DECLARE v_ids, v_locks, v_queued, v_floors, v_refusers JSON;
+  DECLARE v_blockers, v_ids, v_locks, v_queued, v_floors, v_refusers JSON;
 
+  CALL find_last_blockers(p_ids, p_selector, v_blockers);
   CALL lock_erasable(p_ids, p_selector, v_ids, v_locks);
-  CALL spare_blockers(v_ids, p_selector);
+  CALL spare_blockers(v_ids, p_ids, v_blockers);
   SET p_held = JSON_LENGTH(p_ids) - COALESCE(JSON_LENGTH(v_ids), 0);
 
   SELECT

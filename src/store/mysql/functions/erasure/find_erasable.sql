@@ -16,6 +16,9 @@ BEGIN
 
   DECLARE v_by VARCHAR(20) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.by'));
   DECLARE v_value VARCHAR(255) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.value'));
+  -- Each spelling gets a search of its own, which can follow the order of an index.
+  DECLARE v_spellings JSON DEFAULT IF(v_by IN ('aggregateId', 'orderingKey'), spellings(v_value), NULL);
+  DECLARE v_spelling INT DEFAULT COALESCE(JSON_UNQUOTE(JSON_EXTRACT(p_after, '$.spelling')), 1);
   DECLARE v_type VARCHAR(255) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.aggregateType'));
   DECLARE v_after_id CHAR(36) DEFAULT COALESCE(JSON_UNQUOTE(JSON_EXTRACT(p_after, '$.id')), c_highest_id);
   DECLARE v_after_time DATETIME(3) DEFAULT COALESCE(JSON_UNQUOTE(JSON_EXTRACT(p_after, '$.at')), '9999-12-31');
@@ -71,6 +74,8 @@ BEGIN
     UNTIL v_page_size < c_batch_events OR JSON_LENGTH(p_ids) >= c_batch_events OR UTC_TIMESTAMP(6) > c_until END REPEAT;
 
   ELSE
+    SET v_value = JSON_UNQUOTE(JSON_EXTRACT(v_spellings, CONCAT('$[', v_spelling - 1, ']')));
+
     -- The text of a time has a fixed length, so the lowest of these texts is that of the last event.
     SELECT COUNT(*), JSON_ARRAYAGG(page.id), MIN(CONCAT(page.created_at, page.id))
     INTO v_page_size, p_ids, v_last
@@ -101,5 +106,8 @@ BEGIN
     SET v_after_id = SUBSTR(v_last, 24);
   END IF;
 
-  SET p_after = IF(v_page_size = c_batch_events, JSON_OBJECT('id', v_after_id, 'at', v_after_time), NULL);
+  SET p_after = CASE
+    WHEN v_page_size = c_batch_events THEN JSON_OBJECT('id', v_after_id, 'at', v_after_time, 'spelling', v_spelling)
+    WHEN v_spelling < JSON_LENGTH(v_spellings) THEN JSON_OBJECT('spelling', v_spelling + 1)
+  END;
 END

@@ -14,6 +14,7 @@ BEGIN
 
   DECLARE v_by VARCHAR(20) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.by'));
   DECLARE v_value VARCHAR(255) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.value'));
+  DECLARE v_values JSON DEFAULT spellings(v_value);
   DECLARE v_type VARCHAR(255) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.aggregateType'));
   DECLARE v_table VARCHAR(20) DEFAULT COALESCE(JSON_UNQUOTE(JSON_EXTRACT(p_after, '$.table')), 'held_rows');
   DECLARE v_after_number BIGINT DEFAULT COALESCE(JSON_UNQUOTE(JSON_EXTRACT(p_after, '$.number')), 0);
@@ -29,9 +30,9 @@ BEGIN
         CASE v_by
           WHEN 'ids' THEN page.event_id MEMBER OF (JSON_EXTRACT(p_selector, '$.ids'))
           WHEN 'orderingKey' THEN
-            COALESCE(page.ordering_key = v_value, page.source_row IS NOT NULL AND has_word(page.source_row, v_value))
+            COALESCE(page.ordering_key MEMBER OF (v_values), page.source_row IS NOT NULL AND has_word(page.source_row, v_value))
           WHEN 'aggregateId' THEN
-            COALESCE(page.aggregate_id = v_value, page.source_row IS NOT NULL AND has_word(page.source_row, v_value))
+            COALESCE(page.aggregate_id MEMBER OF (v_values), page.source_row IS NOT NULL AND has_word(page.source_row, v_value))
             AND (v_type IS NULL OR COALESCE(page.aggregate_type = v_type, page.source_row IS NOT NULL))
           ELSE mentions(
             CONCAT_WS(c_newline, page.other_columns, page.aggregate_type, page.aggregate_id, page.ordering_key), v_value

@@ -1,5 +1,6 @@
 -- Counts one batch of the events that erase() would remove. Returns the JSON text {"events", "undelivered", "queued", "sample",
--- "after"}. p_after is NULL at first, and then the "after" of the call before. That is null at the end.
+-- "ids", "refused", "held", "after"}. The last four list the batch's events and rows of adopted tables, and give its position.
+-- p_after is NULL at first, and then the "after" of the call before. That is null at the end.
 --
 -- The role outbox_eraser must not call this, because guessing texts would reveal what payloads contain.
 CREATE FUNCTION outbox.preview_erasure(p_selector LONGTEXT, p_after TEXT)
@@ -31,6 +32,9 @@ BEGIN
     )),
     'queued', COUNT((SELECT 1 FROM queue queued FORCE INDEX (queue_event) WHERE queued.event_id = event.id LIMIT 1)),
     'sample', COALESCE(JSON_EXTRACT(JSON_ARRAYAGG(event.id), '$[0 to 9]'), JSON_ARRAY()),
+    'ids', v_ids,
+    'refused', v_refused,
+    'held', v_held,
     'after', v_after
   )
   INTO v_counts

@@ -27,6 +27,7 @@ DECLARE
   v_is_swept     boolean;
   v_waiting      integer;
   v_ids          uuid[];
+  v_blockers     text[];
   v_free_ids     uuid[];
   v_erased       integer := 0;
   v_undelivered  integer := 0;
@@ -99,7 +100,8 @@ BEGIN
   END CASE;
 
   IF cardinality(v_ids) > 0 THEN
-    v_free_ids := spare_blockers(lock_erasable(v_ids), v_selector);
+    v_blockers := find_last_blockers(v_ids, v_selector);
+    v_free_ids := spare_blockers(lock_erasable(v_ids), v_ids, v_blockers);
 
     SELECT batch.erased, batch.undelivered, batch.held + cardinality(v_ids) - cardinality(v_free_ids)
     INTO v_erased, v_undelivered, v_held

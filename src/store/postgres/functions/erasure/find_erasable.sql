@@ -14,9 +14,12 @@ DECLARE
   -- A search for a text reads pages until this time, which is far from the Data API's limit whatever the size of the payloads.
   c_until        CONSTANT timestamptz := clock_timestamp() + interval '1 second';
   v_text         text := p_selector ->> 'containing';
-  v_aggregate    text := p_selector ->> 'aggregateId';
+  -- Each spelling gets a search of its own, which can follow the order of an index.
+  v_spellings    text[] := spellings(COALESCE(p_selector ->> 'aggregateId', p_selector ->> 'orderingKey'));
+  v_spelling     integer := COALESCE(CAST(p_after AS json) ->> 'spelling', '1');
+  v_aggregate    text := CASE WHEN p_selector ->> 'by' = 'aggregateId' THEN v_spellings[v_spelling] END;
   v_type         text := p_selector ->> 'aggregateType';
-  v_key          text := p_selector ->> 'orderingKey';
+  v_key          text := CASE WHEN p_selector ->> 'by' = 'orderingKey' THEN v_spellings[v_spelling] END;
   v_after_id     uuid := CAST(p_after AS json) ->> 'id';
   v_after_time   timestamptz := CAST(p_after AS json) ->> 'at';
   v_page_size    integer;
@@ -64,7 +67,8 @@ BEGIN
     FROM (
       SELECT id, created_at
       FROM events
-      WHERE (v_aggregate IS NULL OR aggregate_id = v_aggregate)
+      WHERE v_spellings[v_spelling] IS NOT NULL
+        AND (v_aggregate IS NULL OR aggregate_id = v_aggregate)
         AND (v_type IS NULL OR aggregate_type = v_type)
         AND (v_key IS NULL OR ordering_key = v_key)
         AND (v_after_id IS NULL OR (created_at, id) < (v_after_time, v_after_id))
@@ -74,6 +78,8 @@ BEGIN
   END CASE;
 
   IF v_page_size = c_batch_events THEN
-    next_after := json_build_object('id', v_after_id, 'at', v_after_time);
+    next_after := json_build_object('id', v_after_id, 'at', v_after_time, 'spelling', v_spelling);
+  ELSIF v_spelling < cardinality(v_spellings) THEN
+    next_after := json_build_object('spelling', v_spelling + 1);
   END IF;
 END $$;

@@ -26,6 +26,7 @@ DECLARE
   v_after_source text := COALESCE(CAST(p_after AS json) ->> 'source', '');
   v_after_number bigint := COALESCE(CAST(p_after AS json) ->> 'number', '0');
   v_value        text := p_selector ->> 'value';
+  v_spellings    text[] := spellings(v_value);
   v_type         text := p_selector ->> 'aggregateType';
   v_pattern      text := p_selector ->> 'pattern';
   v_numbers      bigint[] := '{}';
@@ -64,8 +65,8 @@ BEGIN
         number,
         CASE p_selector ->> 'by'
           WHEN 'ids' THEN event_id IN (SELECT CAST(jsonb_array_elements_text(p_selector -> 'ids') AS uuid))
-          WHEN 'orderingKey' THEN COALESCE(ordering_key = v_value, source_row ~* v_pattern)
-          WHEN 'aggregateId' THEN COALESCE(aggregate_id = v_value, source_row ~* v_pattern)
+          WHEN 'orderingKey' THEN COALESCE(ordering_key = ANY (v_spellings), source_row ~* v_pattern)
+          WHEN 'aggregateId' THEN COALESCE(aggregate_id = ANY (v_spellings), source_row ~* v_pattern)
             AND (v_type IS NULL OR COALESCE(aggregate_type = v_type, source_row IS NOT NULL))
           ELSE mentions(
             concat_ws(chr(10), payload, source_row, other_columns, aggregate_type, aggregate_id, ordering_key),

@@ -1,5 +1,6 @@
 -- Counts one batch of the events that erase() would remove. Returns the JSON text {"events", "undelivered", "queued", "sample",
--- "after"}. p_after is null at first, and then the "after" of the call before. That is null at the end.
+-- "ids", "refused", "held", "after"}. The last four list the batch's events and rows of adopted tables, and give its position.
+-- p_after is null at first, and then the "after" of the call before. That is null at the end.
 --
 -- The role outbox_eraser must not call this, because guessing texts would reveal what payloads contain.
 CREATE OR REPLACE FUNCTION preview_erasure(p_selector text, p_after text)
@@ -13,7 +14,9 @@ DECLARE
   v_selector jsonb := read_selector(p_selector);
   v_after    text := p_after;
   v_ids      uuid[];
-  v_adopted  integer := 0;
+  v_refused  bigint[] := '{}';
+  v_held     bigint[] := '{}';
+  v_adopted  integer;
 BEGIN
   -- The rows of adopted tables come after the last event. Only their position names a table.
   IF CAST(p_after AS json) ->> 'table' IS NULL THEN
@@ -22,10 +25,11 @@ BEGIN
     FROM find_erasable(v_selector, p_after) AS batch;
   END IF;
   IF v_after IS NULL OR CAST(p_after AS json) ->> 'table' IS NOT NULL THEN
-    SELECT cardinality(batch.refused) + cardinality(batch.held), batch.next_after
-    INTO v_adopted, v_after
+    SELECT batch.refused, batch.held, batch.next_after
+    INTO v_refused, v_held, v_after
     FROM find_erasable_rows(v_selector, v_after) AS batch;
   END IF;
+  v_adopted := cardinality(v_refused) + cardinality(v_held);
 
   RETURN (
     SELECT json_build_object(
@@ -35,6 +39,9 @@ BEGIN
       ),
       'queued', count(*) FILTER (WHERE EXISTS (SELECT FROM queue WHERE event_id = events.id OFFSET 0)),
       'sample', COALESCE((array_agg(id ORDER BY id DESC))[1 : 10], '{}'),
+      'ids', array_agg(id),
+      'refused', v_refused,
+      'held', v_held,
       'after', v_after
     )
     FROM events

@@ -1,0 +1,44 @@
+import { createHash } from 'node:crypto'
+import type { Destination, DestinationConfig } from '../destinations/kinds.js'
+
+/** Maps the path of a setting, such as `destinations.orders.url`, to a digest of its value. */
+export type SettingDigests = Readonly<Record<string, string>>
+
+/** A property is undefined if the caller does not know it. It then gets no digest, and is not compared. */
+interface DigestedSettings {
+  readonly destinations: Readonly<Record<string, Destination | DestinationConfig>>
+  readonly source: string | undefined
+  readonly retentionSeconds?: number | undefined
+  readonly failedRetentionSeconds?: number | null | undefined
+}
+
+/** This is enough to notice a mistake, and too little to identify a token. */
+const DIGEST_CHARS = 8
+
+/**
+ * Digests the settings that each relay applies for itself, although all must agree: where a message goes, its form, and when an
+ * event is deleted. The rest of an address is recorded in plain text, as the destination's target.
+ */
+export function digestSettings(settings: DigestedSettings): SettingDigests {
+  const values: (readonly [path: string, value: unknown])[] = [
+    ...Object.entries(settings.destinations).flatMap(([name, destination]) =>
+      Object.entries(comparedProperties(destination)).map(([key, value]) => [`destinations.${name}.${key}`, value] as const),
+    ),
+    ['source', settings.source],
+    ['retentionDays', settings.retentionSeconds],
+    ['failedRetentionDays', settings.failedRetentionSeconds],
+  ]
+  const digest = (entry: unknown): string =>
+    createHash('sha256').update(JSON.stringify(entry)).digest('hex').slice(0, DIGEST_CHARS)
+  return Object.fromEntries(values.filter(([, value]) => value !== undefined).map((entry) => [entry[0], digest(entry)]))
+}
+
+function comparedProperties(destination: Destination | DestinationConfig): Readonly<Record<string, unknown>> {
+  // The database has Debezium's format in plain text.
+  if (destination.type === 'debezium') return {}
+  const format = destination.format ?? 'cloudevents'
+  if (destination.type === 'rabbitmq') return { format, routingKey: destination.routingKey ?? null }
+  if (destination.type !== 'webhook' || !URL.canParse(destination.url)) return { format }
+  const { pathname, search } = new URL(destination.url)
+  return { format, url: pathname + search }
+}

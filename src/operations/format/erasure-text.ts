@@ -1,0 +1,26 @@
+import type { ErasureSelector } from '../../core/model/erasure.js'
+import type { ErasurePreview } from '../../store/queue/erasure.js'
+import { countOf } from './text.js'
+
+/** Says why a group of events matches, such as `customerId: c-10421`. */
+export function describeMatch({ field, value }: ErasurePreview['matches'][number]): string {
+  const shown = value ?? '(not shown: open the example)'
+  return field === null ? shown : `${field}: ${shown}`
+}
+
+/** Returns what the list of a dry run's matches does not show. */
+export function previewNotes({ events, matches, unblocked }: ErasurePreview): readonly string[] {
+  const unlisted = events - matches.reduce((sum, match) => sum + match.events, 0)
+  return [
+    ...(unlisted > 0 ? [`this list leaves out ${countOf(unlisted, 'event')} with other matches`] : []),
+    ...(unblocked > 0
+      ? [`the erasure unblocks ${countOf(unblocked, 'other event')} of the same ordering keys, which relays will then send`]
+      : []),
+  ]
+}
+
+/** Says that a selector has found no event, and what to try instead. */
+export function describeNoMatch({ aggregateId, orderingKey }: ErasureSelector): string {
+  if (aggregateId === undefined && orderingKey === undefined) return 'no event matches'
+  return 'no event matches. An aggregate id or ordering key must match exactly, but a search for a text ignores letter case'
+}

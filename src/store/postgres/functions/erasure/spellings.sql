@@ -1,0 +1,13 @@
+-- Returns the texts that an aggregate id or ordering key stands for. Libraries write a UUID in lower or in upper case, and mean
+-- the same. Any other value stands only for itself.
+CREATE OR REPLACE FUNCTION spellings(p_value text)
+RETURNS text[]
+LANGUAGE sql
+IMMUTABLE
+AS $$
+  SELECT CASE
+    WHEN p_value ~* '^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$'
+      THEN ARRAY(SELECT DISTINCT spelling FROM unnest(ARRAY[p_value, lower(p_value), upper(p_value)]) AS spelling ORDER BY 1)
+    ELSE ARRAY[p_value]
+  END
+$$;

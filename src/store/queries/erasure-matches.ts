@@ -1,0 +1,143 @@
+// Reads what an operator needs to judge one batch of an erasure's dry run. None of it may be logged or stored.
+import type { ErasureSelector } from '../../core/model/erasure.js'
+import type { SqlExecutor } from '../../core/ports/index.js'
+import { engineOf } from '../engine.js'
+import { readAllRows } from '../shared/large-results.js'
+import { integer, text, textOrNull } from '../shared/row.js'
+
+/** The events, refused rows and held rows of a batch, as preview_erasure.sql lists them. */
+export interface ErasureBatch {
+  readonly ids: readonly string[] | null
+  readonly refused: readonly number[] | null
+  readonly held: readonly number[] | null
+}
+
+/** Says why an event, or a row of an adopted table, matches a selector. */
+export interface Match {
+  /** The field or column in which a text was found. For any other selector it is the aggregate type. */
+  readonly field: string | null
+  /** The whole word in which a text was found, or else the aggregate id or ordering key. It is null if it cannot be shown. */
+  readonly value: string | null
+  /** The event's id, or the table and the number of a row. */
+  readonly example: string
+  readonly eventType: string | null
+}
+
+/** An excerpt has this many characters on either side of the text. */
+const MARGIN_CHARS = 80
+const SHORT_COLUMNS = ['event_type', 'aggregate_type', 'aggregate_id', 'ordering_key', 'idempotency_key']
+
+export async function readMatches(
+  executor: SqlExecutor,
+  schema: string,
+  { containing, orderingKey }: ErasureSelector,
+  { ids, refused, held }: ErasureBatch,
+): Promise<readonly Match[]> {
+  const { quoted, dialect } = await engineOf(executor)
+  const sources = [
+    { table: 'events', key: 'id', listed: ids, columns: [] },
+    { table: 'refused_rows', key: 'id', listed: refused, columns: ['source_id', 'source_row'] },
+    { table: 'held_rows', key: 'position', listed: held, columns: ['source_id', 'source_row'] },
+  ]
+  const forms = containing === undefined ? [] : [containing, escapedForm(containing)]
+  const matches: Match[] = []
+  for (const { table, key, listed, columns } of sources) {
+    if (listed === null || listed.length === 0) continue
+    const isEvents = table === 'events'
+    const sql = `SELECT
+        CONCAT(r.${key}, '') AS id,
+        LEFT(r.event_type, 255) AS event_type,
+        LEFT(r.aggregate_type, 255) AS aggregate_type,
+        ${containing === undefined ? `LEFT(r.${orderingKey === undefined ? 'aggregate_id' : 'ordering_key'}, 255)` : excerptSql(columns)} AS found
+      FROM ${quoted(schema)}.${table} r
+      WHERE ${isEvents ? dialect.isListed('r.id', ':ids') : `r.${key} IN (${listed.map(Number).join(', ')})`}
+      ORDER BY r.${key}`
+    const parameters = {
+      ...(isEvents && { ids: JSON.stringify(listed) }),
+      ...(containing !== undefined && { plain: containing, escaped: escapedForm(containing) }),
+    }
+    for (const row of await readAllRows(executor, { sql, parameters, repeatable: true }, ['id'])) {
+      const found = textOrNull(row, 'found')
+      matches.push({
+        ...(containing === undefined ? { field: textOrNull(row, 'aggregate_type'), value: found } : wordIn(found ?? '', forms)),
+        example: isEvents ? text(row, 'id') : `${table.replace('_rows', ' row')} ${text(row, 'id')}`,
+        eventType: textOrNull(row, 'event_type'),
+      })
+    }
+  }
+  return matches
+}
+
+/** Selects the surroundings of the text's first occurrence. Each column follows its name, as a field of the payload does. */
+function excerptSql(otherColumns: readonly string[]): string {
+  const named = [...SHORT_COLUMNS, ...otherColumns].map((column) => `CONCAT('"${column}":"', r.${column}, '"')`)
+  const whole = `CONCAT_WS(' ', r.payload, r.headers, ${named.join(', ')})`
+  const position = (parameter: string): string => `NULLIF(POSITION(LOWER(${parameter}) IN LOWER(${whole})), 0)`
+  const start = `GREATEST(COALESCE(${position(':plain')}, ${position(':escaped')}, 0) - ${MARGIN_CHARS}, 1)`
+  return `SUBSTRING(${whole} FROM ${start} FOR CHAR_LENGTH(LOWER(:escaped)) + ${2 * MARGIN_CHARS})`
+}
+
+/** Returns a text as the JSON encoders write it that escape everything but ASCII. */
+function escapedForm(plain: string): string {
+  const escape = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
+  return JSON.stringify(plain)
+    .slice(1, -1)
+    .replaceAll(/[^ -~]/g, escape)
+}
+
+/** Keeps only the word around the text and the name of its field, because the rest of an excerpt may be about somebody else. */
+function wordIn(excerpt: string, forms: readonly string[]): Pick<Match, 'field' | 'value'> {
+  const wanted = forms.map((form) => form.replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&')).join('|')
+  const rest = String.raw`[\p{L}\p{N}@._+-]*`
+  const found = new RegExp(`${rest}?(?:${wanted})${rest}`, 'iu').exec(excerpt)
+  if (found === null) return { field: null, value: null }
+  const field = /"([\w.-]+)\\*"\s*:[\s[\\]*(?:"[^"]*)?$/.exec(excerpt.slice(0, found.index))?.[1] ?? null
+  return { field, value: found[0] }
+}
+
+/** Describes the events of a batch that share an ordering key in one queue. */
+export interface MatchedKey {
+  /** Identifies the queue and the key. */
+  readonly name: string
+  readonly matches: number
+  /** If one of them blocks the key, this counts all of the key's events in that queue. Otherwise it is 0. */
+  readonly blockedEvents: number
+}
+
+/** spare_blockers.sql has the same definition of a blocker. */
+export async function readMatchedKeys(
+  executor: SqlExecutor,
+  schema: string,
+  { ids }: ErasureBatch,
+): Promise<readonly MatchedKey[]> {
+  if (ids === null) return []
+  const { quoted, dialect } = await engineOf(executor)
+  const sql = `SELECT
+      k.destination,
+      k.ordering_key,
+      k.matches,
+      CASE WHEN k.blockers = 0 THEN 0 ELSE (
+        SELECT COUNT(*)
+        FROM ${quoted(schema)}.queue whole
+        WHERE whole.destination = k.destination
+          AND whole.ordering_key = k.ordering_key
+      ) END AS blocked_events
+    FROM (
+      SELECT
+        q.destination,
+        q.ordering_key,
+        COUNT(*) AS matches,
+        COUNT(CASE WHEN q.failed_at IS NOT NULL OR q.tries > 0 OR q.crashes > 0 THEN 1 END) AS blockers
+      FROM ${quoted(schema)}.queue q
+      WHERE ${dialect.isListed('q.event_id', ':ids')}
+        AND q.ordering_key IS NOT NULL
+      GROUP BY q.destination, q.ordering_key
+    ) k
+    ORDER BY k.destination, k.ordering_key`
+  const statement = { sql, parameters: { ids: JSON.stringify(ids) }, repeatable: true }
+  return (await readAllRows(executor, statement, ['destination', 'ordering_key'])).map((row) => ({
+    name: JSON.stringify([text(row, 'destination'), text(row, 'ordering_key')]),
+    matches: integer(row, 'matches'),
+    blockedEvents: integer(row, 'blocked_events'),
+  }))
+}
