@@ -31,11 +31,18 @@ describe('outbox status', () => {
       'queue  5  12 minutes  0  0  ?  0  0  1  0  0  up',
     ])
     expect(lines.slice(8)).toEqual([
-      'overdue  problem: late at "queue": 5 events wait, the oldest for 12 minutes; 0 a minute are delivered and 0 written. ' +
-        'Action required: look at what the pending events wait for; to list them: outbox list --destination queue --status pending',
-      expect.stringMatching(
-        /^failed {2}problem: X at "queue": event \S+ failed .* ago; .*\. The last error: x\. Action required: .*to retry: outbox retry --id /,
-      ),
+      'overdue  problem: late at "queue"',
+      '  - 5 events wait, the oldest for 12 minutes',
+      '  - 0 a minute are delivered and 0 written',
+      '  Action required: look at what the pending events wait for',
+      '  outbox list --destination queue --status pending',
+      '',
+      'failed  problem: X at "queue"',
+      expect.stringMatching(/^ {2}- event \S+ failed .* ago$/),
+      expect.stringContaining('no other event was accepted'),
+      '  - the last error: x',
+      expect.stringMatching(/^ {2}Action required: discard it/),
+      expect.stringMatching(/^ {2}outbox discard --id /),
       '',
     ])
   })

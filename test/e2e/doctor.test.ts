@@ -56,7 +56,8 @@ describe("doctor's delivery checks", () => {
       ok: false,
       text: 'late at "queue": 2 events wait, the oldest for 12 minutes; 0 a minute are delivered and 0 written',
       heals: false,
-      help: 'look at what the pending events wait for; to list them: outbox list --destination queue --status pending',
+      help: 'look at what the pending events wait for: outbox list --destination queue --status pending',
+      lines: expect.arrayContaining(['outbox list --destination queue --status pending']) as unknown,
       diagnostic: expect.objectContaining({ cause: 'backlog-late' }) as unknown,
       events: 2,
       sinceMs: expect.any(Number) as number,
@@ -80,9 +81,9 @@ describe("doctor's delivery checks", () => {
         ok: false,
         heals: true,
         text: expect.stringMatching(
-          /^ServiceUnavailable at "queue"[^:]*: 2 events wait, the oldest for .*\. The last error: says AWS$/,
+          /^ServiceUnavailable at "queue"[^:]*: 2 events wait, the oldest for .* next probe is in \d\d seconds; the last error: says AWS$/,
         ) as string,
-        help: expect.stringMatching(/^the next probe is in \d\d seconds; to retry: outbox retry --destination queue /) as string,
+        help: 'the relays keep probing it',
         ...{ events: 2, filter: { destination: 'queue', status: 'pending' }, remedy: 'send' },
       },
     ])
@@ -112,12 +113,12 @@ describe("doctor's delivery checks", () => {
     expect(await problems()).toEqual([
       expect.stringMatching(
         `^failed: X at "queue": event ${first!.id} failed .* ago, and 1 later event of its ordering key waits behind it; ` +
-          'the rejected event has the type OrderPaid and the ordering key "k". The last error: x$',
+          'no other event was accepted .*; the last error: x$',
       ),
     ])
   })
 
-  test('report a poison event, with the commands that remove it', async () => {
+  test('report a poison event, with the command that removes it', async () => {
     await healthy()
     const [id] = await write('OrderPaid')
     await query('UPDATE outbox.queue SET crashes = 3')
@@ -127,9 +128,8 @@ describe("doctor's delivery checks", () => {
       text: `suspected poison event at "queue": 3 relays in a row crashed with event ${id} in flight`,
       heals: false,
       help:
-        `give the relay more memory; if that does not help, discard or reroute the event; ` +
-        `to discard: outbox discard --id ${id} --destination queue --reason "..."; ` +
-        `to reroute: outbox reroute --id ${id} --destination queue --to <destination> --reason "..."`,
+        'give the relay more memory. Only if it still crashes, discard the event: ' +
+        `outbox discard --id ${id} --destination queue --reason "..."`,
     })
   })
 

@@ -42,7 +42,7 @@ test('--config moves the backlog of a renamed destination, and status explains w
   expect(await query(`SELECT destination FROM outbox.queue WHERE event_type = 'Renamed'`)).toEqual([{ destination: 'invoices' }])
   await write()
   const { out } = await run('status')
-  expect(out).toMatch(/paused by a deployment[^]*former name billing.*maintenance.*outbox resume --destination invoices/)
+  expect(out).toMatch(/paused by a deployment[^]*former name billing.*maintenance[^]*outbox resume --destination invoices/)
   expect(out).toContain('outbox reroute --destination billing --to invoices')
   await query('DELETE FROM outbox.queue')
 })

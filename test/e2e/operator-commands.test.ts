@@ -17,7 +17,7 @@ test('status shows who paused a destination and why, until it is resumed', async
   expect(await claim('queue')).toEqual([])
 
   expect((await run('status')).out).toMatch(
-    /paused by an operator[^]*user\/ann .*"maintenance".*outbox resume --destination queue/,
+    /paused by an operator[^]*user\/ann .*"maintenance"[^]*outbox resume --destination queue/,
   )
   const { checks } = await json<{ checks: Check[] }>('status')
   expect(checks.find(({ name }) => name === 'destinations')?.diagnostic).toMatchObject({

@@ -5,7 +5,7 @@ import type { SqlDatabase } from '../../core/ports/index.js'
 import { queueLostEvents } from '../../operations/actions/lost-events.js'
 import { checkAdoptions } from '../../operations/adopt/check.js'
 import { checkHealth } from '../../operations/diagnostics/health.js'
-import { checkLine, type Check } from '../../operations/format/checks.js'
+import { checkFields, type Check } from '../../operations/format/checks.js'
 import { describeHealth, erroredCheck } from '../../operations/format/health-checks.js'
 import { readActor } from './actor.js'
 import { examples, jsonFlag, type CommandContext, withDatabase } from './command.js'
@@ -42,7 +42,7 @@ export function doctorCommand({ terminal, finish }: CommandContext): Command {
       const checks = await withProgress(terminal, 'checking', () => collectChecks(options, terminal))
       const ok = checks.every((check) => check.ok)
       if (options.json === true) writeJson(terminal, { ok, checks })
-      else terminal.out(`${fieldLines(checks.map((check) => [check.name, checkLine(check)])).join('\n')}\n`)
+      else terminal.out(`${fieldLines(checks.flatMap(checkFields)).join('\n')}\n`)
       if (!ok) finish(exitCode.failed)
     })
 }

@@ -4,7 +4,7 @@ import { areCountsLimited, type Backlog, describePause, maxCountedEvents } from 
 import { type DeliveryState, readDeliveryState } from '../../operations/diagnostics/delivery-state.js'
 import { findVersionProblem } from '../../operations/diagnostics/schema-version.js'
 import { throughputOf } from '../../operations/diagnostics/throughput.js'
-import { checkDeliveries, checkLine } from '../../operations/format/checks.js'
+import { checkDeliveries, checkFields } from '../../operations/format/checks.js'
 import { printable } from '../../operations/format/escape.js'
 import { timeLeft } from '../../operations/format/text.js'
 import { readMeta } from '../../store/queries/meta.js'
@@ -49,14 +49,15 @@ export function statusCommand({ terminal, finish }: CommandContext): Command {
       if (options.json === true) writeJson(terminal, { schema, ...meta, problem, ...state, checks })
       else {
         const outbox = `${schemaText(schema, name)}, version ${meta.schemaVersion}, installation ${installation}`
-        const [relay, cleanup, ...others] = checks
-        const heartbeats = [relay, cleanup].map((check): [string, string] => [
-          check?.name ?? '',
-          check === undefined ? '' : checkLine(check),
-        ])
-        const problems = others.filter((check) => !check.ok).map((check): [string, string] => [check.name, checkLine(check)])
-        const lines = [...fieldLines([['outbox', outbox], ...heartbeats]), '', ...destinationLines(state)]
-        terminal.out([...lines, ...(problems.length === 0 ? [] : ['', ...fieldLines(problems)]), ''].join('\n'))
+        const heartbeats = checks.filter(({ name, ok }) => ok && (name === 'relay' || name === 'cleanup')).flatMap(checkFields)
+        const problems = checks.filter(({ ok }) => !ok).flatMap((check) => [['', ''] as const, ...checkFields(check)])
+        const lines = [
+          ...fieldLines([['outbox', outbox], ...heartbeats]),
+          '',
+          ...destinationLines(state),
+          ...fieldLines(problems),
+        ]
+        terminal.out(`${lines.join('\n')}\n`)
       }
       if (areCountsLimited(state.destinations))
         terminal.err(

@@ -48,6 +48,7 @@ const ADVICE = {
   KafkaUnavailable: {
     kind: 'other',
     advice: "check that the relay can reach every broker's advertised address, and that tls and auth match the port",
+    ifOthersAccepted: "bring back the broker that leads these events' partitions, or make its advertised address reachable",
   },
   KafkaTlsFailed: {
     kind: 'configuration',

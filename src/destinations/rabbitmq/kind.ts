@@ -70,7 +70,11 @@ const ADVICE = {
   RabbitMQNack: { kind: 'throttling', advice: 'look for a bound queue that is full or has lost its quorum' },
   RabbitMQBlocked: { kind: 'throttling', advice: "clear the broker's memory or disk alarm" },
   RabbitMQExchangeNotFound: { kind: 'not-found', advice: "declare the exchange, or correct the destination's exchange" },
-  RabbitMQAccessRefused: { kind: 'permission', advice: "grant the relay's RabbitMQ user write permission on the exchange" },
+  RabbitMQAccessRefused: {
+    kind: 'permission',
+    advice: "grant the relay's RabbitMQ user write permission on the exchange",
+    ifOthersAccepted: "grant the relay's RabbitMQ user the topic permission for these events' routing keys",
+  },
   RabbitMQLoginRefused: {
     kind: 'permission',
     advice: "correct the username and password in the destination's secret. A certificate alone needs the mechanism EXTERNAL",
@@ -89,7 +93,11 @@ const ADVICE = {
     advice: "set the destination's requestsInFlight below the broker's channel_max",
   },
   RabbitMQClientMissing: { kind: 'configuration', advice: 'run npm install amqplib, and restart the relay' },
-  RabbitMQUnavailable: { kind: 'other', advice: 'check that the broker is running, and that the relay can reach its port' },
+  RabbitMQUnavailable: {
+    kind: 'other',
+    advice: 'check that the broker is running, and that the relay can reach its port',
+    ifOthersAccepted: 'look for a queue that these events are routed to and that does not confirm them',
+  },
 } as const satisfies Record<string, ErrorAdvice>
 
 export type RabbitmqErrorCode = keyof typeof ADVICE

@@ -49,6 +49,8 @@ export interface ErrorAdvice {
   readonly kind: 'permission' | 'not-found' | 'configuration' | 'throttling' | 'other'
   /** What to do, starting in lower case and without a final period. */
   readonly advice: string
+  /** Replaces `advice` while the destination accepts other events, which rules out a wrong address or secret, for example. */
+  readonly ifOthersAccepted?: string | undefined
 }
 
 /** Adds an emulated resource to the local stack. It takes its name from the ARN, or else from the destination. */

@@ -68,26 +68,50 @@ const checkedSchema = schema
 
 export type WebhookDestination = Readonly<z.output<typeof schema>>
 
+const FIX_ENDPOINT = 'fix the error that the endpoint logs for these events (their ids are in the header webhook-id)'
+const FIX_HANG = 'fix what keeps the endpoint from responding to these events (their ids are in the header webhook-id)'
+
 /** The first pattern that matches an error code applies. */
-const ADVICE: readonly (readonly [RegExp, ErrorAdvice['kind'], string])[] = [
+const ADVICE: readonly (readonly [code: RegExp, kind: ErrorAdvice['kind'], advice: string, ifOthersAccepted?: string])[] = [
   [
     /^RetryAfter$/,
     'throttling',
-    "wait for the time that the endpoint asked for. If this recurs, set the destination's maxPerSecond",
+    'wait for the time that the endpoint asked for. If this recurs, ask its owner for a higher rate limit',
   ],
-  [/^Webhook3\d\d$/, 'configuration', "set the destination's url to the final address, because redirects are not followed"],
-  [/^Webhook400$/, 'other', "give the endpoint the relay's signing secret, or fix the error that it logs for the event's id"],
-  [/^Webhook40[13]$/, 'permission', 'check that the relay and the endpoint have the same secret, and that their clocks agree'],
-  [/^Webhook410$/, 'not-found', 'remove the destination, or correct its url and end the backoff with outbox retry'],
+  [
+    /^Webhook3\d\d$/,
+    'configuration',
+    "set the destination's url to the final address, because redirects are not followed",
+    FIX_ENDPOINT,
+  ],
+  [
+    /^Webhook400$/,
+    'other',
+    "check that the endpoint has the relay's signing secret, because many answer a wrong signature with 400",
+    FIX_ENDPOINT,
+  ],
+  [
+    /^Webhook40[13]$/,
+    'permission',
+    'check that the relay and the endpoint have the same secret, and that their clocks agree',
+    FIX_ENDPOINT,
+  ],
   [/^Webhook(407|ProxyFailed)$/, 'other', 'check the address and the login of the proxy, and that it allows the endpoint'],
-  [/^Webhook(404|405)$/, 'not-found', "correct the destination's url, or remove the destination if the endpoint is gone"],
+  [
+    /^Webhook(404|405|410)$/,
+    'not-found',
+    "correct the destination's url, or remove the destination if the endpoint is gone",
+    FIX_ENDPOINT,
+  ],
   [/^Webhook413$/, 'configuration', "raise the endpoint's limit on the size of a request"],
-  [/^Webhook429$/, 'throttling', "set the destination's maxPerSecond, or ask the endpoint's owner for a higher rate limit"],
-  [/^Webhook\d{3}$/, 'other', 'fix the error that the endpoint logs for the event (its id is in the header webhook-id)'],
+  [/^Webhook429$/, 'throttling', "ask the endpoint's owner for a higher rate limit"],
+  [/^Webhook50[234]$/, 'other', 'bring the endpoint back', FIX_ENDPOINT],
+  [/^Webhook\d{3}$/, 'other', 'fix the error that the endpoint logs', FIX_ENDPOINT],
   [
     /^WebhookTimeout$/,
     'other',
-    "check that the relay can reach the endpoint. If it is slow, raise the destination's requestTimeoutMs",
+    "check that the relay can reach the endpoint. If it is only slow, raise the destination's requestTimeoutMs",
+    FIX_HANG,
   ],
   [
     /^WebhookTlsFailed$/,
@@ -98,6 +122,7 @@ const ADVICE: readonly (readonly [RegExp, ErrorAdvice['kind'], string])[] = [
     /^WebhookUnavailable$/,
     'other',
     'check that the endpoint is running, and that the relay can reach it. Behind a proxy, set useEnvProxy',
+    FIX_HANG,
   ],
 ]
 
@@ -111,6 +136,6 @@ export const webhook = defineKind({
   target: ({ url }) => (URL.canParse(url) ? new URL(url).origin : 'webhook'),
   advise(code) {
     const found = ADVICE.find(([pattern]) => pattern.test(code))
-    return found === undefined ? undefined : { kind: found[1], advice: found[2] }
+    return found === undefined ? undefined : { kind: found[1], advice: found[2], ifOthersAccepted: found[3] }
   },
 })

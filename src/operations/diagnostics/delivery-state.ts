@@ -14,6 +14,7 @@ import { readTraffic, type Traffic } from '../../store/queries/traffic.js'
 import { readAlarmAge } from '../../store/queries/recorded-routing.js'
 import { createOutboxStore } from '../../store/queue/outbox-store.js'
 import { type OperatorPause, readOperatorPauses } from '../../store/queue/pause.js'
+import { type Contrast, readContrasts } from './contrast.js'
 import { isSchemaCurrent } from './schema-version.js'
 
 /** Holds everything that the delivery diagnostics read from the database. */
@@ -25,6 +26,8 @@ export interface DeliveryState {
   readonly pauses: readonly OperatorPause[]
   readonly life: Readonly<Record<Pass['kind'], Heartbeats>>
   readonly causes: readonly Cause[]
+  /** Compares the rejected events of the largest causes with accepted ones. This is present only if there are any. */
+  readonly contrasts?: readonly Contrast[]
   readonly traffic: Traffic
   /** The threshold of the backlog age alarm. It is null if no deployment has recorded one. */
   readonly alarmAgeSeconds: number | null
@@ -58,6 +61,8 @@ export async function readDeliveryState(database: SqlDatabase, schema: string): 
   const logProblems = isCurrent && destinations.some(usesDebezium) ? await store.logProblems().catch(nullIfUnreadable) : null
   const lost = isCurrent ? await store.findLostEvents().catch(nullIfUnreadable) : null
   const unsent = isCurrent ? await store.countUnsentRows().catch(nullIfUnreadable) : null
+  const causes = isAnythingWrong ? await readCauses(database, schema) : []
+  const contrasts = await readContrasts(database, schema, causes).catch(nullIfUnreadable)
   return {
     destinations,
     ...(logProblems && { logProblems }),
@@ -66,7 +71,8 @@ export async function readDeliveryState(database: SqlDatabase, schema: string): 
     ...(unsent && unsent.held > 0 && { heldRows: unsent.held }),
     ...(replicationSlot && { replicationSlot }),
     pauses: isAnyPaused ? await readOperatorPauses(database, schema) : [],
-    causes: isAnythingWrong ? await readCauses(database, schema) : [],
+    causes,
+    ...(contrasts !== null && contrasts.length > 0 && { contrasts }),
     traffic: await readTraffic(database, schema),
     alarmAgeSeconds: await readAlarmAge(database, schema).catch(nullIfUnreadable),
     paces: (await readPaces(database, schema).catch(nullIfUnreadable)) ?? [],

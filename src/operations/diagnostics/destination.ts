@@ -1,37 +1,31 @@
 import { nearest } from '../../config/nearest.js'
 import type { Backlog } from '../../core/model/backlog.js'
 import { parseRecordedTarget } from '../../core/model/former-name.js'
-import { gaveUp } from '../../core/model/retry-policy.js'
-import { adviseOnError } from '../../destinations/kinds.js'
-import { isAccessDenied, isConfiguration, isMissing, isThrottling, plainCode } from '../../destinations/shared/fault-codes.js'
 import type { Cause } from '../../store/queries/causes.js'
-import type { ActionName, EventFilter } from '../../store/shared/engine-port.js'
-import type { ActionIntent } from '../actions/catalogue.js'
+import { doMostRequestsFail, findBottleneck } from './bottleneck.js'
+import type { Contrast } from './contrast.js'
 import type { DeliveryState } from './delivery-state.js'
-import type { AffectedEvents, BlockingEvents, DeliveryError, Diagnostic, Bottleneck } from './diagnostic.js'
+import type { Diagnostic } from './diagnostic.js'
+import { actionsOn, affectedBy, classifyError, diagnoseFailed, diagnoseRetrying, type Rejections } from './rejections.js'
 import { sharedTraitsOf } from './shared-traits.js'
-import { isGrowing, isLevel, throughputOf, hotKey, type Throughput } from './throughput.js'
+import { isGrowing, throughputOf } from './throughput.js'
 
-/** Lists what is wrong at one destination. */
+type BacklogDiagnostic = Extract<Diagnostic, { readonly cause: 'backlog-late' | 'backlog-growing' }>
+
+/** A destination that backs off may only be rejecting certain events, if it has accepted others this recently. */
+const RECENTLY_MS = 60_000
+
+/** Lists what is wrong at one destination, with one diagnostic for each incident. */
 export function diagnoseDestination(backlog: Backlog, state: DeliveryState): readonly Diagnostic[] {
-  const causes = state.causes.filter(({ destination }) => destination === backlog.destination)
-  if (!backlog.configured) return diagnoseUnrouted(backlog, causes, state)
-  return [
-    ...diagnoseWaiting(backlog, causes, state),
-    ...causes
-      .filter((cause) => !isWaiting(cause))
-      .map((cause) => (cause.failed ? diagnoseFailed(cause, backlog.target) : diagnosePoison(cause))),
-  ]
+  const all = state.causes.filter(({ destination }) => destination === backlog.destination)
+  if (!backlog.configured) return diagnoseUnrouted(backlog, all, state)
+  const causes = all.filter((cause) => cause.failed || !cause.suspected)
+  const poison = all.filter((cause) => !causes.includes(cause)).map(diagnosePoison)
+  return [...diagnoseByMode(backlog, causes, state), ...poison]
 }
 
 export function isWaiting(cause: Cause): boolean {
   return !cause.failed && !cause.suspected
-}
-
-/** Adds up the events of these causes and those behind them. */
-export function affectedBy(causes: readonly Cause[]): AffectedEvents | null {
-  const events = causes.reduce((sum, cause) => sum + cause.events + cause.behind, 0)
-  return events === 0 ? null : { events, sinceMs: Math.min(...causes.map(({ oldestMs }) => oldestMs)) }
 }
 
 function diagnoseUnrouted(
@@ -57,41 +51,118 @@ function diagnoseUnrouted(
   ]
 }
 
-/** While a destination is paused or down, all of its waiting events have that one cause. */
-function diagnoseWaiting(backlog: Backlog, allCauses: readonly Cause[], state: DeliveryState): readonly Diagnostic[] {
-  const { destination, target, paused } = backlog
-  const causes = allCauses.filter(isWaiting)
-  const common = { destination, affected: affectedBy(causes), filter: { destination, status: 'pending' } } as const
+/**
+ * `pauses` and `paused` both come from `destination_mode()`. Unless the mode is `up`, all waiting events have that one cause,
+ * and so have those that failed with the same error.
+ */
+function diagnoseByMode(backlog: Backlog, causes: readonly Cause[], state: DeliveryState): readonly Diagnostic[] {
+  const { destination, paused } = backlog
+  const waiting = causes.filter(isWaiting)
+  const failuresBesides = (covered: readonly Cause[]): readonly Diagnostic[] =>
+    causes
+      .filter((cause) => !covered.includes(cause))
+      .map((failed) => diagnoseFailed(failed, { ...evidenceFor(backlog, failed.errorCode, state), failed }))
+
   const pause = state.pauses.find((one) => one.destination === destination)
   if (pause !== undefined) {
+    const common = { affected: affectedBy(waiting), filter: { destination, status: 'pending' } } as const
     const actions = [{ action: 'resume', filter: { destination } }] as const
-    return [{ cause: 'destination-paused', ...common, ...pause, heals: false, actions }]
+    return [{ cause: 'destination-paused', ...common, ...pause, heals: false, actions }, ...failuresBesides(waiting)]
   }
+  if (paused === null) return diagnoseUp(backlog, causes, state)
+  const covered = causes.filter((cause) => isWaiting(cause) || cause.errorCode === paused.errorCode)
+  return [diagnoseDown({ ...backlog, paused }, covered, state), ...failuresBesides(covered)]
+}
 
-  const { lateSeconds, alarmSeconds } = ageLimits(state)
-  const ageOf = ({ oldestMs }: Cause): number => (state.nowMs - oldestMs) / 1000
-  const isOverdue = Math.max(backlog.ageSeconds, ...causes.map(ageOf)) >= alarmSeconds
-  if (paused !== null) {
-    const error = classifyError(paused.errorCode, paused.error, target)
-    const heals = !isOverdue && (error.kind === 'throttling' || error.kind === 'other')
-    const rejectsAll = state.paces.some((one) => one.destination === destination && one.rejectsAll)
-    const finding = { target, error, retryInSeconds: paused.seconds, rejectsAll, shared: sharedTraitsOf(causes) }
-    // The status keeps events that are scheduled for later out of the retry.
-    return [{ cause: 'destination-down', ...common, ...finding, heals, actions: actionsOn(common.filter, ['send']) }]
+function diagnoseDown(
+  backlog: Backlog & { readonly paused: NonNullable<Backlog['paused']> },
+  causes: readonly Cause[],
+  state: DeliveryState,
+): Diagnostic {
+  const { destination, target, paused } = backlog
+  const shared = sharedTraitsOf(causes)
+  const { contrast: compared } = evidenceFor(backlog, shared?.errorCode ?? null, state)
+  const isSelective = (one: Contrast): boolean =>
+    (one.isInterleaved || one.traits.length > 0) && (one.lastAcceptedMs ?? 0) > state.nowMs - RECENTLY_MS
+  const acceptsOthers = compared !== null && isSelective(compared)
+  const error = classifyError(paused.errorCode, paused.error, { target, acceptsOthers })
+  const contrast = acceptsOthers && error.kind !== 'throttling' ? compared : null
+  const rejectsAll = state.paces.some((one) => one.destination === destination && one.rejectsAll)
+  const failed = causes.reduce((sum, cause) => sum + (cause.failed ? cause.events : 0), 0)
+  const hasFailed = causes.some((cause) => cause.failed)
+  const heals = !hasFailed && !isOverdue(backlog, causes, state) && (error.kind === 'throttling' || error.kind === 'other')
+
+  // The status keeps events that are scheduled for later out of the retry. A retry would end a backoff, but not the throttling.
+  const filter = { destination, status: 'pending' } as const
+  const actions = hasFailed
+    ? actionsOn({ destination, status: 'failed', errorCode: error.code }, ['redrive'])
+    : actionsOn(filter, error.kind === 'throttling' ? [] : ['send'])
+  const finding = { destination, target, error, retryInSeconds: paused.seconds, rejectsAll, shared, contrast, failed }
+  return {
+    cause: 'destination-down',
+    ...finding,
+    affected: affectedBy(causes),
+    filter: actions[0]?.filter ?? filter,
+    heals,
+    actions,
   }
+}
+
+/** At a destination that is up, each error code is an incident. So is a backlog of untried events that none of them explains. */
+function diagnoseUp(backlog: Backlog, causes: readonly Cause[], state: DeliveryState): readonly Diagnostic[] {
+  const { lateSeconds } = ageLimits(state)
+  const isLate = ({ oldestMs }: Cause): boolean => (state.nowMs - oldestMs) / 1000 >= lateSeconds
+  const overdue = { isOverdue: isOverdue(backlog, causes, state) }
 
   // A retry resets the age of a key's first event, so the oldest event may be one that waits behind a young cause.
-  const hasOldCause = allCauses.some((cause) => (isWaiting(cause) ? ageOf(cause) >= lateSeconds : cause.behind > 0))
+  const hasOldCause = state.causes.some(
+    (cause) => cause.destination === backlog.destination && (isWaiting(cause) ? isLate(cause) : cause.behind > 0),
+  )
   const oldestMs = state.nowMs - 1000 * backlog.ageSeconds
-  const aged = hasOldCause ? causes : causes.map((cause) => (cause.behind > 0 ? { ...cause, oldestMs } : cause))
-  const isRejecting = causes.some(({ errorCode }) => errorCode !== null)
-  return aged
-    .filter((cause) => ageOf(cause) >= lateSeconds)
-    .map((cause) =>
-      cause.errorCode === null
-        ? diagnoseBacklog(cause, { isOverdue, isRejecting }, state)
-        : diagnoseRetrying(cause, classifyError(cause.errorCode, cause.error, target), { isOverdue }),
-    )
+  const waiting = causes.filter(isWaiting).map((cause) => (!hasOldCause && cause.behind > 0 ? { ...cause, oldestMs } : cause))
+  const retried = waiting.filter(({ errorCode }) => errorCode !== null)
+  const untried = waiting.find((cause) => cause.errorCode === null && isLate(cause))
+
+  const late = untried && diagnoseBacklog(untried, overdue, state)
+  const culprit = late && retried.find((cause) => explainsBacklog(cause, late, backlog))
+  const rejectionsOf = (errorCode: string | null): Rejections => {
+    const pending = retried.find((cause) => cause.errorCode === errorCode)
+    const bottleneck =
+      late?.bottleneck?.kind === 'destination' && doMostRequestsFail(late.bottleneck) ? late.bottleneck : undefined
+    const delayed = untried && culprit && culprit === pending && { delayed: { cause: untried, bottleneck } }
+    return { ...evidenceFor(backlog, errorCode, state), pending, ...delayed }
+  }
+  const failures = causes.filter(({ failed }) => failed)
+  // An event that has failed after crashes is a cause of its own, and must not count the pending events once more.
+  const leadOf = (code: string | null): Cause | undefined => failures.find(({ errorCode }) => errorCode === code)
+  return [
+    ...(late && !culprit ? [late] : []),
+    ...retried
+      .filter((cause) => leadOf(cause.errorCode) === undefined && (isLate(cause) || cause === culprit))
+      .map((pending) => diagnoseRetrying(pending, rejectionsOf(pending.errorCode), overdue)),
+    ...failures.map((failed) => {
+      const { errorCode } = failed
+      const others = leadOf(errorCode) === failed ? rejectionsOf(errorCode) : evidenceFor(backlog, errorCode, state)
+      return diagnoseFailed(failed, { ...others, failed })
+    }),
+  ]
+}
+
+/** Rejections delay other events if they throttle the relay, take most of its time, or are all that it gets. */
+function explainsBacklog(retried: Cause, { bottleneck, throughput }: BacklogDiagnostic, { target }: Backlog): boolean {
+  const { kind } = classifyError(retried.errorCode ?? '', null, { target, acceptsOthers: false })
+  return kind === 'throttling' || throughput?.delivered === 0 || (bottleneck !== undefined && doMostRequestsFail(bottleneck))
+}
+
+function evidenceFor({ destination, target }: Backlog, errorCode: string | null, { contrasts = [] }: DeliveryState): Rejections {
+  return { target, contrast: contrasts.find((one) => one.destination === destination && one.errorCode === errorCode) ?? null }
+}
+
+/** Tells whether a backlog is older than its alarm allows. */
+function isOverdue({ ageSeconds }: Backlog, causes: readonly Cause[], state: DeliveryState): boolean {
+  const ages = causes.filter(isWaiting).map(({ oldestMs }) => (state.nowMs - oldestMs) / 1000)
+  const { alarmSeconds } = ageLimits(state)
+  return Math.max(ageSeconds, ...ages) >= alarmSeconds
 }
 
 /** Returns the age from which waiting events are reported, and the age that their alarm allows. */
@@ -103,100 +174,22 @@ function ageLimits({ life, alarmAgeSeconds }: DeliveryState): { readonly lateSec
   return { lateSeconds: Math.min(defaultSeconds, alarmSeconds), alarmSeconds }
 }
 
-function diagnoseBacklog(
-  cause: Cause,
-  { isOverdue, isRejecting }: { readonly isOverdue: boolean; readonly isRejecting: boolean },
-  state: DeliveryState,
-): Diagnostic {
+function diagnoseBacklog(cause: Cause, overdue: { readonly isOverdue: boolean }, state: DeliveryState): BacklogDiagnostic {
   const { destination } = cause
   const common = { destination, affected: affectedBy([cause]), filter: { destination, status: 'pending' }, actions: [] } as const
   const traffic = state.traffic.destinations.find((one) => one.destination === destination)
   const waiting = { due: cause.events + cause.behind, ageSeconds: (state.nowMs - cause.oldestMs) / 1000 }
   const throughput = traffic === undefined ? null : throughputOf(traffic, waiting)
-  const late = { cause: 'backlog-late', ...common, throughput, heals: !isOverdue } as const
-  // More capacity does not help a destination that rejects events.
-  if (throughput === null || isRejecting) return late
+  const late = { cause: 'backlog-late', ...common, throughput, heals: !overdue.isOverdue } as const
+  if (throughput === null) return late
   const bottleneck = findBottleneck(cause, throughput, state)
   if (isGrowing(throughput)) return { cause: 'backlog-growing', ...common, throughput, bottleneck, heals: false }
-  return throughput.secondsLeft || isLevel(throughput) ? { ...late, bottleneck } : late
-}
-
-function diagnoseRetrying(cause: Cause, error: DeliveryError, { isOverdue }: { readonly isOverdue: boolean }): Diagnostic {
-  const { destination, events, behind, id } = cause
-  const filter: EventFilter =
-    events <= 1 ? { ids: [id], destination, status: 'pending' } : { destination, status: 'pending', errorCode: error.code }
-  const heals = !isOverdue && (error.kind === 'throttling' || (error.kind === 'other' && behind === 0))
-  // An earlier retry would only be throttled again.
-  const isRetryUseful = !heals && error.kind !== 'throttling'
-  const actions = isRetryUseful ? actionsOn(filter, error.kind === 'other' ? ['send', 'discard'] : ['send']) : []
-  return { cause: 'events-retrying', ...blockingEvents(cause), error, shared: sharedTraitsOf([cause]), heals, filter, actions }
-}
-
-function diagnoseFailed(cause: Cause, target: string | null): Diagnostic {
-  const { destination, errorCode, events, behind, id } = cause
-  const filter: EventFilter =
-    events <= 1 ? { ids: [id], destination } : { destination, status: 'failed', errorCode: errorCode ?? undefined }
-  const error = classifyError(errorCode ?? 'Failure', cause.error, target)
-  const unsendable = isUnsendable(error)
-  // A release is never the first choice, because it gives up the order of the key.
-  const release = behind === 0 ? [] : (['release'] as const)
-  const actions = actionsOn(filter, unsendable ? ['discard', 'reroute', ...release, 'redrive'] : ['redrive', ...release])
-  const finding = { ...blockingEvents(cause), error, unsendable, shared: sharedTraitsOf([cause]) }
-  return { cause: 'events-failed', ...finding, heals: false, filter, actions }
+  return throughput.delivered > 0 ? { ...late, bottleneck } : late
 }
 
 function diagnosePoison(cause: Cause): Diagnostic {
-  const filter = { ids: [cause.id], destination: cause.destination }
-  const actions = actionsOn(filter, ['discard', 'reroute'])
-  return { cause: 'poison-event', ...blockingEvents(cause), crashes: cause.crashes, heals: false, filter, actions }
-}
-
-function blockingEvents(cause: Cause): BlockingEvents & Pick<Diagnostic, 'affected'> {
-  const { destination, events: count, id: eventId, behind: blocked } = cause
-  return { destination, count, eventId, blocked, affected: affectedBy([cause]) }
-}
-
-function actionsOn(filter: EventFilter, names: readonly ActionName[]): readonly ActionIntent[] {
-  return names.map((action) => ({ action, filter }))
-}
-
-/** From this request latency on, the destination limits the rate, and not the relay's CPU. */
-const slowRequestMs = 500
-/** The gaps between relay passes keep the rate below `maxPerSecond`, so this share of it counts as reaching it. */
-const shareOfRateLimit = 0.5
-
-/** Finds out what limits the rate at which the events of a cause are delivered. */
-function findBottleneck(cause: Cause, throughput: Throughput, { traffic, life, paces }: DeliveryState): Bottleneck {
-  const { destination, oldestMs, events, behind } = cause
-  const maxPerSecond = paces.find((one) => one.destination === destination)?.maxPerSecond ?? null
-  const rateLimit = maxPerSecond === null ? null : ({ kind: 'rate-limit', maxPerSecond } as const)
-  const maxPerMinute = 60 * (maxPerSecond ?? Infinity)
-  const isAtLimit = throughput.delivered >= shareOfRateLimit * maxPerMinute || throughput.written > maxPerMinute
-  if (rateLimit !== null && isAtLimit) return rateLimit
-
-  // Recent traffic counts all destinations, so it can hide a backlog that waits behind a single event.
-  const orderingKey = events === 1 && behind > 0 ? cause.orderingKey : hotKey(traffic)
-  if (orderingKey !== null) return { kind: 'hot-key', orderingKey }
-
-  const { ended } = life.relay
-  // A pass that ended before the backlog began says nothing about its cause.
-  const requestMs = ended !== null && ended.atMs > oldestMs ? ended.totals[`requestMs:${destination}`] : undefined
-  if (typeof requestMs !== 'number') return rateLimit ?? { kind: 'unknown' }
-  return { kind: requestMs >= slowRequestMs ? 'destination' : 'relay', requestMs }
-}
-
-/** Finds out what kind of error a destination has returned, and what its kind of destination advises. */
-function classifyError(code: string, message: string | null, target: string | null): DeliveryError {
-  const advice = adviseOnError(code, target)
-  if (advice !== undefined) return { code, message, ...advice }
-  const plain = plainCode(code)
-  if (isAccessDenied(plain)) return { code, message, kind: 'permission' }
-  if (isMissing(plain) || plain === 'DestinationMissing') return { code, message, kind: 'not-found' }
-  if (isConfiguration(plain)) return { code, message, kind: 'configuration' }
-  return { code, message, kind: isThrottling(plain) ? 'throttling' : 'other' }
-}
-
-/** Tells whether an event failed because it is invalid for its destination, so that a retry would fail in the same way. */
-function isUnsendable({ kind, message }: DeliveryError): boolean {
-  return (kind === 'other' || kind === 'configuration') && !gaveUp(message ?? '')
+  const { destination, events: count, id: eventId, behind: blocked, crashes } = cause
+  const filter = { ids: [eventId], destination }
+  const finding = { destination, count, eventId, blocked, crashes, affected: affectedBy([cause]) }
+  return { cause: 'poison-event', ...finding, heals: false, filter, actions: actionsOn(filter, ['discard', 'reroute']) }
 }

@@ -1,12 +1,11 @@
-// These diagnostics are about events that no backlog shows, because they are in no queue.
-
 import { maxSlotLagBytes, type ReplicationSlot } from '../../core/model/debezium.js'
 import { MAX_RESTARTS } from '../../core/model/invocation.js'
 import type { Heartbeats } from '../../store/queries/heartbeats.js'
 import { MAX_COUNTED_ROWS } from '../../store/queries/refused-rows.js'
 import type { DeliveryState } from './delivery-state.js'
-import { affectedBy, diagnoseDestination, isWaiting } from './destination.js'
+import { diagnoseDestination, isWaiting } from './destination.js'
 import type { Diagnostic } from './diagnostic.js'
+import { affectedBy } from './rejections.js'
 
 /** Lists what is wrong with deliveries: one diagnostic for each cause, however many events it holds up. */
 export function diagnose(state: DeliveryState): readonly Diagnostic[] {
@@ -26,7 +25,7 @@ export function diagnose(state: DeliveryState): readonly Diagnostic[] {
       // Without a working relay, a backlog is a symptom and not a cause.
       .filter(({ cause }) => relay === null || (cause !== 'backlog-late' && cause !== 'backlog-growing')),
   ].filter((diagnostic) => diagnostic !== null)
-  return explainStall(found, state)
+  return explainSlowClaims(explainStall(found, state))
 }
 
 function diagnoseRestarts({ scaling }: DeliveryState): Diagnostic | null {
@@ -91,6 +90,20 @@ function markIfStalled(diagnostic: Diagnostic, { traffic }: DeliveryState): Diag
   if (diagnostic.cause !== 'backlog-growing') return diagnostic
   const isDelivering = traffic.destinations.some(({ deliveredByMinute }) => (deliveredByMinute.at(-1) ?? 0) > 0)
   return isDelivering ? diagnostic : { ...diagnostic, bottleneck: { kind: 'stalled' } }
+}
+
+/** A backlog that waits for the database is a symptom of a long transaction, if there is one. More relays would not help it. */
+function explainSlowClaims(diagnostics: readonly Diagnostic[]): readonly Diagnostic[] {
+  const symptoms = diagnostics.filter((one) => 'bottleneck' in one && one.bottleneck?.kind === 'database')
+  const backlogs = symptoms.flatMap(({ affected }) => affected ?? [])
+  if (backlogs.length === 0 || !diagnostics.some(({ cause }) => cause === 'horizon-held')) return diagnostics
+  const affected = {
+    events: backlogs.reduce((sum, { events }) => sum + events, 0),
+    sinceMs: Math.min(...backlogs.map(({ sinceMs }) => sinceMs)),
+  }
+  return diagnostics
+    .filter((one) => !symptoms.includes(one))
+    .map((one) => (one.cause === 'horizon-held' ? { ...one, affected, filter: { status: 'pending' } } : one))
 }
 
 /** Reports events that are in no queue and have no receipt. No filter selects them, because they have no status. */

@@ -4,6 +4,8 @@ import type { Heartbeats } from '../../store/queries/heartbeats.js'
 import type { RefusedGroup } from '../../store/queries/refused-rows.js'
 import type { EventFilter } from '../../store/shared/engine-port.js'
 import type { ActionIntent } from '../actions/catalogue.js'
+import type { Bottleneck } from './bottleneck.js'
+import type { Contrast } from './contrast.js'
 import type { SharedTraits } from './shared-traits.js'
 import type { Throughput } from './throughput.js'
 
@@ -48,15 +50,15 @@ export interface BlockingEvents {
 export interface RejectedEvents extends BlockingEvents {
   readonly error: DeliveryError
   readonly shared: SharedTraits | null
+  /** True if the destination is known to have accepted other events meanwhile. */
+  readonly acceptsOthers: boolean
+  /** This is null if the events were not compared with accepted ones. */
+  readonly contrast: Contrast | null
+  /** The number of untried events that are late because of these. */
+  readonly delayed: number
+  /** This is present if their failing requests fill the relay's slots. */
+  readonly bottleneck?: Bottleneck | undefined
 }
-
-/** What limits the delivery rate. It is unknown until a relay pass has measured the destination's latency. */
-export type Bottleneck =
-  | { readonly kind: 'hot-key'; readonly orderingKey: string }
-  | { readonly kind: 'rate-limit'; readonly maxPerSecond: number }
-  | { readonly kind: 'destination' | 'relay'; readonly requestMs: number }
-  | { readonly kind: 'unknown' }
-  | { readonly kind: 'stalled' }
 
 type Finding =
   | { readonly cause: 'relay-not-running' | 'relay-failing' | 'cleanup-not-running'; readonly lastEndedMs: number | null }
@@ -91,12 +93,16 @@ type Finding =
       /** True if it responds and rejects what it gets, and false if it is unavailable. */
       readonly rejectsAll: boolean
       readonly shared: SharedTraits | null
+      /** This is null in an outage. Otherwise it rejects only certain events, and has accepted others in the last minute. */
+      readonly contrast: Contrast | null
+      /** The number of affected events that have failed with the same error. */
+      readonly failed: number
     }
   | {
       readonly cause: 'backlog-late'
       readonly destination: string
       readonly throughput: Throughput | null
-      /** This is present if the backlog drains or stays level under load, and the destination rejects nothing. */
+      /** This is present if events are being delivered. */
       readonly bottleneck?: Bottleneck
     }
   | {
@@ -110,5 +116,7 @@ type Finding =
       readonly cause: 'events-failed'
       /** True if the events are invalid for their destination, and false if they have used up their attempts. */
       readonly unsendable: boolean
+      /** The number of events with the same error that have not failed yet. `count` does not include them. */
+      readonly retrying: number
     })
   | (BlockingEvents & { readonly cause: 'poison-event'; readonly crashes: number })

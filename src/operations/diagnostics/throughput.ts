@@ -44,11 +44,6 @@ export function isGrowing({ written, delivered, secondsLeft }: Throughput): bool
   return secondsLeft === null && written > delivered && written >= minLoadPerMinute
 }
 
-/** Tells whether a backlog stays as it is under load. */
-export function isLevel({ written, delivered, secondsLeft }: Throughput): boolean {
-  return secondsLeft === null && written === delivered && written >= minLoadPerMinute
-}
-
 /** Returns the ordering key that most new events share. They go out one at a time, however many relays there are. */
 export function hotKey({ busiest }: Traffic): string | null {
   const [key] = busiest.keys

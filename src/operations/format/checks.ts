@@ -2,7 +2,7 @@ import { inSchema } from '../../config/problem.js'
 import type { Backlog } from '../../core/model/backlog.js'
 import { MAPPING_FAILED } from '../../store/shared/adoption-port.js'
 import type { ActionName, EventFilter } from '../../store/shared/engine-port.js'
-import { type ActionIntent, type EventIntent, isPauseIntent } from '../actions/catalogue.js'
+import { type EventIntent, isPauseIntent } from '../actions/catalogue.js'
 import type { DeliveryState } from '../diagnostics/delivery-state.js'
 import { diagnose } from '../diagnostics/diagnose.js'
 import type { Diagnostic } from '../diagnostics/diagnostic.js'
@@ -21,6 +21,8 @@ export interface Check {
   readonly heals?: boolean | undefined
   /** What an operator can do about it, for people. */
   readonly help?: string | undefined
+  /** A problem with deliveries as the terminal shows it, for people. */
+  readonly lines?: readonly string[] | undefined
   /** A problem with deliveries as data. The remaining fields summarize it. */
   readonly diagnostic?: Diagnostic | undefined
   readonly events?: number | undefined
@@ -57,12 +59,6 @@ const checkNames = {
 } as const satisfies Record<Diagnostic['cause'], string>
 type CheckName = (typeof checkNames)[Diagnostic['cause']]
 
-const purposes: Readonly<Partial<Record<ActionIntent['action'], string>>> = {
-  send: 'retry',
-  redrive: 'retry',
-  release: 'let the later events overtake',
-}
-
 /** Reports every check of deliveries: once if it passes, and otherwise once for each problem. */
 export function checkDeliveries(state: DeliveryState, schema: string): readonly Check[] {
   const diagnostics = diagnose(state)
@@ -77,11 +73,15 @@ export function checkDeliveries(state: DeliveryState, schema: string): readonly 
   })
 }
 
-/** Renders a check as `ok: ...`, or as `problem: ...` with what helps. */
-export function checkLine({ ok, text, heals, help }: Check): string {
-  if (ok) return `ok: ${text}`
-  const prospect = heals === undefined ? '' : heals ? '. It recovers automatically; ' : '. Action required: '
-  return `problem: ${text}${help === undefined ? '' : `${prospect}${help}`}`
+/** Renders a check for the terminal: `ok: ...`, or a problem with its evidence and its advice on lines of their own. */
+export function checkFields({ name, ok, text, heals, help, lines }: Check): (readonly [name: string, line: string])[] {
+  if (ok) return [[name, `ok: ${text}`]]
+  const problem = lines ?? [`problem: ${text}`, ...(help === undefined ? [] : [adviceLine(help, heals)])]
+  return problem.map((line, index) => [index === 0 ? name : '', line])
+}
+
+function adviceLine(advice: string, heals: boolean | undefined): string {
+  return heals === undefined ? advice : `${heals ? 'It recovers automatically' : 'Action required'}: ${advice}`
 }
 
 function failedCheck(diagnostic: Diagnostic, nowMs: number, schema: string): Check {
@@ -89,30 +89,20 @@ function failedCheck(diagnostic: Diagnostic, nowMs: number, schema: string): Che
   const { title, evidence = [], advice } = describeDiagnostic(diagnostic, nowMs)
   const target = 'target' in diagnostic && diagnostic.target !== null ? ` (${diagnostic.target})` : ''
   // The evidence of blocking events has its own counts.
-  const waiting = affected === null || 'blocked' in diagnostic ? undefined : eventsWait(affected.events, affected.sinceMs, nowMs)
-  const facts = [waiting, ...evidence].filter((fact) => fact !== undefined).join('; ')
+  const waiting = affected === null || 'blocked' in diagnostic ? [] : [eventsWait(affected.events, affected.sinceMs, nowMs)]
   const message = 'error' in diagnostic ? diagnostic.error.message : null
-  const lastError = message ? `. The last error: ${shortened(message, 300).replace(/\.$/, '')}` : ''
-  const commands = actions.map(
-    (intent) => `to ${purposes[intent.action] ?? intent.action}: ${inSchema(commandLine(intent), schema)}`,
-  )
-  if (cause === 'backlog-late' && filter && !diagnostic.throughput?.secondsLeft)
-    commands.push(`to list them: ${inSchema(listCommandLine(filter), schema)}`)
-  if (cause === 'events-lost') commands.push(`to queue them: ${inSchema('outbox doctor --repair --reason "..."', schema)}`)
-  if (diagnostic.cause === 'rows-refused') {
-    const { table, column, reason } = diagnostic.oldest
-    commands.push(
-      `to list them: ${inSchema(`outbox refused --table ${shellQuote(table)} --column ${shellQuote(column)}`, schema)}`,
-    )
-    if (reason.includes(MAPPING_FAILED)) commands.push(`to check the table: ${inSchema('outbox doctor', schema)}`)
-  }
+  const lastError = message ? [`the last error: ${shortened(message, 300).replace(/\.$/, '')}`] : []
+  const facts = [...waiting, ...evidence, ...lastError]
+  const command = commandFor(diagnostic)
+  const commands = command === undefined ? [] : [inSchema(command, schema)]
   const remedy = actions.find((intent): intent is EventIntent => !isPauseIntent(intent))
   return {
     name: checkNames[cause],
     ok: false,
-    text: `${title}${target}${facts === '' ? '' : `: ${facts}`}${lastError}`,
+    text: `${title}${target}${facts.length === 0 ? '' : `: ${facts.join('; ')}`}`,
     heals,
-    help: [advice, ...commands].join('; '),
+    help: [advice, ...commands].join(': '),
+    lines: [`problem: ${title}${target}`, ...facts.map((fact) => `- ${fact}`), adviceLine(advice, heals), ...commands],
     events: filter && (affected?.events ?? 0),
     sinceMs: affected?.sinceMs,
     filter,
@@ -120,6 +110,24 @@ function failedCheck(diagnostic: Diagnostic, nowMs: number, schema: string): Che
     to: remedy?.filter.to,
     diagnostic,
   }
+}
+
+/** Returns the command that carries out the advice, if one does. The other actions of a diagnostic are alternatives. */
+function commandFor(diagnostic: Diagnostic): string | undefined {
+  const { cause, heals, filter, actions } = diagnostic
+  if (cause === 'events-lost') return 'outbox doctor --repair --reason "..."'
+  if (cause === 'rows-refused') {
+    const { table, column, reason } = diagnostic.oldest
+    if (reason.includes(MAPPING_FAILED)) return 'outbox doctor'
+    return `outbox refused --table ${shellQuote(table)} --column ${shellQuote(column)}`
+  }
+  if (cause === 'backlog-late') {
+    const isExplained = heals ? Boolean(diagnostic.throughput?.secondsLeft) : diagnostic.bottleneck !== undefined
+    return isExplained || filter === undefined ? undefined : listCommandLine(filter)
+  }
+  const [first] = actions
+  if (first === undefined || heals || (first.action === 'reroute' && first.filter.to === undefined)) return undefined
+  return commandLine(first)
 }
 
 function passedText(
@@ -144,6 +152,7 @@ function passedText(
     case 'unrouted':
       return acknowledgedText(destinations.filter((one) => !one.configured)) ?? 'every event has a destination that is configured'
     case 'failed':
+      if (diagnostics.some((one) => one.cause === 'destination-down' && one.failed > 0)) return 'nothing else has failed'
       return acknowledgedText(destinations.filter((one) => one.configured)) ?? 'none'
     case 'horizon':
       return horizonHolders === null ? 'not checked, for lack of a migration or a privilege' : 'no long transaction was found'

@@ -1,18 +1,15 @@
 import type { ReplicationSlot } from '../../core/model/debezium.js'
 import type { HorizonHolder } from '../../core/model/horizon.js'
 import type { Heartbeats } from '../../store/queries/heartbeats.js'
-import type { BlockingEvents, Bottleneck, Diagnostic } from '../diagnostics/diagnostic.js'
+import type { Diagnostic } from '../diagnostics/diagnostic.js'
 import type { Throughput } from '../diagnostics/throughput.js'
-import { adviseOnFailures, adviseOnOutage, adviseOnRejections, describeShared, withShared } from './rejection-text.js'
-import { formatAge, countOf, quotedUnlessPlain } from './text.js'
+import { describeBottleneck } from './bottleneck-text.js'
+import { describeBlocked, explainFailed, explainOutage, explainRetrying } from './rejection-text.js'
+import { formatAge, countOf, type Explanation, quotedUnlessPlain } from './text.js'
 
 /** A diagnostic in words. The parts may quote event text, so they are only ever shown, never parsed. They hold no command. */
-export interface DiagnosticText {
+export interface DiagnosticText extends Explanation {
   readonly title: string
-  /** The facts from which the advice follows. Each is a sentence without its capital and its period. */
-  readonly evidence?: readonly string[] | undefined
-  /** What to do outside of the outbox, or what will happen without anybody. */
-  readonly advice: string
 }
 
 export function describeDiagnostic(diagnostic: Diagnostic, nowMs: number): DiagnosticText {
@@ -70,7 +67,7 @@ export function describeDiagnostic(diagnostic: Diagnostic, nowMs: number): Diagn
       return {
         title: `at least ${countOf(diagnostic.count, 'event')} in no queue and without a receipt`,
         evidence: ['no relay delivers such an event'],
-        advice: 'run outbox doctor, which counts all of them and checks the trigger',
+        advice: 'restore the trigger if outbox doctor reports it as off. Then queue the events',
       }
     case 'rows-refused': {
       const { count, isPartial, oldest } = diagnostic
@@ -79,7 +76,7 @@ export function describeDiagnostic(diagnostic: Diagnostic, nowMs: number): Diagn
       return {
         title: `${isPartial ? 'at least ' : ''}${countOf(count, 'refused row')} of ${quotedUnlessPlain(oldest.table)}`,
         evidence: [`${which}: ${oldest.reason}`],
-        advice: 'run outbox refused to correct and send such a row, or to discard it',
+        advice: 'fix the service or its mapping. Then correct and send the rows with outbox refused',
       }
     }
     case 'rows-held':
@@ -92,10 +89,18 @@ export function describeDiagnostic(diagnostic: Diagnostic, nowMs: number): Diagn
       return {
         title: `no route for ${describeTypes(diagnostic.eventTypes)}`,
         evidence: diagnostic.hasOrderingKeys ? ['later events of their ordering keys overtake them if those have a route'] : [],
-        advice: 'deploy a route (without a stack, migrate with the new configuration file), or reroute the events',
+        advice: 'add a route, and deploy it (without a stack, migrate with the new configuration file)',
       }
-    case 'destination-not-configured':
-      return { title: `${place} is not configured`, advice: 'configure it again, or reroute its events' }
+    case 'destination-not-configured': {
+      const [to] = diagnostic.actions.flatMap(({ filter }) => ('to' in filter ? (filter.to ?? []) : []))
+      return {
+        title: `${place} is not configured`,
+        advice:
+          to === undefined
+            ? 'add it to the configuration, and deploy'
+            : `if they are meant for ${JSON.stringify(to)}, reroute the events`,
+      }
+    }
     case 'destination-paused': {
       const { actor, atMs, reason } = diagnostic
       return {
@@ -103,59 +108,26 @@ export function describeDiagnostic(diagnostic: Diagnostic, nowMs: number): Diagn
         evidence: [
           `paused by ${actor ?? 'an operator'}${atMs === null ? '' : ` ${ago(atMs, nowMs)}`}: ${JSON.stringify(reason)}`,
         ],
-        advice: 'nothing is delivered there until it is resumed',
+        advice: 'resume it when the reason for the pause has passed',
       }
     }
-    case 'destination-down': {
-      const { error, affected, rejectsAll, shared } = diagnostic
-      const state = rejectsAll ? 'it responds, but has rejected all recent requests' : affected ? '' : 'all requests fail'
-      return {
-        title: `${error.code} at ${place}`,
-        evidence: [state, describeShared(shared, error)].filter((part) => part !== ''),
-        advice: adviseOnOutage(diagnostic),
-      }
-    }
-    case 'backlog-late': {
-      const { throughput, bottleneck, heals } = diagnostic
-      const remedy = heals || bottleneck === undefined ? undefined : adviseOn(bottleneck)
-      const faster = remedy === undefined ? '' : `, which is too late for its alarm; ${remedy}`
-      return {
-        title: `late at ${place}`,
-        evidence: throughput === null ? [] : [describeThroughput(throughput)],
-        advice: throughput?.secondsLeft
-          ? `it drains in ${formatAge(throughput.secondsLeft)}${faster}`
-          : (remedy ?? 'look at what the pending events wait for'),
-      }
-    }
+    case 'destination-down':
+      return { title: `${diagnostic.error.code} at ${place}`, ...explainOutage(diagnostic) }
+    case 'backlog-late':
+      return { title: `late at ${place}`, ...explainBacklog(diagnostic) }
     case 'backlog-growing':
-      return {
-        title: `the backlog of ${place} grows`,
-        evidence: [describeThroughput(diagnostic.throughput)],
-        advice: adviseOn(diagnostic.bottleneck),
-      }
-    case 'events-retrying': {
-      const { error, count, eventId } = diagnostic
-      const refused =
-        count <= 1 ? `event ${eventId} is rejected repeatedly,` : `${count} events are rejected repeatedly, the oldest`
-      return {
-        title: `${error.code} at ${place}`,
-        evidence: [withShared(`${refused} for ${age}${describeBlocked(diagnostic)}`, diagnostic)],
-        advice: adviseOnRejections(diagnostic),
-      }
-    }
+      return { title: `the backlog of ${place} grows`, ...explainBacklog(diagnostic) }
+    case 'events-retrying':
+      return { title: `${diagnostic.error.code} at ${place}`, ...explainRetrying(diagnostic, age) }
     case 'events-failed':
-      return {
-        title: `${diagnostic.error.code} at ${place}`,
-        evidence: [withShared(describeFailed(diagnostic, age) + describeBlocked(diagnostic), diagnostic)],
-        advice: adviseOnFailures(diagnostic),
-      }
+      return { title: `${diagnostic.error.code} at ${place}`, ...explainFailed(diagnostic, age) }
     case 'poison-event':
       return {
         title: `suspected poison event at ${place}`,
         evidence: [
           `${diagnostic.crashes} relays in a row crashed with event ${diagnostic.eventId} in flight${describeBlocked(diagnostic)}`,
         ],
-        advice: 'give the relay more memory; if that does not help, discard or reroute the event',
+        advice: 'give the relay more memory. Only if it still crashes, discard the event',
       }
   }
 }
@@ -168,32 +140,16 @@ export function describePass({ atMs, version, totals }: NonNullable<Heartbeats['
   return `a pass of version ${version} ended ${ago(atMs, nowMs)}: ${counts.length === 0 ? 'nothing to do' : counts.join(', ')}`
 }
 
-function adviseOn(bottleneck: Bottleneck): string {
-  switch (bottleneck.kind) {
-    case 'hot-key':
-      return `most events have the ordering key ${JSON.stringify(bottleneck.orderingKey)}, and are delivered one at a time: use finer keys`
-    case 'rate-limit':
-      return `its maxPerSecond of ${bottleneck.maxPerSecond} limits all relays together: raise that if the destination can take more`
-    case 'destination':
-      return `the destination is slow, with a latency of ${bottleneck.requestMs} ms a request: raise relay.requestsInFlight, then run more relays`
-    case 'relay':
-      return `the destination answers in ${bottleneck.requestMs} ms, so give the relay more CPU (on Lambda, raise relayMemory), then run more relays`
-    case 'stalled':
-      return "nothing was delivered in the last minute: check the relay's log, and that the database's disk is not full"
-    case 'unknown':
-      return 'run more relays, or look again when the next relay pass has measured whether the destination is slow'
+function explainBacklog({ throughput, bottleneck, heals }: Extract<Diagnostic, { readonly throughput: unknown }>): Explanation {
+  const rates = throughput === null ? [] : [describeThroughput(throughput)]
+  const drains = throughput?.secondsLeft ? `it drains in ${formatAge(throughput.secondsLeft)}` : undefined
+  if (heals && drains !== undefined) return { evidence: rates, advice: drains }
+  if (heals || bottleneck === undefined) return { evidence: rates, advice: 'look at what the pending events wait for' }
+  const { evidence = [], advice } = describeBottleneck(bottleneck, throughput)
+  return {
+    evidence: [...rates, ...(drains === undefined ? [] : [`${drains}, which is too late for its alarm`]), ...evidence],
+    advice,
   }
-}
-
-function describeFailed({ count, eventId }: BlockingEvents, age: string): string {
-  if (count === 0) return `event ${eventId} failed and is acknowledged`
-  return count === 1 ? `event ${eventId} failed ${age} ago` : `${count} events failed, the first ${age} ago`
-}
-
-function describeBlocked({ count, blocked }: BlockingEvents): string {
-  if (blocked === 0) return ''
-  const [keys, them] = count > 1 ? ['their ordering keys', 'them'] : ['its ordering key', 'it']
-  return `, and ${countOf(blocked, 'later event')} of ${keys} ${blocked === 1 ? 'waits' : 'wait'} behind ${them}`
 }
 
 /** Names up to three types. */

@@ -1,60 +1,107 @@
-import type { DeliveryError, Diagnostic, RejectedEvents } from '../diagnostics/diagnostic.js'
-import type { SharedTraits } from '../diagnostics/shared-traits.js'
-import { formatAge, quotedUnlessPlain, shortened } from './text.js'
+import { RETRY_AFTER } from '../../core/model/outcome.js'
+import type { Contrast, Trait } from '../diagnostics/contrast.js'
+import type { BlockingEvents, DeliveryError, Diagnostic, RejectedEvents } from '../diagnostics/diagnostic.js'
+import { describeBottleneck, throttlingFix } from './bottleneck-text.js'
+import { countOf, type Explanation, formatAge, quotedUnlessPlain, shortened } from './text.js'
 
 type DiagnosticOf<Cause> = Extract<Diagnostic, { readonly cause: Cause }>
 
-const fixes: Readonly<Partial<Record<DeliveryError['kind'], string>>> = {
+/** These apply if the kind of destination has no advice of its own. */
+const fixes: Readonly<Record<DeliveryError['kind'], string>> = {
   permission: "grant the permission that the error names, in the relay's role or in the destination's policy",
   'not-found': 'create it again, or correct its name in the configuration',
   configuration: 'fix the credentials, key or endpoint that the error names',
+  throttling: throttlingFix,
+  other: 'fix the cause that the error names',
+}
+const fixesIfOthersAccepted: typeof fixes = {
+  ...fixes,
+  permission: "correct the condition in the relay's role or the destination's policy that denies these events",
+  other: 'fix what makes the destination reject these events',
 }
 
-const throttlingFix = "raise the destination's quota, or set its maxPerSecond below that quota"
-
-/** Says what the rejected events have in common, except for the error that the title names. It is empty if there is nothing. */
-export function describeShared(shared: SharedTraits | null, named: DeliveryError): string {
-  if (shared === null) return ''
-  const { events, eventType, orderingKey, keyPrefix, errorCode } = shared
-  const quoted = (text: string): string => JSON.stringify(shortened(text, 100))
-  const traits = [
-    eventType && `the type ${quotedUnlessPlain(eventType)}`,
-    orderingKey && `the ordering key ${quoted(orderingKey)}`,
-    keyPrefix && `an ordering key that begins with ${quoted(keyPrefix)}`,
-    errorCode && errorCode !== named.code && `the error ${quotedUnlessPlain(errorCode)}`,
-  ].filter((trait) => typeof trait === 'string')
-  if (traits.length === 0) return ''
-  return `${events <= 1 ? 'the rejected event has' : `all ${events} rejected events have`} ${traits.join(' and ')}`
+export function explainOutage(diagnostic: DiagnosticOf<'destination-down'>): Explanation {
+  const { error, retryInSeconds, rejectsAll, contrast, failed, heals } = diagnostic
+  const symptom = rejectsAll ? 'it responds, but rejects every request' : 'it is down, and accepts no request'
+  const state = error.kind === 'throttling' ? 'it throttles' : contrast === null ? symptom : 'it has rejected all recent requests'
+  const evidence = [
+    `${state}, so the relays back off; the next probe is ${retryInSeconds < 1 ? 'now' : `in ${formatAge(retryInSeconds)}`}`,
+    ...(failed === 0 ? [] : [`${failed} of the events ${failed === 1 ? 'has' : 'have'} failed`]),
+    ...(contrast === null ? [] : [describeContrast(contrast)]),
+  ]
+  const outageFix = error.kind === 'other' && !rejectsAll ? 'bring the destination back' : fixes[error.kind]
+  const fix = error.advice ?? (contrast === null ? outageFix : fixesIfOthersAccepted[error.kind])
+  if (heals && error.code !== RETRY_AFTER) return { evidence, advice: 'the relays keep probing it' }
+  return { evidence, advice: thenRetry(fix, diagnostic) }
 }
 
-/** Appends to a text what the rejected events have in common. */
-export function withShared(text: string, { shared, error }: RejectedEvents): string {
-  const traits = describeShared(shared, error)
-  return traits === '' ? text : `${text}; ${traits}`
+export function explainRetrying(diagnostic: DiagnosticOf<'events-retrying'>, age: string): Explanation {
+  const { error, count, eventId, heals } = diagnostic
+  const verb = error.kind === 'throttling' ? 'throttled' : 'rejected repeatedly'
+  const what = count <= 1 ? `event ${eventId} is ${verb},` : `${count} events are ${verb}, the oldest`
+  const { evidence, advice } = explainRejections(diagnostic, `${what} for ${age}`)
+  return { evidence, advice: heals ? 'the relays keep retrying' : advice }
 }
 
-export function adviseOnOutage({ error, retryInSeconds, rejectsAll, heals }: DiagnosticOf<'destination-down'>): string {
-  const fix = error.advice ?? fixes[error.kind]
-  const isPassing = error.kind === 'other' || error.kind === 'throttling'
-  if (fix !== undefined && !isPassing) return `${fix}; delivery then resumes within a minute`
-  const nextProbe = `the next probe is ${retryInSeconds < 1 ? 'now' : `in ${formatAge(retryInSeconds)}`}`
-  if (heals) return nextProbe
-  if (fix !== undefined) return `${fix}; ${nextProbe}`
-  if (error.kind === 'throttling') return `${throttlingFix}; ${nextProbe}`
-  const task = rejectsAll ? 'find out why the destination rejects these events' : 'bring the destination back'
-  return `${task}, because its backlog is older than its alarm allows; ${nextProbe}`
-}
-
-export function adviseOnRejections({ error, heals, blocked }: DiagnosticOf<'events-retrying'>): string {
-  if (error.advice !== undefined) return error.advice
-  if (error.kind === 'throttling') return heals ? 'the relay keeps retrying' : throttlingFix
-  if (heals) return 'it is retried, and is marked as failed if the destination keeps rejecting only this event'
-  return fixes[error.kind] ?? `fix the cause and retry, or discard what ${blocked > 0 ? 'blocks the key' : 'is not needed'}`
-}
-
-export function adviseOnFailures({ error, count, unsendable }: DiagnosticOf<'events-failed'>): string {
+export function explainFailed(diagnostic: DiagnosticOf<'events-failed'>, age: string): Explanation {
+  const { count, retrying, actions } = diagnostic
+  const more = retrying === 0 ? '' : `, and ${retrying} more ${retrying === 1 ? 'is' : 'are'} still retried`
+  const { evidence, advice } = explainRejections(diagnostic, describeFailed(diagnostic, age) + more)
   const [them, they] = count <= 1 ? ['it', 'it is'] : ['them', 'they are']
-  if (!unsendable) return `${error.advice ?? 'fix the cause'} and retry, or else reroute or discard ${them}`
-  const change = error.advice === undefined ? 'the destination has changed' : `you ${error.advice}`
-  return `discard or reroute ${them}, because ${they} invalid for this destination and will fail again unless ${change}`
+  const discard = `discard ${them}, because ${they} invalid for this destination, and have the service write valid events`
+  return { evidence, advice: actions[0]?.action === 'discard' ? discard : advice }
+}
+
+function explainRejections(diagnostic: Diagnostic & RejectedEvents, what: string): Explanation {
+  const { error, acceptsOthers, delayed, bottleneck } = diagnostic
+  const slots = bottleneck && describeBottleneck(bottleneck, null)
+  const evidence = [
+    what + describeBlocked(diagnostic),
+    ...describeAcceptance(diagnostic),
+    ...(delayed === 0 ? [] : [`${countOf(delayed, 'other event')} ${delayed === 1 ? 'is' : 'are'} late because of this`]),
+    ...(slots?.evidence ?? []),
+  ]
+  const fix = error.advice ?? (acceptsOthers ? fixesIfOthersAccepted : fixes)[error.kind]
+  return { evidence, advice: slots?.advice ?? thenRetry(fix, diagnostic) }
+}
+
+function thenRetry(fix: string, { actions: [first] }: Diagnostic): string {
+  return first === undefined ? fix : `${fix}. Then retry the ${first.action === 'redrive' ? 'failed ' : ''}events`
+}
+
+/** Throttling hits any event, so a comparison would only find a coincidence. */
+function describeAcceptance({ error, acceptsOthers, contrast }: RejectedEvents): readonly string[] {
+  if (error.kind === 'throttling') return []
+  if (acceptsOthers) return [describeContrast(contrast)]
+  return contrast === null ? [] : ['no other event was accepted meanwhile, so the fault may be in the destination as a whole']
+}
+
+function describeContrast(contrast: Contrast | null): string {
+  if (contrast === null || contrast.traits.length === 0) return 'the destination has accepted other events meanwhile'
+  const { traits, accepted, alike } = contrast
+  const others = alike === 0 ? `the last ${countOf(accepted, 'event')}` : `${accepted - alike} of the last ${accepted} events`
+  return `the rejected events have ${traits.map(describeTrait).join(' and ')}, unlike ${others} that the destination accepted`
+}
+
+function describeTrait({ name, value }: Trait): string {
+  const quoted = JSON.stringify(shortened(String(value), 100))
+  return {
+    eventType: `the type ${quotedUnlessPlain(String(value))}`,
+    eventVersion: `version ${value}`,
+    aggregateType: `the aggregate type ${quoted}`,
+    aggregateId: `the aggregate id ${quoted}`,
+    orderingKey: `the ordering key ${quoted}`,
+    keyPrefix: `an ordering key that begins with ${quoted}`,
+  }[name]
+}
+
+function describeFailed({ count, eventId }: BlockingEvents, age: string): string {
+  if (count === 0) return `event ${eventId} failed and is acknowledged`
+  return count === 1 ? `event ${eventId} failed ${age} ago` : `${count} events failed, the first ${age} ago`
+}
+
+export function describeBlocked({ count, blocked, retrying = 0 }: BlockingEvents & { readonly retrying?: number }): string {
+  if (blocked === 0) return ''
+  const [keys, them] = count + retrying > 1 ? ['their ordering keys', 'them'] : ['its ordering key', 'it']
+  return `, and ${countOf(blocked, 'later event')} of ${keys} ${blocked === 1 ? 'waits' : 'wait'} behind ${them}`
 }

@@ -1,5 +1,13 @@
 import type { Throughput } from '../diagnostics/throughput.js'
 
+/** Says what helps with a problem, and why. */
+export interface Explanation {
+  /** The facts from which the advice follows. Each is a sentence without its capital and its period. */
+  readonly evidence?: readonly string[] | undefined
+  /** The one thing to do, or what will happen without anybody. */
+  readonly advice: string
+}
+
 /** Truncates text to `length` characters, ending in an ellipsis if anything was cut. */
 export function shortened(text: string, length: number): string {
   const characters = Array.from(text)

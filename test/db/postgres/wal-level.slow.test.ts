@@ -2,7 +2,7 @@ import { afterAll, expect, test } from 'vitest'
 import { startPostgres } from '../../../src/local/postgres/server.js'
 import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
 import { readMetrics } from '../../../src/operations/diagnostics/metrics.js'
-import { checkDeliveries, checkLine } from '../../../src/operations/format/checks.js'
+import { checkDeliveries } from '../../../src/operations/format/checks.js'
 import { startDebeziumRig } from '../../support/debezium-rig.js'
 import { install, migrationContext } from '../../support/migrator-rig.js'
 import { ids } from '../../support/queue-rig.js'
@@ -33,5 +33,5 @@ test('without logical WAL, an outbox with a Debezium destination migrates with a
     AS $$ BEGIN RAISE 'wal_level must be set to logical'; END $$`)
   expect(await readMetrics(rig.database, 'outbox', 'shop')).toContain('outbox_debezium_log_down{installation="shop"} 1')
   const checks = checkDeliveries(await readDeliveryState(rig.database, 'outbox'), 'outbox')
-  expect(checks.map(checkLine)).toContainEqual(expect.stringContaining('wal_level is replica'))
+  expect(checks.map(({ help }) => help)).toContainEqual(expect.stringContaining('wal_level is replica'))
 })

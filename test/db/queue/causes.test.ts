@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest'
+import { readContrasts } from '../../../src/operations/diagnostics/contrast.js'
 import { readCauses } from '../../../src/store/queries/causes.js'
-import { retryAfter, failed, startQueueRig, unsent } from '../../support/queue-rig.js'
+import { delivered, retryAfter, failed, startQueueRig, unsent } from '../../support/queue-rig.js'
 
 const rig = await startQueueRig('causes')
 const { write, claim, settle, act, query } = rig
@@ -67,5 +68,41 @@ describe('the causes of a backlog', () => {
       { events: 2, suspected: false },
       { events: 1, suspected: true, crashes: 3, id: ids[1] },
     ])
+  })
+})
+
+describe('what sets rejected events apart', () => {
+  // Each row has a type, a version, an aggregate type, an aggregate id and an ordering key.
+  const insert = (...rows: string[]) =>
+    query(`INSERT INTO outbox.events (event_type, event_version, aggregate_type, aggregate_id, ordering_key, payload)
+      VALUES ${rows.map((row) => `(${row}, '{}')`).join()}`)
+  const accepted = ["'Paid', 1, 'order', '1', 'shop/a/1'", "'Sent', 2, 'order', '2', 'shop/a/2'"]
+
+  test.each([
+    ['a type', ["'New', 1, 'order', '3', NULL", "'New', 2, 'order', '4', NULL"], { eventType: 'New' }],
+    ['a type in one version', ["'Paid', 2, 'order', '3', NULL"], { eventType: 'Paid', eventVersion: 2 }],
+    [
+      'an aggregate',
+      ["'Paid', 1, 'cart', '7', NULL", "'Sent', 2, 'cart', '7', NULL"],
+      { aggregateType: 'cart', aggregateId: '7' },
+    ],
+    ['a tenant', ["'Paid', 1, 'order', '3', 'shop/b/3'", "'Sent', 2, 'order', '4', 'shop/b/4'"], { keyPrefix: 'shop/b/' }],
+    ['nothing', ["'Paid', 1, 'order', '3', 'shop/a/3'", "'Paid', 1, 'order', '4', 'shop/a/4'"], {}],
+  ])('is %s', async (_, rejected, traits) => {
+    await insert(...rejected)
+    await settle('a', await claim('a'), failed)
+    await insert(...accepted)
+    await settle('a', await claim('a'), delivered)
+    const [contrast] = await readContrasts(rig.executor, 'outbox', await causes())
+    expect(contrast?.accepted).toBe(2)
+    expect(Object.fromEntries(contrast!.traits.map(({ name, value }) => [name, value]))).toEqual(traits)
+  })
+
+  test('is not taken from events that were accepted only after an outage', async () => {
+    await write('New', null, 3)
+    await settle('a', await claim('a'), retryAfter(3_600_000))
+    await insert(...accepted)
+    await settle('a', await claim('a'), delivered)
+    expect(await readContrasts(rig.executor, 'outbox', await causes())).toMatchObject([{ accepted: 0, traits: [] }])
   })
 })

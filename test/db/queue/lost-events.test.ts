@@ -7,7 +7,7 @@ import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { queueLostEvents } from '../../../src/operations/actions/lost-events.js'
 import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
 import { readMetrics } from '../../../src/operations/diagnostics/metrics.js'
-import { checkDeliveries, checkLine } from '../../../src/operations/format/checks.js'
+import { checkDeliveries } from '../../../src/operations/format/checks.js'
 import { delivered, failed, startQueueRig } from '../../support/queue-rig.js'
 
 const rig = await startQueueRig('lost_events')
@@ -31,7 +31,7 @@ const repair = () => queueLostEvents(database, 'outbox', { actor: 'test', reason
 const statusLines = async () =>
   checkDeliveries(await readDeliveryState(database, 'outbox'), 'outbox')
     .filter(({ name }) => name === 'lost')
-    .map(checkLine)
+    .map(({ text, help }) => `${text}. ${help}`)
 
 test('an event that is delivered, failed, discarded, scheduled, unrouted or in flight is not lost', async () => {
   for (const outcome of [delivered, failed]) {

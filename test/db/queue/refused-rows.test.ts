@@ -105,8 +105,8 @@ test('refused rows show in the metric and in status, without their payloads, unt
   expect(await readMetrics(rig.executor as SqlDatabase, 'outbox', 'shop')).toContain('outbox_refused_rows{installation="shop"} 3')
 
   const { out } = await outbox('status')
-  expect(out).toContain(`2 refused rows of shop.outbox: the oldest is row ${row} with source id 17`)
-  expect(out).toMatch(/bare JSON string.*outbox refused --table shop.outbox --column payload\n.*1 refused row of shop.other/)
+  expect(out).toMatch(new RegExp(`2 refused rows of shop.outbox\n +- the oldest is row ${row} with source id 17`))
+  expect(out).toMatch(/bare JSON string[^]*outbox refused --table shop.outbox --column payload\n\n.*1 refused row of shop.other/)
   const json = (await outbox('status', '--json')).out
   expect(JSON.parse(json)).toMatchObject({ refusedRows: [{ count: 2, oldest: { row, reason: BARE_STRING } }, { count: 1 }] })
   const list = (await outbox('refused', '--table', 'outbox', '--column', 'payload')).out

@@ -1,7 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import type { Backlog } from '../../../src/core/model/backlog.js'
+import { loadTotals, type RequestLoad } from '../../../src/core/relay/request-load.js'
+import type { Contrast } from '../../../src/operations/diagnostics/contrast.js'
 import type { DeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
-import { checkDeliveries, checkLine } from '../../../src/operations/format/checks.js'
+import { checkDeliveries } from '../../../src/operations/format/checks.js'
 import type { Cause } from '../../../src/store/queries/causes.js'
 
 const nowMs = Date.parse('2026-12-16T10:00:00Z')
@@ -33,6 +35,27 @@ const traffic = (written: number, delivered: number, key = 1): DeliveryState['tr
   busiest: { of: 1000, types: [], keys: [{ name: 'customer-7', events: key }] },
 })
 
+/** The last relay pass has just measured this load. */
+function measured(load: Partial<RequestLoad>, endedAgoMs = 0): DeliveryState['life'] {
+  const idle = { requestMs: 30, requestsInFlight: 8, keysInFlight: 8, busyPercent: 20, failingPercent: 0, throttledRequests: 0 }
+  const other = loadTotals('a:orders', { ...idle, cpuPercent: 99 })
+  const totals = Object.fromEntries([...loadTotals('orders', { ...idle, cpuPercent: 10, ...load }), ...other])
+  return { relay: { ...pass(0), ended: { atMs: nowMs - endedAgoMs, version: '1.0.0', totals } }, cleanup: pass(0) }
+}
+
+const othersAccepted = (errorCode: string, changes: Partial<Contrast> = {}): Contrast[] => [
+  {
+    destination: 'orders',
+    errorCode,
+    accepted: 50,
+    lastAcceptedMs: nowMs,
+    isInterleaved: true,
+    traits: [],
+    alike: 50,
+    ...changes,
+  },
+]
+
 /** The problems as `status` prints them. */
 function problems(state: Partial<DeliveryState>, schema = 'outbox'): string[] {
   const whole = {
@@ -49,7 +72,7 @@ function problems(state: Partial<DeliveryState>, schema = 'outbox'): string[] {
     life: { relay: pass(10_000), cleanup: pass(10_000) },
     ...state,
   }
-  return checkDeliveries(whole, schema).flatMap((check) => (check.ok ? [] : [`${check.name} ${checkLine(check)}`]))
+  return checkDeliveries(whole, schema).flatMap((check) => (check.ok ? [] : [`${check.name} ${check.lines?.join('\n')}`]))
 }
 
 test('an outage is one problem, with its cause, backlog, age, last error and remedy', () => {
@@ -58,45 +81,53 @@ test('an outage is one problem, with its cause, backlog, age, last error and rem
     { ...cause, events: 1000 },
   ]
   expect(problems({ destinations: [{ ...up, paused: accessDenied }], causes })).toEqual([
-    'destinations problem: AccessDenied at "orders" (queue/orders): 1204 events wait, the oldest for 3 hours. The last error: it says so. ' +
-      "Action required: grant the permission that the error names, in the relay's role or in the destination's policy; " +
-      'delivery then resumes within a minute; to retry: outbox retry --destination orders --status pending --reason "..."',
+    `destinations problem: AccessDenied at "orders" (queue/orders)
+- 1204 events wait, the oldest for 3 hours
+- it is down, and accepts no request, so the relays back off; the next probe is in 40 seconds
+- the last error: it says so
+Action required: grant the permission that the error names, in the relay's role or in the destination's policy. Then retry the events
+outbox retry --destination orders --status pending --reason "..."`,
   ])
   const busy = { seconds: 0, errorCode: 'ServiceUnavailable', error: 'try later' }
   expect(problems({ destinations: [{ ...up, paused: busy }] })).toEqual([
-    'destinations problem: ServiceUnavailable at "orders" (queue/orders): all requests fail. The last error: try later. ' +
-      'It recovers automatically; the next probe is now; to retry: outbox retry --destination orders --status pending --reason "..."',
+    expect.stringMatching(/the next probe is now\n.*\nIt recovers automatically: the relays keep probing it$/),
   ])
 })
 
 test('a failed event and the events that it blocks are one problem, which names it and offers the retry first', () => {
   const failed = { ...cause, failed: true, errorCode: 'InternalError', error: 'gave up after 10 charged attempts', behind: 200 }
   expect(problems({ causes: [failed] })).toEqual([
-    `failed problem: InternalError at "orders": event ${id} failed 3 hours ago, and 200 later events of its ordering key wait behind it. ` +
-      `The last error: gave up after 10 charged attempts. Action required: fix the cause and retry, or else reroute or discard it; ` +
-      `to retry: outbox retry --id ${id} --destination orders --status failed --reason "..."; ` +
-      `to let the later events overtake: outbox release --id ${id} --destination orders --reason "..."`,
+    `failed problem: InternalError at "orders"
+- event ${id} failed 3 hours ago, and 200 later events of its ordering key wait behind it
+- the destination has accepted other events meanwhile
+- the last error: gave up after 10 charged attempts
+Action required: fix what makes the destination reject these events. Then retry the failed events
+outbox retry --id ${id} --destination orders --status failed --reason "..."`,
   ])
   expect(problems({ causes: [{ ...failed, events: 12, behind: 0 }] })).toEqual([
-    'failed problem: InternalError at "orders": 12 events failed, the first 3 hours ago. ' +
-      'The last error: gave up after 10 charged attempts. Action required: ' +
-      'fix the cause and retry, or else reroute or discard them; ' +
-      'to retry: outbox retry --destination orders --status failed --error InternalError --reason "..."',
+    expect.stringMatching(/12 events failed, the first 3 hours ago[^]*--status failed --error InternalError --reason "..."$/),
   ])
+})
+
+test('failed and pending events with one error are one problem, also while the relays back off', () => {
+  const pending = { ...cause, errorCode: 'InternalError', events: 4, behind: 6 }
+  const causes = [pending, { ...pending, failed: true, error: 'gave up after 10', events: 3 }]
+  expect(problems({ causes })).toEqual([expect.stringMatching(/3 events failed.* 4 more are still retried, and 12 later events/)])
+  const destinations = [{ ...up, paused: { seconds: 1, errorCode: 'InternalError', error: 'no' } }]
+  expect(problems({ causes, destinations })).toEqual([
+    expect.stringMatching(/19 events wait[^]*3 of the events have failed[^]*--status failed --error InternalError/),
+  ])
+  expect(problems({ causes: [...causes, { ...cause, failed: true, errorCode: 'TooLarge' }], destinations })).toHaveLength(2)
 })
 
 test('a rejection at a destination that is up is reported at once, not after the third request', () => {
   const refused = { ...cause, errorCode: 'AccessDenied', error: 'no', oldestMs: nowMs - 120_000 }
   expect(problems({ causes: [refused] })).toEqual([
-    `overdue problem: AccessDenied at "orders": event ${id} is rejected repeatedly, for 2 minutes. The last error: no. ` +
-      "Action required: grant the permission that the error names, in the relay's role or in the destination's policy; " +
-      `to retry: outbox retry --id ${id} --destination orders --status pending --reason "..."`,
-  ])
-  expect(problems({ causes: [{ ...refused, errorCode: 'InternalError', behind: 1 }] })).toEqual([
-    `overdue problem: InternalError at "orders": event ${id} is rejected repeatedly, for 2 minutes, and 1 later event of its ordering key ` +
-      `waits behind it. The last error: no. Action required: fix the cause and retry, or discard what blocks the key; ` +
-      `to retry: outbox retry --id ${id} --destination orders --status pending --reason "..."; ` +
-      `to discard: outbox discard --id ${id} --destination orders --status pending --reason "..."`,
+    `overdue problem: AccessDenied at "orders"
+- event ${id} is rejected repeatedly, for 2 minutes
+- the last error: no
+Action required: grant the permission that the error names, in the relay's role or in the destination's policy. Then retry the events
+outbox retry --id ${id} --destination orders --status pending --reason "..."`,
   ])
   expect(problems({ causes: [{ ...refused, oldestMs: nowMs - 50_000 }] })).toEqual([])
 })
@@ -104,63 +135,118 @@ test('a rejection at a destination that is up is reported at once, not after the
 test('a backlog is attributed to the relay if that is stopped or was killed', () => {
   const causes = [{ ...cause, events: 7, oldestMs: nowMs - 180_000 }]
   expect(problems({ causes, life: { relay: pass(hour), cleanup: pass(0) } })).toEqual([
-    'relay problem: the last relay pass ended 60 minutes ago, and the relay has no heartbeat: 7 events wait, the oldest for 3 minutes. ' +
-      "Action required: check the relay's schedule, throttles and log on Lambda, or else that outbox run is running",
+    `relay problem: the last relay pass ended 60 minutes ago, and the relay has no heartbeat
+- 7 events wait, the oldest for 3 minutes
+Action required: check the relay's schedule, throttles and log on Lambda, or else that outbox run is running`,
   ])
   expect(problems({ causes, life: { relay: pass(180_000, 20_000), cleanup: pass(0) } })).toEqual([
-    'relay problem: the last relay pass ended 3 minutes ago, and later passes did not finish: 7 events wait, the oldest for 3 minutes. ' +
-      "Action required: check the relay's log for errors, timeouts and out-of-memory crashes",
+    `relay problem: the last relay pass ended 3 minutes ago, and later passes did not finish
+- 7 events wait, the oldest for 3 minutes
+Action required: check the relay's log for errors, timeouts and out-of-memory crashes`,
   ])
 })
 
-test('a misspelt destination is reported with a suggestion', () => {
-  const destinations = [up, { ...up, destination: 'ordres', target: null, configured: false, due: 1 }]
-  expect(problems({ destinations, causes: [{ ...cause, destination: 'ordres' }] })).toEqual([
-    'unrouted problem: "ordres" is not configured: 1 event waits, for 3 hours. Action required: configure it again, ' +
-      'or reroute its events; to reroute: outbox reroute --destination ordres --to orders --reason "..."',
+test('a misspelt destination is reported with a suggestion, and any other without a command', () => {
+  const report = (destination: string): string[] =>
+    problems({ destinations: [up, { ...up, destination, configured: false, due: 1 }], causes: [{ ...cause, destination }] })
+  expect(report('ordres')).toEqual([expect.stringMatching(/\noutbox reroute --destination ordres --to orders --reason "..."$/)])
+  expect(report('warehouse')).toEqual([expect.stringMatching(/Action required: add it to the configuration, and deploy$/)])
+})
+
+test('a shrinking backlog is reported with its rates and its time to drain', () => {
+  expect(problems({ causes: [{ ...cause, events: 4000 }], traffic: traffic(800, 1200), alarmAgeSeconds: 86_400 })).toEqual([
+    `overdue problem: late at "orders"
+- 4000 events wait, the oldest for 3 hours
+- 1200 a minute are delivered and 800 written
+It recovers automatically: it drains in 10 minutes`,
   ])
 })
 
-test('a growing backlog is reported with its rates and the setting to change, and a shrinking one with its time to drain', () => {
-  const causes = [{ ...cause, events: 4000 }]
-  const waits = '4000 events wait, the oldest for 3 hours'
-  expect(problems({ causes, traffic: traffic(1200, 800) })).toEqual([
-    `overdue problem: the backlog of "orders" grows: ${waits}; 800 a minute are delivered and 1200 written. ` +
-      'Action required: run more relays, or look again when the next relay pass has measured whether the destination is slow',
-  ])
-  expect(problems({ causes, traffic: traffic(1200, 800, 501) })).toEqual([
-    expect.stringContaining('most events have the ordering key "customer-7", and are delivered one at a time'),
-  ])
-  expect(problems({ causes, traffic: traffic(800, 1200), alarmAgeSeconds: 86_400 })).toEqual([
-    `overdue problem: late at "orders": ${waits}; 1200 a minute are delivered and 800 written. It recovers automatically; it drains in 10 minutes`,
-  ])
+const session = { kind: 'session', name: '4711', user: 'ann', application: 'psql', seconds: 10_800, transactions: 9 } as const
+const fewKeys = [{ ...cause, events: 8, behind: 4000, orderingKey: 'tenant-1' }]
+const rejected = { ...cause, errorCode: 'InternalError', events: 5 }
+
+test.each<[string, Partial<DeliveryState>, RegExp]>([
+  ['no measurement', {}, /look again when the next relay pass has measured/],
+  [
+    'full slots, however fast a request is',
+    { life: measured({ busyPercent: 95 }) },
+    /requestsInFlight to 24, if it can take more$/,
+  ],
+  [
+    'full slots and a level backlog',
+    { life: measured({ busyPercent: 95 }), traffic: traffic(960, 960) },
+    /requestsInFlight to 16/,
+  ],
+  ['full slots that cannot be raised', { life: measured({ busyPercent: 95, requestsInFlight: 64 }) }, /run more relays/],
+  ['full slots and a busy CPU', { life: measured({ busyPercent: 95, cpuPercent: 97 }) }, /give the relay more CPU/],
+  ['idle slots, however slow a request is', { life: measured({ requestMs: 2000 }) }, /run more relays/],
+  ['idle slots before it began', { life: measured({}, 70_000), causes: [{ ...cause, oldestMs: nowMs - 65_000 }] }, /look again/],
+  ['idle slots under a long transaction', { life: measured({}), horizonHolders: [session] }, /end its transaction/],
+  ['throttled requests', { life: measured({ throttledRequests: 9 }) }, /rate limit or quota raised$/],
+  ['as few keys as slots', { life: measured({ busyPercent: 95 }), causes: fewKeys }, /finer ordering keys/],
+  ['a hot key of another destination', { life: measured({}), traffic: traffic(1200, 800, 900) }, /run more relays/],
+  [
+    'backoffs after failing requests',
+    { life: measured({ failingPercent: 18 }), causes: [{ ...cause, events: 4000 }, rejected] },
+    /fix the cause that the error names/,
+  ],
+])('the one action for a backlog follows from %s', (_, state, advice) => {
+  const found = problems({ causes: [{ ...cause, events: 4000 }], traffic: traffic(1200, 800), ...state })
+  expect(found.map((problem) => /^Action required: .*/m.exec(problem)?.[0])).toEqual([expect.stringMatching(advice)])
 })
 
-test('a backlog that stays level under load gets the advice of a growing one', () => {
-  const causes = [{ ...cause, events: 4000 }]
-  expect(problems({ causes, traffic: traffic(960, 960) })).toEqual([
-    expect.stringContaining('960 a minute are delivered and 960 written. Action required: run more relays'),
+test('a few rejections do not hide the bottleneck of the other events', () => {
+  const state = { causes: [{ ...cause, events: 4000 }, rejected], traffic: traffic(1200, 800) }
+  expect(problems({ ...state, life: measured({ busyPercent: 95, failingPercent: 1 }) })).toEqual([
+    expect.stringContaining('requestsInFlight'),
+    expect.stringContaining('InternalError'),
   ])
 })
 
 test.each([
-  [2000, /the destination is slow, with a latency of 2000 ms a request: raise relay.requestsInFlight, then run more relays$/],
-  [30, /the destination answers in 30 ms, so give the relay more CPU/],
-])('the advice for a growing backlog follows the latency of its destination: %i ms', (requestMs, advice) => {
-  const ended = { atMs: nowMs, version: '1.0.0', totals: { 'requestMs:orders': requestMs, 'requestMs:other': 900 } }
-  const life = { relay: { ...pass(0), ended }, cleanup: pass(0) }
-  expect(problems({ causes: [{ ...cause, events: 4000 }], traffic: traffic(1200, 800), life })).toEqual([
-    expect.stringMatching(advice),
-  ])
+  ['Webhook302', 'https://example.com', /final address/],
+  ['Webhook400', 'https://example.com', /signing secret/],
+  ['Webhook401', 'https://example.com', /same secret/],
+  ['Webhook404', 'https://example.com', /url/],
+  ['Webhook503', 'https://example.com', /bring the endpoint back/],
+  ['WebhookTimeout', 'https://example.com', /requestTimeoutMs/],
+  ['WebhookUnavailable', 'https://example.com', /is running/],
+  ['KafkaUnavailable', 'kafka://b1:9092/orders', /tls and auth/],
+  ['RabbitMQUnavailable', 'amqps://broker#orders', /is running/],
+  ['RabbitMQAccessRefused', 'amqps://broker#orders', /write permission/],
+  ['AccessDenied', 'https://sqs.eu-central-1.amazonaws.com/111122223333/orders', /grant sqs:SendMessage/],
+  ['AuthorizationError', 'arn:aws:sns:eu-central-1:111122223333:orders', /grant sns:Publish/],
+  ['AccessDeniedException', 'arn:aws:events:eu-central-1:111122223333:event-bus/orders', /grant events:PutEvents/],
+  ['TimeoutError', 'arn:aws:sns:eu-central-1:111122223333:orders', /bring the destination back/],
+  ['DebeziumFeedUnavailable', 'debezium:orders', /bring the destination back/],
+])('the advice for %s blames the whole destination only if that accepts nothing', (errorCode, target, wholeDestination) => {
+  const causes = [{ ...rejected, errorCode, typeRange: ['Paid', 'Paid'] } as const]
+  const report = (paused: Backlog['paused'], contrasts: Contrast[]): string =>
+    problems({ destinations: [{ ...up, target, paused }], causes, contrasts }).join()
+  const backoff = { seconds: 1, errorCode, error: 'no' }
+  const traits = [{ name: 'eventType', value: 'Paid' }] as const
+
+  const longAgo = othersAccepted(errorCode, { traits, lastAcceptedMs: nowMs - 120_000 })
+  for (const contrasts of [[], longAgo, othersAccepted(errorCode, { isInterleaved: false })]) {
+    expect(report(backoff, contrasts)).toMatch(wholeDestination)
+    expect(report(backoff, contrasts)).not.toMatch(/Paid|these events/)
+  }
+  for (const paused of [null, backoff]) {
+    expect(report(paused, othersAccepted(errorCode))).not.toMatch(wholeDestination)
+    expect(report(paused, othersAccepted(errorCode, { traits, alike: 2 }))).toMatch(
+      /type Paid, unlike 48 of the last 50[^]*these events/,
+    )
+  }
 })
 
 test('a backlog that no relay can work on is not blamed on capacity', () => {
   const causes = [{ ...cause, events: 4000 }]
   expect(problems({ causes, traffic: traffic(1200, 800), readOnly: true })).toEqual([
-    expect.stringMatching(/^relay problem: this server is a replica or is read-only.*its disk is not full$/),
+    expect.stringMatching(/^relay problem: this server is a replica or is read-only[^]*its disk is not full$/),
   ])
   expect(problems({ causes, traffic: traffic(1200, 0) })).toEqual([
-    expect.stringMatching(/required: nothing was delivered in the last minute: .* disk is not full$/),
+    expect.stringMatching(/nothing was delivered in the last minute\n.* disk is not full$/),
   ])
   expect(problems({ readOnly: true })).toEqual([])
 })
@@ -184,7 +270,6 @@ test.each([
 })
 
 test('the oldest holder of the horizon is named, with the statement that ends it', () => {
-  const session = { kind: 'session', name: '4711', user: 'ann', application: 'psql', seconds: 10_800, transactions: 9 } as const
   const slot = {
     kind: 'replication-slot',
     name: 'dr',
@@ -194,22 +279,22 @@ test('the oldest holder of the horizon is named, with the statement that ends it
     transactions: 200_000,
   } as const
   expect(problems({ horizonHolders: [session, slot] })).toEqual([
-    'horizon problem: a long transaction slows down claims: session 4711 (user "ann", application "psql", open for 3 hours), ' +
-      'the oldest of 2, keeps dead rows in the queue. Action required: end its transaction, or end the session with ' +
+    'horizon problem: a long transaction slows down claims\n- session 4711 (user "ann", application "psql", open for 3 hours), ' +
+      'the oldest of 2, keeps dead rows in the queue\nAction required: end its transaction, or end the session with ' +
       'pg_terminate_backend (PostgreSQL) or KILL (MySQL)',
   ])
-  expect(problems({ horizonHolders: [slot] })[0]).toMatch(/replication slot "dr" \(200000 transactions old\).*drop the slot/)
+  expect(problems({ horizonHolders: [slot] })[0]).toMatch(/replication slot "dr" \(200000 transactions old\)[^]*drop the slot/)
 })
 
 test('a backlog of one key is a hot key, although most recent events had other keys', () => {
   const causes = [{ ...cause, orderingKey: 'tenant-1', behind: 1500 }]
-  expect(problems({ causes, traffic: traffic(300, 100) })).toEqual([expect.stringContaining('ordering key "tenant-1"')])
+  expect(problems({ causes, traffic: traffic(300, 100) })).toEqual([expect.stringContaining('ordering key, such as "tenant-1"')])
 })
 
 test('a relay that has used up its restarts is a problem', () => {
   expect(problems({ scaling: { helpers: 0, restarts: 9 } })).toEqual([])
   expect(problems({ scaling: { helpers: 0, restarts: 10 } })).toEqual([
-    expect.stringMatching(/^relay problem: the relay was restarted 10 times .*check the relay's log/),
+    expect.stringMatching(/^relay problem: the relay was restarted 10 times [^]*check the relay's log/),
   ])
 })
 
@@ -229,9 +314,9 @@ describe('a backlog that is older than its alarm allows', () => {
     ],
   ])('requires action for an event %s', (_, state) => {
     for (const alarmAgeSeconds of [null, 299]) {
-      expect(problems({ ...state, alarmAgeSeconds })).toEqual([expect.stringContaining('. Action required: ')])
+      expect(problems({ ...state, alarmAgeSeconds })).toEqual([expect.stringContaining('\nAction required: ')])
     }
-    expect(problems({ ...state, alarmAgeSeconds: 301 })).toEqual([expect.stringContaining('. It recovers automatically; ')])
+    expect(problems({ ...state, alarmAgeSeconds: 301 })).toEqual([expect.stringContaining('\nIt recovers automatically: ')])
   })
 
   test('is a problem before it is a minute old, if the alarm is that strict', () => {
@@ -241,50 +326,27 @@ describe('a backlog that is older than its alarm allows', () => {
   })
 })
 
-test('a rejecting destination is reported with what the rejected events have in common', () => {
-  const rejected: Cause = { ...cause, errorCode: 'InternalError', events: 30, typeRange: ['OrderPaid', 'OrderPaid'] }
-  const report = (...others: Partial<Cause>[]): string =>
-    problems({
-      destinations: [{ ...up, paused: { seconds: 5, errorCode: 'InternalError', error: 'no' } }],
-      paces: [{ destination: 'orders', maxPerSecond: null, rejectsAll: true }],
-      causes: [
-        { ...rejected, keyRange: ['tenant-7/order-10', 'tenant-7/order-19'] },
-        { ...cause, events: 500, typeRange: ['A', 'Z'] },
-        ...others.map((other) => ({ ...rejected, events: 10, ...other })),
-      ],
-    }).join()
-
-  expect(report({ errorCode: 'OtherError', keyRange: ['tenant-7/invoice-1', 'tenant-7/invoice-9'] })).toContain(
-    'it responds, but has rejected all recent requests; ' +
-      'all 40 rejected events have the type OrderPaid and an ordering key that begins with "tenant-7/". The last error: no. ' +
-      'Action required: find out why the destination rejects these events',
-  )
-  expect(report({ errorCode: 'OtherError', typeRange: ['OrderPaid', 'OrderShipped'] })).not.toContain('rejected events have')
-})
-
-test('an event that can never be sent leads with discard and reroute, and offers the retry last', () => {
-  const tooLarge: Cause = { ...cause, failed: true, errorCode: 'TooLarge', error: '300 KB', behind: 2, keyRange: ['k', 'k'] }
-  const [problem = ''] = problems({ causes: [tooLarge] })
-  expect(problem).toContain(
-    'the rejected event has the ordering key "k". The last error: 300 KB. Action required: discard or reroute it',
-  )
-  expect(problem.match(/(?<=: outbox )\w+/g)).toEqual(['discard', 'reroute', 'release', 'retry'])
+test('an event that can never be sent leads with discard, unless its kind of destination knows a fix', () => {
+  const tooLarge: Cause = { ...cause, failed: true, errorCode: 'TooLarge', error: '300 KB', behind: 2 }
+  expect(problems({ causes: [tooLarge] })).toEqual([expect.stringMatching(/Action required: discard it.*\noutbox discard --id/)])
+  expect(problems({ causes: [{ ...tooLarge, errorCode: 'Webhook413' }] })).toEqual([
+    expect.stringMatching(/Action required: raise the endpoint's limit.*\noutbox retry --id/),
+  ])
 })
 
 test.each([
   ['grows', 1200],
   ['drains', 0],
 ])('a backlog behind maxPerSecond is not advised more relays while it %s', (_, written) => {
-  const ended = { atMs: nowMs, version: '1.0.0', totals: { 'requestMs:orders': 30 } }
   const state = {
     causes: [{ ...cause, events: 4000 }],
     traffic: traffic(written, 540),
-    life: { relay: { ...pass(0), ended }, cleanup: pass(0) },
+    life: measured({}),
   }
   const limitedTo = (maxPerSecond: number): string =>
     problems({ ...state, paces: [{ destination: 'orders', maxPerSecond, rejectsAll: false }] }).join()
-  expect(limitedTo(10)).toMatch(/its maxPerSecond of 10 limits all relays together: raise that if the destination can take more$/)
-  expect(limitedTo(1000)).toMatch(/run more relays$/)
+  expect(limitedTo(10)).toMatch(/its maxPerSecond of 10 limits all relays together\n.*raise the destination's maxPerSecond/)
+  expect(limitedTo(1000)).toMatch(/run more relays/)
 })
 
 test('events without a route are reported with the warning that their keys overtake them', () => {

@@ -1,0 +1,55 @@
+import { LOAD_WINDOW_SECONDS, loadOf, type RequestLoad } from '../../core/relay/request-load.js'
+import type { Cause } from '../../store/queries/causes.js'
+import type { DeliveryState } from './delivery-state.js'
+import { hotKey, type Throughput } from './throughput.js'
+
+/** What limits the delivery rate. It is unknown until a relay pass has measured its requests during the backlog. */
+export type Bottleneck =
+  | { readonly kind: 'hot-key'; readonly orderingKey: string }
+  | { readonly kind: 'rate-limit'; readonly maxPerSecond: number }
+  /** The limit is the number of request slots, the relay's CPU, the calls to the database, or the destination's quota. */
+  | ({ readonly kind: 'destination' | 'relay' | 'database' | 'throttled' } & RequestLoad)
+  | { readonly kind: 'unknown' }
+  | { readonly kind: 'stalled' }
+
+/** Slots also stand idle between two claims, so they count as full from this share of their time on. */
+const FULL_SLOTS_PERCENT = 70
+const FULL_CPU_PERCENT = 85
+/** Fewer throttled requests cause no backoff, so they do not explain a backlog. */
+const MIN_THROTTLED_REQUESTS = 4
+/** The gaps between relay passes keep the rate below `maxPerSecond`, so this share of it counts as reaching it. */
+const SHARE_OF_RATE_LIMIT = 0.5
+
+/** Finds out what limits the rate at which the events of a cause are delivered. */
+export function findBottleneck(cause: Cause, throughput: Throughput, { traffic, life, paces }: DeliveryState): Bottleneck {
+  const { destination, oldestMs, events, behind } = cause
+  const { ended } = life.relay
+  const measured = ended === null ? null : loadOf(ended.totals, destination)
+  const areSlotsFull = measured !== null && measured.busyPercent >= FULL_SLOTS_PERCENT
+  // Idle slots prove nothing if they were measured before the backlog began.
+  const isCurrent = ended !== null && ended.atMs >= oldestMs + 1000 * LOAD_WINDOW_SECONDS
+  const load = isCurrent || areSlotsFull ? measured : null
+  if (load !== null && load.throttledRequests >= MIN_THROTTLED_REQUESTS) return { kind: 'throttled', ...load }
+
+  const maxPerSecond = paces.find((one) => one.destination === destination)?.maxPerSecond ?? null
+  const rateLimit = maxPerSecond === null ? null : ({ kind: 'rate-limit', maxPerSecond } as const)
+  const maxPerMinute = 60 * (maxPerSecond ?? Infinity)
+  const isAtLimit = throughput.delivered >= SHARE_OF_RATE_LIMIT * maxPerMinute || throughput.written > maxPerMinute
+  if (rateLimit !== null && isAtLimit && !areSlotsFull) return rateLimit
+
+  // Only the first event of each key can be sent, and `events` counts those.
+  if (behind > events) {
+    const orderingKey = events <= (load?.keysInFlight ?? 1) ? cause.orderingKey : areSlotsFull ? null : hotKey(traffic)
+    if (orderingKey !== null) return { kind: 'hot-key', orderingKey }
+  }
+
+  if (load === null) return rateLimit ?? { kind: 'unknown' }
+  // A busy event loop reads responses late, which makes the slots look full as well.
+  if (load.cpuPercent >= FULL_CPU_PERCENT) return { kind: 'relay', ...load }
+  return { kind: areSlotsFull ? 'destination' : 'database', ...load }
+}
+
+/** Tells whether most of the time in requests goes to those that fail. They then fill the slots, or cause backoffs. */
+export function doMostRequestsFail(bottleneck: Bottleneck): boolean {
+  return 'failingPercent' in bottleneck && bottleneck.failingPercent > bottleneck.busyPercent / 2
+}

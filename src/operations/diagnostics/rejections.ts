@@ -1,0 +1,108 @@
+import { gaveUp } from '../../core/model/retry-policy.js'
+import { adviseOnError } from '../../destinations/kinds.js'
+import { isAccessDenied, isConfiguration, isMissing, isThrottling, plainCode } from '../../destinations/shared/fault-codes.js'
+import type { Cause } from '../../store/queries/causes.js'
+import type { ActionName, EventFilter } from '../../store/shared/engine-port.js'
+import type { ActionIntent } from '../actions/catalogue.js'
+import type { Contrast } from './contrast.js'
+import type { AffectedEvents, DeliveryError, Diagnostic, RejectedEvents } from './diagnostic.js'
+import { sharedTraitsOf } from './shared-traits.js'
+
+/** The events that one destination has rejected with one error code. Some may have failed while others are still retried. */
+export interface Rejections {
+  readonly failed?: Cause | undefined
+  readonly pending?: Cause | undefined
+  readonly target: string | null
+  readonly contrast: Contrast | null
+  /** The untried events that are late because of these rejections. */
+  readonly delayed?: Pick<RejectedEvents, 'bottleneck'> & { readonly cause: Cause }
+}
+
+export function diagnoseRetrying(
+  pending: Cause,
+  rejections: Rejections,
+  { isOverdue }: { readonly isOverdue: boolean },
+): Diagnostic {
+  const { destination, events, behind, id } = pending
+  const finding = rejectedEvents(pending, rejections)
+  const { kind, code } = finding.error
+  const filter: EventFilter =
+    events <= 1 ? { ids: [id], destination, status: 'pending' } : { destination, status: 'pending', errorCode: code }
+  const heals = !isOverdue && (kind === 'throttling' || (kind === 'other' && behind === 0))
+  // An earlier retry would only be throttled again, or take yet more slots.
+  const isRetryUseful = !heals && kind !== 'throttling' && finding.bottleneck === undefined
+  const actions = isRetryUseful ? actionsOn(filter, kind === 'other' ? ['send', 'discard'] : ['send']) : []
+  return { cause: 'events-retrying', ...finding, heals, filter, actions }
+}
+
+/** The actions cover only the failed events, because the relays retry the pending ones. */
+export function diagnoseFailed(failed: Cause, rejections: Rejections): Diagnostic {
+  const { destination, errorCode, events, behind, id } = failed
+  const retrying = rejections.pending?.events ?? 0
+  const filter: EventFilter =
+    events + retrying <= 1 ? { ids: [id], destination } : { destination, status: 'failed', errorCode: errorCode ?? undefined }
+  const finding = rejectedEvents(failed, rejections)
+  const unsendable = isUnsendable(finding.error)
+  // A release is never the first choice, because it gives up the order of the key. Nor is a discard if a fix is known.
+  const release = behind === 0 ? [] : (['release'] as const)
+  const isFixable = !unsendable || finding.error.advice !== undefined
+  const alternatives = unsendable ? (['discard', 'reroute', ...release] as const) : release
+  const actions = actionsOn(filter, isFixable ? ['redrive', ...alternatives] : [...alternatives, 'redrive'])
+  return { cause: 'events-failed', ...finding, unsendable, retrying, heals: false, filter, actions }
+}
+
+function rejectedEvents(
+  lead: Cause,
+  { failed, pending, target, contrast, delayed }: Rejections,
+): RejectedEvents & Pick<Diagnostic, 'affected'> {
+  const causes = [failed, pending].filter((cause) => cause !== undefined)
+  // An attempt is charged only while other events are accepted.
+  const acceptsOthers = (contrast?.accepted ?? 0) > 0 || gaveUp(lead.error ?? '')
+  return {
+    destination: lead.destination,
+    count: lead.events,
+    eventId: lead.id,
+    blocked: causes.reduce((sum, { behind }) => sum + behind, 0),
+    delayed: delayed === undefined ? 0 : delayed.cause.events + delayed.cause.behind,
+    ...(delayed?.bottleneck && { bottleneck: delayed.bottleneck }),
+    affected: affectedBy(delayed === undefined ? causes : [...causes, delayed.cause]),
+    error: classifyError(lead.errorCode ?? 'Failure', lead.error, { target, acceptsOthers }),
+    acceptsOthers,
+    shared: sharedTraitsOf(causes),
+    contrast,
+  }
+}
+
+/** Adds up the events of these causes and those behind them. */
+export function affectedBy(causes: readonly Cause[]): AffectedEvents | null {
+  const events = causes.reduce((sum, cause) => sum + cause.events + cause.behind, 0)
+  return events === 0 ? null : { events, sinceMs: Math.min(...causes.map(({ oldestMs }) => oldestMs)) }
+}
+
+export function actionsOn(filter: EventFilter, names: readonly ActionName[]): readonly ActionIntent[] {
+  return names.map((action) => ({ action, filter }))
+}
+
+/** Finds out what kind of error a destination has returned, and what its kind of destination advises. */
+export function classifyError(
+  code: string,
+  message: string | null,
+  { target, acceptsOthers }: { readonly target: string | null; readonly acceptsOthers: boolean },
+): DeliveryError {
+  const plain = plainCode(code)
+  // Each AWS service advises granting a permission, which the accepted events show to be there.
+  if (isAccessDenied(plain) && acceptsOthers) return { code, message, kind: 'permission' }
+  const known = adviseOnError(code, target)
+  if (known !== undefined) {
+    return { code, message, kind: known.kind, advice: (acceptsOthers ? known.ifOthersAccepted : undefined) ?? known.advice }
+  }
+  if (isAccessDenied(plain)) return { code, message, kind: 'permission' }
+  if (isMissing(plain) || plain === 'DestinationMissing') return { code, message, kind: 'not-found' }
+  if (isConfiguration(plain)) return { code, message, kind: 'configuration' }
+  return { code, message, kind: isThrottling(plain) ? 'throttling' : 'other' }
+}
+
+/** Tells whether an event failed because it is invalid for its destination, so that a retry would fail in the same way. */
+function isUnsendable({ kind, message }: DeliveryError): boolean {
+  return (kind === 'other' || kind === 'configuration') && !gaveUp(message ?? '')
+}

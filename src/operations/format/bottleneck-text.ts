@@ -1,0 +1,63 @@
+import type { RequestLoad } from '../../core/relay/request-load.js'
+import type { Bottleneck } from '../diagnostics/bottleneck.js'
+import type { Throughput } from '../diagnostics/throughput.js'
+import { type Explanation, shortened } from './text.js'
+
+export const throttlingFix = "have the destination's rate limit or quota raised"
+const moreRelays = 'run more relays: on Lambda raise relays, and otherwise start another process'
+/** This is the largest value of the setting. */
+const MAX_REQUESTS_IN_FLIGHT = 64
+
+/** Gives the evidence for a bottleneck, and the one change that removes it. */
+export function describeBottleneck(bottleneck: Bottleneck, throughput: Throughput | null): Explanation {
+  switch (bottleneck.kind) {
+    case 'hot-key': {
+      const key = JSON.stringify(shortened(bottleneck.orderingKey, 100))
+      return {
+        evidence: [`most events wait behind an earlier one of their ordering key, such as ${key}`],
+        advice: 'have the service use finer ordering keys, because the events of a key are delivered one after another',
+      }
+    }
+    case 'rate-limit':
+      return {
+        evidence: [`its maxPerSecond of ${bottleneck.maxPerSecond} limits all relays together`],
+        advice: "raise the destination's maxPerSecond, if it can take more",
+      }
+    case 'throttled':
+      return { evidence: [`it throttled ${bottleneck.throttledRequests} of the last requests`], advice: throttlingFix }
+    case 'destination': {
+      const { requestMs, failingPercent } = bottleneck
+      const failing = failingPercent === 0 ? '' : `, ${failingPercent} % with requests that fail`
+      return {
+        evidence: [`${describeSlots(bottleneck)}${failing}, and a request takes ${requestMs} ms`],
+        advice: adviseMoreSlots(bottleneck, throughput),
+      }
+    }
+    case 'relay':
+      return {
+        evidence: [`the relay's CPU is busy ${bottleneck.cpuPercent} % of the time`],
+        advice: 'give the relay more CPU: on Lambda raise relayMemoryMiB, and otherwise start another process',
+      }
+    case 'database':
+      return { evidence: [`${describeSlots(bottleneck)}, so the relay mostly waits for the database`], advice: moreRelays }
+    case 'stalled':
+      return {
+        evidence: ['nothing was delivered in the last minute'],
+        advice: "check the relay's log, and that the database's disk is not full",
+      }
+    case 'unknown':
+      return { advice: 'look again when the next relay pass has measured what limits it' }
+  }
+}
+
+function describeSlots({ requestsInFlight, busyPercent }: RequestLoad): string {
+  return `the relay's request slots (${requestsInFlight}) are busy ${busyPercent} % of the time`
+}
+
+/** Suggests enough slots to deliver twice what is written, and at least twice as many as now. */
+function adviseMoreSlots({ requestsInFlight }: RequestLoad, throughput: Throughput | null): string {
+  if (requestsInFlight >= MAX_REQUESTS_IN_FLIGHT) return moreRelays
+  const shortfall = throughput === null ? 2 : throughput.written / Math.max(1, throughput.delivered)
+  const slots = Math.min(MAX_REQUESTS_IN_FLIGHT, Math.ceil(2 * requestsInFlight * Math.max(1, shortfall)))
+  return `raise the destination's requestsInFlight to ${slots}, if it can take more`
+}

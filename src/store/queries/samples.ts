@@ -1,0 +1,113 @@
+// These queries fetch a few rejected and a few accepted events for comparison. Each reads a bounded range of an index.
+
+import type { SqlExecutor, SqlRow } from '../../core/ports/index.js'
+import { engineOf } from '../engine.js'
+import { integer, integerOrNull, text, textOrNull } from '../shared/row.js'
+
+/** The properties of an event by which a destination is likely to treat it differently. */
+export interface EventTraits {
+  readonly eventType: string
+  readonly eventVersion: number
+  readonly aggregateType: string | null
+  readonly aggregateId: string | null
+  readonly orderingKey: string | null
+}
+
+export interface RejectedSample extends EventTraits {
+  readonly dueMs: number
+  /** This is null if an operator has retried the event since its last attempt. */
+  readonly triedMs: number | null
+}
+
+export interface AcceptedSample extends EventTraits {
+  readonly acceptedMs: number
+}
+
+const SAMPLE_SIZE = 200
+/** Events are tried in the order of their age, so the rejected ones are among the oldest. */
+const MAX_QUEUE_ROWS = 2000
+const TRAITS = 'e.event_type, e.event_version, e.aggregate_type, e.aggregate_id, e.ordering_key'
+
+/** Returns some of the failed and pending events whose last error at a destination had this code. */
+export async function sampleRejected(
+  executor: SqlExecutor,
+  schema: string,
+  { destination, errorCode }: { readonly destination: string; readonly errorCode: string },
+): Promise<readonly RejectedSample[]> {
+  const { quoted, dialect } = await engineOf(executor)
+  // This is the order of the index queue_age.
+  const oldest = (condition: string): string => `(
+          SELECT q.event_id, q.due_at, q.tried_at, q.last_error_code
+          FROM ${quoted(schema)}.queue q
+          WHERE q.destination = :destination
+            AND q.acknowledged = FALSE
+            AND ${condition}
+          ORDER BY q.failed_at, q.due_at
+          LIMIT ${MAX_QUEUE_ROWS}
+        )`
+  const sql = `SELECT ${TRAITS}, ${dialect.milliseconds('s.due_at', 'due_ms')}, ${dialect.milliseconds('s.tried_at', 'tried_ms')}
+    FROM (
+      SELECT o.event_id, o.due_at, o.tried_at
+      FROM (
+        ${oldest('q.failed_at IS NULL')}
+        UNION ALL
+        ${oldest('q.failed_at IS NOT NULL')}
+      ) o
+      WHERE o.last_error_code = :error_code
+      ORDER BY o.tried_at IS NULL, o.tried_at DESC
+      LIMIT ${SAMPLE_SIZE}
+    ) s
+    ${joinEvent(quoted(schema))}`
+  const { rows } = await executor.execute({ sql, parameters: { destination, error_code: errorCode }, repeatable: true })
+  return rows.map((row) => ({
+    ...traitsOf(row),
+    dueMs: integerOrNull(row, 'due_ms') ?? 0,
+    triedMs: integerOrNull(row, 'tried_ms'),
+  }))
+}
+
+/** Returns the last events that a destination accepted in a period. */
+export async function sampleAccepted(
+  executor: SqlExecutor,
+  schema: string,
+  { destination, fromMs, untilMs }: { readonly destination: string; readonly fromMs: number; readonly untilMs: number },
+): Promise<readonly AcceptedSample[]> {
+  const { quoted, dialect } = await engineOf(executor)
+  // The condition on the attempts is always true, and lets PostgreSQL use the index receipts_delivered.
+  const sql = `SELECT ${TRAITS}, ${dialect.milliseconds('s.at', 'accepted_ms')}
+    FROM (
+      SELECT r.event_id, r.at
+      FROM ${quoted(schema)}.receipts r
+      WHERE r.destination = :destination
+        AND r.outcome = 'delivered'
+        AND r.attempts >= 0
+        AND r.at >= ${dialect.timestamp(':from_ms')}
+        AND r.at <= ${dialect.timestamp(':until_ms')}
+      ORDER BY r.at DESC
+      LIMIT ${SAMPLE_SIZE}
+    ) s
+    ${joinEvent(quoted(schema))}`
+  const parameters = { destination, from_ms: fromMs, until_ms: untilMs }
+  const { rows } = await executor.execute({ sql, parameters, repeatable: true })
+  return rows.map((row) => ({ ...traitsOf(row), acceptedMs: integer(row, 'accepted_ms') }))
+}
+
+/** The limit keeps this one lookup by primary key for each sampled row, whatever the statistics say. */
+function joinEvent(outbox: string): string {
+  return `CROSS JOIN LATERAL (
+      SELECT ${TRAITS}
+      FROM ${outbox}.events e
+      WHERE e.id = s.event_id
+      LIMIT 1
+    ) e`
+}
+
+function traitsOf(row: SqlRow): EventTraits {
+  return {
+    eventType: text(row, 'event_type'),
+    eventVersion: integer(row, 'event_version'),
+    aggregateType: textOrNull(row, 'aggregate_type'),
+    aggregateId: textOrNull(row, 'aggregate_id'),
+    orderingKey: textOrNull(row, 'ordering_key'),
+  }
+}

@@ -1,0 +1,267 @@
+import type { PublishAnswer } from '../../../src/core/model/outcome.js'
+import type { Diagnostic } from '../../../src/operations/diagnostics/diagnostic.js'
+import { configure } from '../../../src/store/queue/configure.js'
+import { setPaused } from '../../../src/store/queue/pause.js'
+import { replyWith } from './destination.js'
+import { DESTINATION } from './fleet.js'
+import type { Scenario } from './scenario.js'
+import type { World } from './simulate.js'
+
+/** Something that goes wrong, what `outbox status` must say about it, and how a person would follow its advice. */
+export interface Incident {
+  readonly name: string
+  readonly scenario: string
+  readonly changes?: Partial<Scenario>
+  /** It replaces the answer of the scenario's trouble. */
+  readonly fault?: PublishAnswer
+  /** It runs shortly before the onset. */
+  readonly begin?: (world: World) => unknown
+  /** The seconds from the onset until somebody runs `outbox status`. */
+  readonly lookAfter: number
+  /** If true, they look at the first moment from then on at which the relays back off. */
+  readonly waitsForBackoff?: true
+  /** A destination that often backs off has either of two causes, depending on the moment. */
+  readonly cause: Diagnostic['cause'] | readonly Diagnostic['cause'][]
+  readonly evidence: RegExp
+  readonly advice: RegExp
+  /** The evidence rules this out, so the output must not contain it. */
+  readonly excluded?: RegExp
+  /** Does what the advice says outside of the outbox, given its match. The printed command is run afterwards. */
+  readonly follow?: (world: World, advice: RegExpExecArray) => unknown
+  /** By default the incident must end. A backlog must instead be delivered at least this many times as fast. */
+  readonly faster?: number
+}
+
+const repairDestination = ({ destination }: World): void => void (destination.trouble = 'none')
+const raiseSlots = ({ destination }: World, [, slots]: RegExpExecArray): void => {
+  destination.pace = { requestsInFlight: Number(slots) }
+}
+const deploy = ({ executor }: World, destinations: readonly string[], to?: string): Promise<unknown> =>
+  configure(executor, 'outbox', { destinations, routes: to === undefined ? [] : [{ eventType: '*', to }] })
+/** An event then fails within seconds. */
+const allowFewAttempts = ({ fleet }: World): void => {
+  fleet.settings = { ...fleet.settings, policy: { ...fleet.settings.policy, maxAttempts: 3 } }
+}
+
+const outage = {
+  lookAfter: 8,
+  cause: 'destination-down',
+  excluded: /rejected events have|these events/,
+  follow: repairDestination,
+} as const
+
+const outages: readonly Incident[] = [
+  {
+    ...outage,
+    name: 'a 503 to every request, right after events of another type were accepted',
+    scenario: '503/outage600/rate=0/othertype',
+    changes: { atOnset: [{ count: 25, isBad: true }] },
+    begin: ({ service }) => service.write([{ count: 10, isBad: false }]),
+    evidence: /it is down, and accepts no request/,
+    advice: /bring the endpoint back/,
+  },
+  {
+    ...outage,
+    name: 'refused connections',
+    scenario: 'refused/outage600/rate=0/backlog=5',
+    evidence: /it is down/,
+    advice: /check that the endpoint is running/,
+  },
+  {
+    ...outage,
+    name: 'a 400 to every request',
+    scenario: '500/outage600/rate=0/backlog=25',
+    fault: replyWith(400),
+    evidence: /it responds, but rejects every request/,
+    advice: /signing secret/,
+  },
+]
+
+const rejections: readonly Incident[] = [
+  {
+    name: 'a 400 to one type, of which some events have failed and others are pending',
+    scenario: '500/steady40/rate=4/othertype',
+    fault: replyWith(400),
+    begin: allowFewAttempts,
+    lookAfter: 12,
+    cause: 'events-failed',
+    evidence: /events failed.* more (is|are) still retried[^]*have the type Other, unlike the last \d+ events/,
+    advice: /fix the error that the endpoint logs for these events/,
+    excluded: /secret|version/,
+    follow: repairDestination,
+  },
+  {
+    name: 'a 500 to one version',
+    scenario: '500/ahead3/rate=2/otherversion',
+    lookAfter: 7,
+    cause: 'events-retrying',
+    evidence: /have version 2, unlike/,
+    advice: /fix the error that the endpoint logs for these events/,
+    excluded: /the type/,
+    follow: repairDestination,
+  },
+  {
+    name: 'a 403 to events that look like all others',
+    scenario: '500/ahead3/rate=2',
+    fault: replyWith(403),
+    lookAfter: 7,
+    cause: 'events-retrying',
+    evidence: /has accepted other events meanwhile/,
+    advice: /fix the error that the endpoint logs for these events/,
+    excluded: /rejected events have|secret|clocks/,
+    follow: repairDestination,
+  },
+  {
+    name: 'a few events that hang',
+    scenario: 'hang/ahead2/rate=2/othertype',
+    lookAfter: 7,
+    cause: 'events-retrying',
+    evidence: /have the type Other, unlike/,
+    advice: /fix what keeps the endpoint from responding to these events/,
+    excluded: /requestTimeoutMs|reach/,
+    follow: repairDestination,
+  },
+  {
+    name: 'so many events that hang that the relays back off',
+    scenario: 'hang/steady70/rate=3',
+    lookAfter: 12,
+    waitsForBackoff: true,
+    cause: 'destination-down',
+    evidence: /has accepted other events meanwhile/,
+    advice: /fix what keeps the endpoint from responding to these events/,
+    excluded: /requestTimeoutMs|reach|rejected events have/,
+    follow: repairDestination,
+  },
+  {
+    name: 'an invalid event',
+    scenario: '500/ahead1/rate=0/backlog=5',
+    fault: { kind: 'answered', entries: [{ kind: 'refused', fault: 'event', code: 'InvalidMessageContents', reason: 'no' }] },
+    lookAfter: 1,
+    cause: 'events-failed',
+    evidence: /event \S+ failed/,
+    advice: /discard it.*\noutbox discard --id/,
+  },
+  {
+    name: 'an event that crashes every relay',
+    scenario: 'crash/ahead1/rate=0',
+    lookAfter: 52,
+    cause: 'poison-event',
+    evidence: /3 relays in a row crashed/,
+    advice: /give the relay more memory. Only if it still crashes, discard the event\noutbox discard --id/,
+  },
+]
+
+/** By this time, a relay pass has measured the backlog. */
+const lookAfter = 20
+
+const backlogs: readonly Incident[] = [
+  {
+    name: 'full request slots at a destination that answers in 400 ms',
+    scenario: 'none/backlog300/latency=400/rate=0',
+    begin: ({ destination }) => (destination.pace = { requestsInFlight: 2 }),
+    lookAfter,
+    cause: 'backlog-late',
+    evidence: /request slots \(2\) are busy (9\d|100) %/,
+    advice: /raise the destination's requestsInFlight to (\d+)/,
+    excluded: /CPU|more relays/,
+    follow: raiseSlots,
+    faster: 1.7,
+  },
+  {
+    name: 'events that hang and fill the slots',
+    scenario: 'hang/steady20/rate=12',
+    lookAfter: 22,
+    cause: 'events-retrying',
+    evidence: /other events are late because of this[^]*% with requests that fail/,
+    advice: /raise the destination's requestsInFlight to (\d+)/,
+    excluded: /requestTimeoutMs|CPU/,
+    follow: raiseSlots,
+    faster: 1.7,
+  },
+  {
+    name: 'a maxPerSecond below the rate of writes',
+    scenario: 'none/backlog80/pace=1/rate=2',
+    lookAfter,
+    cause: 'backlog-growing',
+    evidence: /its maxPerSecond of 1 limits all relays/,
+    advice: /raise the destination's maxPerSecond/,
+    excluded: /requestsInFlight|more relays/,
+    follow: ({ destination }) => (destination.pace = { maxPerSecond: 4 }),
+    faster: 2,
+  },
+  {
+    name: 'one ordering key for all events',
+    scenario: 'none/backlog20/keys=1/latency=1000/rate=2',
+    lookAfter,
+    cause: 'backlog-growing',
+    evidence: /wait behind an earlier one of their ordering key, such as "key0"/,
+    advice: /use finer ordering keys/,
+    excluded: /requestsInFlight|more relays/,
+    follow: ({ scenario }) => Object.assign(scenario, { keys: 100 }),
+    faster: 2,
+  },
+  {
+    name: 'slow calls to the database',
+    scenario: 'none/backlog400/db=200/rate=0',
+    begin: ({ fleet }) => (fleet.settings = { ...fleet.settings, claimRows: 2 }),
+    lookAfter,
+    cause: 'backlog-late',
+    evidence: /mostly waits for the database/,
+    advice: /run more relays/,
+    excluded: /requestsInFlight|CPU/,
+    follow: ({ fleet }) => fleet.addProcess(),
+    faster: 1.7,
+  },
+  {
+    name: 'a destination that throttles',
+    scenario: '429/backlog200/rate=0',
+    changes: { acceptsPerSecond: 2 },
+    lookAfter,
+    cause: ['destination-down', 'events-retrying'],
+    evidence: /throttle/,
+    advice: /ask the endpoint's owner for a higher rate limit$/,
+    excluded: /requestsInFlight|more relays|outbox retry/,
+    follow: ({ scenario }) => Object.assign(scenario, { acceptsPerSecond: 6 }),
+    faster: 1.7,
+  },
+]
+
+const operations: readonly Incident[] = [
+  {
+    name: 'a missing route',
+    scenario: 'none/backlog5/rate=0',
+    begin: (world) => deploy(world, [DESTINATION]),
+    lookAfter: 1,
+    cause: 'no-route',
+    evidence: /no route for the type Usual/,
+    advice: /add a route, and deploy it.*$/,
+    follow: (world) => deploy(world, [DESTINATION], DESTINATION),
+  },
+  {
+    name: 'events for a misspelled destination',
+    scenario: 'none/backlog0/rate=0',
+    begin: async (world) => {
+      await deploy(world, [DESTINATION, 'outt'], 'outt')
+      await world.service.write([{ count: 5, isBad: false }])
+      await deploy(world, [DESTINATION], DESTINATION)
+    },
+    lookAfter: 1,
+    cause: 'destination-not-configured',
+    evidence: /5 events wait/,
+    advice: /reroute the events\noutbox reroute --destination outt --to out /,
+  },
+  {
+    name: 'a forgotten pause',
+    scenario: 'none/backlog5/rate=0',
+    begin: ({ executor }) => {
+      const request = '00000000-0000-4000-8000-000000000001'
+      return setPaused(executor, 'outbox', { destination: DESTINATION, action: 'pause', actor: 'ann', reason: 'upkeep', request })
+    },
+    lookAfter: 1,
+    cause: 'destination-paused',
+    evidence: /paused by ann .*"upkeep"/,
+    advice: /resume it.*\noutbox resume --destination out /,
+  },
+]
+
+export const incidents = [...outages, ...rejections, ...backlogs, ...operations]
