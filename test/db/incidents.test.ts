@@ -59,10 +59,11 @@ test.each(incidents.map((incident) => [incident.name, incident] as const))(
       await clock.sleep(ONSET_MS - 1500)
       await incident.begin?.(world)
       await clock.sleep(ONSET_MS + lookAfter * 1000 - clock.nowMs())
+      if (incident.waitsForBackoff) await untilBackoff(world)
 
       const problems = await problemsOf(world)
       const output = problems.flatMap(({ lines = [] }) => lines).join('\n')
-        expect(problems, output).toHaveLength(1)
+      expect(problems, output).toHaveLength(1)
       expect([incident.cause].flat(), output).toContain(problems[0]?.diagnostic?.cause)
       expect(output).toMatch(incident.evidence)
       expect(output).toMatch(incident.advice)
@@ -70,6 +71,8 @@ test.each(incidents.map((incident) => [incident.name, incident] as const))(
 
       const before = acceptedLately(world)
       await incident.follow?.(world, incident.advice.exec(output)!)
+      // A request that began before the repair may still fail.
+      await clock.sleep(500)
       const printed = problems[0]!.diagnostic!.actions.filter((intent) => output.includes(commandLine(intent)))
       for (const intent of printed) await runCommand(world, intent)
       await clock.sleep(helpsWithinMs)

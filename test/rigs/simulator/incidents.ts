@@ -123,8 +123,10 @@ const rejections: readonly Incident[] = [
   },
   {
     name: 'so many events that hang that the relays back off',
-    scenario: 'hang/steady70/rate=3',
-    lookAfter: 12,
+    scenario: 'hang/ahead20/rate=2',
+    // After a while, all new events hang.
+    begin: ({ clock, scenario }) => void clock.sleep(13_000).then(() => Object.assign(scenario, { badShare: 1 })),
+    lookAfter: 22,
     waitsForBackoff: true,
     cause: 'destination-down',
     evidence: /has accepted other events meanwhile/,
