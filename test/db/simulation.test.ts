@@ -34,10 +34,13 @@ test.each(sampleOfCrossing(seed, 1))(`the promises hold in %s (OUTBOX_SEED=${see
 
 test('a seed repeats a run exactly, and another seed does not', async () => {
   const scenario = parseScenario('500/outage2/rate=0/backlog=30/relays=2/keys=20/host=drain')
-  const digestOf = async (ofRun: number) => measure(await simulate(lab, scenario, { seed: ofRun })).digest
-  const first = await digestOf(seed)
-  expect(await digestOf(seed)).toBe(first)
-  expect(await digestOf(seed + 1)).not.toBe(first)
+  const recordOf = async (ofRun: number) => {
+    const run = await simulate(lab, scenario, { seed: ofRun })
+    return { digest: measure(run).digest, logs: run.fleet.logs }
+  }
+  const first = await recordOf(seed)
+  expect(await recordOf(seed)).toEqual(first)
+  expect((await recordOf(seed + 1)).digest).not.toBe(first.digest)
 })
 
 test('an event that is always rejected fails while others are accepted, and starts no backoff', async () => {

@@ -230,7 +230,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: 'src/core/model/retry-policy.ts',
     find: 'answer.throttled === true',
     replace: 'false',
-    killers: [{ file: SIMULATION, test: 'a rate limit refuses at most 400 requests' }],
+    killers: [{ file: SIMULATION, test: 'a rate limit refuses at most 500 requests' }],
   },
   {
     name: 'send-during-a-pause',

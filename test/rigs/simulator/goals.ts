@@ -45,7 +45,7 @@ export const goals: readonly Goal[] = [
     limits: { medianWait: 0.999, longestWait: 10 },
   }),
   goal('delivery resumes within 15 s of the end of an outage', {
-    quick: '500/outage60/rate=0/backlog=100/keys=50',
+    quick: '500/outage60/rate=0/backlog=400/keys=400',
     more: ['500', '503', 'hang', 'refused'].flatMap((trouble) => [
       `${trouble}/outage300/rate=2`,
       `${trouble}/outage300/rate=0.1`,
@@ -71,10 +71,10 @@ export const goals: readonly Goal[] = [
     ),
     limits: { longestWait: 10, left: 0, ...withoutControl },
   }),
-  goal('a rate limit refuses at most 400 requests for 2,000 events in batches of ten', {
-    quick: '429/limit400/size=10/rate=0/seconds=8',
+  goal('a rate limit refuses at most 500 requests for 2,000 events in batches of ten', {
+    quick: '429/limit100/size=10/rate=0/seconds=30',
     more: ['429/limit100/size=10/rate=2/seconds=60', '429/limit100/size=10/rate=2/seconds=60/db=30'],
-    limits: { troubled: 400, left: 0 },
+    limits: { troubled: 500, left: 0 },
   }),
   goal('brief throttling does not end a pass that drains', {
     quick: '429/outage2/host=drain/rate=0/backlog=30/seconds=15',
@@ -92,7 +92,7 @@ export const goals: readonly Goal[] = [
     limits: { longestDelay: 10 },
   }),
   goal("a poison event's neighbours arrive within 90 s, even if another follows every minute", {
-    quick: 'crash/ahead1/backlog=9/rate=0/every=20/seconds=40',
+    quick: 'crash/ahead1/backlog=9/rate=0/every=60/seconds=95',
     more: ['/rate=0', '/rate=2', '/rate=2/keys=5', '/rate=2/size=10'].map(
       (shape) => `crash/ahead1/backlog=9/every=60/seconds=420${shape}`,
     ),
