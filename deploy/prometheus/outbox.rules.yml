@@ -57,7 +57,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'Outbox {{ $labels.installation }}: rows of an adopted table have not become events'
+          summary: 'Outbox {{ $labels.installation }}: rows of an adopted table were refused, or the table or its trigger has changed'
           runbook: docs/reference/runbook.md#refused-rows
           runbook_url: '{{ range query "outbox:runbook:info" }}{{ .Labels.url }}#refused-rows{{ end }}'
 

@@ -125,7 +125,7 @@ resource "aws_cloudwatch_metric_alarm" "lost_events" {
 resource "aws_cloudwatch_metric_alarm" "refused_rows" {
   alarm_name = "${local.name}-refused-rows"
   alarm_description = join("", [
-    "Outbox ${var.installation}: rows of an adopted table have not become events. They are kept until an operator sends or discards them. First command: npx --no-install aurora-outbox-relay status${local.schema_option}. ",
+    "Outbox ${var.installation}: rows of an adopted table do not become events: they were refused, or the table or its trigger has changed. First command: npx --no-install aurora-outbox-relay status${local.schema_option}. ",
     var.alarm_runbook_url == null ? "Then docs/reference/runbook.md, section \"Refused rows\"" : "Then section \"Refused rows\" of ${var.alarm_runbook_url}${strcontains(var.alarm_runbook_url, "#") ? "" : "#refused-rows"}",
   ])
 

@@ -43,7 +43,7 @@ export const alarmCatalogue = {
   },
   refusedRows: {
     section: 'Refused rows',
-    meaning: 'rows of an adopted table have not become events. They are kept until an operator sends or discards them',
+    meaning: 'rows of an adopted table do not become events: they were refused, or the table or its trigger has changed',
     firstCommand: status,
   },
   relaySilent: {

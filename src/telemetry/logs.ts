@@ -129,6 +129,11 @@ export const logCatalogue: Readonly<Record<LogMessage, LogDefinition>> = {
     meaning:
       '`kind` and `name` identify the session, prepared transaction, replication slot or standby. Claims get slower until it ends',
   },
+  'adoption-broken': {
+    level: 'ERROR',
+    text: 'Rows of an adopted table may not be sent',
+    meaning: '`problem` says what is wrong with `table`, and `outbox status` says what helps',
+  },
   'debezium-log-down': {
     level: 'ERROR',
     text: "Records for Debezium do not reach the database's log",

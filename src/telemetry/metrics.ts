@@ -63,7 +63,7 @@ export const metricCatalogue: Readonly<Record<MetricName, MetricDefinition>> = {
     byDestination: false,
     whenIdle: false,
     meaning:
-      'Rows of adopted tables that were refused, or that an unfinished adoption has held for 15 minutes. Each count stops at 10,000',
+      'Rows of adopted tables that were refused or wait behind a stopped move, up to 10,000 of each, plus one for each broken adoption',
   },
   CleanupBehind: {
     unit: 'Count',

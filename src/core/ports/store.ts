@@ -123,8 +123,24 @@ export interface LostEvents {
 export interface UnsentRows {
   /** The rows that `events` would refuse. */
   readonly refused: number
-  /** The rows that an unfinished `outbox adopt` has held back for more than 15 minutes. */
+  /** The rows that wait behind a move that has made no progress for 15 minutes. */
   readonly held: number
+  /** The number of adopted tables. Without one, no further call is needed to check them. */
+  readonly tables: number
+}
+
+/** An adopted table whose rows may not become events. */
+export interface BrokenAdoption {
+  /** Its name, with its schema. */
+  readonly table: string
+  readonly fault:
+    'table-missing' | 'table-hidden' | 'trigger-missing' | 'child-without-trigger' | 'columns-changed' | 'move-stopped'
+  /** Completes a sentence that begins with the table's name. */
+  readonly problem: string
+  /** Whether every row that was sent was marked, so that the missed ones can be told from them. */
+  readonly wasAlwaysMarked: boolean
+  /** On MySQL, the account whose view of the catalogue this is. It sees only what its privileges cover. */
+  readonly seenBy?: string | undefined
 }
 
 /** Mirrors the row of the table `meta`. */
@@ -159,6 +175,8 @@ export interface OutboxStore extends DebeziumStore {
   moveEventScan(step: EventScanStep, options?: SqlCallOptions): Promise<void>
   /** Counts the rows of adopted tables that wait for an operator. */
   countUnsentRows(options?: SqlCallOptions): Promise<UnsentRows>
+  /** Compares each adopted table in the catalogue with its adoption. It reads none of the table's rows. */
+  findBrokenAdoptions(options?: SqlCallOptions): Promise<readonly BrokenAdoption[]>
   meta(options?: SqlCallOptions): Promise<OutboxMeta>
 }
 

@@ -45,6 +45,7 @@ export type LogMessage =
   | 'restart-limit-reached'
   | 'invoke-failed'
   | 'horizon-held'
+  | 'adoption-broken'
   | 'debezium-log-down'
   | 'connection-doubtful'
   | 'failed-events-discarded'

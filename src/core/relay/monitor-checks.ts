@@ -73,14 +73,20 @@ export async function checkLostEvents(
   if (scan.nextId !== scan.startId) await store.moveEventScan(scan, { deadline })
 }
 
-/** Reports the rows of adopted tables that have not become events. It emits nothing while there is none. */
+/**
+ * Reports the rows of adopted tables that have not become events. It emits nothing while there is none. A broken adoption counts as
+ * one row, because only the service's table could tell how many were missed.
+ */
 export async function checkRefusedRows(
-  store: Pick<OutboxStore, 'countUnsentRows'>,
+  store: Pick<OutboxStore, 'countUnsentRows' | 'findBrokenAdoptions'>,
   telemetry: Telemetry,
   deadline: Deadline,
 ): Promise<void> {
-  const { refused, held } = await store.countUnsentRows({ deadline })
-  if (refused + held > 0) telemetry.metric('RefusedRows', refused + held)
+  const { refused, held, tables } = await store.countUnsentRows({ deadline })
+  const broken = tables === 0 ? [] : await store.findBrokenAdoptions({ deadline })
+  for (const { table, problem } of broken) telemetry.log('adoption-broken', { table, problem })
+  const total = refused + held + broken.length
+  if (total > 0) telemetry.metric('RefusedRows', total)
 }
 
 interface DebeziumCheck {

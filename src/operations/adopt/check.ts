@@ -1,45 +1,62 @@
 // The checks of `outbox doctor` on adopted tables.
 import { inSchema } from '../../config/problem.js'
 import { SqlError } from '../../core/model/errors.js'
-import type { SqlDatabase } from '../../core/ports/index.js'
+import type { BrokenAdoption, SqlDatabase } from '../../core/ports/index.js'
 import { adoptionEngineOf, type AdoptionContext } from '../../store/adoption/context.js'
-import { readRecords, type AdoptionRecord } from '../../store/adoption/records.js'
+import { tableSql } from '../../store/adoption/move-sql.js'
+import { readRecords, type AdoptionRecord, type StoredDefinition } from '../../store/adoption/records.js'
+import { findBrokenAdoptions, findFault } from '../../store/queries/adopted-tables.js'
 import { readMeta } from '../../store/queries/meta.js'
 import {
+  eventFields,
   sourceOf,
   triggerPrefix,
   type AdoptionEngine,
   type InstalledTrigger,
   type RunSql,
-  type TableState,
+  type SourceTable,
 } from '../../store/shared/adoption-port.js'
-import { isPermissionDenied } from '../../store/shared/check-schema.js'
+import { isPermissionDenied, schemaVersion } from '../../store/shared/check-schema.js'
+import { integer, single } from '../../store/shared/row.js'
+import { adviseOnAdoption, adviseOnPrivileges } from '../format/adoption-text.js'
 import type { Check } from '../format/checks.js'
+import { countOf } from '../format/text.js'
 import { describeConstraint, readMarking, touchedConstraints } from './mark.js'
 import { adoptCommandLine, undoCommandLine } from './options.js'
-
-const FIRST_SCHEMA_VERSION = 18
+import { columnsIn } from './sql-text.js'
 
 interface Problem {
   readonly text: string
   readonly help: string
 }
 
-/** Returns one check for each table that is adopted. */
+/** A table that lost its trigger may have millions of rows that look pending, so their count stops here. */
+const MAX_COUNTED_ROWS = 1000
+
+type Connection = Pick<AdoptionContext, 'database' | 'engine' | 'schema'>
+
+/** Returns one check for each table that is adopted. It adds to the monitor's checks those that need more privileges. */
 export async function checkAdoptions(database: SqlDatabase, schema: string): Promise<readonly Check[]> {
-  if ((await readMeta(database, schema)).schemaVersion < FIRST_SCHEMA_VERSION) return []
-  const engine = await adoptionEngineOf(database)
+  if ((await readMeta(database, schema)).schemaVersion < schemaVersion) return []
+  const connection = { database, engine: await adoptionEngineOf(database), schema }
+  const broken = await findBrokenAdoptions(database, schema)
   const checks: Check[] = []
-  for (const record of await readRecords({ database, engine, schema })) {
-    if (record.state !== 'undone') checks.push(await checkAdoption({ database, engine, schema }, record))
+  for (const record of await readRecords(connection)) {
+    const source = sourceOf(record.definition.table)
+    if (record.state !== 'undone')
+      checks.push(
+        await checkAdoption(
+          connection,
+          record,
+          broken.find(({ table }) => table === source),
+        ),
+      )
   }
   return checks
 }
 
-async function checkAdoption(
-  { database, engine, schema }: Pick<AdoptionContext, 'database' | 'engine' | 'schema'>,
-  record: AdoptionRecord,
-): Promise<Check> {
+async function checkAdoption(connection: Connection, record: AdoptionRecord, broken: BrokenAdoption | undefined): Promise<Check> {
+  const { database, engine, schema } = connection
   const { definition } = record
   const source = sourceOf(definition.table)
   const failed = (text: string, help: string): Check => ({
@@ -49,42 +66,39 @@ async function checkAdoption(
     text: `${source} ${text}`,
     help,
   })
+  const table = await engine.readTable(database, definition.table.schema, definition.table.name)
+  const installed = await engine.readTriggers(database)
   const undo = undoCommandLine(engine, schema, definition.table)
-  const table = await engine.readTableState(database, schema, definition.table)
-  const columns = Object.keys(table.columns)
-  if (columns.length === 0) return failed('was dropped or renamed, or this user cannot see it', `if it is gone, run ${undo}`)
+
+  if (broken?.seenBy !== undefined && broken.fault !== 'move-stopped' && isIntact(definition, table, installed)) {
+    return failed('is forwarded, but the monitor cannot see that', adviseOnPrivileges(broken.seenBy))
+  }
+  if (broken?.fault === 'table-hidden') return failed(broken.problem, adviseOnAdoption(broken))
+  if (broken?.fault === 'table-missing') return failed(broken.problem, `${adviseOnAdoption(broken)}; to undo: ${undo}`)
 
   const problem =
-    findProblem(record, table, undo) ??
-    findTriggerProblem(record, await engine.readTriggers(database), schema) ??
-    (await findNewConstraint(engine, database, record))
+    (broken && { text: broken.problem, help: adviseOnAdoption(broken) }) ??
+    findUnfinishedMove(record) ??
+    findTriggerProblem(record, installed, schema) ??
+    (await findMarkProblem(connection, definition, table))
   if (typeof problem === 'object') {
+    // Without the table's columns, any field might map by itself.
+    const columns = table?.columns.map(({ name }) => name) ?? eventFields
     const command = inSchema(adoptCommandLine(engine, definition, columns), schema)
     return failed(problem.text, `${problem.help}; the command in use: ${command}`)
   }
-  const limit = problem === 'unreadable' ? '; this user may not read it, so its constraints were not checked' : ''
-  return { name: 'adoption', ok: true, text: `${source} is forwarded${limit}` }
+  return { name: 'adoption', ok: true, text: `${source} is forwarded${problem === undefined ? '' : `; ${problem}`}` }
 }
 
-function findProblem({ state, definition }: AdoptionRecord, table: TableState, undo: string): Problem | undefined {
-  const missing = definition.triggers.filter((name) => !table.enabledTriggers.includes(name))
-  if (missing.length > 0) {
-    const isRecoverable = definition.wasAlwaysMarked
-    return {
-      text: `lacks the trigger ${missing.join(' and ')}, or it is disabled, so new rows may not be sent`,
-      help: `${isRecoverable ? 'run' : `run ${undo}, and then`} outbox adopt again, with a --pending that selects the missed rows`,
-    }
-  }
-  const changes = Object.entries(definition.columns).flatMap(([name, type]) => {
-    if (!Object.hasOwn(table.columns, name)) return [`the column ${name} is gone`]
-    return table.columns[name] === type ? [] : [`the column ${name} was ${type} and is ${table.columns[name]}`]
-  })
-  if (changes.length > 0) {
-    return {
-      text: `has changed: ${changes.join(', ')}`,
-      help: 'run outbox adopt again, with every option, corrected for the change',
-    }
-  }
+/** Compares the table as this user sees it. */
+function isIntact(definition: StoredDefinition, table: SourceTable | undefined, installed: readonly InstalledTrigger[]): boolean {
+  if (table === undefined) return false
+  const columns = Object.fromEntries(table.columns.map(({ name, type }) => [name, type]))
+  const triggers = installed.filter((one) => sourceOf(one.table) === sourceOf(table)).map(({ name }) => name)
+  return findFault(definition, { columns, triggers }) === undefined
+}
+
+function findUnfinishedMove({ state }: AdoptionRecord): Problem | undefined {
   if (state !== 'moving') return undefined
   return {
     text: 'has pending rows that are still being moved, and new rows with an ordering key wait behind them',
@@ -92,26 +106,71 @@ function findProblem({ state, definition }: AdoptionRecord, table: TableState, u
   }
 }
 
+/** Returns a text if it could not check everything. */
+async function findMarkProblem(
+  { database, engine }: Connection,
+  definition: StoredDefinition,
+  table: SourceTable | undefined,
+): Promise<Problem | string | undefined> {
+  if (Object.keys(definition.mark).length === 0) return undefined
+  const unreadable = 'this user may not read it, so its constraints and rows were not checked'
+  if (table === undefined) return unreadable
+  const run: RunSql = async (sql) => (await database.execute({ sql, repeatable: false })).rows
+  try {
+    return (await findNewConstraint(engine, run, definition, table)) ?? (await findPendingRows(engine, run, definition, table))
+  } catch (error) {
+    if (error instanceof SqlError && isPermissionDenied(error)) return unreadable
+    throw error
+  }
+}
+
 async function findNewConstraint(
   engine: AdoptionEngine,
-  database: SqlDatabase,
-  { definition: { table: name, mark, constraints: known } }: AdoptionRecord,
-): Promise<Problem | 'unreadable' | undefined> {
-  const marked = Object.keys(mark)
-  if (marked.length === 0 || known === undefined) return undefined
-  const table = await engine.readTable(database, name.schema, name.name)
-  if (table === undefined) return 'unreadable'
-  const run: RunSql = async (sql) => (await database.execute({ sql, repeatable: true })).rows
+  run: RunSql,
+  { mark, constraints: known }: StoredDefinition,
+  table: SourceTable,
+): Promise<Problem | undefined> {
+  if (known === undefined) return undefined
+  const added = touchedConstraints(await readMarking(engine, run, table, Object.keys(mark))).filter(
+    (one) => !known.includes(one.name),
+  )
+  if (added.length === 0) return undefined
+  return {
+    text: `has gained ${added.map(describeConstraint).join(' and ')}, so its mark may fail an INSERT`,
+    help: 'run outbox adopt again with the same options, which checks the mark',
+  }
+}
+
+/** After the move, only an INSERT sends a row. A condition that reads no marked column also holds for the rows that were sent. */
+async function findPendingRows(
+  engine: AdoptionEngine,
+  run: RunSql,
+  { mark, pending, where }: StoredDefinition,
+  table: SourceTable,
+): Promise<Problem | string | undefined> {
+  if (pending === undefined) return undefined
+  if (!columnsIn(engine.name, table.columns, pending.condition).some((name) => Object.hasOwn(mark, name))) return undefined
+  const sql = `SELECT COUNT(*) AS total
+FROM (
+  SELECT 1 AS found
+  FROM ${tableSql(engine, table)}
+  WHERE (${pending.condition}) AND (${where ?? 'TRUE'})
+  LIMIT ${MAX_COUNTED_ROWS}
+) AS pending_rows`
+  let rows: number
   try {
-    const added = touchedConstraints(await readMarking(engine, run, table, marked)).filter((one) => !known.includes(one.name))
-    if (added.length === 0) return undefined
-    return {
-      text: `has gained ${added.map(describeConstraint).join(' and ')}, so its mark may fail an INSERT`,
-      help: 'run outbox adopt again with the same options, which checks the mark',
-    }
+    rows = integer(single(await run(sql)), 'total')
   } catch (error) {
-    if (error instanceof SqlError && isPermissionDenied(error)) return 'unreadable'
-    throw error
+    // The table may be too large to read in time, or lack a column that only --pending needed.
+    if (!(error instanceof SqlError) || isPermissionDenied(error)) throw error
+    return `its pending rows could not be counted (${error.sqlState ?? error.errorName})`
+  }
+  if (rows === 0) return undefined
+  return {
+    text: `has ${rows === MAX_COUNTED_ROWS ? 'at least ' : ''}${countOf(rows, 'row')} that --pending selects and that nothing will send`,
+    help:
+      'mark those that were sent, and for the others run outbox adopt again with a --pending that selects them. ' +
+      'The trigger did not fire for them, could not mark them, or an UPDATE has made them pending again',
   }
 }
 

@@ -2,7 +2,7 @@ import { type Backlog, pausedByOperator } from '../../core/model/backlog.js'
 import { type ReplicationSlot, usesDebezium } from '../../core/model/debezium.js'
 import { SqlError } from '../../core/model/errors.js'
 import { type HorizonHolder, reportedHorizonAge } from '../../core/model/horizon.js'
-import type { Pass, SqlDatabase } from '../../core/ports/index.js'
+import type { BrokenAdoption, Pass, SqlDatabase } from '../../core/ports/index.js'
 import { type Cause, readCauses } from '../../store/queries/causes.js'
 import { type DestinationPace, readPaces } from '../../store/queries/destinations.js'
 import { databaseNowMs } from '../../store/queries/doctor.js'
@@ -44,6 +44,8 @@ export interface DeliveryState {
   readonly refusedRows?: readonly RefusedGroup[]
   /** Counts the rows that an unfinished adoption has held back for too long. This is present only if there are any. */
   readonly heldRows?: number
+  /** This is present only if there are any. */
+  readonly brokenAdoptions?: readonly BrokenAdoption[]
   /** These two are null if the schema is too old for them, or the user may not read them. */
   readonly scaling: SlotUse | null
   readonly horizonHolders: readonly HorizonHolder[] | null
@@ -61,6 +63,7 @@ export async function readDeliveryState(database: SqlDatabase, schema: string): 
   const logProblems = isCurrent && destinations.some(usesDebezium) ? await store.logProblems().catch(nullIfUnreadable) : null
   const lost = isCurrent ? await store.findLostEvents().catch(nullIfUnreadable) : null
   const unsent = isCurrent ? await store.countUnsentRows().catch(nullIfUnreadable) : null
+  const brokenAdoptions = unsent && unsent.tables > 0 ? await store.findBrokenAdoptions().catch(nullIfUnreadable) : null
   const causes = isAnythingWrong ? await readCauses(database, schema) : []
   const contrasts = await readContrasts(database, schema, causes).catch(nullIfUnreadable)
   return {
@@ -69,6 +72,7 @@ export async function readDeliveryState(database: SqlDatabase, schema: string): 
     ...(lost && { lostEvents: lost.events }),
     ...(unsent && unsent.refused > 0 && { refusedRows: await readRefusedGroups(database, schema) }),
     ...(unsent && unsent.held > 0 && { heldRows: unsent.held }),
+    ...(brokenAdoptions && brokenAdoptions.length > 0 && { brokenAdoptions }),
     ...(replicationSlot && { replicationSlot }),
     pauses: isAnyPaused ? await readOperatorPauses(database, schema) : [],
     causes,

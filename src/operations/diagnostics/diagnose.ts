@@ -2,6 +2,7 @@ import { maxSlotLagBytes, type ReplicationSlot } from '../../core/model/debezium
 import { MAX_RESTARTS } from '../../core/model/invocation.js'
 import type { Heartbeats } from '../../store/queries/heartbeats.js'
 import { MAX_COUNTED_ROWS } from '../../store/queries/refused-rows.js'
+import { diagnoseAdoptions } from './adoption.js'
 import type { DeliveryState } from './delivery-state.js'
 import { diagnoseDestination, isWaiting } from './destination.js'
 import type { Diagnostic } from './diagnostic.js'
@@ -17,7 +18,7 @@ export function diagnose(state: DeliveryState): readonly Diagnostic[] {
     diagnoseHorizon(state),
     diagnoseLostEvents(state),
     ...diagnoseRefusedRows(state),
-    diagnoseHeldRows(state),
+    ...diagnoseAdoptions(state),
     diagnoseDebeziumLog(state),
     diagnoseReplicationSlot(state.replicationSlot),
     ...state.destinations
@@ -116,11 +117,6 @@ function diagnoseLostEvents({ lostEvents = 0 }: DeliveryState): Diagnostic | nul
 function diagnoseRefusedRows({ refusedRows = [] }: DeliveryState): readonly Diagnostic[] {
   const isPartial = refusedRows.reduce((sum, { count }) => sum + count, 0) >= MAX_COUNTED_ROWS
   return refusedRows.map((group) => ({ cause: 'rows-refused', ...group, isPartial, heals: false, affected: null, actions: [] }))
-}
-
-function diagnoseHeldRows({ heldRows = 0 }: DeliveryState): Diagnostic | null {
-  if (heldRows === 0) return null
-  return { cause: 'rows-held', count: heldRows, heals: false, affected: null, actions: [] }
 }
 
 /** Reports the settings that keep records for Debezium out of the database's log. */

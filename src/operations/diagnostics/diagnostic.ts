@@ -1,5 +1,6 @@
 import type { ReplicationSlot } from '../../core/model/debezium.js'
 import type { HorizonHolder } from '../../core/model/horizon.js'
+import type { BrokenAdoption } from '../../core/ports/index.js'
 import type { Heartbeats } from '../../store/queries/heartbeats.js'
 import type { RefusedGroup } from '../../store/queries/refused-rows.js'
 import type { EventFilter } from '../../store/shared/engine-port.js'
@@ -74,6 +75,7 @@ type Finding =
       /** True if only the oldest rows were counted. */
       readonly isPartial: boolean
     })
+  | (BrokenAdoption & { readonly cause: 'adoption-broken' })
   | { readonly cause: 'rows-held'; readonly count: number }
   | { readonly cause: 'no-route'; readonly eventTypes: readonly string[]; readonly hasOrderingKeys: boolean }
   | { readonly cause: 'destination-not-configured'; readonly destination: string }

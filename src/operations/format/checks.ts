@@ -54,6 +54,7 @@ const checkNames = {
   'poison-event': 'suspected',
   'horizon-held': 'horizon',
   'events-lost': 'lost',
+  'adoption-broken': 'adoption',
   'rows-refused': 'refused',
   'rows-held': 'refused',
 } as const satisfies Record<Diagnostic['cause'], string>
@@ -67,7 +68,7 @@ export function checkDeliveries(state: DeliveryState, schema: string): readonly 
     // Only a part of the events was examined, so nothing can be promised.
     if (found.length === 0 && name === 'lost') return []
     // Most outboxes have no adopted table.
-    if (found.length === 0 && name === 'refused') return []
+    if (found.length === 0 && (name === 'refused' || name === 'adoption')) return []
     if (found.length === 0) return [{ name, ok: true, text: passedText(name, state, diagnostics) }]
     return found.map((diagnostic) => failedCheck(diagnostic, state.nowMs, schema))
   })
@@ -157,6 +158,7 @@ function passedText(
     case 'horizon':
       return horizonHolders === null ? 'not checked, for lack of a migration or a privilege' : 'no long transaction was found'
     case 'lost':
+    case 'adoption':
     case 'refused':
     case 'suspected':
       return 'none'

@@ -3,6 +3,7 @@ import type { HorizonHolder } from '../../core/model/horizon.js'
 import type { Heartbeats } from '../../store/queries/heartbeats.js'
 import type { Diagnostic } from '../diagnostics/diagnostic.js'
 import type { Throughput } from '../diagnostics/throughput.js'
+import { adviseOnAdoption } from './adoption-text.js'
 import { describeBottleneck } from './bottleneck-text.js'
 import { describeBlocked, explainFailed, explainOutage, explainRetrying } from './rejection-text.js'
 import { formatAge, countOf, type Explanation, quotedUnlessPlain } from './text.js'
@@ -79,6 +80,12 @@ export function describeDiagnostic(diagnostic: Diagnostic, nowMs: number): Diagn
         advice: 'fix the service or its mapping. Then correct and send the rows with outbox refused',
       }
     }
+    case 'adoption-broken':
+      return {
+        title: `the adopted table ${quotedUnlessPlain(diagnostic.table)} ${diagnostic.problem}`,
+        evidence: diagnostic.fault === 'table-hidden' ? [] : ['outbox doctor prints the command with its options'],
+        advice: adviseOnAdoption(diagnostic),
+      }
     case 'rows-held':
       return {
         title: `an unfinished adoption holds back at least ${countOf(diagnostic.count, 'row')}`,

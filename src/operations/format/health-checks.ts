@@ -13,8 +13,8 @@ export function describeHealth(report: HealthReport, schema: string): readonly C
     return ok ? { name, ok, text } : { name, ok, text, heals: false, help }
   })
   if ('error' in report) return [...checks, erroredCheck(report.stoppedAt, report.error)]
-  // The doctor's own check of that name has examined every event.
-  return [...checks, ...checkDeliveries(report.deliveries, schema).filter(({ name }) => name !== 'lost')]
+  // The doctor has checks of its own with these names, which examine more.
+  return [...checks, ...checkDeliveries(report.deliveries, schema).filter(({ name }) => name !== 'lost' && name !== 'adoption')]
 }
 
 /** Reports a check that could not be run. */

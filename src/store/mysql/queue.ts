@@ -154,6 +154,12 @@ export const queue: Engine['queue'] = {
     repeatable: true,
   }),
 
+  describeAdoptedTable: (outbox, { schema, name }) => ({
+    sql: `SELECT ${routine(outbox, 'describe_adopted_table')}(:schema, :name) AS state`,
+    parameters: { schema, name },
+    repeatable: true,
+  }),
+
   recordPass: (schema, { id, kind, version, totals }) => ({
     sql: `SELECT ${checkedCall(schema, 'record_pass', ':id, :kind, :version, :totals')} AS recorded`,
     parameters: { id, kind, version, totals: totals === null ? null : JSON.stringify(totals) },

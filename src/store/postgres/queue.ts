@@ -97,6 +97,42 @@ export const queue: Engine['queue'] = {
     repeatable: true,
   }),
 
+  // Everybody may read the catalogue. A trigger counts only if it is enabled on every partition.
+  describeAdoptedTable: (_outbox, { schema, name }) => ({
+    sql: `WITH adopted AS (
+        SELECT c.oid
+        FROM pg_class c
+        JOIN pg_namespace n ON n.oid = c.relnamespace
+        WHERE n.nspname = :schema AND c.relname = :name
+      )
+      SELECT CAST(json_build_object(
+        'columns', (
+          SELECT json_object_agg(a.attname, format_type(a.atttypid, a.atttypmod))
+          FROM adopted
+          JOIN pg_attribute a ON a.attrelid = adopted.oid AND a.attnum > 0 AND NOT a.attisdropped
+        ),
+        'triggers', (
+          SELECT json_agg(t.tgname)
+          FROM adopted
+          JOIN pg_trigger t ON t.tgrelid = adopted.oid AND t.tgenabled IN ('O', 'A')
+          WHERE NOT EXISTS (
+            SELECT
+            FROM pg_trigger clone
+            WHERE clone.tgname = t.tgname AND clone.tgparentid <> 0 AND clone.tgenabled NOT IN ('O', 'A')
+          )
+        ),
+        'child', (
+          SELECT min(CAST(child.relname AS text))
+          FROM adopted
+          JOIN pg_inherits i ON i.inhparent = adopted.oid
+          JOIN pg_class child ON child.oid = i.inhrelid
+          WHERE NOT EXISTS (SELECT FROM pg_trigger t WHERE t.tgrelid = child.oid AND starts_with(t.tgname, 'outbox_adopt_'))
+        )
+      ) AS text) AS state`,
+    parameters: { schema, name },
+    repeatable: true,
+  }),
+
   recordPass: (schema, { id, kind, version, totals }) => ({
     sql: `SELECT 1 AS recorded FROM ${quotedSchema(schema)}.record_pass(:id, :kind, :version, :totals)`,
     parameters: { id, kind, version, totals: totals === null ? null : JSON.stringify(totals) },

@@ -4,11 +4,10 @@ import { engineOf } from '../engine.js'
 import { eventFields } from '../shared/adoption-port.js'
 import { readLongText } from '../shared/large-results.js'
 import { boolean, integer, integerOrNull, single, text, textOrNull } from '../shared/row.js'
+import { MAX_IDLE_MOVE_SECONDS } from './adopted-tables.js'
 
 /** A broken service may write millions of such rows, so counts stop here. */
 export const MAX_COUNTED_ROWS = 10_000
-/** `outbox adopt` holds new rows while it moves the pending ones. A longer wait suggests that it was interrupted. */
-export const MAX_HELD_SECONDS = 900
 
 /** These columns of a refused row hold what its event would have had. */
 export const valueColumns = eventFields.filter((field) => field !== 'id')
@@ -63,6 +62,7 @@ const MAX_GROUPS = 20
 /** Counts refused and overdue held rows, with the privileges of a monitor. */
 export async function countUnsentRows(executor: SqlExecutor, schema: string, options?: SqlCallOptions): Promise<UnsentRows> {
   const { quoted, dialect } = await engineOf(executor, options)
+  const longAgo = dialect.secondsAgo(MAX_IDLE_MOVE_SECONDS)
   const sql = `SELECT
       (
         SELECT COUNT(*)
@@ -74,12 +74,14 @@ export async function countUnsentRows(executor: SqlExecutor, schema: string, opt
           SELECT h.held_at
           FROM ${quoted(schema)}.held_rows h
           WHERE NOT h.is_sent
-            AND h.held_at < ${dialect.secondsAgo(MAX_HELD_SECONDS)}
+            AND h.held_at < ${longAgo}
+            AND h.source NOT IN (SELECT m.source FROM ${quoted(schema)}.adoption_moves m WHERE m.progressed_at >= ${longAgo})
           LIMIT ${MAX_COUNTED_ROWS}
         ) counted
-      ) AS held`
+      ) AS held,
+      (SELECT COUNT(*) FROM ${quoted(schema)}.adoptions a WHERE a.state <> 'undone') AS adopted`
   const row = single((await executor.execute({ sql, repeatable: true }, options)).rows)
-  return { refused: integer(row, 'refused'), held: integer(row, 'held') }
+  return { refused: integer(row, 'refused'), held: integer(row, 'held'), tables: integer(row, 'adopted') }
 }
 
 /** Groups the oldest refused rows, and returns the largest groups first. */

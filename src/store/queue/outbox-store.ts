@@ -3,6 +3,7 @@ import type { HorizonHolder } from '../../core/model/horizon.js'
 import type { OutboxStore, SqlCallOptions, SqlExecutor, SqlRow, SqlStatement } from '../../core/ports/index.js'
 import { relayVersion } from '../../core/model/version.js'
 import { engineOf } from '../engine.js'
+import { findBrokenAdoptions } from '../queries/adopted-tables.js'
 import { readMeta } from '../queries/meta.js'
 import type { Engine } from '../shared/engine-port.js'
 import { readPayload } from '../queries/read-payload.js'
@@ -92,6 +93,8 @@ export function createOutboxStore(executor: SqlExecutor, { schema }: { readonly 
     },
 
     countUnsentRows: (options) => countUnsentRows(executor, schema, options),
+
+    findBrokenAdoptions: (options) => findBrokenAdoptions(executor, schema, options),
 
     meta: (options) => readMeta(executor, schema, options),
   }

@@ -150,13 +150,6 @@ export interface InstalledTrigger {
   readonly missingDefiner?: string | undefined
 }
 
-/** What `outbox doctor` compares with the record. */
-export interface TableState {
-  /** The type of each column. It is empty if the table is gone. */
-  readonly columns: Readonly<Record<string, string>>
-  readonly enabledTriggers: readonly string[]
-}
-
 export interface TriggerVersion {
   readonly revision: string
   readonly isMoving: boolean
@@ -194,7 +187,6 @@ export interface AdoptionEngine {
   readonly readKind: (run: RunSql, schema: string, table: TableName, sql: string) => Promise<ValueKind>
   readonly readRules: (run: RunSql, table: TableName) => Promise<TableRules>
   readonly readTriggers: (executor: SqlExecutor) => Promise<readonly InstalledTrigger[]>
-  readonly readTableState: (executor: SqlExecutor, schema: string, table: TableName) => Promise<TableState>
   /** Returns the privileges that the user lacks. Where an engine cannot tell in advance, its errors name them. */
   readonly findMissingPrivileges: (executor: SqlExecutor, schema: string, table: TableName) => Promise<readonly string[]>
   /** Changes a row as the mark would, so that an error shows before any INSERT meets it. The caller rolls back. */

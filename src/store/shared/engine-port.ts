@@ -140,6 +140,8 @@ export interface Engine {
     /** Selects `lost`, `start_id` and `next_id`. */
     findLostEvents(schema: string, rows: number): SqlStatement
     moveEventScan(schema: string, step: EventScanStep): SqlStatement
+    /** Selects `state`, a `TableState` as JSON text. It takes no lock on the table. */
+    describeAdoptedTable(schema: string, table: { readonly schema: string; readonly name: string }): SqlStatement
     recordPass(schema: string, pass: Pass & { readonly version: string }): SqlStatement
   }
   /** The command line and the console read with these statements. */

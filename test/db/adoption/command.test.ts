@@ -201,7 +201,10 @@ it('tells an operator whose privileges do not reach the table', async () => {
   if (rig.isMysql) await admin.query(`GRANT SHOW VIEW ON ${rig.databaseName}.* TO ${name}`)
   onTestFinished(() => admin.query(`DROP USER ${name}`).then(() => undefined))
   expect(await adoptionCheck(name)).toMatchObject(
-    on({ ok: false, text: like('late') }, { ok: true, text: like('may not read it, so its constraints were not checked') }),
+    on(
+      { ok: false, text: like('late') },
+      { ok: true, text: like('may not read it, so its constraints and rows were not checked') },
+    ),
   )
   expect((await rig.cli(['adopt', '--table', 'box'], name)).err).toMatch(/privileges on it|membership in the role/)
 })

@@ -158,10 +158,11 @@ const event = (column: string, value: string): string =>
 // The service holds something of the second row, and then wants the key of the first, which the batch has sent by then.
 it.each([
   ['pending', 'ordering key', event('ordering_key', 'b')],
+  ['pending', 'idempotency key', event('idempotency_key', 'idempotency key b')],
   ['pending', 'id', event('id', uuid(2))],
   ['pending', 'lock', `UPDATE box SET payload = '[]' WHERE id = '${uuid(2)}'`],
   ['held', 'ordering key', event('ordering_key', 'b')],
-])('gives way to a service that holds a %s row’s %s', async (kind, _, holding) => {
+])('gives way to a service that holds a %s row’s %s', async (kind, subject, holding) => {
   await admin.query('CREATE TABLE box (id char(36) PRIMARY KEY, event_type text, k text, payload text, sent boolean)')
   const insert = () =>
     admin.query(`INSERT INTO box VALUES ('${uuid(1)}', 'A', 'a', '{}', false), ('${uuid(2)}', 'A', 'b', '{}', false)`)
@@ -174,7 +175,8 @@ it.each([
     await service.query('BEGIN')
     await service.query(holding)
   })
-  const map = ['ordering_key=k', "idempotency_key=CONCAT('of ', k)"]
+  // InnoDB locks the neighbour of a deleted key that is inserted again, so no two tests share one.
+  const map = ['ordering_key=k', ...(subject === 'idempotency key' ? [`idempotency_key=CONCAT('${subject} ', k)`] : [])]
   const adopted = rig.adopt({ map, pending: 'NOT sent', mark: 'sent = true', orderBy: 'k' }, { before: hold })
 
   await expect.poll(() => rig.sourceIds(), { timeout: 15_000 }).toEqual([uuid(1)])

@@ -58,6 +58,14 @@ export const mutantsOfAdoption: readonly Mutant[] = [
     mysql: { file: mysqlFunction('send_row'), find: "IF p_origin IN ('pending', 'held') AND", replace: 'IF FALSE AND' },
   },
   {
+    name: 'adopt-unwatched',
+    breaks: 'a table that has lost its trigger raises no alarm',
+    file: 'src/core/relay/monitor-checks.ts',
+    find: ' + broken.length',
+    replace: '',
+    killers: [{ file: 'test/db/adoption/watch.slow.test.ts', test: 'reports a table that was swapped in' }],
+  },
+  {
     name: 'adopt-state-from-snapshot',
     breaks: 'a transaction with an old snapshot holds its row after the move',
     file: mysqlFunction('adoption_state'),

@@ -8,7 +8,8 @@ const healthy: Partial<OutboxStore> = {
   backlog: () => Promise.resolve([backlog]),
   findLostEvents: () => Promise.resolve({ events: 0, scan: { startId: null, nextId: 'next' } }),
   moveEventScan: () => Promise.resolve(),
-  countUnsentRows: () => Promise.resolve({ refused: 0, held: 0 }),
+  countUnsentRows: () => Promise.resolve({ refused: 0, held: 0, tables: 1 }),
+  findBrokenAdoptions: () => Promise.resolve([]),
   logProblems: () => Promise.resolve([]),
   replicationSlot: () => Promise.resolve(null),
   horizonHolders: () => Promise.resolve([]),
@@ -27,11 +28,16 @@ test('a complete run emits the liveness metric', async () => {
   expect(await emitted(healthy)).toEqual(expect.arrayContaining(['UnroutedAge', 'LostEvents', 'DebeziumLogDown']))
 })
 
-test.each(['findLostEvents', 'moveEventScan', 'countUnsentRows', 'logProblems', 'replicationSlot', 'horizonHolders'])(
-  'a run that fails in %s emits the backlog, but not the liveness metric',
-  async (call) => {
-    const names = await emitted({ ...healthy, [call]: () => Promise.reject(new Error('refused')) })
-    expect(names).toContain('BacklogAge')
-    expect(names).not.toContain('UnroutedAge')
-  },
-)
+test.each([
+  'findLostEvents',
+  'moveEventScan',
+  'countUnsentRows',
+  'findBrokenAdoptions',
+  'logProblems',
+  'replicationSlot',
+  'horizonHolders',
+])('a run that fails in %s emits the backlog, but not the liveness metric', async (call) => {
+  const names = await emitted({ ...healthy, [call]: () => Promise.reject(new Error('refused')) })
+  expect(names).toContain('BacklogAge')
+  expect(names).not.toContain('UnroutedAge')
+})

@@ -139,6 +139,12 @@ export function testTwoReleases(engine: EngineName) {
 
     await migrate(database, within())
     await insert(3)
+    // The record of the earlier release is all that the monitor needs.
+    const store = createOutboxStore(database, { schema: 'outbox' })
+    expect(await store.findBrokenAdoptions()).toEqual([])
+    await query('ALTER TABLE box RENAME TO retired')
+    expect(await store.findBrokenAdoptions()).toMatchObject([{ fault: 'table-missing' }])
+    await query('ALTER TABLE retired RENAME TO box')
     await newCli('refused', 'send', '--all', '--wrap', 'text', '--reason', 'after the upgrade')
     await newCli(...adopt)
     await insert(4)

@@ -5,7 +5,7 @@ import { openSession, resetSession } from '../script.js'
 import { quotedSchema, routine } from '../sql-name.js'
 import { asColumn, columnDefinition, decodeKey, encodeKey } from './columns.js'
 import { readRules } from './constraints.js'
-import { readKind, readTable, readTableState, readTriggers } from './table.js'
+import { readKind, readTable, readTriggers } from './table.js'
 import { createTriggers, dropTrigger, triggerNames } from './triggers.js'
 import { asText, quotedTable, quoteName, quoteText } from './values.js'
 
@@ -47,7 +47,6 @@ export const mysqlAdoption: AdoptionEngine = {
   readKind,
   readRules,
   readTriggers,
-  readTableState,
   findMissingPrivileges: () => Promise.resolve([]),
 
   // The copy of the columns shows a value that does not fit, also when the table is empty. A server may require a key.

@@ -4,7 +4,7 @@ import type { SqlExecutor } from '../../../core/ports/index.js'
 import type { AdoptionEngine, SourceColumn } from '../../shared/adoption-port.js'
 import { isPermissionDenied } from '../../shared/check-schema.js'
 import { boolean, single, text, textOrNull } from '../../shared/row.js'
-import { quotedSchema, routine } from '../sql-name.js'
+import { quotedSchema } from '../sql-name.js'
 import { kindOf, quotedTable, quoteName } from './values.js'
 
 const tableSql = `SELECT CONVERT(t.table_schema USING utf8mb4) AS schema_name, CONVERT(t.table_name USING utf8mb4) AS name,
@@ -92,21 +92,5 @@ async function readAccounts(executor: SqlExecutor): Promise<ReadonlySet<string> 
   } catch (error) {
     if (error instanceof SqlError && isPermissionDenied(error)) return undefined
     throw error
-  }
-}
-
-/** Either this user or the one who migrated may be the one who can see the table. */
-export const readTableState: AdoptionEngine['readTableState'] = async (executor, outbox, { schema, name }) => {
-  const sql = `SELECT ${routine(outbox, 'describe_adopted_table')}(:schema, :name) AS state`
-  const { rows } = await executor.execute({ sql, parameters: { schema, name }, repeatable: true })
-  const described = JSON.parse(textOrNull(single(rows), 'state') ?? '{}') as {
-    readonly columns?: Readonly<Record<string, string>> | null
-    readonly triggers?: readonly string[] | null
-  }
-  const columns = (await readTable(executor, schema, name))?.columns ?? []
-  const triggers = (await readTriggers(executor)).filter(({ table }) => table.schema === schema && table.name === name)
-  return {
-    columns: { ...described.columns, ...Object.fromEntries(columns.map((column) => [column.name, column.type])) },
-    enabledTriggers: [...(described.triggers ?? []), ...triggers.map((trigger) => trigger.name)],
   }
 }

@@ -1,7 +1,7 @@
 import type { Adoption, AdoptionEngine } from '../../shared/adoption-port.js'
 import { quotedIdentifier, quotedSchema } from '../sql-name.js'
 import { readRules } from './constraints.js'
-import { findMissingPrivileges, readKind, readTable, readTableState, readTriggers } from './table.js'
+import { findMissingPrivileges, readKind, readTable, readTriggers } from './table.js'
 import { createTriggers, dropFunctions, dropTrigger, mapFunction, searchPathOf, triggerNames } from './triggers.js'
 import { asText, exactSettings, quotedTable, quoteText } from './values.js'
 
@@ -50,7 +50,6 @@ export const postgresAdoption: AdoptionEngine = {
   readKind,
   readRules,
   readTriggers,
-  readTableState,
   findMissingPrivileges,
   probeMark: (adoption) => {
     const table = quotedTable(adoption.table)

@@ -113,15 +113,6 @@ export const readTriggers: AdoptionEngine['readTriggers'] = async (executor) => 
   }))
 }
 
-export const readTableState: AdoptionEngine['readTableState'] = async (executor, _schema, { schema, name }) => {
-  const table = await readTable(executor, schema, name)
-  const triggers = (await readTriggers(executor)).filter((one) => one.table.schema === schema && one.table.name === name)
-  return {
-    columns: Object.fromEntries((table?.columns ?? []).map((column) => [column.name, column.type])),
-    enabledTriggers: triggers.filter(({ isEnabled }) => isEnabled).map((trigger) => trigger.name),
-  }
-}
-
 export const findMissingPrivileges: AdoptionEngine['findMissingPrivileges'] = async (executor, schema, table) => {
   const sql = `SELECT DISTINCT ON (c.relowner) CAST(pg_get_userbyid(c.relowner) AS text) AS owner, c.relname = :name AS is_source
     FROM pg_class c

@@ -1,0 +1,25 @@
+// Says what cures a broken adoption, for `status`, the console and `doctor`.
+import type { BrokenAdoption } from '../../core/ports/index.js'
+
+export function adviseOnAdoption({ fault, wasAlwaysMarked, seenBy }: BrokenAdoption): string {
+  switch (fault) {
+    case 'table-missing': {
+      const undo = 'run outbox adopt --undo for it, and adopt a renamed table under its new name'
+      return seenBy === undefined ? undo : `${undo}. If it still exists, ${adviseOnPrivileges(seenBy)}`
+    }
+    case 'table-hidden':
+      return adviseOnPrivileges(seenBy)
+    case 'trigger-missing':
+      return `run ${wasAlwaysMarked ? '' : 'outbox adopt --undo, and then '}outbox adopt again, with a --pending that selects the missed rows`
+    case 'child-without-trigger':
+      return 'adopt each child table, or detach it with NO INHERIT'
+    case 'columns-changed':
+      return 'run outbox adopt again, with every option, corrected for the change'
+    case 'move-stopped':
+      return 'run outbox adopt again with the same options. Until then, new rows with an ordering key wait too'
+  }
+}
+
+/** Neither privilege reads a row. */
+export const adviseOnPrivileges = (account = 'the user who migrated'): string =>
+  `grant REFERENCES and TRIGGER on it to ${account}, as whom the monitor reads the catalogue`

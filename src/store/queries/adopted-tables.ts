@@ -1,0 +1,83 @@
+// Compares the adopted tables in the catalogue with what `outbox adopt` recorded. A monitor's privileges are enough for that.
+import type { BrokenAdoption, SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
+import type { StoredDefinition } from '../adoption/records.js'
+import { engineOf } from '../engine.js'
+import { sourceOf } from '../shared/adoption-port.js'
+import { boolean, single, text, textOrNull } from '../shared/row.js'
+
+/** A move that has sent no row for this long counts as interrupted. */
+export const MAX_IDLE_MOVE_SECONDS = 900
+
+/** What the catalogue shows of a table. A field is null or absent if there is nothing to list. */
+export interface TableState {
+  /** On MySQL, its name, which an account may see although the columns are hidden from it. */
+  readonly name?: string | null
+  /** The type of each column. */
+  readonly columns?: Readonly<Record<string, string>> | null
+  /** The triggers that fire for a service's INSERT. */
+  readonly triggers?: readonly string[] | null
+  /** On PostgreSQL, a table that inherits from this one and is not adopted. */
+  readonly child?: string | null
+  /** On MySQL, whose view this is. */
+  readonly account?: string
+}
+
+type Fault = Pick<BrokenAdoption, 'fault' | 'problem'>
+
+const moveStopped: Fault = {
+  fault: 'move-stopped',
+  problem: `has pending rows whose move has made no progress for ${MAX_IDLE_MOVE_SECONDS / 60} minutes`,
+}
+
+export async function findBrokenAdoptions(
+  executor: SqlExecutor,
+  schema: string,
+  options?: SqlCallOptions,
+): Promise<readonly BrokenAdoption[]> {
+  const { quoted, dialect, queue } = await engineOf(executor, options)
+  const longAgo = dialect.secondsAgo(MAX_IDLE_MOVE_SECONDS)
+  const sql = `SELECT a.revision, a.definition,
+      a.state = 'moving' AND a.changed_at < ${longAgo} AND (m.progressed_at >= ${longAgo}) IS NOT TRUE AS has_stopped
+    FROM ${quoted(schema)}.adoptions a
+    LEFT JOIN ${quoted(schema)}.adoption_moves m ON m.source = a.source
+    WHERE a.state <> 'undone'
+    ORDER BY a.source`
+  const readAdoptions = async () => (await executor.execute({ sql, repeatable: true }, options)).rows
+
+  const broken: BrokenAdoption[] = []
+  for (const row of await readAdoptions()) {
+    const definition = JSON.parse(text(row, 'definition')) as StoredDefinition
+    const described = await executor.execute(queue.describeAdoptedTable(schema, definition.table), options)
+    const state = JSON.parse(textOrNull(single(described.rows), 'state') ?? '{}') as TableState
+    const found = findFault(definition, state) ?? (boolean(row, 'has_stopped') ? moveStopped : undefined)
+    if (found === undefined) continue
+    // `outbox adopt` may have replaced or removed the triggers since the record was read.
+    if (!(await readAdoptions()).some((current) => current['revision'] === row['revision'])) continue
+    const { table, wasAlwaysMarked } = definition
+    broken.push({ table: sourceOf(table), ...found, wasAlwaysMarked, seenBy: state.account })
+  }
+  return broken
+}
+
+export function findFault(definition: StoredDefinition, { name, columns, triggers, child }: TableState): Fault | undefined {
+  if (name && !columns) return { fault: 'table-hidden', problem: 'is hidden from the monitor' }
+  if (!columns) return { fault: 'table-missing', problem: 'was dropped or renamed' }
+
+  const missing = definition.triggers.filter((trigger) => triggers?.includes(trigger) !== true)
+  if (missing.length > 0) {
+    const problem = `lacks the trigger ${missing.join(' and ')}, or it is disabled, so new rows may not be sent`
+    return { fault: 'trigger-missing', problem }
+  }
+
+  const changes = Object.entries(definition.columns).flatMap(([column, was]) => {
+    const type = Object.hasOwn(columns, column) ? columns[column] : undefined
+    if (type === undefined) return [`the column ${column} is gone`]
+    return withoutSchema(type) === withoutSchema(was) ? [] : [`the column ${column} was ${was} and is ${type}`]
+  })
+  if (changes.length > 0) return { fault: 'columns-changed', problem: `has changed: ${changes.join(', ')}` }
+
+  return child ? { fault: 'child-without-trigger', problem: `has the child table ${child}, whose rows are not sent` } : undefined
+}
+
+/** PostgreSQL names the schema of a type only if that is not on the user's search path. */
+const withoutSchema = (type: string): string => type.replace(/^(?:(?:"[^"]*")+|[^."(]+)\./, '')

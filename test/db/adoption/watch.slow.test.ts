@@ -1,0 +1,172 @@
+// What the monitor, `status` and `doctor` report about an adopted table. The monitor has only its own role.
+import { afterAll, expect, it, onTestFinished } from 'vitest'
+import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { openDatabase } from '../../../src/db/open-database.js'
+import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { createMonitor } from '../../../src/runtime/monitor.js'
+import { createOutboxStore } from '../../../src/store/queue/outbox-store.js'
+import { mysqlRoutines } from '../../../src/store/shared/generated.js'
+import { like, startAdoptionRig } from '../../support/adoption-rig.js'
+
+const rig = await startAdoptionRig()
+const { admin, isMysql, on } = rig
+const [monitorUser, operator] = [`${rig.user}_monitor`, `${rig.user}_operator`]
+for (const [name, role] of [
+  [monitorUser, 'outbox_monitor'],
+  [operator, 'outbox_operator'],
+]) {
+  await admin.query(`CREATE USER ${name} ${on("PASSWORD 'any' IN", "IDENTIFIED BY 'any' DEFAULT")} ROLE ${role}`)
+  if (isMysql) await admin.query(`GRANT SHOW VIEW ON ${rig.databaseName}.* TO ${name}`)
+}
+if (!isMysql) await admin.query(`ALTER ROLE ${monitorUser} SET search_path = ''`)
+const database = openDatabase({ kind: 'direct', url: rig.url(monitorUser) })
+afterAll(async () => {
+  await database.close()
+  await admin.query(`DROP USER ${monitorUser}, ${operator}`)
+})
+
+/** Runs the monitor, and returns the alarm's metric and the problems that it logs. */
+async function monitor(): Promise<readonly unknown[]> {
+  const reported: unknown[] = []
+  const telemetry = {
+    metric(name: string, value: number) {
+      if (name === 'RefusedRows') reported.push(value)
+    },
+    log(id: string, fields?: Record<string, unknown>) {
+      if (id === 'adoption-broken') reported.push(fields?.['problem'])
+    },
+  }
+  const store = createOutboxStore(database, { schema: 'outbox' })
+  await createMonitor({ store, telemetry, settings: { installation: 'shop' } })({
+    id: 'run',
+    deadline: deadlineAfter(systemClock, 60_000),
+  })
+  return reported
+}
+
+const status = async () => (await rig.cli(['status'], operator)).out
+const marked = { map: ['ordering_key=k'], pending: 'NOT sent', mark: 'sent = true' }
+const write = () => admin.query("INSERT INTO box (event_type, k, payload) VALUES ('A', 'k', '{}')")
+const run = async (sql: string) => {
+  for (const statement of sql.split(';')) await admin.query(statement)
+}
+const dropLater = (table: string) => onTestFinished(() => run(`DROP TABLE IF EXISTS ${table}`))
+const swap = 'ALTER TABLE box RENAME TO other; ALTER TABLE rebuilt RENAME TO box'
+
+const changes: readonly (readonly [name: string, sql: string | null, problem: string | null])[] = [
+  ['a trigger is dropped', on('DROP TRIGGER $send ON box', 'DROP TRIGGER $send'), 'lacks the trigger'],
+  ['a trigger is disabled', on('ALTER TABLE box DISABLE TRIGGER $send', null), 'lacks the trigger'],
+  ['a trigger fires only on a replica', on('ALTER TABLE box ENABLE REPLICA TRIGGER $send', null), 'lacks the trigger'],
+  ['the table is dropped', 'DROP TABLE box', 'dropped or renamed'],
+  ['the table is renamed', 'ALTER TABLE box RENAME TO other', 'dropped or renamed'],
+  [
+    'a partitioned table is swapped in',
+    on(`CREATE TABLE rebuilt (LIKE box) PARTITION BY HASH (id); ${swap}`, null),
+    'lacks the trigger',
+  ],
+  ['the table gets a child', on('CREATE TABLE other () INHERITS (box)', null), 'child table other'],
+  ['a mapped column is dropped', 'ALTER TABLE box DROP COLUMN k', 'k is gone'],
+  ['a marked column is renamed', 'ALTER TABLE box RENAME COLUMN sent TO done', 'sent is gone'],
+  [
+    'a mapped column gets another type',
+    on('ALTER TABLE box ALTER k TYPE char(3)', 'ALTER TABLE box MODIFY k char(3)'),
+    'k was text',
+  ],
+  ['the table is rebuilt in place', on('VACUUM FULL box', 'ALTER TABLE box PARTITION BY HASH (id) PARTITIONS 2'), null],
+  ['a column is added', 'ALTER TABLE box ADD COLUMN note text', null],
+]
+
+it.each(changes.filter(([, sql]) => sql !== null))('the monitor judges an adoption after %s', async (_, sql, problem) => {
+  dropLater('other')
+  await rig.createTable()
+  const { triggers } = (await rig.adopt({ ...marked, pending: undefined })).change.record.definition
+  await run(
+    sql!.replace(
+      '$send',
+      triggers.find((name) => name.endsWith('_send'))!,
+    ),
+  )
+  expect(await monitor()).toEqual(problem === null ? [] : [like(problem), 1])
+})
+
+it('reports a table that was swapped in, until the cure has sent the missed rows', async () => {
+  dropLater('other')
+  await rig.createTable()
+  await rig.adopt(marked)
+  await run(`CREATE TABLE rebuilt ${on('(LIKE box INCLUDING INDEXES)', 'LIKE box')}; ${swap}`)
+  await admin.query("INSERT INTO box VALUES (1, 'A', 'k', '{}', false)")
+  expect(await monitor()).toEqual([like('lacks the trigger'), 1])
+  expect(await status()).toMatch(/box lacks the trigger[^]*run outbox adopt again/)
+
+  await rig.adopt(marked)
+  expect([await monitor(), await rig.sourceIds()]).toEqual([[], ['1']])
+  expect(await status()).not.toContain('adopt')
+})
+
+it('reports a move that has stopped, and none that makes progress, however long its rows are held', async () => {
+  await rig.createTable()
+  await write()
+  const interruptAt = (part: string) =>
+    expect(
+      rig.adopt(marked, { before: (sql) => (sql.includes(part) ? Promise.reject(new Error('interrupted')) : undefined) }),
+    ).rejects.toThrow('interrupted')
+  const letHourPass = (table: string, column: string) =>
+    run(`UPDATE outbox.${table} SET ${column} = ${column} - INTERVAL '1' HOUR`)
+  await interruptAt('AS outcome')
+  expect(await monitor()).toEqual([])
+  await letHourPass('adoptions', 'changed_at')
+  expect(await monitor()).toEqual([like('no progress'), 1])
+
+  await write()
+  await letHourPass('held_rows', 'held_at')
+  expect((await status()).match(/problem: .*adopt.*/g)).toEqual([like('no progress')])
+  await interruptAt('AS newest')
+  expect(await monitor()).toEqual([])
+
+  await letHourPass('adoption_moves', 'progressed_at')
+  expect(await monitor()).toEqual([like('no progress'), 2])
+  await interruptAt('changed_at')
+  expect(await monitor()).toEqual([])
+})
+
+it.skipIf(isMysql)('checks each partition, needs no lock on the table, and knows a type under any search path', async () => {
+  await admin.script(`CREATE DOMAIN kind AS text;
+    CREATE TABLE box (id int, event_type kind, payload text) PARTITION BY LIST (id);
+    CREATE TABLE box_1 PARTITION OF box DEFAULT`)
+  await rig.adopt()
+  await admin.script('BEGIN; LOCK TABLE box')
+  expect(await monitor().finally(() => admin.query('COMMIT'))).toEqual([])
+  await admin.query('ALTER TABLE box_1 DISABLE TRIGGER ALL')
+  expect(await monitor()).toEqual([like('lacks the trigger'), 1])
+})
+
+it.runIf(isMysql)('says what to grant if the user who migrated cannot see the table', async () => {
+  await rig.createTable()
+  await rig.adopt()
+  const name = `outbox.${mysqlRoutines.describe_adopted_table}`
+  const [{ 'Create Function': original }] = (await admin.query(`SHOW CREATE FUNCTION ${name}`)) as [{ 'Create Function': string }]
+  const defineAs = async (user: string) => {
+    await admin.query(`DROP FUNCTION ${name}`)
+    await admin.query(original.replace(/DEFINER=\S+ FUNCTION [^(]+/, `DEFINER=${user} FUNCTION ${name}`))
+    await admin.query(`GRANT EXECUTE ON FUNCTION ${name} TO outbox_monitor, outbox_operator`)
+  }
+  await defineAs(operator)
+  onTestFinished(() => defineAs('CURRENT_USER'))
+
+  const cure = `grant REFERENCES and TRIGGER on it to ${operator}@%`
+  expect(await monitor()).toEqual([like('is hidden'), 1])
+  expect(await status()).toContain(cure)
+  expect(await rig.adoptionCheck()).toMatchObject({ ok: false, text: like('the monitor cannot see'), help: like(cure) })
+  await admin.query(`GRANT REFERENCES, TRIGGER ON box TO ${operator}`)
+  expect(await monitor()).toEqual([])
+})
+
+it('has doctor report the rows that look pending, unless --where leaves them to others', async () => {
+  await rig.createTable()
+  await rig.adopt({ ...marked, where: "event_type = 'A'" })
+  await write()
+  await admin.query("INSERT INTO box (event_type, payload) VALUES ('Other', '{}')")
+  expect(await rig.adoptionCheck()).toMatchObject({ ok: true })
+  await admin.query('UPDATE box SET sent = false')
+  expect(await rig.adoptionCheck()).toMatchObject({ ok: false, text: like('has 1 row that --pending selects') })
+})
