@@ -120,7 +120,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: PASS,
     find: 'claim.events.some(({ crashes }) => crashes > 1)',
     replace: 'false',
-    killers: [{ file: NEIGHBOURS, test: 'are sent in isolation after several crashes' }],
+    killers: [{ file: NEIGHBOURS, test: 'and delay other events by one request at a time' }],
   },
   {
     name: 'trials-back-to-back',
@@ -128,7 +128,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: PASS,
     find: 'clock.nowMs() + (clock.nowMs() - startedMs)',
     replace: 'startedMs',
-    killers: [{ file: NEIGHBOURS, test: 'are sent in isolation after several crashes' }],
+    killers: [{ file: NEIGHBOURS, test: 'and delay other events by one request at a time' }],
   },
   {
     name: 'save-up-a-rate',

@@ -172,15 +172,19 @@ describe('suspects at a slow destination', () => {
     expect([mostHeld, slow.accepted.filter(({ crashes }) => crashes > 0).length]).toEqual([20, 100])
   })
 
-  it('are sent in isolation after several crashes, and delay other events by one request at a time', async () => {
+  // After two crashes, trials take turns with other events throughout the pass. After three, they wait for its end.
+  it.each([
+    [2, 4],
+    [3, 2],
+  ])('are sent in isolation after %s crashes, and delay other events by one request at a time', async (crashes, trials) => {
     const { queue, hooks, longestWaitMs } = rig(3000)
     queue.write('slow', 400, () => ({}))
-    queue.write('slow', 20, () => ({ crashes: 3 }))
+    queue.write('slow', 20, () => ({ crashes }))
     const heldInTrials: number[] = []
-    hooks.onSlowRequest = ({ crashes }) => {
-      if (crashes > 1) heldInTrials.push(queue.held.length)
+    hooks.onSlowRequest = (event) => {
+      if (event.crashes > 1) heldInTrials.push(queue.held.length)
     }
     expect(await longestWaitMs()).toBeLessThan(3500)
-    expect(heldInTrials).toEqual([1, 1])
+    expect(heldInTrials).toEqual(Array.from({ length: trials }, () => 1))
   })
 })
