@@ -108,5 +108,5 @@ stage_soak() {
 
 stage_benchmarks() {
   need kafka rabbitmq mysql-8.4
-  check node_24 bench/run.ts kafka-hot-key import rejected pace erasure tracing
+  check node_24 bench/run.ts kafka-hot-key import rejected pace erasure tracing history
 }

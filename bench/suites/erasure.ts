@@ -7,7 +7,7 @@ import { startMysql } from '../../src/local/mysql/server.js'
 import { startPostgres } from '../../src/local/postgres/server.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'
 import type { Run } from '../../src/store/shared/writing-port.js'
-import { DESTINATION, engineTitles, install, numbers, openOutboxes, type Query } from '../support/outboxes.js'
+import { DESTINATION, engineTitles, install, numbers, openOutboxes, removeTriggers, type Query } from '../support/outboxes.js'
 import { formatNumber } from '../support/report.js'
 import type { Result, Suite, SuiteContext } from '../support/suite.js'
 
@@ -68,21 +68,6 @@ async function fill(engine: EngineName, query: Query, pages: number): Promise<vo
     FROM outbox.events`)
   for (const statement of restoreTriggers) await query(statement)
   for (let page = deliveredPages; page < pages; page++) await query(insert)
-}
-
-/** Lets events be stored without being queued, which is much faster. Returns the statements that undo this. */
-async function removeTriggers(engine: EngineName, query: Query): Promise<readonly string[]> {
-  if (engine === 'postgres') {
-    await query('ALTER TABLE outbox.events DISABLE TRIGGER enqueue')
-    return ['ALTER TABLE outbox.events ENABLE ALWAYS TRIGGER enqueue']
-  }
-  const statements: string[] = []
-  for (const { Trigger: name } of await query<{ Trigger: string }>("SHOW TRIGGERS FROM outbox LIKE 'events'")) {
-    const [row] = await query<{ 'SQL Original Statement': string }>(`SHOW CREATE TRIGGER outbox.${name}`)
-    statements.push(row?.['SQL Original Statement'] ?? '')
-    await query(`DROP TRIGGER outbox.${name}`)
-  }
-  return statements
 }
 
 /** Writes until it is stopped, and returns the duration of each write. A write that fails is not retried. */

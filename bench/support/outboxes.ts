@@ -94,6 +94,21 @@ export async function openOutboxes(engine: EngineName, url: string, tools: Bench
   }
 }
 
+/** Lets events be stored without being queued, which is much faster. Returns the statements that undo this. */
+export async function removeTriggers(engine: EngineName, query: Query): Promise<readonly string[]> {
+  if (engine === 'postgres') {
+    await query('ALTER TABLE outbox.events DISABLE TRIGGER enqueue')
+    return ['ALTER TABLE outbox.events ENABLE ALWAYS TRIGGER enqueue']
+  }
+  const statements: string[] = []
+  for (const { Trigger: name } of await query<{ Trigger: string }>("SHOW TRIGGERS FROM outbox LIKE 'events'")) {
+    const [row] = await query<{ 'SQL Original Statement': string }>(`SHOW CREATE TRIGGER outbox.${name}`)
+    statements.push(row?.['SQL Original Statement'] ?? '')
+    await query(`DROP TRIGGER outbox.${name}`)
+  }
+  return statements
+}
+
 /** Returns a table expression whose column `n` counts from 1. */
 export function numbers(engine: EngineName, count: number): string {
   return engine === 'mysql'

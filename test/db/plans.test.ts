@@ -1,10 +1,11 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { deadlineAfter } from '../../src/core/model/deadline.js'
-import type { SqlExecutor } from '../../src/core/ports/index.js'
+import type { CleanupBatch, SqlExecutor } from '../../src/core/ports/index.js'
 import { systemClock } from '../../src/db/shared/system-clock.js'
 import { searchAuditLog } from '../../src/store/queries/audit-log.js'
 import { readQueueHealth } from '../../src/store/queries/doctor.js'
 import type { PartOptions } from '../../src/store/queries/queue-parts.js'
+import { readTraffic } from '../../src/store/queries/traffic.js'
 import { countQueued, previewAction } from '../../src/store/queue/actions.js'
 import { configure } from '../../src/store/queue/configure.js'
 import { moveBacklog } from '../../src/store/queue/move-backlog.js'
@@ -213,4 +214,63 @@ test('what must read a whole table does so in parts, and has the result of one s
     expect.soft(most, name).toBeLessThan(total)
     expect.soft(inParts, name).toEqual(await call(measured, {}))
   }
+})
+
+/** Adds deliveries to a destination. Their age in milliseconds and their `seq` are SQL that may use the number `i`. */
+const addDeliveries = (destination: string, count: number, ageMs: string, seq = 'i'): Promise<unknown> =>
+  query(`INSERT INTO outbox.receipts (event_id, destination, at, outcome, attempts, seq)
+    SELECT ${uuid}, '${destination}', ${rig.nowPlusMs(`(0 - (${ageMs}))`)}, 'delivered', 1, ${seq}
+    FROM ${series(count)}`)
+
+test('no batch of cleanup reads past all events that must stay, and none reads them again', async () => {
+  await addDeliveries('q', 22_000, '9000000 + i')
+  await query(`INSERT INTO outbox.queue (event_id, destination, seq, due_at, skips, bytes)
+    SELECT event_id, 'other', seq, at, false, 300
+    FROM outbox.receipts`)
+  // A position cannot tell these apart, because they have the same time.
+  await addDeliveries('q', 50, '8000000')
+
+  const batches: { deleted: number; entries: number }[] = []
+  let from: string | null = null
+  do {
+    const batch: CleanupBatch = { retentionSeconds: 3600, maxRows: 10, from }
+    const { result, entries } = await session.measure(() => session.store.cleanupBatch(batch))
+    batches.push({ deleted: result.deleted, entries })
+    from = result.next
+  } while (from !== null)
+
+  expect(batches.map(({ deleted }) => deleted)).toEqual([0, 0, 10, 10, 10, 10, 10, 0])
+  expect(Math.max(...batches.slice(3).map(({ entries }) => entries))).toBeLessThan(1000)
+})
+
+describe('the traffic of a busy outbox', () => {
+  const read = () => readTraffic(session.executor, 'outbox', { maxCounted: 1000 })
+
+  test('costs the same at three times the deliveries', async () => {
+    const entriesAfter = async (added: number): Promise<number> => {
+      await addDeliveries('q', added, `3600000 - i * ${3_600_000 / added}`)
+      await rig.analyze()
+      return (await session.measure(read)).entries
+    }
+    const few = await entriesAfter(10_000)
+    expect(await entriesAfter(20_000)).toBeLessThan(1.2 * few)
+  })
+
+  test('is estimated for steady deliveries and for bursts, and exact for a quiet destination', async () => {
+    // For 20 minutes, 100 events were delivered in two bursts a minute. The last 20 minutes had 200 each, evenly.
+    await addDeliveries('q', 2000, '2985000 - FLOOR((i - 1) / 50) * 30000 - (i - 1) % 50')
+    await addDeliveries('q', 4000, '1200000 - i * 300', '2000 + i')
+    await addDeliveries('other', 3, '600000 + i', '4000 + i')
+    const { estimated, destinations } = await read()
+    const [quiet, busy] = destinations.map(({ deliveredByMinute }) => deliveredByMinute.toReversed())
+
+    expect(estimated).toBe(true)
+    expect(busy).toHaveLength(60)
+    const errors = (minutes: number[], expected: number) => minutes.filter((events) => Math.abs(events / expected - 1) > 0.1)
+    expect(errors(busy!.slice(2, 19), 200)).toEqual([])
+    expect(busy!.slice(22, 29)).toEqual(Array(7).fill(0))
+    expect(errors(busy!.slice(32, 49), 100)).toEqual([])
+    expect(quiet!.filter((events) => events > 0)).toEqual([3])
+    expect(await readTraffic(session.executor, 'outbox')).not.toHaveProperty('estimated')
+  })
 })

@@ -113,7 +113,7 @@ describe('the alarm on cleanup', () => {
     )
     rig.stack.faults.set({
       seed: 1,
-      rules: [{ service: 'rds-data', match: '.cleanup(', fault: { kind: 'latency', ms: 300 } }],
+      rules: [{ service: 'rds-data', match: '.cleanup_batch(', fault: { kind: 'latency', ms: 300 } }],
     })
     for (let hour = 0; hour < 24; hour++) {
       const { result, error } = rig.record('cleanup', await short.invoke())

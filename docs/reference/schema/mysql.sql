@@ -706,6 +706,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: released/cleanup.sql. Only earlier releases call it. Granted to outbox_cleanup.
 --
 -- cleanup_1bc2dc53(p_retention_seconds bigint, p_max_rows int) RETURNS int
+--   Source: released/cleanup_1bc2dc53.sql. Only earlier releases call it. Granted to outbox_cleanup.
+--
+-- cleanup_568c7170(p_retention_seconds bigint, p_max_rows int, p_from datetime(6)) RETURNS json
 --   Source: functions/cleanup/cleanup.sql. Granted to outbox_cleanup.
 --
 -- cleanup_v2(p_retention_seconds bigint, p_max_rows int) RETURNS int
@@ -821,6 +824,10 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: functions/erasure/find_erasable_rows.sql.
 --
 -- find_expired_events(p_retention_seconds bigint, p_max_rows int, OUT p_ids json)
+--   Source: released/find_expired_events.sql. Only earlier releases call it.
+--
+-- find_expired_events_2d68fbdc(p_retention_seconds bigint, p_max_rows int, p_from datetime(6), OUT p_ids json, OUT p_last
+--     datetime(6))
 --   Source: functions/cleanup/find_expired_events.sql.
 --
 -- find_failed_f9c48bdc(p_retention_seconds bigint, p_max_rows int) RETURNS longtext
@@ -973,6 +980,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: released/prune_locks.sql. Only earlier releases call it. Granted to outbox_cleanup.
 --
 -- prune_locks_0ca060d0(p_retention_seconds bigint, p_max_rows int)
+--   Source: released/prune_locks_0ca060d0.sql. Only earlier releases call it. Granted to outbox_cleanup.
+--
+-- prune_locks_fc944993(p_retention_seconds bigint, p_max_rows int, p_from datetime(6))
 --   Source: functions/cleanup/prune_locks.sql. Granted to outbox_cleanup.
 --
 -- raise_key_floors_110a9f1b(p_destination varchar(255), p_epoch varchar(100), p_taken json)

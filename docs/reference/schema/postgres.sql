@@ -621,7 +621,11 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: functions/relay/claim.sql. Granted to outbox_relay.
 --
 -- cleanup(p_retention_seconds bigint, p_max_rows integer, OUT deleted bigint) RETURNS bigint
---   Source: functions/cleanup/cleanup.sql. Granted to outbox_cleanup.
+--   Source: functions/retired/cleanup.sql. Granted to outbox_cleanup.
+--
+-- cleanup_batch(p_retention_seconds bigint, p_max_rows integer, p_from timestamp with time zone, OUT deleted bigint, OUT
+--     next_at timestamp with time zone) RETURNS record
+--   Source: functions/cleanup/cleanup_batch.sql. Granted to outbox_cleanup.
 --
 -- configure(p_destinations text, p_routes text) RETURNS void
 --   Source: functions/write/configure.sql.

@@ -63,6 +63,8 @@ export function statusCommand({ terminal, finish }: CommandContext): Command {
         terminal.err(
           `outbox: counting stops at ${maxCountedEvents} queued events, so each count may be higher. The ages are exact\n`,
         )
+      if (state.traffic.estimated && options.json !== true)
+        terminal.err('outbox: the rates are estimates, because the last hour is too busy to count\n')
       if (problem === null) return
       terminal.err(`outbox: ${printable(problem)}\n`)
       finish(exitCode.schema)

@@ -38,6 +38,9 @@ function Sections({ now }: { readonly now: Overview }) {
       )}
       <Totals now={now} />
       <Destinations now={now} />
+      {now.traffic.estimated && (
+        <p class="none">The rates and the last hour are estimates, because there are too many deliveries to count.</p>
+      )}
       <Busiest busiest={now.traffic.busiest} />
       {fine.length > 0 && (
         <section>

@@ -143,6 +143,20 @@ export interface BrokenAdoption {
   readonly seenBy?: string | undefined
 }
 
+/** One transaction of a cleanup. */
+export interface CleanupBatch {
+  readonly retentionSeconds: number
+  readonly maxRows: number
+  /** The `next` of the batch before, or null for the first one. */
+  readonly from: string | null
+}
+
+export interface CleanupProgress {
+  readonly deleted: number
+  /** The position of the next batch, or null if nothing is left. A batch may delete nothing and yet have a next one. */
+  readonly next: string | null
+}
+
 /** Mirrors the row of the table `meta`. */
 export interface OutboxMeta {
   readonly schemaVersion: number
@@ -160,7 +174,9 @@ export interface OutboxStore extends DebeziumStore {
   readPayload(id: string, options?: SqlCallOptions): Promise<string | null>
   /** Measures the backlog of each configured destination, and of any other that still has events. */
   backlog(options?: SqlCallOptions): Promise<readonly Backlog[]>
-  /** Deletes at most `maxRows` events past retention; returns how many. Repeat until 0. */
+  /** Deletes at most `maxRows` events past retention. Its cost is limited, however many older events must stay. */
+  cleanupBatch(batch: CleanupBatch, options?: SqlCallOptions): Promise<CleanupProgress>
+  /** Runs only the first batch of a cleanup, and returns how many events it deleted. */
   cleanup(retentionSeconds: number, maxRows: number, options?: SqlCallOptions): Promise<number>
   /** Discards at most `maxRows` events that failed longer ago than this, with an entry in the audit log. Returns their number. */
   discardFailed(retentionSeconds: number, maxRows: number, options?: SqlCallOptions): Promise<number>

@@ -1,12 +1,12 @@
 import type { Clock } from '../model/clock.js'
 import type { Deadline } from '../model/deadline.js'
-import type { OutboxStore, Telemetry } from '../ports/index.js'
+import type { CleanupProgress, OutboxStore, Telemetry } from '../ports/index.js'
 
 /** Relays wait for a batch of discards. On MySQL, its list must also fit into one row of the Data API. */
 const MAX_DISCARD_ROWS = 200
 
 export interface CleanupPassOptions {
-  readonly store: Pick<OutboxStore, 'cleanup' | 'discardFailed' | 'recordPass'>
+  readonly store: Pick<OutboxStore, 'cleanupBatch' | 'discardFailed' | 'recordPass'>
   /** Identifies this pass in its heartbeat. */
   readonly id: string
   /** Events that left all of their queues longer ago than this are deleted. */
@@ -45,12 +45,15 @@ export async function cleanupPass(options: CleanupPassOptions): Promise<CleanupT
   const startedMs = clock.nowMs()
   let deleted = 0
   let behind = true
+  let from: string | null = null
   while (behind && deadline.remainingMs() > 0) {
     // This keeps the cutoff in place. Under steady traffic, each call would otherwise find events that have just expired.
     const elapsedSeconds = Math.floor((clock.nowMs() - startedMs) / 1000)
-    const events = await store.cleanup(retentionSeconds + elapsedSeconds, maxRows, { deadline: hardDeadline })
-    deleted += events
-    behind = events > 0
+    const batch = { retentionSeconds: retentionSeconds + elapsedSeconds, maxRows, from }
+    const progress: CleanupProgress = await store.cleanupBatch(batch, { deadline: hardDeadline })
+    deleted += progress.deleted
+    from = progress.next
+    behind = from !== null
   }
   const totals = { deleted, behind, ...discards }
   await store.recordPass({ id, kind: 'cleanup', totals }, { deadline: hardDeadline })

@@ -12,6 +12,20 @@ export const dialect: SqlDialect = {
   asText: (column) => `CAST(${column} AS CHAR)`,
   jsonText: (column, field) => `(${column} ->> '$.${field}') COLLATE utf8mb4_0900_bin`,
   eventTypes: (outbox) => `SELECT DISTINCT event_type FROM ${outbox}.events`,
+  discardDestinations: (outbox) => `SELECT /*+ INDEX(r receipts_outcome) */ r.destination
+    FROM ${outbox}.receipts r
+    WHERE r.outcome = 'discarded'
+    GROUP BY r.outcome, r.destination`,
+  receiptsWithOutcome: (outcome, destination) => ({
+    index: 'receipts_outcome',
+    condition: `s.outcome = '${outcome}' AND s.destination = ${destination}`,
+    columns: ['s.outcome', 's.destination', 's.at', 's.event_id'],
+  }),
+  receiptsWithError: (code) => ({
+    index: 'receipts_error',
+    condition: `s.error_code = ${code}`,
+    columns: ['s.at', 's.event_id'],
+  }),
   milliseconds: (column, name) => `TIMESTAMPDIFF(MICROSECOND, '1970-01-01', ${column}) DIV 1000 AS ${name}`,
   timestamp: (parameter) => `'1970-01-01' + INTERVAL ${parameter} * 1000 MICROSECOND`,
   notExists: (rows) => `(SELECT COUNT(*) FROM ${rows}) = 0`,

@@ -90,15 +90,19 @@ export const queue: Engine['queue'] = {
 
   backlog: (schema) => ({ sql: `SELECT * FROM ${quotedSchema(schema)}.backlog`, repeatable: true }),
 
-  pruneLocks: (schema, retentionSeconds, maxRows) => ({
-    sql: `CALL ${routine(schema, 'prune_locks')}(:retention_seconds, :max_rows)`,
-    parameters: { retention_seconds: retentionSeconds, max_rows: maxRows },
+  pruneLocks: (schema, { retentionSeconds, maxRows, from }) => ({
+    sql: `CALL ${routine(schema, 'prune_locks')}(:retention_seconds, :max_rows, :from_at)`,
+    parameters: { retention_seconds: retentionSeconds, max_rows: maxRows, from_at: from },
     repeatable: true,
   }),
 
-  cleanup: (schema, retentionSeconds, maxRows) => ({
-    sql: `SELECT ${checkedCall(schema, 'cleanup', ':retention_seconds, :max_rows')} AS events`,
-    parameters: { retention_seconds: retentionSeconds, max_rows: maxRows },
+  cleanup: (schema, { retentionSeconds, maxRows, from }) => ({
+    sql: `SELECT batch.*
+      FROM JSON_TABLE(${checkedCall(schema, 'cleanup', ':retention_seconds, :max_rows, :from_at')}, '$' COLUMNS (
+        deleted BIGINT PATH '$.deleted',
+        next_at VARCHAR(30) ${UTF8} PATH '$.next_at'
+      )) batch`,
+    parameters: { retention_seconds: retentionSeconds, max_rows: maxRows, from_at: from },
     repeatable: true,
   }),
 

@@ -1,6 +1,16 @@
 import type { SqlDialect } from '../shared/dialect.js'
 import { quotedSchema } from './sql-name.js'
 
+/** DISTINCT would read the whole index. */
+const distinct = (column: string, table: string, condition: string): string => `WITH RECURSIVE found AS (
+    SELECT min(${column}) AS ${column} FROM ${table} WHERE ${condition}
+    UNION ALL
+    SELECT (SELECT min(n.${column}) FROM ${table} n WHERE ${condition} AND n.${column} > f.${column})
+    FROM found f
+    WHERE f.${column} IS NOT NULL
+  )
+  SELECT ${column} FROM found`
+
 export const dialect: SqlDialect = {
   hasTextIds: false,
   isListed: (column, parameter) =>
@@ -11,15 +21,21 @@ export const dialect: SqlDialect = {
   millisecondsEach: (from, until, count) => `CAST(extract(epoch FROM ${until} - ${from}) * 1000 / ${count} AS bigint)`,
   asText: (column) => `CAST(${column} AS text)`,
   jsonText: (column, field) => `${column} ->> '${field}'`,
-  // DISTINCT would read the whole index.
-  eventTypes: (outbox) => `WITH RECURSIVE types AS (
-      SELECT min(event_type) AS event_type FROM ${outbox}.events
-      UNION ALL
-      SELECT (SELECT min(n.event_type) FROM ${outbox}.events n WHERE n.event_type > t.event_type)
-      FROM types t
-      WHERE t.event_type IS NOT NULL
-    )
-    SELECT event_type FROM types`,
+  eventTypes: (outbox) => distinct('event_type', `${outbox}.events`, 'true'),
+  discardDestinations: (outbox) => distinct('destination', `${outbox}.receipts`, "outcome = 'discarded'"),
+  // With = in place of ANY, the planner could take the order from receipts_at, and read the receipts of all destinations.
+  receiptsWithOutcome: (outcome, destination) => ({
+    index: `receipts_${outcome}`,
+    condition: `s.outcome = '${outcome}' AND s.attempts >= 0 AND s.destination = ANY (ARRAY[${destination}])`,
+    columns: ['s.destination', 's.at', ...(outcome === 'discarded' ? ['s.event_id'] : [])],
+  }),
+  // Only a long code is compared in whole, because two conditions would make the planner expect too few rows.
+  receiptsWithError: (code) => ({
+    index: 'receipts_error',
+    condition: `substr(s.error_code, 1, 100) = ANY (ARRAY[substr(${code}, 1, 100)])
+      AND (length(${code}) < 100 OR s.error_code = ${code})`,
+    columns: ['substr(s.error_code, 1, 100)', 's.at', 's.event_id'],
+  }),
   milliseconds: (column, name) =>
     `CASE WHEN isfinite(${column}) THEN CAST(extract(epoch FROM ${column}) * 1000 AS bigint) END AS ${name}`,
   timestamp: (parameter) => `to_timestamp(CAST(${parameter} AS double precision) / 1000)`,

@@ -55,9 +55,15 @@ export const queue: Engine['queue'] = {
 
   backlog: (schema) => ({ sql: `SELECT * FROM ${quotedSchema(schema)}.backlog()`, repeatable: true }),
 
-  cleanup: (schema, retentionSeconds, maxRows) => ({
-    sql: `SELECT ${quotedSchema(schema)}.cleanup(CAST(:retention_seconds AS bigint), CAST(:max_rows AS integer)) AS events`,
-    parameters: { retention_seconds: retentionSeconds, max_rows: maxRows },
+  // As JSON, a time has the same form whatever the session's DateStyle is.
+  cleanup: (schema, { retentionSeconds, maxRows, from }) => ({
+    sql: `SELECT deleted, to_json(next_at) #>> '{}' AS next_at
+      FROM ${quotedSchema(schema)}.cleanup_batch(
+        CAST(:retention_seconds AS bigint),
+        CAST(:max_rows AS integer),
+        CAST(:from_at AS timestamptz)
+      )`,
+    parameters: { retention_seconds: retentionSeconds, max_rows: maxRows, from_at: from },
     repeatable: true,
   }),
 

@@ -1,6 +1,7 @@
 import type { SqlParameter, SqlStatement } from '../../core/ports/index.js'
-import type { Engine, EventSearch } from '../shared/engine-port.js'
-import { behind, searchesFor } from '../shared/search.js'
+import type { Engine, PlannedSearch } from '../shared/engine-port.js'
+import { searchesFor } from '../shared/list-searches.js'
+import { behind } from '../shared/search.js'
 import { quotedSchema } from './sql-name.js'
 import { dialect } from './dialect.js'
 
@@ -116,7 +117,7 @@ export const reports: Engine['reports'] = {
   now: () => ({ sql: 'SELECT CAST(extract(epoch FROM clock_timestamp()) * 1000 AS bigint) AS now_ms', repeatable: true }),
 }
 
-function listStatement(schema: string, search: EventSearch): SqlStatement {
+function listStatement(schema: string, search: PlannedSearch): SqlStatement {
   const outbox = quotedSchema(schema)
   const parameters: Record<string, SqlParameter> = {}
   const { order, searches } = searchesFor(outbox, search, parameters, dialect)

@@ -2,6 +2,7 @@ import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import type { EventSearch } from '../shared/engine-port.js'
 import { readAllRows } from '../shared/large-results.js'
+import { planSearch } from '../shared/list-searches.js'
 import { text } from '../shared/row.js'
 import { eventStatus, type EventStatus } from './status.js'
 
@@ -17,8 +18,15 @@ export async function listEvents(
   search: EventSearch,
   options?: SqlCallOptions,
 ): Promise<readonly EventStatus[]> {
-  const { reports } = await engineOf(executor, options)
-  return (await readAllRows(executor, reports.list(schema, search), ['id', 'destination'], options)).map(eventStatus)
+  const { reports, quoted, dialect } = await engineOf(executor, options)
+  const planned = await planSearch(
+    quoted(schema),
+    search,
+    dialect,
+    async (query) => (await executor.execute(query, options)).rows,
+  )
+  const statement = reports.list(schema, planned)
+  return (await readAllRows(executor, statement, ['id', 'destination'], options)).map(eventStatus)
 }
 
 /** Returns those of the ids that the outbox knows. An event that was deleted by hand is still known while it is queued. */

@@ -2,6 +2,7 @@ import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import { integer, text } from '../shared/row.js'
 import type { SqlDialect } from '../shared/dialect.js'
+import { estimateDeliveries } from './delivery-estimates.js'
 
 /** Describes the recent throughput of one destination. */
 export interface DestinationTraffic {
@@ -16,6 +17,8 @@ export interface DestinationTraffic {
 }
 
 export interface Traffic {
+  /** This is present only if the last hour has too many receipts to count, so that the rates and minutes come from samples. */
+  readonly estimated?: true
   readonly destinations: readonly DestinationTraffic[]
   /** Lists the five most frequent types and keys among the newest events. `of` is the size of that sample. */
   readonly busiest: {
@@ -25,15 +28,30 @@ export interface Traffic {
   }
 }
 
+interface TrafficOptions extends SqlCallOptions {
+  /** The most receipts of the last hour that are counted exactly. The sizes of the samples follow from it. */
+  readonly maxCounted?: number
+}
+
 /**
- * Measures how many events were written and delivered lately.
+ * Measures how many events were written and delivered lately, at a cost that is limited however many they were.
  *
  * @example
  * const { destinations, busiest } = await readTraffic(database, 'outbox')
  */
-export async function readTraffic(executor: SqlExecutor, schema: string, options?: SqlCallOptions): Promise<Traffic> {
+export async function readTraffic(
+  executor: SqlExecutor,
+  schema: string,
+  { maxCounted = 50_000, ...options }: TrafficOptions = {},
+): Promise<Traffic> {
   const { quoted, dialect } = await engineOf(executor, options)
-  const sql = trafficSql(quoted(schema), dialect)
+  const secondsOfNewest = async (receipts: number): Promise<number> => {
+    const [row] = (await executor.execute({ sql: ageSql(quoted(schema), dialect, receipts), repeatable: true }, options)).rows
+    return row === undefined ? secondsInHour : Math.min(secondsInHour, Math.max(1, integer(row, 'age_ms') / 1000))
+  }
+  const isBusy = (await secondsOfNewest(maxCounted)) < secondsInHour
+  const countedSeconds = isBusy ? await secondsOfNewest(maxCounted / 5) : secondsInHour
+  const sql = trafficSql(quoted(schema), dialect, countedSeconds)
   const rows = (await executor.execute({ sql, repeatable: true }, options)).rows.map((row) => ({
     what: text(row, 'what'),
     name: text(row, 'name'),
@@ -42,33 +60,59 @@ export async function readTraffic(executor: SqlExecutor, schema: string, options
   }))
   const rowsOf = (what: string, name?: string) => rows.filter((row) => row.what === what && (name ?? row.name) === row.name)
   const busiest = (what: string) => rowsOf(what).map(({ name, events }) => ({ name, events }))
-  const names = [...new Set([...rowsOf('written'), ...rowsOf('delivered')].map(({ name }) => name))].sort()
+  const counted = rowsOf('delivered')
+  const deliveries =
+    countedSeconds < secondsInHour
+      ? await estimateDeliveries(executor, schema, { counted, countedSeconds, sampleSize: maxCounted / 50 }, options)
+      : counted
+  const names = [...new Set([...rowsOf('written'), ...deliveries.filter(({ events }) => events > 0)].map(({ name }) => name))]
   return {
-    destinations: names.map((name) => {
-      const deliveredByMinute = Array.from({ length: 60 }, () => 0)
-      for (const { minute, events } of rowsOf('delivered', name)) deliveredByMinute[59 - minute] = events
-      const currentRate = (what: string): number =>
-        (sum(rowsOf(what, name).map(({ events }) => events)) * 60) / secondsForCurrentRates
+    ...(isBusy && { estimated: true }),
+    destinations: names.sort().map((name) => {
+      const own = deliveries.filter((row) => row.name === name)
+      const deliveredByMinute = Array.from({ length: 60 }, (_, nth) => eventsOf(own.filter(({ minute }) => minute === 59 - nth)))
+      const perMinute = (what: string, seconds: number): number =>
+        (eventsOf(rowsOf(what, name)) * 60) / Math.min(seconds, countedSeconds)
       return {
         destination: name,
-        writtenPerMinute: sum(rowsOf('written', name).map(({ events }) => events)) / minutesForRates,
-        deliveredPerMinute: sum(deliveredByMinute.slice(-minutesForRates)) / minutesForRates,
-        current: { writtenPerMinute: currentRate('just written'), deliveredPerMinute: currentRate('just delivered') },
+        writtenPerMinute: perMinute('written', 60 * minutesForRates),
+        deliveredPerMinute: eventsOf(own.filter(({ minute }) => minute < minutesForRates)) / minutesForRates,
+        current: {
+          writtenPerMinute: perMinute('just written', secondsForCurrentRates),
+          deliveredPerMinute: perMinute('just delivered', secondsForCurrentRates),
+        },
         deliveredByMinute,
       }
     }),
-    busiest: { of: sum(rowsOf('newest').map(({ events }) => events)), types: busiest('type'), keys: busiest('key') },
+    busiest: { of: eventsOf(rowsOf('newest')), types: busiest('type'), keys: busiest('key') },
   }
 }
 
+const secondsInHour = 3600
 const minutesForRates = 5
 const secondsForCurrentRates = 10
 const sampleSize = 10_000
 /** Writers can name any number of destinations that do not exist. */
 const maxWrittenDestinations = 500
-const sum = (numbers: readonly number[]) => numbers.reduce((total, number) => total + number, 0)
+/** Without this hint, MySQL may read all receipts `r`. To PostgreSQL, it is a comment. */
+const byTime = '/*+ INDEX(r receipts_at) */'
+const eventsOf = (rows: readonly { readonly events: number }[]) => rows.reduce((total, { events }) => total + events, 0)
 
-function trafficSql(outbox: string, { secondsAgo, minutesSince }: SqlDialect): string {
+/** Selects the age of the receipt that has this many newer ones, if there is one. It reads only the index. */
+function ageSql(outbox: string, { millisecondsEach, now, secondsAgo }: SqlDialect, newer: number): string {
+  return `SELECT ${millisecondsEach(`GREATEST(r.at, ${secondsAgo(secondsInHour)})`, now, '1')} AS age_ms
+    FROM (
+      SELECT ${byTime} r.at
+      FROM ${outbox}.receipts r
+      ORDER BY r.at DESC
+      LIMIT 1 OFFSET ${newer}
+    ) r`
+}
+
+/** No count reaches further back than `countedSeconds`. */
+function trafficSql(outbox: string, dialect: SqlDialect, countedSeconds: number): string {
+  const { minutesSince } = dialect
+  const secondsAgo = (seconds: number): string => dialect.secondsAgo(Math.min(seconds, countedSeconds))
   const justNow = secondsAgo(secondsForCurrentRates)
   // A settlement records its deliveries some microseconds apart, so the last ones may be in the future.
   const minute = `GREATEST(0, ${minutesSince('r.at')})`
@@ -81,7 +125,7 @@ function trafficSql(outbox: string, { secondsAgo, minutesSince }: SqlDialect): s
       )
       UNION ALL
       (
-        SELECT r.event_id, r.seq, r.event_type, r.ordering_key
+        SELECT ${byTime} r.event_id, r.seq, r.event_type, r.ordering_key
         FROM ${outbox}.receipts r
         ORDER BY r.at DESC
         LIMIT ${sampleSize}
@@ -103,15 +147,15 @@ function trafficSql(outbox: string, { secondsAgo, minutesSince }: SqlDialect): s
     UNION ALL
     ${writtenSince('just written', outbox, justNow)}
     UNION ALL
-    SELECT 'just delivered', r.destination, 0, COUNT(*)
+    SELECT ${byTime} 'just delivered', r.destination, 0, COUNT(*)
     FROM ${outbox}.receipts r
     WHERE r.at > ${justNow}
       AND r.outcome = 'delivered'
     GROUP BY r.destination
     UNION ALL
-    SELECT 'delivered', r.destination, ${minute}, COUNT(*)
+    SELECT ${byTime} 'delivered', r.destination, ${minute}, COUNT(*)
     FROM ${outbox}.receipts r
-    WHERE r.at > ${secondsAgo(3600)}
+    WHERE r.at > ${secondsAgo(secondsInHour)}
       AND r.outcome = 'delivered'
     GROUP BY r.destination, ${minute}
     UNION ALL
@@ -134,7 +178,7 @@ function writtenSince(label: string, outbox: string, since: string): string {
       FROM ${outbox}.queue q
       WHERE q.due_at >= ${since}
       UNION
-      SELECT r.event_id, r.destination
+      SELECT ${byTime} r.event_id, r.destination
       FROM ${outbox}.receipts r
       WHERE r.at >= ${since}
         AND r.outcome <> 'rerouted'

@@ -30,6 +30,13 @@ export function createOutboxStore(executor: SqlExecutor, { schema }: { readonly 
   const call = async (statement: (queue: Engine['queue']) => SqlStatement, options?: SqlCallOptions) =>
     (await executor.execute(statement((await engineOf(executor, options)).queue), options)).rows
 
+  const cleanupBatch: OutboxStore['cleanupBatch'] = async (batch, options) => {
+    const { queue } = await engineOf(executor, options)
+    if (queue.pruneLocks) await executor.execute(queue.pruneLocks(schema, batch), options)
+    const row = single((await executor.execute(queue.cleanup(schema, batch), options)).rows)
+    return { deleted: integer(row, 'deleted'), next: textOrNull(row, 'next_at') }
+  }
+
   return {
     ...createDebeziumStore(executor, schema),
 
@@ -57,12 +64,10 @@ export function createOutboxStore(executor: SqlExecutor, { schema }: { readonly 
       return (await readAllRows(executor, queue.backlog(schema), ['destination'], options)).map(backlog)
     },
 
-    async cleanup(retentionSeconds, maxRows, options) {
-      const { queue } = await engineOf(executor, options)
-      if (queue.pruneLocks) await executor.execute(queue.pruneLocks(schema, retentionSeconds, maxRows), options)
-      const { rows } = await executor.execute(queue.cleanup(schema, retentionSeconds, maxRows), options)
-      return integer(single(rows), 'events')
-    },
+    cleanupBatch,
+
+    cleanup: async (retentionSeconds, maxRows, options) =>
+      (await cleanupBatch({ retentionSeconds, maxRows, from: null }, options)).deleted,
 
     async discardFailed(retentionSeconds, maxRows, options) {
       const { queue } = await engineOf(executor, options)

@@ -1,5 +1,13 @@
 import type { SqlParameter } from '../../core/ports/index.js'
 
+/** A part of an index of the receipts `s`. With this condition, sorted by these columns, a query reads it in the order of time. */
+export interface ReceiptRange {
+  /** The name for MySQL's hint. */
+  readonly index: string
+  readonly condition: string
+  readonly columns: readonly string[]
+}
+
 /** Provides the fragments that differ between the engines in otherwise shared SQL. */
 export interface SqlDialect {
   /** True if an event's id is any text, compared exactly, and false if it is a UUID. */
@@ -19,6 +27,10 @@ export interface SqlDialect {
   readonly jsonText: (column: string, field: string) => string
   /** Selects each distinct `event_type`, with one index lookup for each. */
   readonly eventTypes: (outbox: string) => string
+  /** Selects each distinct `destination` of the discards, with one index lookup for each. */
+  readonly discardDestinations: (outbox: string) => string
+  readonly receiptsWithOutcome: (outcome: 'delivered' | 'discarded', destination: string) => ReceiptRange
+  readonly receiptsWithError: (code: string) => ReceiptRange
   /** Selects a timestamp as Unix milliseconds. The result is null if the timestamp is null or infinite. */
   readonly milliseconds: (column: string, name: string) => string
   /** Converts a parameter in Unix milliseconds to a timestamp. */

@@ -1,6 +1,7 @@
 import type { HorizonAge } from '../../core/model/horizon.js'
 import type {
   ClaimRequest,
+  CleanupBatch,
   EventScanStep,
   Pass,
   SlotRequest,
@@ -35,6 +36,13 @@ export interface EventSearch extends EventFilter {
   readonly limit: number
   /** Sorts by the time of writing, or in delivery order if an ordering key is given. The default is `newest`. */
   readonly order?: 'newest' | 'oldest' | undefined
+}
+
+export interface PlannedSearch extends EventSearch {
+  /** True if delivered and discarded events are chosen in the order of their receipts, and not in the order of writing. */
+  readonly isByReceipt?: boolean
+  /** The destinations that have discards, if the search needs them. */
+  readonly destinations?: readonly string[]
 }
 
 /** `replay` applies to delivered or discarded events. The others apply to queued events: see apply_action.sql. */
@@ -130,8 +138,8 @@ export interface Engine {
     payloadChunks(schema: string, part: { id: string; first: number; count: number; chars: number }): SqlStatement
     backlog(schema: string): SqlStatement
     /** Deletes the lock rows of the events that the next `cleanup` deletes, on an engine that keeps such rows. */
-    pruneLocks?(schema: string, retentionSeconds: number, maxRows: number): SqlStatement
-    cleanup(schema: string, retentionSeconds: number, maxRows: number): SqlStatement
+    pruneLocks?(schema: string, batch: CleanupBatch): SqlStatement
+    cleanup(schema: string, batch: CleanupBatch): SqlStatement
     /** Selects `chosen` for `discardFailed`, or null if there is no event, on an engine that cannot choose in that statement. */
     findFailed?(schema: string, retentionSeconds: number, maxRows: number): SqlStatement
     discardFailed(schema: string, batch: { retentionSeconds: number; maxRows: number; chosen: string | null }): SqlStatement
@@ -147,7 +155,7 @@ export interface Engine {
   /** The command line and the console read with these statements. */
   readonly reports: {
     statuses(schema: string, id: string): SqlStatement
-    list(schema: string, search: EventSearch): SqlStatement
+    list(schema: string, search: PlannedSearch): SqlStatement
     event(schema: string, id: string): SqlStatement
     history(schema: string, id: string): SqlStatement
     /** Earlier releases installed only `doctor`, which also reads the whole queue. */

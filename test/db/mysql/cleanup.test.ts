@@ -67,7 +67,7 @@ test('lock rows that the cleanup of an older release left are deleted', async ()
 test('an idempotency key that is repeated between the two steps of cleanup blocks no writer of distant keys', async () => {
   // Until InnoDB has purged the deleted key, reusing it locks the gap to its neighbour.
   await writeEvents(service, [{ idempotencyKey: 'ï0' }])
-  await cleaner.query(`CALL outbox.${mysqlRoutines.prune_locks}(60, 100)`)
+  await cleaner.query(`CALL outbox.${mysqlRoutines.prune_locks}(60, 100, NULL)`)
   await service.query('BEGIN')
   await writeEvents(service, [{ idempotencyKey: 'ï2' }])
   expect(await sqlStateOf(writeEvents(bystander, unrelatedEvents('order')))).toBe('ok')

@@ -70,7 +70,7 @@ describe('cleanup', () => {
     const { totals, telemetry } = await clean()
     expect(totals).toEqual({ deleted: 25, behind: false })
     expect(telemetry.metrics).toEqual([{ name: 'CleanupBehind', value: 0, destination: undefined }])
-    expect(rig.api.requests.filter(({ sql }) => sql?.includes('.cleanup(')).length).toBe(4)
+    expect(rig.api.requests.filter(({ sql }) => sql?.includes('.cleanup_batch(')).length).toBe(4)
     const left = await rig.api.db.query(`SELECT event_type, count(*)::int AS n FROM outbox.events GROUP BY 1 ORDER BY 1`)
     expect(left).toEqual([
       { event_type: 'Both', n: 1 },

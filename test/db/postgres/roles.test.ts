@@ -32,7 +32,7 @@ const allowed: Readonly<Record<(typeof roles)[number], readonly string[]>> = {
     'call settle',
     'call take_slot',
   ],
-  outbox_cleanup: ['SELECT meta', 'call cleanup', 'call discard_failed', 'call record_pass'],
+  outbox_cleanup: ['SELECT meta', 'call cleanup', 'call cleanup_batch', 'call discard_failed', 'call record_pass'],
   outbox_monitor: [
     'SELECT meta',
     'SELECT routes',

@@ -109,15 +109,15 @@ test('cleanup ends although events keep passing their retention', async () => {
     await query(`UPDATE outbox.receipts SET at = ${dialect.now} - ${dialect.ms(ageMs)} WHERE event_id = '${id}'`)
   }
   let nowMs = 0
-  const cleanupThatTakesAMinute: typeof store.cleanup = async (...call) => {
-    const deleted = await store.cleanup(...call)
+  const cleanupThatTakesAMinute: typeof store.cleanupBatch = async (...call) => {
+    const progress = await store.cleanupBatch(...call)
     await query(`UPDATE outbox.receipts SET at = at - ${dialect.ms(60_000)}`)
     nowMs += 60_000
-    return deleted
+    return progress
   }
   const deadline = deadlineAfter(systemClock, 60_000)
   const totals = await cleanupPass({
-    store: { ...store, cleanup: cleanupThatTakesAMinute },
+    store: { ...store, cleanupBatch: cleanupThatTakesAMinute },
     id: randomUUID(),
     retentionSeconds: 3600,
     maxRows: 1,

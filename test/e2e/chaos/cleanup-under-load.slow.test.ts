@@ -31,7 +31,7 @@ describe(`cleanup as a process beside relays (seed ${seed}; OUTBOX_SEED replays 
         { service: 'sqs', rate: 0.03, fault: { kind: 'entry-error', code: 'InvalidMessageContents', senderFault: true } },
         { service: 'sqs', rate: 0.03, fault: { kind: 'entry-error', code: 'InternalError' } },
         { service: 'sqs', operation: 'SendMessageBatch', rate: 0.02, fault: { kind: 'drop-reply' } },
-        ...['.cleanup(', '.settle('].map((match) => ({
+        ...['.cleanup_batch(', '.settle('].map((match) => ({
           service: 'rds-data' as const,
           match,
           rate: 0.1,

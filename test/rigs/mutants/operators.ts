@@ -82,7 +82,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
   {
     name: 'cleanup-without-the-undelivered-check',
     breaks: 'cleanup deletes what one destination has, though another one still waits for it',
-    file: postgresFunction('cleanup'),
+    file: postgresFunction('cleanup_batch'),
     find: 'AND NOT EXISTS (SELECT FROM queue WHERE event_id = expired.event_id OFFSET 0)',
     replace: '',
     also: {
@@ -117,8 +117,8 @@ export const mutantsOfOperators: readonly Mutant[] = [
   {
     name: 'key-by-the-clock',
     breaks: 'the events of a key are listed by when their transactions began, not as they are delivered',
-    file: 'src/store/shared/search.ts',
-    find: "filter.orderingKey === undefined ? `e.created_at ${way}, e.id` : 's.seq'",
+    file: 'src/store/shared/list-searches.ts',
+    find: "orderingKey === undefined ? `e.created_at ${way}, e.id` : 's.seq'",
     replace: '`e.created_at ${way}, e.id`',
     killers: [{ file: PEOPLE, test: 'is in delivery order for an ordering key' }],
   },

@@ -1,15 +1,19 @@
--- Deletes up to p_max_rows events that are past retention, with their receipts. Returns their number. Call it until that is 0.
+-- Deletes up to p_max_rows events that are past retention, with their receipts. Returns {"deleted", "next_at"}.
+--
+-- It reads a limited number of receipts from the time p_from on, so that no call reads past all the events that a replay or another
+-- destination keeps. Begin with a NULL p_from, and pass next_at to the next call until that is null.
 --
 -- STRAIGHT_JOIN and FORCE INDEX make each join one lookup for each event. Only rows that exist are deleted, by their whole
 -- primary key: a scan, a range or a miss would lock gaps in which services insert. With Debezium, they insert receipts too.
-CREATE FUNCTION outbox.cleanup(p_retention_seconds BIGINT, p_max_rows INT)
-RETURNS INT
+CREATE FUNCTION outbox.cleanup(p_retention_seconds BIGINT, p_max_rows INT, p_from DATETIME(6))
+RETURNS JSON
 MODIFIES SQL DATA
 BEGIN
   DECLARE v_candidates, v_expired, v_events, v_receipts JSON;
+  DECLARE v_last DATETIME(6);
 
   CALL lock_history();
-  CALL find_expired_events(p_retention_seconds, p_max_rows, v_candidates);
+  CALL find_expired_events(p_retention_seconds, p_max_rows, p_from, v_candidates, v_last);
 
   -- A writer that repeats an idempotency key locks its event. Such events are left to prune_locks(), which can skip them.
   SELECT JSON_ARRAYAGG(expired.id)
@@ -55,7 +59,11 @@ BEGIN
     AND receipt.destination = expired.destination
     AND receipt.at = expired.at;
 
-  RETURN COALESCE(JSON_LENGTH(v_expired), 0);
+  RETURN JSON_OBJECT(
+    'deleted', COALESCE(JSON_LENGTH(v_expired), 0),
+    -- The batch may have ended within an instant. If all of its events were locked, they are left to the next cleanup.
+    'next_at', CAST(v_last + INTERVAL IF(v_expired IS NULL, 1, 0) MICROSECOND AS CHAR)
+  );
 END
 //
 GRANT EXECUTE ON FUNCTION outbox.cleanup TO outbox_cleanup

@@ -1,4 +1,4 @@
--- Deletes the rows of writer_locks whose last event the next call of cleanup() will delete. If no event is past retention, it
+-- Deletes the rows of writer_locks whose last event the next call of cleanup() will delete. At the end of a cleanup, it
 -- looks for rows without any event instead. Deleting a row that nobody holds is always safe: the next writer inserts it again.
 --
 -- An event with an idempotency key is deleted here, together with its row. Without the row, the trigger prepare_event would miss
@@ -6,13 +6,14 @@
 --
 -- It never waits for a writer and locks no gap. That takes SKIP LOCKED and READ COMMITTED, neither of which a function can use.
 -- STRAIGHT_JOIN and FORCE INDEX make each join and subquery one lookup for each key, whatever the statistics say.
-CREATE PROCEDURE outbox.prune_locks(p_retention_seconds BIGINT, p_max_rows INT)
+CREATE PROCEDURE outbox.prune_locks(p_retention_seconds BIGINT, p_max_rows INT, p_from DATETIME(6))
 MODIFIES SQL DATA
 BEGIN
   DECLARE c_sample_rows INT DEFAULT 5000;
 
   DECLARE v_random_bucket INT DEFAULT FLOOR(RAND() * 1024);
   DECLARE v_expired, v_unused, v_locked JSON;
+  DECLARE v_last DATETIME(6);
   -- Within a transaction of the caller it does nothing, rather than commit that transaction.
   DECLARE transaction_in_progress CONDITION FOR 1568;
   DECLARE EXIT HANDLER FOR transaction_in_progress BEGIN END;
@@ -26,7 +27,7 @@ BEGIN
   SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
   START TRANSACTION;
   CALL lock_history();
-  CALL find_expired_events(p_retention_seconds, p_max_rows, v_expired);
+  CALL find_expired_events(p_retention_seconds, p_max_rows, p_from, v_expired, v_last);
 
   IF v_expired IS NOT NULL THEN
     WITH expired AS (
@@ -60,7 +61,7 @@ BEGIN
     SELECT JSON_ARRAYAGG(JSON_ARRAY(kind, lock_key, event_id))
     INTO v_unused
     FROM unused;
-  ELSE
+  ELSEIF v_last IS NULL THEN
     -- Such rows remain if a writer held them, or if events were deleted by hand or by the cleanup of release 0.1.0.
     WITH sample AS (
       (

@@ -1,0 +1,161 @@
+// Counts the rows that each command reads at 200,000 and at 2,000,000 retained events. It fails if a count grows by more than half.
+import { randomUUID } from 'node:crypto'
+import { createConnection } from 'mysql2/promise'
+import type { CallName } from '../../src/console/contract.js'
+import { handleCall } from '../../src/console/handlers.js'
+import type { SqlDatabase, SqlExecutor } from '../../src/core/ports/index.js'
+import { startMysql } from '../../src/local/mysql/server.js'
+import { startPostgres } from '../../src/local/postgres/server.js'
+import { readDeliveryState } from '../../src/operations/diagnostics/delivery-state.js'
+import { listEvents } from '../../src/store/queries/events.js'
+import { applyAction } from '../../src/store/queue/actions.js'
+import { createOutboxStore } from '../../src/store/queue/outbox-store.js'
+import type { EngineName } from '../../src/store/shared/engine-name.js'
+import type { EventFilter } from '../../src/store/shared/engine-port.js'
+import { postgresConnection, type TestConnection } from '../../test/support/connection.js'
+import { mysqlCalls } from '../../test/support/mysql-connection.js'
+import { countEntriesRead } from '../support/entries-read.js'
+import { createHistory, DAY_SECONDS } from '../support/history.js'
+import { connectPostgres, DESTINATION, engineTitles, install, numbers, removeTriggers } from '../support/outboxes.js'
+import { asTable, formatNumber, isMissed } from '../support/report.js'
+import type { Result, Suite, SuiteContext } from '../support/suite.js'
+
+const daysAgo = (days: number): number => Date.now() - 1000 * days * DAY_SECONDS
+
+const filters: Readonly<Record<string, EventFilter>> = {
+  '': {},
+  '--status pending': { status: 'pending' },
+  '--status scheduled': { status: 'scheduled' },
+  '--status failed': { status: 'failed' },
+  '--status delivered': { status: 'delivered' },
+  '--status discarded': { status: 'discarded' },
+  '--status discarded --destination quiet': { status: 'discarded', destination: 'quiet' },
+  '--status discarded --type OrderCreated': { status: 'discarded', eventType: 'OrderCreated' },
+  '--status discarded --key hot': { status: 'discarded', orderingKey: 'hot' },
+  '--status discarded --from 1d': { status: 'discarded', fromMs: daysAgo(1) },
+  '--status pending --key hot': { status: 'pending', orderingKey: 'hot' },
+  '--error Rare': { errorCode: 'Rare' },
+  '--error Timeout': { errorCode: 'Timeout' },
+  '--error Rare --type OrderCreated': { errorCode: 'Rare', eventType: 'OrderCreated' },
+  [`--destination ${DESTINATION}`]: { destination: DESTINATION },
+  '--destination former': { destination: 'former' },
+  '--destination unknown': { destination: 'unknown' },
+  '--destination quiet --from 7d': { destination: 'quiet', fromMs: daysAgo(7) },
+  '--destination quiet --type OrderCreated': { destination: 'quiet', eventType: 'OrderCreated' },
+  [`--destination ${DESTINATION} --type Rare`]: { destination: DESTINATION, eventType: 'Rare' },
+  '--type Retired': { eventType: 'Retired' },
+  '--type OrderCreated --from 3d --until 2d': { eventType: 'OrderCreated', fromMs: daysAgo(3), untilMs: daysAgo(2) },
+  '--key hot': { orderingKey: 'hot' },
+  '--aggregate order-100': { aggregateId: 'order-100' },
+  '--from 7d': { fromMs: daysAgo(7) },
+  '--from 7d --until 2d': { fromMs: daysAgo(7), untilMs: daysAgo(2) },
+}
+
+export const suite: Suite = async (context) => {
+  const results = [...(await measure('postgres', context)), ...(await measure('mysql', context))]
+  if (!results.some(isMissed)) return results
+  throw new Error(`a cost grows with the history:\n${asTable(results.map((result) => ({ suite: 'history', ...result })))}`)
+}
+
+async function measure(engine: EngineName, context: SuiteContext): Promise<readonly Result[]> {
+  const { executor, query } = await start(engine, context)
+  await query(`INSERT INTO outbox.events (event_type, ordering_key, payload)
+    SELECT 'OrderCreated', CASE WHEN n % 2 = 0 THEN 'hot' END, '{}'
+    FROM ${numbers(engine, 200)}`)
+  await query('UPDATE outbox.queue SET failed_at = due_at, next_at = NULL WHERE seq % 100 = 1')
+  const commands = await commandsOn(executor)
+  await removeTriggers(engine, query)
+  const growTo = createHistory(engine, query)
+
+  const rowsOf = async (work: () => Promise<unknown>): Promise<number> => {
+    // PostgreSQL's counters can be read only until the transaction ends.
+    if (engine === 'postgres') await query('BEGIN')
+    const before = await countEntriesRead(engine, query)
+    await work()
+    const rows = (await countEntriesRead(engine, query)) - before
+    if (engine === 'postgres') await query('COMMIT')
+    return rows
+  }
+  const countAll = async (events: number): Promise<ReadonlyMap<string, number>> => {
+    await growTo(events)
+    context.say(`${engineTitles[engine]} has ${formatNumber(events)} events`)
+    const counts = new Map<string, number>()
+    for (const [name, command] of Object.entries(commands)) counts.set(name, await rowsOf(command))
+    return counts.set('the most expensive batch of cleanup', await rowsOfCleanup(executor, rowsOf))
+  }
+
+  const [small, large] = [context.size(200_000), context.size(2_000_000)]
+  const [few, many] = [await countAll(small), await countAll(large)]
+  return [...many].map(([name, value]) => ({
+    measure: `${engineTitles[engine]}, ${name}`,
+    unit: 'rows',
+    value,
+    baseline: { name: `at ${formatNumber(small)} events`, value: few.get(name) ?? Number.NaN },
+    target: { atMost: 1.5 },
+  }))
+}
+
+async function start(engine: EngineName, context: SuiteContext): Promise<TestConnection> {
+  const settings = ['--innodb-buffer-pool-size=2G', '--innodb-redo-log-capacity=2G', '--innodb-monitor-enable=icp_no_match']
+  const server = engine === 'mysql' ? await startMysql({ settings }) : await startPostgres()
+  context.atEnd(() => server.stop())
+  await install(engine, server.url(engine === 'mysql' ? '' : 'postgres'), 'outbox')
+  const client = await (engine === 'mysql' ? createConnection(server.url('outbox')) : connectPostgres(server.url('postgres')))
+  context.atEnd(() => client.end())
+  if ('execute' in client) return mysqlCalls(client)
+  // The rows that a parallel worker reads would not be counted.
+  await client.query('SET max_parallel_workers_per_gather = 0')
+  return postgresConnection(client)
+}
+
+/** Returns what `status`, `list` and the console's pages ask of the database. */
+async function commandsOn(executor: SqlExecutor): Promise<Readonly<Record<string, () => Promise<unknown>>>> {
+  const database: SqlDatabase = { ...executor, begin: () => Promise.reject(new Error('a report needs no transaction')) }
+  const outbox = { database, databaseName: 'bench', schema: 'outbox', actor: 'bench', mayWrite: false }
+  const call = (name: CallName, request: object) => () => handleCall(outbox, name, request)
+  const list = (filter: EventFilter) => async () => {
+    for (const order of ['newest', 'oldest'] as const) await listEvents(executor, 'outbox', { ...filter, order, limit: 21 })
+  }
+
+  const request = randomUUID()
+  const by = { actor: 'bench', reason: 'bench', request }
+  await applyAction(executor, 'outbox', { action: 'acknowledge', filter: { status: 'pending' }, maxRows: 10, ...by })
+  const [id = ''] = (await listEvents(executor, 'outbox', { limit: 1 })).map((event) => event.id)
+  const ofKey = { destination: DESTINATION, orderingKey: 'hot' }
+  return {
+    status: () => readDeliveryState(database, 'outbox'),
+    ...Object.fromEntries(Object.entries(filters).map(([flags, filter]) => [`list ${flags}`.trim(), list(filter)])),
+    'list --id': list({ ids: [id] }),
+    "the console's overview": call('now', {}),
+    "the console's groups of events": call('groups', { filter: {} }),
+    "the console's event": call('event', { id }),
+    "the console's search for an id": call('findEvent', { text: id }),
+    "the console's ordering key": async () => {
+      await call('events', { filter: { ...ofKey, status: 'delivered' }, order: 'newest', limit: 5 })()
+      await call('events', { filter: { ...ofKey, status: 'failed' }, order: 'oldest', limit: 100 })()
+      await call('events', { filter: { ...ofKey, status: 'pending' }, order: 'oldest', limit: 200 })()
+    },
+    "the console's preview of a discard": call('preview', { action: 'discard', filter: { status: 'failed' } }),
+    "the console's preview of an erasure": call('previewErasure', { selector: { aggregateId: 'order-100' } }),
+    "the console's outcome of an action": call('outcome', { requests: [request] }),
+    "the console's audit log": call('acts', { limit: 50 }),
+    "the console's audited events": call('auditedEvents', { auditId: 1, limit: 50 }),
+  }
+}
+
+/** Cleans up past the replayed events, until a batch has deleted something, and then one more. */
+async function rowsOfCleanup(executor: SqlExecutor, rowsOf: (work: () => Promise<unknown>) => Promise<number>): Promise<number> {
+  const store = createOutboxStore(executor, { schema: 'outbox' })
+  const counts: number[] = []
+  let from: string | null = null
+  let deleted = 0
+  const runBatch = async (): Promise<void> => {
+    const progress = await store.cleanupBatch({ retentionSeconds: 7 * DAY_SECONDS, maxRows: 1000, from })
+    deleted += progress.deleted
+    from = progress.next
+    if (deleted === 0 && from === null) throw new Error('cleanup deleted nothing')
+  }
+  while (deleted === 0) counts.push(await rowsOf(runBatch))
+  counts.push(await rowsOf(runBatch))
+  return Math.max(...counts)
+}

@@ -1,0 +1,61 @@
+-- Deletes up to p_max_rows events that are past retention, with their receipts. Returns their number. Call it until that is 0.
+--
+-- STRAIGHT_JOIN and FORCE INDEX make each join one lookup for each event. Only rows that exist are deleted, by their whole
+-- primary key: a scan, a range or a miss would lock gaps in which services insert. With Debezium, they insert receipts too.
+CREATE FUNCTION outbox.cleanup_1bc2dc53(p_retention_seconds BIGINT, p_max_rows INT)
+RETURNS INT
+MODIFIES SQL DATA
+BEGIN
+  DECLARE v_candidates, v_expired, v_events, v_receipts JSON;
+
+  CALL lock_history_40ccb089();
+  CALL find_expired_events(p_retention_seconds, p_max_rows, v_candidates);
+
+  -- A writer that repeats an idempotency key locks its event. Such events are left to prune_locks(), which can skip them.
+  SELECT JSON_ARRAYAGG(expired.id)
+  INTO v_expired
+  FROM JSON_TABLE(v_candidates, '$[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) expired
+  WHERE (
+    SELECT 1
+    FROM events event FORCE INDEX (PRIMARY)
+    STRAIGHT_JOIN writer_locks FORCE INDEX (PRIMARY)
+      ON writer_locks.bucket = CRC32(event.idempotency_key) % 1024
+      AND writer_locks.kind = 'idempotency'
+      AND writer_locks.lock_key = event.idempotency_key
+      AND writer_locks.is_lock = TRUE
+    WHERE event.id = expired.id
+  ) IS NULL;
+
+  -- prune_locks() has already deleted some of the events.
+  SELECT JSON_ARRAYAGG(event.id)
+  INTO v_events
+  FROM JSON_TABLE(v_expired, '$[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) expired
+  STRAIGHT_JOIN events event FORCE INDEX (PRIMARY)
+    ON event.id = expired.id;
+
+  DELETE event
+  FROM JSON_TABLE(v_events, '$[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) expired
+  STRAIGHT_JOIN events event FORCE INDEX (PRIMARY)
+    ON event.id = expired.id;
+
+  SELECT JSON_ARRAYAGG(JSON_ARRAY(receipt.event_id, receipt.destination, receipt.at))
+  INTO v_receipts
+  FROM JSON_TABLE(v_expired, '$[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) expired
+  STRAIGHT_JOIN receipts receipt FORCE INDEX (PRIMARY)
+    ON receipt.event_id = expired.id;
+
+  DELETE receipt
+  FROM JSON_TABLE(v_receipts, '$[*]' COLUMNS (
+    event_id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$[0]',
+    destination VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$[1]',
+    at DATETIME(6) PATH '$[2]'
+  )) expired
+  STRAIGHT_JOIN receipts receipt FORCE INDEX (PRIMARY)
+    ON receipt.event_id = expired.event_id
+    AND receipt.destination = expired.destination
+    AND receipt.at = expired.at;
+
+  RETURN COALESCE(JSON_LENGTH(v_expired), 0);
+END
+//
+GRANT EXECUTE ON FUNCTION outbox.cleanup_1bc2dc53 TO outbox_cleanup

@@ -1,0 +1,127 @@
+-- Deletes the rows of writer_locks whose last event the next call of cleanup() will delete. If no event is past retention, it
+-- looks for rows without any event instead. Deleting a row that nobody holds is always safe: the next writer inserts it again.
+--
+-- An event with an idempotency key is deleted here, together with its row. Without the row, the trigger prepare_event would miss
+-- a repeat of the key, and the unique index would reject it with a gap lock. cleanup() then deletes the event's receipts.
+--
+-- It never waits for a writer and locks no gap. That takes SKIP LOCKED and READ COMMITTED, neither of which a function can use.
+-- STRAIGHT_JOIN and FORCE INDEX make each join and subquery one lookup for each key, whatever the statistics say.
+CREATE PROCEDURE outbox.prune_locks_0ca060d0(p_retention_seconds BIGINT, p_max_rows INT)
+MODIFIES SQL DATA
+BEGIN
+  DECLARE c_sample_rows INT DEFAULT 5000;
+
+  DECLARE v_random_bucket INT DEFAULT FLOOR(RAND() * 1024);
+  DECLARE v_expired, v_unused, v_locked JSON;
+  -- Within a transaction of the caller it does nothing, rather than commit that transaction.
+  DECLARE transaction_in_progress CONDITION FOR 1568;
+  DECLARE EXIT HANDLER FOR transaction_in_progress BEGIN END;
+  DECLARE EXIT HANDLER FOR SQLEXCEPTION
+  BEGIN
+    ROLLBACK;
+    RESIGNAL;
+  END;
+
+  DO require_writer_c51abe07();
+  SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+  START TRANSACTION;
+  CALL lock_history_40ccb089();
+  CALL find_expired_events(p_retention_seconds, p_max_rows, v_expired);
+
+  IF v_expired IS NOT NULL THEN
+    WITH expired AS (
+      SELECT event.id, event.created_at, event.ordering_key, event.idempotency_key
+      FROM JSON_TABLE(v_expired, '$[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) item
+      STRAIGHT_JOIN events event FORCE INDEX (PRIMARY)
+        ON event.id = item.id
+      LIMIT p_max_rows -- This makes MySQL materialise the rows once for both uses.
+    ),
+    expired_keys AS (
+      SELECT ordering_key, MAX(created_at) AS last_created_at
+      FROM expired
+      WHERE ordering_key IS NOT NULL
+      GROUP BY ordering_key
+    ),
+    unused AS (
+      SELECT 'idempotency' AS kind, expired.idempotency_key AS lock_key, expired.id AS event_id
+      FROM expired
+      WHERE expired.idempotency_key IS NOT NULL
+      UNION ALL
+      SELECT 'ordering', expired_keys.ordering_key, NULL
+      FROM expired_keys
+      WHERE (
+        SELECT 1
+        FROM events later FORCE INDEX (events_key)
+        WHERE later.ordering_key = expired_keys.ordering_key
+          AND later.created_at > expired_keys.last_created_at
+        LIMIT 1
+      ) IS NULL
+    )
+    SELECT JSON_ARRAYAGG(JSON_ARRAY(kind, lock_key, event_id))
+    INTO v_unused
+    FROM unused;
+  ELSE
+    -- Such rows remain if a writer held them, or if events were deleted by hand or by the cleanup of release 0.1.0.
+    WITH sample AS (
+      (
+        SELECT kind, lock_key
+        FROM writer_locks
+        WHERE is_lock AND bucket >= v_random_bucket
+        ORDER BY bucket
+        LIMIT c_sample_rows
+      )
+      UNION ALL
+      (
+        SELECT kind, lock_key
+        FROM writer_locks
+        WHERE is_lock AND bucket < v_random_bucket
+        ORDER BY bucket DESC
+        LIMIT c_sample_rows
+      )
+    )
+    SELECT JSON_ARRAYAGG(JSON_ARRAY(kind, lock_key))
+    INTO v_unused
+    FROM sample
+    WHERE IF(
+      kind = 'ordering',
+      (SELECT 1 FROM events event FORCE INDEX (events_key) WHERE event.ordering_key = sample.lock_key LIMIT 1),
+      (SELECT 1 FROM events event FORCE INDEX (events_idempotency_key) WHERE event.idempotency_key = sample.lock_key)
+    ) IS NULL;
+  END IF;
+
+  SELECT JSON_ARRAYAGG(JSON_ARRAY(writer_locks.kind, writer_locks.lock_key, item.event_id))
+  INTO v_locked
+  FROM JSON_TABLE(v_unused, '$[*]' COLUMNS (
+    kind VARCHAR(11) COLLATE utf8mb4_0900_bin PATH '$[0]',
+    lock_key VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$[1]',
+    event_id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$[2]'
+  )) item
+  STRAIGHT_JOIN writer_locks FORCE INDEX (PRIMARY)
+    ON writer_locks.bucket = CRC32(item.lock_key) % 1024
+    AND writer_locks.kind = item.kind
+    AND writer_locks.lock_key = item.lock_key
+    AND writer_locks.is_lock = TRUE
+  -- check_key_idle() needs a recent queued_at, which a writer may have set since the search above.
+  WHERE (writer_locks.queued_at > UTC_TIMESTAMP() - INTERVAL 1 HOUR) IS NOT TRUE
+  FOR UPDATE OF writer_locks SKIP LOCKED;
+
+  -- This deletes the guard rows too.
+  DELETE writer_locks
+  FROM JSON_TABLE(v_locked, '$[*]' COLUMNS (
+    kind VARCHAR(11) COLLATE utf8mb4_0900_bin PATH '$[0]',
+    lock_key VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$[1]'
+  )) item
+  STRAIGHT_JOIN writer_locks FORCE INDEX (PRIMARY)
+    ON writer_locks.bucket = CRC32(item.lock_key) % 1024
+    AND writer_locks.kind = item.kind
+    AND writer_locks.lock_key = item.lock_key;
+
+  DELETE event
+  FROM JSON_TABLE(v_locked, '$[*]' COLUMNS (event_id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$[2]')) item
+  STRAIGHT_JOIN events event FORCE INDEX (PRIMARY)
+    ON event.id = item.event_id;
+
+  COMMIT;
+END
+//
+GRANT EXECUTE ON PROCEDURE outbox.prune_locks_0ca060d0 TO outbox_cleanup

@@ -1,0 +1,118 @@
+// Estimates the deliveries of each minute on an outbox that is too busy to count them.
+import type { SqlCallOptions, SqlExecutor, SqlRow } from '../../core/ports/index.js'
+import { engineOf } from '../engine.js'
+import type { SqlDialect } from '../shared/dialect.js'
+import { readAllRows } from '../shared/large-results.js'
+import { boolean, integer, integerOrNull, text } from '../shared/row.js'
+
+/** The deliveries to a destination in one minute. Minute 0 is the last one. */
+export interface MinuteOfDeliveries {
+  readonly name: string
+  readonly minute: number
+  readonly events: number
+}
+
+interface Estimation {
+  /** The deliveries of the last `countedSeconds`, which are exact. */
+  readonly counted: readonly MinuteOfDeliveries[]
+  readonly countedSeconds: number
+  /** How many receipts are read of each earlier minute, and of each destination. */
+  readonly sampleSize: number
+}
+
+const minutes = Array.from({ length: 60 }, (_, minute) => minute)
+
+/** Completes the counted deliveries to a whole hour. The parts of one minute must be added up. */
+export async function estimateDeliveries(
+  executor: SqlExecutor,
+  schema: string,
+  { counted, countedSeconds, sampleSize }: Estimation,
+  options?: SqlCallOptions,
+): Promise<readonly MinuteOfDeliveries[]> {
+  const { quoted, dialect } = await engineOf(executor, options)
+  const read = (sql: string, key: readonly string[]) => readAllRows(executor, { sql, repeatable: true }, key, options)
+
+  const samples = await read(samplesSql(quoted(schema), dialect, countedSeconds, sampleSize), ['minute', 'is_oldest', 'name'])
+  const estimates = minutes.flatMap((minute) => {
+    const rows = samples.filter((row) => integer(row, 'minute') === minute)
+    return extrapolate(rows, sampleSize).map((estimate) => ({ ...estimate, minute }))
+  })
+
+  // A sample of all destinations would miss a quiet one, so each one's newest deliveries are counted too.
+  const newest = (await read(newestSql(quoted(schema), dialect, sampleSize), ['name', 'minute'])).map((row) => ({
+    name: text(row, 'name'),
+    minute: integer(row, 'minute'),
+    events: integer(row, 'events'),
+  }))
+  const exactMinutes = new Map<string, number>()
+  for (const name of new Set(newest.map(({ name }) => name))) {
+    const own = newest.filter((row) => row.name === name)
+    const isComplete = own.reduce((total, { events }) => total + events, 0) < sampleSize
+    exactMinutes.set(name, isComplete ? minutes.length : Math.max(...own.map(({ minute }) => minute)))
+  }
+  const isExact = ({ name, minute }: MinuteOfDeliveries): boolean => minute < (exactMinutes.get(name) ?? 0)
+  return [...newest.filter(isExact), ...[...counted, ...estimates].filter((row) => !isExact(row))]
+}
+
+/** Assumes that the rate of a minute's newest receipts has held since its oldest one. */
+function extrapolate(rows: readonly SqlRow[], sampleSize: number): readonly Omit<MinuteOfDeliveries, 'minute'>[] {
+  const sample = rows.filter((row) => !boolean(row, 'is_oldest'))
+  const spanOf = (some: readonly SqlRow[], column: string): number => {
+    const values = some.flatMap((row) => [`min_${column}`, `max_${column}`].flatMap((end) => integerOrNull(row, end) ?? []))
+    return values.length === 0 ? Infinity : Math.max(1, Math.max(...values) - Math.min(...values))
+  }
+  const isWhole = sample.reduce((total, row) => total + integer(row, 'receipts'), 0) <= sampleSize
+  // The sample has one receipt more than its size, because its span begins with a receipt and ends with one.
+  const factor = isWhole ? 1 : ((spanOf(rows, 'ms') / spanOf(sample, 'ms')) * sampleSize) / (sampleSize + 1)
+  // The rate within a burst does not hold between bursts. A destination cannot have got more events than were numbered.
+  const most = spanOf(rows, 'seq') + 1
+  return sample.map((row) => {
+    const delivered = integer(row, 'delivered')
+    return { name: text(row, 'name'), events: Math.max(delivered, Math.min(most, Math.round(delivered * factor))) }
+  })
+}
+
+/** Reads the newest receipts and the oldest one of each minute. Only constant bounds let MySQL start in the middle of an index. */
+function samplesSql(outbox: string, { secondsAgo, milliseconds }: SqlDialect, countedSeconds: number, size: number): string {
+  const ends = minutes
+    .filter((minute) => 60 * (minute + 1) > countedSeconds)
+    .flatMap((minute) =>
+      [false, true].map(
+        (isOldest) => `(SELECT /*+ INDEX(receipts receipts_at) */
+            ${minute} AS minute, ${isOldest} AS is_oldest, destination, outcome, at, seq
+          FROM ${outbox}.receipts
+          WHERE at <= ${secondsAgo(Math.max(60 * minute, countedSeconds))} AND at > ${secondsAgo(60 * (minute + 1))}
+          ORDER BY at ${isOldest ? 'LIMIT 1' : `DESC LIMIT ${size + 1}`})`,
+      ),
+    )
+  return `SELECT
+      r.minute,
+      r.is_oldest,
+      r.destination AS name,
+      COUNT(*) AS receipts,
+      COUNT(CASE WHEN r.outcome = 'delivered' THEN 1 END) AS delivered,
+      ${milliseconds('MIN(r.at)', 'min_ms')},
+      ${milliseconds('MAX(r.at)', 'max_ms')},
+      MIN(r.seq) AS min_seq,
+      MAX(r.seq) AS max_seq
+    FROM (${ends.join(' UNION ALL ')}) r
+    GROUP BY r.minute, r.is_oldest, r.destination
+    ORDER BY r.minute, r.is_oldest, r.destination`
+}
+
+/** Counts the newest deliveries of each destination by minute. Minute 60 stands for all before the last hour. */
+function newestSql(outbox: string, { secondsAgo, minutesSince, receiptsWithOutcome }: SqlDialect, size: number): string {
+  const { index, condition, columns } = receiptsWithOutcome('delivered', 'd.name')
+  return `SELECT d.name, r.minute, COUNT(*) AS events
+    FROM ${outbox}.destinations d
+    CROSS JOIN LATERAL (
+      SELECT /*+ INDEX(s ${index}) */
+        CASE WHEN s.at > ${secondsAgo(3600)} THEN GREATEST(0, ${minutesSince('s.at')}) ELSE 60 END AS minute
+      FROM ${outbox}.receipts s
+      WHERE ${condition}
+      ORDER BY ${columns.map((column) => `${column} DESC`).join(', ')}
+      LIMIT ${size}
+    ) r
+    GROUP BY d.name, r.minute
+    ORDER BY d.name, r.minute`
+}
