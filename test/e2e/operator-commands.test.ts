@@ -4,7 +4,7 @@ import { runCli } from '../../src/cli/main.js'
 import type { Check } from '../../src/operations/format/checks.js'
 import { fakeTerminal } from '../support/fake-terminal.js'
 import { ann, operatorRig } from '../support/operator-rig.js'
-import { failed, ids } from '../support/queue-rig.js'
+import { failed, ids, retryAfter } from '../support/queue-rig.js'
 
 const { run, json, write, claim, settle, query, environment } = await operatorRig()
 
@@ -28,6 +28,17 @@ test('status shows who paused a destination and why, until it is resumed', async
 
   expect(await json('resume', 'queue', '--reason', 'done')).toMatchObject({ changed: true })
   expect(ids(await claim('queue'))).toEqual(written)
+})
+
+test('status counts a key as blocked while events wait behind a retry', async () => {
+  await write('OrderPlaced', 'k')
+  await settle('queue', await claim('queue'), retryAfter(60_000))
+  await write('OrderPaid', 'k', 2)
+  const [header = [], ...rows] = (await run('status')).out
+    .split('\n')
+    .filter((line) => /^(DESTINATION|queue) /.test(line))
+    .map((line) => line.split(/ {2,}/))
+  expect(rows.map((row) => row[header.indexOf('BLOCKED KEYS')])).toEqual(['1'])
 })
 
 test('pausing a destination that is no longer configured warns that no delivery stops', async () => {

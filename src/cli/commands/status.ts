@@ -90,12 +90,19 @@ function destinationLines(state: DeliveryState): string[] {
       count('RETRYING', (row) => row.retrying),
       count('SCHEDULED', (row) => row.scheduled),
       count('FAILED', (row) => row.failed),
-      count('BLOCKED KEYS', (row) => row.blockedKeys),
+      count('BLOCKED KEYS', (row) => row.blockedKeys + keysBehindRetries(row, state)),
       count('ACKNOWLEDGED', (row) => row.acknowledged),
       { title: 'STATE', value: (row) => stateOf(row, state) },
     ],
     destinations,
   )
+}
+
+/** `blockedKeys` counts only the keys of failed events, but the problems below the table also name those that wait for a retry. */
+function keysBehindRetries({ destination }: Backlog, { causes }: DeliveryState): number {
+  return causes
+    .filter((cause) => cause.destination === destination && !cause.failed && (cause.errorCode !== null || cause.suspected))
+    .reduce((sum, cause) => sum + cause.keysBehind, 0)
 }
 
 function stateOf({ destination, configured, target, paused }: Backlog, { causes, paces, pauses }: DeliveryState): string {

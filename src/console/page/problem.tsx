@@ -40,7 +40,13 @@ export function Problem({ check }: { readonly check: Check }): JSX.Element {
         )}
         <span class="heals">{heals === true ? 'recovers automatically' : 'action required'}</span>
       </p>
-      {evidence.length > 0 && <p class="detail">{evidence.map((fact) => `${capitalized(fact)}.`).join(' ')}</p>}
+      {evidence.length > 0 && (
+        <ul class="detail">
+          {evidence.map((fact, index) => (
+            <li key={index}>{capitalized(fact)}.</li>
+          ))}
+        </ul>
+      )}
       {advice !== '' && <p class="help">{capitalized(advice)}.</p>}
       <p class="buttons">
         {diagnostic?.actions.map((intent, index) => (
@@ -55,7 +61,7 @@ export function Problem({ check }: { readonly check: Check }): JSX.Element {
         ))}
         {filter !== undefined &&
           (onlyId === undefined ? (
-            <a href={eventsAddress(filter)}>View the events</a>
+            <a href={eventsAddress(filter)}>View the {filter.status === 'failed' && 'failed '}events</a>
           ) : (
             <a href={eventAddress(onlyId)}>View the event</a>
           ))}

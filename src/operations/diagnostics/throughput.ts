@@ -16,14 +16,13 @@ const minBacklogSeconds = 10
 
 /** Returns the current rates if there is a backlog, and otherwise the averages of the last five minutes. */
 export function throughputOf(traffic: DestinationTraffic, { due, ageSeconds }: Pick<Backlog, 'due' | 'ageSeconds'>): Throughput {
-  const lastMinute = traffic.deliveredByMinute.at(-1) ?? 0
   if (due === 0 || ageSeconds < minBacklogSeconds) {
-    const delivered = Math.max(traffic.deliveredPerMinute, lastMinute)
-    return { written: rounded(traffic.writtenPerMinute), delivered: rounded(delivered), secondsLeft: 0 }
+    return { written: rounded(traffic.writtenPerMinute), delivered: rounded(traffic.deliveredPerMinute), secondsLeft: 0 }
   }
   // An average over minutes would still count the burst that made the backlog, and the outage before it began to drain.
   const written = traffic.current.writtenPerMinute
   // A slow destination may not have completed a request in the last seconds.
+  const lastMinute = traffic.deliveredByMinute.at(-1) ?? 0
   const delivered = traffic.current.deliveredPerMinute > 0 ? traffic.current.deliveredPerMinute : lastMinute
   const gained = delivered - written
   return { written: rounded(written), delivered: rounded(delivered), secondsLeft: gained > 0 ? (due / gained) * 60 : null }

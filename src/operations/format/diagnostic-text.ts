@@ -1,3 +1,4 @@
+import { deploymentActor } from '../../core/model/backlog.js'
 import type { ReplicationSlot } from '../../core/model/debezium.js'
 import type { HorizonHolder } from '../../core/model/horizon.js'
 import type { Heartbeats } from '../../store/queries/heartbeats.js'
@@ -110,11 +111,10 @@ export function describeDiagnostic(diagnostic: Diagnostic, nowMs: number): Diagn
     }
     case 'destination-paused': {
       const { actor, atMs, reason } = diagnostic
+      const who = actor === deploymentActor ? 'a deployment' : (actor ?? 'an operator')
       return {
         title: `${place} is paused`,
-        evidence: [
-          `paused by ${actor ?? 'an operator'}${atMs === null ? '' : ` ${ago(atMs, nowMs)}`}: ${JSON.stringify(reason)}`,
-        ],
+        evidence: [`paused by ${who}${atMs === null ? '' : ` ${ago(atMs, nowMs)}`}: ${JSON.stringify(reason)}`],
         advice: 'resume it when the reason for the pause has passed',
       }
     }

@@ -20,6 +20,8 @@ export interface Cause {
   readonly events: number
   /** Number of later events that these events block. */
   readonly behind: number
+  /** Number of ordering keys in which those wait. */
+  readonly keysBehind: number
   /** The time at which the oldest event became due or failed. */
   readonly oldestMs: number
   /** The id of an example. Events that block others are preferred. */
@@ -45,6 +47,7 @@ export async function readCauses(executor: SqlExecutor, schema: string, options?
     error: textOrNull(row, 'error'),
     events: integer(row, 'events'),
     behind: Number(text(row, 'behind')),
+    keysBehind: integer(row, 'keys_behind'),
     oldestMs: integer(row, 'oldest_ms'),
     id: text(row, 'id'),
     orderingKey: textOrNull(row, 'ordering_key'),
@@ -79,6 +82,7 @@ function causesSql(outbox: string, dialect: SqlDialect): string {
       ${suspected ? 'TRUE' : 'FALSE'} AS suspected,
       COUNT(CASE WHEN NOT q.acknowledged THEN 1 END) AS events,
       COALESCE(SUM(k.waiting - CASE WHEN ${isWaiting} THEN 1 ELSE 0 END), 0) AS behind,
+      COUNT(CASE WHEN k.waiting > CASE WHEN ${isWaiting} THEN 1 ELSE 0 END THEN 1 END) AS keys_behind,
       COALESCE(MIN(CASE WHEN NOT q.acknowledged THEN COALESCE(q.failed_at, q.due_at) END), MIN(k.oldest)) AS oldest,
       COALESCE(MIN(CASE WHEN k.events > 1 THEN q.seq END), MIN(q.seq)) AS seq,
       MIN(COALESCE(q.event_type, '')) AS first_type,
@@ -119,6 +123,7 @@ function causesSql(outbox: string, dialect: SqlDialect): string {
       example.last_error AS error,
       c.events,
       CONCAT(c.behind, '') AS behind,
+      c.keys_behind,
       ${dialect.milliseconds('c.oldest', 'oldest_ms')},
       CONCAT(example.event_id, '') AS id,
       example.ordering_key,

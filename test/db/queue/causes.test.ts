@@ -28,7 +28,7 @@ describe('the causes of a backlog', () => {
     expect(found).toMatchObject([
       { failed: false, errorCode: null, events: 6, behind: 1, suspected: false },
       { failed: true, errorCode: 'X', error: 'x', events: 1, behind: 3, id: blocker },
-      { failed: false, errorCode: 'X', events: 1, behind: 2, id: refused },
+      { failed: false, errorCode: 'X', events: 1, behind: 2, keysBehind: 1, id: refused },
     ])
     expect(found.every(({ destination, oldestMs }) => destination === 'a' && Math.abs(Date.now() - oldestMs) < 60_000)).toBe(true)
   })

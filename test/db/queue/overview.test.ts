@@ -40,6 +40,8 @@ describe('traffic', () => {
     await query(`UPDATE outbox.events SET created_at = created_at - ${dialect.ms(11_000)}`)
     // The deliveries stay within the last ten seconds, however slow the machine is.
     await query(`UPDATE outbox.receipts SET at = at + ${dialect.ms(120_000)}`)
+    const idle = await at('a')
+    expect(throughputOf(idle, { due: 0, ageSeconds: 0 }).delivered).toBe(Math.round(idle.deliveredPerMinute))
     expect(throughputOf(await at('a'), { due: 200, ageSeconds: 11 })).toEqual({ written: 0, delivered: 600, secondsLeft: 20 })
 
     await write('E', 'new', 150)

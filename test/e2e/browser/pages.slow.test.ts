@@ -198,6 +198,15 @@ describe("the console's accessibility", () => {
     }
   })
 
+  test('a phone folds the filters away, and names those in use', async () => {
+    const page = await open('#/events?destination=billing', { viewport: { width: 360, height: 740 } })
+    const toggle = page.getByRole('button', { name: 'Filters: billing' })
+    await toggle.waitFor()
+    expect(await page.getByLabel('Error code').isVisible()).toBe(false)
+    await toggle.click()
+    await page.getByLabel('Error code').waitFor()
+  })
+
   test('a read-only user gets each action as a command to copy', async () => {
     const { database: databaseName, schema } = incident.stack.description
     await withDataApi(incident.stack.description, async (database) => {

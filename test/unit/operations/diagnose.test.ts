@@ -15,7 +15,16 @@ const up: Backlog = {
   ...{ retrying: 0, suspected: 0, acknowledged: 0, failed: 0, oldestFailedSeconds: 0, blockedKeys: 0 },
 }
 const cause: Cause = {
-  ...{ destination: 'orders', failed: false, suspected: false, errorCode: null, error: null, events: 1, behind: 0 },
+  ...{
+    destination: 'orders',
+    failed: false,
+    suspected: false,
+    errorCode: null,
+    error: null,
+    events: 1,
+    behind: 0,
+    keysBehind: 0,
+  },
   ...{ oldestMs: nowMs - 3 * hour, id, orderingKey: null, crashes: 0, typeRange: ['', ''], keyRange: ['', ''] },
 }
 const pass = (endedAgoMs: number, beganAgoMs = endedAgoMs): DeliveryState['life']['relay'] => ({
