@@ -31,7 +31,8 @@ const conditions = {
   unsent: 'sent_at IS NULL',
   fallible: `CAST(worker AS ${integer}) = 1`,
 }
-const times = { none: null, past: '2020-01-01 00:00:00', future: '2037-01-01 00:00:00' }
+/** A column without fractions of a second rounds `now` up as often as down. */
+const times = { none: 'NULL', past: "'2020-01-01'", now: 'CURRENT_TIMESTAMP(6)', future: "'2037-01-01'" }
 
 const keyOf = <Choices extends object>(choices: Choices) => fc.constantFrom(...(Object.keys(choices) as (keyof Choices)[]))
 const mostly = <Value>(usual: Value, ...others: Value[]) => fc.constantFrom(usual, usual, usual, usual, ...others)
@@ -43,8 +44,8 @@ const rows = fc.record({
   version: mostly('1', 'no number'),
   worker: mostly<string | null>('1', '2', 'no number', null),
   note: mostly<string | null>('ok', 'bad', 'too long', null),
-  available_at: mostly<keyof typeof times>('none', 'past', 'future'),
-  sent_at: mostly<keyof typeof times>('none', 'past'),
+  available_at: fc.constantFrom('none' as const, 'past' as const, 'now' as const, 'future' as const),
+  sent_at: mostly<'none' | 'past'>('none', 'past'),
 })
 const cases = fc.record({
   id: keyOf(ids),
@@ -86,15 +87,10 @@ function insertSql(table: string, { id }: Case, batch: readonly Row[]): string {
       composite: {},
     }[id],
     tenant: row.n % 2 === 0 ? 'é' : 'b',
-    available_at: times[row.available_at],
-    sent_at: times[row.sent_at],
   }))
-  const values = records.map(
-    (record) =>
-      `(${Object.values(record)
-        .map((value) => (value === null ? 'NULL' : `'${value}'`))
-        .join()})`,
-  )
+  const literal = ([name, value]: [string, string | number | null | undefined]): string =>
+    name.endsWith('_at') ? times[value as keyof typeof times] : value === null ? 'NULL' : `'${value}'`
+  const values = records.map((record) => `(${Object.entries(record).map(literal).join()})`)
   return `INSERT INTO ${table} (${Object.keys(records[0] ?? {}).join()}) VALUES ${values.join()}`
 }
 
@@ -128,7 +124,7 @@ async function play(service: Client, given: Case) {
   for (const table of ['box', 'plain']) {
     await admin.query(`CREATE TABLE ${table} (n int, tenant varchar(9) ${on('', 'CHARACTER SET latin1')},
       event_type varchar(9) DEFAULT 'A', k varchar(9), payload text,
-      idempotency_key varchar(9), version text, worker text, note text, available_at timestamp NULL, sent_at timestamp NULL,
+      idempotency_key varchar(9), version text, worker text, note text, available_at ${on('timestamptz(0)', 'TIMESTAMP')} NULL, sent_at timestamp NULL,
       state varchar(4) NOT NULL DEFAULT 'new' CHECK (state <> 'bad'), ${ids[given.id]}${idempotencyIndexes[given.idempotency]})`)
   }
 
@@ -137,6 +133,8 @@ async function play(service: Client, given: Case) {
   for (const row of given.existing) {
     // The command refuses a mark or a condition that fails for a pending row.
     const harmless = { ...row, n: ++n, note: 'ok', worker: row.worker === 'no number' ? '2' : row.worker }
+    // Without a key, a row that is half a second ahead is scheduled or not, depending on how long the dry run takes.
+    if (harmless.available_at === 'now' && (harmless.k === null || !given.isOrdered)) harmless.available_at = 'past'
     existing.push(...(await insert(service, given, [harmless])))
   }
   const pending = existing.filter(({ sent_at }) => sent_at === 'none')
