@@ -7,7 +7,7 @@ import { outcomesSql, SKIPPED, UNLIMITED } from '../../store/adoption/outcome-sq
 import { eventFields, WHERE, type Adoption, type EventField } from '../../store/shared/adoption-port.js'
 import { integer, single, text, textOrNull } from '../../store/shared/row.js'
 import type { Change } from './change.js'
-import { DUE_WITHIN_SECONDS, isUnknownDestination, SAMPLE_ROWS, sampleSql } from './evidence.js'
+import { columnsSql, DUE_WITHIN_SECONDS, isUnknownDestination, SAMPLE_ROWS, sampleSql } from './evidence.js'
 import { checkPendingRows } from './plan.js'
 import { probe } from './probe.js'
 
@@ -125,16 +125,15 @@ export async function dryRun(context: AdoptionContext, adoption: Adoption, chang
 
 const rowsOf = (problems: readonly RowProblem[]): number => problems.reduce((sum, { rows }) => sum + (rows ?? 0), 0)
 
-/** Returns the pending rows before --where, or else the sample. It has only the columns that are read, because MySQL copies it. */
+/** Returns the pending rows before --where, or else the sample. */
 function numberedRows({ engine }: AdoptionContext, adoption: Adoption, place: string): string {
-  const { table, fields, where, pending } = adoption
-  const columns = [...new Set([...fields, ...(where ? [where] : [])].flatMap((value) => value.columns))].map(engine.quoteName)
+  const { table, pending } = adoption
   const [order, rows] =
     pending === undefined
-      ? [table.key.map(engine.quoteName).join(', '), sampleSql(engine, table)]
+      ? [table.key.map(engine.quoteName).join(', '), sampleSql(engine, adoption)]
       : [orderSql({ engine, adoption, pending }), `${tableSql(engine, table)} WHERE (${pending.given})`]
   const number = `ROW_NUMBER() OVER (${order === '' ? '' : `ORDER BY ${order}`}) AS ${place}`
-  return `(SELECT ${[...columns, number].join(', ')} FROM ${rows} ${UNLIMITED}) AS ${engine.quoteName(table.name)}`
+  return `(SELECT ${columnsSql(engine, adoption)}, ${number} FROM ${rows} ${UNLIMITED}) AS ${engine.quoteName(table.name)}`
 }
 
 interface Failures {

@@ -145,10 +145,18 @@ function uniqueKeysOf(
     .map((names) => table.columns.filter((other) => other !== column && names.includes(other.name)))
 }
 
+/** MySQL copies each column of a subquery, so it gets only those that are read. On PostgreSQL, an expression may read the whole row. */
+export function columnsSql(engine: AdoptionEngine, { table, fields, where }: Adoption): string {
+  const read = [...table.key, ...[...fields, ...(where ? [where] : [])].flatMap(({ columns }) => columns)]
+  const columns = table.columns.filter(({ name }, index) => engine.name === 'postgres' || index === 0 || read.includes(name))
+  return columns.map(({ name }) => engine.quoteName(name)).join(', ')
+}
+
 /** Returns what follows FROM to read the sample. Only a key of one column is sure to give the newest rows without a sort. */
-export function sampleSql(engine: AdoptionEngine, table: SourceTable): string {
+export function sampleSql(engine: AdoptionEngine, adoption: Adoption): string {
+  const { table } = adoption
   const order = table.key.length === 1 ? `ORDER BY ${table.key.map(engine.quoteName).join()} DESC` : ''
-  const columns = table.columns.map(({ name }) => engine.quoteName(name)).join(', ')
+  const columns = columnsSql(engine, adoption)
   return `(SELECT ${columns} FROM ${tableSql(engine, table)} ${order} LIMIT ${SAMPLE_ROWS}) AS ${engine.quoteName(table.name)}`
 }
 
@@ -181,7 +189,7 @@ async function readSample(context: AdoptionContext, adoption: Adoption, mapped: 
       SELECT ${value}, ${engine.findRowProblem(schema)} AS problem
       FROM (
         SELECT ${mappedColumns(engine, { ...adoption, fields })}
-        FROM ${sampleSql(engine, table)}
+        FROM ${sampleSql(engine, { ...adoption, fields })}
         WHERE (${where?.sql ?? 'true'})
         LIMIT ${SAMPLE_ROWS}
       ) AS mapped
