@@ -17,15 +17,15 @@ export function mappingLines({ table, fields }: Adoption): readonly string[] {
 
 /** Says what follows from the options that were given, and from those that were not. */
 export function notesOf(adoption: Adoption, change: Change): readonly string[] {
-  const { table, fields, warnings, where, mark, markConstraints, markFlaw, pending } = adoption
+  const { table, fields, where, mark, markConstraints, markFlaw, pending } = adoption
   const isMapped = (name: string): boolean => fields.some(({ field }) => field === name)
   const hasIdFromKey = fields.some(({ field, columns }) => field === 'id' && columns.join() === table.key.join())
   const suggestions = eventFields.flatMap((field) => {
     const isOpen = !isMapped(field) || (field === 'id' && hasIdFromKey)
     const column = !isOpen || field === 'ordering_key' ? undefined : suggestColumn(table, field)
-    if (column === undefined || fields.some(({ columns }) => columns.includes(column))) return []
-    const flag = `--map ${field}=${column}`
-    return warnings.some((warning) => warning.includes(flag)) ? [] : [flag]
+    // A column with the field's own name was left out on purpose.
+    if (column === undefined || column.toLowerCase() === field) return []
+    return fields.some(({ columns }) => columns.includes(column)) ? [] : [`--map ${field}=${column}`]
   })
   const orderingFlag = `--map ordering_key=${suggestColumn(table, 'ordering_key') ?? '<column>'}`
   const guarded = markConstraints.flatMap(({ kind, name, guard }) => {

@@ -42,10 +42,14 @@ export async function weighEvidence(
   }))
   const fields: MappedField[] = []
   const warnings: string[] = []
+  let hasRows = true
   for (const mapped of adoption.fields) {
     const { field } = mapped
     const column = given.has(field) ? undefined : findColumn(table.columns, field)
-    const sample = column !== undefined || field === 'payload' ? await readSample(context, adoption, mapped) : noRows
+    const needsRows: boolean = hasRows && (column !== undefined || field === 'payload')
+    const read: ColumnSample | undefined = needsRows ? await readSample(context, adoption, mapped) : undefined
+    if (read?.rows === 0) hasRows = false
+    const sample = read ?? noRows
     if (field === 'payload') warnings.push(...findPlaceholders(sample))
     if (column === undefined) {
       fields.push(mapped)
@@ -176,7 +180,7 @@ const noRows: ColumnSample = { rows: 0, filled: 0, distinct: 0, refused: 0, reas
 const constant = (field: EventField, sql: string): MappedField => ({ field, sql, kind: 'text', columns: [], isExpression: true })
 
 /** Checks one field, with valid constants for the others. Rows that cannot be read are no evidence. */
-async function readSample(context: AdoptionContext, adoption: Adoption, mapped: MappedField): Promise<ColumnSample> {
+async function readSample(context: AdoptionContext, adoption: Adoption, mapped: MappedField): Promise<ColumnSample | undefined> {
   const { engine, schema } = context
   const { table, where } = adoption
   const fields = [mapped, constant('event_type', "'A'"), constant('payload', "'0'")]
@@ -206,7 +210,7 @@ async function readSample(context: AdoptionContext, adoption: Adoption, mapped: 
       odd: integer(row, 'odd'),
     }
   } catch (error) {
-    if (error instanceof ConfigurationError || (error instanceof SqlError && isPermissionDenied(error))) return noRows
+    if (error instanceof ConfigurationError || (error instanceof SqlError && isPermissionDenied(error))) return undefined
     throw error
   }
 }

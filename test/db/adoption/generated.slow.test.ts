@@ -166,7 +166,10 @@ async function play(service: Client, given: Case) {
   const queued = await admin.query(
     'SELECT e.aggregate_type, q.ordering_key FROM outbox.events e JOIN outbox.queue q ON q.event_id = e.id ORDER BY q.seq',
   )
-  const refused = (await rig.refused()).map((row) => Number(row['aggregate_type']))
+  const refused = (await rig.refused()).map((row) => [
+    Number(row['aggregate_type']),
+    row['source_row']?.includes('no number') === true,
+  ])
   const marked = await admin.query(`SELECT n FROM box WHERE sent_at > '2021-01-01' OR state <> 'new' ORDER BY n`)
   return { pending, added, outcome: { queued, refused, marked, dryRun } }
 }
@@ -189,7 +192,11 @@ function expectedOutcome(given: Case, pending: readonly Row[], added: readonly R
   }
   return {
     queued: withFate('sent').map((row) => ({ aggregate_type: String(row.n), ordering_key: keyOfEvent(row) })),
-    refused: withFate('refused').map(({ n }) => n),
+    // A row keeps its own columns if an expression has failed.
+    refused: withFate('refused').map(({ n, version, worker }) => [
+      n,
+      version !== '1' || (given.where === 'fallible' && worker !== '1'),
+    ]),
     marked: all.filter((row) => isChosen(row) && isMarkable(row)).map(({ n }) => ({ n })),
     dryRun: pending.some(isChosen) ? counts : { isSample: true },
   }

@@ -142,7 +142,10 @@ it.each(on(['partial index', 'generated column'], ['expression', 'generated colu
 
 it('moves a pending row that cannot be marked, and says so', async () => {
   await rig.createTable(`${columns}, CHECK (state = 'new' OR k <> 'b')`)
-  const keys = Array.from({ length: 1004 }, (_, index) => (index === 1001 ? 'b' : 'a'))
+  // A mark that was installed before is not tried on the pending rows, so a few rows are enough.
+  await rig.adopt({ mark: "state = 'sent'" })
+  await rig.cli(['adopt', '--table', 'box', '--undo'])
+  const keys = ['a', 'a', 'b', 'a']
   await writePending(...keys)
   const result = await adopt("state = 'sent'", '--pending', "state = 'new'", '--map', 'ordering_key=lower(k)')
   expect(result).toMatchObject({ code: 0, out: like('Could not mark 1 row') })

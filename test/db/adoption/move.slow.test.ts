@@ -229,22 +229,6 @@ it('skips the rows that an old poller sends meanwhile, and counts them', async (
   expect(await rig.sourceIds()).toEqual(['3', '4'])
 })
 
-it('refuses only the pending rows that do not fit, or whose expression fails', async () => {
-  await rig.createTable()
-  await write(admin, 20)
-  await admin.query(`UPDATE box SET payload = CASE id WHEN 7 THEN '{broken' ELSE '"twice"' END WHERE id IN (7, 9)`)
-  await admin.query(`UPDATE box SET k = CASE id WHEN 12 THEN 'x' ELSE '1' END`)
-  const map = ['payload=CAST(payload AS json)', `event_version=CAST(k AS ${on('integer', 'SIGNED')})`]
-  const { totals } = await rig.adopt({ map, pending: 'NOT sent', mark: 'sent = true' })
-
-  expect(totals).toMatchObject({ sent: 17, refused: 3 })
-  expect(await rig.refused()).toMatchObject([
-    { source_id: '7', event_type: 'A', source_row: like('{broken') },
-    { source_id: '9', payload: '"twice"' },
-    { source_id: '12', reason: like(/^event_version could not be read/) },
-  ])
-})
-
 it('sends the held rows when an unfinished move is undone, and the others when the table is adopted again', async () => {
   await rig.createTable()
   const service = await rig.service()
