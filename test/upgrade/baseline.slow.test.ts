@@ -1,23 +1,19 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { entryPoints } from '../../scripts/build.mjs'
-import { readBaselines, sections } from '../rigs/releases/baseline/baseline.js'
 import { findBrokenExports, type Declarations } from '../rigs/releases/baseline/declarations.js'
-import { findBrokenFacts } from '../rigs/releases/baseline/facts.js'
+import { declarationsOf, findBrokenEntries, readLedger, sections } from '../rigs/releases/baseline/ledger.js'
 import { releasesToTest } from './support/releases.js'
 
 it.each([
   ['JSON fields, exit codes, columns and function signatures', 'behavior'],
   ['resources that hold data', 'resources'],
 ] as const)('the build keeps the released %s', async (_, section) => {
-  const current = await sections[section](process.cwd())
-  for (const { release, baseline } of readBaselines()) expect(findBrokenFacts(baseline[section], current), release).toEqual([])
+  expect(findBrokenEntries(readLedger(), section, await sections[section](process.cwd()))).toEqual([])
 })
 
 // The latest release has the exports of all earlier ones.
-const typedBaselines = readBaselines().filter(({ release }) => releasesToTest().some((commit) => commit === release))
-
-it.each(typedBaselines)('the exports of $release keep compatible types', ({ baseline }) => {
-  expect(findBrokenExports(baseline.declarations, { entryPoints, files: {} })).toEqual([])
+it.each(releasesToTest())('the exports of %s keep compatible types', (release) => {
+  expect(findBrokenExports(declarationsOf(readLedger(), release), { entryPoints, files: {} })).toEqual([])
 })
 
 describe('comparing types', () => {

@@ -1,10 +1,17 @@
 import { describe, expect, it } from 'vitest'
-import { readBaselines, sections } from '../rigs/releases/baseline/baseline.js'
 import { findBrokenFacts } from '../rigs/releases/baseline/facts.js'
+import {
+  declarationsOf,
+  findBrokenEntries,
+  readLedger,
+  sections,
+  withRelease,
+  type Baseline,
+} from '../rigs/releases/baseline/ledger.js'
+import { schemaVersions } from './support/releases.js'
 
 it.each(['sql', 'commands', 'configuration', 'telemetry'] as const)('the build keeps the released %s', async (section) => {
-  const current = await sections[section](process.cwd())
-  for (const { release, baseline } of readBaselines()) expect(findBrokenFacts(baseline[section], current), release).toEqual([])
+  expect(findBrokenEntries(readLedger(), section, await sections[section](process.cwd()))).toEqual([])
 })
 
 describe('comparing with a baseline', () => {
@@ -21,5 +28,31 @@ describe('comparing with a baseline', () => {
       'relays (minimum): changed from 1 to 2',
       'relays (maximum): changed from 8 to 4',
     ])
+  })
+})
+
+describe('the ledger', () => {
+  const baseline = (commands: Baseline['commands'], files: Baseline['files']) => ({ commands, files }) as Baseline
+  const first = withRelease([], 'v1', baseline({ list: true }, { 'a.d.ts': 'A', 'b.d.ts': 'B' }))
+  const ledger = withRelease(first, 'v2', baseline({ list: true, pause: true }, { 'a.d.ts': 'A', 'moved.d.ts': 'B' }))
+
+  it('has every release', () => {
+    expect(
+      readLedger()
+        .map(({ release }) => release)
+        .sort(),
+    ).toEqual(Object.keys(schemaVersions).sort())
+  })
+
+  it('reports each broken fact once, with the release that introduced it', () => {
+    expect(findBrokenEntries(ledger, 'commands', {})).toEqual([
+      'list: removed (released in v1)',
+      'pause: removed (released in v2)',
+    ])
+  })
+
+  it('gives each release its own declarations', () => {
+    expect(declarationsOf(ledger, 'v1').files).toEqual({ 'a.d.ts': 'A', 'b.d.ts': 'B' })
+    expect(declarationsOf(ledger, 'v2').files).toEqual({ 'a.d.ts': 'A', 'moved.d.ts': 'B' })
   })
 })

@@ -1,0 +1,69 @@
+// The ledger lists what each release offers its users. A release has only the entries in which it differs from the one before.
+import { readFileSync, writeFileSync } from 'node:fs'
+import { fileURLToPath } from 'node:url'
+import { observeBehavior } from './behavior.js'
+import type { Declarations } from './declarations.js'
+import { findBrokenFacts, type Facts } from './facts.js'
+import { readCommands, readConfiguration, readTelemetry } from './names.js'
+import { synthesizeResources } from './resources.js'
+import { readFrozenSql } from './sql.js'
+
+const ledgerFile = fileURLToPath(new URL('../../../upgrade/ledger.json', import.meta.url))
+
+/** Each section's reader takes the folder of a built checkout. The same reader records a release and checks later code. */
+export const sections = {
+  sql: readFrozenSql,
+  commands: readCommands,
+  configuration: readConfiguration,
+  telemetry: readTelemetry,
+  behavior: observeBehavior,
+  resources: synthesizeResources,
+} satisfies Record<string, (folder: string) => Facts | Promise<Facts>>
+
+/** Everything that later releases must keep: the facts of each section, and the two parts of the declarations. */
+export type Baseline = Readonly<Record<keyof typeof sections, Facts>> & Declarations
+
+/** The entries that a release has added or changed. An entry is null if the release no longer has it, such as a moved file. */
+type Changes = Readonly<Record<string, Facts[string] | null>>
+
+/** The releases, from the oldest. */
+export type Ledger = readonly ({ readonly release: string } & Partial<Record<keyof Baseline, Changes>>)[]
+
+export const readLedger = (): Ledger => JSON.parse(readFileSync(ledgerFile, 'utf8')) as Ledger
+
+export function writeLedger(ledger: Ledger): void {
+  writeFileSync(ledgerFile, `${JSON.stringify(ledger, undefined, 2)}\n`)
+}
+
+const withoutRemoved = (changes: Changes = {}): Facts =>
+  Object.fromEntries(Object.entries(changes).filter(([, value]) => value !== null)) as Facts
+
+/** Returns the entries of one part that the ledger's last release has. */
+const latestEntries = (ledger: Ledger, part: keyof Baseline): Facts =>
+  withoutRemoved(Object.fromEntries(ledger.flatMap((changes) => Object.entries(changes[part] ?? {}))))
+
+/** Returns the ledger with one more release. */
+export function withRelease(ledger: Ledger, release: string, baseline: Baseline): Ledger {
+  const parts = (Object.keys(baseline) as (keyof Baseline)[]).flatMap((part) => {
+    const [before, now] = [latestEntries(ledger, part), baseline[part]]
+    const names = Object.keys({ ...before, ...now }).filter((name) => before[name] !== now[name])
+    return names.length === 0 ? [] : [[part, Object.fromEntries(names.sort().map((name) => [name, now[name] ?? null]))] as const]
+  })
+  return [...ledger, { release, ...Object.fromEntries(parts) }]
+}
+
+/** Describes each fact of any release that no longer holds, together with the release that introduced it. */
+export function findBrokenEntries(ledger: Ledger, section: keyof typeof sections, current: Facts): string[] {
+  if (!ledger.some((changes) => section in changes)) throw new Error(`The ledger has no entry in the section "${section}".`)
+  return ledger.flatMap((changes) =>
+    findBrokenFacts(withoutRemoved(changes[section]), current).map((problem) => `${problem} (released in ${changes.release})`),
+  )
+}
+
+/** Returns all declarations of a release, because a file's types depend on the other files of the same release. */
+export function declarationsOf(ledger: Ledger, release: string): Declarations {
+  const count = ledger.findIndex((changes) => changes.release === release) + 1
+  if (count === 0) throw new Error(`The ledger does not have the release ${release}. Record it with record-baseline.ts.`)
+  const entriesOf = (part: keyof Declarations) => latestEntries(ledger.slice(0, count), part) as Record<string, string>
+  return { entryPoints: entriesOf('entryPoints'), files: entriesOf('files') }
+}
