@@ -2,12 +2,12 @@ import { SchemaError } from '../../core/model/errors.js'
 import type { SqlResult } from '../../core/ports/index.js'
 import type { MigrationEngine } from '../schema/port.js'
 import { migrationTransaction, nameOfFiles } from '../schema/migration-transaction.js'
-import { boolean } from '../shared/row.js'
+import { boolean, text } from '../shared/row.js'
 import { describe, readCatalogue, tables } from './catalogue.js'
 import { grantRole, grantStatements, login, readMemberships, readPermissions } from './grants.js'
 import { becomeOwner, migrationSession } from './migration-session.js'
 import { buildIndex, indexStatements, requiredState, restoreColumn } from './repairs.js'
-import { recordFile, script } from './script.js'
+import { recordFiles, script } from './script.js'
 import { requireSettings } from './settings.js'
 import { splitStatements } from './split-statements.js'
 import { quotedSchema } from './sql-name.js'
@@ -86,9 +86,11 @@ export const migration: MigrationEngine = {
         transaction.execute({ sql, repeatable: false, longRunning: true }, { deadline })
       await execute(lockOutMigrators)
       await execute(becomeOwner)
+      const { rows } = await execute(`${recordFiles(schema, files)} RETURNING name`)
+      const unrecorded = new Set(rows.map((row) => text(row, 'name')))
       const applied: string[] = []
       for (const file of files) {
-        const isRecorded = (await execute(recordFile(schema, file))).updatedRows === 0
+        const isRecorded = !unrecorded.has(file.name)
         const statements = await plan(transaction, file, isRecorded)
         if (statements.some((sql) => sql.startsWith('LOCK TABLE')) && ++attempts <= SHORT_ATTEMPTS) {
           await execute("SET LOCAL lock_timeout = '200ms'")

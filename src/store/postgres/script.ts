@@ -4,10 +4,10 @@ import { becomeOwner, migrationSettings } from './migration-session.js'
 import { indexStatements } from './repairs.js'
 import { quotedSchema } from './sql-name.js'
 
-/** Writes a file's row in `migrations`. It changes no row if the file is recorded already, and locks the row either way. */
-export const recordFile = (schema: string, { name, version, checksum }: SchemaFile): string =>
+/** Writes each file's row in `migrations`. It changes no row of a file that is recorded already, and locks the row either way. */
+export const recordFiles = (schema: string, files: readonly SchemaFile[]): string =>
   `INSERT INTO ${quotedSchema(schema)}.migrations AS m (name, version, checksum)
-VALUES ('${name}', ${version ?? 'NULL'}, '${checksum}')
+VALUES ${files.map(({ name, version, checksum }) => `('${name}', ${version ?? 'NULL'}, '${checksum}')`).join(', ')}
 ON CONFLICT (name) DO UPDATE SET checksum = excluded.checksum, applied_at = now()
 WHERE m.version IS NULL AND m.checksum <> excluded.checksum`
 
@@ -23,7 +23,7 @@ export const script: MigrationEngine['script'] = (schema, steps, purpose) => {
     `\n-- ${name}`,
     ...(purpose === 'upgrade' && record !== undefined ? [`${becomeOwner};`] : []),
     ...statements.map((statement) => `${purpose === 'upgrade' || record === undefined ? repeatable(statement) : statement.sql};`),
-    ...(record === undefined ? [] : [`${recordFile(schema, record)};`]),
+    ...(record === undefined ? [] : [`${recordFiles(schema, [record])};`]),
   ]
   const transaction = (lines: readonly string[]): readonly string[] => ['BEGIN;', ...settings, ...lines, 'COMMIT;']
 
