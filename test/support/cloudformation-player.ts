@@ -208,6 +208,7 @@ export class PlayedStack {
       hostPath: builtFile('local', 'lambda-host.mjs'),
       modulePath: builtFile('lambdas', handler, 'index.mjs'),
       timeoutSeconds: Number(deployed.properties['Timeout']),
+      isShortLived: true,
       environment: { ...lambdaEnvironment(deployed.id, this.options.endpoint), ...settings },
     }
     if (!this.#processes.has(key)) this.#processes.set(key, new LocalFunction(definition, () => undefined))

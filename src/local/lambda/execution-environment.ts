@@ -12,6 +12,8 @@ export interface FunctionDefinition {
   readonly environment: Readonly<Record<string, string>>
   /** An invocation is killed after this timeout. */
   readonly timeoutSeconds: number
+  /** Turns off V8's optimising compiler, which costs more than it saves in a function that does little work. */
+  readonly isShortLived?: boolean
 }
 
 /** How one invocation of a function ended. */
@@ -57,7 +59,7 @@ export class ExecutionEnvironment {
     this.#onLine = onLine
     this.#child = fork(definition.hostPath, [definition.modulePath], {
       env: splitLongVariables(definition.environment),
-      execArgv: ['--enable-source-maps'],
+      execArgv: ['--enable-source-maps', ...(definition.isShortLived === true ? ['--no-opt'] : [])],
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     })
     for (const stream of [this.#child.stdout, this.#child.stderr]) {

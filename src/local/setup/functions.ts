@@ -67,6 +67,7 @@ export function createFunctions({
         hostPath,
         modulePath: handlerBundle(handler),
         timeoutSeconds: timeouts[handler],
+        isShortLived: handler !== 'relay',
         environment: {
           ...lambdaEnvironment(name, endpointUrl),
           ...(handler === 'relay' && credentials),
