@@ -6,10 +6,21 @@
 //   deploy/terraform/handlers/   the handlers as zip files
 // File by file as dist/esm is, not a bundle for each export: `instanceof SqlError` holds for the inbox's and the writer's.
 import { execFile } from 'node:child_process'
+import { existsSync, readFileSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
 import path from 'node:path'
 import { promisify } from 'node:util'
-import { build, copySql, entryPoints, reachedFrom, removeOthers, replaceFile, root, transpile } from './build.mjs'
-import { emitDeclarations } from './declarations.mjs'
+import {
+  build,
+  copySql,
+  digestOfSources,
+  entryPoints,
+  reachedFrom,
+  removeOthers,
+  replaceFile,
+  root,
+  transpile,
+} from './build.mjs'
 import { writeZipFiles } from './terraform/zip-files.mjs'
 
 async function writeCommonJs() {
@@ -26,8 +37,18 @@ async function writeCommonJs() {
   await copySql('src', 'dist/cjs/src')
 }
 
+/** Records the digest of the sources from which the types were last emitted, and their files. */
+const typesStampFile = 'dist/types.json'
+
+/** The compiler takes most of this script's time, so it runs only if a source has changed. */
 async function writeTypes() {
-  const declarations = emitDeclarations()
+  const digest = await digestOfSources()
+  const stampPath = path.join(root, typesStampFile)
+  const last = existsSync(stampPath) ? JSON.parse(readFileSync(stampPath, 'utf8')) : {}
+  if (last.digest === digest && last.files.every((file) => existsSync(path.join(root, file)))) return
+  await rm(stampPath, { force: true })
+  const declarations = (await import('./declarations.mjs')).emitDeclarations()
+  const files = []
   for (const folder of ['dist/esm', 'dist/cjs']) {
     const written = await Promise.all(
       [...declarations].map(async ([source, text]) => {
@@ -37,7 +58,9 @@ async function writeTypes() {
       }),
     )
     await removeOthers(folder, '.d.ts', written)
+    files.push(...written)
   }
+  await replaceFile(typesStampFile, JSON.stringify({ digest, files }))
 }
 
 async function writeConfigSchema() {

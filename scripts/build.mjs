@@ -29,6 +29,8 @@ const jsoncModule = 'src/config/file/jsonc-package.ts'
 const selfContainedModules = ['src/telemetry/tracing/otlp-sdk.ts', jsoncModule]
 /** What `npx --no-install aurora-outbox-relay` runs. */
 const command = 'bin/outbox.ts'
+/** Only the command uses this module, but the tests of later releases load it to install this release's schema. */
+const schemaSqlModule = 'src/store/migrate/schema-sql.ts'
 
 /** 20: what runs it on a laptop; Lambda runs it on 24. */
 const target = 'node20'
@@ -61,9 +63,9 @@ export async function build() {
   return result
 }
 
-async function digestOfSources() {
+export async function digestOfSources() {
   const sources = await Promise.all(['bin', 'lambdas', 'lib', 'src'].map((folder) => filesIn(folder, '')))
-  const scripts = ['scripts/build.mjs', 'scripts/build-module.mjs']
+  const scripts = ['build', 'build-module', 'build-package', 'declarations'].map((name) => `scripts/${name}.mjs`)
   const others = [...scripts, 'package.json', 'package-lock.json', 'node_modules/.package-lock.json', 'tsconfig.json']
   const hash = createHash('sha256')
   for (const file of [...sources.flat(), ...others.filter((other) => existsSync(path.join(root, other)))])
@@ -222,7 +224,7 @@ const withoutPackagesInMaps = {
 
 /** No type is checked here (`npm run types` does); imports already end in `.js`, so each file stands as it is. */
 async function transpileTree() {
-  const sources = await reachedFrom(Object.values(entryPoints))
+  const sources = await reachedFrom([...Object.values(entryPoints), schemaSqlModule])
   const written = await Promise.all(
     sources.map(async (source) => {
       const file = path.join('dist/esm', source.replace(/\.ts$/, '.js'))

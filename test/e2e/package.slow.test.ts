@@ -167,7 +167,8 @@ describe("the package's imports", () => {
   })
 
   it('every file of the package is imported', async () => {
-    const { files } = await importsOf(entries.map(([file]) => file))
+    // The tests of later releases load schema-sql.js.
+    const { files } = await importsOf([...entries.map(([file]) => file), 'esm/src/store/migrate/schema-sql.js'])
     // the console's page is loaded by a browser
     const scripts = packed.files.filter((file) => /^dist\/(?!console\/).+\.[cm]?js$/.test(file))
     expect(scripts.filter((file) => !files.has(file))).toEqual([])
