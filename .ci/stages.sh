@@ -2,7 +2,7 @@
 # $scratch is an empty folder for the stage. Seeds are fixed here, and random in full-stages.sh.
 
 # After the first, the longest stages come first.
-STAGES=(quick mysql upgrade mysql-only upgrade-mysql deploy slow templates static terraform chaos clients)
+STAGES=(quick slow mysql upgrade upgrade-mysql mysql-only deploy templates static terraform chaos clients)
 
 # These slow files are left to the stage "long-tests" of full-stages.sh, so that a run stays below 30 minutes.
 LONG_TESTS=(
