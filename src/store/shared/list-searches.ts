@@ -80,12 +80,24 @@ const isUnusual = ({ status, errorCode }: EventFilter): boolean => status === 'd
 const namesEvents = ({ ids, aggregateId, orderingKey }: EventFilter): boolean => (ids ?? aggregateId ?? orderingKey) !== undefined
 const narrowsReceipts = (filter: EventFilter): boolean => isTimed(filter) || isUnusual(filter) || filter.destination !== undefined
 
+/** The subqueries from which a list is put together. */
+interface Searches {
+  /** Finds events whatever their status is. */
+  readonly written: () => string
+  readonly queued: () => string
+  readonly firstEvents: (count: number) => string
+  /** Finds delivered or discarded events in the order of writing, among all events or among those of a subquery. */
+  readonly byEvent: (events?: string) => string
+  /** Finds delivered or discarded events in the order of their receipts. `destinations` are those that have discards. */
+  readonly byReceipt: (destinations?: readonly string[]) => readonly string[]
+}
+
 function createSearches(
   outbox: string,
   { limit, order, ...filter }: EventSearch,
   parameters: Record<string, SqlParameter>,
   dialect: SqlDialect,
-) {
+): Searches {
   const { status, destination, errorCode } = filter
   const { ofEvent, inQueue, ofQueue, inReceipts } = conditionsFor(filter, parameters, dialect)
   const way = wayOf(order)
@@ -125,7 +137,6 @@ function createSearches(
     )
 
   return {
-    /** Finds events whatever their status is. */
     written(): string {
       if (ofEvent.length > 0) return search('NULL', `${outbox}.events e`, ofEvent, byTime)
       // Services may bring ids that do not grow with time. The only index by time is that of each type, so these are merged.
@@ -150,7 +161,6 @@ function createSearches(
     firstEvents: (count: number): string =>
       `(SELECT e.id, e.created_at FROM ${outbox}.events e WHERE ${all(ofEvent)} ORDER BY ${inWrittenOrder} LIMIT ${count})`,
 
-    /** Finds delivered or discarded events in the order of writing, among all events or among those of a subquery. */
     byEvent(events?: string): string {
       if (ofEvent.length === 0 && !narrowsReceipts(filter))
         return search('s.destination', receipts, [hasOutcome, ...isLatest], `s.event_id ${way}`, 'INDEX(s PRIMARY)')
@@ -167,7 +177,6 @@ function createSearches(
       return search('s.destination', tables, events === undefined ? ofEvent : [], inWrittenOrder)
     },
 
-    /** Finds delivered or discarded events in the order of their receipts. `destinations` are those that have discards. */
     byReceipt(destinations: readonly string[] = []): readonly string[] {
       const { receiptsWithOutcome, receiptsWithError } = dialect
       const sorted = (index: string, condition: string) => [along({ index, condition, columns: ['e.created_at', 'e.id'] })]

@@ -18,7 +18,8 @@ it("a user with the documented privileges can migrate, and create and check the 
   await api.query(`CREATE USER ${migrator} IDENTIFIED BY 'any'`)
   const grants = documentSql('docs/reference/security.md', '### Another user for the migration, on MySQL', schema)
   expect(grants).toContain('migrator')
-  const own = grants.replaceAll('migrator', migrator).replace('shop.', `${api.database}.`)
+  const own = grants.replaceAll('migrator', migrator).replaceAll('shop.', `${api.database}.`)
+  await api.query(`CREATE TABLE ${api.database}.outbox (id int PRIMARY KEY)`)
   for (const [grant] of own.matchAll(/^GRANT [^;]+/gm)) await api.query(grant)
 
   const outbox = api.databaseAs(migrator)

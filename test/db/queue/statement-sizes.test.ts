@@ -105,8 +105,10 @@ describe('an action on a queue in parts', () => {
     await rig.write('Other', null, 3, { destination: 'a' })
     await rig.query('DELETE FROM outbox.events')
     await rig.query('UPDATE outbox.meta SET schema_version = schema_version - 1')
-    onTestFinished(async () => void (await rig.query('UPDATE outbox.meta SET schema_version = schema_version + 1')))
-    const execute = vi.fn(dataApi.execute)
+    onTestFinished(async () => {
+      await rig.query('UPDATE outbox.meta SET schema_version = schema_version + 1')
+    })
+    const execute = vi.fn(dataApi.execute.bind(dataApi))
     const executor = { ...dataApi, execute }
     expect(await countQueued(executor, 'outbox', {}, inParts)).toMatchObject([{ pending: 3 }])
     expect(await readQueueHealth(executor, 'outbox')).toMatchObject({ triggerOn: true, orphans: 3 })

@@ -39,8 +39,8 @@ export const rulesOfTheQueue = [
     name: 'claim-without-the-destination-lock',
     breaks: 'two relays claim from a queue at the same time',
     file: LOCK_DUE,
-    find: 'ORDER BY name\n    FOR UPDATE',
-    replace: 'ORDER BY name',
+    find: "= ANY ('{up, probing}')\n    ORDER BY name\n    FOR UPDATE",
+    replace: "= ANY ('{up, probing}')\n    ORDER BY name",
     killers: [{ file: RELAYS, test: 'waits for a concurrent claim of the same queue' }],
     mysql: {
       file: mysqlFunction('claim'),
