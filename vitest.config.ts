@@ -2,7 +2,7 @@ import path from 'node:path'
 import { defineConfig, type Plugin, type TestProjectInlineConfiguration } from 'vitest/config'
 import { entryPoints, root } from './scripts/build.mjs'
 import { findMysqld } from './src/local/mysql/mysqld.js'
-import { chromiumPath, hasChromium } from './test/support/chromium.js'
+import { chromiumPath, hasChromium } from './test/support/console/chromium.js'
 
 type Options = NonNullable<TestProjectInlineConfiguration['test']>
 
@@ -13,13 +13,13 @@ const project = (name: string, include: string[], options: Options): TestProject
   test: { name, include, maxWorkers: 0, testTimeout: 120_000, hookTimeout: 120_000, ...options },
 })
 
-const postgres: Options = { globalSetup: ['test/support/global-setup.ts'] }
-const mysql: Options = { globalSetup: ['test/support/mysql-setup.ts'] }
+const postgres: Options = { globalSetup: ['test/support/setup/global-setup.ts'] }
+const mysql: Options = { globalSetup: ['test/support/setup/mysql-setup.ts'] }
 /** The files keep no state in modules, so a worker loads the product once for all of them. */
 const sharedModules: Options = { isolate: false }
 /** The files run one at a time, after those of the other projects. */
 const serial: Options = { maxWorkers: 1, sequence: { groupOrder: 1 } }
-const seeded: Options = { setupFiles: ['test/support/property-seed.ts'] }
+const seeded: Options = { setupFiles: ['test/support/setup/property-seed.ts'] }
 const long: Options = { testTimeout: 300_000 }
 
 const onBothEngines = ['test/db/*.test.ts', 'test/db/!(postgres|mysql)/**/*.test.ts']

@@ -12,7 +12,7 @@ LONG_TESTS=(
   test/db/postgres/{database-settings,local-postgres}.slow.test.ts
   test/db/statistics.slow.test.ts
   test/e2e/{boto3,demo,hosting,local-command,local-stack-ends,own-database}.slow.test.ts
-  test/e2e/{payload,plain-sql,rotation,scaling,two-installations,wrong-starts}.slow.test.ts
+  test/e2e/{payload,plain-sql,rotation,scaling,two-installations,misconfigured-relay}.slow.test.ts
   test/infra/{alarms-of-delivery,alarms-of-functions,app,direct-connection,large-deployment,large-stack}.slow.test.ts
   test/upgrade/format1-{layouts,local}.slow.test.ts
 )

@@ -1,8 +1,8 @@
 // Makes the pictures of the console in docs/images, from a local stack in trouble: `npx tsx scripts/screenshots.ts`
 import { mkdir } from 'node:fs/promises'
 import { build } from './build.mjs'
-import { startBrowser } from '../test/support/browser.js'
-import { refusedOrder, startIncident } from '../test/support/incident.js'
+import { startBrowser } from '../test/support/console/browser.js'
+import { refusedOrder, startIncident } from '../test/support/console/incident.js'
 
 const folder = new URL('../docs/images/', import.meta.url).pathname
 

@@ -12,7 +12,7 @@ import { parseArgs } from 'node:util'
 import pg from 'pg'
 import { runCli } from '../src/cli/main.js'
 import { startLocalStack } from '../src/local/stack.js'
-import { fakeTerminal } from '../test/support/fake-terminal.js'
+import { fakeTerminal } from '../test/support/commands/fake-terminal.js'
 import { documents, lineAt, read } from './lint/repository.js'
 
 const shop = {
@@ -114,6 +114,8 @@ try {
   process.chdir(scratch)
   for (const file of chosen) {
     await execute(urlOf('postgres'), 'DROP DATABASE IF EXISTS shop WITH (FORCE)', `CREATE DATABASE shop TEMPLATE ${template}`)
+    // The outbox's roles have the name of its database, so the copy needs its own.
+    await transcriptOf('$ outbox migrate', { OUTBOX_DATABASE_URL: urlOf('shop') })
     const { text, staleLines } = await play(read(path.resolve(root, file)), urlOf('shop'))
     if (options.check === true && staleLines.length > 0) {
       console.error(`${file}:${staleLines.join(',')}: the output is stale. Run "npx tsx scripts/transcripts.ts ${file}".`)

@@ -2,7 +2,7 @@
 // and one is adopted with an ordering key, which is new for each row.
 import { runCli } from '../../src/cli/main.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'
-import { fakeTerminal } from '../../test/support/fake-terminal.js'
+import { fakeTerminal } from '../../test/support/commands/fake-terminal.js'
 import { engineTitles } from '../support/outboxes.js'
 import { withTools } from '../support/run.js'
 import type { Result, Suite, SuiteContext } from '../support/suite.js'

@@ -1,8 +1,8 @@
 // Drains a backlog with 1,000 keys from PostgreSQL into real Kafka: with one relay, and with Debezium's outbox event router.
 import { Consumer } from '@platformatic/kafka'
 import { connect } from '../../src/destinations/kafka/connect.js'
-import { startKafkaConnect } from '../../test/support/kafka-connect.js'
-import { startKafka } from '../../test/support/kafka.js'
+import { startKafkaConnect } from '../../test/support/destinations/kafka-connect.js'
+import { startKafka } from '../../test/support/destinations/kafka.js'
 import { relayOf } from '../support/contestants.js'
 import { PAYLOAD, startOutboxes } from '../support/outboxes.js'
 import { until } from '../support/stack.js'

@@ -1,5 +1,5 @@
 import type { EngineName } from '../../src/store/shared/engine-name.js'
-import type { TestConnection } from '../../test/support/connection.js'
+import type { TestConnection } from '../../test/support/database/connection.js'
 
 const counterSql: Readonly<Record<EngineName, readonly string[]>> = {
   postgres: [

@@ -5,7 +5,7 @@ import { startMysql } from '../../src/local/mysql/server.js'
 import { startPostgres } from '../../src/local/postgres/server.js'
 import { schemaSql } from '../../src/store/migrate/schema-sql.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'
-import { mysqlCalls } from '../../test/support/mysql-connection.js'
+import { mysqlCalls } from '../../test/support/database/mysql-connection.js'
 import { buildRelease } from '../../test/rigs/releases/build-release.js'
 import type { BenchTools } from './run.js'
 

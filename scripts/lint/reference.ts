@@ -14,7 +14,7 @@ import { MAX_ENTRIES as SNS_ENTRIES } from '../../src/destinations/sns/connect.j
 import { MAX_ENTRIES as SQS_ENTRIES } from '../../src/destinations/sqs/connect.js'
 import { logCatalogue } from '../../src/telemetry/logs.js'
 import { metricCatalogue } from '../../src/telemetry/metrics.js'
-import { fakeTerminal } from '../../test/support/fake-terminal.js'
+import { fakeTerminal } from '../../test/support/commands/fake-terminal.js'
 import { releasedCopies } from '../released-copies.js'
 import { generatedPages } from '../settings-table.js'
 import {

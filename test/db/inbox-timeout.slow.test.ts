@@ -14,7 +14,7 @@ import * as onKysely from '../../src/client/drivers/kysely.js'
 import * as onMysql2 from '../../src/client/drivers/mysql2.js'
 import * as onPg from '../../src/client/drivers/pg.js'
 import * as onSql from '../../src/client/drivers/sql.js'
-import { startConsumerDatabase } from '../support/consumer-database.js'
+import { startConsumerDatabase } from '../support/database/consumer-database.js'
 import { describeTimeout, gate, invocation, messageOf } from './contracts/timeout-contract.js'
 
 const database = await startConsumerDatabase((inject('mysqlUrl') as string | undefined) === undefined ? 'postgres' : 'mysql')

@@ -11,7 +11,7 @@ import { incidents } from '../rigs/simulator/incidents.js'
 import { openLab } from '../rigs/simulator/lab.js'
 import { ONSET_MS, parseScenario } from '../rigs/simulator/scenario.js'
 import { simulate, type World } from '../rigs/simulator/simulate.js'
-import { freshDatabase } from '../support/postgres.js'
+import { freshDatabase } from '../support/database/postgres.js'
 
 const mysqlUrl = inject('mysqlUrl') as string | undefined
 const lab = await (mysqlUrl === undefined

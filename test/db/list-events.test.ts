@@ -1,7 +1,7 @@
 import { beforeAll, expect, test } from 'vitest'
 import { listEvents } from '../../src/store/queries/events.js'
 import type { EventFilter } from '../../src/store/shared/engine-port.js'
-import { startPlanRig } from '../support/plan-rig.js'
+import { startPlanRig } from '../support/database/plan-rig.js'
 
 const rig = await startPlanRig('list_events')
 const { query, executor, measure, dialect } = rig.session

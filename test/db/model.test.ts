@@ -5,7 +5,7 @@ import { plans, type Plan } from '../rigs/model/plans.js'
 import { Player } from '../rigs/model/player.js'
 import { rules, type Rule } from '../rigs/model/rules.js'
 import { BrokenRules } from '../rigs/model/world.js'
-import { freshDatabase } from '../support/postgres.js'
+import { freshDatabase } from '../support/database/postgres.js'
 
 // Generated plans run against the outbox and a model of it. docs/contributing/testing.md explains how to extend them.
 

@@ -10,8 +10,8 @@ import { countQueued, previewAction } from '../../src/store/queue/actions.js'
 import { configure } from '../../src/store/queue/configure.js'
 import { moveBacklog } from '../../src/store/queue/move-backlog.js'
 import type { ActionFilter, ActionName } from '../../src/store/shared/engine-port.js'
-import { startPlanRig, type MeasuredSession } from '../support/plan-rig.js'
-import { retryAfter, delivered } from '../support/queue-rig.js'
+import { startPlanRig, type MeasuredSession } from '../support/database/plan-rig.js'
+import { retryAfter, delivered } from '../support/database/queue-rig.js'
 
 // Promise 12: what a call reads depends on what it changes, and on nothing else that is there, whatever the statistics say.
 

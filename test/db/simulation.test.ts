@@ -8,7 +8,7 @@ import { measure } from '../rigs/simulator/measure.js'
 import { judge } from '../rigs/simulator/rules.js'
 import { ONSET_MS, parseScenario } from '../rigs/simulator/scenario.js'
 import { simulate, type World } from '../rigs/simulator/simulate.js'
-import { freshDatabase } from '../support/postgres.js'
+import { freshDatabase } from '../support/database/postgres.js'
 
 // Promises 6, 9 and 20, with real relay passes in simulated time. `npm run simulate` runs all scenarios.
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import type { PlayedStack } from '../support/cloudformation-player.js'
-import { type ShopApp, startShopAccount } from '../support/shop-account.js'
+import type { PlayedStack } from '../support/deployment/cloudformation-player.js'
+import { type ShopApp, startShopAccount } from '../support/deployment/shop-account.js'
 
 const account = await startShopAccount()
 type Team = Awaited<ReturnType<typeof account.newTeam>>

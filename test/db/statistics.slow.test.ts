@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { writeEvents } from '../support/mysql-writers.js'
-import { planTables, startPlanRig } from '../support/plan-rig.js'
-import { retryAfter, delivered, failed, ids } from '../support/queue-rig.js'
+import { writeEvents } from '../support/database/mysql-writers.js'
+import { planTables, startPlanRig } from '../support/database/plan-rig.js'
+import { retryAfter, delivered, failed, ids } from '../support/database/queue-rig.js'
 
 // The work of a call depends on its batch, and not on the size of the tables, whatever the planner believes about them.
 

@@ -3,10 +3,10 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { readyText } from '../../src/cli/output/local-text.js'
-import { discardLocalProcesses, startLocalProcess, type LocalProcess } from '../support/local-process.js'
+import { discardLocalProcesses, startLocalProcess, type LocalProcess } from '../support/local-stack/local-process.js'
 
 const python = process.env['OUTBOX_PYTHON']
-const script = fileURLToPath(new URL('../support/boto3-client.py', import.meta.url))
+const script = fileURLToPath(new URL('../support/local-stack/boto3-client.py', import.meta.url))
 
 if (python === undefined && process.env['CI'] === undefined) {
   process.stderr.write('boto3.slow.test.ts is skipped: OUTBOX_PYTHON is not set (the path of a Python that has boto3)\n')

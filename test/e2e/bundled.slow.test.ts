@@ -3,8 +3,8 @@ import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { entryPoints } from '../../scripts/build.mjs'
-import { createTmpdir } from '../support/leftovers.js'
-import { createProject, packPackage } from '../support/packed-package.js'
+import { createTmpdir } from '../support/commands/leftovers.js'
+import { createProject, packPackage } from '../support/commands/packed-package.js'
 
 const { dependencies } = JSON.parse(readFileSync('package.json', 'utf8')) as { dependencies: object }
 const temporary = await createTmpdir()

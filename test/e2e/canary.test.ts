@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { backlogOf } from '../support/outbox-clients.js'
-import { longTimeouts } from '../support/relay-process.js'
-import { startTestStack } from '../support/test-stack.js'
+import { backlogOf } from '../support/local-stack/outbox-clients.js'
+import { longTimeouts } from '../support/commands/relay-process.js'
+import { startTestStack } from '../support/local-stack/test-stack.js'
 
 /** Seconds that `CanaryAge` has, by destination, in the order in which the canary printed them. */
 function ages(lines: readonly string[]): { readonly destination: string; readonly seconds: number }[] {

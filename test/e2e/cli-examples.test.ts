@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { schemaSql } from '../../src/store/migrate/schema-sql.js'
-import { startTestDataApi } from '../support/data-api.js'
+import { startTestDataApi } from '../support/database/data-api.js'
 
 const examples = fileURLToPath(new URL('../../examples/', import.meta.url))
 const api = await startTestDataApi()

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { CreateSecretCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { ann, operatorRig } from '../support/operator-rig.js'
-import { runOutbox } from '../support/outbox-command.js'
-import { retryAfter, delivered, failed, unsent } from '../support/queue-rig.js'
+import { ann, operatorRig } from '../support/commands/operator-rig.js'
+import { runOutbox } from '../support/commands/outbox-command.js'
+import { retryAfter, delivered, failed, unsent } from '../support/database/queue-rig.js'
 
 const rig = await operatorRig()
 const { run, json, write, claim, settle, query, store, api, environment } = rig

@@ -2,10 +2,10 @@ import { randomUUID } from 'node:crypto'
 import { afterEach, describe, expect, test } from 'vitest'
 import { runCli } from '../../src/cli/main.js'
 import type { Intent } from '../../src/console/contract.js'
-import { consolePage, send, type ConsolePage } from '../support/console-page.js'
-import { fakeTerminal } from '../support/fake-terminal.js'
-import { ann, operatorRig } from '../support/operator-rig.js'
-import { delivered, failed } from '../support/queue-rig.js'
+import { consolePage, send, type ConsolePage } from '../support/console/console-page.js'
+import { fakeTerminal } from '../support/commands/fake-terminal.js'
+import { ann, operatorRig } from '../support/commands/operator-rig.js'
+import { delivered, failed } from '../support/database/queue-rig.js'
 
 const rig = await operatorRig()
 const { write, claim, settle, query, api } = rig

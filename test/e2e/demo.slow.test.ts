@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import type { LocalStackDescription } from '../../src/local/stack.js'
-import { startOutbox, type RunningCommand } from '../support/outbox-command.js'
-import { descendantsOf, createTmpdir, stillAlive, type Tmpdir, type Process } from '../support/leftovers.js'
+import { startOutbox, type RunningCommand } from '../support/commands/outbox-command.js'
+import { descendantsOf, createTmpdir, stillAlive, type Tmpdir, type Process } from '../support/commands/leftovers.js'
 
 /** The demo takes 35 s on two cores that have nothing else to do. */
 const timeoutMs = 240_000

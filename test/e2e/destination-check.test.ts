@@ -11,10 +11,10 @@ import {
 } from '@aws-sdk/client-eventbridge'
 import { DeleteQueueCommand } from '@aws-sdk/client-sqs'
 import { afterAll, describe, expect, it } from 'vitest'
-import { handlerProcess } from '../support/handler-process.js'
-import { sdkOptions } from '../support/local-services.js'
-import { longTimeouts } from '../support/relay-process.js'
-import { startTestStack } from '../support/test-stack.js'
+import { handlerProcess } from '../support/local-stack/handler-process.js'
+import { sdkOptions } from '../support/local-stack/local-services.js'
+import { longTimeouts } from '../support/commands/relay-process.js'
+import { startTestStack } from '../support/local-stack/test-stack.js'
 
 const EventBusName = 'bus'
 

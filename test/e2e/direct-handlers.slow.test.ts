@@ -1,5 +1,5 @@
 import { describe } from 'vitest'
-import { testDirectHandlers } from '../support/direct-handlers.js'
+import { testDirectHandlers } from '../support/local-stack/direct-handlers.js'
 
 describe('the handlers, connected directly to PostgreSQL,', () => {
   testDirectHandlers('postgres')

@@ -2,8 +2,8 @@ import { describe, expect, test, vi } from 'vitest'
 import { withDatabase } from '../../src/cli/commands/command.js'
 import { checkHealth } from '../../src/operations/diagnostics/health.js'
 import type { Check } from '../../src/operations/format/checks.js'
-import { ann, operatorRig } from '../support/operator-rig.js'
-import { retryAfter, delivered, failed, ids, unsent } from '../support/queue-rig.js'
+import { ann, operatorRig } from '../support/commands/operator-rig.js'
+import { retryAfter, delivered, failed, ids, unsent } from '../support/database/queue-rig.js'
 
 const rig = await operatorRig()
 const { run, write, claim, settle, query, store, api, environment } = rig

@@ -1,8 +1,8 @@
 import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest'
 import { createDoorbell } from '../../src/client/doorbell/doorbell.js'
-import { holdTimers, type HeldTimers } from '../support/held-timers.js'
-import { sdkOptions, startTestServices, type TestServices } from '../support/local-services.js'
+import { holdTimers, type HeldTimers } from '../support/relay/held-timers.js'
+import { sdkOptions, startTestServices, type TestServices } from '../support/local-stack/local-services.js'
 
 let services: TestServices
 const warnings: string[] = []

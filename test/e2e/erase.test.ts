@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { ann, operatorRig } from '../support/operator-rig.js'
-import { delivered } from '../support/queue-rig.js'
+import { ann, operatorRig } from '../support/commands/operator-rig.js'
+import { delivered } from '../support/database/queue-rig.js'
 
 const { run, json, write, claim, settle, query } = await operatorRig()
 const MARKER = 'jane@example.com'

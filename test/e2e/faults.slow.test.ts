@@ -1,9 +1,9 @@
 import { CommitTransactionCommand, BeginTransactionCommand, ExecuteStatementCommand } from '@aws-sdk/client-rds-data'
 import { afterEach, beforeAll, describe, expect, it } from 'vitest'
 import type { FaultSetting } from '../../src/local/faults/rules.js'
-import { backlogOf } from '../support/outbox-clients.js'
-import { longTimeouts } from '../support/relay-process.js'
-import { startTestStack } from '../support/test-stack.js'
+import { backlogOf } from '../support/local-stack/outbox-clients.js'
+import { longTimeouts } from '../support/commands/relay-process.js'
+import { startTestStack } from '../support/local-stack/test-stack.js'
 
 // There is no schedule. A relay pass runs when a test invokes it, so the effect of faults is seen one pass at a time.
 const { stack, clients } = await startTestStack({ relays: 0, config: { relay: { ...longTimeouts, retryBaseMs: 50 } } })

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { runCli } from '../../src/cli/main.js'
-import { fakeTerminal } from '../support/fake-terminal.js'
+import { fakeTerminal } from '../support/commands/fake-terminal.js'
 
 /** A start that fails, as one does whose processes got the Ctrl-C that was meant for all. */
 beforeEach(() => vi.stubEnv('OUTBOX_HANDLERS', '/nowhere'))

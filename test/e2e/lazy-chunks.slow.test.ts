@@ -4,8 +4,8 @@ import { fileURLToPath } from 'node:url'
 import { expect, it, onTestFinished } from 'vitest'
 import { build } from '../../scripts/build.mjs'
 import { startLocalStack } from '../../src/local/stack.js'
-import { outboxClients } from '../support/outbox-clients.js'
-import { createTmpdir } from '../support/leftovers.js'
+import { outboxClients } from '../support/local-stack/outbox-clients.js'
+import { createTmpdir } from '../support/commands/leftovers.js'
 
 const unused = [
   'pg',

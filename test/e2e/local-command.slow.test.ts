@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { runOutbox, startOutbox } from '../support/outbox-command.js'
+import { runOutbox, startOutbox } from '../support/commands/outbox-command.js'
 
 const local = (script: string) => ['local', '--relays', '0', '--', process.execPath, '--input-type=module', '-e', script]
 

@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import type { LocalStackDescription } from '../../src/local/stack.js'
-import { descendantsOf, createTmpdir, stillAlive, type Tmpdir } from '../support/leftovers.js'
+import { descendantsOf, createTmpdir, stillAlive, type Tmpdir } from '../support/commands/leftovers.js'
 
 const command = fileURLToPath(new URL('../../dist/esm/bin/outbox.js', import.meta.url))
 let temporary: Tmpdir

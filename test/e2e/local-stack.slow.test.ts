@@ -5,9 +5,9 @@ import pg from 'pg'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { startLocalStack, type LocalStack, type LocalState } from '../../src/local/stack.js'
 import { isAlive } from '../../src/local/server/processes.js'
-import { discardLocalProcesses, startLocalProcess } from '../support/local-process.js'
-import { backlogOf, outboxClients, type OutboxClients } from '../support/outbox-clients.js'
-import { descendantsOf } from '../support/leftovers.js'
+import { discardLocalProcesses, startLocalProcess } from '../support/local-stack/local-process.js'
+import { backlogOf, outboxClients, type OutboxClients } from '../support/local-stack/outbox-clients.js'
+import { descendantsOf } from '../support/commands/leftovers.js'
 
 interface Invoked {
   readonly result: object | null

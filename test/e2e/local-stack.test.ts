@@ -13,11 +13,11 @@ import { fromSqs } from '../../src/client/drivers/pg.js'
 import type { SqsEvent } from '../../src/local/stack.js'
 import { ringEvent } from '../../src/core/model/invocation.js'
 import { createDoorbell } from '../../src/client/doorbell/doorbell.js'
-import { longTimeouts } from '../support/relay-process.js'
-import { consolePage, send, type ConsolePage } from '../support/console-page.js'
-import { sdkOptions } from '../support/local-services.js'
-import { handlerProcess } from '../support/handler-process.js'
-import { startTestStack } from '../support/test-stack.js'
+import { longTimeouts } from '../support/commands/relay-process.js'
+import { consolePage, send, type ConsolePage } from '../support/console/console-page.js'
+import { sdkOptions } from '../support/local-stack/local-services.js'
+import { handlerProcess } from '../support/local-stack/handler-process.js'
+import { startTestStack } from '../support/local-stack/test-stack.js'
 
 // These features share one local stack, because its start takes longer than their tests. No schedule invokes its relay.
 

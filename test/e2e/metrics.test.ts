@@ -2,10 +2,10 @@ import { expect, test } from 'vitest'
 import { debeziumMetrics } from '../../src/telemetry/metrics.js'
 import { runCli } from '../../src/cli/main.js'
 import { prometheusMetrics, prometheusName } from '../../src/telemetry/prometheus.js'
-import { fakeTerminal } from '../support/fake-terminal.js'
-import { operatorRig } from '../support/operator-rig.js'
-import { parsePrometheus } from '../support/prometheus.js'
-import { failed } from '../support/queue-rig.js'
+import { fakeTerminal } from '../support/commands/fake-terminal.js'
+import { operatorRig } from '../support/commands/operator-rig.js'
+import { parsePrometheus } from '../support/telemetry/prometheus.js'
+import { failed } from '../support/database/queue-rig.js'
 
 const rig = await operatorRig()
 const { run, write, claim, settle, query, store, environment } = rig

@@ -4,8 +4,8 @@ import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { schemaVersion } from '../../src/store/shared/check-schema.js'
 import { schemaSql } from '../../src/store/migrate/schema-sql.js'
-import { operatorRig } from '../support/operator-rig.js'
-import { runOutbox } from '../support/outbox-command.js'
+import { operatorRig } from '../support/commands/operator-rig.js'
+import { runOutbox } from '../support/commands/outbox-command.js'
 
 const { run, query, api, environment } = await operatorRig()
 

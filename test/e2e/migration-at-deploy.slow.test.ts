@@ -1,7 +1,7 @@
 import { afterAll, afterEach, expect, it } from 'vitest'
-import { deploymentRequest, startCloudFormationEndpoint } from '../support/cloudformation-endpoint.js'
-import { backlogOf } from '../support/outbox-clients.js'
-import { startTestStack } from '../support/test-stack.js'
+import { deploymentRequest, startCloudFormationEndpoint } from '../support/deployment/cloudformation-endpoint.js'
+import { backlogOf } from '../support/local-stack/outbox-clients.js'
+import { startTestStack } from '../support/local-stack/test-stack.js'
 
 /** The bundled migrate handler, asked as CloudFormation asks it. */
 const { stack, clients } = await startTestStack({ relays: 0 })

@@ -2,9 +2,9 @@ import { randomUUID } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { runCli } from '../../src/cli/main.js'
 import type { Check } from '../../src/operations/format/checks.js'
-import { fakeTerminal } from '../support/fake-terminal.js'
-import { ann, operatorRig } from '../support/operator-rig.js'
-import { failed, ids, retryAfter } from '../support/queue-rig.js'
+import { fakeTerminal } from '../support/commands/fake-terminal.js'
+import { ann, operatorRig } from '../support/commands/operator-rig.js'
+import { failed, ids, retryAfter } from '../support/database/queue-rig.js'
 
 const { run, json, write, claim, settle, query, environment } = await operatorRig()
 

@@ -1,3 +1,3 @@
-import { describeOwnDatabase } from '../support/own-database-suite.js'
+import { describeOwnDatabase } from '../support/commands/own-database-suite.js'
 
 await describeOwnDatabase('postgres')

@@ -15,8 +15,8 @@ import {
   type ModuleKind,
   type PackedPackage,
   type Project,
-} from '../support/packed-package.js'
-import { createTmpdir, type Tmpdir } from '../support/leftovers.js'
+} from '../support/commands/packed-package.js'
+import { createTmpdir, type Tmpdir } from '../support/commands/leftovers.js'
 
 interface Manifest {
   readonly exports: object

@@ -7,8 +7,8 @@ import {
   headersOf,
   payloadOf,
   type Alphabet,
-} from '../support/payloads.js'
-import { startPayloadStack, type EventState, type PayloadStack, type SizedEvents } from '../support/payload-stack.js'
+} from '../support/relay/payloads.js'
+import { startPayloadStack, type EventState, type PayloadStack, type SizedEvents } from '../support/local-stack/payload-stack.js'
 
 /** Around what comes with a claim (48,000), the limits of the Data API's row and of a topic, and the largest that is promised. */
 const SIZES = [1, 47_999, 48_000, 48_001, 65_536, 262_144, 1_000_000]

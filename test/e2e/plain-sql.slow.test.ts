@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import pg from 'pg'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { LocalState } from '../../src/local/stack.js'
-import { backlogOf } from '../support/outbox-clients.js'
-import { discardLocalProcesses, startLocalProcess, type LocalProcess } from '../support/local-process.js'
-import { readQueue } from '../support/queue-reader.js'
+import { backlogOf } from '../support/local-stack/outbox-clients.js'
+import { discardLocalProcesses, startLocalProcess, type LocalProcess } from '../support/local-stack/local-process.js'
+import { readQueue } from '../support/destinations/queue-reader.js'
 
 let directory: string
 const clients: pg.Client[] = []

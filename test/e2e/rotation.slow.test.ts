@@ -7,9 +7,9 @@ import {
 } from '@aws-sdk/client-secrets-manager'
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest'
 import { SecretVersions } from '../../src/local/secrets/version-stages.js'
-import { sdkOptions } from '../support/local-services.js'
-import { longTimeouts } from '../support/relay-process.js'
-import { startTestStack } from '../support/test-stack.js'
+import { sdkOptions } from '../support/local-stack/local-services.js'
+import { longTimeouts } from '../support/commands/relay-process.js'
+import { startTestStack } from '../support/local-stack/test-stack.js'
 
 const bound = { timeout: 60_000, interval: 100 }
 

@@ -2,11 +2,11 @@ import { writeFile } from 'node:fs/promises'
 import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { runCli } from '../../src/cli/main.js'
 import { type RelayLogEntry, runRelay, type RunRelayOptions } from '../../src/runtime/process/index.js'
-import { fakeTerminal } from '../support/fake-terminal.js'
-import { startOutbox } from '../support/outbox-command.js'
-import { freshDatabase } from '../support/postgres.js'
-import { insertEvents, startProcessRig } from '../support/relay-process.js'
-import { gate } from '../support/scripted-publisher.js'
+import { fakeTerminal } from '../support/commands/fake-terminal.js'
+import { startOutbox } from '../support/commands/outbox-command.js'
+import { freshDatabase } from '../support/database/postgres.js'
+import { insertEvents, startProcessRig } from '../support/commands/relay-process.js'
+import { gate } from '../support/relay/scripted-publisher.js'
 
 const database = await freshDatabase('run')
 const rig = await startProcessRig(database.url())

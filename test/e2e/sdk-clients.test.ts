@@ -5,8 +5,8 @@ import { GetQueueAttributesCommand } from '@aws-sdk/client-sqs'
 import pg from 'pg'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { LocalState } from '../../src/local/stack.js'
-import { discardLocalProcesses, startLocalProcess, type LocalProcess } from '../support/local-process.js'
-import { backlogOf, outboxClients, type OutboxClients } from '../support/outbox-clients.js'
+import { discardLocalProcesses, startLocalProcess, type LocalProcess } from '../support/local-stack/local-process.js'
+import { backlogOf, outboxClients, type OutboxClients } from '../support/local-stack/outbox-clients.js'
 
 let local: LocalProcess
 let clients: OutboxClients

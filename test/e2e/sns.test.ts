@@ -2,9 +2,9 @@ import { CreateTopicCommand, DeleteTopicCommand, SNSClient, SubscribeCommand } f
 import { GetQueueAttributesCommand, SetQueueAttributesCommand } from '@aws-sdk/client-sqs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { startLocalStack, type LocalStack } from '../../src/local/stack.js'
-import { received, sdkOptions } from '../support/local-services.js'
-import { outboxClients, type OutboxClients } from '../support/outbox-clients.js'
-import { longTimeouts } from '../support/relay-process.js'
+import { received, sdkOptions } from '../support/local-stack/local-services.js'
+import { outboxClients, type OutboxClients } from '../support/local-stack/outbox-clients.js'
+import { longTimeouts } from '../support/commands/relay-process.js'
 
 const quiet = { port: 0, relays: 0, config: { relay: longTimeouts } } as const
 

@@ -19,10 +19,10 @@ import {
   type ReceivedEvent,
 } from '../../src/client/drivers/pg.js'
 import { startLocalStack, type LocalStack } from '../../src/local/stack.js'
-import { sdkOptions } from '../support/local-services.js'
-import { outboxClients, type OutboxClients } from '../support/outbox-clients.js'
-import { invokeWithQueue } from '../support/queue-reader.js'
-import { longTimeouts } from '../support/relay-process.js'
+import { sdkOptions } from '../support/local-stack/local-services.js'
+import { outboxClients, type OutboxClients } from '../support/local-stack/outbox-clients.js'
+import { invokeWithQueue } from '../support/destinations/queue-reader.js'
+import { longTimeouts } from '../support/commands/relay-process.js'
 
 const account = 'arn:aws:sns:us-east-1:111122223333'
 const bus = 'arn:aws:events:us-east-1:111122223333:event-bus'

@@ -7,12 +7,12 @@ import { createDataApiDatabase, createOutbox } from '../../src/client/drivers/da
 import * as firstWriter from '../../src/compat/writer.js'
 import { startLocalStack } from '../../src/local/stack.js'
 import { runRelay } from '../../src/runtime/process/index.js'
-import { outboxClients } from '../support/outbox-clients.js'
-import { runOutbox } from '../support/outbox-command.js'
-import { freshDatabase } from '../support/postgres.js'
-import { longTimeouts, startProcessRig } from '../support/relay-process.js'
-import { registerSdk, SPAN_ID, spansIn, TRACE_ID, TRACEPARENT } from '../support/tracing.js'
-import { startWebhookEndpoint } from '../support/webhook-endpoint.js'
+import { outboxClients } from '../support/local-stack/outbox-clients.js'
+import { runOutbox } from '../support/commands/outbox-command.js'
+import { freshDatabase } from '../support/database/postgres.js'
+import { longTimeouts, startProcessRig } from '../support/commands/relay-process.js'
+import { registerSdk, SPAN_ID, spansIn, TRACE_ID, TRACEPARENT } from '../support/telemetry/tracing.js'
+import { startWebhookEndpoint } from '../support/destinations/webhook-endpoint.js'
 
 const database = await freshDatabase('tracing')
 const rig = await startProcessRig(database.url())

@@ -1,9 +1,9 @@
 import { afterAll, describe, expect, it } from 'vitest'
 import type { LocalFunction } from '../../src/local/lambda/local-function.js'
 import { loginSecretArn, RESOURCE_ARN } from '../../src/local/setup/database.js'
-import { handlerProcess, repeat, type HandlerProcessOptions } from '../support/handler-process.js'
-import { runOutbox } from '../support/outbox-command.js'
-import { startTestStack } from '../support/test-stack.js'
+import { handlerProcess, repeat, type HandlerProcessOptions } from '../support/local-stack/handler-process.js'
+import { runOutbox } from '../support/commands/outbox-command.js'
+import { startTestStack } from '../support/local-stack/test-stack.js'
 
 const passSeconds = 5
 

@@ -8,11 +8,11 @@ import { runCli } from '../../src/cli/main.js'
 import type { Connector } from '../../src/destinations/debezium/connector.js'
 import { startMysql } from '../../src/local/mysql/server.js'
 import { startPostgres } from '../../src/local/postgres/server.js'
-import { fakeTerminal } from '../support/fake-terminal.js'
-import { MYSQL_FOR_DEBEZIUM, startKafkaConnect } from '../support/kafka-connect.js'
-import type { StoredRecord } from '../support/kafka-topics.js'
-import { startKafka } from '../support/kafka.js'
-import { mysqlQueueRig, queueRig } from '../support/queue-rig.js'
+import { fakeTerminal } from '../support/commands/fake-terminal.js'
+import { MYSQL_FOR_DEBEZIUM, startKafkaConnect } from '../support/destinations/kafka-connect.js'
+import type { StoredRecord } from '../support/destinations/kafka-topics.js'
+import { startKafka } from '../support/destinations/kafka.js'
+import { mysqlQueueRig, queueRig } from '../support/database/queue-rig.js'
 
 const PATIENTLY = { timeout: 120_000, interval: 500 }
 const WRITERS = 4

@@ -1,10 +1,10 @@
 import { afterAll, describe, expect, it } from 'vitest'
 import { startMysql } from '../../src/local/mysql/server.js'
 import { feedPublisherContract, handOverContract } from '../db/contracts/debezium-contract.js'
-import { startDebeziumRig } from '../support/debezium-rig.js'
-import { MYSQL_FOR_DEBEZIUM } from '../support/kafka-connect.js'
-import { freshDatabase } from '../support/postgres.js'
-import { delivered } from '../support/queue-rig.js'
+import { startDebeziumRig } from '../support/database/debezium-rig.js'
+import { MYSQL_FOR_DEBEZIUM } from '../support/destinations/kafka-connect.js'
+import { freshDatabase } from '../support/database/postgres.js'
+import { delivered } from '../support/database/queue-rig.js'
 
 // The server of the project `mysql` has neither a binary log nor the Performance Schema.
 const server = await startMysql({ settings: MYSQL_FOR_DEBEZIUM })

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { startLocalStack } from '../../src/local/stack.js'
-import { queueRig } from '../support/queue-rig.js'
+import { queueRig } from '../support/database/queue-rig.js'
 
 it('the bundled handlers create the trigger, hand over and watch the slot through the Data API', async () => {
   const config = { destinations: { cdc: { type: 'debezium', topic: 'orders' } } } as const

@@ -1,10 +1,10 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { describeDatabase, directly } from '../db/contracts/database-contract.js'
 import { describeDirectConnections } from '../db/contracts/direct-contract.js'
-import { changeUrl, openForTest, run } from '../support/direct.js'
-import { startPgBouncer } from '../support/pgbouncer.js'
-import { freshDatabase } from '../support/postgres.js'
-import { startTcpProxy } from '../support/tcp-proxy.js'
+import { changeUrl, openForTest, run } from '../support/database/direct.js'
+import { startPgBouncer } from '../support/database/pgbouncer.js'
+import { freshDatabase } from '../support/database/postgres.js'
+import { startTcpProxy } from '../support/network/tcp-proxy.js'
 import { describeDirectStore } from './direct-store-suite.js'
 
 const db = await freshDatabase('pgbouncer')

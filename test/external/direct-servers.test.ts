@@ -11,9 +11,9 @@ import { usingDatabase } from '../../src/db/open-database.js'
 import { startMysql } from '../../src/local/mysql/server.js'
 import { startPostgres } from '../../src/local/postgres/server.js'
 import { migrate } from '../../src/store/migrate/migrator.js'
-import { createCertificateAuthority } from '../support/certificate-authority.js'
-import { changeUrl, errorOf, openForTest, openThroughProxy, run } from '../support/direct.js'
-import { mysqlCalls } from '../support/mysql-connection.js'
+import { createCertificateAuthority } from '../support/network/certificate-authority.js'
+import { changeUrl, errorOf, openForTest, openThroughProxy, run } from '../support/database/direct.js'
+import { mysqlCalls } from '../support/database/mysql-connection.js'
 import { describeDirectStore, within } from './direct-store-suite.js'
 
 // The servers have awkward defaults, and the outbox's owner is not a superuser.

@@ -10,7 +10,7 @@ import { configure } from '../../src/store/queue/configure.js'
 import { createOutboxStore } from '../../src/store/queue/outbox-store.js'
 import { writingOn } from '../../src/store/writing.js'
 import { claimRequest, describeOutboxStore } from '../db/contracts/store-contract.js'
-import { openThroughProxy, run } from '../support/direct.js'
+import { openThroughProxy, run } from '../support/database/direct.js'
 import { released } from '../upgrade/support/released.js'
 
 export const within = (schema: string) => ({ schema, clock: systemClock, deadline: deadlineAfter(systemClock, 240_000) })

@@ -3,7 +3,7 @@ import { appendFile } from 'node:fs/promises'
 import pg from 'pg'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { startPostgres } from '../../src/local/postgres/server.js'
-import { queueRig } from '../support/queue-rig.js'
+import { queueRig } from '../support/database/queue-rig.js'
 
 // These holders would stop vacuum for all tests on a shared server.
 const server = await startPostgres()

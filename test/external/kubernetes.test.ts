@@ -2,8 +2,8 @@ import { spawnSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { dockerfileSteps, manifestFiles, podOf } from '../support/kubernetes.js'
-import { createTmpdir } from '../support/leftovers.js'
+import { dockerfileSteps, manifestFiles, podOf } from '../support/deployment/kubernetes.js'
+import { createTmpdir } from '../support/commands/leftovers.js'
 
 const temporary = await createTmpdir()
 afterAll(() => temporary.remove())

@@ -12,12 +12,12 @@ import { afterAll, expect, it, onTestFinished, vi } from 'vitest'
 import { createInbox, createOutbox, eventHandler, fromVerifiedWebhook } from '../../src/client/drivers/pg.js'
 import { inboxSql } from '../../src/store/migrate/schema-sql.js'
 import { freePort } from '../rigs/deploy-check/ministack.js'
-import { createTmpdir } from '../support/leftovers.js'
-import { runOutbox, startOutbox } from '../support/outbox-command.js'
-import { freshDatabase } from '../support/postgres.js'
-import { longTimeouts } from '../support/relay-process.js'
-import { registerProvider, spansIn } from '../support/tracing.js'
-import { startWebhookEndpoint } from '../support/webhook-endpoint.js'
+import { createTmpdir } from '../support/commands/leftovers.js'
+import { runOutbox, startOutbox } from '../support/commands/outbox-command.js'
+import { freshDatabase } from '../support/database/postgres.js'
+import { longTimeouts } from '../support/commands/relay-process.js'
+import { registerProvider, spansIn } from '../support/telemetry/tracing.js'
+import { startWebhookEndpoint } from '../support/destinations/webhook-endpoint.js'
 
 const long = { timeout: 60_000 }
 const tools = path.join(tmpdir(), 'outbox-tools')

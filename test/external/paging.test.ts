@@ -8,7 +8,7 @@ import path from 'node:path'
 import { json } from 'node:stream/consumers'
 import { afterAll, expect, it, onTestFinished } from 'vitest'
 import { parse } from 'yaml'
-import { freePort } from '../support/free-port.js'
+import { freePort } from '../support/network/free-port.js'
 
 const toolPath = (tool: string, program = tool): string =>
   path.join(

@@ -12,13 +12,13 @@ import { createInbox, eventHandler, fromVerifiedWebhook } from '../../src/client
 import { connect } from '../../src/destinations/webhook/connect.js'
 import { secretArn } from '../../src/local/secrets/secrets-manager.js'
 import { startLocalStack } from '../../src/local/stack.js'
-import { createCertificateAuthority } from '../support/certificate-authority.js'
-import { sdkOptions } from '../support/local-services.js'
-import { openPublisher, send } from '../support/open-publisher.js'
-import { runOutbox } from '../support/outbox-command.js'
-import { payloadOf } from '../support/payloads.js'
-import { startRabbitmq } from '../support/rabbitmq.js'
-import { SIGNING_SECRET, startWebhookEndpoint } from '../support/webhook-endpoint.js'
+import { createCertificateAuthority } from '../support/network/certificate-authority.js'
+import { sdkOptions } from '../support/local-stack/local-services.js'
+import { openPublisher, send } from '../support/destinations/open-publisher.js'
+import { runOutbox } from '../support/commands/outbox-command.js'
+import { payloadOf } from '../support/relay/payloads.js'
+import { startRabbitmq } from '../support/destinations/rabbitmq.js'
+import { SIGNING_SECRET, startWebhookEndpoint } from '../support/destinations/webhook-endpoint.js'
 
 const patiently = { timeout: 120_000, interval: 200 }
 const authority = await createCertificateAuthority()

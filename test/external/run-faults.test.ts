@@ -1,8 +1,8 @@
 import { afterAll, beforeEach, expect, inject, it, onTestFinished } from 'vitest'
-import { startOutbox } from '../support/outbox-command.js'
-import { freshDatabase } from '../support/postgres.js'
-import { insertEvents, longTimeouts, startProcessRig } from '../support/relay-process.js'
-import { startTcpProxy } from '../support/tcp-proxy.js'
+import { startOutbox } from '../support/commands/outbox-command.js'
+import { freshDatabase } from '../support/database/postgres.js'
+import { insertEvents, longTimeouts, startProcessRig } from '../support/commands/relay-process.js'
+import { startTcpProxy } from '../support/network/tcp-proxy.js'
 
 const proxy = await startTcpProxy(Number(new URL(inject('postgresUrl')).port))
 afterAll(() => proxy.stop())

@@ -6,8 +6,8 @@ import { afterAll, expect, it, onTestFinished } from 'vitest'
 import manifest from '../../package.json' with { type: 'json' }
 import { startMysql } from '../../src/local/mysql/server.js'
 import { startPostgres } from '../../src/local/postgres/server.js'
-import { createProject, packPackage } from '../support/packed-package.js'
-import { createTmpdir } from '../support/leftovers.js'
+import { createProject, packPackage } from '../support/commands/packed-package.js'
+import { createTmpdir } from '../support/commands/leftovers.js'
 
 const guide = await readFile('docs/guide/run-as-a-process.md', 'utf8')
 const fromGuide = (pattern: RegExp): string => pattern.exec(guide)![1]!

@@ -6,9 +6,15 @@ import { type InvocationResult, type LocalStack, startLocalStack } from '../../s
 import { lambdaEnvironment } from '../../src/local/lambda/environment.js'
 import { LocalFunction } from '../../src/local/lambda/local-function.js'
 import { builtFile, handlerBundle } from '../../src/local/lambda/package-root.js'
-import { watch, type AlarmDefinition, type AlarmState, type MetricValue, emittedValues } from '../support/alarm-evaluator.js'
-import { outboxClients, type OutboxClients } from '../support/outbox-clients.js'
-import { longTimeouts } from '../support/relay-process.js'
+import {
+  watch,
+  type AlarmDefinition,
+  type AlarmState,
+  type MetricValue,
+  emittedValues,
+} from '../support/deployment/alarm-evaluator.js'
+import { outboxClients, type OutboxClients } from '../support/local-stack/outbox-clients.js'
+import { longTimeouts } from '../support/commands/relay-process.js'
 import { exampleTemplate, resource } from './synthesis.js'
 
 export type RigHandler = 'relay' | 'monitor' | 'cleanup' | 'canary' | 'migrate'

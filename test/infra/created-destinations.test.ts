@@ -2,7 +2,7 @@ import type { Template } from 'aws-cdk-lib/assertions'
 import { describe, expect, it } from 'vitest'
 import { Queue } from 'aws-cdk-lib/aws-sqs'
 import { environmentOf, exampleTemplate, type Resource, resourcesOf, exampleStack, resource } from './synthesis.js'
-import { type AlarmDefinition, evaluate } from '../support/alarm-evaluator.js'
+import { type AlarmDefinition, evaluate } from '../support/deployment/alarm-evaluator.js'
 
 const withDestination = (destination: Readonly<Record<string, unknown>>): Template =>
   exampleTemplate({ destinations: { work: destination }, routes: [] })

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { MetricName } from '../../src/core/ports/index.js'
 import { metricCatalogue, metricNamespace } from '../../src/telemetry/metrics.js'
 import { AlarmRig } from './alarm-rig.js'
-import { emittedValues, type EmittedValue } from '../support/alarm-evaluator.js'
+import { emittedValues, type EmittedValue } from '../support/deployment/alarm-evaluator.js'
 
 const names = Object.keys(metricCatalogue) as MetricName[]
 

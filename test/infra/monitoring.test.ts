@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { alarmCatalogue, type AlarmName } from '../../lib/monitoring/alarm-catalogue.js'
 import { metricCatalogue, metricNamespace, debeziumMetrics } from '../../src/telemetry/metrics.js'
-import { evaluate, type AlarmDefinition } from '../support/alarm-evaluator.js'
+import { evaluate, type AlarmDefinition } from '../support/deployment/alarm-evaluator.js'
 import { exampleTemplate, resourcesOf, type Resource } from './synthesis.js'
 
 interface AlarmProperties extends AlarmDefinition {

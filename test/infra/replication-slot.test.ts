@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { type AlarmDefinition, evaluate } from '../support/alarm-evaluator.js'
+import { type AlarmDefinition, evaluate } from '../support/deployment/alarm-evaluator.js'
 import { environmentOf, exampleTemplate, resource } from './synthesis.js'
 
 const template = exampleTemplate({

@@ -8,7 +8,7 @@ import { Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import { OutboxDestination, type OutboxRelayProps } from '../../lib/index.js'
 import { OutboxRelayStack } from '../../lib/stack/outbox-relay-stack.js'
 import { parseStackConfig } from '../../src/config/file/parse.js'
-import { createApp } from '../support/cdk-app.js'
+import { createApp } from '../support/deployment/cdk-app.js'
 
 /** A resource as a template has it. */
 export interface Resource {

@@ -1,5 +1,12 @@
 import { describe, expect, it } from 'vitest'
-import { datapoints, evaluate, watch, type AlarmState, type Datapoint, type Evaluation } from '../support/alarm-evaluator.js'
+import {
+  datapoints,
+  evaluate,
+  watch,
+  type AlarmState,
+  type Datapoint,
+  type Evaluation,
+} from '../support/deployment/alarm-evaluator.js'
 
 const treatments = ['missing', 'ignore', 'breaching', 'notBreaching'] as const
 

@@ -5,8 +5,8 @@ import pg from 'pg'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { buildRelease } from '../rigs/releases/build-release.js'
 import { startLocalStack } from '../../src/local/stack.js'
-import { discardLocalProcesses, startLocalProcess } from '../support/local-process.js'
-import { outOfOrder, readQueue } from '../support/queue-reader.js'
+import { discardLocalProcesses, startLocalProcess } from '../support/local-stack/local-process.js'
+import { outOfOrder, readQueue } from '../support/destinations/queue-reader.js'
 import { importReleased } from './format1-rig.js'
 
 afterAll(discardLocalProcesses)

@@ -13,7 +13,7 @@ import { configure } from '../../src/store/queue/configure.js'
 import type { MigrationContext } from '../../src/store/schema/port.js'
 import { createOutboxStore } from '../../src/store/queue/outbox-store.js'
 import { schemaSql } from '../../src/store/migrate/schema-sql.js'
-import { startTestDataApi, type TestDataApi } from '../support/data-api.js'
+import { startTestDataApi, type TestDataApi } from '../support/database/data-api.js'
 
 /** Imports a module from the build of a released commit. */
 export async function importReleased<Module>(commit: string, file: string): Promise<Module> {

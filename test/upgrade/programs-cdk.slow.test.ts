@@ -7,7 +7,7 @@ import { Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Queue } from 'aws-cdk-lib/aws-sqs'
 import { describe, expect, it } from 'vitest'
 import * as current from '../../lib/index.js'
-import { createApp } from '../support/cdk-app.js'
+import { createApp } from '../support/deployment/cdk-app.js'
 import { firstRelease, loadReleased, scratchFolder } from './programs-support.js'
 
 const released = loadReleased('lib/index.js') as typeof current

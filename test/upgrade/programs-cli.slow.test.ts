@@ -3,8 +3,8 @@ import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import * as currentCli from '../../src/cli/main.js'
 import * as currentLocal from '../../src/local/index.js'
-import { fakeTerminal } from '../support/fake-terminal.js'
-import { runOutbox } from '../support/outbox-command.js'
+import { fakeTerminal } from '../support/commands/fake-terminal.js'
+import { runOutbox } from '../support/commands/outbox-command.js'
 import { environmentOf, loadReleased, runSql, scratchFolder } from './programs-support.js'
 
 // The same script runs on both releases, and 6b76a10's output is the expectation.

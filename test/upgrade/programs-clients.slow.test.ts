@@ -6,9 +6,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import * as inboxModule from '../../src/compat/inbox.js'
 import * as currentLocal from '../../src/local/index.js'
 import * as writerModule from '../../src/compat/writer.js'
-import { sdkOptions } from '../support/local-services.js'
-import { runOutbox } from '../support/outbox-command.js'
-import { readQueue } from '../support/queue-reader.js'
+import { sdkOptions } from '../support/local-stack/local-services.js'
+import { runOutbox } from '../support/commands/outbox-command.js'
+import { readQueue } from '../support/destinations/queue-reader.js'
 import { environmentOf, firstRelease, loadReleased, runSql, scratchFolder } from './programs-support.js'
 
 const { createDataApiDatabase, createOutbox, createRdsDataClient, KeyBusyError } = writerModule

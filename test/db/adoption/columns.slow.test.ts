@@ -1,6 +1,6 @@
 // Tables whose columns have unusual names, types or defaults.
 import { expect, it, onTestFinished } from 'vitest'
-import { startAdoptionRig } from '../../support/adoption-rig.js'
+import { startAdoptionRig } from '../../support/database/adoption-rig.js'
 
 const rig = await startAdoptionRig()
 const { admin, on, isMysql } = rig

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import { expect, it, onTestFinished } from 'vitest'
 import { adoptTable, requireTimeToList } from '../../../src/operations/adopt/adopt.js'
 import { planAdoption } from '../../../src/operations/adopt/plan.js'
-import { like, startAdoptionRig } from '../../support/adoption-rig.js'
+import { like, startAdoptionRig } from '../../support/database/adoption-rig.js'
 
 const rig = await startAdoptionRig()
 const { admin, adoptionCheck, on } = rig

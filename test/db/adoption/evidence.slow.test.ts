@@ -1,7 +1,7 @@
 // A column maps by its name only if its type, default, indexes and rows fit the field.
 import { expect, it, onTestFinished } from 'vitest'
 import { planAdoption } from '../../../src/operations/adopt/plan.js'
-import { like, startAdoptionRig } from '../../support/adoption-rig.js'
+import { like, startAdoptionRig } from '../../support/database/adoption-rig.js'
 
 const rig = await startAdoptionRig()
 const { admin, on } = rig

@@ -1,7 +1,7 @@
 // Generates tables and rows, adopts each table, inserts more, and compares the outcome with a model and with a copy of the table.
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { startAdoptionRig, type Client } from '../../support/adoption-rig.js'
+import { startAdoptionRig, type Client } from '../../support/database/adoption-rig.js'
 
 const rig = await startAdoptionRig()
 const { admin, on } = rig

@@ -1,6 +1,6 @@
 // Tables as libraries create them, and as they are after a dump is restored.
 import { expect, it } from 'vitest'
-import { like, startAdoptionRig } from '../../support/adoption-rig.js'
+import { like, startAdoptionRig } from '../../support/database/adoption-rig.js'
 
 const rig = await startAdoptionRig()
 const { admin, on, isMysql } = rig

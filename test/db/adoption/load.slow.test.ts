@@ -2,7 +2,7 @@
 // The stage `adoption` of the full check runs this with a million rows, and prints how long a writer was held up.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from 'vitest'
-import { startAdoptionRig } from '../../support/adoption-rig.js'
+import { startAdoptionRig } from '../../support/database/adoption-rig.js'
 
 const rig = await startAdoptionRig()
 const { admin, on } = rig

@@ -4,7 +4,7 @@ import { SqlError } from '../../../src/core/model/errors.js'
 import type { SqlDatabase } from '../../../src/core/ports/index.js'
 import { adoptTable } from '../../../src/operations/adopt/adopt.js'
 import { planAdoption } from '../../../src/operations/adopt/plan.js'
-import { like, startAdoptionRig } from '../../support/adoption-rig.js'
+import { like, startAdoptionRig } from '../../support/database/adoption-rig.js'
 
 const rig = await startAdoptionRig()
 const { admin, on, isMysql } = rig

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from 'vitest'
 import { planUndo, undoAdoption } from '../../../src/operations/adopt/adopt.js'
-import { like, startAdoptionRig, type Client } from '../../support/adoption-rig.js'
+import { like, startAdoptionRig, type Client } from '../../support/database/adoption-rig.js'
 
 const rig = await startAdoptionRig()
 const { admin, on } = rig

@@ -1,6 +1,6 @@
 // What the trigger on an adopted table does to the service's statements, and to its rows.
 import { expect, it } from 'vitest'
-import { like, startAdoptionRig } from '../../support/adoption-rig.js'
+import { like, startAdoptionRig } from '../../support/database/adoption-rig.js'
 
 const rig = await startAdoptionRig()
 const { admin, on, isMysql } = rig

@@ -6,7 +6,7 @@ import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { createMonitor } from '../../../src/runtime/monitor.js'
 import { createOutboxStore } from '../../../src/store/queue/outbox-store.js'
 import { mysqlRoutines } from '../../../src/store/shared/generated.js'
-import { like, startAdoptionRig } from '../../support/adoption-rig.js'
+import { like, startAdoptionRig } from '../../support/database/adoption-rig.js'
 
 const rig = await startAdoptionRig()
 const { admin, isMysql, on } = rig

@@ -1,6 +1,6 @@
 // What --where does beyond choosing rows, which generated.slow.test.ts covers.
 import { expect, it } from 'vitest'
-import { like, startAdoptionRig } from '../../support/adoption-rig.js'
+import { like, startAdoptionRig } from '../../support/database/adoption-rig.js'
 
 const rig = await startAdoptionRig()
 const { admin, on, isMysql } = rig

@@ -3,9 +3,9 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import type { SqlExecutor } from '../../../src/core/ports/index.js'
 import { openDatabase } from '../../../src/db/open-database.js'
 import type { DatabaseHandle } from '../../../src/db/shared/handle.js'
-import type { ServedDataApi } from '../../support/data-api.js'
-import { errorOf, run } from '../../support/direct.js'
-import { startTcpProxy } from '../../support/tcp-proxy.js'
+import type { ServedDataApi } from '../../support/database/data-api.js'
+import { errorOf, run } from '../../support/database/direct.js'
+import { startTcpProxy } from '../../support/network/tcp-proxy.js'
 
 export interface DatabaseUnderTest {
   readonly database: DatabaseHandle

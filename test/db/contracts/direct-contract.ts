@@ -5,7 +5,7 @@ import { MAX_CONNECTIONS } from '../../../src/db/direct/pool.js'
 import { openDatabase } from '../../../src/db/open-database.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { isMissingSchema } from '../../../src/operations/format/error-line.js'
-import { changeUrl, errorOf, openForTest, openThroughProxy, run } from '../../support/direct.js'
+import { changeUrl, errorOf, openForTest, openThroughProxy, run } from '../../support/database/direct.js'
 
 /** Lets the test decide when the next attempt times out. It returns the function that does so. */
 function controlNextTimeout(): () => void {

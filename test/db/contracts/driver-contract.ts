@@ -8,7 +8,7 @@ import {
   type OutboxOptions,
   type PrunableInbox,
 } from '../../../src/client/drivers/exports.js'
-import type { ServedDataApi } from '../../support/data-api.js'
+import type { ServedDataApi } from '../../support/database/data-api.js'
 
 /** One library, as a service uses it. */
 export interface DriverUnderTest<Tx> {

@@ -1,6 +1,6 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { sqsHandler, type Inbox } from '../../../src/client/drivers/exports.js'
-import type { ConsumerDatabase } from '../../support/consumer-database.js'
+import type { ConsumerDatabase } from '../../support/database/consumer-database.js'
 
 /** One library's consumer `stock`. Its pool has one connection, so that it recovers only if that is replaced or returned. */
 export interface ConsumerUnderTest<Tx> {

@@ -7,11 +7,11 @@ import { createDebeziumStore } from '../../../src/store/queue/debezium-store.js'
 import { requireDebeziumLog } from '../../../src/store/queue/configure-debezium.js'
 import { throughDataApi } from '../contracts/database-contract.js'
 import { topicContract } from '../contracts/debezium-topics.js'
-import { serveDataApi } from '../../support/data-api.js'
-import { startDebeziumRig } from '../../support/debezium-rig.js'
-import { install, migrationContext } from '../../support/migrator-rig.js'
-import { MYSQL_FOR_DEBEZIUM } from '../../support/kafka-connect.js'
-import { delivered, ids } from '../../support/queue-rig.js'
+import { serveDataApi } from '../../support/database/data-api.js'
+import { startDebeziumRig } from '../../support/database/debezium-rig.js'
+import { install, migrationContext } from '../../support/database/migrator-rig.js'
+import { MYSQL_FOR_DEBEZIUM } from '../../support/destinations/kafka-connect.js'
+import { delivered, ids } from '../../support/database/queue-rig.js'
 
 // The server of the project `mysql` has neither a binary log nor the Performance Schema.
 const server = await startMysql({ settings: [...MYSQL_FOR_DEBEZIUM, '--binlog-ignore-db=other', '--binlog-ignore-db=ignored'] })

@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { mysqlRoutines } from '../../../src/store/shared/generated.js'
 import { drain, sqlStateOf } from '../races/sessions.js'
-import { emptyOutbox, unrelatedEvents, writeEvents } from '../../support/mysql-writers.js'
-import { startQueueRig } from '../../support/queue-rig.js'
+import { emptyOutbox, unrelatedEvents, writeEvents } from '../../support/database/mysql-writers.js'
+import { startQueueRig } from '../../support/database/queue-rig.js'
 
 const rig = await startQueueRig('cleanup')
 await rig.reset(['a'], [{ eventType: '*', to: 'a' }])

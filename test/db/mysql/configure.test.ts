@@ -1,6 +1,6 @@
 import { expect, inject, it } from 'vitest'
-import { startDebeziumRig } from '../../support/debezium-rig.js'
-import { ids } from '../../support/queue-rig.js'
+import { startDebeziumRig } from '../../support/database/debezium-rig.js'
+import { ids } from '../../support/database/queue-rig.js'
 
 const url = new URL(inject('mysqlUrl'))
 url.pathname = 'mysql'

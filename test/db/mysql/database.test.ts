@@ -2,8 +2,8 @@ import { inspect } from 'node:util'
 import { expect, inject, test } from 'vitest'
 import { awkwardTexts, describeDatabase, directly, throughDataApi } from '../contracts/database-contract.js'
 import { describeDirectConnections } from '../contracts/direct-contract.js'
-import { changeUrl, errorOf, openForTest, run } from '../../support/direct.js'
-import { startMysqlDataApi } from '../../support/mysql.js'
+import { changeUrl, errorOf, openForTest, run } from '../../support/database/direct.js'
+import { startMysqlDataApi } from '../../support/database/mysql.js'
 
 const api = await startMysqlDataApi()
 const url = changeUrl(inject('mysqlUrl'), { pathname: api.database })

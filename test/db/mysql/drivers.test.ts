@@ -4,7 +4,7 @@ import { createPool, type Pool } from 'mysql2'
 import type { Connection } from 'mysql2/promise'
 import { afterAll } from 'vitest'
 import * as onMysql2 from '../../../src/client/drivers/mysql2.js'
-import { startMysqlServiceDatabase } from '../../support/mysql.js'
+import { startMysqlServiceDatabase } from '../../support/database/mysql.js'
 import { describeDriver, type DriverUnderTest } from '../contracts/driver-contract.js'
 import {
   dataApiDriver,

@@ -1,8 +1,8 @@
 import { beforeEach, expect, inject, test } from 'vitest'
 import { runCli } from '../../../src/cli/main.js'
 import { findEventId } from '../../../src/operations/input/event-ids.js'
-import { fakeTerminal } from '../../support/fake-terminal.js'
-import { mysqlQueueRig } from '../../support/queue-rig.js'
+import { fakeTerminal } from '../../support/commands/fake-terminal.js'
+import { mysqlQueueRig } from '../../support/database/queue-rig.js'
 
 const rig = mysqlQueueRig(inject('mysqlUrl'))
 beforeEach(() => rig.clear(['a'], [{ eventType: '*', to: 'a' }]))

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { routine } from '../../../src/store/mysql/sql-name.js'
-import { delivered, ids, startQueueRig, type Session } from '../../support/queue-rig.js'
+import { delivered, ids, startQueueRig, type Session } from '../../support/database/queue-rig.js'
 
 // While an old snapshot keeps dead index records, searches start at floors. All sessions here have a clock that stands still,
 // so a floor expires only when a test says so.

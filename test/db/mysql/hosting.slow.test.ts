@@ -1,3 +1,3 @@
-import { describeHosting } from '../../support/hosting-suite.js'
+import { describeHosting } from '../../support/commands/hosting-suite.js'
 
 await describeHosting('mysql')

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { sqlStateOf, waitsForLock } from '../races/sessions.js'
-import { emptyOutbox, unrelatedEvents, writeEvents } from '../../support/mysql-writers.js'
-import { startQueueRig } from '../../support/queue-rig.js'
+import { emptyOutbox, unrelatedEvents, writeEvents } from '../../support/database/mysql-writers.js'
+import { startQueueRig } from '../../support/database/queue-rig.js'
 
 const rig = await startQueueRig('idempotency')
 await rig.reset(['a'], [{ eventType: '*', to: 'a' }])

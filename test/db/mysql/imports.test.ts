@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { sqlStateOf } from '../races/sessions.js'
-import { emptyOutbox, writeEvents } from '../../support/mysql-writers.js'
-import { startQueueRig } from '../../support/queue-rig.js'
+import { emptyOutbox, writeEvents } from '../../support/database/mysql-writers.js'
+import { startQueueRig } from '../../support/database/queue-rig.js'
 
 const rig = await startQueueRig('imports')
 await rig.reset(['a'], [{ eventType: '*', to: 'a' }])

@@ -1,7 +1,7 @@
 import { afterAll } from 'vitest'
 import { createDataApiDatabase, createRdsDataClient } from '../../../src/client/drivers/data-api.js'
 import { describeInbox, INBOX_SCHEMA } from '../contracts/inbox-contract.js'
-import { startMysqlDataApi } from '../../support/mysql.js'
+import { startMysqlDataApi } from '../../support/database/mysql.js'
 
 const api = await startMysqlDataApi([INBOX_SCHEMA])
 const { database, resourceArn } = api

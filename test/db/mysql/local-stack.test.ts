@@ -6,10 +6,10 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { stackEnvironment } from '../../../src/local/setup/environment.js'
 import { findMysqld } from '../../../src/local/mysql/mysqld.js'
 import type { LocalStackDescription, LocalState } from '../../../src/local/stack.js'
-import { backlogOf, outboxClients } from '../../support/outbox-clients.js'
-import { discardLocalProcesses, startLocalProcess } from '../../support/local-process.js'
-import { runOutbox } from '../../support/outbox-command.js'
-import { descendantsOf, stillAlive } from '../../support/leftovers.js'
+import { backlogOf, outboxClients } from '../../support/local-stack/outbox-clients.js'
+import { discardLocalProcesses, startLocalProcess } from '../../support/local-stack/local-process.js'
+import { runOutbox } from '../../support/commands/outbox-command.js'
+import { descendantsOf, stillAlive } from '../../support/commands/leftovers.js'
 
 const hasMysqld = await findMysqld().then(
   () => true,

@@ -13,9 +13,9 @@ import { inspectSchema } from '../../../src/store/migrate/inspect.js'
 import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
 import { readFunctions, readInboxMigrations, readMigrations } from '../../../src/store/schema-files.js'
 import { cannotInstall } from '../../../src/store/mysql/privileges.js'
-import { migrationContext } from '../../support/migrator-rig.js'
-import { mysqlConnection } from '../../support/mysql-connection.js'
-import { startMysqlDataApi } from '../../support/mysql.js'
+import { migrationContext } from '../../support/database/migrator-rig.js'
+import { mysqlConnection } from '../../support/database/mysql-connection.js'
+import { startMysqlDataApi } from '../../support/database/mysql.js'
 
 const schemas = Array.from({ length: 3 }, () => `migrated_${randomUUID().slice(0, 8)}`)
 const [cut, shared, altered] = schemas as [string, string, string]

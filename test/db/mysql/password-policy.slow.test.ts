@@ -6,7 +6,7 @@ import type { DatabaseHandle } from '../../../src/db/shared/handle.js'
 import { type LocalStack, startLocalStack } from '../../../src/local/stack.js'
 import { loginSecretArn } from '../../../src/local/setup/database.js'
 import type { Login } from '../../../src/secrets/login.js'
-import { sdkOptions } from '../../support/local-services.js'
+import { sdkOptions } from '../../support/local-stack/local-services.js'
 
 /** CloudFormation generates passwords of this form. */
 const generated = 'aB3'.repeat(13) + 'x'

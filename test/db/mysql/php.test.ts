@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { migrate } from '../../../src/store/migrate/migrator.js'
-import { startMysqlDataApi } from '../../support/mysql.js'
+import { startMysqlDataApi } from '../../support/database/mysql.js'
 
 const hasPhp = spawnSync('php', ['--version']).status === 0
 const examples = { pdo: 'examples/php/place-order.php', laravel: 'examples/laravel/PlaceOrder.php' } as const

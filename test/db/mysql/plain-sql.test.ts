@@ -3,7 +3,7 @@ import { afterAll, beforeEach, expect, it } from 'vitest'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'
-import { startMysqlDataApi } from '../../support/mysql.js'
+import { startMysqlDataApi } from '../../support/database/mysql.js'
 
 // What docs/guide and docs/reference/writing.md say of services that write plain SQL, as a user with the role outbox_writer.
 const schema = `plain_${randomUUID().slice(0, 8)}`

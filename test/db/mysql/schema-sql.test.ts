@@ -4,7 +4,7 @@ import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { migrate } from '../../../src/store/migrate/migrator.js'
 import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
-import { startMysqlDataApi } from '../../support/mysql.js'
+import { startMysqlDataApi } from '../../support/database/mysql.js'
 
 const schema = `printed_${randomUUID().slice(0, 8)}`
 const api = await startMysqlDataApi([schema])

@@ -2,8 +2,8 @@ import { randomUUID } from 'node:crypto'
 import { afterAll, expect, inject, it, onTestFinished } from 'vitest'
 import { openOutbox } from '../../../src/runtime/outbox.js'
 import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
-import { install, migrationContext } from '../../support/migrator-rig.js'
-import { mysqlConnection } from '../../support/mysql-connection.js'
+import { install, migrationContext } from '../../support/database/migrator-rig.js'
+import { mysqlConnection } from '../../support/database/mysql-connection.js'
 import { released } from '../../upgrade/support/released.js'
 
 const server = mysqlConnection(inject('mysqlUrl'))

@@ -13,9 +13,9 @@ import { migrate } from '../../../src/store/migrate/migrator.js'
 import { addColumnChecksIfEmpty, offerColumnChecks } from '../../../src/store/mysql/column-checks.js'
 import { createOutboxStore } from '../../../src/store/queue/outbox-store.js'
 import { claimRequest } from '../contracts/store-contract.js'
-import { emptyOutbox, writeEvents } from '../../support/mysql-writers.js'
-import { startMysqlDataApi } from '../../support/mysql.js'
-import { startQueueRig } from '../../support/queue-rig.js'
+import { emptyOutbox, writeEvents } from '../../support/database/mysql-writers.js'
+import { startMysqlDataApi } from '../../support/database/mysql.js'
+import { startQueueRig } from '../../support/database/queue-rig.js'
 
 const api = await startMysqlDataApi(['configured'])
 const rig = await startQueueRig('settings')

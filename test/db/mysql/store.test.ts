@@ -10,7 +10,7 @@ import { createOutboxStore } from '../../../src/store/queue/outbox-store.js'
 import type { NewEventRow } from '../../../src/store/shared/writing-port.js'
 import { writingOn } from '../../../src/store/writing.js'
 import { claimRequest, describeOutboxStore, newEvent } from '../contracts/store-contract.js'
-import { startMysqlDataApi } from '../../support/mysql.js'
+import { startMysqlDataApi } from '../../support/database/mysql.js'
 
 const schema = `billing_${randomUUID().slice(0, 8)}`
 const api = await startMysqlDataApi([schema])

@@ -1,7 +1,7 @@
 import { createConnection, type Connection } from 'mysql2/promise'
 import { afterAll, beforeEach, expect, test, vi } from 'vitest'
 import { createOutbox } from '../../../src/client/drivers/mysql2.js'
-import { startMysqlServiceDatabase } from '../../support/mysql.js'
+import { startMysqlServiceDatabase } from '../../support/database/mysql.js'
 
 // The driver for mysql2 reuses the status of the previous response, and must notice every way in which a transaction ends.
 

@@ -3,8 +3,8 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { buildRelease } from '../../rigs/releases/build-release.js'
 import { drain, sqlStateOf, waitsForLock } from '../races/sessions.js'
-import { writeEvents } from '../../support/mysql-writers.js'
-import { ids, startQueueRig } from '../../support/queue-rig.js'
+import { writeEvents } from '../../support/database/mysql-writers.js'
+import { ids, startQueueRig } from '../../support/database/queue-rig.js'
 
 const statementsOf = (root: string, file: string): string[] =>
   readFileSync(join(root, 'src/store/mysql', file), 'utf8').split(/^\/\/$/m)

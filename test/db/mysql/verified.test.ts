@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { usingDatabase } from '../../../src/db/open-database.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { verifyDatabase } from '../../../src/operations/verify/verify-database.js'
-import { startMysqlDataApi } from '../../support/mysql.js'
+import { startMysqlDataApi } from '../../support/database/mysql.js'
 
 const api = await startMysqlDataApi()
 

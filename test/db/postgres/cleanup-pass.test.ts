@@ -3,9 +3,9 @@ import { beforeEach, describe, expect, it } from 'vitest'
 import { cleanupPass, type CleanupPassOptions } from '../../../src/core/relay/cleanup-pass.js'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
-import { RecordingTelemetry } from '../../support/recording-telemetry.js'
-import { relayRig } from '../../support/relay.js'
-import { fault, perEntry, ScriptedPublisher } from '../../support/scripted-publisher.js'
+import { RecordingTelemetry } from '../../support/telemetry/recording-telemetry.js'
+import { relayRig } from '../../support/relay/relay.js'
+import { fault, perEntry, ScriptedPublisher } from '../../support/relay/scripted-publisher.js'
 
 // Promise 13: cleanup deletes what is through everywhere and past retention, in small steps, and never anything else.
 

@@ -2,8 +2,8 @@ import { RDSDataClient, ExecuteStatementCommand, ExecuteSqlCommand } from '@aws-
 import { afterAll, describe, expect, it } from 'vitest'
 import { createDataApi } from '../../../src/local/data-api/data-api.js'
 import { startPostgres } from '../../../src/local/postgres/server.js'
-import { startTestDataApi } from '../../support/data-api.js'
-import { dataApiClient, failure } from '../../support/data-api-client.js'
+import { startTestDataApi } from '../../support/database/data-api.js'
+import { dataApiClient, failure } from '../../support/database/data-api-client.js'
 
 const api = await startTestDataApi()
 const { execute, value, begin } = dataApiClient(api)

@@ -1,9 +1,9 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { DATA_API_LIMITS } from '../../../src/local/data-api/shared/limits.js'
-import { startTestDataApi } from '../../support/data-api.js'
-import { dataApiClient, failure, parameter } from '../../support/data-api-client.js'
-import { holdTimers } from '../../support/held-timers.js'
-import { sleepingSessions } from '../../support/postgres.js'
+import { startTestDataApi } from '../../support/database/data-api.js'
+import { dataApiClient, failure, parameter } from '../../support/database/data-api-client.js'
+import { holdTimers } from '../../support/relay/held-timers.js'
+import { sleepingSessions } from '../../support/database/postgres.js'
 
 const MIB = 1_048_576
 const api = await startTestDataApi()

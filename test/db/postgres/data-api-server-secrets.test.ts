@@ -5,7 +5,7 @@ import { startEndpoint, type Endpoint } from '../../../src/local/endpoint/endpoi
 import { startPostgres } from '../../../src/local/postgres/server.js'
 import { createRemoteSecrets } from '../../../src/local/secrets/remote.js'
 import { createSecretsManager } from '../../../src/local/secrets/secrets-manager.js'
-import { freshDatabase } from '../../support/postgres.js'
+import { freshDatabase } from '../../support/database/postgres.js'
 
 const resourceArn = 'arn:aws:rds:eu-central-1:111122223333:cluster:orders'
 const secrets = createSecretsManager({ rotate: () => Promise.resolve(), log: () => undefined })

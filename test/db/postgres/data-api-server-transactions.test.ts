@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { startTestDataApi } from '../../support/data-api.js'
-import { dataApiClient, failure, parameter } from '../../support/data-api-client.js'
-import { holdTimers } from '../../support/held-timers.js'
+import { startTestDataApi } from '../../support/database/data-api.js'
+import { dataApiClient, failure, parameter } from '../../support/database/data-api-client.js'
+import { holdTimers } from '../../support/relay/held-timers.js'
 
 const api = await startTestDataApi()
 const { execute, value, batch, begin, commit, rollback } = dataApiClient(api)

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { Field } from '@aws-sdk/client-rds-data'
-import { startTestDataApi } from '../../support/data-api.js'
-import { dataApiClient, failure, parameter } from '../../support/data-api-client.js'
+import { startTestDataApi } from '../../support/database/data-api.js'
+import { dataApiClient, failure, parameter } from '../../support/database/data-api-client.js'
 
 const api = await startTestDataApi()
 const { execute, value, batch } = dataApiClient(api)

@@ -13,9 +13,9 @@ import { diagnoseSchema, type SchemaDiagnosis } from '../../../src/operations/di
 import { readMeta } from '../../../src/store/queries/meta.js'
 import type { MigrationContext } from '../../../src/store/schema/port.js'
 import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
-import { serveDataApi, type ServedDataApi } from '../../support/data-api.js'
-import { add, connect, count, type Session } from '../../support/outbox-sql.js'
-import { retryAfter, delivered, ids, queueCalls } from '../../support/queue-rig.js'
+import { serveDataApi, type ServedDataApi } from '../../support/database/data-api.js'
+import { add, connect, count, type Session } from '../../support/database/outbox-sql.js'
+import { retryAfter, delivered, ids, queueCalls } from '../../support/database/queue-rig.js'
 import { format1, format2 } from '../../upgrade/format1-rig.js'
 import type { SqlDatabase } from '../../../src/core/ports/index.js'
 

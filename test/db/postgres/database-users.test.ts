@@ -12,7 +12,7 @@ import { createSecretsManager } from '../../../src/local/secrets/secrets-manager
 import { newPassword } from '../../../src/secrets/login.js'
 import { checkUser, makeUsers } from '../../../src/store/migrate/users.js'
 import { migrate } from '../../../src/store/migrate/migrator.js'
-import { sdkOptions } from '../../support/local-services.js'
+import { sdkOptions } from '../../support/local-stack/local-services.js'
 
 const resourceArn = 'arn:aws:rds:us-east-1:000000000000:cluster:test'
 const secrets = createSecretsManager({ rotate: () => Promise.resolve(), log: () => undefined })

@@ -3,9 +3,9 @@ import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-
 import { readMetrics } from '../../../src/operations/diagnostics/metrics.js'
 import { checkDeliveries } from '../../../src/operations/format/checks.js'
 import { createMonitor } from '../../../src/runtime/monitor.js'
-import { startDebeziumRig } from '../../support/debezium-rig.js'
-import { freshDatabase } from '../../support/postgres.js'
-import { RecordingTelemetry } from '../../support/recording-telemetry.js'
+import { startDebeziumRig } from '../../support/database/debezium-rig.js'
+import { freshDatabase } from '../../support/database/postgres.js'
+import { RecordingTelemetry } from '../../support/telemetry/recording-telemetry.js'
 import { handOverContract } from '../contracts/debezium-contract.js'
 import { topicContract } from '../contracts/debezium-topics.js'
 

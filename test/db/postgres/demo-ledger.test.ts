@@ -3,7 +3,7 @@ import { brokenPromises, ledgerText, readLedger } from '../../../src/local/demo/
 import { createShop } from '../../../src/local/demo/shop.js'
 import { openPostgres } from '../../../src/local/postgres/client.js'
 import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
-import { freshDatabase } from '../../support/postgres.js'
+import { freshDatabase } from '../../support/database/postgres.js'
 
 const fresh = await freshDatabase('demo')
 const database = await openPostgres(() => fresh.url(), fresh.name)

@@ -11,7 +11,7 @@ import { afterAll, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest
 import { createDataApiDatabase } from '../../../src/client/drivers/data-api.js'
 import * as onPg from '../../../src/client/drivers/pg.js'
 import * as onSql from '../../../src/client/drivers/sql.js'
-import { installInbox, startServiceDatabase } from '../../support/service-database.js'
+import { installInbox, startServiceDatabase } from '../../support/database/service-database.js'
 import { describeDriver, type DriverUnderTest } from '../contracts/driver-contract.js'
 import {
   dataApiDriver,

@@ -1,7 +1,14 @@
 import { randomUUID } from 'node:crypto'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { eventually } from '../../support/outbox-sql.js'
-import { retryAfter, delivered, ids, startQueueRig, type ClaimOptions, type QueueCalls } from '../../support/queue-rig.js'
+import { eventually } from '../../support/database/outbox-sql.js'
+import {
+  retryAfter,
+  delivered,
+  ids,
+  startQueueRig,
+  type ClaimOptions,
+  type QueueCalls,
+} from '../../support/database/queue-rig.js'
 
 // Every test runs under a held snapshot, with floors. No test waits for them to expire: `setFloorsAge` decides when they do.
 

@@ -1,5 +1,5 @@
 import { afterEach, expect, test } from 'vitest'
-import { add, emptyOutbox, outboxDatabase, pagesOf } from '../../support/outbox-sql.js'
+import { add, emptyOutbox, outboxDatabase, pagesOf } from '../../support/database/outbox-sql.js'
 
 // MySQL counts neither pages nor the dead rows that a statement steps over, so these tests run only on PostgreSQL.
 

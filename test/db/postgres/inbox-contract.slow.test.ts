@@ -1,5 +1,5 @@
 import { createDataApiDatabase } from '../../../src/client/drivers/data-api.js'
-import { startServiceDatabase } from '../../support/service-database.js'
+import { startServiceDatabase } from '../../support/database/service-database.js'
 import { describeInbox } from '../contracts/inbox-contract.js'
 
 const { server, client, resourceArn } = await startServiceDatabase()

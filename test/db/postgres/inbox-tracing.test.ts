@@ -11,8 +11,8 @@ import {
   sqsRecordHandler,
 } from '../../../src/client/drivers/pg.js'
 import { inboxSql } from '../../../src/store/migrate/schema-sql.js'
-import { freshDatabase } from '../../support/postgres.js'
-import { registerSdk, SPAN_ID, textOf, TRACE_ID, TRACEPARENT } from '../../support/tracing.js'
+import { freshDatabase } from '../../support/database/postgres.js'
+import { registerSdk, SPAN_ID, textOf, TRACE_ID, TRACEPARENT } from '../../support/telemetry/tracing.js'
 
 const database = await freshDatabase('inbox_tracing')
 await database.query(inboxSql({ schema: 'outbox' }))

@@ -7,8 +7,8 @@ import {
   type Inbox,
 } from '../../../src/client/drivers/data-api.js'
 import { inboxSql } from '../../../src/store/migrate/schema-sql.js'
-import { startServiceDatabase, type ServiceDatabase } from '../../support/service-database.js'
-import { TestClock } from '../../support/test-clock.js'
+import { startServiceDatabase, type ServiceDatabase } from '../../support/database/service-database.js'
+import { TestClock } from '../../support/relay/test-clock.js'
 
 let service: ServiceDatabase
 let database: DataApiDatabase

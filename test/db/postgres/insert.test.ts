@@ -1,6 +1,6 @@
 import { beforeEach, expect, test } from 'vitest'
-import { add, count, emptyOutbox, outboxDatabase, sqlStateOf } from '../../support/outbox-sql.js'
-import { queueCalls } from '../../support/queue-rig.js'
+import { add, count, emptyOutbox, outboxDatabase, sqlStateOf } from '../../support/database/outbox-sql.js'
+import { queueCalls } from '../../support/database/queue-rig.js'
 
 const database = await outboxDatabase('insert')
 const session = await database.open()

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
-import { add, count, emptyOutbox, outboxDatabase, pagesOf, sqlStateOf, type Session } from '../../support/outbox-sql.js'
+import { add, count, emptyOutbox, outboxDatabase, pagesOf, sqlStateOf, type Session } from '../../support/database/outbox-sql.js'
 
 // On PostgreSQL a key has an advisory lock, or a row in key_locks. key-locks.test.ts has what holds on both engines.
 

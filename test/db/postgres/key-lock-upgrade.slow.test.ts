@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { buildRelease } from '../../rigs/releases/build-release.js'
-import { add, emptyOutbox, outboxDatabase } from '../../support/outbox-sql.js'
+import { add, emptyOutbox, outboxDatabase } from '../../support/database/outbox-sql.js'
 
 const FUNCTIONS = 'src/store/postgres/functions'
 const database = await outboxDatabase('key_lock_upgrade')

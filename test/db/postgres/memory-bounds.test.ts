@@ -1,8 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { beforeEach, expect, it } from 'vitest'
 import type { OutboxStore } from '../../../src/core/ports/index.js'
-import { relayRig } from '../../support/relay.js'
-import { gate, ScriptedPublisher } from '../../support/scripted-publisher.js'
+import { relayRig } from '../../support/relay/relay.js'
+import { gate, ScriptedPublisher } from '../../support/relay/scripted-publisher.js'
 
 // Promise 12: settings bound what a relay holds, however much waits.
 

@@ -2,8 +2,8 @@ import { randomUUID } from 'node:crypto'
 import { beforeEach, describe, expect, it } from 'vitest'
 import type { Outcome } from '../../../src/core/model/outcome.js'
 import { DATA_API_LIMITS } from '../../../src/local/data-api/shared/limits.js'
-import { headersOf, payloadOf, type Alphabet } from '../../support/payloads.js'
-import { relayRig } from '../../support/relay.js'
+import { headersOf, payloadOf, type Alphabet } from '../../support/relay/payloads.js'
+import { relayRig } from '../../support/relay/relay.js'
 
 // Promise 11, with the Data API's own limits: 64 KB a row, 1 MiB an answer, 4 MiB a request.
 

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest'
-import { payloadOf } from '../../support/payloads.js'
-import { relayRig } from '../../support/relay.js'
-import { ScriptedPublisher } from '../../support/scripted-publisher.js'
+import { payloadOf } from '../../support/relay/payloads.js'
+import { relayRig } from '../../support/relay/relay.js'
+import { ScriptedPublisher } from '../../support/relay/scripted-publisher.js'
 
 // Promise 11, with a Data API that counts otherwise than we do: one event of 40,000 bytes fits into an answer, two do not.
 

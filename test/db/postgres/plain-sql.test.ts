@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import type pg from 'pg'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { count, outboxDatabase, sqlStateOf, type Session } from '../../support/outbox-sql.js'
+import { count, outboxDatabase, sqlStateOf, type Session } from '../../support/database/outbox-sql.js'
 
 /** The write that README begins with. */
 const minimalInsert = /^INSERT INTO outbox\.events .*$/m.exec(readFileSync('README.md', 'utf8'))![0]

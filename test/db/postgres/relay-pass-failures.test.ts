@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest'
 import type { OutboxStore } from '../../../src/core/ports/index.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
-import { relayRig } from '../../support/relay.js'
-import { acceptAll, fault, gate, perEntry, ScriptedPublisher } from '../../support/scripted-publisher.js'
+import { relayRig } from '../../support/relay/relay.js'
+import { acceptAll, fault, gate, perEntry, ScriptedPublisher } from '../../support/relay/scripted-publisher.js'
 
 // Promises 5, 9 and 10: what a relay does when destinations, the database or itself fail.
 

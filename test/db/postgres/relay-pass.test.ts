@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest'
 import type { OutboundEvent } from '../../../src/core/model/event.js'
 import type { OutboxStore } from '../../../src/core/ports/index.js'
-import { relayRig, steppedClock } from '../../support/relay.js'
-import { acceptAll, gate, perEntry, ScriptedPublisher } from '../../support/scripted-publisher.js'
+import { relayRig, steppedClock } from '../../support/relay/relay.js'
+import { acceptAll, gate, perEntry, ScriptedPublisher } from '../../support/relay/scripted-publisher.js'
 
 // Promises 1, 2, 3, 4 and 8: what a relay does when nothing goes wrong but an event.
 

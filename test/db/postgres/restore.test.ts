@@ -1,9 +1,9 @@
 import { afterAll, expect, test } from 'vitest'
 import { startPostgres } from '../../../src/local/postgres/server.js'
 import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
-import { outboxDatabase } from '../../support/outbox-sql.js'
-import { freshDatabase } from '../../support/postgres.js'
-import { retryAfter, delivered, failed, queueCalls, type QueueCalls } from '../../support/queue-rig.js'
+import { outboxDatabase } from '../../support/database/outbox-sql.js'
+import { freshDatabase } from '../../support/database/postgres.js'
+import { retryAfter, delivered, failed, queueCalls, type QueueCalls } from '../../support/database/queue-rig.js'
 
 // What a dump and its restore, a copy of the cluster or a promoted replica leave: the same rows in a server whose transaction
 // ids, log positions and sessions are others.

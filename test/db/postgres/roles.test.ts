@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { outboxDatabase } from '../../support/outbox-sql.js'
-import { delivered, queueCalls } from '../../support/queue-rig.js'
+import { outboxDatabase } from '../../support/database/outbox-sql.js'
+import { delivered, queueCalls } from '../../support/database/queue-rig.js'
 
 const database = await outboxDatabase('roles')
 

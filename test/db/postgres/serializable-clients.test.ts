@@ -2,7 +2,7 @@ import type pg from 'pg'
 import { expect, test } from 'vitest'
 import { createInbox, createOutbox } from '../../../src/client/drivers/pg.js'
 import { inboxSql } from '../../../src/store/migrate/schema-sql.js'
-import { startServiceDatabase } from '../../support/service-database.js'
+import { startServiceDatabase } from '../../support/database/service-database.js'
 
 const { db, database } = (await startServiceDatabase()).server
 const user = `service_${database}`

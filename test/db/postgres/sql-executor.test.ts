@@ -5,10 +5,10 @@ import type { SqlParameter, SqlStatement } from '../../../src/core/ports/index.j
 import { createRdsDataClient } from '../../../src/db/data-api/client.js'
 import { createDataApiDatabase, type DataApiDatabase } from '../../../src/db/data-api/database.js'
 import { DATA_API_LIMITS } from '../../../src/local/data-api/shared/limits.js'
-import { startTestDataApi, type TestDataApi } from '../../support/data-api.js'
-import { holdTimers } from '../../support/held-timers.js'
-import { sleepingSessions } from '../../support/postgres.js'
-import { TestClock } from '../../support/test-clock.js'
+import { startTestDataApi, type TestDataApi } from '../../support/database/data-api.js'
+import { holdTimers } from '../../support/relay/held-timers.js'
+import { sleepingSessions } from '../../support/database/postgres.js'
+import { TestClock } from '../../support/relay/test-clock.js'
 
 // These tests cover what is particular to the Data API. contracts/database-contract.ts has what every connection must do.
 

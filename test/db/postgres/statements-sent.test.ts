@@ -5,7 +5,7 @@ import { newPassword } from '../../../src/secrets/login.js'
 import { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'
 import { configure } from '../../../src/store/queue/configure.js'
 import { checkUser, makeUsers } from '../../../src/store/migrate/users.js'
-import { startTestDataApi } from '../../support/data-api.js'
+import { startTestDataApi } from '../../support/database/data-api.js'
 
 const api = await startTestDataApi()
 

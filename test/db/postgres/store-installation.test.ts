@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'
-import { delivered, migratorRig, schemaFiles } from '../../support/migrator-rig.js'
+import { delivered, migratorRig, schemaFiles } from '../../support/database/migrator-rig.js'
 
 const { api, database, databaseAs, emptySchema, installed, within, deliverOne } = await migratorRig()
 

@@ -5,8 +5,8 @@ import { schemaVersion } from '../../../src/store/shared/check-schema.js'
 import { relayVersion } from '../../../src/core/model/version.js'
 import { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'
 import { inboxSql, schemaSql } from '../../../src/store/migrate/schema-sql.js'
-import { delivered, migratorRig, schemaFiles } from '../../support/migrator-rig.js'
-import { TestClock } from '../../support/test-clock.js'
+import { delivered, migratorRig, schemaFiles } from '../../support/database/migrator-rig.js'
+import { TestClock } from '../../support/relay/test-clock.js'
 
 const { api, database, emptySchema, installed, within, describeSchema, deliverOne } = await migratorRig()
 

@@ -7,7 +7,7 @@ import { migrate } from '../../../src/store/migrate/migrator.js'
 import { configure } from '../../../src/store/queue/configure.js'
 import { eventsByIdempotencyKeyStatement, insertEventsStatement } from '../../../src/store/postgres/writing.js'
 import { createOutboxStore } from '../../../src/store/queue/outbox-store.js'
-import { startTestDataApi } from '../../support/data-api.js'
+import { startTestDataApi } from '../../support/database/data-api.js'
 import { claimRequest, describeOutboxStore, newEvent } from '../contracts/store-contract.js'
 
 const schema = 'billing'

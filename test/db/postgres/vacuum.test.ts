@@ -1,7 +1,7 @@
 import { afterAll, expect, it } from 'vitest'
 import { startPostgres } from '../../../src/local/postgres/server.js'
-import { eventually } from '../../support/outbox-sql.js'
-import { delivered, queueRig } from '../../support/queue-rig.js'
+import { eventually } from '../../support/database/outbox-sql.js'
+import { delivered, queueRig } from '../../support/database/queue-rig.js'
 
 // Promise 12: what went through the queue must not make it larger.
 

@@ -3,9 +3,9 @@ import { startPostgres } from '../../../src/local/postgres/server.js'
 import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
 import { readMetrics } from '../../../src/operations/diagnostics/metrics.js'
 import { checkDeliveries } from '../../../src/operations/format/checks.js'
-import { startDebeziumRig } from '../../support/debezium-rig.js'
-import { install, migrationContext } from '../../support/migrator-rig.js'
-import { ids } from '../../support/queue-rig.js'
+import { startDebeziumRig } from '../../support/database/debezium-rig.js'
+import { install, migrationContext } from '../../support/database/migrator-rig.js'
+import { ids } from '../../support/database/queue-rig.js'
 
 const server = await startPostgres({ settings: ['wal_level=replica'] })
 afterAll(() => server.stop())

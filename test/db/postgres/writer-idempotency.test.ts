@@ -2,7 +2,7 @@ import { BeginTransactionCommand, CommitTransactionCommand } from '@aws-sdk/clie
 import { afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { eventsByIdempotencyKeyStatement } from '../../../src/store/postgres/writing.js'
 import { createOutbox, type DataApiTransaction, type NewEvent } from '../../../src/client/drivers/data-api.js'
-import { startServiceDatabase, type ServiceDatabase } from '../../support/service-database.js'
+import { startServiceDatabase, type ServiceDatabase } from '../../support/database/service-database.js'
 
 let service: ServiceDatabase
 const outbox = createOutbox()

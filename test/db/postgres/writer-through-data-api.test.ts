@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { InvalidEventError } from '../../../src/core/model/errors.js'
 import { createOutbox, type NewEvent } from '../../../src/client/drivers/data-api.js'
-import { startServiceDatabase, type ServiceDatabase } from '../../support/service-database.js'
+import { startServiceDatabase, type ServiceDatabase } from '../../support/database/service-database.js'
 
 let service: ServiceDatabase
 const outbox = createOutbox()

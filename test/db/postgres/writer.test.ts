@@ -2,9 +2,9 @@ import { BeginTransactionCommand, CommitTransactionCommand, ExecuteStatementComm
 import { afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { createDataApiDatabase, createOutbox, type NewEvent } from '../../../src/client/drivers/data-api.js'
 import { DATA_API_LIMITS } from '../../../src/local/data-api/shared/limits.js'
-import { holdTimers } from '../../support/held-timers.js'
-import { startServiceDatabase, type ServiceDatabase } from '../../support/service-database.js'
-import { TestClock } from '../../support/test-clock.js'
+import { holdTimers } from '../../support/relay/held-timers.js'
+import { startServiceDatabase, type ServiceDatabase } from '../../support/database/service-database.js'
+import { TestClock } from '../../support/relay/test-clock.js'
 
 const idleTimers = holdTimers(DATA_API_LIMITS.transactionIdleMs)
 let service: ServiceDatabase

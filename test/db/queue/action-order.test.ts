@@ -4,8 +4,8 @@ import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import { cleanupPass } from '../../../src/core/relay/cleanup-pass.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { countQueued, previewAction } from '../../../src/store/queue/actions.js'
-import { retryAfter, delivered, failed, ids, startQueueRig, unsent } from '../../support/queue-rig.js'
-import { RecordingTelemetry } from '../../support/recording-telemetry.js'
+import { retryAfter, delivered, failed, ids, startQueueRig, unsent } from '../../support/database/queue-rig.js'
+import { RecordingTelemetry } from '../../support/telemetry/recording-telemetry.js'
 import { drain } from '../races/sessions.js'
 
 // Promises 3 and 14: an action keeps the order of a key, and an action in batches comes to an end.

@@ -2,8 +2,8 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import { measureBacklog } from '../../../src/core/relay/monitor-checks.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
-import { retryAfter, delivered, failed, startQueueRig, unsent } from '../../support/queue-rig.js'
-import { RecordingTelemetry } from '../../support/recording-telemetry.js'
+import { retryAfter, delivered, failed, startQueueRig, unsent } from '../../support/database/queue-rig.js'
+import { RecordingTelemetry } from '../../support/telemetry/recording-telemetry.js'
 
 // Promise 15: the age of the backlog, for each destination, counts from when its oldest event was due.
 

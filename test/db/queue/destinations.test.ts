@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from 'vitest'
-import { retryAfter, delivered, failed, ids, startQueueRig, unsent } from '../../support/queue-rig.js'
+import { retryAfter, delivered, failed, ids, startQueueRig, unsent } from '../../support/database/queue-rig.js'
 
 // Promises 1, 6 and 9: events without a way wait, and destinations do not get in each other's way.
 

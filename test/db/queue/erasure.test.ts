@@ -10,9 +10,9 @@ import type { Outcome } from '../../../src/core/model/outcome.js'
 import { searchAuditLog } from '../../../src/store/queries/audit-log.js'
 import { continueErasure, previewErasure } from '../../../src/store/queue/erasure.js'
 import { engines } from '../../../src/store/engine.js'
-import type { TestConnection } from '../../support/connection.js'
-import { freshDatabase } from '../../support/postgres.js'
-import { delivered, failed, ids, mysqlQueueRig, queueRig, retryAfter } from '../../support/queue-rig.js'
+import type { TestConnection } from '../../support/database/connection.js'
+import { freshDatabase } from '../../support/database/postgres.js'
+import { delivered, failed, ids, mysqlQueueRig, queueRig, retryAfter } from '../../support/database/queue-rig.js'
 
 const mysqlUrl = inject('mysqlUrl') as string | undefined
 const url = mysqlUrl ?? (await freshDatabase('erasure')).url()

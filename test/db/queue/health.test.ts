@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import type { ClaimedEvent } from '../../../src/core/model/event.js'
 import type { Outcome } from '../../../src/core/model/outcome.js'
 import type { Pause } from '../../../src/core/ports/index.js'
-import { retryAfter, delivered, failed, ids, startQueueRig, unsent } from '../../support/queue-rig.js'
+import { retryAfter, delivered, failed, ids, startQueueRig, unsent } from '../../support/database/queue-rig.js'
 
 // Promise 20: what claims and settlements do so that an acceptable event does not wait behind rejected ones.
 

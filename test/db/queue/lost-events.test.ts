@@ -8,7 +8,7 @@ import { queueLostEvents } from '../../../src/operations/actions/lost-events.js'
 import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
 import { readMetrics } from '../../../src/operations/diagnostics/metrics.js'
 import { checkDeliveries } from '../../../src/operations/format/checks.js'
-import { delivered, failed, startQueueRig } from '../../support/queue-rig.js'
+import { delivered, failed, startQueueRig } from '../../support/database/queue-rig.js'
 
 const rig = await startQueueRig('lost_events')
 await rig.reset(['queue'], [{ eventType: 'Made', to: 'queue' }])

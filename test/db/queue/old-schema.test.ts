@@ -7,9 +7,9 @@ import * as pgDriver from '../../../src/client/drivers/pg.js'
 import { handleCall } from '../../../src/console/handlers.js'
 import { usingDatabase } from '../../../src/db/open-database.js'
 import { schemaVersion } from '../../../src/store/shared/check-schema.js'
-import { fakeTerminal } from '../../support/fake-terminal.js'
-import { freshDatabase } from '../../support/postgres.js'
-import { mysqlQueueRig, queueRig } from '../../support/queue-rig.js'
+import { fakeTerminal } from '../../support/commands/fake-terminal.js'
+import { freshDatabase } from '../../support/database/postgres.js'
+import { mysqlQueueRig, queueRig } from '../../support/database/queue-rig.js'
 
 const mysqlUrl = inject('mysqlUrl') as string | undefined
 const url = mysqlUrl ?? (await freshDatabase('old_schema')).url()

@@ -6,7 +6,7 @@ import { searchAuditLog, readAuditedEventIds } from '../../../src/store/queries/
 import { readOperatorPauses, setPaused } from '../../../src/store/queue/pause.js'
 import { openPayload, streamPayload } from '../../../src/store/queries/read-payload.js'
 import { readTraffic } from '../../../src/store/queries/traffic.js'
-import { retryAfter, delivered, failed, ids, startQueueRig } from '../../support/queue-rig.js'
+import { retryAfter, delivered, failed, ids, startQueueRig } from '../../support/database/queue-rig.js'
 
 const rig = await startQueueRig('operator_actions')
 const { write, claim, settle, act, query, executor, dialect, store } = rig

@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from 'vitest'
 import type { SqlDatabase } from '../../../src/core/ports/index.js'
 import { queueLostEvents } from '../../../src/operations/actions/lost-events.js'
-import { retryAfter, delivered, failed, ids, startQueueRig, unsent } from '../../support/queue-rig.js'
+import { retryAfter, delivered, failed, ids, startQueueRig, unsent } from '../../support/database/queue-rig.js'
 
 // Promises 3 and 7: the order of a key at each destination, and what interrupts it.
 

@@ -6,7 +6,7 @@ import { readGroups } from '../../../src/store/queries/queued-groups.js'
 import { throughputOf } from '../../../src/operations/diagnostics/throughput.js'
 import { readPaces } from '../../../src/store/queries/destinations.js'
 import { readTraffic } from '../../../src/store/queries/traffic.js'
-import { retryAfter, delivered, failed, startQueueRig, unsent } from '../../support/queue-rig.js'
+import { retryAfter, delivered, failed, startQueueRig, unsent } from '../../support/database/queue-rig.js'
 
 // What people see of many events at once, and what an act of theirs would do, and did.
 

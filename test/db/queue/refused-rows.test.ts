@@ -14,9 +14,9 @@ import { readMetrics } from '../../../src/operations/diagnostics/metrics.js'
 import { createMonitor } from '../../../src/runtime/monitor.js'
 import { listRefusedRows } from '../../../src/store/queries/refused-rows.js'
 import { createOutboxStore } from '../../../src/store/queue/outbox-store.js'
-import { fakeTerminal } from '../../support/fake-terminal.js'
-import { freshDatabase } from '../../support/postgres.js'
-import { mysqlQueueRig, queueRig } from '../../support/queue-rig.js'
+import { fakeTerminal } from '../../support/commands/fake-terminal.js'
+import { freshDatabase } from '../../support/database/postgres.js'
+import { mysqlQueueRig, queueRig } from '../../support/database/queue-rig.js'
 
 const mysqlUrl = inject('mysqlUrl') as string | undefined
 const ownerUrl = mysqlUrl ?? (await freshDatabase('refused_rows')).url()

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { startQueueRig } from '../../support/queue-rig.js'
+import { startQueueRig } from '../../support/database/queue-rig.js'
 
 const rig = await startQueueRig('removal')
 

@@ -11,9 +11,9 @@ import { readTraffic } from '../../../src/store/queries/traffic.js'
 import { applyAction, countQueued, previewAction, readActionProgress } from '../../../src/store/queue/actions.js'
 import { configure } from '../../../src/store/queue/configure.js'
 import { createOutboxStore } from '../../../src/store/queue/outbox-store.js'
-import { startTestDataApi } from '../../support/data-api.js'
-import { startMysqlDataApi } from '../../support/mysql.js'
-import { mysqlQueueRig, queueRig } from '../../support/queue-rig.js'
+import { startTestDataApi } from '../../support/database/data-api.js'
+import { startMysqlDataApi } from '../../support/database/mysql.js'
+import { mysqlQueueRig, queueRig } from '../../support/database/queue-rig.js'
 
 const mysqlUrl = inject('mysqlUrl') as string | undefined
 const api = mysqlUrl === undefined ? await startTestDataApi() : await startMysqlDataApi()

@@ -3,7 +3,7 @@ import { reportedHorizonAge } from '../../../src/core/model/horizon.js'
 import type { SlotRequest, SqlDatabase } from '../../../src/core/ports/index.js'
 import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
 import { checkDeliveries } from '../../../src/operations/format/checks.js'
-import { startQueueRig } from '../../support/queue-rig.js'
+import { startQueueRig } from '../../support/database/queue-rig.js'
 
 const rig = await startQueueRig('scaling')
 await rig.reset(['queue'], [{ eventType: '*', to: 'queue' }])

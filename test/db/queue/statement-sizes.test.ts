@@ -10,9 +10,9 @@ import { wakeUnroutedAhead } from '../../../src/store/queue/configure.js'
 import { readSqlSources } from '../../../src/store/schema-files.js'
 import type { ActionFilter } from '../../../src/store/shared/engine-port.js'
 import { mysqlRoutines } from '../../../src/store/shared/generated.js'
-import { startTestDataApi } from '../../support/data-api.js'
-import { startMysqlDataApi } from '../../support/mysql.js'
-import { delivered, failed, ids, mysqlQueueRig, queueRig, unsent } from '../../support/queue-rig.js'
+import { startTestDataApi } from '../../support/database/data-api.js'
+import { startMysqlDataApi } from '../../support/database/mysql.js'
+import { delivered, failed, ids, mysqlQueueRig, queueRig, unsent } from '../../support/database/queue-rig.js'
 
 const mysqlUrl = inject('mysqlUrl') as string | undefined
 const api = mysqlUrl === undefined ? await startTestDataApi() : await startMysqlDataApi()

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { beforeEach, expect, test } from 'vitest'
 import { seededRandom } from '../../../src/local/faults/faults.js'
-import { startQueueRig, type Session } from '../../support/queue-rig.js'
+import { startQueueRig, type Session } from '../../support/database/queue-rig.js'
 import { drain, sqlStateOf } from './sessions.js'
 
 const seed = Number(process.env['OUTBOX_SEED'] ?? Date.now() % 1_000_000)

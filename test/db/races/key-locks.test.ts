@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { collidingKeys, unrelatedEvents, writeEvents } from '../../support/mysql-writers.js'
-import { ids, startQueueRig, type Session } from '../../support/queue-rig.js'
+import { collidingKeys, unrelatedEvents, writeEvents } from '../../support/database/mysql-writers.js'
+import { ids, startQueueRig, type Session } from '../../support/database/queue-rig.js'
 import { drain, sqlStateOf, waitsForLock } from './sessions.js'
 
 // Promises 3 and 18: writers wait for each other if they share a key, and only then.

@@ -3,7 +3,7 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import type { Outcome } from '../../../src/core/model/outcome.js'
 import { repairPage } from '../../../src/store/queries/doctor.js'
 import { setPaused } from '../../../src/store/queue/pause.js'
-import { retryAfter, delivered, failed, ids, startQueueRig, type Session } from '../../support/queue-rig.js'
+import { retryAfter, delivered, failed, ids, startQueueRig, type Session } from '../../support/database/queue-rig.js'
 import { drain, sqlStateOf, waitsForLock } from './sessions.js'
 
 const rig = await startQueueRig('operators')

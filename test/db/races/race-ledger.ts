@@ -1,5 +1,5 @@
 import { Arrivals, entryName, judgeLedger, type LedgerEntry } from '../../rigs/ledger/ledger.js'
-import type { QueueCalls } from '../../support/queue-rig.js'
+import type { QueueCalls } from '../../support/database/queue-rig.js'
 
 export const ROUTES = [
   { eventType: 'One', to: 'a' },

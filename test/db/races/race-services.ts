@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import type { ServiceConnection } from '../../support/connection.js'
+import type { ServiceConnection } from '../../support/database/connection.js'
 import { nextEventId } from '../../../src/client/writer/event-id.js'
 import type { EventType } from './race-ledger.js'
 import type { Race } from './race.js'

@@ -1,6 +1,6 @@
 import { expect, inject, onTestFinished, test } from 'vitest'
 import { startPostgres } from '../../../src/local/postgres/server.js'
-import { queueRig, startQueueRig } from '../../support/queue-rig.js'
+import { queueRig, startQueueRig } from '../../support/database/queue-rig.js'
 import { MIN_EVENTS, runRace } from './race.js'
 
 // This covers the promises 1, 2, 3, 4, 5 and 14.

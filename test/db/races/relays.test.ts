@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { retryAfter, delivered, failed, ids, startQueueRig, unsent } from '../../support/queue-rig.js'
+import { retryAfter, delivered, failed, ids, startQueueRig, unsent } from '../../support/database/queue-rig.js'
 import { drain, sqlStateOf, waitsForLock } from './sessions.js'
 
 // Forced interleavings: a session keeps its transaction open, so that two calls meet in a chosen order.

@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from 'vitest'
-import { ids, startQueueRig, type Session } from '../../support/queue-rig.js'
+import { ids, startQueueRig, type Session } from '../../support/database/queue-rig.js'
 import { drain, sqlStateOf, waitsForLock } from './sessions.js'
 
 const rig = await startQueueRig('services')

@@ -1,6 +1,6 @@
 import { expect } from 'vitest'
 import type { ClaimedEvent } from '../../../src/core/model/event.js'
-import { delivered, type QueueCalls, type Session } from '../../support/queue-rig.js'
+import { delivered, type QueueCalls, type Session } from '../../support/database/queue-rig.js'
 
 /** Claims and delivers until nothing is due; returns the events in that order. */
 export async function drain({ claim, settle }: QueueCalls, destination = 'a'): Promise<readonly ClaimedEvent[]> {

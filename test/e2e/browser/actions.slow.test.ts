@@ -1,7 +1,7 @@
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { copyWith, startBrowser } from '../../support/browser.js'
-import { startIncident, type Incident } from '../../support/incident.js'
+import { copyWith, startBrowser } from '../../support/console/browser.js'
+import { startIncident, type Incident } from '../../support/console/incident.js'
 
 let incident: Incident
 let browser: Browser

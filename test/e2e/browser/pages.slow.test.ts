@@ -2,8 +2,8 @@ import type { Browser, BrowserContextOptions, Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { startConsole } from '../../../src/console/server.js'
 import { withDataApi } from '../../../src/local/setup/database.js'
-import { accessibilityErrors, copyWith, startBrowser } from '../../support/browser.js'
-import { hostileKey, refusedOrder, startIncident, type Incident } from '../../support/incident.js'
+import { accessibilityErrors, copyWith, startBrowser } from '../../support/console/browser.js'
+import { hostileKey, refusedOrder, startIncident, type Incident } from '../../support/console/incident.js'
 
 let incident: Incident
 let browser: Browser

@@ -2,8 +2,8 @@ import { randomUUID } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import pg from 'pg'
 import { afterAll, describe, expect, it } from 'vitest'
-import { readQueue } from '../../support/queue-reader.js'
-import { startTestStack } from '../../support/test-stack.js'
+import { readQueue } from '../../support/destinations/queue-reader.js'
+import { startTestStack } from '../../support/local-stack/test-stack.js'
 
 // Promise 13: cleanup deletes what is through everywhere, and never anything else.
 

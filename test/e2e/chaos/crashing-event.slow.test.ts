@@ -6,8 +6,8 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 import pg from 'pg'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { startLocalStack, type LocalStack } from '../../../src/local/stack.js'
-import { outboxClients } from '../../support/outbox-clients.js'
-import { outOfOrder, readQueue } from '../../support/queue-reader.js'
+import { outboxClients } from '../../support/local-stack/outbox-clients.js'
+import { outOfOrder, readQueue } from '../../support/destinations/queue-reader.js'
 
 // Promise 9: when a relay dies, nothing waits but what it held, and no innocent event is blamed.
 

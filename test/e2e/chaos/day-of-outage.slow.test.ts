@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { relayRig } from '../../support/relay.js'
-import { acceptAll, fault, ScriptedPublisher } from '../../support/scripted-publisher.js'
+import { relayRig } from '../../support/relay/relay.js'
+import { acceptAll, fault, ScriptedPublisher } from '../../support/relay/scripted-publisher.js'
 
 // Promises 6 and 12. A day of outage with its clock compressed: pauses end after 60 ms in place of a minute, so 24 h of tries take 86 s. The reference run has
 // 200,000 events and 86 s: OUTBOX_OUTAGE_EVENTS=200000 OUTBOX_OUTAGE_SECONDS=86

@@ -1,7 +1,7 @@
 import pg from 'pg'
 import { describe, expect, it } from 'vitest'
-import { outOfOrder, readQueue, type Delivery } from '../../support/queue-reader.js'
-import { startTestStack } from '../../support/test-stack.js'
+import { outOfOrder, readQueue, type Delivery } from '../../support/destinations/queue-reader.js'
+import { startTestStack } from '../../support/local-stack/test-stack.js'
 
 // Promises 1, 3 and 4, with any number of relays.
 

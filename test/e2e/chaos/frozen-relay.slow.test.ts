@@ -1,8 +1,8 @@
 import { afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
 import { MetricSums } from '../../rigs/chaos/metrics.js'
 import type { FaultSetting } from '../../../src/local/stack.js'
-import { outOfOrder, readQueue, type Delivery } from '../../support/queue-reader.js'
-import { startTestStack } from '../../support/test-stack.js'
+import { outOfOrder, readQueue, type Delivery } from '../../support/destinations/queue-reader.js'
+import { startTestStack } from '../../support/local-stack/test-stack.js'
 
 // Promise 5: a relay that lost its lease changes nothing.
 

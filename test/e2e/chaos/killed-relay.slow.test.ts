@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import type { FaultSetting } from '../../../src/local/stack.js'
-import { outOfOrder, readQueue } from '../../support/queue-reader.js'
-import { startTestStack } from '../../support/test-stack.js'
+import { outOfOrder, readQueue } from '../../support/destinations/queue-reader.js'
+import { startTestStack } from '../../support/local-stack/test-stack.js'
 
 // Promises 1 and 3: nothing is lost with a relay, and nothing passes what it held.
 

@@ -17,7 +17,7 @@ import {
 } from '@aws-sdk/client-sqs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { startEndpoint } from '../../../src/local/endpoint/endpoint.js'
-import { bodies, received, sdkOptions, startTestServices, type TestServices } from '../../support/local-services.js'
+import { bodies, received, sdkOptions, startTestServices, type TestServices } from '../../support/local-stack/local-services.js'
 
 let services: TestServices
 beforeAll(async () => void (services = await startTestServices()))

@@ -11,7 +11,7 @@ import {
   type PutEventsRequestEntry,
 } from '@aws-sdk/client-eventbridge'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { bodies, startTestServices, type TestServices } from '../../support/local-services.js'
+import { bodies, startTestServices, type TestServices } from '../../support/local-stack/local-services.js'
 
 let services: TestServices
 let target: string

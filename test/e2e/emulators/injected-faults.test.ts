@@ -3,7 +3,7 @@ import { CreateTopicCommand, PublishBatchCommand, SubscribeCommand } from '@aws-
 import { SendMessageBatchCommand, SendMessageCommand } from '@aws-sdk/client-sqs'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import type { FaultSetting } from '../../../src/local/faults/rules.js'
-import { bodies, startTestServices, type TestServices } from '../../support/local-services.js'
+import { bodies, startTestServices, type TestServices } from '../../support/local-stack/local-services.js'
 
 /** The three services that take batches, as one: send three messages, get an answer for each. */
 interface Destination {

@@ -10,7 +10,7 @@ import {
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { startEndpoint, type Endpoint } from '../../../src/local/endpoint/endpoint.js'
 import { createSecretsManager, type RotationEvent } from '../../../src/local/secrets/secrets-manager.js'
-import { sdkOptions } from '../../support/local-services.js'
+import { sdkOptions } from '../../support/local-stack/local-services.js'
 
 let endpoint: Endpoint
 let client: SecretsManagerClient

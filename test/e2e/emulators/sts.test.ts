@@ -1,6 +1,6 @@
 import { GetCallerIdentityCommand, GetSessionTokenCommand, STSClient } from '@aws-sdk/client-sts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { sdkOptions, startTestServices, type TestServices } from '../../support/local-services.js'
+import { sdkOptions, startTestServices, type TestServices } from '../../support/local-stack/local-services.js'
 
 let services: TestServices
 let client: STSClient

@@ -6,7 +6,7 @@ import {
   startDestinationServices,
   type DestinationServices,
   type ProviderName,
-} from '../../support/destination-services.js'
+} from '../../support/destinations/destination-services.js'
 import { ids, kinds, named, prepareAll, publisherContract, sorted, type PublisherSubject } from './publisher-contract.js'
 
 /** A destination of its own with a publisher for it, and a look at what arrives there. */

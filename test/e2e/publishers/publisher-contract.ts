@@ -3,7 +3,7 @@ import type { MessageFormat, OutboundEvent } from '../../../src/core/model/event
 import type { Message, Publisher } from '../../../src/core/ports/index.js'
 import { Batch } from '../../../src/core/relay/batching.js'
 import { publishBisecting, type MessageAnswer } from '../../../src/core/relay/bisect.js'
-import { outboundEvent } from '../../support/outbound-event.js'
+import { outboundEvent } from '../../support/relay/outbound-event.js'
 
 /** One message as a consumer finds it. */
 export interface Arrival {

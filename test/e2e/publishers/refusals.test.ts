@@ -1,7 +1,11 @@
 import { PutEventsCommand, type PutEventsRequestEntry } from '@aws-sdk/client-eventbridge'
 import { SendMessageBatchCommand, type SendMessageBatchRequestEntry } from '@aws-sdk/client-sqs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { startDestinationServices, type DestinationServices, type ProviderName } from '../../support/destination-services.js'
+import {
+  startDestinationServices,
+  type DestinationServices,
+  type ProviderName,
+} from '../../support/destinations/destination-services.js'
 import { provider } from './aws-publisher-contract.js'
 
 /**

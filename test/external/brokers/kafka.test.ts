@@ -2,9 +2,9 @@ import { afterAll, afterEach, describe, expect, it, onTestFinished, vi } from 'v
 import { freePort } from '../../rigs/deploy-check/ministack.js'
 import { connect } from '../../../src/destinations/kafka/connect.js'
 import { publisherContract } from '../../e2e/publishers/publisher-contract.js'
-import { kafkaPublisher, publishEvents } from '../../support/open-publisher.js'
-import { startKafka } from '../../support/kafka.js'
-import { startTcpProxy } from '../../support/tcp-proxy.js'
+import { kafkaPublisher, publishEvents } from '../../support/destinations/open-publisher.js'
+import { startKafka } from '../../support/destinations/kafka.js'
+import { startTcpProxy } from '../../support/network/tcp-proxy.js'
 
 const port = await freePort()
 const proxy = await startTcpProxy(port)

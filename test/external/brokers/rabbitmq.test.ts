@@ -6,11 +6,11 @@ import { adviseOnError } from '../../../src/destinations/kinds.js'
 import { connect } from '../../../src/destinations/rabbitmq/connect.js'
 import type { RabbitmqDestination } from '../../../src/destinations/rabbitmq/kind.js'
 import { kinds, named, publisherContract } from '../../e2e/publishers/publisher-contract.js'
-import { createCertificateAuthority } from '../../support/certificate-authority.js'
-import { behindProxy, openPublisher, send, startRequest } from '../../support/open-publisher.js'
-import { outboundEvent } from '../../support/outbound-event.js'
-import { startRabbitmq } from '../../support/rabbitmq.js'
-import { startTcpProxy } from '../../support/tcp-proxy.js'
+import { createCertificateAuthority } from '../../support/network/certificate-authority.js'
+import { behindProxy, openPublisher, send, startRequest } from '../../support/destinations/open-publisher.js'
+import { outboundEvent } from '../../support/relay/outbound-event.js'
+import { startRabbitmq } from '../../support/destinations/rabbitmq.js'
+import { startTcpProxy } from '../../support/network/tcp-proxy.js'
 
 const MAX_MESSAGE_BYTES = 1_045_000
 const MAX_CHANNELS = 100

@@ -7,11 +7,11 @@ import { afterAll, afterEach, describe, expect, it, onTestFinished, vi } from 'v
 import { freePort } from '../../rigs/deploy-check/ministack.js'
 import type { Publisher } from '../../../src/core/ports/index.js'
 import type { KafkaDestination } from '../../../src/destinations/kafka/kind.js'
-import { createCertificateAuthority } from '../../support/certificate-authority.js'
-import { kafkaPublisher, publishEvents } from '../../support/open-publisher.js'
-import { fetchKafka, startKafka } from '../../support/kafka.js'
-import { runOutbox, startOutbox } from '../../support/outbox-command.js'
-import { freshDatabase } from '../../support/postgres.js'
+import { createCertificateAuthority } from '../../support/network/certificate-authority.js'
+import { kafkaPublisher, publishEvents } from '../../support/destinations/open-publisher.js'
+import { fetchKafka, startKafka } from '../../support/destinations/kafka.js'
+import { runOutbox, startOutbox } from '../../support/commands/outbox-command.js'
+import { freshDatabase } from '../../support/database/postgres.js'
 
 const SECURITY = 'org.apache.kafka.common.security'
 const PATIENT = { timeout: 90_000, interval: 500 }

@@ -1,8 +1,8 @@
 import type { DriverDatabase } from '../../db/contracts/driver-contract.js'
 import { mysql2RowOptions, pgRowOptions } from '../../db/contracts/driver-libraries.js'
-import type { ServedDataApi } from '../../support/data-api.js'
-import { startMysqlServiceDatabase, type MysqlServiceDatabase } from '../../support/mysql.js'
-import { installInbox, startServiceDatabase } from '../../support/service-database.js'
+import type { ServedDataApi } from '../../support/database/data-api.js'
+import { startMysqlServiceDatabase, type MysqlServiceDatabase } from '../../support/database/mysql.js'
+import { installInbox, startServiceDatabase } from '../../support/database/service-database.js'
 
 /** A service's database on one engine. */
 export interface Engine {

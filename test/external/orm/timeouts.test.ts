@@ -10,7 +10,7 @@ import { afterAll } from 'vitest'
 import * as onPrisma from '../../../src/client/drivers/prisma.js'
 import { createInbox } from '../../../src/client/drivers/sql.js'
 import { describeTimeout } from '../../db/contracts/timeout-contract.js'
-import { startConsumerDatabase } from '../../support/consumer-database.js'
+import { startConsumerDatabase } from '../../support/database/consumer-database.js'
 import { PrismaClient as MysqlClient } from './generated/mysql/client.js'
 import { PrismaClient } from './generated/postgres/client.js'
 

@@ -8,6 +8,6 @@ export default defineConfig({
     include: ['test/external/orm/*.test.ts'],
     testTimeout: 60_000,
     hookTimeout: 60_000,
-    globalSetup: ['test/support/global-setup.ts', 'test/support/mysql-setup.ts'],
+    globalSetup: ['test/support/setup/global-setup.ts', 'test/support/setup/mysql-setup.ts'],
   },
 })

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { LocalStack } from '../../../src/local/stack.js'
-import type { TcpProxy } from '../../support/tcp-proxy.js'
+import type { TcpProxy } from '../../support/network/tcp-proxy.js'
 import type { FaultPhase } from './faults.js'
 import type { Fleet } from './fleet.js'
 import type { Fault } from './schedule.js'

@@ -11,8 +11,8 @@ import { startMysql } from '../../../src/local/mysql/server.js'
 import { startPostgres } from '../../../src/local/postgres/server.js'
 import type { PlainSql } from '../../../src/local/server/contract.js'
 import type { EngineName } from '../../../src/store/shared/engine-name.js'
-import { fakeTerminal } from '../../support/fake-terminal.js'
-import { startProcessRig } from '../../support/relay-process.js'
+import { fakeTerminal } from '../../support/commands/fake-terminal.js'
+import { startProcessRig } from '../../support/commands/relay-process.js'
 import { Arrivals, judgeLedger } from '../ledger/ledger.js'
 
 const POLLED_ORDERS = 50

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import pg from 'pg'
 import { loadClient } from '../../../src/destinations/kafka/client.js'
 import { startLocalStack } from '../../../src/local/stack.js'
-import { startKafka } from '../../support/kafka.js'
+import { startKafka } from '../../support/destinations/kafka.js'
 import { withTools } from '../../../bench/support/run.js'
 
 /** Runs a consumer of the topic `orders` until `signal` aborts. */

@@ -13,7 +13,7 @@ import mysql from 'mysql2/promise'
 import pg from 'pg'
 import { startLocalStack } from '../../../src/local/stack.js'
 import type { EngineName } from '../../../src/store/shared/engine-name.js'
-import { sdkOptions } from '../../support/local-services.js'
+import { sdkOptions } from '../../support/local-stack/local-services.js'
 import { checkAdoption, type OwnTableExample } from './adoption.js'
 import { checkKafkaConsumer, type KafkaConsumer } from './kafka-consumer.js'
 

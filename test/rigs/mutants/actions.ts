@@ -94,7 +94,9 @@ export const mutantsOfActions: readonly Mutant[] = [
     file: 'src/cli/commands/action.ts',
     find: ' || report.isUnfinished',
     replace: '',
-    killers: [{ file: 'test/e2e/operators.test.ts', test: 'says that there is more while it has skipped an event in flight' }],
+    killers: [
+      { file: 'test/e2e/action-commands.test.ts', test: 'says that there is more while it has skipped an event in flight' },
+    ],
   },
   {
     name: 'recover-automatically-for-ever',
@@ -126,7 +128,7 @@ export const mutantsOfActions: readonly Mutant[] = [
     file: `${DIAGNOSTICS}/contrast.ts`,
     find: 'alike <= RARE_SHARE * accepted.length',
     replace: 'alike <= accepted.length',
-    killers: [{ file: 'test/db/queue/causes.test.ts', test: 'what sets rejected events apart' }],
+    killers: [{ file: 'test/db/queue/backlog-causes.test.ts', test: 'what sets rejected events apart' }],
   },
   {
     name: 'drain-by-the-average-write-rate',

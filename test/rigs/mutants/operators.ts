@@ -3,8 +3,8 @@ import { mysqlFunction, postgresFunction, type Mutant } from './mutant.js'
 const ACT = postgresFunction('act')
 const APPLY_ACTION = postgresFunction('apply_action')
 const CHOOSE = postgresFunction('choose')
-const PEOPLE = 'test/db/queue/people.test.ts'
-const OPERATORS = 'test/db/queue/operators.test.ts'
+const HISTORY = 'test/db/queue/event-history.test.ts'
+const EVENT_ACTIONS = 'test/db/queue/event-actions.test.ts'
 const ACTIONS = 'test/db/queue/operator-actions.test.ts'
 const CHANGE_DESTINATIONS = 'src/operations/install/change-destinations.ts'
 const CHANGES = 'test/db/queue/change-of-destinations.test.ts'
@@ -18,7 +18,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: CHOOSE,
     find: 'AND (p_action IS NULL OR l.until IS NULL)',
     replace: '',
-    killers: [{ file: OPERATORS, test: 'an action skips events in flight' }],
+    killers: [{ file: EVENT_ACTIONS, test: 'an action skips events in flight' }],
     mysql: {
       file: mysqlFunction('choose_again'),
       find: 'queued.seq MEMBER OF (lease.events)',
@@ -41,7 +41,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: postgresFunction('done_before'),
     find: 'SELECT a.events FROM audit',
     replace: 'SELECT 0 FROM audit',
-    killers: [{ file: OPERATORS, test: 'an action that is sent twice is applied once' }],
+    killers: [{ file: EVENT_ACTIONS, test: 'an action that is sent twice is applied once' }],
     mysql: { file: mysqlFunction('done_before'), find: 'MAX(entry.events)', replace: 'MAX(0)' },
   },
   {
@@ -50,7 +50,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: APPLY_ACTION,
     find: 'greatest(v_now, due_at), due_at,',
     replace: 'greatest(v_now, due_at), v_now,',
-    killers: [{ file: OPERATORS, test: 'a rerouted event keeps its position and its age' }],
+    killers: [{ file: EVENT_ACTIONS, test: 'a rerouted event keeps its position and its age' }],
     mysql: {
       file: mysqlFunction('apply_action'),
       find: 'GREATEST(v_now, queued.due_at),\n      queued.due_at,',
@@ -89,7 +89,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
       find: 'AND NOT EXISTS (SELECT FROM queue WHERE event_id = candidate OFFSET 0)',
       replace: '',
     },
-    killers: [{ file: OPERATORS, test: 'cleanup deletes only events that have left all their queues' }],
+    killers: [{ file: EVENT_ACTIONS, test: 'cleanup deletes only events that have left all their queues' }],
     mysql: { file: mysqlFunction('find_expired_events'), find: 'queued.event_id = receipt.event_id', replace: 'FALSE' },
   },
   {
@@ -98,7 +98,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: APPLY_ACTION,
     find: "WHEN 'redrive' THEN 'failed'",
     replace: '',
-    killers: [{ file: PEOPLE, test: 'keeps the earlier failure after a redrive' }],
+    killers: [{ file: HISTORY, test: 'keeps the earlier failure after a redrive' }],
     mysql: { file: mysqlFunction('apply_action'), find: "WHEN 'redrive' THEN 'failed'", replace: '' },
   },
   {
@@ -107,7 +107,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: postgresFunction('status'),
     find: "WHERE r.outcome IN ('delivered', 'discarded')",
     replace: "WHERE r.outcome <> 'rerouted'",
-    killers: [{ file: PEOPLE, test: 'keeps the earlier failure after a redrive' }],
+    killers: [{ file: HISTORY, test: 'keeps the earlier failure after a redrive' }],
     mysql: {
       file: mysqlFunction('status'),
       find: "WHERE receipt.outcome IN ('delivered', 'discarded')",
@@ -120,7 +120,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: 'src/store/shared/list-searches.ts',
     find: "orderingKey === undefined ? `e.created_at ${way}, e.id` : 's.seq'",
     replace: '`e.created_at ${way}, e.id`',
-    killers: [{ file: PEOPLE, test: 'is in delivery order for an ordering key' }],
+    killers: [{ file: HISTORY, test: 'is in delivery order for an ordering key' }],
   },
   {
     name: 'payload-without-a-trace',
@@ -128,7 +128,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: 'src/store/queries/read-payload.ts',
     find: '  await executor.execute(operations.openPayload(schema, { id, actor, request }), options)\n',
     replace: '',
-    killers: [{ file: PEOPLE, test: 'each read of a payload is recorded in the audit log' }],
+    killers: [{ file: HISTORY, test: 'each read of a payload is recorded in the audit log' }],
   },
   {
     name: 'count-what-was-acknowledged',
@@ -136,7 +136,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: 'src/store/queries/causes.ts',
     find: 'COUNT(CASE WHEN NOT q.acknowledged THEN 1 END) AS events',
     replace: 'COUNT(*) AS events',
-    killers: [{ file: 'test/db/queue/causes.test.ts', test: 'an acknowledged event is not counted' }],
+    killers: [{ file: 'test/db/queue/backlog-causes.test.ts', test: 'an acknowledged event is not counted' }],
   },
   {
     name: 'count-a-blocked-event-twice',
@@ -144,7 +144,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     file: 'src/store/queries/causes.ts',
     find: ' AND (q.ordering_key IS NULL OR k.first IS NOT NULL OR q.failed_at IS NOT NULL)',
     replace: '',
-    killers: [{ file: 'test/db/queue/causes.test.ts', test: 'each due event is counted once' }],
+    killers: [{ file: 'test/db/queue/backlog-causes.test.ts', test: 'each due event is counted once' }],
   },
   {
     name: 'settle-ends-a-pause',

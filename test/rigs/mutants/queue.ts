@@ -8,9 +8,9 @@ const DESTINATIONS = 'test/db/queue/destinations.test.ts'
 const LEASES = 'test/db/queue/leases.test.ts'
 const ORDER = 'test/db/queue/order.test.ts'
 const RELAYS = 'test/db/races/relays.test.ts'
-const WAITING = 'test/db/queue/waiting.test.ts'
+const WAITING = 'test/db/queue/waiting-claims.test.ts'
 
-/** What the queues stand on. The race must go wrong without any of them (test/db/postgres/broken-race.slow.test.ts). */
+/** What the queues stand on. The race must go wrong without any of them (test/db/postgres/race-mutants.slow.test.ts). */
 export const rulesOfTheQueue = [
   {
     name: 'pass-an-earlier-event-of-the-key',

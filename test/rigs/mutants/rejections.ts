@@ -1,6 +1,6 @@
 import { mysqlFunction, postgresFunction, type Mutant } from './mutant.js'
 
-const LIMITS = 'test/db/queue/limits.test.ts'
+const LIMITS = 'test/db/queue/claim-limits.test.ts'
 const HEALTH = 'test/db/queue/health.test.ts'
 const SIMULATION = 'test/db/simulation.test.ts'
 

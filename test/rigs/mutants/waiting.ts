@@ -4,7 +4,7 @@ const HEALTH = 'src/core/relay/destination-health.ts'
 const BUFFER = 'src/core/relay/keyed-buffer.ts'
 const DISPATCHER = 'src/core/relay/dispatcher.ts'
 const PASS = 'src/core/relay/relay-pass.ts'
-const NEIGHBOURS = 'test/unit/core/neighbours.test.ts'
+const SLOW_DESTINATION = 'test/unit/core/slow-destination.test.ts'
 const HEALTH_TESTS = 'test/unit/core/destination-health.test.ts'
 const SIMULATION = 'test/db/simulation.test.ts'
 
@@ -72,7 +72,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: BUFFER,
     find: 'this.#ready.unshift(next)',
     replace: 'this.#ready.push(next)',
-    killers: [{ file: NEIGHBOURS, test: 'finishes the keys that it has begun' }],
+    killers: [{ file: SLOW_DESTINATION, test: 'finishes the keys that it has begun' }],
   },
   {
     name: 'one-lease-for-all-timeouts',
@@ -80,7 +80,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: DISPATCHER,
     find: 'this.requests.timeoutMs - this.context.settings.requestTimeoutMs',
     replace: '0',
-    killers: [{ file: NEIGHBOURS, test: 'keeps its leases with its own timeout' }],
+    killers: [{ file: SLOW_DESTINATION, test: 'keeps its leases with its own timeout' }],
   },
   {
     name: 'idle-while-a-pass-ends',
@@ -88,7 +88,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: 'src/core/relay/send-deadline.ts',
     find: 'passMs > 0 ? passMs : overtimeMs()',
     replace: 'passMs',
-    killers: [{ file: NEIGHBOURS, test: 'keeps its leases with its own timeout' }],
+    killers: [{ file: SLOW_DESTINATION, test: 'keeps its leases with its own timeout' }],
   },
   {
     name: 'isolate-after-one-crash',
@@ -96,7 +96,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: PASS,
     find: 'crashes > 1',
     replace: 'crashes > 0',
-    killers: [{ file: NEIGHBOURS, test: 'go in groups of 20' }],
+    killers: [{ file: SLOW_DESTINATION, test: 'go in groups of 20' }],
   },
   {
     name: 'hold-all-suspects',
@@ -104,7 +104,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: DISPATCHER,
     find: 'noSuspects: this.#held.hasPendingSuspects',
     replace: 'noSuspects: false',
-    killers: [{ file: NEIGHBOURS, test: 'go in groups of 20' }],
+    killers: [{ file: SLOW_DESTINATION, test: 'go in groups of 20' }],
   },
   {
     name: 'suspects-go-last',
@@ -112,7 +112,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: BUFFER,
     find: 'event.crashes > 0 ?',
     replace: 'false ?',
-    killers: [{ file: NEIGHBOURS, test: 'go in groups of 20' }],
+    killers: [{ file: SLOW_DESTINATION, test: 'go in groups of 20' }],
   },
   {
     name: 'suspects-while-others-are-held',
@@ -120,7 +120,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: PASS,
     find: 'claim.events.some(({ crashes }) => crashes > 1)',
     replace: 'false',
-    killers: [{ file: NEIGHBOURS, test: 'and delay other events by one request at a time' }],
+    killers: [{ file: SLOW_DESTINATION, test: 'and delay other events by one request at a time' }],
   },
   {
     name: 'trials-back-to-back',
@@ -128,7 +128,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: PASS,
     find: 'clock.nowMs() + (clock.nowMs() - startedMs)',
     replace: 'startedMs',
-    killers: [{ file: NEIGHBOURS, test: 'and delay other events by one request at a time' }],
+    killers: [{ file: SLOW_DESTINATION, test: 'and delay other events by one request at a time' }],
   },
   {
     name: 'save-up-a-rate',

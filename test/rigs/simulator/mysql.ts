@@ -1,5 +1,5 @@
 import mysql from 'mysql2/promise'
-import { mysqlCalls } from '../../support/mysql-connection.js'
+import { mysqlCalls } from '../../support/database/mysql-connection.js'
 import { replaceInScript, tablesOfRun, WOULD_SLEEP, type SimulatedDatabase } from './database.js'
 
 /** `SET timestamp` moves every clock of a session but these, which the simulator replaces in the script. */

@@ -1,5 +1,5 @@
 import pg from 'pg'
-import { executorOn } from '../../support/connection.js'
+import { executorOn } from '../../support/database/connection.js'
 import { replaceInScript, tablesOfRun, WOULD_SLEEP, type SimulatedDatabase } from './database.js'
 
 /** These functions shadow the built-in ones. Each look at the clock takes a microsecond, so no two times are equal. */

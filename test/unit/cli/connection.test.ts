@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { runCli } from '../../../src/cli/main.js'
 import { readConnection, type ConnectionOptions } from '../../../src/cli/options/connection.js'
 import { deploymentParser, readDeploymentFile } from '../../../src/cli/options/deployment-file.js'
-import { fakeTerminal } from '../../support/fake-terminal.js'
+import { fakeTerminal } from '../../support/commands/fake-terminal.js'
 
 const clusterArn = 'arn:aws:rds:us-east-1:000000000000:cluster:orders'
 const secretArn = 'arn:aws:secretsmanager:us-east-1:000000000000:secret:orders'

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { withProgress } from '../../../src/cli/output/progress.js'
-import { fakeTerminal } from '../../support/fake-terminal.js'
+import { fakeTerminal } from '../../support/commands/fake-terminal.js'
 
 describe('the progress indicator', () => {
   beforeEach(() => void vi.useFakeTimers())

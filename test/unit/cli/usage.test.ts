@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { exitCode } from '../../../src/cli/output/exit-code.js'
 import { createProgram, runCli } from '../../../src/cli/main.js'
-import { fakeTerminal } from '../../support/fake-terminal.js'
+import { fakeTerminal } from '../../support/commands/fake-terminal.js'
 
 const environment = {
   OUTBOX_CLUSTER_ARN: 'arn:aws:rds:us-east-1:000000000000:cluster:orders',

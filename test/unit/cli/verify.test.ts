@@ -3,8 +3,8 @@ import { withoutAddresses } from '../../../src/cli/commands/verify.js'
 import { runCli } from '../../../src/cli/main.js'
 import type { SqlDatabase } from '../../../src/core/ports/index.js'
 import { verifyDatabase, type Verification } from '../../../src/operations/verify/verify-database.js'
-import { fakeTerminal } from '../../support/fake-terminal.js'
-import { TestClock } from '../../support/test-clock.js'
+import { fakeTerminal } from '../../support/commands/fake-terminal.js'
+import { TestClock } from '../../support/relay/test-clock.js'
 
 it.each([
   [300_000, 50_000],

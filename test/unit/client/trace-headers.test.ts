@@ -6,7 +6,7 @@ import type { ClientBase } from 'pg'
 import { expect, it } from 'vitest'
 import { createOutbox, type NewEvent } from '../../../src/client/drivers/pg.js'
 import { maxHeadersBytes } from '../../../src/client/writer/validate-event.js'
-import { registerSdk, SPAN_ID, TRACE_ID, TRACEPARENT } from '../../support/tracing.js'
+import { registerSdk, SPAN_ID, TRACE_ID, TRACEPARENT } from '../../support/telemetry/tracing.js'
 
 const active: SpanContext = { traceId: TRACE_ID, spanId: SPAN_ID, traceFlags: 1 }
 const within = <Value>(span: SpanContext, work: () => Value): Value =>

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { createEnvironmentLoader, type Environment } from '../../../lambdas/stored-settings.js'
 import { splitSettings } from '../../../src/config/stored-settings.js'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
-import { TestClock } from '../../support/test-clock.js'
+import { TestClock } from '../../support/relay/test-clock.js'
 
 const routesTo = (to: string, length = 2000): string =>
   JSON.stringify(Array.from({ length }, (_, index) => ({ eventType: `📦,=\n${index}`, to })))

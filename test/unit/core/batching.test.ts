@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { Batch } from '../../../src/core/relay/batching.js'
-import { outboundEvent } from '../../support/outbound-event.js'
+import { outboundEvent } from '../../support/relay/outbound-event.js'
 
 function fits(...sizes: readonly number[]): boolean[] {
   const batch = new Batch({ maxEntries: 3, maxBytes: 100 })

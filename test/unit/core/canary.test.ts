@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { beforeEach, describe, expect, it } from 'vitest'
 import { canary, canaryPattern, type CanaryEvent } from '../../../src/core/relay/canary.js'
 import { compilePattern } from '../../../src/local/eventbridge/pattern.js'
-import { RecordingTelemetry } from '../../support/recording-telemetry.js'
+import { RecordingTelemetry } from '../../support/telemetry/recording-telemetry.js'
 
 const writtenAt = '2026-11-29T10:00:00.250Z'
 const payload = { installation: 'orders', destination: 'bus' }

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import type { OutboundEvent } from '../../../src/core/model/event.js'
 import { missedPauseMs } from '../../../src/core/model/retry-delays.js'
-import { dispatcherRig as rig } from '../../support/dispatcher-rig.js'
-import { acceptAll, fault, gate, perEntry, type Script } from '../../support/scripted-publisher.js'
+import { dispatcherRig as rig } from '../../support/relay/dispatcher-rig.js'
+import { acceptAll, fault, gate, perEntry, type Script } from '../../support/relay/scripted-publisher.js'
 
 // Promise 20: what a dispatcher does while its destination accepts nothing, or only some events.
 

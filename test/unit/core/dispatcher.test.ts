@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { dispatcherRig as rig } from '../../support/dispatcher-rig.js'
-import { acceptAll, accepted, fault, gate, perEntry } from '../../support/scripted-publisher.js'
+import { dispatcherRig as rig } from '../../support/relay/dispatcher-rig.js'
+import { acceptAll, accepted, fault, gate, perEntry } from '../../support/relay/scripted-publisher.js'
 
 const refuses = (...ids: readonly string[]) =>
   perEntry(({ id }) =>

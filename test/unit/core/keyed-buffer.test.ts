@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { OutboundEvent } from '../../../src/core/model/event.js'
 import { KeyedBuffer } from '../../../src/core/relay/keyed-buffer.js'
-import { outboundEvent } from '../../support/outbound-event.js'
+import { outboundEvent } from '../../support/relay/outbound-event.js'
 
 const event = (id: string, orderingKey: string | null = null, changes: Partial<OutboundEvent> = {}) =>
   outboundEvent({ id, orderingKey, ...changes })

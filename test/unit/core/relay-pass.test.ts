@@ -4,10 +4,10 @@ import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import type { OutboxStore } from '../../../src/core/ports/index.js'
 import { relayPass, type RelayPassSettings } from '../../../src/core/relay/relay-pass.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
-import { outboundEvent } from '../../support/outbound-event.js'
-import { RecordingTelemetry } from '../../support/recording-telemetry.js'
-import { fault, gate, ScriptedPublisher } from '../../support/scripted-publisher.js'
-import { SteadyClock } from '../../support/test-clock.js'
+import { outboundEvent } from '../../support/relay/outbound-event.js'
+import { RecordingTelemetry } from '../../support/telemetry/recording-telemetry.js'
+import { fault, gate, ScriptedPublisher } from '../../support/relay/scripted-publisher.js'
+import { SteadyClock } from '../../support/relay/test-clock.js'
 
 /** A pass of 20 s on a scripted store. */
 const start = (

@@ -6,8 +6,8 @@ import type { OutboxStore } from '../../../src/core/ports/index.js'
 import { runAsHelper, runWithHelpers } from '../../../src/core/relay/scale-out.js'
 import { systemRandom } from '../../../src/db/shared/system-clock.js'
 import { claimRequest } from '../../db/contracts/store-contract.js'
-import { RecordingTelemetry } from '../../support/recording-telemetry.js'
-import { TestClock } from '../../support/test-clock.js'
+import { RecordingTelemetry } from '../../support/telemetry/recording-telemetry.js'
+import { TestClock } from '../../support/relay/test-clock.js'
 
 const backlog = { events: 500, keys: 25, ageMs: 5000, payloadBytes: 1000, retried: 0, slots: 2 }
 

@@ -4,7 +4,7 @@ import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import type { SqlFailureKind } from '../../../src/core/model/errors.js'
 import { callWithRetries } from '../../../src/db/shared/retry.js'
 import { classifyFailure } from '../../../src/db/data-api/classify.js'
-import { TestClock } from '../../support/test-clock.js'
+import { TestClock } from '../../support/relay/test-clock.js'
 
 const target = { resourceArn: 'arn:cluster', secretArn: 'arn:secret', database: 'orders' }
 const untouched: readonly SqlFailureKind[] = ['not-executed', 'rolled-back']

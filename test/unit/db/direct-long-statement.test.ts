@@ -6,7 +6,7 @@ import type { Session } from '../../../src/db/direct/driver.js'
 import { createTransaction } from '../../../src/db/direct/transaction.js'
 import { parseDatabaseUrl } from '../../../src/db/direct/url.js'
 import { migration } from '../../../src/store/mysql/migration.js'
-import { TestClock } from '../../support/test-clock.js'
+import { TestClock } from '../../support/relay/test-clock.js'
 
 const ADD_KEY = 'ALTER TABLE inbox ADD KEY (processed_at)'
 

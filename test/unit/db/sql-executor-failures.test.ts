@@ -3,8 +3,8 @@ import { afterEach, describe, expect, test } from 'vitest'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import { createRdsDataClient } from '../../../src/db/data-api/client.js'
 import { createDataApiDatabase, type DataApiDatabase } from '../../../src/db/data-api/database.js'
-import { startScriptedDataApi, type ScriptedDataApi, type ScriptedReply } from '../../support/scripted-data-api.js'
-import { TestClock } from '../../support/test-clock.js'
+import { startScriptedDataApi, type ScriptedDataApi, type ScriptedReply } from '../../support/database/scripted-data-api.js'
+import { TestClock } from '../../support/relay/test-clock.js'
 
 const credentials = { accessKeyId: 'test', secretAccessKey: 'test' }
 const arns = { resourceArn: 'arn:cluster', secretArn: 'arn:secret', database: 'orders' }

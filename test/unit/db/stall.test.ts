@@ -3,7 +3,7 @@ import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import { SqlError } from '../../../src/core/model/errors.js'
 import { callWithRetries, transientFailures } from '../../../src/db/shared/retry.js'
 import { createStallLogger } from '../../../src/runtime/job.js'
-import { TestClock } from '../../support/test-clock.js'
+import { TestClock } from '../../support/relay/test-clock.js'
 
 function start(call: (signal: AbortSignal) => Promise<unknown>, jitter = 0) {
   const clock = new TestClock()

@@ -2,7 +2,7 @@ import { CloudEvent, HTTP } from 'cloudevents'
 import { describe, expect, it } from 'vitest'
 import { cloudEvent, rawEvent, rfc3339, escapeForbidden } from '../../../src/destinations/shared/cloud-event.js'
 import { reduceHeaders } from '../../../src/destinations/shared/cloud-event-headers.js'
-import { outboundEvent } from '../../support/outbound-event.js'
+import { outboundEvent } from '../../support/relay/outbound-event.js'
 
 const source = 'orders'
 

@@ -8,9 +8,9 @@ import { parseLogin } from '../../../src/destinations/rabbitmq/login.js'
 import { checkSecretEnv, createSecretReader } from '../../../src/destinations/shared/secret-reader.js'
 import { credentialEnvironment } from '../../../src/local/config/credentials.js'
 import { planResources } from '../../../src/local/config/resources.js'
-import { send } from '../../support/open-publisher.js'
-import { RecordingTelemetry } from '../../support/recording-telemetry.js'
-import { SIGNING_SECRET, startWebhookEndpoint } from '../../support/webhook-endpoint.js'
+import { send } from '../../support/destinations/open-publisher.js'
+import { RecordingTelemetry } from '../../support/telemetry/recording-telemetry.js'
+import { SIGNING_SECRET, startWebhookEndpoint } from '../../support/destinations/webhook-endpoint.js'
 
 const secretArn = 'arn:aws:secretsmanager:eu-west-1:123456789012:secret:partner-AbCdEf'
 const webhook = { type: 'webhook', url: 'https://example.com/private' } as const

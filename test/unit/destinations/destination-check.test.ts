@@ -10,11 +10,16 @@ import { createEventBridgeClient, describeBus, withheld } from '../../../src/des
 import { parseBytes } from '../../../src/destinations/shared/byte-limit.js'
 import { createSnsClient, describeTopic } from '../../../src/destinations/sns/connect.js'
 import { createSqsClient, describeQueue } from '../../../src/destinations/sqs/connect.js'
-import { outboundEvent } from '../../support/outbound-event.js'
-import { RecordingTelemetry } from '../../support/recording-telemetry.js'
-import { ScriptedPublisher } from '../../support/scripted-publisher.js'
-import { snsError, startScriptedService, testCredentials, type ScriptedService } from '../../support/scripted-service.js'
-import { TestClock } from '../../support/test-clock.js'
+import { outboundEvent } from '../../support/relay/outbound-event.js'
+import { RecordingTelemetry } from '../../support/telemetry/recording-telemetry.js'
+import { ScriptedPublisher } from '../../support/relay/scripted-publisher.js'
+import {
+  snsError,
+  startScriptedService,
+  testCredentials,
+  type ScriptedService,
+} from '../../support/destinations/scripted-service.js'
+import { TestClock } from '../../support/relay/test-clock.js'
 
 const own = '123456789012'
 const arn = (account: string) => `arn:aws:events:us-east-1:${account}:event-bus/orders`

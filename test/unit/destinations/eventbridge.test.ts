@@ -4,8 +4,8 @@ import type { OutboundEvent } from '../../../src/core/model/event.js'
 import type { Message } from '../../../src/core/ports/index.js'
 import { createEventBridgeClient, createEventBridgePublisher } from '../../../src/destinations/eventbridge/connect.js'
 import type { EventBridgeEntry } from '../../../src/destinations/eventbridge/entry.js'
-import { outboundEvent } from '../../support/outbound-event.js'
-import { startScriptedService, testCredentials, type ScriptedService } from '../../support/scripted-service.js'
+import { outboundEvent } from '../../support/relay/outbound-event.js'
+import { startScriptedService, testCredentials, type ScriptedService } from '../../support/destinations/scripted-service.js'
 
 const traceHeader = 'Root=1-67891233-abcdef012345678912345678;Parent=53995c3f42cd8ad8;Sampled=1'
 

@@ -6,7 +6,7 @@ import { assign, type Partition, sparesOtherPartitions } from '../../../src/dest
 import { publishBatches } from '../../../src/destinations/kafka/publish.js'
 import { ServerList } from '../../../src/destinations/kafka/server-list.js'
 import { adviseOnError } from '../../../src/destinations/kinds.js'
-import { TestClock } from '../../support/test-clock.js'
+import { TestClock } from '../../support/relay/test-clock.js'
 
 const broker = (nodeId: number, host = `b${nodeId}`) => ({ nodeId, host, port: 9092 })
 const led = (nodeId: number, inSyncReplicas = 2): Partition => ({ leader: broker(nodeId), inSyncReplicas })

@@ -7,7 +7,7 @@ import { publishBatches } from '../../../src/destinations/kafka/publish.js'
 import { recordEncoder } from '../../../src/destinations/shared/kafka-record.js'
 import { parseSecret, securityOptions } from '../../../src/destinations/kafka/security.js'
 import { adviseOnError } from '../../../src/destinations/kinds.js'
-import { outboundEvent } from '../../support/outbound-event.js'
+import { outboundEvent } from '../../support/relay/outbound-event.js'
 
 const clusterArn = 'arn:aws:kafka:eu-west-1:111122223333:cluster/shop/0a-1'
 

@@ -7,9 +7,9 @@ import { recordEncoder } from '../../../src/destinations/shared/kafka-record.js'
 import { encodeEntry as encodeForSns } from '../../../src/destinations/sns/entry.js'
 import { encodeEntry as encodeForSqs } from '../../../src/destinations/sqs/entry.js'
 import { connect, encodeEntry as encodeForWebhook } from '../../../src/destinations/webhook/connect.js'
-import { openPublisher, send } from '../../support/open-publisher.js'
-import { outboundEvent } from '../../support/outbound-event.js'
-import { startWebhookEndpoint } from '../../support/webhook-endpoint.js'
+import { openPublisher, send } from '../../support/destinations/open-publisher.js'
+import { outboundEvent } from '../../support/relay/outbound-event.js'
+import { startWebhookEndpoint } from '../../support/destinations/webhook-endpoint.js'
 
 const { id } = outboundEvent()
 const limit = { bytes: 100_000, from: 'the test' }

@@ -6,10 +6,10 @@ import type { RecordOptions } from '../../../src/destinations/shared/kafka-optio
 import { recordEncoder } from '../../../src/destinations/shared/kafka-record.js'
 import { loadConnect } from '../../../src/destinations/publishers.js'
 import { connect } from '../../../src/destinations/webhook/connect.js'
-import { openPublisher, send } from '../../support/open-publisher.js'
-import { outboundEvent } from '../../support/outbound-event.js'
-import { RecordingTelemetry } from '../../support/recording-telemetry.js'
-import { SIGNING_SECRET, startWebhookEndpoint } from '../../support/webhook-endpoint.js'
+import { openPublisher, send } from '../../support/destinations/open-publisher.js'
+import { outboundEvent } from '../../support/relay/outbound-event.js'
+import { RecordingTelemetry } from '../../support/telemetry/recording-telemetry.js'
+import { SIGNING_SECRET, startWebhookEndpoint } from '../../support/destinations/webhook-endpoint.js'
 
 const ALL_BYTES = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte))
 const binary = (base64: string): string => JSON.stringify({ base64 })

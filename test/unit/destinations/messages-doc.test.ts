@@ -4,7 +4,7 @@ import type { Publisher } from '../../../src/core/ports/index.js'
 import { createEventBridgePublisher } from '../../../src/destinations/eventbridge/connect.js'
 import { createSnsPublisher } from '../../../src/destinations/sns/connect.js'
 import { createSqsPublisher } from '../../../src/destinations/sqs/connect.js'
-import { outboundEvent } from '../../support/outbound-event.js'
+import { outboundEvent } from '../../support/relay/outbound-event.js'
 
 const document = readFileSync(new URL('../../../docs/reference/messages.md', import.meta.url), 'utf8')
 

@@ -8,8 +8,8 @@ import type { Destination } from '../../../src/destinations/kinds.js'
 import { createPublishers } from '../../../src/destinations/publishers.js'
 import { readLocalConfig } from '../../../src/local/config/local-config.js'
 import { planResources } from '../../../src/local/config/resources.js'
-import { send } from '../../support/open-publisher.js'
-import { RecordingTelemetry } from '../../support/recording-telemetry.js'
+import { send } from '../../support/destinations/open-publisher.js'
+import { RecordingTelemetry } from '../../support/telemetry/recording-telemetry.js'
 
 /** No test waits for this. */
 const RELAY_TIMEOUT_MS = 600_000

@@ -6,7 +6,7 @@ import type { Publisher } from '../../../src/core/ports/index.js'
 import { createEventBridgeClient, createEventBridgePublisher } from '../../../src/destinations/eventbridge/connect.js'
 import { createSnsClient, createSnsPublisher } from '../../../src/destinations/sns/connect.js'
 import { createSqsClient, createSqsPublisher } from '../../../src/destinations/sqs/connect.js'
-import { outboundEvent } from '../../support/outbound-event.js'
+import { outboundEvent } from '../../support/relay/outbound-event.js'
 import {
   snsAnswer,
   snsError,
@@ -14,7 +14,7 @@ import {
   testCredentials,
   type ScriptedReply,
   type ScriptedService,
-} from '../../support/scripted-service.js'
+} from '../../support/destinations/scripted-service.js'
 
 const queueUrl = 'https://sqs.us-east-1.amazonaws.com/123456789012/orders'
 const topicArn = 'arn:aws:sns:us-east-1:123456789012:orders'

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { connect } from '../../../src/destinations/rabbitmq/connect.js'
-import { openPublisher } from '../../support/open-publisher.js'
-import { outboundEvent } from '../../support/outbound-event.js'
+import { openPublisher } from '../../support/destinations/open-publisher.js'
+import { outboundEvent } from '../../support/relay/outbound-event.js'
 
 it.each([
   [{}, true],

@@ -5,10 +5,10 @@ import { createPublishers } from '../../../src/destinations/publishers.js'
 import { parseLogin } from '../../../src/destinations/rabbitmq/login.js'
 import type { Warn } from '../../../src/destinations/shared/secret-reader.js'
 import { parseCredentials } from '../../../src/destinations/webhook/credentials.js'
-import { createCertificateAuthority } from '../../support/certificate-authority.js'
-import { send } from '../../support/open-publisher.js'
-import { RecordingTelemetry } from '../../support/recording-telemetry.js'
-import { SIGNING_SECRET, startWebhookEndpoint } from '../../support/webhook-endpoint.js'
+import { createCertificateAuthority } from '../../support/network/certificate-authority.js'
+import { send } from '../../support/destinations/open-publisher.js'
+import { RecordingTelemetry } from '../../support/telemetry/recording-telemetry.js'
+import { SIGNING_SECRET, startWebhookEndpoint } from '../../support/destinations/webhook-endpoint.js'
 
 const authority = await createCertificateAuthority()
 const { cert, key } = await authority.issue(['relay'])

@@ -5,8 +5,13 @@ import type { OutboundEvent } from '../../../src/core/model/event.js'
 import type { Message } from '../../../src/core/ports/index.js'
 import { createSnsClient, createSnsPublisher } from '../../../src/destinations/sns/connect.js'
 import type { SnsEntry } from '../../../src/destinations/sns/entry.js'
-import { outboundEvent } from '../../support/outbound-event.js'
-import { snsAnswer, startScriptedService, testCredentials, type ScriptedService } from '../../support/scripted-service.js'
+import { outboundEvent } from '../../support/relay/outbound-event.js'
+import {
+  snsAnswer,
+  startScriptedService,
+  testCredentials,
+  type ScriptedService,
+} from '../../support/destinations/scripted-service.js'
 
 const topicArn = 'arn:aws:sns:us-east-1:123456789012:orders'
 const traceparent = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01'

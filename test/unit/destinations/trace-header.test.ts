@@ -10,8 +10,8 @@ import { encodeEntry as encodeForBus } from '../../../src/destinations/eventbrid
 import { createSnsClient } from '../../../src/destinations/sns/connect.js'
 import { createSqsClient } from '../../../src/destinations/sqs/connect.js'
 import { encodeEntry as encodeForQueue } from '../../../src/destinations/sqs/entry.js'
-import { outboundEvent } from '../../support/outbound-event.js'
-import { snsAnswer, startScriptedService, testCredentials } from '../../support/scripted-service.js'
+import { outboundEvent } from '../../support/relay/outbound-event.js'
+import { snsAnswer, startScriptedService, testCredentials } from '../../support/destinations/scripted-service.js'
 
 const ROOT = 'Root=1-67891233-abcdef012345678912345678'
 const TRACE = `${ROOT};Parent=53995c3f42cd8ad8;Sampled=1`

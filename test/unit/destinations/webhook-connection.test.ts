@@ -6,9 +6,9 @@ import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { adviseOnError } from '../../../src/destinations/kinds.js'
 import { connect } from '../../../src/destinations/webhook/connect.js'
 import { proxyFor } from '../../../src/destinations/webhook/proxy-environment.js'
-import { createCertificateAuthority } from '../../support/certificate-authority.js'
-import { openPublisher, send, startRequest } from '../../support/open-publisher.js'
-import { startWebhookEndpoint } from '../../support/webhook-endpoint.js'
+import { createCertificateAuthority } from '../../support/network/certificate-authority.js'
+import { openPublisher, send, startRequest } from '../../support/destinations/open-publisher.js'
+import { startWebhookEndpoint } from '../../support/destinations/webhook-endpoint.js'
 
 const authority = await createCertificateAuthority()
 const [server, client] = await Promise.all([authority.issue(['partner.test', '127.0.0.1']), authority.issue(['relay'])])

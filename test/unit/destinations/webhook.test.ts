@@ -10,11 +10,11 @@ import { adviseOnError } from '../../../src/destinations/kinds.js'
 import { connect } from '../../../src/destinations/webhook/connect.js'
 import type { WebhookDestination } from '../../../src/destinations/webhook/kind.js'
 import { named, publisherContract } from '../../e2e/publishers/publisher-contract.js'
-import { behindProxy, openPublisher, send, startRequest } from '../../support/open-publisher.js'
-import { outboundEvent } from '../../support/outbound-event.js'
-import { payloadOf } from '../../support/payloads.js'
-import { RecordingTelemetry } from '../../support/recording-telemetry.js'
-import { SIGNING_SECRET, startWebhookEndpoint, type WebhookEndpoint } from '../../support/webhook-endpoint.js'
+import { behindProxy, openPublisher, send, startRequest } from '../../support/destinations/open-publisher.js'
+import { outboundEvent } from '../../support/relay/outbound-event.js'
+import { payloadOf } from '../../support/relay/payloads.js'
+import { RecordingTelemetry } from '../../support/telemetry/recording-telemetry.js'
+import { SIGNING_SECRET, startWebhookEndpoint, type WebhookEndpoint } from '../../support/destinations/webhook-endpoint.js'
 
 vi.setConfig({ testTimeout: 60_000 })
 

@@ -7,7 +7,7 @@ import {
   deploymentRequest,
   startCloudFormationEndpoint,
   type CloudFormationEndpoint,
-} from '../../support/cloudformation-endpoint.js'
+} from '../../support/deployment/cloudformation-endpoint.js'
 
 const context = { logGroupName: 'orders-migrate', logStreamName: 'stream-1' } as Context
 const settings = { OUTBOX_SCHEMA: 'outbox', OUTBOX_ROUTES: '[]' }

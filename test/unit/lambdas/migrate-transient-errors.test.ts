@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { retryTransientErrors } from '../../../lambdas/migrate/transient-errors.js'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import { OutboxError, SchemaError, SqlError } from '../../../src/core/model/errors.js'
-import { TestClock } from '../../support/test-clock.js'
+import { TestClock } from '../../support/relay/test-clock.js'
 
 const denied = () => new SqlError('permanent', 'AccessDeniedException: no', { errorName: 'AccessDeniedException' })
 

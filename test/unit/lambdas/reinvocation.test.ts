@@ -5,7 +5,7 @@ import { isWorthRestarting, parseFailureRecord, restartRelay } from '../../../la
 import { ringEvent } from '../../../src/core/model/invocation.js'
 import type { OutboxStore } from '../../../src/core/ports/index.js'
 import { CredentialsRefusedError } from '../../../src/db/direct/credentials.js'
-import { RecordingTelemetry } from '../../support/recording-telemetry.js'
+import { RecordingTelemetry } from '../../support/telemetry/recording-telemetry.js'
 
 const functionArn = 'arn:aws:lambda:us-east-1:111122223333:function:name'
 const run = { id: 'request', deadline: { remainingMs: () => 1000 } }

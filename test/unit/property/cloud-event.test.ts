@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { cloudEvent, rawEvent } from '../../../src/destinations/shared/cloud-event.js'
-import { outboundEvent } from '../../support/outbound-event.js'
+import { outboundEvent } from '../../support/relay/outbound-event.js'
 
 /** Any UTF-16 at all, halves of surrogate pairs and non-characters more often than chance would have it. */
 const text = fc

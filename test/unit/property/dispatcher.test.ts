@@ -5,9 +5,9 @@ import type { Outcome, PublishAnswer } from '../../../src/core/model/outcome.js'
 import { Signal } from '../../../src/core/model/concurrency.js'
 import type { Publisher } from '../../../src/core/ports/index.js'
 import { Dispatcher } from '../../../src/core/relay/dispatcher.js'
-import { outboundEvent } from '../../support/outbound-event.js'
-import { RecordingTelemetry } from '../../support/recording-telemetry.js'
-import { TestClock } from '../../support/test-clock.js'
+import { outboundEvent } from '../../support/relay/outbound-event.js'
+import { RecordingTelemetry } from '../../support/telemetry/recording-telemetry.js'
+import { TestClock } from '../../support/relay/test-clock.js'
 
 const FATES = ['unsendable', 'invalid', 'throws', 'busy', 'unclear', 'missing', 'reply-lost', 'retried', 'fetched'] as const
 const ERROR = { code: 'X', reason: 'x' }

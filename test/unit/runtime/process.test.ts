@@ -8,7 +8,7 @@ import { Health } from '../../../src/runtime/process/health.js'
 import { ProcessTelemetry } from '../../../src/runtime/process/telemetry.js'
 import { processMetricCatalogue } from '../../../src/telemetry/process-metrics.js'
 import { prometheusMetrics, prometheusName } from '../../../src/telemetry/prometheus.js'
-import { TestClock } from '../../support/test-clock.js'
+import { TestClock } from '../../support/relay/test-clock.js'
 
 const destinations = { hook: { type: 'webhook', url: 'https://localhost:1' } } as const
 

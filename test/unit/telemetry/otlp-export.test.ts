@@ -3,12 +3,12 @@ import type { ServerOptions } from 'node:https'
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { type Environment, readOtlpSettings } from '../../../src/telemetry/tracing/otlp-settings.js'
 import { FLUSH_TIMEOUT_MS, NO_WAIT_MS, RECOVERED_MS, RelayTracing } from '../../../src/telemetry/tracing/relay-tracing.js'
-import { createCertificateAuthority } from '../../support/certificate-authority.js'
-import { outboundEvent } from '../../support/outbound-event.js'
-import { RecordingTelemetry } from '../../support/recording-telemetry.js'
-import { TestClock } from '../../support/test-clock.js'
-import { registerSdk, spansIn, TRACE_ID, TRACEPARENT } from '../../support/tracing.js'
-import { startWebhookEndpoint } from '../../support/webhook-endpoint.js'
+import { createCertificateAuthority } from '../../support/network/certificate-authority.js'
+import { outboundEvent } from '../../support/relay/outbound-event.js'
+import { RecordingTelemetry } from '../../support/telemetry/recording-telemetry.js'
+import { TestClock } from '../../support/relay/test-clock.js'
+import { registerSdk, spansIn, TRACE_ID, TRACEPARENT } from '../../support/telemetry/tracing.js'
+import { startWebhookEndpoint } from '../../support/destinations/webhook-endpoint.js'
 
 afterEach(() => vi.unstubAllEnvs())
 

@@ -3,7 +3,7 @@ import { serveMetrics } from '../../../src/cli/commands/metrics.js'
 import { metricCatalogue } from '../../../src/telemetry/metrics.js'
 import { prometheusText } from '../../../src/telemetry/prometheus.js'
 import type { MetricName } from '../../../src/core/ports/index.js'
-import { parsePrometheus } from '../../support/prometheus.js'
+import { parsePrometheus } from '../../support/telemetry/prometheus.js'
 
 test('every metric of the catalogue is valid in the text format, whatever a destination is called', () => {
   const names = Object.keys(metricCatalogue) as MetricName[]

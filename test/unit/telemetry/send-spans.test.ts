@@ -3,11 +3,11 @@ import { hrTimeToMilliseconds } from '@opentelemetry/core'
 import { expect, it } from 'vitest'
 import type { Destination } from '../../../src/destinations/kinds.js'
 import { RelayTracing } from '../../../src/telemetry/tracing/relay-tracing.js'
-import { dispatcherRig } from '../../support/dispatcher-rig.js'
-import { RecordingTelemetry } from '../../support/recording-telemetry.js'
-import { gate, perEntry, type Script } from '../../support/scripted-publisher.js'
-import { TestClock } from '../../support/test-clock.js'
-import { registerSdk, SPAN_ID, textOf, TRACE_ID, TRACEPARENT } from '../../support/tracing.js'
+import { dispatcherRig } from '../../support/relay/dispatcher-rig.js'
+import { RecordingTelemetry } from '../../support/telemetry/recording-telemetry.js'
+import { gate, perEntry, type Script } from '../../support/relay/scripted-publisher.js'
+import { TestClock } from '../../support/relay/test-clock.js'
+import { registerSdk, SPAN_ID, textOf, TRACE_ID, TRACEPARENT } from '../../support/telemetry/tracing.js'
 
 const NOW_MS = Date.UTC(2026, 10, 29)
 const headers = JSON.stringify({ Traceparent: TRACEPARENT, tracestate: 'vendor=1', email: 'zoe@example.com' })

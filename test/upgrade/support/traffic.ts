@@ -3,7 +3,7 @@ import mysql from 'mysql2/promise'
 import pg from 'pg'
 import type { LocalStackDescription } from '../../../src/local/stack.js'
 import type { EngineName } from '../../../src/store/shared/engine-name.js'
-import { readQueue, type Delivery } from '../../support/queue-reader.js'
+import { readQueue, type Delivery } from '../../support/destinations/queue-reader.js'
 import type { ClientLibrary } from './released.js'
 
 const KEYS = 4

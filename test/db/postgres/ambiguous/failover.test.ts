@@ -4,9 +4,9 @@ import { startPostgres } from '../../../../src/local/postgres/server.js'
 import { createOutbox, createDataApiDatabase } from '../../../../src/client/drivers/data-api.js'
 import { createRdsDataClient } from '../../../../src/db/data-api/client.js'
 import { systemClock } from '../../../../src/db/shared/system-clock.js'
-import type { FaultRule, InjectedFault } from '../../../support/data-api.js'
-import { relayRig } from '../../../support/relay.js'
-import { ScriptedPublisher } from '../../../support/scripted-publisher.js'
+import type { FaultRule, InjectedFault } from '../../../support/database/data-api.js'
+import { relayRig } from '../../../support/relay/relay.js'
+import { ScriptedPublisher } from '../../../support/relay/scripted-publisher.js'
 
 // a server of its own, which the tests kill
 const postgres = await startPostgres()

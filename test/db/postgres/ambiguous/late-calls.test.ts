@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest'
 import type { ServiceResponse } from '../../../../src/local/shared/service.js'
-import { relayRig, steppedClock } from '../../../support/relay.js'
-import { gate, ScriptedPublisher } from '../../../support/scripted-publisher.js'
+import { relayRig, steppedClock } from '../../../support/relay/relay.js'
+import { gate, ScriptedPublisher } from '../../../support/relay/scripted-publisher.js'
 
 // A call whose connection was cut may still arrive, long after its repeat.
 

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest'
-import { callFailures } from '../../../support/data-api.js'
-import { relayRig } from '../../../support/relay.js'
-import { ScriptedPublisher } from '../../../support/scripted-publisher.js'
+import { callFailures } from '../../../support/database/data-api.js'
+import { relayRig } from '../../../support/relay/relay.js'
+import { ScriptedPublisher } from '../../../support/relay/scripted-publisher.js'
 
 // Each call that a relay makes, with each way in which a call of the Data API can fail.
 

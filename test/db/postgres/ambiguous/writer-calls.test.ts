@@ -2,11 +2,11 @@ import { afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { createDataApiDatabase, createOutbox, type DataApiDatabase } from '../../../../src/client/drivers/data-api.js'
 import { DATA_API_LIMITS } from '../../../../src/local/data-api/shared/limits.js'
 import type { ServiceResponse } from '../../../../src/local/shared/service.js'
-import { callFailures, type FaultRule } from '../../../support/data-api.js'
-import { holdTimers } from '../../../support/held-timers.js'
-import { startServiceDatabase, type ServiceDatabase } from '../../../support/service-database.js'
-import { sleepingSessions } from '../../../support/postgres.js'
-import { TestClock } from '../../../support/test-clock.js'
+import { callFailures, type FaultRule } from '../../../support/database/data-api.js'
+import { holdTimers } from '../../../support/relay/held-timers.js'
+import { startServiceDatabase, type ServiceDatabase } from '../../../support/database/service-database.js'
+import { sleepingSessions } from '../../../support/database/postgres.js'
+import { TestClock } from '../../../support/relay/test-clock.js'
 
 const idleTimers = holdTimers(DATA_API_LIMITS.transactionIdleMs)
 const statementTimers = holdTimers(DATA_API_LIMITS.statementTimeoutMs)

@@ -6,9 +6,9 @@ import { text } from 'node:stream/consumers'
 import type { DestinationConfig } from '../../../../src/destinations/kinds.js'
 import { queueArn } from '../../../../src/local/config/resources.js'
 import type { LocalStack } from '../../../../src/local/stack.js'
-import { startKafka } from '../../../support/kafka.js'
-import { startRabbitmq } from '../../../support/rabbitmq.js'
-import { startTcpProxy } from '../../../support/tcp-proxy.js'
+import { startKafka } from '../../../support/destinations/kafka.js'
+import { startRabbitmq } from '../../../support/destinations/rabbitmq.js'
+import { startTcpProxy } from '../../../support/network/tcp-proxy.js'
 import type { BenchTools } from '../../../../bench/support/run.js'
 
 /** The server behind one destination. */

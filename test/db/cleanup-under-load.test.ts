@@ -1,0 +1,87 @@
+import { setTimeout as pause } from 'node:timers/promises'
+import { expect, it } from 'vitest'
+import { retryAfter, delivered, startQueueRig } from '../support/database/queue-rig.js'
+
+// Promise 13, while everybody else is at work.
+
+const events = Number(process.env['OUTBOX_CLEANUP_EVENTS'] ?? 3000)
+const cleanupRows = 40
+const retentionSeconds = 1
+
+const rig = await startQueueRig('cleanup_live')
+const { query, write, claim, settle, act } = rig
+
+/** Records each event when it is deleted. On MySQL, such a trigger would see only the snapshot of the cleanup that it checks. */
+const WATCH = `
+  CREATE TABLE public.deleted (id uuid PRIMARY KEY, transaction xid8, queued boolean, kept_seconds double precision);
+  CREATE FUNCTION see_deleted() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+    INSERT INTO public.deleted SELECT OLD.id, pg_current_xact_id(), EXISTS (SELECT FROM outbox.queue WHERE event_id = OLD.id),
+      extract(epoch FROM clock_timestamp() - (SELECT max(at) FROM outbox.receipts WHERE event_id = OLD.id));
+    RETURN OLD;
+  END $$;
+  CREATE TRIGGER see_deleted BEFORE DELETE ON outbox.events FOR EACH ROW EXECUTE FUNCTION see_deleted()`
+
+it(`cleanup deletes exactly the finished ones of ${events} events, in bounded transactions, beside writers, relays and operators`, async () => {
+  await rig.reset(
+    ['a', 'b'],
+    [
+      { eventType: 'Both', to: ['a', 'b'] },
+      { eventType: '*', to: 'a' },
+    ],
+  )
+  if (rig.engine === 'postgres') await query(WATCH)
+  let isOver = false
+  const repeat = async (step: () => Promise<unknown>) => {
+    while (!isOver) {
+      await step()
+      await pause(2)
+    }
+  }
+  const relay = (destination: string) =>
+    repeat(async () => {
+      const taken = await claim(destination, { maxRows: 100 })
+      // A claim returns no type for an event that was deleted while it was queued.
+      expect(taken.filter(({ eventType }) => eventType === null)).toEqual([])
+      const putOff = taken.filter(({ attempts, seq, orderingKey }) => orderingKey === null && attempts === 0 && seq % 10n === 0n)
+      await settle(destination, putOff, retryAfter(1))
+      await settle(
+        destination,
+        taken.filter((event) => !putOff.includes(event)),
+        delivered,
+      )
+    })
+  let replays = 0
+  const others = Promise.all([
+    ...['a', 'a', 'b'].map(relay),
+    ...[1, 2].map(() =>
+      repeat(async () => expect(await rig.store.cleanup(retentionSeconds, cleanupRows)).toBeLessThanOrEqual(cleanupRows)),
+    ),
+    repeat(() => act('discard', { eventType: 'Unwanted' })),
+    repeat(async () => {
+      if (replays++ < 50) await act('replay', {}, { maxRows: 5 })
+    }),
+  ])
+  try {
+    const types = ['Both', 'One', 'Unwanted']
+    await Promise.all(
+      types.map(async (type, index) => {
+        for (let n = 0; n < events / 3; n += 20) await write(type, index === 0 ? `k${n % 7}` : null, Math.min(20, events / 3 - n))
+      }),
+    )
+    const expectAllGone = async () => {
+      await expect.poll(() => query('SELECT 1 FROM outbox.events LIMIT 1'), { timeout: 60_000 }).toEqual([])
+    }
+    await Promise.race([expectAllGone(), others])
+  } finally {
+    isOver = true
+    await others
+  }
+  if (rig.engine === 'mysql') return
+  const [seen] = await query(
+    `SELECT count(*)::int AS deleted, count(*) FILTER (WHERE queued OR kept_seconds IS NULL)::int AS early, min(kept_seconds) >= $1 AS kept,
+            (SELECT max(n)::int <= $2 FROM (SELECT count(*) AS n FROM deleted GROUP BY transaction) t) AS bounded,
+            (SELECT deadlocks::int FROM pg_stat_database WHERE datname = current_database()) AS deadlocks FROM deleted`,
+    [retentionSeconds, cleanupRows],
+  )
+  expect(seen).toEqual({ deleted: events, early: 0, kept: true, bounded: true, deadlocks: 0 })
+})

@@ -1,0 +1,37 @@
+import { randomUUID } from 'node:crypto'
+import { afterAll, expect, it } from 'vitest'
+import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { migrate } from '../../../src/store/migrate/migrator.js'
+import { createOutboxStore } from '../../../src/store/queue/outbox-store.js'
+import { checkUser, makeUsers } from '../../../src/store/migrate/users.js'
+import { documentSql } from '../../support/database/outbox-sql.js'
+import { startMysqlDataApi } from '../../support/database/mysql.js'
+
+const schema = `rights_${randomUUID().slice(0, 8)}`
+const api = await startMysqlDataApi([schema])
+const migrator = `migrator_${randomUUID().slice(0, 8)}`
+const relay = `relay_${randomUUID().slice(0, 8)}`
+afterAll(() => api.query(`DROP USER IF EXISTS ${migrator}, ${relay}`))
+
+it("a user with the documented privileges can migrate, and create and check the functions' users", async () => {
+  await api.query(`CREATE USER ${migrator} IDENTIFIED BY 'any'`)
+  const grants = documentSql('docs/reference/security.md', '### Another user for the migration, on MySQL', schema)
+  expect(grants).toContain('migrator')
+  const own = grants.replaceAll('migrator', migrator).replaceAll('shop.', `${api.database}.`)
+  await api.query(`CREATE TABLE ${api.database}.outbox (id int PRIMARY KEY)`)
+  for (const [grant] of own.matchAll(/^GRANT [^;]+/gm)) await api.query(grant)
+
+  const outbox = api.databaseAs(migrator)
+  const context = { database: outbox, schema, clock: systemClock, deadline: deadlineAfter(systemClock, 50_000) }
+  await migrate(outbox, context)
+  const user = { role: 'relay', name: relay, password: 'any' } as const
+  await makeUsers(context, [user])
+  await checkUser(context, user)
+  // the Data API logs in to the service's database, whose tables are none of the relay's business
+  const asRelay = api.databaseAs(relay)
+  expect(await createOutboxStore(asRelay, { schema }).meta()).toMatchObject({ installation: null })
+  await expect(asRelay.execute({ sql: 'SELECT * FROM orders', repeatable: true })).rejects.toThrow('denied')
+  // reads what only its owner may see
+  expect((await outbox.execute({ sql: `SELECT ${schema}.doctor() AS health`, repeatable: true })).rows).toHaveLength(1)
+})

@@ -1,0 +1,71 @@
+import { beforeEach, describe, expect, it } from 'vitest'
+import type { RelayPassSettings } from '../../../src/core/relay/relay-pass.js'
+import { relayRig } from '../../support/relay/relay.js'
+import { acceptAll, fault, perEntry, ScriptedPublisher, type Script } from '../../support/relay/scripted-publisher.js'
+
+// Promise 6: only what the event itself causes is charged to it.
+
+const rig = await relayRig()
+beforeEach(() => rig.reset())
+
+const write = (type: string, count = 1) => rig.write(`SELECT '${type}', '{}', NULL, NULL FROM generate_series(1, ${count})`)
+const refused = (kind: 'unclear' | 'busy') => ({ kind: 'refused', fault: kind, code: 'InternalError', reason: 'no' }) as const
+/** The next try comes when the test says so. */
+const settings: Partial<RelayPassSettings> = { policy: { maxAttempts: 3, baseMs: 60_000, capMs: 60_000 } }
+/** Brings forward what waits for its next try, and ends a pause. */
+const goOn = async () => {
+  await rig.api.db.query(`UPDATE outbox.queue SET next_at = now() WHERE next_at IS NOT NULL`)
+  await rig.api.db.query(`UPDATE outbox.destinations SET paused_until = '-infinity'`)
+}
+
+/** How a destination may say that it does not bear one event: for its entry, or for the whole request. */
+const refusals: readonly (readonly [string, Script])[] = [
+  ['its entry is refused', perEntry(({ eventType }) => (eventType === 'Bad' ? refused('unclear') : undefined))],
+  ['its entry is never mentioned', perEntry(({ eventType }) => (eventType === 'Bad' ? { kind: 'missing' } : undefined))],
+  [
+    'each request with it fails whole',
+    (events, request) =>
+      events.some(({ eventType }) => eventType === 'Bad') ? fault('InternalFailure') : acceptAll(events, request),
+  ],
+]
+
+describe.each(refusals)('an event that its destination always rejects (%s)', (_, script) => {
+  it('eventually fails while others are accepted', async () => {
+    const queue = new ScriptedPublisher()
+    queue.script = script
+    await write('Bad')
+    for (let pass = 0; pass < 6; pass++) {
+      await write('Good', 5)
+      await goOn()
+      await rig.pass({ publishers: { queue }, settings })
+    }
+    await goOn()
+    await rig.pass({ publishers: { queue }, settings })
+    expect(await rig.status(`event_type = 'Bad'`)).toMatchObject([{ status: 'failed', attempts: 3 }])
+    expect(await rig.status(`event_type = 'Good' AND status <> 'delivered'`)).toEqual([])
+  })
+
+  it('stays pending while no other event is accepted, however often it is attempted', async () => {
+    const queue = new ScriptedPublisher()
+    queue.script = script
+    await write('Bad')
+    for (let pass = 0; pass < 8; pass++) {
+      await goOn()
+      await rig.pass({ publishers: { queue }, settings })
+    }
+    expect(queue.requests.length).toBeGreaterThanOrEqual(8)
+    expect(await rig.status()).toMatchObject([{ status: 'pending', attempts: 0 }])
+  })
+})
+
+it('a throttled event is never charged, even if others are accepted', async () => {
+  const queue = new ScriptedPublisher()
+  queue.script = perEntry(({ eventType }) => (eventType === 'Slow' ? refused('busy') : undefined))
+  await write('Slow')
+  for (let pass = 0; pass < 6; pass++) {
+    await write('Good', 5)
+    await goOn()
+    await rig.pass({ publishers: { queue }, settings })
+  }
+  expect(await rig.status(`event_type = 'Slow'`)).toMatchObject([{ status: 'pending', attempts: 0, last_error: 'no' }])
+})

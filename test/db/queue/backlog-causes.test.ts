@@ -1,0 +1,108 @@
+import { beforeEach, describe, expect, test } from 'vitest'
+import { readContrasts } from '../../../src/operations/diagnostics/contrast.js'
+import { readCauses } from '../../../src/store/queries/causes.js'
+import { delivered, retryAfter, failed, startQueueRig, unsent } from '../../support/database/queue-rig.js'
+
+const rig = await startQueueRig('causes')
+const { write, claim, settle, act, query } = rig
+
+beforeEach(() => rig.clear(['a', 'b'], [{ eventType: '*', to: 'a' }]))
+
+const causes = () => readCauses(rig.executor, 'outbox')
+
+describe('the causes of a backlog', () => {
+  test("each due event is counted once, under its own problem or that of its key's head", async () => {
+    const blocker = (await write('E', 'blocked', 4))[0]
+    const [head, ...train] = await claim('a')
+    await settle('a', [head!], failed)
+    await settle('a', train, unsent)
+    const refused = (await write('E', 'refused', 3))[0]
+    const [next, ...others] = await claim('a')
+    await settle('a', [next!], retryAfter(3_600_000))
+    await settle('a', others, unsent)
+    await write('E', null, 5)
+    await write('E', 'fresh', 2)
+    await write('E', 'later', 1, { inMs: 3_600_000 })
+    const found = await causes()
+    expect(found).toHaveLength(3)
+    expect(found).toMatchObject([
+      { failed: false, errorCode: null, events: 6, behind: 1, suspected: false },
+      { failed: true, errorCode: 'X', error: 'x', events: 1, behind: 3, id: blocker },
+      { failed: false, errorCode: 'X', events: 1, behind: 2, keysBehind: 1, id: refused },
+    ])
+    expect(found.every(({ destination, oldestMs }) => destination === 'a' && Math.abs(Date.now() - oldestMs) < 60_000)).toBe(true)
+  })
+
+  test('an acknowledged event is not counted, but the events that it blocks are', async () => {
+    const ids = await write('E', 'k', 2)
+    const [head, ...train] = await claim('a')
+    await settle('a', [head!], failed)
+    await settle('a', train, unsent)
+    await write('E')
+    await act('acknowledge', { ids: [ids[0]] })
+    expect(await causes()).toMatchObject([
+      { failed: true, events: 0, behind: 1, id: ids[0] },
+      { failed: false, events: 1, behind: 0 },
+    ])
+    await act('acknowledge', {})
+    expect(await causes()).toEqual([])
+  })
+
+  test('rejected events are described by the range of their types and keys, also after they have left their keys', async () => {
+    await write('Paid', 'tenant-7/a')
+    await write('Shipped', 'tenant-7/b')
+    await settle('a', await claim('a'), failed)
+    await act('release', { orderingKey: 'tenant-7/b' })
+    await write('Paid', null, 3)
+    await settle('a', await claim('a'), retryAfter(3_600_000))
+    expect(await causes()).toMatchObject([
+      { failed: false, typeRange: ['Paid', 'Paid'], keyRange: ['', ''] },
+      { failed: true, typeRange: ['Paid', 'Shipped'], keyRange: ['tenant-7/a', 'tenant-7/b'] },
+    ])
+  })
+
+  test('an event that crashed three relays is a separate cause', async () => {
+    const ids = await write('E', null, 3)
+    await query(`UPDATE outbox.queue SET crashes = 3 WHERE event_id = '${ids[1]}'`)
+    expect(await causes()).toMatchObject([
+      { events: 2, suspected: false },
+      { events: 1, suspected: true, crashes: 3, id: ids[1] },
+    ])
+  })
+})
+
+describe('what sets rejected events apart', () => {
+  // Each row has a type, a version, an aggregate type, an aggregate id and an ordering key.
+  const insert = (...rows: string[]) =>
+    query(`INSERT INTO outbox.events (event_type, event_version, aggregate_type, aggregate_id, ordering_key, payload)
+      VALUES ${rows.map((row) => `(${row}, '{}')`).join()}`)
+  const accepted = ["'Paid', 1, 'order', '1', 'shop/a/1'", "'Sent', 2, 'order', '2', 'shop/a/2'"]
+
+  test.each([
+    ['a type', ["'New', 1, 'order', '3', NULL", "'New', 2, 'order', '4', NULL"], { eventType: 'New' }],
+    ['a type in one version', ["'Paid', 2, 'order', '3', NULL"], { eventType: 'Paid', eventVersion: 2 }],
+    [
+      'an aggregate',
+      ["'Paid', 1, 'cart', '7', NULL", "'Sent', 2, 'cart', '7', NULL"],
+      { aggregateType: 'cart', aggregateId: '7' },
+    ],
+    ['a tenant', ["'Paid', 1, 'order', '3', 'shop/b/3'", "'Sent', 2, 'order', '4', 'shop/b/4'"], { keyPrefix: 'shop/b/' }],
+    ['nothing', ["'Paid', 1, 'order', '3', 'shop/a/3'", "'Paid', 1, 'order', '4', 'shop/a/4'"], {}],
+  ])('is %s', async (_, rejected, traits) => {
+    await insert(...rejected)
+    await settle('a', await claim('a'), failed)
+    await insert(...accepted)
+    await settle('a', await claim('a'), delivered)
+    const [contrast] = await readContrasts(rig.executor, 'outbox', await causes())
+    expect(contrast?.accepted).toBe(2)
+    expect(Object.fromEntries(contrast!.traits.map(({ name, value }) => [name, value]))).toEqual(traits)
+  })
+
+  test('is not taken from events that were accepted only after an outage', async () => {
+    await write('New', null, 3)
+    await settle('a', await claim('a'), retryAfter(3_600_000))
+    await insert(...accepted)
+    await settle('a', await claim('a'), delivered)
+    expect(await readContrasts(rig.executor, 'outbox', await causes())).toMatchObject([{ accepted: 0, traits: [] }])
+  })
+})

@@ -1,0 +1,374 @@
+import { randomUUID } from 'node:crypto'
+import { describe, expect, test } from 'vitest'
+import { ann, operatorRig } from '../support/commands/operator-rig.js'
+import { retryAfter, delivered, failed, ids, unsent } from '../support/database/queue-rig.js'
+
+const rig = await operatorRig()
+const { run, json, write, claim, settle, query, api } = rig
+
+const audit = () => query('SELECT actor, action, reason, event_ids FROM outbox.audit ORDER BY id')
+const queued = () => query('SELECT event_id, destination FROM outbox.queue ORDER BY seq')
+/** Writes events of one type and key, which fail at the queue. */
+const writeFailed = async (type: string, key: string | null = null, count = 1) => {
+  const written = await write(type, key, count)
+  await settle('queue', await claim('queue'), failed)
+  return written
+}
+
+describe('outbox retry', () => {
+  test('takes failed events and those that wait for their next attempt, but no scheduled ones', async () => {
+    const [failedId] = await writeFailed('OrderPaid')
+    const [rejectedId] = await write('OrderPaid')
+    await settle('queue', await claim('queue'), retryAfter(60_000))
+    await write('OrderPaid', null, 1, { inMs: 60_000 })
+
+    const preview = (...flags: string[]) => json('retry', '--destination', 'queue', '--dry-run', ...flags)
+    expect(await preview()).toMatchObject({ action: 'retry', events: 2, destinations: [{ destination: 'queue', events: 2 }] })
+    expect(await preview('--status', 'failed')).toMatchObject({ sample: [failedId] })
+    expect(await preview('--status', 'pending')).toMatchObject({ sample: [rejectedId] })
+    expect(await run('retry', '--all', '--reason', 'r')).toEqual({ code: 0, out: '2 events queued for retry\n', err: '' })
+    expect(ids(await claim('queue')).sort()).toEqual([failedId, rejectedId])
+  })
+
+  test('applies one limit to failed and waiting events, and prints the bound that makes a repetition end', async () => {
+    await writeFailed('OrderPaid', null, 2)
+    await write('OrderPaid')
+    await settle('queue', await claim('queue'), retryAfter(60_000))
+    const first = await run('retry', '--all', '--limit', '2', '--reason', 'r')
+    expect(first.out).toBe('2 events queued for retry\n')
+    const [, until = ''] = /repeat the command with --until (\S+)\n$/.exec(first.err) ?? []
+
+    await settle('queue', await claim('queue'), failed)
+    expect((await run('retry', '--all', '--until', until, '--reason', 'r')).out).toBe('1 event queued for retry\n')
+    expect((await run('retry', '--until', until, '--reason', 'r')).code).toBe(3)
+  })
+})
+
+describe('every operator action', () => {
+  test('has a dry run that lists the events and changes nothing', async () => {
+    const [first, second] = await writeFailed('OrderPaid', null, 2)
+    expect(await run('redrive', '--error', 'X', '--dry-run')).toEqual({
+      code: 0,
+      out: `2 events would be redriven: 2 at "queue"\n${first}\n${second}\n`,
+      err: '',
+    })
+    expect(await json('discard', '--all', '--dry-run', '--limit', '1')).toMatchObject({ events: 2, more: true })
+    expect((await run('discard', '--all', '--dry-run', '--limit', '1')).err).toBe(
+      'outbox: one command takes 1 of them (--limit), the oldest first\n',
+    )
+    expect(await claim('queue')).toEqual([])
+    expect(await audit()).toEqual([])
+  })
+
+  test('records the actor, the events, the reason and the count in the audit log', async () => {
+    const [id] = await writeFailed('OrderPaid')
+    const result = await json('redrive', '--type', 'OrderPaid', '--reason', 'the queue takes it now')
+    expect(result).toMatchObject({ action: 'redrive', events: 1, actor: ann, more: false })
+    expect(await query('SELECT actor, action, reason, filter, event_ids FROM outbox.audit')).toEqual([
+      { actor: ann, action: 'redrive', reason: 'the queue takes it now', filter: { eventType: 'OrderPaid' }, event_ids: [id] },
+    ])
+  })
+
+  test('takes the oldest events up to its limit, and says that there may be more', async () => {
+    const [, , third] = await writeFailed('OrderPaid', null, 3)
+    const { code, out, err } = await run('discard', '--all', '--limit', '2', '--reason', 'r')
+    expect({ code, out, err }).toEqual({
+      code: 0,
+      out: '2 events discarded\n',
+      err: 'outbox: there may be more: repeat the command\n',
+    })
+    expect(await queued()).toEqual([{ event_id: third, destination: 'queue' }])
+  })
+
+  test('takes only events that match every filter', async () => {
+    const [id] = await writeFailed('OrderPaid', 'k')
+    await writeFailed('OrderShipped')
+    await query(`INSERT INTO outbox.events (event_type, aggregate_id, payload) VALUES ('OrderPaid', 'order-42', '{}')`)
+    const hour = 3_600_000
+    const matches = async (...filter: string[]) => {
+      const { out } = await run('discard', ...filter, '--dry-run', '--json')
+      return (JSON.parse(out) as { events: number }).events
+    }
+    expect(await matches('--id', id!, '--id', randomUUID())).toBe(1)
+    expect(await matches('--id', id!, '--type', 'OrderShipped')).toBe(0)
+    expect(await matches('--key', 'k')).toBe(1)
+    expect(await matches('--aggregate', 'order-42')).toBe(1)
+    expect(await matches('--type', 'OrderPaid')).toBe(2)
+    expect(await matches('--status', 'failed')).toBe(2)
+    expect(await matches('--status', 'pending')).toBe(1)
+    expect(await matches('--status', 'scheduled')).toBe(0)
+    expect(await matches('--error', 'X')).toBe(2)
+    expect(await matches('--destination', 'bus')).toBe(0)
+    expect(await matches('--from', String(Date.now() - hour), '--until', new Date(Date.now() + hour).toISOString())).toBe(3)
+    expect(await matches('--from', String(Date.now() + hour))).toBe(0)
+  })
+
+  test('reports its filter and what exists instead when nothing matches, with a separate exit code', async () => {
+    expect(await run('redrive', '--destination', 'queue', '--reason', 'r')).toEqual({
+      code: 3,
+      out: '',
+      err: 'outbox: no failed events at "queue" to redrive; all queues are empty\n',
+    })
+    await write('OrderPaid', null, 3)
+    await query("UPDATE outbox.queue SET due_at = now() - interval '12 minutes'")
+    const there = 'in the queues: 3 pending at "queue", the oldest for 12 minutes'
+    expect(await run('redrive', '--destination', 'queue', '--reason', 'r')).toEqual({
+      code: 3,
+      out: '',
+      err: `outbox: no failed events at "queue" to redrive; ${there}\n`,
+    })
+    expect((await run('discard', '--error', 'Typo', '--reason', 'r')).err).toContain(`with error Typo to discard; ${there}\n`)
+    const { code, out } = await run('redrive', '--all', '--reason', 'r', '--json')
+    expect([code, JSON.parse(out)]).toMatchObject([3, { events: 0, queued: [{ destination: 'queue', pending: 3, failed: 0 }] }])
+  })
+
+  test('skips events in flight, and says when their lease ends', async () => {
+    await write('OrderPaid', null, 3)
+    await claim('queue', { maxRows: 2 })
+    const { code, out, err } = await run('discard', '--all', '--reason', 'r')
+    expect([code, out]).toEqual([0, '1 event discarded\n'])
+    expect(err).toMatch(
+      /^outbox: skipped because they are in flight until 2\S+ [\d:.]+Z at the latest: 2 events\. Try again then\n$/,
+    )
+  })
+
+  test('counts the matching events that it skips, and the ids that match nothing', async () => {
+    const [id = ''] = await writeFailed('OrderPaid', 'k')
+    await writeFailed('OrderPaid')
+    await write('OrderPaid', 'k', 3)
+    await write('Unrouted')
+    const hintsOf = async (...args: string[]) => (await run(...args, '--dry-run')).err
+    expect(await hintsOf('release', '--all')).toContain(
+      'skipped 1 matching event (release skips events that block no ordering key)',
+    )
+    expect(await hintsOf('retry', '--all')).toContain('skipped 4 matching events (retry skips')
+    expect(await hintsOf('reroute', '--all', '--to', 'queue')).toContain('skipped 5 matching events (reroute skips')
+    expect(await hintsOf('discard', '--id', id, randomUUID())).toContain('skipped at least 1 of the ids')
+    expect(await json('acknowledge', '--key', 'k', '--reason', 'r')).toMatchObject({ events: 4, skipped: 0 })
+    expect(await json('acknowledge', '--all', '--reason', 'r')).toMatchObject({ events: 2, skipped: 4 })
+  })
+
+  test('says that there is more while it has skipped an event in flight, and exits with 3 only if it changed none', async () => {
+    await write('OrderPaid', 'k', 3)
+    await write('OrderPaid', null, 2)
+    const inFlight = await claim('queue', { maxRows: 1 })
+    const reroute = (...flags: string[]) => run('reroute', '--destination', 'queue', '--to', 'bus', '--reason', 'r', ...flags)
+    expect(await reroute('--limit', '2')).toMatchObject({ code: 0, out: '2 events rerouted\n' })
+    expect(await reroute()).toEqual({
+      code: 3,
+      out: '',
+      err: expect.stringMatching(
+        /^outbox: skipped because they or earlier events of their keys are in flight .*: 3 events\./,
+      ) as string,
+    })
+    const acknowledge = async () => {
+      const { code, out } = await run('acknowledge', '--destination', 'queue', '--reason', 'r', '--json')
+      return { code, ...(JSON.parse(out) as object) }
+    }
+    expect(await acknowledge()).toMatchObject({ code: 0, events: 2, held: 1, more: true })
+    expect(await acknowledge()).toMatchObject({ code: 3, events: 0, held: 1, more: true })
+
+    await settle('queue', inFlight, unsent)
+    expect(await acknowledge()).toMatchObject({ code: 0, events: 1, more: false })
+    const inFlightAgain = await claim('queue', { maxRows: 1 })
+    expect(await acknowledge()).toMatchObject({ code: 3, more: false })
+    await settle('queue', inFlightAgain, unsent)
+    expect([(await reroute()).code, (await reroute()).code]).toEqual([0, 3])
+  })
+
+  test('also reports an event that a relay claims concurrently', async () => {
+    await write('OrderPaid', null, 3)
+    const meanwhile = () => claim('queue', { maxRows: 1 })
+    api.inject({ match: '.act(', fault: { kind: 'held', meanwhile } })
+    const { out, err } = await run('discard', '--all', '--reason', 'r')
+    expect(out).toBe('2 events discarded\n')
+    expect(err).toMatch(/^outbox: skipped because they are in flight until .*: 1 event\. Try again then\n$/)
+  })
+
+  test('reports more events if the relay releases a skipped one before it is counted', async () => {
+    await write('OrderPaid', null, 3)
+    const inFlight = await claim('queue', { maxRows: 1 })
+    // The lease ends in the action's own transaction, after it has chosen its events.
+    await query(`
+      CREATE FUNCTION outbox.end_leases() RETURNS trigger LANGUAGE plpgsql
+        AS 'BEGIN UPDATE outbox.leases SET until = now(); RETURN NULL; END';
+      CREATE TRIGGER end_leases AFTER INSERT ON outbox.audit EXECUTE FUNCTION outbox.end_leases()`)
+    const result = await run('discard', '--all', '--reason', 'r')
+    await query('DROP FUNCTION outbox.end_leases CASCADE')
+    expect(await queued()).toMatchObject([{ event_id: ids(inFlight)[0] }])
+    expect(result).toEqual({ code: 0, out: '2 events discarded\n', err: 'outbox: there may be more: repeat the command\n' })
+  })
+
+  test('is reported even if a later step fails', async () => {
+    await write('OrderPaid', null, 3)
+    const meanwhile = () =>
+      api.inject({ match: '.choose(NULL', times: 1000, fault: { kind: 'error', name: 'AccessDeniedException', status: 403 } })
+    api.inject({ match: '.act(', fault: { kind: 'held', meanwhile } })
+    expect(await run('discard', '--all', '--reason', 'r')).toEqual({ code: 0, out: '3 events discarded\n', err: '' })
+  })
+
+  test('is applied once if its response is lost', async () => {
+    await writeFailed('OrderPaid', null, 2)
+    api.inject({ match: '.act(', times: 2, fault: { kind: 'drop-reply' } })
+    expect((await run('discard', '--all', '--limit', '1', '--reason', 'r')).out).toBe('1 event discarded\n')
+    expect(await queued()).toHaveLength(1)
+    expect(await audit()).toHaveLength(1)
+  })
+
+  test('names the audit entry that shows its outcome if no response ever comes', async () => {
+    await writeFailed('OrderPaid')
+    api.inject({ match: '.act(', times: 1000, fault: { kind: 'drop-reply' } })
+    const { code, out, err } = await run('discard', '--all', '--reason', 'r', '--timeout', '1')
+    expect([code, out]).toEqual([1, ''])
+    const [{ request } = {}] = await query<{ request: string }>('SELECT request FROM outbox.audit')
+    expect(err).toMatch(/^outbox: it is unknown whether the action took effect; [^\n]+\n$/)
+    expect(err).toContain(`request ${request}`)
+  })
+
+  test('is refused if STS cannot identify the caller', async () => {
+    const [id] = await writeFailed('OrderPaid')
+    const fault = { kind: 'error', name: 'InvalidClientTokenId', status: 403, message: 'The token is invalid' } as const
+    rig.services.faults.set({ rules: [{ service: 'sts', fault }] })
+    expect(await run('discard', '--all', '--reason', 'r')).toEqual({ code: 1, out: '', err: 'outbox: The token is invalid\n' })
+    expect(await queued()).toEqual([{ event_id: id, destination: 'queue' }])
+  })
+})
+
+test('send never overtakes an earlier event of its key, and says so', async () => {
+  const [first, second] = await write('OrderPaid', 'k', 2)
+  const taken = await claim('queue')
+  await settle('queue', taken.slice(0, 1), retryAfter(3_600_000))
+  await settle('queue', taken.slice(1), unsent)
+  expect(await claim('queue')).toEqual([])
+  const { code, err } = await run('send', '--id', second!, '--reason', 'r')
+  expect(code).toBe(3)
+  expect(err).toContain('send skips events that are already due or blocked by their ordering key')
+  await json('send', '--id', first!, '--reason', 'r')
+  expect(ids(await claim('queue'))).toEqual([first, second])
+})
+
+test('send makes an event due now, and ends the backoff of its destination', async () => {
+  const [id] = await write('OrderPaid')
+  await settle('queue', await claim('queue'), retryAfter(3_600_000), {
+    failures: 0,
+    pauseMs: 60_000,
+    code: 'Down',
+    reason: 'down',
+  })
+  expect(await claim('queue')).toEqual([])
+  expect((await run('send', '--id', id!, '--reason', 'r')).out).toBe('1 event queued for immediate delivery\n')
+  expect(ids(await claim('queue'))).toEqual([id])
+})
+
+test('redrive returns a failed event to its position in its key, and release lets the key continue without it', async () => {
+  const [first, second] = await write('OrderPaid', 'k', 2)
+  const fail = async () => {
+    const taken = await claim('queue')
+    await settle('queue', taken.slice(0, 1), failed)
+    await settle('queue', taken.slice(1), unsent)
+  }
+  await fail()
+  await json('redrive', '--key', 'k', '--reason', 'r')
+  expect(ids(await claim('queue'))).toEqual([first, second])
+  await query("UPDATE outbox.leases SET until = now() + interval '1 hour'") // give them back
+  await query('DELETE FROM outbox.leases')
+  await fail()
+  await json('release', '--key', 'k', '--reason', 'r')
+  expect(ids(await claim('queue'))).toEqual([second])
+})
+
+describe('outbox reroute', () => {
+  test('moves unrouted events, and those of a removed destination', async () => {
+    const [unrouted] = await write('Unrouted')
+    const [removed] = await write('OrderPaid')
+    await rig.configure(['bus'], [])
+    await json('reroute', '--destination', '', '--to', 'bus', '--reason', 'r')
+    await json('reroute', '--destination', 'queue', '--to', 'bus', '--reason', 'r')
+    expect(ids(await claim('bus'))).toEqual([unrouted, removed])
+  })
+
+  test('does not duplicate an event that is already queued at the new destination', async () => {
+    const [id] = await write('Both')
+    await json('reroute', '--destination', 'queue', '--to', 'bus', '--reason', 'r')
+    expect(await queued()).toEqual([{ event_id: id, destination: 'bus' }])
+  })
+
+  test('rejects an unknown destination, and lists the configured ones', async () => {
+    await write('OrderPaid')
+    expect(await run('reroute', '--all', '--to', 'buss', '--dry-run')).toEqual({
+      code: 2,
+      out: '',
+      err: 'outbox: --to is "buss", which is not configured. Did you mean "bus"? It must be one of bus, queue\n',
+    })
+  })
+})
+
+test('a misspelt destination is an error with a suggestion, but a removed one is accepted', async () => {
+  await write('OrderPaid')
+  const misspelt = {
+    code: 2,
+    out: '',
+    err: 'outbox: --destination is "queu", which does not exist. Did you mean "queue"? It must be one of bus, queue\n',
+  }
+  expect(await run('list', '--destination', 'queu')).toEqual(misspelt)
+  expect(await run('discard', '--destination', 'queu', '--reason', 'r')).toEqual(misspelt)
+  await write('OrderPaid', null, 1, { destination: 'queu' })
+  expect((await run('list', '--destination', 'queu', '--status', 'failed')).code).toBe(0)
+  await rig.configure(['queue'], [])
+  expect(await run('list', '--destination', 'bus')).toMatchObject({ code: 0, out: 'no events at "bus"\n' })
+})
+
+test('an event counts once for each of its destinations, and the command says so', async () => {
+  await write('Both')
+  const counted = ', each destination of an event counted'
+  expect((await run('discard', '--all', '--dry-run')).out).toMatch(
+    new RegExp(`^2 events would be discarded${counted}: 1 at "(bus|queue)", 1 at "(bus|queue)"\\n[^\\n]+\\n$`),
+  )
+  expect((await run('discard', '--all', '--reason', 'r')).out).toBe(`2 events discarded${counted}\n`)
+})
+
+test('acknowledge excludes an event from the alarms, and it is still delivered', async () => {
+  const [id] = await write('OrderPaid')
+  await json('acknowledge', '--id', id!, '--reason', 'known')
+  const { destinations } = await json<{ destinations: object[] }>('status')
+  expect(destinations).toMatchObject([{ destination: 'bus' }, { destination: 'queue', due: 0, ageSeconds: 0, acknowledged: 1 }])
+  expect(ids(await claim('queue'))).toEqual([id])
+})
+
+describe('outbox replay', () => {
+  const deliver = async (destination: string) => settle(destination, await claim(destination), delivered)
+
+  test('sends delivered events once more with their ids, to one destination if it is given', async () => {
+    const [id] = await write('Both')
+    await deliver('queue')
+    await deliver('bus')
+    expect(await json('replay', '--type', 'Both', '--destination', 'queue', '--reason', 'r')).toMatchObject({ events: 1 })
+    expect(await claim('queue')).toMatchObject([{ id, again: false }])
+    expect(await claim('bus')).toEqual([])
+  })
+
+  test('marks the messages with --again, and resumes by its replay id', async () => {
+    await write('OrderPaid', null, 3)
+    await deliver('queue')
+    const first = await run('replay', '--all', '--again', '--limit', '2', '--reason', 'r')
+    const [, replayId] = /repeat the command with --until \S+Z --replay-id (\S+)\n$/.exec(first.err) ?? []
+    const replayed = await claim('queue')
+    expect(replayed).toMatchObject([
+      { again: true, replayId },
+      { again: true, replayId },
+    ])
+    await settle('queue', replayed, delivered)
+    const go = () => run('replay', '--all', '--again', '--replay-id', replayId!, '--reason', 'r')
+    expect((await go()).out).toBe('1 event queued for replay\n')
+    await deliver('queue')
+    expect(await go()).toEqual({ code: 3, out: '', err: `outbox: replay ${replayId} is complete: nothing is left of it\n` })
+  })
+
+  test('restores discarded events on request', async () => {
+    const [id] = await writeFailed('OrderPaid')
+    await json('discard', '--id', id!, '--reason', 'r')
+    expect((await run('replay', '--id', id!, '--reason', 'r')).code).toBe(3)
+    await json('replay', '--id', id!, '--status', 'discarded', '--reason', 'wanted after all')
+    expect(ids(await claim('queue'))).toEqual([id])
+  })
+})

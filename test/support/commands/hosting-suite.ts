@@ -1,0 +1,281 @@
+import { writeFile } from 'node:fs/promises'
+import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
+import { runCli } from '../../../src/cli/main.js'
+import { startDatabaseServer } from '../../../src/local/setup/database-server.js'
+import { type RelayLogEntry, runRelay } from '../../../src/runtime/process/index.js'
+import type { EngineName } from '../../../src/store/shared/engine-name.js'
+import { changeUrl, openForTest, run } from '../database/direct.js'
+import { fakeTerminal } from './fake-terminal.js'
+import type { Ended } from './outbox-command.js'
+import { insertEvents, startProcessRig } from './relay-process.js'
+
+async function outbox(url: string, line: string): Promise<Ended> {
+  const terminal = fakeTerminal({ environment: { OUTBOX_DATABASE_URL: url } })
+  return { code: await runCli(line.split(' '), terminal), out: terminal.outText(), err: terminal.errText() }
+}
+
+/** Starts a server without any outbox or role. Its user `app` has what a hosting plan with one login gives. */
+async function startHostedServer(engine: EngineName) {
+  const server = await startDatabaseServer({ engine })
+  const admin = await server.open('shop')
+  afterAll(async () => {
+    await admin.close()
+    await server.stop()
+  })
+  const createUser = async (username: string): Promise<string> => {
+    await admin.query(`CREATE USER ${username} ${engine === 'mysql' ? 'IDENTIFIED BY' : 'PASSWORD'} 'secret'`)
+    return changeUrl(server.url(engine === 'mysql' ? '' : 'shop'), { username, password: 'secret' })
+  }
+  /** Runs the statements that a message advises, and returns them. */
+  const follow = async ({ err }: Ended): Promise<readonly string[]> => {
+    const statements = /run: (GRANT .*)/.exec(err)?.[1]?.split('; ') ?? []
+    expect(statements, err).not.toEqual([])
+    for (const sql of statements) await admin.query(sql)
+    return statements
+  }
+  return { admin, adminUrl: server.url('shop'), createUser, follow }
+}
+
+/** Tests the product with the privileges, and the failures, of an ordinary hosted database. The tests build on each other. */
+export async function describeHosting(engine: EngineName): Promise<void> {
+  const { admin, adminUrl, createUser, follow } = await startHostedServer(engine)
+  const ownerUrl = await createUser('app')
+  const refusal = await outbox(ownerUrl, 'migrate')
+  const advised = await follow(refusal)
+  const migration = await outbox(ownerUrl, 'migrate')
+  const rig = await startProcessRig(ownerUrl)
+  afterAll(() => rig.stop())
+  const once = `run --once --config ${rig.file}`
+
+  const withFile = async (changes: object): Promise<string> => {
+    await writeFile(`${rig.file}.other`, JSON.stringify({ ...rig.config, ...changes }))
+    return `--config ${rig.file}.other`
+  }
+  const logsOf = async (logId: string, changes: object, databaseUrl = ownerUrl): Promise<readonly RelayLogEntry[]> => {
+    const logs: RelayLogEntry[] = []
+    await runRelay({ config: { ...rig.config, ...changes }, databaseUrl, once: true, log: (entry) => void logs.push(entry) })
+    return logs.filter((entry) => entry.logId === logId)
+  }
+
+  describe('privileges', () => {
+    it('a user who follows the advice of a refused migration can install, write, deliver and check the outbox', async () => {
+      expect(advised).toEqual(
+        engine === 'postgres'
+          ? ['GRANT CREATE ON DATABASE shop TO app']
+          : ['GRANT ALL ON `outbox`.* TO `app`@`%` WITH GRANT OPTION', 'GRANT CREATE ROLE, PROCESS ON *.* TO `app`@`%`'],
+      )
+      await run(openForTest(ownerUrl), insertEvents([1]))
+      expect(await outbox(ownerUrl, once)).toMatchObject({ code: 0, err: '' })
+      expect(rig.received).toEqual(['{"n":1}'])
+      expect(await outbox(ownerUrl, 'doctor')).toMatchObject({ code: 0 })
+    })
+
+    it.runIf(engine === 'postgres')(
+      'an owner without CREATEROLE is told that there are no roles, and can add them later',
+      async () => {
+        expect(migration.out).toContain('roles: none\n')
+        expect(migration.err).toContain('Services, relays and operators must connect as its owner')
+        expect((await outbox(ownerUrl, 'migrate')).out).toContain('nothing to do')
+        expect(await outbox(ownerUrl, 'verify')).toMatchObject({ code: 0 })
+        const guestUrl = await createUser('guest')
+        expect((await outbox(guestUrl, 'status')).err).toContain('this outbox has no roles, so connect as its owner')
+        expect((await outbox(guestUrl, 'migrate')).err).toContain('the outbox belongs to app, so migrate as that user')
+
+        await admin.query('ALTER ROLE app CREATEROLE')
+        expect(await outbox(ownerUrl, 'migrate')).toMatchObject({ code: 0, err: '' })
+      },
+    )
+
+    it.runIf(engine === 'postgres')(
+      'an owner without CREATEROLE can upgrade an outbox that lacks the role outbox_eraser',
+      async () => {
+        const roles = 'outbox_eraser, "outbox_eraser.shop.outbox"'
+        await admin.query(`DROP OWNED BY ${roles}; DROP ROLE ${roles}; ALTER ROLE app NOCREATEROLE`)
+        for (const isShared of [false, true]) {
+          await admin.query(`UPDATE outbox.meta SET shared_roles = ${isShared}`)
+          expect(await outbox(ownerUrl, 'migrate')).toMatchObject({ code: 0, err: '' })
+          expect((await outbox(ownerUrl, 'migrate')).out).toContain('nothing to do')
+        }
+        expect(await outbox(ownerUrl, 'erase --key nobody --reason test')).toMatchObject({ code: 0 })
+        await admin.query('ALTER ROLE app CREATEROLE')
+        expect(await outbox(ownerUrl, 'migrate')).toMatchObject({ code: 0, err: '' })
+      },
+    )
+
+    it('the advice names only what a user lacks for a schema that exists', async () => {
+      const url = await createUser('partly')
+      await admin.query('CREATE SCHEMA second')
+      const held = engine === 'postgres' ? 'USAGE ON SCHEMA second' : 'SELECT, INSERT, UPDATE, DELETE, CREATE, DROP ON second.*'
+      await admin.query(`GRANT ${held} TO partly`)
+      if (engine === 'mysql') await admin.query('GRANT CREATE USER, PROCESS ON *.* TO partly')
+      expect(await follow(await outbox(url, 'migrate --schema second'))).toEqual([
+        engine === 'postgres'
+          ? 'GRANT CREATE ON SCHEMA "second" TO partly'
+          : 'GRANT INDEX, ALTER, EXECUTE, CREATE VIEW, CREATE ROUTINE, ALTER ROUTINE, TRIGGER ON `second`.* TO `partly`@`%` WITH GRANT OPTION',
+      ])
+      expect(await outbox(url, 'migrate --schema second')).toMatchObject({ code: 0 })
+    })
+
+    it("a consumer's user can follow the advice for the inbox", async () => {
+      const url = await createUser('consumer')
+      await follow(await outbox(url, 'migrate --inbox --schema stock'))
+      expect(await outbox(url, 'migrate --inbox --schema stock')).toMatchObject({ code: 0, err: '' })
+    })
+
+    it.runIf(engine === 'mysql')('a migration without PROCESS succeeds, and says what the monitor lacks', async () => {
+      await admin.query('REVOKE PROCESS ON *.* FROM app')
+      const migrated = await outbox(ownerUrl, 'migrate')
+      expect((await outbox(ownerUrl, 'doctor')).out).toContain('the user who migrated')
+      expect([migrated.code, await follow(migrated)]).toEqual([0, ['GRANT PROCESS ON *.* TO `app`@`%`']])
+    })
+
+    it('a relay and an operator who follow the advice of their errors can work', async () => {
+      for (const [user, line] of Object.entries({ relay: once, alice: 'status' })) {
+        const url = await createUser(user)
+        await follow(await outbox(url, line))
+        const { code, out, err } = await outbox(url, line)
+        expect({ code, err }).toEqual({ code: 0, err: '' })
+        expect(out).not.toContain('WARN')
+      }
+    })
+  })
+
+  it("doctor's advice makes an operator of a user without a role, and of one with another role", async () => {
+    const [bob, carol] = [await createUser('bob'), await createUser('carol')]
+    const account = engine === 'mysql' ? "carol@'127.0.0.%'" : 'carol'
+    if (engine === 'mysql') await admin.query(`RENAME USER carol TO ${account}`)
+    await admin.query(`GRANT outbox_relay TO ${account}`)
+    if (engine === 'mysql') await admin.query(`SET DEFAULT ROLE ALL TO ${account}`)
+    for (const url of [bob, carol]) {
+      const { out } = await outbox(url, 'doctor')
+      for (const sql of /GRANT .*/.exec(out)?.[0].split('; ') ?? []) await admin.query(sql)
+      expect(await outbox(url, 'doctor'), out).toMatchObject({ code: 0 })
+    }
+  })
+
+  describe('a relay process', () => {
+    it('logs a route or a Debezium setting that differs from the database, and nothing if all agree', async () => {
+      const routes = [
+        { eventType: 'Order_100%\\?*', to: ['hook', 'feed'], onFailure: 'skip' },
+        { eventType: '*', to: 'hook' },
+      ]
+      const feed = { type: 'debezium', topic: 'orders', maxBytes: 500_000 }
+      const migrated = { destinations: { ...rig.config.destinations, feed }, routes, source: 'orders' }
+      expect(await outbox(adminUrl, `migrate ${await withFile(migrated)}`)).toMatchObject({ code: 0 })
+      onTestFinished(async () => {
+        await outbox(adminUrl, `migrate --config ${rig.file}`)
+      })
+      const driftOf = async (changes: object) =>
+        (await logsOf('configuration-drift', { ...migrated, ...changes })).map(({ problem }) => String(problem).split('. If')[0])
+
+      expect(await driftOf({})).toEqual([])
+      expect(await driftOf({ routes: [routes[0], { eventType: '*', to: 'feed' }] })).toEqual([
+        'routes[1] is "*" to feed in this file, but the database applies "*" to hook',
+      ])
+      expect(await driftOf({ routes: [{ ...routes[0], onFailure: 'block' }, routes[1]] })).toHaveLength(1)
+      expect(
+        await driftOf({ source: 'shop', destinations: { ...migrated.destinations, feed: { ...feed, maxBytes: 400_000 } } }),
+      ).toEqual([
+        'maxBytes is 400000 in this file, but the database applies 500000',
+        'source is shop in this file, but the database applies orders',
+        'source differs between this file and the last migration, and this process applies its own',
+      ])
+    })
+
+    it('logs a path, a format or a retention that was not migrated, without storing or logging the path', async () => {
+      const { hook } = rig.config.destinations
+      const file = { destinations: { hook: { ...hook, url: `${hook.url}/t0ken`, format: 'binary' } }, retentionDays: 1 }
+      const logs = await logsOf('configuration-drift', file)
+      expect(logs.map(({ destination, problem }) => [destination, String(problem).split(' differs')[0]])).toEqual([
+        ['hook', 'destinations.hook.format'],
+        ['hook', 'destinations.hook.url'],
+        [null, 'retentionDays'],
+      ])
+      expect(await outbox(adminUrl, `migrate ${await withFile(file)}`)).toMatchObject({ code: 0 })
+      expect(await logsOf('configuration-drift', file)).toEqual([])
+      const stored = await admin.query('SELECT * FROM outbox.meta CROSS JOIN outbox.destinations')
+      expect(JSON.stringify([logs, stored], (_, value: unknown) => (typeof value === 'bigint' ? 0 : value))).not.toContain(
+        't0ken',
+      )
+
+      // This is what a migration of an earlier release leaves.
+      await admin.query('UPDATE outbox.meta SET setting_digests = NULL')
+      expect(await logsOf('configuration-drift', {})).toEqual([])
+    })
+
+    it('logs a threshold of the backlog alarm that was not migrated', async () => {
+      const file = { alarms: { backlogAgeSeconds: 600 } }
+      expect(await logsOf('configuration-drift', file)).toMatchObject([
+        { problem: expect.stringContaining('alarms.backlogAgeSeconds is 600 in this file, but the database applies') as string },
+      ])
+      expect(await outbox(adminUrl, `migrate ${await withFile(file)}`)).toMatchObject({ code: 0 })
+      expect(await logsOf('configuration-drift', file)).toEqual([])
+    })
+
+    it('names the settings that it ignores, as other commands name those of the URL', async () => {
+      const url = changeUrl(ownerUrl, { search: 'connection_limit=5' })
+      expect(await logsOf('setting-ignored', { relays: 2, relay: { maxHelpers: 1 } }, url)).toMatchObject([
+        { reason: 'the database URL has a parameter that the outbox ignores: connection_limit' },
+        { reason: 'this process ignores these properties of its file: relays, relay.maxHelpers' },
+      ])
+      expect((await outbox(url, 'status --json')).err).toBe(
+        'outbox: OUTBOX_DATABASE_URL has a parameter that the outbox ignores: connection_limit\n',
+      )
+    })
+
+    it('--once exits with 1 while an event that was due is held back, and delivers it if that ends in time', async () => {
+      const claimAt = (time: string) => admin.query(`UPDATE outbox.queue SET next_at = '${time}'`)
+      await admin.query(insertEvents([2]))
+      // This is what the expiry of a crashed relay's lease does.
+      await claimAt('2999-01-01')
+      const { code, err } = await outbox(ownerUrl, `${once} --timeout 3`)
+      expect(err).toContain('1 event could not be delivered (0 failed, 1 waiting)')
+      expect(code).toBe(1)
+
+      const log = ({ logId }: RelayLogEntry): void => {
+        if (logId === 'relay-pass-completed') void claimAt('2000-01-01')
+      }
+      expect(await runRelay({ config: rig.config, databaseUrl: ownerUrl, once: true, log })).toEqual({
+        delivered: 1,
+        failed: 0,
+        waiting: 0,
+      })
+    })
+
+    it('says why it cannot write, and --once keeps its timeout', async () => {
+      const [on, off] =
+        engine === 'postgres'
+          ? ['ALTER ROLE app SET default_transaction_read_only = on', 'ALTER ROLE app RESET ALL']
+          : ['SET GLOBAL super_read_only = ON', 'SET GLOBAL read_only = OFF']
+      await admin.query('DELETE FROM outbox.passes')
+      await admin.query(on)
+      onTestFinished(async () => {
+        await admin.query(off)
+      })
+      // Without the timeout, the pass would outlast this test.
+      const { code, out, err } = await outbox(
+        ownerUrl,
+        `run --once --timeout 8 ${await withFile({ relay: { passSeconds: 600 } })}`,
+      )
+      expect(code).not.toBe(0)
+      expect(err).toMatch(/read.only/)
+      if (engine === 'postgres') expect(out).toMatch(/"database-stalled".*read.only/)
+      else expect((await outbox(ownerUrl, 'status')).out).toContain('this server is a replica or is read-only')
+    })
+  })
+
+  it.runIf(engine === 'postgres')('migrate exits with 1 if it cannot build an index', async () => {
+    await admin.query('DROP INDEX second.events_idempotency_key')
+    await admin.query(
+      `INSERT INTO second.events (event_type, payload, idempotency_key) VALUES ('A', '{}', 'k'), ('A', '{}', 'k')`,
+    )
+    const { code, err } = await outbox(adminUrl, 'migrate --schema second')
+    expect(err).toContain('could not be built')
+    expect(code).toBe(1)
+  })
+
+  it("migrate takes an outbox over if the file's takeOverFrom says so", async () => {
+    const { out } = await outbox(ownerUrl, `migrate ${await withFile({ installation: 'store', takeOverFrom: 'shop' })}`)
+    expect(out).toContain('installation: store\n')
+  })
+}

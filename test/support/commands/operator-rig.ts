@@ -1,0 +1,73 @@
+import { afterAll, beforeAll, beforeEach, expect, vi } from 'vitest'
+import { runCli } from '../../../src/cli/main.js'
+import { startTestDataApi } from '../database/data-api.js'
+import { fakeTerminal } from './fake-terminal.js'
+import { startTestServices } from '../local-stack/local-services.js'
+import { queueRig } from '../database/queue-rig.js'
+
+/** Who runs the commands, as STS says it. */
+export const ann = 'arn:aws:iam::000000000000:user/ann'
+
+/**
+ * The command line as an operator has it: by the Data API, as a database user who is in `outbox_operator` and nothing else. The test
+ * itself is the relay: it claims and settles. Each test finds an empty outbox with the destinations `queue` and `bus`, and no route for
+ * the type `Unrouted`. Call it at top level.
+ */
+export async function operatorRig() {
+  const api = await startTestDataApi()
+  const services = await startTestServices()
+  const rig = queueRig(api.pgUrl)
+  const user = `on_call_${api.database}`
+  const environment: Record<string, string> = {
+    AWS_ENDPOINT_URL: api.endpoint,
+    AWS_ENDPOINT_URL_STS: services.endpoint.url,
+    AWS_ENDPOINT_URL_SECRETS_MANAGER: services.endpoint.url,
+    AWS_ACCESS_KEY_ID: 'ann',
+    AWS_SECRET_ACCESS_KEY: 'any',
+    OUTBOX_CLUSTER_ARN: api.resourceArn,
+    OUTBOX_SECRET_ARN: api.secretFor(user),
+    OUTBOX_DATABASE: api.database,
+  }
+
+  beforeAll(async () => {
+    for (const [name, value] of Object.entries(environment)) vi.stubEnv(name, value)
+    await api.db.query(`CREATE ROLE ${user} LOGIN`)
+  })
+  afterAll(async () => {
+    vi.unstubAllEnvs()
+    await services.stop()
+    await api.db.query(`DROP ROLE ${user}`)
+  })
+  beforeEach(async () => {
+    api.clearFaults()
+    services.faults.clear()
+    await rig.reset(
+      ['queue', 'bus'],
+      [
+        { eventType: 'Order*', to: 'queue' },
+        { eventType: 'Both', to: ['queue', 'bus'] },
+      ],
+    )
+    await api.db.query(`GRANT outbox_operator TO ${user}`)
+  })
+
+  const run = async (...args: readonly string[]) => {
+    const terminal = fakeTerminal({ environment })
+    const code = await runCli(args, terminal)
+    return { code, out: terminal.outText(), err: terminal.errText() }
+  }
+  return {
+    ...rig,
+    api,
+    services,
+    environment,
+    run,
+    /** What a command that succeeds prints with `--json`. */
+    json: async <Answer = Record<string, unknown>>(...args: readonly string[]): Promise<Answer> => {
+      const { code, out, err } = await run(...args, '--json')
+      expect({ err, code }).toEqual({ err: '', code: 0 })
+      expect(out.trimEnd().split('\n')).toHaveLength(1)
+      return JSON.parse(out) as Answer
+    },
+  }
+}

@@ -1,0 +1,63 @@
+import { request } from 'node:http'
+import type { CallName, Calls, ErrorReply, Reply } from '../../../src/console/contract.js'
+
+export interface Answer {
+  readonly status: number
+  readonly headers: Readonly<Record<string, string | readonly string[] | undefined>>
+  readonly text: string
+}
+
+/** One request with just these headers: `fetch` would not send another Host. */
+export function send(
+  method: string,
+  address: string,
+  headers: Readonly<Record<string, string>> = {},
+  body = '',
+): Promise<Answer> {
+  return new Promise((resolve, reject) => {
+    const outgoing = request(address, { method, headers, agent: false }, (incoming) => {
+      let text = ''
+      incoming
+        .setEncoding('utf8')
+        .on('data', (chunk: string) => (text += chunk))
+        .on('end', () => resolve({ status: incoming.statusCode ?? 0, headers: incoming.headers, text }))
+    })
+    outgoing.on('error', reject).end(body)
+  })
+}
+
+export interface ConsolePage {
+  /** What the server answers, whatever it is. */
+  request(name: string, request: unknown, headers?: Readonly<Record<string, string>>): Promise<Answer>
+  /** The answer of a call that succeeds. */
+  call<Name extends CallName>(name: Name, request: Calls[Name]['request']): Promise<Reply<Name>>
+  /** The error of a call that is refused. */
+  refused(
+    name: string,
+    request: unknown,
+    headers?: Readonly<Record<string, string>>,
+  ): Promise<readonly [status: number, error: string]>
+}
+
+/** Asks as the page does that a browser has open at this address. */
+export function consolePage(address: string, cookie = ''): ConsolePage {
+  const page: ConsolePage = {
+    request: (name, request, headers = {}) =>
+      send(
+        'POST',
+        new URL(`api/${name}`, address).href,
+        { origin: new URL(address).origin, 'sec-fetch-site': 'same-origin', cookie, ...headers },
+        JSON.stringify(request),
+      ),
+    call: async <Name extends CallName>(name: Name, request: Calls[Name]['request']) => {
+      const { status, text } = await page.request(name, request)
+      if (status !== 200) throw new Error(`${name} was answered with ${status}: ${text}`)
+      return JSON.parse(text) as Reply<Name>
+    },
+    refused: async (...args) => {
+      const { status, text } = await page.request(...args)
+      return [status, (JSON.parse(text) as ErrorReply).error]
+    },
+  }
+  return page
+}

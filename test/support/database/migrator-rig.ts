@@ -1,0 +1,97 @@
+import { randomUUID } from 'node:crypto'
+import { afterEach, onTestFinished } from 'vitest'
+import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { createRdsDataClient } from '../../../src/db/data-api/client.js'
+import { createDataApiDatabase } from '../../../src/db/data-api/database.js'
+import { systemClock } from '../../../src/db/shared/system-clock.js'
+import type { MigrateOptions } from '../../../src/store/migrate/migrator.js'
+import { configure } from '../../../src/store/queue/configure.js'
+import { insertEventsStatement } from '../../../src/store/postgres/writing.js'
+import { createOutboxStore } from '../../../src/store/queue/outbox-store.js'
+import { readFunctions, readMigrations } from '../../../src/store/schema-files.js'
+import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
+import { debeziumSettingsOf, targetsOf } from '../../../src/config/destinations.js'
+import { openDatabase } from '../../../src/db/open-database.js'
+import type { Destinations } from '../../../src/destinations/kinds.js'
+import { installOutbox, type InstallReport } from '../../../src/operations/install/install-outbox.js'
+import type { MigrationContext } from '../../../src/store/schema/port.js'
+import { startTestDataApi } from './data-api.js'
+
+/** What a migration applies to an empty schema, by name. */
+export const schemaFiles = [...readMigrations(), ...readFunctions()].map(({ name }) => name).sort()
+
+/** What `deliverOne` returns when all is well. */
+export const delivered = { claimed: 1, left: 0 }
+
+/** A database behind the Data API with as many schemas as a test wants. */
+export async function migratorRig() {
+  const api = await startTestDataApi()
+  const client = createRdsDataClient(api.clientConfig)
+  const databaseAs = (secretArn: string) =>
+    createDataApiDatabase({ client, resourceArn: api.resourceArn, secretArn, database: api.database })
+  const database = databaseAs(api.secretArn)
+  let schemas = 0
+  const emptySchema = () => `s${++schemas}`
+  /** A schema with the outbox in it. */
+  const installed = async () => {
+    const schema = emptySchema()
+    await api.db.query(schemaSql({ schema }))
+    return schema
+  }
+  const within = (schema: string, options: Partial<MigrateOptions> = {}): MigrateOptions => ({
+    schema,
+    clock: systemClock,
+    deadline: deadlineAfter(systemClock, 60_000),
+    ...options,
+  })
+  afterEach(() => api.clearFaults())
+
+  /** The schema as PostgreSQL describes it, without its name. */
+  async function describeSchema(schema: string): Promise<unknown> {
+    const rows = await api.db.query(
+      `SELECT 'column' AS kind, c.relname || '.' || a.attname AS name, format_type(a.atttypid, a.atttypmod) AS definition
+       FROM pg_class c JOIN pg_attribute a ON a.attrelid = c.oid WHERE c.relnamespace = CAST(CAST($1 AS text) AS regnamespace) AND a.attnum > 0
+      UNION ALL SELECT 'index', indexname, indexdef FROM pg_indexes WHERE schemaname = $1
+      UNION ALL SELECT 'function', proname, pg_get_functiondef(p.oid) || CAST(ARRAY(SELECT CAST(unnest(proacl) AS text) ORDER BY 1) AS text) FROM pg_proc p
+       WHERE pronamespace = CAST(CAST($1 AS text) AS regnamespace)
+      UNION ALL SELECT 'rights', relname, CAST(ARRAY(SELECT CAST(unnest(relacl) AS text) ORDER BY 1) AS text) FROM pg_class WHERE relnamespace = CAST(CAST($1 AS text) AS regnamespace) AND relkind IN ('r', 'v')
+      ORDER BY 1, 2, 3`,
+      [schema],
+    )
+    return JSON.parse(JSON.stringify(rows).replaceAll(new RegExp(`(\\\\"|\\b)${schema}\\1(?!\\w)`, 'g'), 'schema')) as unknown
+  }
+
+  /** Writes an event, and delivers it; returns how many were claimed, and how many are left. */
+  const deliverOne = async (schema: string) => {
+    await configure(database, schema, { destinations: ['queue'], routes: [{ eventType: '*', to: 'queue' }] })
+    await database.execute(insertEventsStatement([{ id: randomUUID(), eventType: 'A', payload: '{}' }], schema))
+    const store = createOutboxStore(database, { schema })
+    const lease = { token: randomUUID(), sendBy: deadlineAfter(systemClock, 20_000) }
+    const request = { lease, leaseMs: 30_000, relay: 'test', limits: new Map([['queue', {}]]), maxRows: 10, maxBytes: 1_000_000 }
+    const [claim] = await store.claim({ ...request, suspects: 'all', waitMs: 0 })
+    const outcomes = claim!.events.map((event) => [event, { kind: 'delivered', messageId: 'm' }] as const)
+    await store.settle([{ destination: 'queue', outcomes, pause: null }])
+    return { claimed: outcomes.length, left: (await store.backlog()).reduce((sum, { due }) => sum + due, 0) }
+  }
+
+  return { api, database, databaseAs, emptySchema, installed, within, describeSchema, deliverOne }
+}
+
+/** Opens a direct connection that is closed after the current test. */
+export function migrationContext(url: string, schema: string): MigrationContext {
+  const database = openDatabase({ kind: 'direct', url })
+  onTestFinished(() => database.close())
+  return { database, schema, clock: systemClock, deadline: deadlineAfter(systemClock, 110_000) }
+}
+
+/** Does what `outbox migrate` does for the installation `shop`. Every event is routed to all destinations. */
+export function install(context: MigrationContext, destinations?: Destinations): Promise<InstallReport> {
+  const names = Object.keys(destinations ?? {})
+  const routing = destinations && {
+    destinations: names,
+    routes: [{ eventType: '*', to: names }],
+    targets: targetsOf(destinations),
+    debezium: debeziumSettingsOf(destinations),
+  }
+  return installOutbox(context, { installation: 'shop', routing, readUsers: () => Promise.resolve([]) })
+}

@@ -1,0 +1,112 @@
+import { setTimeout as pause } from 'node:timers/promises'
+import { readFileSync } from 'node:fs'
+import pg from 'pg'
+import { afterAll } from 'vitest'
+import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
+import { freshDatabase, type FreshDatabase } from './postgres.js'
+
+/** One connection: a session of its own, with its transactions and its plans. bigint comes as number. */
+export interface Session {
+  readonly client: pg.Client
+  query<Row extends pg.QueryResultRow = Record<string, unknown>>(sql: string, values?: readonly unknown[]): Promise<Row[]>
+  /** The first column of the first row. */
+  one<Value>(sql: string, values?: readonly unknown[]): Promise<Value>
+}
+
+const types: pg.CustomTypesConfig = {
+  getTypeParser: (oid, format) =>
+    oid === pg.types.builtins.INT8 ? Number : (pg.types.getTypeParser(oid, format) as (text: string) => unknown),
+}
+
+export async function connect(url: string): Promise<Session> {
+  const client = new pg.Client({ connectionString: url, types })
+  client.on('error', () => undefined)
+  await client.connect()
+  const query = async <Row extends pg.QueryResultRow>(sql: string, values?: readonly unknown[]) =>
+    (await client.query<Row>(sql, values === undefined ? undefined : [...values])).rows
+  return {
+    client,
+    query,
+    one: async <Value>(sql: string, values?: readonly unknown[]) =>
+      Object.values((await query(sql, values))[0] ?? {})[0] as Value,
+  }
+}
+
+export interface OutboxDatabase extends FreshDatabase {
+  open(user?: string): Promise<Session>
+}
+
+/** A database of its own with an outbox whose events all go to the destination `q`; dropped after the test file. */
+export async function outboxDatabase(name: string, server?: string): Promise<OutboxDatabase> {
+  const database = await freshDatabase(name, server)
+  await database.query(schemaSql({ schema: 'outbox' }))
+  await database.query(`SELECT outbox.configure('[{"name": "q"}]', '[{"eventType": "%", "to": ["q"], "skips": false}]')`)
+  const sessions: Session[] = []
+  afterAll(() => Promise.all(sessions.map(({ client }) => client.end())))
+  return {
+    ...database,
+    open: async (user) => {
+      const session = await connect(database.url(user))
+      sessions.push(session)
+      return session
+    },
+  }
+}
+
+/** Without events; destinations and routes stay, and all of them are up. */
+export async function emptyOutbox(session: Session): Promise<void> {
+  await session.query('TRUNCATE outbox.events, outbox.queue, outbox.leases, outbox.receipts, outbox.audit, outbox.passes')
+  await session.query(`UPDATE outbox.destinations SET paused_until = '-infinity', failures = 0, accepted_at = NULL`)
+}
+
+/** Inserts `count` events, numbered `i` from `from`; the options are SQL expressions that may use `i`. */
+export async function add(
+  session: Session,
+  count: number,
+  options: { key?: string; type?: string; payload?: string; from?: number; columns?: Readonly<Record<string, string>> } = {},
+): Promise<void> {
+  const { key = 'NULL', type = 't', payload = `'{"i":' || i || '}'`, from = 1, columns = {} } = options
+  const extra = (parts: readonly string[]) => parts.map((part) => `, ${part}`).join('')
+  await session.query(
+    `INSERT INTO outbox.events (event_type, payload, ordering_key${extra(Object.keys(columns))})
+     SELECT '${type}', ${payload}, ${key}${extra(Object.values(columns))} FROM generate_series(${from}, ${from + count - 1}) i`,
+  )
+}
+
+export const count = (session: Session, of: string) => session.one<number>(`SELECT count(*) FROM outbox.${of}`)
+
+/** The SQLSTATE that a call fails with, or `ok`. */
+export const sqlStateOf = (call: Promise<unknown>) =>
+  call.then(
+    () => 'ok',
+    (error: unknown) => (error as { code?: string }).code ?? String(error),
+  )
+
+// ---- waiting for a named signal -----------------------------------------------------------------------------------
+
+/** Polls until `look` returns something but null, undefined, false or 0. */
+export async function eventually<Value>(look: () => Promise<Value>, limitMs = 10_000): Promise<Value> {
+  for (const until = performance.now() + limitMs; ;) {
+    const value = await look()
+    if (value) return value
+    if (performance.now() > until) throw new Error(`not within ${limitMs} ms`)
+    await pause(5)
+  }
+}
+
+// ---- what a call costs --------------------------------------------------------------------------------------------
+
+/** Pages that a statement touched, those of the functions that it calls included: what it costs, whatever else the machine does. */
+export async function pagesOf(session: Session, sql: string, values: readonly unknown[] = []): Promise<number> {
+  const [row] = await session.query(`EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) ${sql}`, values)
+  const [{ Plan: plan }] = row!['QUERY PLAN'] as [{ Plan: Record<string, number> }]
+  return plan['Shared Hit Blocks']! + plan['Shared Read Blocks']!
+}
+
+/** The first SQL below a heading of a document, for an outbox in `schema`. */
+export function documentSql(document: string, heading: string, schema = 'outbox'): string {
+  const [, below] = readFileSync(document, 'utf8').split(`\n${heading}\n`)
+  const sql = /^```sql\n([^]*?)^```$/m.exec(below ?? '')?.[1]
+  if (sql === undefined) throw new Error(`${document} has no SQL below "${heading}"`)
+  return sql.replaceAll('outbox.', `${schema}.`)
+}

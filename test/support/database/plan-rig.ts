@@ -1,0 +1,147 @@
+import { afterAll, inject } from 'vitest'
+import { startPostgres } from '../../../src/local/postgres/server.js'
+import { outboxDatabase } from './outbox-sql.js'
+import { mysqlQueueRig, queueCalls, type QueueCalls, type QueueRig } from './queue-rig.js'
+
+/** The work of one call, counted by the server, so that it does not depend on the speed of the machine. */
+export interface Reads {
+  /** Rows of events, queues and receipts. MySQL cannot tell them from those of small and temporary tables. */
+  readonly rows: number
+  /** Rows and index entries of all tables, with those that a scan stepped over. */
+  readonly entries: number
+  /** Scans of a whole large table, even an empty one. Only PostgreSQL counts them. */
+  readonly tableScans: number | undefined
+}
+
+export interface MeasuredSession extends QueueCalls {
+  readonly measure: <Result>(call: () => Promise<Result>) => Promise<Reads & { readonly result: Result }>
+}
+
+/** An outbox whose statistics change only when the test says so. All events go to the destination `q`, and `other` is idle. */
+export interface PlanRig {
+  readonly engine: QueueRig['engine']
+  /** It lives as long as the test file, and keeps the plans that it has made. */
+  readonly session: MeasuredSession
+  /** Returns a session that has made no plan yet. */
+  readonly newSession: () => Promise<MeasuredSession>
+  /** Removes all events, and ends all pauses. */
+  readonly empty: () => Promise<void>
+  /** Makes the statistics true. */
+  readonly analyze: () => Promise<unknown>
+  /** Makes the statistics say that each table has this many rows, in one page. */
+  readonly pretend: (rows: number) => Promise<unknown>
+  /** SQL for a table of the numbers `i` from 1 to `count`. */
+  readonly series: (count: number) => string
+  /** SQL for the time that lies as many milliseconds from now as a column says. */
+  readonly nowPlusMs: (column: string) => string
+  /** SQL for a new id. */
+  readonly uuid: string
+}
+
+export const planTables = (engine: PlanRig['engine']): string[] =>
+  ['events', 'queue', 'receipts', 'leases', engine === 'mysql' ? 'writer_locks' : 'key_locks'].map((table) => `outbox.${table}`)
+
+/** Starts the rig on the engine of the run. */
+export async function startPlanRig(name: string): Promise<PlanRig> {
+  const mysqlUrl = inject('mysqlUrl') as string | undefined
+  const rig = mysqlUrl === undefined ? await onPostgres(name) : await onMysql(mysqlUrl)
+  const { query } = rig.session
+  await query(`INSERT INTO outbox.destinations (name) VALUES ('other')`)
+  const empty = async (): Promise<void> => {
+    for (const table of planTables(rig.engine)) await query(`TRUNCATE ${table}`)
+    await query(`UPDATE outbox.destinations SET paused_until = '1970-01-01', failures = 0, accepted_at = NULL`)
+  }
+  return { ...rig, empty }
+}
+
+async function onPostgres(name: string): Promise<Omit<PlanRig, 'empty'>> {
+  // On a shared server, another file's transaction could keep deleted rows in the indexes, and they would count as reads.
+  const server = await startPostgres({ binDirectory: process.env.OUTBOX_POSTGRES_BIN })
+  afterAll(() => server.stop())
+  const database = await outboxDatabase(name, server.url())
+
+  const newSession = async (): Promise<MeasuredSession> => {
+    const calls = queueCalls((await database.open()).client)
+    const soFar = async () => {
+      const [counters] = await calls.query<{ rows: number; entries: number; scans: number }>(`SELECT
+          sum(seq_tup_read + idx_tup_fetch)::int AS rows,
+          (SELECT sum(pg_stat_get_xact_tuples_returned(oid))::int FROM pg_class WHERE relnamespace = 'outbox'::regnamespace) AS entries,
+          sum(seq_scan)::int AS scans
+        FROM pg_stat_xact_user_tables
+        WHERE schemaname = 'outbox' AND relname IN ('queue', 'events', 'receipts')`)
+      return counters!
+    }
+    return {
+      ...calls,
+      // The counters can be read only until the transaction ends.
+      measure: async (call) => {
+        await calls.query('BEGIN')
+        const before = await soFar()
+        const result = await call()
+        const { rows, entries, scans } = await soFar()
+        await calls.query('COMMIT')
+        return { result, rows: rows - before.rows, entries: entries - before.entries, tableScans: scans - before.scans }
+      },
+    }
+  }
+
+  const session = await newSession()
+  const tables = planTables('postgres')
+  for (const table of tables) await session.query(`ALTER TABLE ${table} SET (autovacuum_enabled = off)`)
+  return {
+    engine: 'postgres',
+    session,
+    newSession,
+    analyze: () => session.query(`VACUUM (ANALYZE, TRUNCATE off) ${tables.join(', ')}`),
+    pretend: (rows) =>
+      session.query(`UPDATE pg_class SET reltuples = ${rows}, relpages = 1 WHERE relnamespace = 'outbox'::regnamespace`),
+    series: (count) => `generate_series(1, ${count}) i`,
+    nowPlusMs: (column) => `now() + ${column} * interval '1 ms'`,
+    uuid: 'gen_random_uuid()',
+  }
+}
+
+async function onMysql(url: string): Promise<Omit<PlanRig, 'empty'>> {
+  const rig = mysqlQueueRig(url)
+  await rig.reset(['q'], [{ eventType: '*', to: 'q' }])
+  const tables = planTables('mysql')
+  for (const table of tables) await rig.query(`ALTER TABLE ${table} STATS_AUTO_RECALC = 0`)
+  await rig.query(`SET GLOBAL innodb_monitor_enable = 'icp_no_match'`)
+  afterAll(() => rig.query(`SET GLOBAL innodb_monitor_disable = 'icp_no_match'`))
+
+  const calls = await rig.openSession()
+  const soFar = async (): Promise<number> => {
+    const counters = [
+      ...(await calls.query(`SHOW SESSION STATUS LIKE 'Handler_read%'`)),
+      // Index condition pushdown hides these rows from the handler counters.
+      ...(await rig.query(`SELECT count AS Value FROM information_schema.innodb_metrics WHERE name = 'icp_no_match'`)),
+    ]
+    return counters.reduce((sum, row) => sum + Number(row['Value']), 0)
+  }
+  const session: MeasuredSession = {
+    ...calls,
+    measure: async (call) => {
+      const before = await soFar()
+      const result = await call()
+      const rows = (await soFar()) - before
+      return { result, rows, entries: rows, tableScans: undefined }
+    },
+  }
+  return {
+    engine: 'mysql',
+    session,
+    // MySQL plans each statement anew.
+    newSession: () => Promise.resolve(session),
+    analyze: () => rig.query(`ANALYZE TABLE ${tables.join(', ')}`),
+    pretend: async (rows) => {
+      await rig.query(
+        `UPDATE mysql.innodb_table_stats SET n_rows = ${rows}, clustered_index_size = 1 WHERE database_name = 'outbox'`,
+      )
+      await rig.query(`UPDATE mysql.innodb_index_stats SET stat_value = 1 WHERE database_name = 'outbox'`)
+      await rig.query(`FLUSH TABLES ${tables.join(', ')}`)
+    },
+    series: (count) => `JSON_TABLE(CONCAT('[0', REPEAT(',0', ${count - 1}), ']'), '$[*]' COLUMNS (i FOR ORDINALITY)) numbers`,
+    nowPlusMs: (column) => `UTC_TIMESTAMP(3) + INTERVAL ${column} * 1000 MICROSECOND`,
+    uuid: 'UUID()',
+  }
+}

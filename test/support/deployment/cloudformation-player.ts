@@ -1,0 +1,264 @@
+// Plays CloudFormation against a local stack. It creates secrets, buses, rules and functions, and sends the custom resource's
+// requests to the built handler. Every other resource only gets a name.
+import { randomUUID } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
+import { EventBridge } from '@aws-sdk/client-eventbridge'
+import { SecretsManager } from '@aws-sdk/client-secrets-manager'
+import { lambdaEnvironment } from '../../../src/local/lambda/environment.js'
+import type { InvocationResult } from '../../../src/local/lambda/execution-environment.js'
+import { LocalFunction } from '../../../src/local/lambda/local-function.js'
+import { builtFile } from '../../../src/local/lambda/package-root.js'
+import { ACCOUNT, REGION } from '../../../src/local/protocol/service-call.js'
+import { type CloudFormationEndpoint, deploymentRequest } from './cloudformation-endpoint.js'
+import { sdkOptions } from '../local-stack/local-services.js'
+
+type Properties = Readonly<Record<string, unknown>>
+type Environment = Readonly<Record<string, string>>
+type Handler = 'relay' | 'monitor' | 'cleanup' | 'migrate'
+
+export type Resources = Readonly<
+  Record<string, { readonly Type: string; readonly Properties?: Properties; readonly DependsOn?: readonly string[] }>
+>
+
+interface Deployed {
+  readonly id: string
+  readonly type: string
+  readonly properties: Properties
+  /** What `Ref` returns. A resource is replaced when this changes. */
+  readonly ref: string
+  readonly arn: string
+}
+
+export interface PlayerOptions {
+  /** The endpoint of the local stack. */
+  readonly endpoint: string
+  readonly responses: CloudFormationEndpoint
+  /** Adapts a function's environment to the local stack, which has one cluster only. */
+  readonly localise: (environment: Environment) => Environment
+  /** Is called after each change that can affect a function, with the logical id of the resource. */
+  readonly afterStep: (id: string) => Promise<void>
+}
+
+const FUNCTION = 'AWS::Lambda::Function'
+const SECRET = 'AWS::SecretsManager::Secret'
+const MIGRATION = 'Custom::OutboxMigration'
+
+/** One stack in an account. */
+export class PlayedStack {
+  /** What the migration has logged in the latest deployment. */
+  log = ''
+  readonly #live = new Map<string, Deployed>()
+  readonly #processes = new Map<string, LocalFunction>()
+  readonly #pseudoParameters: Environment
+  #template: Resources = {}
+
+  constructor(
+    readonly name: string,
+    private readonly options: PlayerOptions,
+  ) {
+    this.#pseudoParameters = {
+      'AWS::StackName': name,
+      'AWS::StackId': `arn:aws:cloudformation:${REGION}:${ACCOUNT}:stack/${name}/${randomUUID()}`,
+      'AWS::Partition': 'aws',
+      'AWS::Region': REGION,
+      'AWS::AccountId': ACCOUNT,
+      'AWS::URLSuffix': 'amazonaws.com',
+    }
+  }
+
+  /**
+   * Creates or updates the stack, and returns the reason if it was rolled back.
+   *
+   * @param ending is `rollback` if some other resource fails after all of these have succeeded.
+   */
+  async deploy(template: Resources, ending: 'success' | 'rollback' = 'success'): Promise<string | undefined> {
+    this.log = ''
+    const before = new Map(this.#live)
+    const changed = new Set<string>()
+    let reason: string | undefined
+    for (const id of inOrder(template)) {
+      const properties = this.#resolve(template[id]!.Properties ?? {}) as Properties
+      if (isDeepStrictEqual(properties, before.get(id)?.properties)) continue
+      changed.add(id)
+      reason = await this.#put(id, template[id]!.Type, properties)
+      if (reason !== undefined) break
+    }
+    if (ending === 'rollback') reason ??= 'another resource failed'
+    const after = new Map(this.#live)
+    const isReplaced = (id: string) => before.get(id)?.ref !== after.get(id)?.ref
+
+    if (reason === undefined) {
+      for (const id of inOrder(this.#template).reverse())
+        if (!(id in template) || isReplaced(id)) await this.#delete(before.get(id)!)
+      this.#template = template
+      return undefined
+    }
+    // A rollback updates what was updated, and goes back to what was replaced. It then deletes what was created.
+    for (const id of inOrder(this.#template).filter((one) => changed.has(one))) {
+      const previous = before.get(id)!
+      if (isReplaced(id)) this.#live.set(id, previous)
+      else await this.#put(id, previous.type, previous.properties)
+    }
+    for (const id of [...changed].reverse().filter(isReplaced)) await this.#delete(after.get(id)!)
+    return reason
+  }
+
+  /** The environment of each deployed function that runs this handler. */
+  environmentsOf(handler: Handler): readonly Environment[] {
+    return [...this.#live.values()].filter((one) => handlerOf(one) === handler).map((one) => this.#environmentOf(one))
+  }
+
+  refsOf(type: string): readonly string[] {
+    return [...this.#live.values()].filter((one) => one.type === type).map(({ ref }) => ref)
+  }
+
+  /** Invokes each deployed function that runs this handler. */
+  invoke(handler: Handler, event: unknown = {}): Promise<readonly InvocationResult[]> {
+    const functions = [...this.#live.values()].filter((one) => handlerOf(one) === handler)
+    return Promise.all(functions.map((one) => this.#processOf(one).invoke(event)))
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all([...this.#processes.values()].map((one) => one.stop()))
+  }
+
+  async #put(id: string, type: string, properties: Properties): Promise<string | undefined> {
+    const previous = this.#live.get(id)
+    const name = `${id.slice(0, 40)}-${randomUUID().slice(0, 8)}`
+    let deployed: Deployed = { id, type, ref: name, arn: `arn:aws:other:${REGION}:${ACCOUNT}:${name}`, ...previous, properties }
+    let reason: string | undefined
+    if (type === SECRET) deployed = { ...deployed, ref: await this.#putSecret(name, properties, previous) }
+    if (type === 'AWS::Events::EventBus' && properties['Name'] !== previous?.ref) {
+      const Name = String(properties['Name'])
+      // No bus is ever deleted here, so that of a deployment which was rolled back still exists.
+      await this.#using(EventBridge, (events) => events.createEventBus({ Name })).catch((error: unknown) => {
+        if ((error as Error).name !== 'ResourceAlreadyExistsException') throw error
+      })
+      deployed = { ...deployed, ref: Name, arn: `arn:aws:events:${REGION}:${ACCOUNT}:event-bus/${Name}` }
+    }
+    if (type === 'AWS::Events::Rule') {
+      const { EventBusName, EventPattern, Targets } = properties as { EventBusName: string; EventPattern: object; Targets: [] }
+      await this.#using(EventBridge, async (events) => {
+        await events.putRule({ EventBusName, Name: id, EventPattern: JSON.stringify(EventPattern) })
+        await events.putTargets({ EventBusName, Rule: id, Targets })
+      })
+    }
+    if (type === MIGRATION) {
+      const answer = await this.#request(previous === undefined ? 'Create' : 'Update', deployed, previous)
+      deployed = { ...deployed, ref: answer.PhysicalResourceId }
+      reason = answer.Reason
+    }
+    this.#live.set(id, deployed)
+    if ([SECRET, FUNCTION, MIGRATION].includes(type)) await this.options.afterStep(id)
+    return reason
+  }
+
+  async #delete(resource: Deployed): Promise<void> {
+    if (resource.type === MIGRATION) await this.#request('Delete', resource, resource)
+    if (this.#live.get(resource.id) === resource) this.#live.delete(resource.id)
+    if (resource.type === MIGRATION) await this.options.afterStep(resource.id)
+  }
+
+  /** A change of `GenerateSecretString` generates a new value in the same secret. */
+  #putSecret(Name: string, { GenerateSecretString: generate }: Properties, previous: Deployed | undefined): Promise<string> {
+    const template = JSON.parse((generate as { SecretStringTemplate: string }).SecretStringTemplate) as object
+    const SecretString = JSON.stringify({ ...template, password: randomUUID().replaceAll('-', '') })
+    return this.#using(SecretsManager, async (secrets) => {
+      if (previous === undefined) return (await secrets.createSecret({ Name, SecretString })).ARN!
+      if (!isDeepStrictEqual(generate, previous.properties['GenerateSecretString']))
+        await secrets.putSecretValue({ SecretId: previous.ref, SecretString })
+      return previous.ref
+    })
+  }
+
+  async #request(RequestType: string, { id, properties }: Deployed, previous: Deployed | undefined) {
+    const { responses } = this.options
+    const provider = [...this.#live.values()].find(({ arn }) => arn === properties['ServiceToken'])!
+    const RequestId = randomUUID()
+    const { logs } = await this.#processOf(provider).invoke(
+      deploymentRequest(responses.url, {
+        RequestType,
+        RequestId,
+        StackId: this.#pseudoParameters['AWS::StackId'],
+        LogicalResourceId: id,
+        PhysicalResourceId: previous?.ref,
+        ResourceProperties: properties,
+        OldResourceProperties: RequestType === 'Update' ? previous?.properties : undefined,
+      }),
+    )
+    this.log += logs.join('\n')
+    const answer = responses.received.find((one) => one.answer.RequestId === RequestId)?.answer
+    if (answer === undefined) throw new Error(`${RequestType} of ${id} got no response: ${logs.join('\n')}`)
+    return answer
+  }
+
+  #environmentOf({ properties }: Deployed): Environment {
+    const { Variables } = properties['Environment'] as { Variables: Environment }
+    // The local stack does not know the helper function, and a small backlog needs none.
+    const { OUTBOX_HELPER_FUNCTION: _helper, ...variables } = Variables
+    return this.options.localise(variables)
+  }
+
+  #processOf(deployed: Deployed): LocalFunction {
+    const handler = handlerOf(deployed)!
+    const settings = this.#environmentOf(deployed)
+    const key = JSON.stringify([handler, settings])
+    const definition = {
+      name: deployed.id,
+      hostPath: builtFile('local', 'lambda-host.mjs'),
+      modulePath: builtFile('lambdas', handler, 'index.mjs'),
+      timeoutSeconds: Number(deployed.properties['Timeout']),
+      isShortLived: true,
+      environment: { ...lambdaEnvironment(deployed.id, this.options.endpoint), ...settings },
+    }
+    if (!this.#processes.has(key)) this.#processes.set(key, new LocalFunction(definition, () => undefined))
+    return this.#processes.get(key)!
+  }
+
+  #resolve(value: unknown): unknown {
+    if (Array.isArray(value)) return value.map((item) => this.#resolve(item))
+    if (typeof value !== 'object' || value === null) return value
+    const resolved = Object.fromEntries(Object.entries(value).map(([key, item]) => [key, this.#resolve(item)]))
+    const call = resolved as {
+      Ref?: string
+      'Fn::GetAtt'?: [string]
+      'Fn::Join'?: [string, string[]]
+      'Fn::Select'?: [number, string[]]
+      'Fn::Split'?: [string, string]
+    }
+    if (call.Ref) return this.#pseudoParameters[call.Ref] ?? this.#live.get(call.Ref)!.ref
+    if (call['Fn::GetAtt']) return this.#live.get(call['Fn::GetAtt'][0])!.arn
+    if (call['Fn::Join']) return call['Fn::Join'][1].join(call['Fn::Join'][0])
+    if (call['Fn::Select']) return call['Fn::Select'][1][call['Fn::Select'][0]]
+    if (call['Fn::Split']) return call['Fn::Split'][1].split(call['Fn::Split'][0])
+    return resolved
+  }
+
+  async #using<Client extends { destroy(): void }, Result>(
+    Service: new (options: ReturnType<typeof sdkOptions>) => Client,
+    work: (client: Client) => Promise<Result>,
+  ): Promise<Result> {
+    const client = new Service(sdkOptions(this.options.endpoint))
+    return work(client).finally(() => client.destroy())
+  }
+}
+
+/** The helper function is left out, because it has the relay's settings. */
+function handlerOf({ id, type }: Deployed): Handler | undefined {
+  if (type !== FUNCTION) return undefined
+  return /(Relay|Monitor|Cleanup|Migrate)Function[0-9A-F]{8}$/.exec(id)?.[1]?.toLowerCase() as Handler | undefined
+}
+
+/** Lists each resource after those that it refers to or depends on. */
+function inOrder(template: Resources): string[] {
+  const ordered = new Set<string>()
+  const visit = (id: string): void => {
+    const resource = template[id]
+    if (resource === undefined || ordered.has(id)) return
+    for (const [, referred = ''] of JSON.stringify(resource).matchAll(/(?:"Ref":|"Fn::GetAtt":\[)"(\w+)"/g)) visit(referred)
+    for (const dependency of resource.DependsOn ?? []) visit(dependency)
+    ordered.add(id)
+  }
+  for (const id of Object.keys(template)) visit(id)
+  return [...ordered]
+}

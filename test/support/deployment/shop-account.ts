@@ -1,0 +1,206 @@
+// An account in which a team deploys its CDK app again and again, while a service writes events and a consumer reads them.
+import { randomUUID } from 'node:crypto'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { EventBridge } from '@aws-sdk/client-eventbridge'
+import { ExecuteStatementCommand } from '@aws-sdk/client-rds-data'
+import { SecretsManager } from '@aws-sdk/client-secrets-manager'
+import { DeleteMessageCommand } from '@aws-sdk/client-sqs'
+import { Stack } from 'aws-cdk-lib'
+import { CfnRule, EventBus } from 'aws-cdk-lib/aws-events'
+import { type CfnSecret, Secret } from 'aws-cdk-lib/aws-secretsmanager'
+import { Queue } from 'aws-cdk-lib/aws-sqs'
+import { afterAll, inject, onTestFinished } from 'vitest'
+import { OutboxRelay, type OutboxRelayProps } from '../../../lib/index.js'
+import { ACCOUNT, REGION } from '../../../src/local/protocol/service-call.js'
+import { createApp } from './cdk-app.js'
+import { startCloudFormationEndpoint } from './cloudformation-endpoint.js'
+import { PlayedStack, type Resources } from './cloudformation-player.js'
+import { received, sdkOptions } from '../local-stack/local-services.js'
+import { runOutbox } from '../commands/outbox-command.js'
+import { startTestStack } from '../local-stack/test-stack.js'
+
+/** One version of the team's CDK app. */
+export interface ShopApp extends Pick<OutboxRelayProps, 'installation' | 'takeOverFrom' | 'source' | 'schema' | 'routes'> {
+  /** The id of the stack's construct. CloudFormation knows the stack by its name, which stays. Default `Shop`. */
+  readonly stackId?: string
+  /** The id of the outbox's construct, or null if the stack has none. Default `Outbox`. */
+  readonly id?: string | null
+  /** The name of the destination that the consumer reads. Default `orders`. */
+  readonly destination?: string
+  /** The destination's target. By default it is the consumer's FIFO queue. */
+  readonly target?: 'another queue' | { readonly busName: string; readonly rule?: 'in the app' }
+  /** `restored` has another ARN and the same data. `empty` has no outbox. */
+  readonly cluster?: 'restored' | 'empty'
+  readonly masterSecret?: 'replaced'
+  readonly relaySecret?: 'replaced' | 'regenerated'
+}
+
+export interface Message {
+  readonly source: string
+  readonly data: { readonly key: string; readonly position: number }
+}
+
+/** Starts the account's services. Call it at the top level. */
+export async function startShopAccount() {
+  const engine = inject('mysqlUrl') === undefined ? 'postgres' : 'mysql'
+  const { stack: local, clients } = await startTestStack({ engine, relays: 0, periods: { monitor: 3600 } })
+  const { endpoint, resourceArn, secretArn, database, queues } = local.description
+  const responses = await startCloudFormationEndpoint()
+  const secrets = new SecretsManager(sdkOptions(endpoint))
+  const events = new EventBridge(sdkOptions(endpoint))
+  afterAll(async () => {
+    secrets.destroy()
+    events.destroy()
+    await responses.stop()
+  })
+  const { SecretString } = await secrets.getSecretValue({ SecretId: secretArn })
+  const otherMasterArn = (await secrets.createSecret({ Name: 'other-master', SecretString })).ARN!
+  const queueArn = (name: string) => `arn:aws:sqs:${REGION}:${ACCOUNT}:${queues[name]!.split('/').at(-1)}`
+
+  function synthesise(app: ShopApp, team: string): Resources {
+    const { stackId = 'Shop', id = 'Outbox', destination = 'orders', target, cluster, masterSecret, relaySecret, ...props } = app
+    if (id === null) return {}
+    const outdir = mkdtempSync(path.join(tmpdir(), 'outbox-synth-'))
+    const root = createApp(outdir)
+    const stack = new Stack(root, team + stackId, { env: { account: ACCOUNT, region: REGION } })
+    const queue = (name: string) => Queue.fromQueueAttributes(stack, name, { queueArn: queueArn(name), queueUrl: queues[name]! })
+    const bus = typeof target === 'object' ? new EventBus(stack, 'Bus', { eventBusName: team + target.busName }) : undefined
+    if (typeof target === 'object' && target.rule !== undefined) {
+      const targets = [{ id: 'consumer', arn: queueArn('queue') }]
+      new CfnRule(stack, 'Rule', { eventBusName: bus!.eventBusName, eventPattern: { 'detail-type': ['OrderChanged'] }, targets })
+    }
+    const outbox = new OutboxRelay(stack, id, {
+      ...props,
+      cluster: {
+        clusterArn: resourceArn + (cluster === undefined ? '' : `-${cluster}`),
+        secret: Secret.fromSecretCompleteArn(stack, 'Master', masterSecret === undefined ? secretArn : otherMasterArn),
+        database,
+      },
+      destinations: { [destination]: bus ?? queue(target === undefined ? 'fifo' : 'bus-target') },
+      profile: 'drain',
+    })
+    const secret = outbox.userSecrets.relay!.node.defaultChild as CfnSecret
+    if (relaySecret === 'replaced') secret.overrideLogicalId('RelaySecret')
+    if (relaySecret === 'regenerated') secret.generateSecretString = { ...secret.generateSecretString, passwordLength: 64 }
+    try {
+      return (root.synth().getStackArtifact(stack.artifactId).template as { Resources: Resources }).Resources
+    } finally {
+      rmSync(outdir, { recursive: true })
+    }
+  }
+
+  const localise = (environment: Readonly<Record<string, string>>) => ({
+    ...environment,
+    OUTBOX_CLUSTER_ARN: resourceArn,
+    ...(environment['OUTBOX_CLUSTER_ARN']?.endsWith('-empty') === true && { OUTBOX_SCHEMA: 'empty' }),
+  })
+
+  const canLogIn = (userSecretArn: string | undefined) =>
+    clients.rds.send(new ExecuteStatementCommand({ resourceArn, secretArn: userSecretArn, database, sql: 'SELECT 1' })).then(
+      () => true,
+      () => false,
+    )
+
+  /** Takes all messages that have reached the consumer, directly or through a bus. */
+  async function receive(): Promise<readonly Message[]> {
+    const messages: Message[] = []
+    for (const QueueUrl of [queues['fifo']!, queues['queue']!]) {
+      for (
+        let batch = await received(clients.sqs, QueueUrl, 0);
+        batch.length > 0;
+        batch = await received(clients.sqs, QueueUrl, 0)
+      ) {
+        for (const { Body, ReceiptHandle } of batch) {
+          const body = JSON.parse(Body!) as Message & { readonly detail?: Message }
+          messages.push(body.detail ?? body)
+          await clients.sqs.send(new DeleteMessageCommand({ QueueUrl, ReceiptHandle }))
+        }
+      }
+    }
+    return messages
+  }
+
+  let teams = 0
+
+  /** Gives a test the outbox as if nobody had deployed yet. Its stack ids begin with a prefix of its own, and so do its users. */
+  async function newTeam() {
+    const team = `t${++teams}`
+    for (const table of ['leases', 'queue', 'passes', 'routes']) await clients.execute(`DELETE FROM outbox.${table}`)
+    await clients.execute("DELETE FROM outbox.destinations WHERE name <> ''")
+    await clients.execute('UPDATE outbox.meta SET installation = NULL')
+    await receive()
+
+    const stacks: PlayedStack[] = []
+    onTestFinished(async () => {
+      await Promise.all(stacks.map((one) => one.stop()))
+    })
+    const lockouts: string[] = []
+    const afterStep = async (id: string) => {
+      for (const handler of ['relay', 'monitor', 'cleanup'] as const)
+        for (const environment of stacks.flatMap((one) => one.environmentsOf(handler)))
+          if (!(await canLogIn(environment['OUTBOX_SECRET_ARN']))) lockouts.push(`${handler} after ${id}`)
+    }
+    const templates = new Map<string, Resources>()
+    return {
+      /** The default name of the installation. */
+      installation: `${team}shop_outbox`,
+      stacks,
+      /** Names each step after which a deployed function could not log in. */
+      lockouts,
+      newStack(): PlayedStack {
+        stacks.push(new PlayedStack(`${team}-${stacks.length}`, { endpoint, responses, localise, afterStep }))
+        return stacks.at(-1)!
+      },
+      templateOf(app: ShopApp): Resources {
+        const key = JSON.stringify(app)
+        if (!templates.has(key)) templates.set(key, synthesise(app, team))
+        return templates.get(key)!
+      },
+      /** Adds the consumer's rule, which belongs to no stack, to a bus. */
+      async subscribe(busName: string): Promise<void> {
+        const EventBusName = team + busName
+        await events.putRule({ EventBusName, Name: 'consumer', EventPattern: '{"detail-type":["OrderChanged"]}' })
+        await events.putTargets({ EventBusName, Rule: 'consumer', Targets: [{ Id: 'consumer', Arn: queueArn('queue') }] })
+      },
+    }
+  }
+
+  return {
+    engine,
+    secrets,
+    newTeam,
+    receive,
+    execute: (sql: string) => clients.execute(sql),
+    write: (key: string, position: number, schema = 'outbox') =>
+      clients.execute(
+        `INSERT INTO ${schema}.events (event_type, ordering_key, payload) VALUES ('OrderChanged', :key, :payload)`,
+        {
+          key,
+          payload: JSON.stringify({ key, position }),
+        },
+      ),
+    /** Runs the command line as the master user. */
+    outbox: (...words: string[]) =>
+      runOutbox(words, {
+        AWS_ENDPOINT_URL: endpoint,
+        AWS_REGION: REGION,
+        AWS_ACCESS_KEY_ID: 'local',
+        AWS_SECRET_ACCESS_KEY: 'local',
+        OUTBOX_CLUSTER_ARN: resourceArn,
+        OUTBOX_SECRET_ARN: secretArn,
+        OUTBOX_DATABASE: database,
+      }),
+    /** Rotates the secret of a stack's relay as Secrets Manager would, and returns its user. */
+    async rotateRelay(stack: PlayedStack): Promise<string> {
+      const SecretId = stack.environmentsOf('relay')[0]!['OUTBOX_SECRET_ARN']!
+      const ClientRequestToken = randomUUID()
+      for (const Step of ['createSecret', 'setSecret', 'testSecret', 'finishSecret']) {
+        const [result] = await stack.invoke('migrate', { Step, SecretId, ClientRequestToken })
+        if (result!.error !== null) throw new Error(`${Step} failed: ${result!.error.message}`)
+      }
+      return (JSON.parse((await secrets.getSecretValue({ SecretId })).SecretString!) as { username: string }).username
+    },
+  }
+}

@@ -1,0 +1,148 @@
+import { type ChildProcess, execFile, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import { freePort } from '../../rigs/deploy-check/ministack.js'
+import { startWatchdog } from '../../../src/local/server/watchdog.js'
+import { kafkaTopics, type KafkaTopics } from './kafka-topics.js'
+
+const run = promisify(execFile)
+const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qk'
+
+/** These flags trade a JVM's peak speed for a cheap start. */
+export const QUICK_JVM = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-XX:-UsePerfData', '-Xms256m', '-Xmx768m']
+
+interface Listener {
+  readonly protocol: 'PLAINTEXT' | 'SSL' | 'SASL_PLAINTEXT' | 'SASL_SSL'
+  readonly port: number
+  /** The port of a proxy in front of the listener. Clients bypass a proxy unless the broker advertises it. */
+  readonly advertisedPort?: number
+}
+
+export interface KafkaOptions {
+  /** Further listeners, by their names in upper case. */
+  readonly listeners?: Readonly<Record<string, Listener>>
+  readonly properties?: Readonly<Record<string, string>>
+  /** SCRAM credentials, such as `SCRAM-SHA-512=[name=relay,password=secret]`. */
+  readonly scram?: readonly string[]
+  /** A directory with further classes for the broker. */
+  readonly classes?: string
+  readonly neverRestarts?: boolean
+  readonly jvmFlags?: readonly string[]
+}
+
+export interface TestKafka extends KafkaTopics {
+  /** The address of the plaintext listener. */
+  readonly bootstrapServers: string
+  readonly classPath: string
+  /** Ends the broker with SIGKILL and keeps its data. */
+  kill(): Promise<void>
+  /** Starts a killed broker on the same ports. */
+  start(): Promise<void>
+  restart(): Promise<void>
+  /** Suspends the broker. Its sockets stay open, and it answers nothing until `thaw`. */
+  freeze(): void
+  thaw(): void
+  /** Ends the broker and removes its data. */
+  stop(): Promise<void>
+}
+
+/** Installs Kafka if necessary, and returns its class path. */
+export async function fetchKafka(): Promise<string> {
+  const fetchTool = fileURLToPath(new URL('../../../scripts/fetch-tool.sh', import.meta.url))
+  return join((await run(fetchTool, ['kafka', join(tmpdir(), 'outbox-tools')])).stdout.trim(), '*')
+}
+
+/** Starts one broker on loopback. The broker ends when this process does. */
+export async function startKafka(options: KafkaOptions = {}): Promise<TestKafka> {
+  const classPath = await fetchKafka()
+  const directory = await mkdtemp(join(tmpdir(), 'outbox-kafka-'))
+  const watchdog = startWatchdog(
+    { dataDirectory: directory, temporary: directory },
+    { pidFile: 'pid', signals: ['SIGKILL', 'SIGKILL'] },
+  )
+  const [data, file] = [join(directory, 'data'), join(directory, 'server.properties')]
+  const java = [...(options.jvmFlags ?? QUICK_JVM), '-cp', [classPath, options.classes ?? []].flat().join(':')]
+  const port = await freePort()
+  await writeFile(file, brokerProperties(data, port, await freePort(), options))
+  if (options.scram === undefined) {
+    // A broker needs only this file, and writing it saves the start of a JVM.
+    await mkdir(data)
+    await writeFile(join(data, 'meta.properties'), `version=1\nnode.id=1\ncluster.id=${CLUSTER_ID}\n`)
+  } else {
+    const users = options.scram.flatMap((user) => ['--add-scram', user])
+    await run('java', [...java, 'kafka.tools.StorageTool', 'format', '-t', CLUSTER_ID, '-c', file, ...users])
+  }
+
+  let broker: ChildProcess
+  const start = async (): Promise<void> => {
+    const logging = ['defaultLogLevel=warn', 'log.kafka.server.KafkaRaftServer=info'].map(
+      (one) => `-Dorg.slf4j.simpleLogger.${one}`,
+    )
+    broker = spawn('java', [...java, ...logging, 'kafka.Kafka', file], { stdio: ['ignore', 'ignore', 'pipe'] })
+    await Promise.all([waitUntilStarted(broker), writeFile(join(directory, 'pid'), `${broker.pid}\n`)])
+  }
+  const kill = async (): Promise<void> => {
+    if (broker.kill('SIGKILL')) await once(broker, 'exit')
+  }
+  await start()
+  return {
+    ...kafkaTopics(port),
+    bootstrapServers: `127.0.0.1:${port}`,
+    classPath,
+    start,
+    kill,
+    restart: () => kill().then(start),
+    freeze: () => void broker.kill('SIGSTOP'),
+    thaw: () => void broker.kill('SIGCONT'),
+    async stop() {
+      await kill()
+      await rm(directory, { recursive: true, force: true })
+      watchdog.dismiss()
+    },
+  }
+}
+
+function waitUntilStarted(broker: ChildProcess): Promise<void> {
+  return new Promise((resolve, reject) => {
+    let log = ''
+    broker.stderr?.on('data', (chunk: Buffer) => {
+      log = log.slice(-4000) + chunk.toString()
+      if (log.includes('Kafka Server started')) resolve()
+    })
+    broker.once('error', reject).once('close', () => reject(new Error(`Kafka did not start:\n${log}`)))
+  })
+}
+
+function brokerProperties(data: string, port: number, controllerPort: number, options: KafkaOptions): string {
+  const listeners = Object.entries<Listener>({
+    PLAINTEXT: { protocol: 'PLAINTEXT', port },
+    CONTROLLER: { protocol: 'PLAINTEXT', port: controllerPort },
+    ...options.listeners,
+  })
+  const properties = {
+    'process.roles': 'broker,controller',
+    'node.id': 1,
+    'controller.quorum.voters': `1@127.0.0.1:${controllerPort}`,
+    'controller.listener.names': 'CONTROLLER',
+    listeners: listeners.map(([name, one]) => `${name}://127.0.0.1:${one.port}`).join(),
+    'advertised.listeners': listeners.map(([name, one]) => `${name}://127.0.0.1:${one.advertisedPort ?? one.port}`).join(),
+    'listener.security.protocol.map': listeners.map(([name, one]) => `${name}:${one.protocol}`).join(),
+    'log.dirs': data,
+    'auto.create.topics.enable': false,
+    'offsets.topic.replication.factor': 1,
+    'offsets.topic.num.partitions': 1,
+    'group.initial.rebalance.delay.ms': 0,
+    'log.cleaner.dedupe.buffer.size': 2_097_152,
+    'initial.broker.registration.timeout.ms': 300_000,
+    // A broker that misses heartbeats on a busy machine stays the leader, unless it has to be replaced by a restart.
+    'broker.session.timeout.ms': options.neverRestarts === true ? 600_000 : 9000,
+    ...options.properties,
+  }
+  return Object.entries(properties)
+    .map(([name, value]) => `${name}=${String(value)}\n`)
+    .join('')
+}

@@ -1,0 +1,89 @@
+import { randomInt } from 'node:crypto'
+import { onTestFinished, vi } from 'vitest'
+import type { OutboundEvent } from '../../../src/core/model/event.js'
+import type { Publisher } from '../../../src/core/ports/index.js'
+import { publishBisecting, type MessageAnswer } from '../../../src/core/relay/bisect.js'
+import type { Connect } from '../../../src/destinations/shared/connection.js'
+import { connect } from '../../../src/destinations/kafka/connect.js'
+import type { KafkaDestination } from '../../../src/destinations/kafka/kind.js'
+import { prepareAll, type PublisherSubject } from '../../e2e/publishers/publisher-contract.js'
+import { outboundEvent } from '../relay/outbound-event.js'
+import { startTcpProxy } from '../network/tcp-proxy.js'
+
+/** No test waits for this. `startRequest` makes it expire at a chosen moment. */
+const REQUEST_TIMEOUT_MS = 600_000
+
+/** Opens a publisher that is closed when the test ends. The secret reaches it through an environment variable. */
+export function openPublisher<Settings>(
+  connect: Connect<Settings>,
+  settings: NoInfer<Settings>,
+  secret?: string | object,
+): Publisher {
+  const secretEnv = secret === undefined ? undefined : `TEST_SECRET_${randomInt(2 ** 40)}`
+  if (secretEnv !== undefined) vi.stubEnv(secretEnv, typeof secret === 'string' ? secret : JSON.stringify(secret))
+  const connection = connect({ secretEnv, ...settings }, { source: 'orders', requestTimeoutMs: REQUEST_TIMEOUT_MS })
+  onTestFinished(async () => {
+    vi.unstubAllEnvs()
+    await connection.close?.()
+  })
+  return connection.publisher(undefined)
+}
+
+/** Publishes events in one request, and returns the answer for each. */
+export function send(publisher: Publisher, events: readonly Partial<OutboundEvent>[] = [{}]): Promise<readonly MessageAnswer[]> {
+  return publishBisecting(
+    publisher,
+    prepareAll(
+      publisher,
+      events.map((event) => outboundEvent(event)),
+    ),
+  )
+}
+
+/** Starts a request. The returned function lets its timeout expire, and returns the answers. */
+export function startRequest(
+  publisher: Publisher,
+  events?: readonly Partial<OutboundEvent>[],
+): () => Promise<readonly MessageAnswer[]> {
+  const spy = vi.spyOn(globalThis, 'setTimeout')
+  const answers = send(publisher, events)
+  const [expire] = spy.mock.calls.find(([, delayMs]) => delayMs === REQUEST_TIMEOUT_MS)!
+  spy.mockRestore()
+  return () => {
+    expire()
+    return answers
+  }
+}
+
+/** Puts a proxy in front of a server, which injects the faults of the conformance suite. */
+export async function behindProxy(server: {
+  readonly port: number
+  readonly url: string
+}): Promise<Pick<PublisherSubject, 'whileUnreachable' | 'whileLosingReplies'> & { readonly url: string }> {
+  const proxy = await startTcpProxy(server.port)
+  onTestFinished(() => proxy.stop())
+  const during = (inject: () => void) => (use: () => Promise<void>) => {
+    inject()
+    return use().finally(() => proxy.restore())
+  }
+  return {
+    url: proxy.url(server.url),
+    whileUnreachable: during(() => proxy.refuse()),
+    whileLosingReplies: during(() => proxy.dropReply('specversion')),
+  }
+}
+
+/** Returns a publisher that is closed when the test ends. */
+export function kafkaPublisher(destination: Omit<KafkaDestination, 'type'>, requestTimeoutMs = 120_000): Publisher {
+  const connection = connect({ type: 'kafka', ...destination }, { source: 'shop', requestTimeoutMs })
+  onTestFinished(() => connection.close?.())
+  return connection.publisher(undefined)
+}
+
+/** Publishes one request, and summarizes each answer: `accepted`, `unsent`, or the fault and its code. */
+export async function publishEvents(publisher: Publisher, events: readonly Partial<OutboundEvent>[] = [{}]): Promise<string[]> {
+  const answer = await publisher.publish(prepareAll(publisher, events.map(outboundEvent)))
+  return (answer.kind === 'answered' ? answer.entries : [answer]).map((one) =>
+    'fault' in one ? `${one.fault} ${one.code}` : one.kind,
+  )
+}

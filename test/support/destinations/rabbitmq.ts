@@ -1,0 +1,206 @@
+import { execFile, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { createServer, type AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import { connect, type Channel, type GetMessage } from 'amqplib'
+
+const run = promisify(execFile)
+const START_TIMEOUT_MS = 280_000
+/** Erlang's schedulers spin while idle unless told otherwise, which starves everything else on a small machine. */
+const ERLANG_FLAGS =
+  '+S 1:1 +sbwt none +sbwtdcpu none +sbwtdio none -start_epmd false -kernel inet_dist_use_interface {127,0,0,1}'
+/** Runs a program, and kills its process group when standard input closes, which happens however this process ends. */
+const SUPERVISED = 'exec 3<&0; (read -r _ <&3; kill -s KILL 0) > /dev/null 2>&1 & exec "$@" < /dev/null'
+
+export interface RabbitmqOptions {
+  /** Further lines for rabbitmq.conf. */
+  readonly config?: readonly string[]
+  /** A PEM certificate and key, with which the broker also listens on `tlsPort`. */
+  readonly tls?: { readonly cert: string; readonly key: string }
+  /** The file of an authority. A client with its certificate may log in as the user of the common name. */
+  readonly clientAuthorityFile?: string
+}
+
+/** A real broker on loopback, with the user `guest`. Its ports and durable data survive a restart. */
+export interface Rabbitmq {
+  readonly url: string
+  readonly port: number
+  readonly tlsPort: number
+  /** Runs `use` on a new connection. */
+  withChannel<Value>(use: (channel: Channel) => Promise<Value>): Promise<Value>
+  /** Declares a durable topic exchange and a durable queue of this name, and binds them. */
+  declare(name: string, options?: { readonly bindingKey?: string; readonly arguments?: object }): Promise<void>
+  /** Removes and returns the messages of a queue. */
+  takeAll(queue: string): Promise<GetMessage[]>
+  /** Evaluates an Erlang expression in the broker. It takes a fraction of the time of rabbitmqctl. */
+  evaluate(expression: string): Promise<string>
+  /** Kills the broker without warning. */
+  kill(): Promise<void>
+  /** Shuts the broker down if it runs, and starts it again. */
+  restart(): Promise<void>
+  freeze(): void
+  thaw(): void
+  /** Ends all processes, and removes the data. */
+  stop(): Promise<void>
+}
+
+/** Installs RabbitMQ if necessary, and starts it. */
+export async function startRabbitmq(options: RabbitmqOptions = {}): Promise<Rabbitmq> {
+  const script = fileURLToPath(new URL('../../../scripts/fetch-tool.sh', import.meta.url))
+  const bin = (await run(script, ['rabbitmq', join(tmpdir(), 'outbox-tools')])).stdout.trim()
+  const home = await mkdtemp(join(tmpdir(), 'outbox-rabbitmq-'))
+  const [port = 0, tlsPort = 0, epmdPort = 0, nodePort = 0] = await freePorts(4)
+  await writeConfiguration(home, port, tlsPort, options)
+  const url = `amqp://127.0.0.1:${port}`
+  const env = {
+    PATH: `${bin}:${process.env.PATH}`,
+    HOME: home,
+    LANG: 'C.UTF-8',
+    ERL_FLAGS: ERLANG_FLAGS,
+    ERL_EPMD_ADDRESS: '127.0.0.1',
+    ERL_EPMD_PORT: String(epmdPort),
+    RABBITMQ_NODENAME: 'outbox@localhost',
+    RABBITMQ_DIST_PORT: String(nodePort),
+    RABBITMQ_CONFIG_FILE: join(home, 'rabbitmq.conf'),
+    RABBITMQ_ENABLED_PLUGINS_FILE: join(home, 'plugins'),
+    RABBITMQ_MNESIA_BASE: join(home, 'data'),
+    RABBITMQ_LOG_BASE: join(home, 'logs'),
+    // With this, the start script becomes the broker's process, so that signals reach the broker itself.
+    RUNNING_UNDER_SYSTEMD: 'true',
+  }
+  const epmd = supervise(join(bin, 'epmd'), env)
+  let server: Supervised | undefined
+
+  const broker: Rabbitmq = {
+    url,
+    port,
+    tlsPort,
+    async withChannel(use) {
+      const connection = await connect(url, { noDelay: true })
+      connection.on('error', () => undefined)
+      try {
+        return await use(await connection.createChannel())
+      } finally {
+        await connection.close().catch(() => undefined)
+      }
+    },
+    declare: (name, queue = {}) =>
+      broker.withChannel(async (channel) => {
+        await channel.assertExchange(name, 'topic', { durable: true })
+        await channel.assertQueue(name, { durable: true, arguments: queue.arguments })
+        await channel.bindQueue(name, name, queue.bindingKey ?? '#')
+      }),
+    takeAll: (queue) =>
+      broker.withChannel(async (channel) => {
+        const messages: GetMessage[] = []
+        for (;;) {
+          const message = await channel.get(queue, { noAck: true })
+          if (message === false) return messages
+          messages.push(message)
+        }
+      }),
+    async evaluate(expression) {
+      const call = run(join(bin, '../lib/erlang/bin/erl_call'), ['-address', `127.0.0.1:${nodePort}`, '-e'], { env })
+      call.child.stdin?.end(`${expression}.\n`)
+      const { stdout } = await call
+      if (!stdout.startsWith('{ok,')) throw new Error(`RabbitMQ cannot evaluate ${expression}: ${stdout}`)
+      return stdout
+    },
+    kill: async () => server?.end('SIGKILL'),
+    async restart() {
+      await server?.end('SIGTERM')
+      server = supervise(join(bin, 'rabbitmq-server'), env)
+      const giveUpAt = performance.now() + START_TIMEOUT_MS
+      while (!server.output().includes('completed with')) {
+        if (server.hasEnded() || performance.now() > giveUpAt) throw new Error(`RabbitMQ did not start: ${server.output()}`)
+        await delay(100)
+      }
+    },
+    freeze: () => server?.signal('SIGSTOP'),
+    thaw: () => server?.signal('SIGCONT'),
+    async stop() {
+      await broker.kill()
+      await epmd.end('SIGKILL')
+      await rm(home, { recursive: true, force: true })
+    },
+  }
+  await broker.restart().catch(async (error: unknown) => {
+    await broker.stop()
+    throw error
+  })
+  return broker
+}
+
+interface Supervised {
+  output(): string
+  hasEnded(): boolean
+  signal(signal: NodeJS.Signals): void
+  end(signal: NodeJS.Signals): Promise<void>
+}
+
+function supervise(program: string, env: NodeJS.ProcessEnv): Supervised {
+  // It must lead a process group of its own, because the whole group is killed.
+  const child = spawn('/bin/sh', ['-c', SUPERVISED, 'sh', program], { env, detached: true })
+  const exited = once(child, 'exit')
+  let output = ''
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk: Buffer) => (output += chunk.toString()))
+  return {
+    output: () => output,
+    hasEnded: () => child.exitCode !== null || child.signalCode !== null,
+    signal: (signal) => void child.kill(signal),
+    async end(signal) {
+      child.kill(signal)
+      child.kill('SIGCONT')
+      await exited
+    },
+  }
+}
+
+async function writeConfiguration(
+  home: string,
+  port: number,
+  tlsPort: number,
+  { config = [], tls, clientAuthorityFile }: RabbitmqOptions,
+): Promise<void> {
+  const lines = [`listeners.tcp.1 = 127.0.0.1:${port}`, ...config]
+  if (tls !== undefined) {
+    await writeFile(join(home, 'cert.pem'), tls.cert)
+    await writeFile(join(home, 'key.pem'), tls.key)
+    lines.push(
+      `listeners.ssl.1 = 127.0.0.1:${tlsPort}`,
+      `ssl_options.certfile = ${home}/cert.pem`,
+      `ssl_options.keyfile = ${home}/key.pem`,
+      `ssl_options.verify = ${clientAuthorityFile === undefined ? 'verify_none' : 'verify_peer'}`,
+    )
+  }
+  if (clientAuthorityFile !== undefined) {
+    lines.push(
+      `ssl_options.cacertfile = ${clientAuthorityFile}`,
+      'ssl_options.fail_if_no_peer_cert = false',
+      'ssl_cert_login_from = common_name',
+      'auth_mechanisms.1 = PLAIN',
+      'auth_mechanisms.2 = EXTERNAL',
+    )
+  }
+  await writeFile(join(home, 'rabbitmq.conf'), `${lines.join('\n')}\n`)
+  await writeFile(join(home, 'plugins'), clientAuthorityFile === undefined ? '[].\n' : '[rabbitmq_auth_mechanism_ssl].\n')
+}
+
+/** The broker binds its ports seconds later. They lie below the ephemeral range, so that no other socket takes one meanwhile. */
+async function freePorts(count: number): Promise<number[]> {
+  const ports = new Set<number>()
+  while (ports.size < count) {
+    const probe = createServer().listen(20_000 + Math.floor(Math.random() * 10_000), '127.0.0.1')
+    await once(probe, 'listening').then(
+      () => ports.add((probe.address() as AddressInfo).port),
+      () => undefined,
+    )
+    await new Promise((done) => probe.close(done))
+  }
+  return [...ports]
+}

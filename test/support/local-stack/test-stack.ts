@@ -1,0 +1,31 @@
+import pg from 'pg'
+import { afterAll } from 'vitest'
+import { startLocalStack, type LocalStack, type LocalStackOptions } from '../../../src/local/stack.js'
+import { outboxClients, type OutboxClients } from './outbox-clients.js'
+
+export interface TestStack {
+  readonly stack: LocalStack
+  readonly clients: OutboxClients
+  /** The lines that the stack has logged so far. */
+  readonly lines: string[]
+  /** Opens a connection to the stack's PostgreSQL, which ends before the stack. */
+  readonly connect: () => Promise<pg.Client>
+}
+
+/** Starts a local stack on a free port, and stops it after the file's last test. Call it at the top level. */
+export async function startTestStack(options: LocalStackOptions): Promise<TestStack> {
+  const lines: string[] = []
+  const stack = await startLocalStack({ port: 0, log: (line) => lines.push(line), ...options })
+  const clients = outboxClients(stack.description)
+  afterAll(async () => {
+    clients.destroy()
+    await stack.stop()
+  })
+  const connect = async (): Promise<pg.Client> => {
+    const client = new pg.Client(stack.description.databaseUrl)
+    await client.connect()
+    afterAll(() => client.end())
+    return client
+  }
+  return { stack, clients, lines, connect }
+}

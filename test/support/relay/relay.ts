@@ -1,0 +1,157 @@
+import { randomUUID } from 'node:crypto'
+import type { Clock } from '../../../src/core/model/clock.js'
+import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import type { RelayPassTotals } from '../../../src/core/relay/report.js'
+import type { OutboxStore, Publisher } from '../../../src/core/ports/index.js'
+import { relayPass, type RelayPassSettings } from '../../../src/core/relay/relay-pass.js'
+import type { Route } from '../../../src/core/model/route.js'
+import { createRdsDataClient } from '../../../src/db/data-api/client.js'
+import { createDataApiDatabase } from '../../../src/db/data-api/database.js'
+import { systemClock, systemRandom } from '../../../src/db/shared/system-clock.js'
+import { configure } from '../../../src/store/queue/configure.js'
+import { createOutboxStore } from '../../../src/store/queue/outbox-store.js'
+import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
+import { startTestDataApi, type TestDataApi } from '../database/data-api.js'
+import { RecordingTelemetry } from '../telemetry/recording-telemetry.js'
+
+export interface RelayRig {
+  readonly api: TestDataApi
+  readonly store: OutboxStore
+  /** What a deployment does. Default of the routes: everything goes to the first destination. */
+  configure(destinations: readonly string[], routes?: readonly Route[]): Promise<void>
+  /** One pass of a relay; before it a deployment, if its publishers are not the destinations of the last one. */
+  pass(options: PassOptions): Promise<{ readonly totals: RelayPassTotals; readonly telemetry: RecordingTelemetry }>
+  /** Passes until nothing is due, waiting or leased any more (at most `passes`). */
+  drain(options: PassOptions, passes?: number): Promise<void>
+  /** Inserts events in one transaction; `sql` is a SELECT of (event_type, payload, ordering_key, destination). */
+  write(values: string): Promise<void>
+  status(where?: string): Promise<StatusRow[]>
+  /** All leases end now, and others may take at once what is put off for that. */
+  endLeases(): Promise<void>
+  /** An empty outbox; everything goes to the destination `queue`. */
+  reset(): Promise<void>
+}
+
+export interface StatusRow {
+  readonly id: string
+  readonly event_type: string
+  readonly status: string
+  readonly waits_for: string | null
+  readonly attempts: number
+  readonly ordering_key: string | null
+  readonly destination: string | null
+  readonly last_error_code: string | null
+  readonly last_error: string | null
+}
+
+export interface PassOptions {
+  readonly publishers: Readonly<Record<string, Publisher>>
+  readonly settings?: Partial<RelayPassSettings>
+  /** Milliseconds. Default 60,000; a pass of profile `drain`, the default, ends earlier. */
+  readonly passMs?: number
+  /** Ends the pass early. Unlike a short `passMs`, it cannot cut off the pass's first call. */
+  readonly stop?: AbortSignal
+  readonly telemetry?: RecordingTelemetry
+  readonly store?: OutboxStore
+  readonly clock?: Clock
+}
+
+/** The relay pass on a real database behind the Data API, with destinations that the test scripts. */
+export async function relayRig(options: Parameters<typeof startTestDataApi>[0] = {}): Promise<RelayRig> {
+  const api = await startTestDataApi(options)
+  await api.db.query(schemaSql({ schema: 'outbox' }))
+  const { resourceArn, secretArn, database: name, clientConfig } = api
+  const database = createDataApiDatabase({ client: createRdsDataClient(clientConfig), resourceArn, secretArn, database: name })
+  const store = createOutboxStore(database, { schema: 'outbox' })
+
+  let configured = ''
+  const deploy: RelayRig['configure'] = async (destinations, routes = [{ eventType: '*', to: destinations[0] ?? '' }]) => {
+    await configure(database, 'outbox', { destinations, routes })
+    configured = destinations.join()
+  }
+  const pass: RelayRig['pass'] = async (given) => {
+    const telemetry = given.telemetry ?? new RecordingTelemetry()
+    const clock = given.clock ?? systemClock
+    const destinations = Object.keys(given.publishers)
+    if (destinations.join() !== configured) await deploy(destinations)
+    const totals = await relayPass({
+      store: given.store ?? store,
+      publishers: new Map(Object.entries(given.publishers)),
+      settings: { ...quickSettings, ...given.settings },
+      clock,
+      random: systemRandom,
+      telemetry,
+      relay: randomUUID(),
+      deadline: deadlineAfter(clock, given.passMs ?? 60_000),
+      hardDeadline: deadlineAfter(clock, (given.passMs ?? 60_000) + 10_000),
+      stop: given.stop,
+    })
+    return { totals, telemetry }
+  }
+
+  return {
+    api,
+    store,
+    configure: deploy,
+    pass,
+    drain: async (given, passes = 200) => {
+      for (let n = 0; n < passes; n++) {
+        await pass(given)
+        const [row] = await api.db.query<{ left: number }>(
+          'SELECT count(*)::int AS "left" FROM outbox.queue WHERE failed_at IS NULL',
+        )
+        if (row?.left === 0) return
+        await systemClock.sleep(20)
+      }
+      throw new Error(`after ${passes} passes there are still events to deliver`)
+    },
+    write: async (values) => {
+      await api.db.query(`INSERT INTO outbox.events (event_type, payload, ordering_key, destination) ${values}`)
+    },
+    status: (where = 'true') =>
+      api.db.query<StatusRow>(
+        `SELECT id, event_type, status, waits_for, attempts, ordering_key, destination, last_error_code, last_error
+           FROM (SELECT s.id, s.created_at, s.event_type, s.status, s.waits_for, s.ordering_key, s.destination, s.last_error_code, s.last_error,
+                        COALESCE(q.attempts, s.attempts) AS attempts -- those that were charged to it
+                   FROM outbox.status s LEFT JOIN outbox.queue q ON q.event_id = s.id AND q.destination = s.destination) s WHERE ${where} ORDER BY created_at, id, destination`,
+      ),
+    endLeases: async () => {
+      await api.db.query(`UPDATE outbox.leases SET until = '-infinity'`)
+      await api.db.query('SELECT outbox.expire_leases(name) FROM outbox.destinations')
+      await api.db.query('UPDATE outbox.queue SET next_at = now() WHERE next_at IS NOT NULL')
+    },
+    reset: async () => {
+      api.clearFaults()
+      await api.db.query('TRUNCATE outbox.events, outbox.queue, outbox.receipts, outbox.leases, outbox.passes')
+      await api.db.query(`DELETE FROM outbox.destinations WHERE name <> ''`)
+      await deploy(['queue'])
+    },
+  }
+}
+
+/** Retries come at once, so that tests wait for nothing. */
+const quickSettings: RelayPassSettings = {
+  profile: 'drain',
+  leaseSeconds: 30,
+  claimRows: 500,
+  claimBytes: 700_000,
+  requestTimeoutMs: 1000,
+  requestsInFlight: 4,
+  policy: { maxAttempts: 10, baseMs: 10, capMs: 50 },
+}
+
+/**
+ * Returns a clock that catches up with real time only when a sleep runs out. A scripted destination answers without waiting, so
+ * a stalled process cannot make the relay settle one claim's outcomes in parts.
+ */
+export function steppedClock(): Clock {
+  let nowMs = systemClock.nowMs()
+  return {
+    ...systemClock,
+    nowMs: () => nowMs,
+    async sleep(ms, signal) {
+      await systemClock.sleep(ms, signal)
+      if (signal?.aborted !== true) nowMs = systemClock.nowMs()
+    },
+  }
+}

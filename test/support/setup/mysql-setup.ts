@@ -1,0 +1,48 @@
+import { createConnection, type RowDataPacket } from 'mysql2/promise'
+import type { TestProject } from 'vitest/node'
+import { startMysql, type LocalMysql } from '../../../src/local/mysql/server.js'
+import { buildHandlers } from './global-setup.js'
+
+declare module 'vitest' {
+  interface ProvidedContext {
+    /** `mysql://root:any@host:port` of the run's MySQL server. */
+    mysqlUrl: string
+  }
+}
+
+/** This is a quarter of MySQL's default. Triggers and routines that call each other too deeply fail with it. */
+const AURORA_THREAD_STACK_BYTES = 262_144
+
+let mysql: LocalMysql | undefined
+let restoreSqlMode: (() => Promise<unknown>) | undefined
+
+/** Takes the server that OUTBOX_MYSQL_URL names, or starts the `mysqld` on the PATH. OUTBOX_MYSQL_SQL_MODE sets its mode. */
+export async function setup(project: TestProject): Promise<void> {
+  await buildHandlers()
+  const running = process.env.OUTBOX_MYSQL_URL
+  if (running === undefined) mysql = await startMysql({ settings: [`--thread-stack=${AURORA_THREAD_STACK_BYTES}`] })
+  const url = running ?? mysql?.url('') ?? ''
+  const sqlMode = process.env.OUTBOX_MYSQL_SQL_MODE
+  if (sqlMode !== undefined) {
+    const previous = await replaceSqlMode(url, sqlMode)
+    restoreSqlMode = () => replaceSqlMode(url, previous)
+  }
+  project.provide('mysqlUrl', url)
+}
+
+/** Sets the server's default `sql_mode`, and returns the previous one. */
+async function replaceSqlMode(url: string, sqlMode: string): Promise<string> {
+  const connection = await createConnection(url)
+  try {
+    const [[row]] = await connection.query<RowDataPacket[]>('SELECT @@GLOBAL.sql_mode AS previous')
+    await connection.query('SET GLOBAL sql_mode = ?', [sqlMode])
+    return String(row?.['previous'])
+  } finally {
+    await connection.end()
+  }
+}
+
+export async function teardown(): Promise<void> {
+  await restoreSqlMode?.()
+  await mysql?.stop()
+}

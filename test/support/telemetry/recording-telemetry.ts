@@ -1,0 +1,31 @@
+import type { LogFields, LogMessage, MetricName, Telemetry } from '../../../src/core/ports/index.js'
+
+/** Keeps what was counted and logged. */
+export class RecordingTelemetry implements Telemetry {
+  readonly metrics: { readonly name: MetricName; readonly value: number; readonly destination: string | undefined }[] = []
+  readonly logs: { readonly message: LogMessage; readonly fields: LogFields }[] = []
+
+  metric(name: MetricName, value: number, dimensions?: { readonly destination?: string }): void {
+    this.metrics.push({ name, value, destination: dimensions?.destination })
+  }
+
+  log(message: LogMessage, fields: LogFields = {}): void {
+    this.logs.push({ message, fields })
+  }
+
+  sum(name: MetricName): number {
+    return this.#of(name).reduce((sum, { value }) => sum + value, 0)
+  }
+
+  samples(name: MetricName, destination?: string): number {
+    return this.#of(name).filter((one) => destination === undefined || one.destination === destination).length
+  }
+
+  logged(message: LogMessage): LogFields[] {
+    return this.logs.filter((log) => log.message === message).map(({ fields }) => fields)
+  }
+
+  #of(name: MetricName) {
+    return this.metrics.filter((metric) => metric.name === name)
+  }
+}
