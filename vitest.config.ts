@@ -1,5 +1,5 @@
 import path from 'node:path'
-import { defineConfig, type Plugin, type TestProjectInlineConfiguration } from 'vitest/config'
+import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config'
 import { entryPoints, root } from './scripts/build.mjs'
 import { findMysqld } from './src/local/mysql/mysqld.js'
 import { chromiumPath, hasChromium } from './test/support/console/chromium.js'
@@ -53,16 +53,7 @@ function needing(
 const onRequest = (name: string, include: string[], options: Options): TestProjectInlineConfiguration[] =>
   process.argv.some((argument) => argument === name || argument === `--project=${name}`) ? [project(name, include, options)] : []
 
-/** Vitest reads a cached global setup as bytes, and then crashes on any stack trace that passes through it. */
-const uncachedGlobalSetup: Plugin = {
-  name: 'uncached-global-setup',
-  configureVitest({ experimental_defineCacheKeyGenerator: defineKey }) {
-    defineKey(({ environment }) => (environment.name === '__vitest__' ? false : undefined))
-  },
-}
-
 export default defineConfig({
-  plugins: [uncachedGlobalSetup],
   test: {
     // Most tests wait for a database, a timer or a process, so more files run at once than there are cores.
     maxWorkers: 4,
