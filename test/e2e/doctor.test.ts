@@ -83,7 +83,7 @@ describe("doctor's delivery checks", () => {
         text: expect.stringMatching(
           /^ServiceUnavailable at "queue"[^:]*: 2 events wait, the oldest for .* next probe is in \d\d seconds; the last error: says AWS$/,
         ) as string,
-        help: 'the relays keep probing it',
+        help: 'the relays keep probing it, and deliver the events once it accepts them',
         ...{ events: 2, filter: { destination: 'queue', status: 'pending' }, remedy: 'send' },
       },
     ])

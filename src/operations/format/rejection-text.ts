@@ -31,7 +31,8 @@ export function explainOutage(diagnostic: DiagnosticOf<'destination-down'>): Exp
   ]
   const outageFix = error.kind === 'other' && !rejectsAll ? 'bring the destination back' : fixes[error.kind]
   const fix = error.advice ?? (contrast === null ? outageFix : fixesIfOthersAccepted[error.kind])
-  if (heals && error.code !== RETRY_AFTER) return { evidence, advice: 'the relays keep probing it' }
+  if (heals && error.code !== RETRY_AFTER)
+    return { evidence, advice: 'the relays keep probing it, and deliver the events once it accepts them' }
   return { evidence, advice: thenRetry(fix, diagnostic) }
 }
 

@@ -99,7 +99,9 @@ outbox retry --destination orders --status pending --reason "..."`,
   ])
   const busy = { seconds: 0, errorCode: 'ServiceUnavailable', error: 'try later' }
   expect(problems({ destinations: [{ ...up, paused: busy }] })).toEqual([
-    expect.stringMatching(/the next probe is now\n.*\nIt recovers automatically: the relays keep probing it$/),
+    expect.stringMatching(
+      /the next probe is now\n.*\nIt recovers automatically: the relays keep probing it, and deliver the events once it accepts them$/,
+    ),
   ])
 })
 
