@@ -14,6 +14,7 @@ interface DigestedSettings {
 
 /** This is enough to notice a mistake, and too little to identify a token. */
 const DIGEST_CHARS = 8
+const MESSAGE_OPTIONS = ['routingKey', 'messageGroupId', 'contentType', 'headers', 'ownHeaders', 'tombstones']
 
 /**
  * Digests the settings that each relay applies for itself, although all must agree: where a message goes, its form, and when an
@@ -29,16 +30,33 @@ export function digestSettings(settings: DigestedSettings): SettingDigests {
     ['failedRetentionDays', settings.failedRetentionSeconds],
   ]
   const digest = (entry: unknown): string =>
-    createHash('sha256').update(JSON.stringify(entry)).digest('hex').slice(0, DIGEST_CHARS)
+    createHash('sha256').update(JSON.stringify(entry, withSortedKeys)).digest('hex').slice(0, DIGEST_CHARS)
   return Object.fromEntries(values.filter(([, value]) => value !== undefined).map((entry) => [entry[0], digest(entry)]))
+}
+
+/**
+ * Returns the paths of the settings that differ. A setting of which either side has no digest is no difference, except for an
+ * option that only one side sets for a destination that both have.
+ */
+export function findDifferentDigests(a: SettingDigests, b: SettingDigests): readonly string[] {
+  return Object.keys({ ...a, ...b }).filter((path) => {
+    // Every destination has a digest of its format.
+    const witness = path.replace(/\.\w+$/, '.format')
+    return witness in a && witness in b && a[path] !== b[path]
+  })
+}
+
+function withSortedKeys(_key: string, value: unknown): unknown {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value
+  return Object.fromEntries(Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1)))
 }
 
 function comparedProperties(destination: Destination | DestinationConfig): Readonly<Record<string, unknown>> {
   // The database has Debezium's format in plain text.
   if (destination.type === 'debezium') return {}
-  const format = destination.format ?? 'cloudevents'
-  if (destination.type === 'rabbitmq') return { format, routingKey: destination.routingKey ?? null }
-  if (destination.type !== 'webhook' || !URL.canParse(destination.url)) return { format }
+  const options = Object.entries(destination).filter(([name]) => MESSAGE_OPTIONS.includes(name))
+  const compared = { format: destination.format ?? 'cloudevents', ...Object.fromEntries(options) }
+  if (destination.type !== 'webhook' || !URL.canParse(destination.url)) return compared
   const { pathname, search } = new URL(destination.url)
-  return { format, url: pathname + search }
+  return { ...compared, url: pathname + search }
 }

@@ -1,6 +1,6 @@
 import { debeziumSettingsOf } from '../../config/destinations.js'
 import type { ProcessSettings } from '../../config/file/process-config.js'
-import { digestSettings, type SettingDigests } from '../../config/setting-digests.js'
+import { digestSettings, findDifferentDigests, type SettingDigests } from '../../config/setting-digests.js'
 import type { Backlog } from '../../core/model/backlog.js'
 import { destinationsOf, type Route } from '../../core/model/route.js'
 import { type Destinations, targetOf } from '../../destinations/kinds.js'
@@ -78,15 +78,13 @@ export function findRoutingDrift(
   return differences
 }
 
-/** Compares the settings of which the database has only digests. A missing digest is no difference. */
+/** Compares the settings of which the database has only digests. */
 export function findSettingDrift(settings: ProcessSettings, recorded: SettingDigests): readonly RoutingDifference[] {
   const own = digestSettings({ ...settings, source: settings.source ?? settings.installation })
-  return Object.entries(own)
-    .filter(([path, digest]) => (recorded[path] ?? digest) !== digest)
-    .map(([path]) => ({
-      destination: /^destinations\.(.+)\.\w+$/.exec(path)?.[1] ?? null,
-      problem: `${path} differs between this file and the last migration, and this process applies its own. ${MIGRATE}`,
-    }))
+  return findDifferentDigests(own, recorded).map((path) => ({
+    destination: /^destinations\.(.+)\.\w+$/.exec(path)?.[1] ?? null,
+    problem: `${path} differs between this file and the last migration, and this process applies its own. ${MIGRATE}`,
+  }))
 }
 
 function describeRoute(route: Route | undefined): string {

@@ -124,7 +124,9 @@ export class ProcessJobs {
     const unmigrated = names.filter((name) => !backlogs.some((one) => one.configured && one.destination === name))
     // The destinations that this file lacks may be its own under their former names, so their events count too.
     this.#leftovers = { runSeconds, backlogs: unmigrated.length > 0 ? backlogs : this.#served(backlogs) }
-    this.#obstacles = findObstacles(unmigrated.length === names.length, (name) => this.telemetry.measured(name))
+    const isSlotDown = this.telemetry.measured('ReplicationSlotDown') > 0
+    const slot = isSlotDown ? await this.#outbox.store.replicationSlot(this.#newRun(this.#timeoutMs)) : null
+    this.#obstacles = findObstacles(unmigrated.length === names.length, (name) => this.telemetry.measured(name), slot)
     const digests = await readSettingDigests(this.#outbox.database, settings.schema, this.#newRun(this.#timeoutMs))
     const differences = [
       ...[...findDrift(settings.destinations, backlogs)].map(([destination, problem]) => ({ destination, problem })),

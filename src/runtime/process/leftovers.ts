@@ -1,5 +1,6 @@
 // Finds out what a relay process has left undelivered.
 import type { Backlog } from '../../core/model/backlog.js'
+import type { ReplicationSlot } from '../../core/model/debezium.js'
 import type { MetricName } from '../../core/ports/index.js'
 
 /** The backlogs that a process is responsible for, at one moment. */
@@ -33,11 +34,18 @@ const OBSTACLES: readonly (readonly [MetricName, string])[] = [
 ]
 
 /** Explains why events are not delivered although no backlog of the process shows them. */
-export function findObstacles(servesNothing: boolean, measured: (name: MetricName) => number): readonly string[] {
+export function findObstacles(
+  servesNothing: boolean,
+  measured: (name: MetricName) => number,
+  slot: ReplicationSlot | null,
+): readonly string[] {
+  // A slot that is only inactive keeps the records until the connector reads it again.
+  const losesRecords = slot !== null && slot.state !== 'active' && slot.state !== 'inactive'
   return [
     ...(servesNothing
       ? ['no destination of this file has been migrated. If it is current, run "outbox migrate --config" with it']
       : []),
     ...OBSTACLES.filter(([name]) => measured(name) > 0).map(([, text]) => text),
+    ...(losesRecords ? [`Debezium's replication slot is ${slot.state}, so records do not reach Kafka. See "outbox status"`] : []),
   ]
 }

@@ -169,6 +169,9 @@ export async function describeHosting(engine: EngineName): Promise<void> {
         (await logsOf('configuration-drift', { ...migrated, ...changes })).map(({ problem }) => String(problem).split('. If')[0])
 
       expect(await driftOf({})).toEqual([])
+      // No connector has created its slot, so a single run must not pass for a success.
+      const { err } = await outbox(ownerUrl, `run --once ${await withFile(migrated)}`)
+      expect(err.includes("Debezium's replication slot")).toBe(engine === 'postgres')
       expect(await driftOf({ routes: [routes[0], { eventType: '*', to: 'feed' }] })).toEqual([
         'routes[1] is "*" to feed in this file, but the database applies "*" to hook',
       ])
@@ -201,6 +204,20 @@ export async function describeHosting(engine: EngineName): Promise<void> {
       // This is what a migration of an earlier release leaves.
       await admin.query('UPDATE outbox.meta SET setting_digests = NULL')
       expect(await logsOf('configuration-drift', {})).toEqual([])
+    })
+
+    it('logs mapped headers that were added or removed, but not those in another order', async () => {
+      const withHeaders = (headers: object) => ({ destinations: { hook: { ...rig.config.destinations.hook, headers } } })
+      const [a, b] = [{ column: 'aggregate_id' }, { value: 'b' }]
+      const drift = [{ problem: expect.stringMatching(/^destinations.hook.headers differs/) as string }]
+      expect(await outbox(adminUrl, `migrate --config ${rig.file}`)).toMatchObject({ code: 0 })
+      expect(await logsOf('configuration-drift', withHeaders({ a, b }))).toMatchObject(drift)
+      expect(await outbox(adminUrl, `migrate ${await withFile(withHeaders({ a, b }))}`)).toMatchObject({ code: 0 })
+      onTestFinished(async () => {
+        await outbox(adminUrl, `migrate --config ${rig.file}`)
+      })
+      expect(await logsOf('configuration-drift', withHeaders({ b, a }))).toEqual([])
+      expect(await logsOf('configuration-drift', {})).toMatchObject(drift)
     })
 
     it('logs a threshold of the backlog alarm that was not migrated', async () => {
