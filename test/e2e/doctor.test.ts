@@ -50,6 +50,8 @@ describe("doctor's delivery checks", () => {
     await healthy()
     await write('OrderPaid', null, 2)
     await late('12 minutes')
+    // The relay has sent requests, so nothing shows why these events wait.
+    await query(`UPDATE outbox.passes SET totals = '{"busyPercent:queue": 1}' WHERE kind = 'relay'`)
     const { checks } = await diagnose()
     expect(checks.find(({ name }) => name === 'overdue')).toEqual({
       name: 'overdue',

@@ -1,4 +1,4 @@
-import { gaveUp } from '../../core/model/retry-policy.js'
+import { failedAsInvalid } from '../../core/model/retry-policy.js'
 import type { EventDetails } from '../../store/queries/event-history.js'
 import type { EventStatus } from '../../store/queries/status.js'
 import { ActionButtons } from './action/buttons.js'
@@ -91,7 +91,7 @@ function EventView({ details }: { readonly details: EventDetails }) {
             tab={at.status}
             events={1}
             hasKey={orderingKey !== null}
-            isUnsendable={at.status === 'failed' && !gaveUp(at.lastError ?? '')}
+            isUnsendable={at.status === 'failed' && failedAsInvalid(at.lastError)}
           />
         </section>
       ))}

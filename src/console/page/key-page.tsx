@@ -1,4 +1,4 @@
-import { gaveUp } from '../../core/model/retry-policy.js'
+import { failedAsInvalid } from '../../core/model/retry-policy.js'
 import { ActionButtons } from './action/buttons.js'
 import { eventAddress, eventsAddress } from './shared/address.js'
 import { EventRows } from './event-rows.js'
@@ -44,7 +44,7 @@ export function KeyPage({ destination, orderingKey }: { readonly destination: st
             filter={{ ids: [blocker.id], destination }}
             tab={blocker.status}
             events={1}
-            isUnsendable={blocker.status === 'failed' && !gaveUp(blocker.lastError ?? '')}
+            isUnsendable={blocker.status === 'failed' && failedAsInvalid(blocker.lastError)}
           />
         </section>
       )}

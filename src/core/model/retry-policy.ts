@@ -89,9 +89,14 @@ export function decide(
   return { kind: 'retry', delayMs, charge, errorCode: refusal.code, error: refusal.reason }
 }
 
-/** Tells by its stored error whether a failed event has used up its attempts. Any other has failed at once, as invalid. */
+/** Tells by its stored error whether a failed event has used up its attempts. */
 export function gaveUp(error: string): boolean {
   return error.startsWith('gave up after ')
+}
+
+/** Tells whether it has failed at once instead, as invalid. An error that an erasure has replaced shows neither. */
+export function failedAsInvalid(error: string | null): boolean {
+  return !gaveUp(error ?? '') && error !== '[erased]'
 }
 
 /** Fails an event that can never be sent, without charging an attempt. */

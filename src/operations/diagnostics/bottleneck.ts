@@ -1,7 +1,7 @@
-import { LOAD_WINDOW_SECONDS, loadOf, type RequestLoad } from '../../core/relay/request-load.js'
+import { LOAD_WINDOW_SECONDS, type RequestLoad } from '../../core/relay/request-load.js'
 import type { Cause } from '../../store/queries/causes.js'
 import type { DeliveryState } from './delivery-state.js'
-import { hotKey, type Throughput } from './throughput.js'
+import type { Throughput } from './throughput.js'
 
 /** What limits the delivery rate. It is unknown until a relay pass has measured its requests during the backlog. */
 export type Bottleneck =
@@ -11,6 +11,8 @@ export type Bottleneck =
   | ({ readonly kind: 'destination' | 'relay' | 'database' | 'throttled' } & RequestLoad)
   | { readonly kind: 'unknown' }
   | { readonly kind: 'stalled' }
+  /** Relay passes end, but none of them sends a request to this destination. */
+  | { readonly kind: 'unserved' }
 
 /** Slots also stand idle between two claims, so they count as full from this share of their time on. */
 const FULL_SLOTS_PERCENT = 70
@@ -21,14 +23,16 @@ const MIN_THROTTLED_REQUESTS = 4
 const SHARE_OF_RATE_LIMIT = 0.5
 
 /** Finds out what limits the rate at which the events of a cause are delivered. */
-export function findBottleneck(cause: Cause, throughput: Throughput, { traffic, life, paces }: DeliveryState): Bottleneck {
-  const { destination, oldestMs, events, behind } = cause
-  const { ended } = life.relay
-  const measured = ended === null ? null : loadOf(ended.totals, destination)
-  const areSlotsFull = measured !== null && measured.busyPercent >= FULL_SLOTS_PERCENT
+export function findBottleneck(cause: Cause, throughput: Throughput, { life, loads, paces }: DeliveryState): Bottleneck {
+  const { destination, oldestMs, events, behind, keysBehind, orderingKey } = cause
   // Idle slots prove nothing if they were measured before the backlog began.
-  const isCurrent = ended !== null && ended.atMs >= oldestMs + 1000 * LOAD_WINDOW_SECONDS
-  const load = isCurrent || areSlotsFull ? measured : null
+  const isCurrent = (pass?: { readonly atMs: number } | null): boolean =>
+    (pass?.atMs ?? 0) >= oldestMs + 1000 * LOAD_WINDOW_SECONDS
+  const measured = loads?.find((one) => one.destination === destination)
+  if (measured === undefined && throughput.delivered === 0 && isCurrent(life.relay.ended)) return { kind: 'unserved' }
+
+  const areSlotsFull = measured !== undefined && measured.load.busyPercent >= FULL_SLOTS_PERCENT
+  const load = measured !== undefined && (isCurrent(measured) || areSlotsFull) ? measured.load : null
   if (load !== null && load.throttledRequests >= MIN_THROTTLED_REQUESTS) return { kind: 'throttled', ...load }
 
   const maxPerSecond = paces.find((one) => one.destination === destination)?.maxPerSecond ?? null
@@ -37,11 +41,9 @@ export function findBottleneck(cause: Cause, throughput: Throughput, { traffic, 
   const isAtLimit = throughput.delivered >= SHARE_OF_RATE_LIMIT * maxPerMinute || throughput.written > maxPerMinute
   if (rateLimit !== null && isAtLimit && !areSlotsFull) return rateLimit
 
-  // Only the first event of each key can be sent, and `events` counts those.
-  if (behind > events) {
-    const orderingKey = events <= (load?.keysInFlight ?? 1) ? cause.orderingKey : areSlotsFull ? null : hotKey(traffic)
-    if (orderingKey !== null) return { kind: 'hot-key', orderingKey }
-  }
+  // Only the first event of each key can be sent, and `events` counts those. Slots that are idle can take the short keys.
+  const hasFewKeys = (areSlotsFull ? events : keysBehind) <= (load?.keysInFlight ?? 1)
+  if (behind > events && hasFewKeys && orderingKey !== null) return { kind: 'hot-key', orderingKey }
 
   if (load === null) return rateLimit ?? { kind: 'unknown' }
   // A busy event loop reads responses late, which makes the slots look full as well.

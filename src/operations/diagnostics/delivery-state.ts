@@ -6,7 +6,14 @@ import type { BrokenAdoption, Pass, SqlDatabase } from '../../core/ports/index.j
 import { type Cause, readCauses } from '../../store/queries/causes.js'
 import { type DestinationPace, readPaces } from '../../store/queries/destinations.js'
 import { databaseNowMs } from '../../store/queries/doctor.js'
-import { readHeartbeats, type Heartbeats, readSlotUse, type SlotUse } from '../../store/queries/heartbeats.js'
+import {
+  type Heartbeats,
+  type MeasuredLoad,
+  readHeartbeats,
+  readLoads,
+  readSlotUse,
+  type SlotUse,
+} from '../../store/queries/heartbeats.js'
 import { readGroups } from '../../store/queries/queued-groups.js'
 import { readRefusedGroups, type RefusedGroup } from '../../store/queries/refused-rows.js'
 import { isServerReadOnly } from '../../store/queries/server.js'
@@ -28,6 +35,8 @@ export interface DeliveryState {
   readonly causes: readonly Cause[]
   /** Compares the rejected events of the largest causes with accepted ones. This is present only if there are any. */
   readonly contrasts?: readonly Contrast[]
+  /** The load of the requests to the destinations at which untried events wait. This is present only if there are any. */
+  readonly loads?: readonly MeasuredLoad[]
   readonly traffic: Traffic
   /** The threshold of the backlog age alarm. It is null if no deployment has recorded one. */
   readonly alarmAgeSeconds: number | null
@@ -66,6 +75,7 @@ export async function readDeliveryState(database: SqlDatabase, schema: string): 
   const brokenAdoptions = unsent && unsent.tables > 0 ? await store.findBrokenAdoptions().catch(nullIfUnreadable) : null
   const causes = isAnythingWrong ? await readCauses(database, schema) : []
   const contrasts = await readContrasts(database, schema, causes).catch(nullIfUnreadable)
+  const backlogged = [...new Set(causes.filter(({ errorCode }) => errorCode === null).map(({ destination }) => destination))]
   return {
     destinations,
     ...(logProblems && { logProblems }),
@@ -77,6 +87,7 @@ export async function readDeliveryState(database: SqlDatabase, schema: string): 
     pauses: isAnyPaused ? await readOperatorPauses(database, schema) : [],
     causes,
     ...(contrasts !== null && contrasts.length > 0 && { contrasts }),
+    ...(backlogged.length > 0 && { loads: await readLoads(database, schema, backlogged) }),
     traffic: await readTraffic(database, schema),
     alarmAgeSeconds: await readAlarmAge(database, schema).catch(nullIfUnreadable),
     paces: (await readPaces(database, schema).catch(nullIfUnreadable)) ?? [],

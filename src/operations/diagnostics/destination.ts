@@ -184,7 +184,7 @@ function diagnoseBacklog(cause: Cause, overdue: { readonly isOverdue: boolean },
   if (throughput === null) return late
   const bottleneck = findBottleneck(cause, throughput, state)
   if (isGrowing(throughput)) return { cause: 'backlog-growing', ...common, throughput, bottleneck, heals: false }
-  return throughput.delivered > 0 ? { ...late, bottleneck } : late
+  return throughput.delivered > 0 || bottleneck.kind === 'unserved' ? { ...late, bottleneck } : late
 }
 
 function diagnosePoison(cause: Cause): Diagnostic {

@@ -88,7 +88,7 @@ function explainStall(diagnostics: readonly Diagnostic[], state: DeliveryState):
 }
 
 function markIfStalled(diagnostic: Diagnostic, { traffic }: DeliveryState): Diagnostic {
-  if (diagnostic.cause !== 'backlog-growing') return diagnostic
+  if (diagnostic.cause !== 'backlog-growing' || diagnostic.bottleneck.kind === 'unserved') return diagnostic
   const isDelivering = traffic.destinations.some(({ deliveredByMinute }) => (deliveredByMinute.at(-1) ?? 0) > 0)
   return isDelivering ? diagnostic : { ...diagnostic, bottleneck: { kind: 'stalled' } }
 }

@@ -104,7 +104,7 @@ type Finding =
       readonly cause: 'backlog-late'
       readonly destination: string
       readonly throughput: Throughput | null
-      /** This is present if events are being delivered. */
+      /** This is present if events are being delivered, or if no relay tries to. */
       readonly bottleneck?: Bottleneck
     }
   | {

@@ -1,4 +1,4 @@
-import { gaveUp } from '../../core/model/retry-policy.js'
+import { failedAsInvalid, gaveUp } from '../../core/model/retry-policy.js'
 import { adviseOnError } from '../../destinations/kinds.js'
 import { isAccessDenied, isConfiguration, isMissing, isThrottling, plainCode } from '../../destinations/shared/fault-codes.js'
 import type { Cause } from '../../store/queries/causes.js'
@@ -104,5 +104,5 @@ export function classifyError(
 
 /** Tells whether an event failed because it is invalid for its destination, so that a retry would fail in the same way. */
 function isUnsendable({ kind, message }: DeliveryError): boolean {
-  return (kind === 'other' || kind === 'configuration') && !gaveUp(message ?? '')
+  return (kind === 'other' || kind === 'configuration') && failedAsInvalid(message)
 }

@@ -1,5 +1,5 @@
 import type { Backlog } from '../../core/model/backlog.js'
-import type { DestinationTraffic, Traffic } from '../../store/queries/traffic.js'
+import type { DestinationTraffic } from '../../store/queries/traffic.js'
 
 /** The events a minute that are written for a destination and delivered to it. */
 export interface Throughput {
@@ -41,12 +41,6 @@ export function slowestOf(throughputs: readonly Throughput[]): Throughput | unde
 /** Tells whether events are written faster than they are delivered. */
 export function isGrowing({ written, delivered, secondsLeft }: Throughput): boolean {
   return secondsLeft === null && written > delivered && written >= minLoadPerMinute
-}
-
-/** Returns the ordering key that most new events share. They go out one at a time, however many relays there are. */
-export function hotKey({ busiest }: Traffic): string | null {
-  const [key] = busiest.keys
-  return key !== undefined && key.events > busiest.of / 2 ? key.name : null
 }
 
 function rounded(perMinute: number): number {

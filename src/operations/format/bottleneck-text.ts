@@ -45,6 +45,11 @@ export function describeBottleneck(bottleneck: Bottleneck, throughput: Throughpu
         evidence: ['nothing was delivered in the last minute'],
         advice: "check the relay's log, and that the database's disk is not full",
       }
+    case 'unserved':
+      return {
+        evidence: ['relays are running, but none of their last passes has sent it a request'],
+        advice: 'unless a running relay has this destination in its configuration, deploy or start one that has',
+      }
     case 'unknown':
       return { advice: 'look again when the next relay pass has measured what limits it' }
   }

@@ -80,7 +80,8 @@ function describeAcceptance({ error, acceptsOthers, contrast }: RejectedEvents):
 function describeContrast(contrast: Contrast | null): string {
   if (contrast === null || contrast.traits.length === 0) return 'the destination has accepted other events meanwhile'
   const { traits, accepted, alike } = contrast
-  const others = alike === 0 ? `the last ${countOf(accepted, 'event')}` : `${accepted - alike} of the last ${accepted} events`
+  const last = accepted === 1 ? 'the last event' : `the last ${accepted} events`
+  const others = alike === 0 ? last : `${accepted - alike} of ${last}`
   return `the rejected events have ${traits.map(describeTrait).join(' and ')}, unlike ${others} that the destination accepted`
 }
 

@@ -1,6 +1,8 @@
+import { loadOf, type RequestLoad } from '../../core/relay/request-load.js'
 import type { Pass, SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import type { SqlDialect } from '../shared/dialect.js'
+import { readAllRows } from '../shared/large-results.js'
 import { integer, integerOrNull, text, textOrNull, single } from '../shared/row.js'
 
 /** Summarises the last week's passes of the relay or of cleanup. */
@@ -70,6 +72,43 @@ export async function readHeartbeats(
     ]
   })
   return Object.fromEntries(entries) as Record<Pass['kind'], Heartbeats>
+}
+
+/** What the last relay pass that sent requests to a destination has measured, and when that pass ended. */
+export interface MeasuredLoad {
+  readonly destination: string
+  readonly atMs: number
+  readonly load: RequestLoad
+}
+
+const MAX_RECENT_PASSES = 20
+/** A relay whose last pass ended this long before that of another may have stopped. */
+const RECENT_MS = 150_000
+
+/** Looks at several passes, because the last one may be that of an idle relay, or of one with other destinations. */
+export async function readLoads(
+  executor: SqlExecutor,
+  schema: string,
+  destinations: readonly string[],
+): Promise<readonly MeasuredLoad[]> {
+  const { quoted, dialect } = await engineOf(executor)
+  const sql = `SELECT p.id, ${dialect.asText('p.totals')} AS totals, ${dialect.milliseconds('p.ended_at', 'ended_ms')}
+    FROM ${quoted(schema)}.passes p
+    WHERE p.kind = 'relay'
+      AND p.ended_at IS NOT NULL
+    ORDER BY p.started_at DESC
+    LIMIT ${MAX_RECENT_PASSES}`
+  const passes = (await readAllRows(executor, { sql, repeatable: true }, ['id']))
+    .map((row) => ({ atMs: integer(row, 'ended_ms'), totals: JSON.parse(text(row, 'totals')) as NonNullable<Pass['totals']> }))
+    .toSorted((a, b) => b.atMs - a.atMs)
+  const fromMs = (passes[0]?.atMs ?? 0) - RECENT_MS
+  return destinations.flatMap((destination) => {
+    for (const { atMs, totals } of passes) {
+      const load = loadOf(totals, destination)
+      if (load !== null && atMs >= fromMs) return [{ destination, atMs, load }]
+    }
+    return []
+  })
 }
 
 export interface SlotUse {

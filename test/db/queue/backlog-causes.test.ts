@@ -1,6 +1,8 @@
 import { beforeEach, describe, expect, test } from 'vitest'
+import { loadTotals } from '../../../src/core/relay/request-load.js'
 import { readContrasts } from '../../../src/operations/diagnostics/contrast.js'
 import { readCauses } from '../../../src/store/queries/causes.js'
+import { readLoads } from '../../../src/store/queries/heartbeats.js'
 import { delivered, retryAfter, failed, startQueueRig, unsent } from '../../support/database/queue-rig.js'
 
 const rig = await startQueueRig('causes')
@@ -69,6 +71,21 @@ describe('the causes of a backlog', () => {
       { events: 1, suspected: true, crashes: 3, id: ids[1] },
     ])
   })
+})
+
+test('the load of a destination is that of the last pass which has sent to it, unless its relay has stopped since', async () => {
+  const slots = { requestMs: 30, requestsInFlight: 8, keysInFlight: 8, failingPercent: 0, throttledRequests: 0, cpuPercent: 5 }
+  const loadAt = (destination: string, busyPercent: number) =>
+    Object.fromEntries(loadTotals(destination, { ...slots, busyPercent }))
+  // The last pass is that of a release which measured only the latency.
+  const passes = [loadAt('c', 10), loadAt('a', 20), loadAt('a', 95), loadAt('b:a', 40), { 'requestMs:a': 30 }]
+  for (const [index, totals] of passes.entries()) {
+    await rig.store.recordPass({ id: `pass ${index}`, kind: 'relay', totals: null })
+    await rig.store.recordPass({ id: `pass ${index}`, kind: 'relay', totals })
+    await query(`UPDATE outbox.passes SET ended_at = ended_at - INTERVAL '40' SECOND`)
+  }
+  const loads = await readLoads(rig.executor, 'outbox', ['a', 'b', 'c'])
+  expect(loads).toMatchObject([{ destination: 'a', load: { ...slots, busyPercent: 95 } }])
 })
 
 describe('what sets rejected events apart', () => {

@@ -46,6 +46,8 @@ export class Fleet {
   /** A script may change the settings as a deployment would. They apply from the next pass on. */
   settings = defaultSettings
   passMs = PASS_MS
+  /** The name that the relays' configuration gives to the destination. */
+  destinationName = DESTINATION
   claimed = 0
   crashes = 0
   readonly reports: Report[] = []
@@ -127,7 +129,9 @@ export class Fleet {
     const running = product.relayPass({
       store: this.#recording(product.createOutboxStore(life.executor(this.context.executor), { schema: 'outbox' })),
       settings: { ...this.settings, profile: scenario.host === 'drain' ? 'drain' : 'continuous' },
-      publishers: new Map([[DESTINATION, { ...publisher, publish: (sent) => life.guard(() => publisher.publish(sent)) }]]),
+      publishers: new Map([
+        [this.destinationName, { ...publisher, publish: (sent) => life.guard(() => publisher.publish(sent)) }],
+      ]),
       clock,
       random: seeded(seed, pass),
       telemetry: { log: (message, fields) => this.logs.push({ atMs: clock.nowMs(), message, fields }), metric: () => undefined },

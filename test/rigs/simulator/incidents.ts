@@ -253,6 +253,20 @@ const operations: readonly Incident[] = [
     advice: /reroute the events\noutbox reroute --destination outt --to out /,
   },
   {
+    name: 'a destination that was migrated, but that no running relay has',
+    scenario: 'none/backlog5/rate=0',
+    begin: (world) => deploy(world, [DESTINATION, 'new'], 'new'),
+    lookAfter,
+    cause: 'backlog-late',
+    evidence: /none of their last passes has sent it a request/,
+    advice: /deploy or start one that has$/,
+    excluded: /look again|more relays|disk/,
+    follow: ({ fleet }) => {
+      fleet.destinationName = 'new'
+      fleet.addProcess()
+    },
+  },
+  {
     name: 'a forgotten pause',
     scenario: 'none/backlog5/rate=0',
     begin: ({ executor }) => {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { Backlog } from '../../../src/core/model/backlog.js'
-import { loadTotals, type RequestLoad } from '../../../src/core/relay/request-load.js'
+import type { RequestLoad } from '../../../src/core/relay/request-load.js'
 import type { Contrast } from '../../../src/operations/diagnostics/contrast.js'
 import type { DeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
 import { checkDeliveries } from '../../../src/operations/format/checks.js'
@@ -33,7 +33,7 @@ const pass = (endedAgoMs: number, beganAgoMs = endedAgoMs): DeliveryState['life'
 })
 const accessDenied = { seconds: 40, errorCode: 'AccessDenied', error: 'it says so.' }
 
-const traffic = (written: number, delivered: number, key = 1): DeliveryState['traffic'] => ({
+const traffic = (written: number, delivered: number): DeliveryState['traffic'] => ({
   destinations: [
     {
       // The averages of five minutes are misleading on purpose.
@@ -41,15 +41,16 @@ const traffic = (written: number, delivered: number, key = 1): DeliveryState['tr
       current: { writtenPerMinute: written, deliveredPerMinute: delivered },
     },
   ],
-  busiest: { of: 1000, types: [], keys: [{ name: 'customer-7', events: key }] },
+  busiest: { of: 1000, types: [], keys: [{ name: 'customer-7', events: 900 }] },
 })
 
 /** The last relay pass has just measured this load. */
-function measured(load: Partial<RequestLoad>, endedAgoMs = 0): DeliveryState['life'] {
+function measured(load: Partial<RequestLoad>, endedAgoMs = 0): DeliveryState['loads'] {
   const idle = { requestMs: 30, requestsInFlight: 8, keysInFlight: 8, busyPercent: 20, failingPercent: 0, throttledRequests: 0 }
-  const other = loadTotals('a:orders', { ...idle, cpuPercent: 99 })
-  const totals = Object.fromEntries([...loadTotals('orders', { ...idle, cpuPercent: 10, ...load }), ...other])
-  return { relay: { ...pass(0), ended: { atMs: nowMs - endedAgoMs, version: '1.0.0', totals } }, cleanup: pass(0) }
+  return [
+    { destination: 'other', atMs: nowMs, load: { ...idle, cpuPercent: 99 } },
+    { destination: 'orders', atMs: nowMs - endedAgoMs, load: { ...idle, cpuPercent: 10, ...load } },
+  ]
 }
 
 const othersAccepted = (errorCode: string, changes: Partial<Contrast> = {}): Contrast[] => [
@@ -175,31 +176,34 @@ It recovers automatically: it drains in 10 minutes`,
 
 const session = { kind: 'session', name: '4711', user: 'ann', application: 'psql', seconds: 10_800, transactions: 9 } as const
 const fewKeys = [{ ...cause, events: 8, behind: 4000, orderingKey: 'tenant-1' }]
+const manyKeys = { ...cause, events: 100, behind: 4000, keysBehind: 100, orderingKey: 'tenant-1' }
 const rejected = { ...cause, errorCode: 'InternalError', events: 5 }
 
 test.each<[string, Partial<DeliveryState>, RegExp]>([
   ['no measurement', {}, /look again when the next relay pass has measured/],
   [
     'full slots, however fast a request is',
-    { life: measured({ busyPercent: 95 }) },
+    { loads: measured({ busyPercent: 95 }) },
     /requestsInFlight to 24, if it can take more$/,
   ],
   [
     'full slots and a level backlog',
-    { life: measured({ busyPercent: 95 }), traffic: traffic(960, 960) },
+    { loads: measured({ busyPercent: 95 }), traffic: traffic(960, 960) },
     /requestsInFlight to 16/,
   ],
-  ['full slots that cannot be raised', { life: measured({ busyPercent: 95, requestsInFlight: 64 }) }, /run more relays/],
-  ['full slots and a busy CPU', { life: measured({ busyPercent: 95, cpuPercent: 97 }) }, /give the relay more CPU/],
-  ['idle slots, however slow a request is', { life: measured({ requestMs: 2000 }) }, /run more relays/],
-  ['idle slots before it began', { life: measured({}, 70_000), causes: [{ ...cause, oldestMs: nowMs - 65_000 }] }, /look again/],
-  ['idle slots under a long transaction', { life: measured({}), horizonHolders: [session] }, /end its transaction/],
-  ['throttled requests', { life: measured({ throttledRequests: 9 }) }, /rate limit or quota raised$/],
-  ['as few keys as slots', { life: measured({ busyPercent: 95 }), causes: fewKeys }, /finer ordering keys/],
-  ['a hot key of another destination', { life: measured({}), traffic: traffic(1200, 800, 900) }, /run more relays/],
+  ['full slots that cannot be raised', { loads: measured({ busyPercent: 95, requestsInFlight: 64 }) }, /run more relays/],
+  ['full slots and a busy CPU', { loads: measured({ busyPercent: 95, cpuPercent: 97 }) }, /give the relay more CPU/],
+  ['idle slots, however slow a request is', { loads: measured({ requestMs: 2000 }) }, /run more relays/],
+  ['idle slots before it began', { loads: measured({}, 70_000), causes: [{ ...cause, oldestMs: nowMs - 65_000 }] }, /look again/],
+  ['idle slots under a long transaction', { loads: measured({}), horizonHolders: [session] }, /end its transaction/],
+  ['throttled requests', { loads: measured({ throttledRequests: 9 }) }, /rate limit or quota raised$/],
+  ['as few keys as slots', { loads: measured({ busyPercent: 95 }), causes: fewKeys }, /finer ordering keys/],
+  ['one long key among short ones', { loads: measured({}), causes: [{ ...manyKeys, keysBehind: 1 }] }, /finer ordering keys/],
+  ['many keys, and a hot key of another destination', { loads: measured({}), causes: [manyKeys] }, /run more relays/],
+  ['passes that send it nothing', { traffic: traffic(1200, 0) }, /has this destination in its configuration/],
   [
     'backoffs after failing requests',
-    { life: measured({ failingPercent: 18 }), causes: [{ ...cause, events: 4000 }, rejected] },
+    { loads: measured({ failingPercent: 18 }), causes: [{ ...cause, events: 4000 }, rejected] },
     /fix the cause that the error names/,
   ],
 ])('the one action for a backlog follows from %s', (_, state, advice) => {
@@ -209,7 +213,7 @@ test.each<[string, Partial<DeliveryState>, RegExp]>([
 
 test('a few rejections do not hide the bottleneck of the other events', () => {
   const state = { causes: [{ ...cause, events: 4000 }, rejected], traffic: traffic(1200, 800) }
-  expect(problems({ ...state, life: measured({ busyPercent: 95, failingPercent: 1 }) })).toEqual([
+  expect(problems({ ...state, loads: measured({ busyPercent: 95, failingPercent: 1 }) })).toEqual([
     expect.stringContaining('requestsInFlight'),
     expect.stringContaining('InternalError'),
   ])
@@ -256,7 +260,7 @@ test('a backlog that no relay can work on is not blamed on capacity', () => {
   expect(problems({ causes, traffic: traffic(1200, 800), readOnly: true })).toEqual([
     expect.stringMatching(/^relay problem: this server is a replica or is read-only[^]*its disk is not full$/),
   ])
-  expect(problems({ causes, traffic: traffic(1200, 0) })).toEqual([
+  expect(problems({ causes, traffic: traffic(1200, 0), loads: measured({}) })).toEqual([
     expect.stringMatching(/nothing was delivered in the last minute\n.* disk is not full$/),
   ])
   expect(problems({ readOnly: true })).toEqual([])
@@ -345,6 +349,11 @@ test('an event that can never be sent leads with discard, unless its kind of des
   ])
 })
 
+test('a failed event is not called invalid because an erasure has replaced its error', () => {
+  const failed: Cause = { ...cause, failed: true, errorCode: 'InternalError', error: '[erased]' }
+  expect(problems({ causes: [failed] })).toEqual([expect.stringMatching(/retry the failed events\noutbox retry --id/)])
+})
+
 test.each([
   ['grows', 1200],
   ['drains', 0],
@@ -352,7 +361,7 @@ test.each([
   const state = {
     causes: [{ ...cause, events: 4000 }],
     traffic: traffic(written, 540),
-    life: measured({}),
+    loads: measured({}),
   }
   const limitedTo = (maxPerSecond: number): string =>
     problems({ ...state, paces: [{ destination: 'orders', maxPerSecond, rejectsAll: false }] }).join()
