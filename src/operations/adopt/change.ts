@@ -31,7 +31,11 @@ export function decideChange(
 ): Change {
   const { table, fields, where, mark, generated, markConstraints } = adoption
   const before = earlier?.definition
-  const pending = adoption.pending && { condition: adoption.pending.given, orderBy: adoption.pending.orderBy, where: where?.sql }
+  const pending = adoption.pending && {
+    condition: adoption.pending.condition,
+    orderBy: adoption.pending.orderBy,
+    where: where?.sql,
+  }
   const map = Object.fromEntries(fields.map(({ field, sql }) => [field, sql]))
   const isSameMove = JSON.stringify([pending, map['id']]) === JSON.stringify([before?.pending, before?.map['id']])
   if (earlier?.state === 'moving' && !isSameMove) {

@@ -3,7 +3,7 @@ import { inSchema } from '../../config/problem.js'
 import { SqlError } from '../../core/model/errors.js'
 import type { BrokenAdoption, SqlDatabase } from '../../core/ports/index.js'
 import { adoptionEngineOf, type AdoptionContext } from '../../store/adoption/context.js'
-import { tableSql } from '../../store/adoption/move-sql.js'
+import { pendingSql, tableSql } from '../../store/adoption/move-sql.js'
 import { readRecords, type AdoptionRecord, type StoredDefinition } from '../../store/adoption/records.js'
 import { findBrokenAdoptions, findFault } from '../../store/queries/adopted-tables.js'
 import { readMeta } from '../../store/queries/meta.js'
@@ -154,7 +154,7 @@ async function findPendingRows(
 FROM (
   SELECT 1 AS found
   FROM ${tableSql(engine, table)}
-  WHERE (${pending.condition}) AND (${where ?? 'TRUE'})
+  WHERE ${pendingSql(pending.condition, where)}
   LIMIT ${MAX_COUNTED_ROWS}
 ) AS pending_rows`
   let rows: number

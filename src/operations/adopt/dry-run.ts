@@ -131,7 +131,7 @@ function numberedRows({ engine }: AdoptionContext, adoption: Adoption, place: st
   const [order, rows] =
     pending === undefined
       ? [table.key.map(engine.quoteName).join(', '), sampleSql(engine, adoption)]
-      : [orderSql({ engine, adoption, pending }), `${tableSql(engine, table)} WHERE (${pending.given})`]
+      : [orderSql({ engine, adoption, pending }), `${tableSql(engine, table)} WHERE (${pending.condition})`]
   const number = `ROW_NUMBER() OVER (${order === '' ? '' : `ORDER BY ${order}`}) AS ${place}`
   return `(SELECT ${columnsSql(engine, adoption)}, ${number} FROM ${rows} ${UNLIMITED}) AS ${engine.quoteName(table.name)}`
 }

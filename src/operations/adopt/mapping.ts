@@ -16,7 +16,7 @@ import { columnsIn, findColumn, splitSql } from './sql-text.js'
 /** The names that tutorials, frameworks and Debezium's router give these columns, without case and underscores. */
 const usualNames: Readonly<Partial<Record<EventField, readonly string[]>>> = {
   id: ['eventid', 'messageid', 'uuid'],
-  event_type: ['type', 'messagetype', 'eventname', 'event', 'name', 'tipo'],
+  event_type: ['type', 'messagetype', 'eventname', 'event', 'name', 'topic', 'tipo'],
   aggregate_id: ['entityid'],
   ordering_key: ['aggregateid', 'partitionkey', 'messagekey', 'key'],
   destination: ['topic', 'queue', 'channel', 'destino'],
@@ -29,14 +29,16 @@ export const requiredFields: readonly EventField[] = ['event_type', 'payload']
 
 const plain = (name: string): string => name.toLowerCase().replaceAll('_', '')
 
-/** Returns the column that probably holds a field. */
-export function suggestColumn({ columns }: SourceTable, field: EventField): string | undefined {
-  const names = columns.map(({ name }) => name)
-  for (const usual of [plain(field), ...(usualNames[field] ?? [])]) {
-    const found = names.find((name) => plain(name) === usual)
-    if (found !== undefined) return found
-  }
-  return undefined
+/** Returns the columns that may hold a field, the likeliest first. */
+const candidatesFor = ({ columns }: SourceTable, field: EventField): readonly string[] =>
+  [plain(field), ...(usualNames[field] ?? [])].flatMap((usual) => columns.find(({ name }) => plain(name) === usual)?.name ?? [])
+
+export const suggestColumn = (table: SourceTable, field: EventField): string | undefined => candidatesFor(table, field)[0]
+
+/** Only the values tell which of several columns is meant. Brighter's `MessageType`, for one, says only "command" or "event". */
+function askForColumn(table: SourceTable, field: EventField): string {
+  const names = candidatesFor(table, field)
+  return `--map ${field}=${names.length === 1 ? names.join() : `<${names.join(' or ') || 'column'}>`}`
 }
 
 const listColumns = (table: SourceTable): string => `Its columns are ${table.columns.map(({ name }) => name).join(', ')}`
@@ -116,7 +118,7 @@ export function mapFields(
     refuseVirtualColumn(table, fields)
     return fields
   }
-  const flags = missing.map((field) => `--map ${field}=${suggestColumn(table, field) ?? '<column>'}`).join(' ')
+  const flags = missing.map((field) => askForColumn(table, field)).join(' ')
   const constant = flags.includes('event_type=<column>') ? `. A constant needs SQL quotes: --map "event_type='Name'"` : ''
   throw new ConfigurationError(
     '--map',

@@ -14,6 +14,7 @@ import type {
 } from '../../store/shared/adoption-port.js'
 import { isPermissionDenied } from '../../store/shared/check-schema.js'
 import { boolean, single } from '../../store/shared/row.js'
+import { findRowFlaw, readsColumn } from './probe.js'
 import { columnsIn, findColumn } from './sql-text.js'
 
 /** A table's rules, as they bear on some marked columns. */
@@ -89,6 +90,10 @@ async function findMarkFlaw(marking: Marking, run: RunSql, mark: readonly MarkAs
     const problem = `--mark changes ${partitionKey.name}, which chooses the partition, so an INSERT fails if none takes the new value`
     return `${problem}. Mark another column, or omit --mark`
   }
+  for (const { sql } of mark.filter((assignment) => !LITERAL.test(assignment.sql))) {
+    const flaw = await findRowFlaw(marking, run, sql)
+    if (flaw !== undefined) return `--mark ${flaw}`
+  }
   const serial = marking.table.columns.find(({ isSerial }) => isSerial)
   if (marking.engine.name !== 'mysql' || serial === undefined) return undefined
   for (const assignment of mark) {
@@ -97,25 +102,6 @@ async function findMarkFlaw(marking: Marking, run: RunSql, mark: readonly MarkAs
     return `--mark sets ${assignment.target.name} from ${source}, which is still 0 when MySQL marks a new row. Give a constant or another column instead`
   }
   return undefined
-}
-
-/** In a subquery, the name may mean a column of another table. So the database tries the valid expression without the column. */
-async function readsColumn(
-  { engine, table }: Marking,
-  run: RunSql,
-  { sql, columns }: MarkAssignment,
-  column: SourceColumn,
-): Promise<boolean> {
-  if (!columns.includes(column.name)) return false
-  const others = table.columns.filter((other) => other !== column).map(({ name }) => engine.quoteName(name))
-  const rows = `(SELECT ${others.join(', ')} FROM ${tableSql(engine, table)}) AS ${engine.quoteName(table.name)}`
-  try {
-    await run(`SELECT (${sql}) AS value FROM ${rows} LIMIT 0`)
-    return false
-  } catch (error) {
-    if (error instanceof ConfigurationError) return true
-    throw error
-  }
 }
 
 /** A proof that reads only constants of the mark is the same for every row, so the database decides it now. */

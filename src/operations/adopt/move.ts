@@ -2,6 +2,7 @@
 import { SqlError } from '../../core/model/errors.js'
 import { inTransaction, retrying, runAll, type AdoptionContext } from '../../store/adoption/context.js'
 import {
+  countExcludedStatement,
   countPendingStatement,
   evaluateStatement,
   fieldsThatMayFail,
@@ -9,13 +10,15 @@ import {
   listStatements,
   lockRowsStatement,
   markStatement,
+  pendingSql,
   sendStatement,
   waitForPendingKeyStatement,
   type Batch,
+  type FailedValue,
   type Move,
 } from '../../store/adoption/move-sql.js'
 import { lockAdoption, type AdoptionRecord } from '../../store/adoption/records.js'
-import type { EventField, RunSql } from '../../store/shared/adoption-port.js'
+import { WHERE, type EventField, type RunSql } from '../../store/shared/adoption-port.js'
 import { isPermissionDenied } from '../../store/shared/check-schema.js'
 import { integer, single, text } from '../../store/shared/row.js'
 import { FIRST_BATCH_ROWS, halving, isStillMoving, nextSize, withoutWaiting } from './batches.js'
@@ -37,13 +40,20 @@ export interface MoveTotals {
 
 export type OnProgress = (moved: number, listed: number) => void
 
-/** An expression of the mapping or the mark failed for some row of a batch. */
+/** The condition, the mapping or the mark failed for some row of a batch. */
 class RowFailure extends Error {
   constructor(
-    readonly step: 'map' | 'mark',
+    readonly step: 'where' | 'map' | 'mark',
     readonly batch: Batch,
     override readonly cause: SqlError,
   ) {
+    super(cause.message)
+  }
+}
+
+/** One statement lists all rows. If --where fails for a row that was written since the check, the batches test it instead. */
+class ListingFailure extends Error {
+  constructor(override readonly cause: SqlError) {
     super(cause.message)
   }
 }
@@ -55,12 +65,14 @@ export async function movePendingRows(
   onProgress: OnProgress,
 ): Promise<MoveTotals> {
   const { clock, engine } = context
-  const { table, mark } = move.adoption
+  const { table, mark, where } = move.adoption
   const mayFail = fieldsThatMayFail(move.adoption)
   const hasOrderingKey = move.adoption.fields.some(({ field }) => field === 'ordering_key')
   const totals: MoveTotals = { sent: 0, refused: 0, duplicate: 0, new: 0, gone: 0, unmarked: 0 }
   let size = FIRST_BATCH_ROWS
-  let broken: { readonly after: number; readonly fields: readonly EventField[] } | undefined
+  const unfiltered: Move = { ...move, adoption: { ...move.adoption, where: where && { ...where, sql: 'true' } } }
+  let listing = move
+  let broken: { readonly after: number; readonly values: readonly FailedValue[] } | undefined
   let unmarkableAfter: number | undefined
   const isUnmarkable = (batch: Batch): boolean => batch.after === unmarkableAfter && batch.size === 1
 
@@ -69,21 +81,27 @@ export async function movePendingRows(
     const locked = await lockAdoption(context, run, table)
     if (!isStillMoving(locked, record)) return 'done'
     const { listed, moved } = locked
-    if (listed === null) return runAll(run, listStatements(move)).then(() => 'listed')
+    if (listed === null) {
+      await list(run, listing)
+      return 'listed'
+    }
     if (moved >= listed) return 'done'
 
     const batch = { after: moved, size: Math.min(size, listed - moved) }
-    const failed = broken?.after === moved && batch.size === 1 ? broken.fields : []
+    const failed = broken?.after === moved && batch.size === 1 ? broken.values : []
+    // A row whose condition fails is refused and stays unmarked, as it does in the trigger.
+    const isUndecided = failed.includes(WHERE)
     await run(engine.limitIdleTime)
+    const excluded = isUndecided ? 0 : await countExcluded(run, move, batch)
     if (failed.length === 0) await evaluate(run, move, batch, mayFail)
     if (hasOrderingKey && failed.length === 0) await run(waitForPendingKeyStatement(move, batch))
     return withoutWaiting(context, run, batch.size, async () => {
       if (mark.length > 0) await run(lockRowsStatement(move, batch))
-      const rows = await run(sendStatement(move, batch, failed))
-      const unmarked = isUnmarkable(batch) ? 1 : await markRows(run, move, batch)
+      const rows = await run(sendStatement(isUndecided ? unfiltered : move, batch, failed))
+      const unmarked = isUndecided ? 0 : isUnmarkable(batch) ? 1 : await markRows(run, move, batch)
       await runAll(run, finishBatchStatements(move, batch))
       const counts: Counts = rows.map((row) => [text(row, 'outcome') as keyof MoveTotals, integer(row, 'total')])
-      return { batch, listed, counts, unmarked }
+      return { batch, listed, counts, excluded, unmarked }
     })
   }
 
@@ -95,18 +113,28 @@ export async function movePendingRows(
       )
       if (result === 'done') return totals
       if (result === 'listed') continue
-      const { batch, listed, counts, unmarked } = result
+      const { batch, listed, counts, excluded, unmarked } = result
       for (const [outcome, count] of counts) totals[outcome] += count
-      totals.gone += Math.max(0, batch.size - counts.reduce((sum, [, count]) => sum + count, 0))
+      totals.gone += Math.max(0, batch.size - excluded - counts.reduce((sum, [, count]) => sum + count, 0))
       totals.unmarked += unmarked
       onProgress(batch.after + batch.size, listed)
       size = nextSize(size, clock.nowMs() - startedMs)
     } catch (error) {
+      if (error instanceof ListingFailure) {
+        if (where === undefined || listing === unfiltered) throw error.cause
+        listing = unfiltered
+        continue
+      }
       if (!(error instanceof RowFailure)) throw error
       size = Math.ceil(error.batch.size / 2)
       if (error.batch.size > 1) continue
       if (error.step === 'mark') unmarkableAfter = error.batch.after
-      else broken = { after: error.batch.after, fields: await findBrokenFields(context, move, error, mayFail) }
+      else {
+        const isUndecided = error.step === 'where'
+        const fields = await findBrokenFields(context, isUndecided ? unfiltered : move, error.batch, mayFail)
+        if (fields.length === 0 && !isUndecided) throw error.cause
+        broken = { after: error.batch.after, values: isUndecided ? [...fields, WHERE] : fields }
+      }
     }
   }
 }
@@ -117,7 +145,31 @@ interface MovedBatch {
   readonly batch: Batch
   readonly listed: number
   readonly counts: Counts
+  readonly excluded: number
   readonly unmarked: number
+}
+
+const isAboutData = (error: unknown): error is SqlError =>
+  error instanceof SqlError && error.kind === 'permanent' && error.sqlState !== undefined && !isPermissionDenied(error)
+
+async function list(run: RunSql, move: Move): Promise<void> {
+  try {
+    await runAll(run, listStatements(move))
+  } catch (error) {
+    throw isAboutData(error) ? new ListingFailure(error) : error
+  }
+}
+
+async function countExcluded(run: RunSql, move: Move, batch: Batch): Promise<number> {
+  const { where } = move.adoption
+  if (where === undefined) return 0
+  try {
+    const rows = await run(countExcludedStatement(move, batch, where.sql))
+    await move.engine.requireNoWarning?.(run)
+    return integer(single(rows), 'total')
+  } catch (error) {
+    throw isAboutData(error) ? new RowFailure('where', batch, error) : error
+  }
 }
 
 async function evaluate(run: RunSql, move: Move, batch: Batch, fields: readonly EventField[]): Promise<void> {
@@ -137,15 +189,14 @@ async function markRows(run: RunSql, move: Move, batch: Batch): Promise<number> 
     await runAll(run, [markStatement(move, batch), ...move.engine.checkDeferred])
     return await countStillPending(run, move, batch)
   } catch (error) {
-    const isFromDatabase = error instanceof SqlError && error.kind === 'permanent' && error.sqlState !== undefined
-    throw isFromDatabase && !isPermissionDenied(error) ? new RowFailure('mark', batch, error) : error
+    throw isAboutData(error) ? new RowFailure('mark', batch, error) : error
   }
 }
 
 /** A rule or trigger may cancel the mark without an error. Only a condition that reads a marked column shows that. */
 async function countStillPending(run: RunSql, move: Move, batch: Batch): Promise<number> {
-  const { table, mark, generated } = move.adoption
-  const read = columnsIn(move.engine.name, table.columns, move.pending.condition)
+  const { table, mark, generated, where } = move.adoption
+  const read = columnsIn(move.engine.name, table.columns, pendingSql(move.pending.condition, where?.sql))
   if (![...mark, ...generated].some(({ target }) => read.includes(target.name))) return 0
   return integer(single(await run(countPendingStatement(move, batch))), 'total')
 }
@@ -153,7 +204,7 @@ async function countStillPending(run: RunSql, move: Move, batch: Batch): Promise
 async function findBrokenFields(
   context: AdoptionContext,
   move: Move,
-  { batch, cause }: RowFailure,
+  batch: Batch,
   candidates: readonly EventField[],
 ): Promise<readonly EventField[]> {
   const broken: EventField[] = []
@@ -167,6 +218,5 @@ async function findBrokenFields(
       broken.push(field)
     }
   }
-  if (broken.length === 0) throw cause
   return broken
 }

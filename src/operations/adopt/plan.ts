@@ -1,14 +1,13 @@
 // Reads the table, and has the database check every option before anything is installed.
 import { ConfigurationError, SchemaError } from '../../core/model/errors.js'
 import { runAll, type AdoptionContext } from '../../store/adoption/context.js'
-import { fieldSql, tableSql } from '../../store/adoption/move-sql.js'
-import { readRecords, recordOf, type AdoptionRecord } from '../../store/adoption/records.js'
+import { fieldSql, pendingSql, tableSql } from '../../store/adoption/move-sql.js'
+import { readRecords, recordOf } from '../../store/adoption/records.js'
 import { readMeta } from '../../store/queries/meta.js'
 import {
   sourceOf,
   type Adoption,
   type MappedField,
-  type MappedValue,
   type PendingRows,
   type RunSql,
   type SourceColumn,
@@ -16,14 +15,14 @@ import {
 } from '../../store/shared/adoption-port.js'
 import { schemaVersion } from '../../store/shared/check-schema.js'
 import { integer, single } from '../../store/shared/row.js'
-import { shellQuote } from '../format/escape.js'
 import { countOf } from '../format/text.js'
 import { isSameMark } from './change.js'
 import { weighEvidence } from './evidence.js'
 import { mapFields, parseMap, parseMark, suggestColumn } from './mapping.js'
 import { planMark, readMarking } from './mark.js'
-import { probe } from './probe.js'
-import { columnsIn, findColumn, splitSql, unquoted } from './sql-text.js'
+import { findRowFlaw, probe } from './probe.js'
+import { findColumn, splitSql, unquoted } from './sql-text.js'
+import { planWhere, tryWhere } from './where.js'
 
 /** The options of `outbox adopt`, as the user wrote them. */
 export interface AdoptRequest {
@@ -96,7 +95,11 @@ export async function planAdoption(context: AdoptionContext, request: AdoptReque
     generated: [],
     pending: undefined,
   }
-  const { fields, warnings } = await weighEvidence(context, bare, given, earlier)
+  const { chosenRow, warning } = await tryWhere(context, bare)
+  // Other rows are better evidence than none. A condition such as `sent_at IS NULL` leaves out all rows of a healthy table.
+  const evidence = await weighEvidence(context, { ...bare, where: chosenRow === undefined ? undefined : where }, given, earlier)
+  const { fields } = evidence
+  const warnings = [...(warning === undefined ? [] : [warning]), ...evidence.warnings]
   const mark = request.mark === undefined ? [] : parseMark(engine, table, fields, request.mark)
   const pending = planPending(context, { ...bare, fields }, request)
   const adoption: Adoption = { ...bare, fields, warnings, mark, pending }
@@ -108,11 +111,9 @@ export async function planAdoption(context: AdoptionContext, request: AdoptReque
     await probe(context, table, '--order-by', (run) => run(ordered))
   }
   if (mark.length === 0) return adoption
-  const statements = [...engine.probeMark(adoption)]
-  // The last statement marks an existing row. That may be one which the trigger rightly left unmarked.
-  if (await hadThisMark(context, adoption)) {
-    statements.splice(-1, 1, engine.markSomeRows(adoption, 'false', 1))
-  }
+  // After an earlier command, the row may be one that the trigger rightly left unmarked.
+  const triedRow = chosenRow === undefined || (await hadThisMark(context, adoption)) ? 'false' : chosenRow
+  const statements = [...engine.probeMark(adoption), engine.markSomeRows(adoption, triedRow, 1)]
   await probe(context, table, '--mark', (run) => runAll(run, statements))
   const runApart: RunSql = (sql) => probe(context, table, '--mark', (run) => run(sql))
   const marked = mark.map(({ target }) => target.name)
@@ -128,6 +129,9 @@ async function withKind(context: AdoptionContext, table: SourceTable, mapped: Ma
   const kind = isExpression
     ? await probe(context, table, flag, (run) => context.engine.readKind(run, context.schema, table, sql))
     : mapped.kind
+  const runApart: RunSql = (statement) => probe(context, table, flag, (run) => run(statement))
+  const flaw = isExpression ? await findRowFlaw({ engine: context.engine, table }, runApart, sql) : undefined
+  if (flaw !== undefined) throw new ConfigurationError('--map', `${flag} ${flaw}`)
   if (field.endsWith('_at') && !['instant', 'time', 'text'].includes(kind)) {
     throw new ConfigurationError(
       '--map',
@@ -137,46 +141,16 @@ async function withKind(context: AdoptionContext, table: SourceTable, mapped: Ma
   return { ...mapped, kind }
 }
 
-/** An omitted --where is refused, because the rows of other workers would be sent and marked, which cannot be undone. */
-async function planWhere(
-  context: AdoptionContext,
-  table: SourceTable,
-  sql: string | undefined,
-  earlier: AdoptionRecord | undefined,
-): Promise<MappedValue | undefined> {
-  const { engine } = context
-  const inUse = earlier?.state === 'undone' ? undefined : earlier?.definition.where
-  if (sql === undefined && inUse !== undefined) {
-    const advice = 'Give it again, or give --where true to forward every row'
-    throw new ConfigurationError('--where', `${sourceOf(table)} is adopted with --where ${shellQuote(inUse)}. ${advice}`)
-  }
-  if (sql === undefined || sql.trim().toLowerCase() === 'true') return undefined
-  splitSql(engine.name, '--where', sql)
-  const { generated } = await probe(context, table, '--where', async (run) => {
-    await run(`SELECT 1 AS one FROM ${tableSql(engine, table)} WHERE (${sql}) LIMIT 0`)
-    return engine.readRules(run, table)
-  })
-  const columns = columnsIn(engine.name, table.columns, sql)
-  const late = table.columns.find(
-    ({ name, isSerial }) => columns.includes(name) && (generated.has(name) || (isSerial && engine.name === 'mysql')),
-  )
-  if (late === undefined) return { sql, columns, isExpression: true }
-  const advice = late.isSerial ? 'Choose the rows by another column' : `Give its expression instead: ${generated.get(late.name)}`
-  throw new ConfigurationError('--where', `--where reads ${late.name}, which has no value until the row is stored. ${advice}`)
-}
-
 function planPending(
   { engine }: AdoptionContext,
-  { table, fields, where }: Adoption,
-  { pending: given, orderBy }: AdoptRequest,
+  { table, fields }: Adoption,
+  { pending: condition, orderBy }: AdoptRequest,
 ): PendingRows | undefined {
-  if (given === undefined) {
+  if (condition === undefined) {
     if (orderBy === undefined) return undefined
     throw new ConfigurationError('--order-by', '--order-by gives the order of the pending rows, so it requires --pending')
   }
-  splitSql(engine.name, '--pending', given)
-  // The first part can use an index, and CASE keeps --where from rows that are not pending, for which it might fail.
-  const condition = where === undefined ? given : `(${given}) AND CASE WHEN (${given}) THEN (${where.sql}) END`
+  splitSql(engine.name, '--pending', condition)
   const idColumns = fields.find(({ field }) => field === 'id')?.columns ?? []
   if (idColumns.length === 0) {
     const flag = `--map id=${suggestColumn(table, 'id') ?? '<column>'}`
@@ -186,12 +160,12 @@ function planPending(
     )
   }
   const key = (table.key.length > 0 ? table.key : idColumns).flatMap((name) => findColumn(table.columns, name) ?? [])
-  if (orderBy === undefined) return { given, condition, key, orderBy: findOrder(engine.quoteName, table, fields, key) }
+  if (orderBy === undefined) return { condition, key, orderBy: findOrder(engine.quoteName, table, fields, key) }
   const terms = splitSql(engine.name, '--order-by', orderBy, ',').map((term) => {
     const column = findColumn(table.columns, term)
     return column === undefined ? term : engine.quoteName(column.name)
   })
-  return { given, condition, key, orderBy: terms.join(', ') }
+  return { condition, key, orderBy: terms.join(', ') }
 }
 
 /** A number that grows is exact, and a time is the next best. A UUID says nothing about order. */
@@ -221,19 +195,19 @@ export async function checkPendingRows(context: AdoptionContext, adoption: Adopt
   await checkWhere(context, adoption, pending)
   const total = await countPending(context, adoption, pending)
   if (total > 0 && adoption.mark.length > 0 && !(await hadThisMark(context, adoption))) {
-    const statement = context.engine.markSomeRows(adoption, pending.condition, MARK_SAMPLE_ROWS)
+    const statement = context.engine.markSomeRows(adoption, pendingSql(pending.condition, adoption.where?.sql), MARK_SAMPLE_ROWS)
     await probe(context, adoption.table, '--mark', (run) => runAll(run, [context.engine.limitIdleTime, statement]))
   }
   return total
 }
 
-/** One statement lists the pending rows, so a condition that fails for one of them would stop the move. */
+/** A condition that fails for an existing row is a mistake that can still be corrected. The move would refuse the row. */
 async function checkWhere(context: AdoptionContext, { table, where }: Adoption, pending: PendingRows): Promise<void> {
   if (where === undefined) return
   const { engine } = context
   const chosen = `COUNT(CASE WHEN (${where.sql}) THEN 1 END) AS chosen`
   await probe(context, table, '--where', async (run) => {
-    await run(`SELECT ${chosen} FROM ${tableSql(engine, table)} WHERE (${pending.given})`)
+    await run(`SELECT ${chosen} FROM ${tableSql(engine, table)} WHERE (${pending.condition})`)
     await engine.requireNoWarning?.(run)
   })
 }
@@ -249,7 +223,7 @@ async function countPending(context: AdoptionContext, adoption: Adoption, pendin
   const hasKey = pending.key.map(({ name }) => `${engine.quoteName(name)} IS NOT NULL`).join(' AND ')
   const sql = `SELECT COUNT(*) AS total, LEAST(${ids}, COUNT(CASE WHEN ${hasKey} THEN 1 END)) AS ids
     FROM ${tableSql(engine, table)}
-    WHERE (${pending.condition})`
+    WHERE ${pendingSql(pending.condition, adoption.where?.sql)}`
   const row = single(await probe(context, table, '--pending', (run) => run(sql)))
   const [total, distinct] = [integer(row, 'total'), integer(row, 'ids')]
   if (distinct === total) return total

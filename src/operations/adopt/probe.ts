@@ -1,7 +1,15 @@
 // Tries the SQL of an option on the database, and explains an error in the terms of that option.
 import { ConfigurationError, SqlError } from '../../core/model/errors.js'
 import { inTransaction, retrying, type AdoptionContext } from '../../store/adoption/context.js'
-import { sourceOf, type RunSql, type SourceTable } from '../../store/shared/adoption-port.js'
+import { tableSql } from '../../store/adoption/move-sql.js'
+import {
+  sourceOf,
+  type AdoptionEngine,
+  type MappedValue,
+  type RunSql,
+  type SourceColumn,
+  type SourceTable,
+} from '../../store/shared/adoption-port.js'
 import { isPermissionDenied } from '../../store/shared/check-schema.js'
 import { unknownColumn } from './mapping.js'
 import { findColumn } from './sql-text.js'
@@ -29,3 +37,31 @@ export async function probe<Result>(
     )
   }
 }
+
+interface Source {
+  readonly engine: AdoptionEngine
+  readonly table: SourceTable
+}
+
+/** A trigger reads its row as a derived table. `run` must probe each statement by itself, and `sql` must be valid on the table. */
+async function isValidOnRow({ engine, table }: Source, run: RunSql, sql: string, without?: SourceColumn): Promise<boolean> {
+  const columns = table.columns.filter((column) => column !== without).map(({ name }) => engine.quoteName(name))
+  const row = `(SELECT ${columns.join(', ')} FROM ${tableSql(engine, table)}) AS ${engine.quoteName(table.name)}`
+  try {
+    await run(`SELECT (${sql}) IS NULL AS value FROM ${row} LIMIT 0`)
+    return true
+  } catch (error) {
+    if (error instanceof ConfigurationError) return false
+    throw error
+  }
+}
+
+/** Says why a trigger cannot compute an expression, if it cannot. The text follows the option's name. */
+export async function findRowFlaw(source: Source, run: RunSql, sql: string): Promise<string | undefined> {
+  if (await isValidOnRow(source, run, sql)) return undefined
+  return `has ${JSON.stringify(sql)}, which a trigger cannot compute. Name each column without its schema, and use no system column`
+}
+
+/** In a subquery, the name may mean a column of another table. So the database tries the expression without the column. */
+export const readsColumn = async (source: Source, run: RunSql, value: MappedValue, column: SourceColumn): Promise<boolean> =>
+  value.columns.includes(column.name) && !(await isValidOnRow(source, run, value.sql, column))

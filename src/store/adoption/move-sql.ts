@@ -10,6 +10,7 @@ import {
   type EventField,
   type PendingRows,
   type TableName,
+  type WHERE,
 } from '../shared/adoption-port.js'
 import { isSource } from './records.js'
 
@@ -31,6 +32,16 @@ export const tableSql = (engine: AdoptionEngine, { schema, name }: TableName): s
 export const orderSql = ({ engine, adoption, pending }: Move): string =>
   `${pending.orderBy}, ${engine.tieBreaker(adoption, pending.key)}`
 
+/**
+ * Joins --pending and --where. The first part can use an index. CASE keeps --where, which might fail for them, from rows that are
+ * not pending or do not meet `scope`.
+ */
+export const pendingSql = (pending: string, where: string | undefined, scope = 'true'): string =>
+  where === undefined ? `(${pending})` : `(${pending}) AND CASE WHEN ${scope} AND (${pending}) THEN (${where}) END`
+
+/** What could not be computed for a row. */
+export type FailedValue = EventField | typeof WHERE
+
 /** Returns a field's value as text, or NULL if it is not mapped. */
 export function fieldSql(engine: AdoptionEngine, { fields }: Adoption, field: EventField): string {
   const mapped = fields.find((one) => one.field === field)
@@ -42,7 +53,7 @@ export const fieldsThatMayFail = ({ fields }: Adoption): readonly EventField[] =
   fields.filter(({ isExpression, kind }) => isExpression || kind === 'binary').map(({ field }) => field)
 
 /** Returns the columns of the relation `mapped`. The `failed` fields are left out, which refuses the row. */
-export function mappedColumns(engine: AdoptionEngine, adoption: Adoption, failed: readonly EventField[] = []): string {
+export function mappedColumns(engine: AdoptionEngine, adoption: Adoption, failed: readonly FailedValue[] = []): string {
   const [first, ...others] = failed.map(storedName)
   const reason = [`${first}${MAPPING_FAILED}`, ...others].join(ALSO_FAILED)
   return [
@@ -72,7 +83,7 @@ export function listStatements(move: Move): readonly string[] {
     `INSERT INTO ${list} (source, position, row_key)
 SELECT ${engine.quoteText(sourceOf(table))}, ROW_NUMBER() OVER (ORDER BY ${orderSql(move)}), ${engine.encodeKey(pending.key)}
 FROM ${tableSql(engine, table)}
-WHERE (${pending.condition})`,
+WHERE ${pendingSql(pending.condition, adoption.where?.sql)}`,
     `UPDATE ${engine.ownTable(schema, 'adoption_moves')}
 SET listed = (SELECT COALESCE(MAX(position), 0) FROM ${list} WHERE ${ofSource}), moved = 0
 WHERE ${ofSource}`,
@@ -96,6 +107,9 @@ const listed = (move: Move, batch: Batch): string => `(
 
 const hasListedKey = (move: Move): string => move.engine.matchesKey(move.pending.key, listedKey(move))
 
+/** The database could otherwise test --where before the join, and so on rows of the table that are not in the batch. */
+const isDue = (move: Move): string => pendingSql(move.pending.condition, move.adoption.where?.sql, hasListedKey(move))
+
 const fromBatch = (move: Move, batch: Batch): string => `FROM ${listed(move, batch)}
     JOIN ${tableSql(move.engine, move.adoption.table)} ON ${hasListedKey(move)}`
 
@@ -113,7 +127,7 @@ export const waitForPendingKeyStatement = (move: Move, { after }: Batch): string
     move.adoption.schema,
     `SELECT ${fieldSql(move.engine, move.adoption, 'ordering_key')} AS ordering_key
     ${fromBatch(move, { after, size: 1 })}
-    WHERE (${move.pending.condition})`,
+    WHERE ${isDue(move)}`,
   )
 
 export const waitForHeldKeyStatement = (engine: AdoptionEngine, schema: string, table: TableName): string =>
@@ -141,14 +155,20 @@ FROM (
 export const evaluateStatement = (move: Move, batch: Batch, fields: readonly EventField[]): string =>
   `SELECT ${fields.map((field) => `MAX(LENGTH(${fieldSql(move.engine, move.adoption, field)})) AS ${field}`).join(', ')}
 ${fromBatch(move, batch)}
+WHERE ${isDue(move)}`
+
+/** Counts the pending rows of a batch that --where leaves out. It fails if the condition does. */
+export const countExcludedStatement = (move: Move, batch: Batch, where: string): string =>
+  `SELECT COUNT(CASE WHEN (${where}) THEN NULL ELSE 1 END) AS total
+${fromBatch(move, batch)}
 WHERE (${move.pending.condition})`
 
 /**
  * Returns the number of rows for each outcome, where `new` is a row that the trigger has seen. Each LIMIT makes its subquery run
  * first, once and in order. CONCAT rules out the primary key of held_rows, which would be read whole for each row.
  */
-export function sendStatement(move: Move, batch: Batch, failed: readonly EventField[]): string {
-  const { engine, adoption, pending } = move
+export function sendStatement(move: Move, batch: Batch, failed: readonly FailedValue[]): string {
+  const { engine, adoption } = move
   const unlimited = `LIMIT ${Number.MAX_SAFE_INTEGER}`
   return `SELECT CASE WHEN result IN ('sent', 'duplicate', 'new') THEN result ELSE 'refused' END AS outcome, COUNT(*) AS total
 FROM (
@@ -164,7 +184,7 @@ FROM (
   FROM (
     SELECT ${mappedColumns(engine, adoption, failed)}
     ${fromBatch(move, batch)}
-    WHERE (${pending.condition})
+    WHERE ${isDue(move)}
     ORDER BY ${listedPosition(move)}
     ${unlimited}
   ) AS mapped
@@ -174,11 +194,11 @@ GROUP BY 1`
 }
 
 export const markStatement = (move: Move, batch: Batch): string =>
-  move.engine.markRows(move.adoption, listed(move, batch), `${hasListedKey(move)} AND (${move.pending.condition})`)
+  move.engine.markRows(move.adoption, listed(move, batch), `${hasListedKey(move)} AND ${isDue(move)}`)
 
 /** With the condition in WHERE, PostgreSQL may read the whole table for each batch. */
 export const countPendingStatement = (move: Move, batch: Batch): string =>
-  `SELECT COUNT(CASE WHEN (${move.pending.condition}) THEN 1 END) AS total
+  `SELECT COUNT(CASE WHEN ${isDue(move)} THEN 1 END) AS total
 ${fromBatch(move, batch)}`
 
 /** Records that a batch is done. */

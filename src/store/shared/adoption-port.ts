@@ -22,7 +22,7 @@ export const eventFields = [
 export type EventField = (typeof eventFields)[number]
 
 /** The row's own id is not yet the event's, so our tables have another name for it. */
-export const storedName = (field: EventField): string => (field === 'id' ? 'source_id' : field)
+export const storedName = (field: EventField | typeof WHERE): string => (field === 'id' ? 'source_id' : field)
 
 export interface TableName {
   readonly schema: string
@@ -111,9 +111,6 @@ export interface MarkConstraint extends Pick<TableConstraint, 'kind' | 'name'> {
 
 /** Says which existing rows are moved, and in which order. */
 export interface PendingRows {
-  /** The condition of --pending alone. */
-  readonly given: string
-  /** It includes --where. */
   readonly condition: string
   readonly orderBy: string
   /** The columns by which a listed row is found again. */
@@ -189,7 +186,7 @@ export interface AdoptionEngine {
   readonly readTriggers: (executor: SqlExecutor) => Promise<readonly InstalledTrigger[]>
   /** Returns the privileges that the user lacks. Where an engine cannot tell in advance, its errors name them. */
   readonly findMissingPrivileges: (executor: SqlExecutor, schema: string, table: TableName) => Promise<readonly string[]>
-  /** Changes a row as the mark would, so that an error shows before any INSERT meets it. The caller rolls back. */
+  /** Fails if a constant of the mark does not fit its column, where `markSomeRows` would need a row to show that. */
   readonly probeMark: (adoption: Adoption) => readonly string[]
   /** Marks at most `maxRows` of the rows that meet the condition. */
   readonly markSomeRows: (adoption: Adoption, condition: string, maxRows: number) => string

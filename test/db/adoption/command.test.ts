@@ -10,9 +10,9 @@ const rig = await startAdoptionRig()
 const { admin, adoptionCheck, on } = rig
 const adopt = (...args: string[]) => rig.cli(['adopt', '--table', 'box', ...args])
 const insert = `INSERT INTO box (event_type, k, payload) VALUES ('A', 'k', '{}')`
+const guide = readFileSync('docs/guide/move-from-another-outbox.md', 'utf8').replaceAll('\\\n', '')
 
 it("runs the guide's commands on the guide's table", async () => {
-  const guide = readFileSync('docs/guide/move-from-another-outbox.md', 'utf8').replaceAll('\\\n', '')
   const [command = '', undo = ''] = guide.match(/^outbox adopt .*/gm) ?? []
   const argumentsOf = (line: string) => (line.match(/"[^"]*"|\S+/g) ?? []).slice(1).map((word) => word.replaceAll('"', ''))
   await admin.query(
@@ -42,6 +42,14 @@ it('says that no existing row is sent, and that events are not ordered', async (
   expect(out).toContain('Events are not ordered. --map ordering_key=aggregateid')
   expect(out).toContain('--map aggregate_type=aggregatetype --map aggregate_id=aggregateid')
   expect(await rig.events()).toEqual([])
+})
+
+it("names each column that may hold the event type, and takes the guide's expression for a type in the headers", async () => {
+  await rig.createTable('messagetype text, topic text, body text, headers text')
+  await admin.query(`INSERT INTO box (body, headers) VALUES ('{}', '{"type": "A"}')`)
+  await expect(rig.adopt()).rejects.toThrow('add --map event_type=<messagetype or topic> --map payload=body.')
+  const [postgres = '', mysql = ''] = guide.match(/event_type=[^"]*headers[^"]*/g) ?? []
+  expect((await rig.dryRun({ map: [on(postgres, mysql), 'payload=body'] })).example).toMatchObject({ event_type: 'A' })
 })
 
 it('moves the rows that were written after --undo, also if --pending was first forgotten', async () => {

@@ -413,6 +413,7 @@ it('repeats a mark that an earlier release accepted, with a warning', async () =
 it.skipIf(isMysql).each([
   ['CREATE UNIQUE INDEX ON box (k) WHERE sent_at IS NULL', [true, true]],
   ['CREATE UNIQUE INDEX ON box (k) INCLUDE (sent_at) WHERE false', [true, true]],
+  ['CREATE RULE tell AS ON UPDATE TO box DO ALSO NOTIFY changed', [true, true]],
   ["ALTER TABLE box ADD CHECK (sent_at IS NULL OR k <> '$outbox$')", [false, false]],
   ['ALTER TABLE box ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON box USING (sent_at IS NULL)', [false, false]],
   [

@@ -1,5 +1,6 @@
 // What --where does beyond choosing rows, which generated.slow.test.ts covers.
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
+import { planAdoption } from '../../../src/operations/adopt/plan.js'
 import { like, startAdoptionRig } from '../../support/database/adoption-rig.js'
 
 const rig = await startAdoptionRig()
@@ -48,6 +49,68 @@ it('refuses a column that has no value before the row is stored', async () => {
   await rig.createTable('event_type text, payload text, size int GENERATED ALWAYS AS (length(payload)) STORED')
   await expect(rig.adopt({ where: 'size > 1' })).rejects.toThrow(/--where reads size.*length/)
   expect((await adopt('--where', 'id > 1', '--dry-run')).code).toBe(isMysql ? 2 : 0)
+
+  await admin.query('CREATE TABLE kinds (id varchar(9), size int)')
+  onTestFinished(() => admin.query('DROP TABLE kinds').then(() => undefined))
+  await admin.query("INSERT INTO kinds VALUES ('A', 1)")
+  await rig.adopt({ where: 'event_type IN (SELECT id FROM kinds WHERE size = 1)' })
+  await admin.query("INSERT INTO box (event_type, payload) VALUES ('B', '{}'), ('A', '{}')")
+  expect(await rig.sourceIds()).toEqual(['2'])
+})
+
+it('refuses an expression that is valid on the table but not in a trigger', async () => {
+  await rig.createTable()
+  for (const value of on(['public.box.id', 'CAST(CAST(xmin AS text) AS int)'], ['_rowid'])) {
+    for (const request of [{ where: `${value} > 0` }, { map: [`aggregate_id=${value}`] }, { mark: `k = ${value}` }]) {
+      await expect(rig.adopt(request)).rejects.toThrow(/^--(where|map aggregate_id|mark) has .* a trigger cannot compute/)
+    }
+  }
+  await rig.adopt({ where: `${on('', `${rig.databaseName}.`)}box.k = 'a'` })
+  await write('b', 'a')
+  expect(await rig.sourceIds()).toEqual(['2'])
+})
+
+it.each(['PRIMARY KEY', 'NULL'])('tries the mark only on a row that it chooses, in a table whose id is %s', async (key) => {
+  await admin.query(`CREATE TABLE box (id int ${key}, event_type text, payload text, k text, sent boolean,
+    CHECK (k = 'ours' OR NOT sent))`)
+  await admin.query(`INSERT INTO box (id, k) VALUES (1, 'theirs'), (2, 'ours'), (3, 'theirs')`)
+  const tryMark = (k: string) => rig.dryRun({ where: `k = '${k}'`, mark: 'sent = true' })
+  await expect(tryMark('ours')).resolves.toMatchObject({ checked: 1 })
+  await expect(tryMark('nobody')).resolves.toMatchObject({ checked: 0 })
+  await expect(tryMark('theirs')).rejects.toThrow('--mark fails')
+})
+
+it('warns if it chooses no row or fails for one, and then judges the columns by all rows', async () => {
+  await rig.createTable('event_type text, k text, payload text, headers text')
+  const warningsOf = async (where: string) => (await planAdoption(await rig.contextOf(), { table: 'box', where })).warnings
+  expect(await warningsOf("k = 'typo'")).toEqual([])
+  await admin.query("INSERT INTO box VALUES (1, 'A', '1', '[1]', NULL), (2, 'A', 'x', '[1]', 'not JSON')")
+  expect(await warningsOf("k = '1'")).toEqual([])
+  expect(await warningsOf("k = 'typo'")).toEqual([like('--where chooses 0 of 2 rows'), like('The column headers')])
+  expect(await warningsOf(fallible)).toEqual([like('--where fails'), like('The column headers')])
+})
+
+it.each([
+  ['the listing', 'ROW_NUMBER'],
+  ['the first batch', 'THEN NULL ELSE 1'],
+])('finishes the move although it fails for rows that are written before %s', async (_, statement) => {
+  await rig.createTable()
+  await write('1', '1', '2', '1')
+  await admin.query(on('ANALYZE box', 'ANALYZE TABLE box'))
+  let isDue = true
+  const before = async (sql: string): Promise<void> => {
+    if (!isDue || !sql.includes(statement)) return
+    isDue = false
+    await write('new')
+    await admin.query("UPDATE box SET k = 'changed' WHERE id = 2")
+  }
+  const map = ['ordering_key=event_type', "aggregate_id=CAST(CONCAT('[', k, ']') AS json)"]
+  const { totals } = await rig.adopt({ map, where: fallible, pending: 'NOT sent', mark: 'sent = true' }, { before })
+  expect(totals).toMatchObject({ sent: 2, refused: 1, gone: 0, unmarked: 0 })
+  expect(await rig.sourceIds()).toEqual(['1', '4'])
+  const reason = like(/^aggregate_id could not be read.* Nor could --where$/)
+  expect(await rig.refused()).toMatchObject(['2', '5'].map((id) => ({ source_id: id, reason })))
+  expect(await admin.query('SELECT k FROM box WHERE NOT sent ORDER BY id')).toEqual(['changed', '2', 'new'].map((k) => ({ k })))
 })
 
 it.skipIf(isMysql)('chooses each row by itself in a partition, beside skipped rows and nested inserts', async () => {

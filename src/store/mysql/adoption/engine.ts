@@ -53,15 +53,15 @@ export const mysqlAdoption: AdoptionEngine = {
   probeMark(adoption) {
     const probe = ownTable(adoption.schema, 'adoption_probe')
     const constants = adoption.mark.filter(({ columns }) => columns.length === 0)
+    if (constants.length === 0) return []
     const targets = constants.map(({ target }) => quoteName(target.name)).join(', ')
     const columns = constants.map(({ target }) => columnDefinition(target)).join(', ')
-    const copy = [
+    return [
       `DROP TEMPORARY TABLE IF EXISTS ${probe}`,
       `CREATE TEMPORARY TABLE ${probe} (${quoteName('outbox key')} SERIAL PRIMARY KEY, ${columns})`,
       `INSERT INTO ${probe} (${targets}) VALUES (${constants.map(({ sql }) => `(${sql})`).join(', ')})`,
       `DROP TEMPORARY TABLE ${probe}`,
     ]
-    return [...(constants.length > 0 ? copy : []), `UPDATE ${quotedTable(adoption.table)} SET ${assignments(adoption)} LIMIT 1`]
   },
   markSomeRows: (adoption, condition, maxRows) => `UPDATE ${quotedTable(adoption.table)}
 SET ${assignments(adoption)}
@@ -83,8 +83,8 @@ LIMIT ${maxRows}`,
   fromBinaryUuid: (sql) => `BIN_TO_UUID(${sql})`,
   toBytes: (sql) => `CAST(${sql} AS BINARY)`,
   asColumn,
-  sourceRow: ({ fields }) => {
-    const columns = new Set(fields.flatMap((field) => field.columns))
+  sourceRow: ({ fields, where }) => {
+    const columns = new Set([...fields, ...(where ? [where] : [])].flatMap((value) => value.columns))
     return `CAST(JSON_OBJECT(${[...columns].map((name) => `${quoteText(name)}, ${quoteName(name)}`).join(', ')}) AS CHAR)`
   },
   sendRow: ({ schema }) =>

@@ -51,18 +51,15 @@ export const postgresAdoption: AdoptionEngine = {
   readRules,
   readTriggers,
   findMissingPrivileges,
-  probeMark: (adoption) => {
-    const table = quotedTable(adoption.table)
-    return [`UPDATE ${table} SET ${assignments(adoption)} WHERE ctid = (SELECT ctid FROM ${table} LIMIT 1)`]
-  },
-  // An array makes PostgreSQL fetch the rows by their places, which each partition numbers anew.
-  markSomeRows: (adoption, condition, maxRows) => `WITH outbox_sample AS (
-  SELECT tableoid AS part, ctid AS place FROM ${quotedTable(adoption.table)} WHERE (${condition}) LIMIT ${maxRows}
-)
-UPDATE ${quotedTable(adoption.table)}
+  probeMark: () => [],
+  // An array makes PostgreSQL fetch the rows by their places, which each partition numbers anew. A rule on the table forbids WITH.
+  markSomeRows(adoption, condition, maxRows) {
+    const sample = `FROM ${quotedTable(adoption.table)} WHERE (${condition}) LIMIT ${maxRows}`
+    return `UPDATE ${quotedTable(adoption.table)}
 SET ${assignments(adoption)}
-WHERE ctid = ANY (ARRAY(SELECT place FROM outbox_sample))
-  AND (tableoid, ctid) IN (SELECT part, place FROM outbox_sample)`,
+WHERE ctid = ANY (ARRAY(SELECT ctid ${sample}))
+  AND (tableoid, ctid) IN (SELECT tableoid, ctid ${sample})`
+  },
 
   asText,
   digest: (sql) => `encode(sha256(convert_to(${sql}, getdatabaseencoding())), 'hex')`,

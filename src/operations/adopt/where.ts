@@ -1,0 +1,79 @@
+// Checks --where, and tries it on a sample of the existing rows.
+import { ConfigurationError } from '../../core/model/errors.js'
+import type { AdoptionContext } from '../../store/adoption/context.js'
+import { tableSql } from '../../store/adoption/move-sql.js'
+import type { AdoptionRecord } from '../../store/adoption/records.js'
+import { sourceOf, type Adoption, type MappedValue, type RunSql, type SourceTable } from '../../store/shared/adoption-port.js'
+import { integer, single, text } from '../../store/shared/row.js'
+import { shellQuote } from '../format/escape.js'
+import { countOf } from '../format/text.js'
+import { sampleSql } from './evidence.js'
+import { findRowFlaw, probe, readsColumn } from './probe.js'
+import { columnsIn, findColumn, splitSql } from './sql-text.js'
+
+/** An omitted --where is refused, because the rows of other workers would be sent and marked, which cannot be undone. */
+export async function planWhere(
+  context: AdoptionContext,
+  table: SourceTable,
+  sql: string | undefined,
+  earlier: AdoptionRecord | undefined,
+): Promise<MappedValue | undefined> {
+  const { engine } = context
+  const inUse = earlier?.state === 'undone' ? undefined : earlier?.definition.where
+  if (sql === undefined && inUse !== undefined) {
+    const advice = 'Give it again, or give --where true to forward every row'
+    throw new ConfigurationError('--where', `${sourceOf(table)} is adopted with --where ${shellQuote(inUse)}. ${advice}`)
+  }
+  if (sql === undefined || sql.trim().toLowerCase() === 'true') return undefined
+  splitSql(engine.name, '--where', sql)
+  const { generated } = await probe(context, table, '--where', async (run) => {
+    await run(`SELECT 1 AS one FROM ${tableSql(engine, table)} WHERE (${sql}) LIMIT 0`)
+    return engine.readRules(run, table)
+  })
+
+  const runApart: RunSql = (statement) => probe(context, table, '--where', (run) => run(statement))
+  const flaw = await findRowFlaw({ engine, table }, runApart, sql)
+  if (flaw !== undefined) throw new ConfigurationError('--where', `--where ${flaw}`)
+  const where = { sql, columns: columnsIn(engine.name, table.columns, sql), isExpression: true }
+  for (const column of table.columns) {
+    const { name, isSerial } = column
+    const isLate = generated.has(name) || (isSerial && engine.name === 'mysql')
+    if (!isLate || !(await readsColumn({ engine, table }, runApart, where, column))) continue
+    const advice = isSerial ? 'Choose the rows by another column' : `Give its expression instead: ${generated.get(name)}`
+    throw new ConfigurationError('--where', `--where reads ${name}, which has no value until the row is stored. ${advice}`)
+  }
+  return where
+}
+
+interface WhereTrial {
+  /** A condition whose first row is one that --where chooses. It is absent if the sample shows no such row. */
+  readonly chosenRow?: string
+  readonly warning?: string
+}
+
+export async function tryWhere(context: AdoptionContext, adoption: Adoption): Promise<WhereTrial> {
+  const { engine } = context
+  const { table, where } = adoption
+  if (where === undefined) return { chosenRow: 'true' }
+  const key = table.key.flatMap((name) => findColumn(table.columns, name) ?? [])
+  const chosenKey = `CASE WHEN (${where.sql}) THEN CONCAT(${engine.encodeKey(key)}, '') END`
+  const sql = `SELECT COUNT(*) AS total, COUNT(${chosenKey}) AS chosen, MAX(${chosenKey}) AS row_key
+    FROM ${sampleSql(engine, { ...adoption, fields: [] })}`
+  try {
+    const row = await probe(context, table, '--where', async (run) => {
+      const rows = await run(sql)
+      await engine.requireNoWarning?.(run)
+      return single(rows)
+    })
+    if (integer(row, 'chosen') > 0) {
+      // With the key, no statement has to search a large table. Without one, the sample is the beginning of the table.
+      return { chosenRow: key.length > 0 ? engine.matchesKey(key, engine.quoteText(text(row, 'row_key'))) : where.sql }
+    }
+    const total = integer(row, 'total')
+    const advice = 'Check the condition, unless each of them was sent already or belongs to another worker'
+    return total === 0 ? {} : { warning: `--where chooses 0 of ${countOf(total, 'row')} checked. ${advice}.` }
+  } catch (error) {
+    if (!(error instanceof ConfigurationError)) throw error
+    return { warning: `${error.message}. A new row for which it fails is refused.` }
+  }
+}
