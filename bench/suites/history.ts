@@ -47,6 +47,7 @@ const filters: Readonly<Record<string, EventFilter>> = {
   '--type OrderCreated --from 3d --until 2d': { eventType: 'OrderCreated', fromMs: daysAgo(3), untilMs: daysAgo(2) },
   '--key hot': { orderingKey: 'hot' },
   '--aggregate order-100': { aggregateId: 'order-100' },
+  // A period with the replayed events would read past each of their earlier receipts, which limits.md names as an exception.
   '--from 7d': { fromMs: daysAgo(7) },
   '--from 7d --until 2d': { fromMs: daysAgo(7), untilMs: daysAgo(2) },
 }

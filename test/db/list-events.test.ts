@@ -1,10 +1,14 @@
-import { beforeAll, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
+import type { SqlStatement } from '../../src/core/ports/index.js'
+import { engineOf } from '../../src/store/engine.js'
 import { listEvents } from '../../src/store/queries/events.js'
-import type { EventFilter } from '../../src/store/shared/engine-port.js'
+import type { EventFilter, StatusName } from '../../src/store/shared/engine-port.js'
+import { planSearch } from '../../src/store/shared/list-searches.js'
 import { startPlanRig } from '../support/database/plan-rig.js'
 
 const rig = await startPlanRig('list_events')
 const { query, executor, measure, dialect } = rig.session
+const engine = await engineOf(executor)
 
 const longCode = 'x'.repeat(150)
 
@@ -14,8 +18,8 @@ beforeAll(async () => {
     SELECT $1, CONCAT('order-', i), CONCAT('customer-', FLOOR(i / 10)), '{}', ${rig.nowPlusMs('i')}
     FROM ${rig.series(10_000)}`
   await query(events, ['Old'])
-  await query(`INSERT INTO outbox.receipts (event_id, destination, at, outcome, attempts)
-    SELECT event_id, destination, ${rig.nowPlusMs('seq')}, 'delivered', 1
+  await query(`INSERT INTO outbox.receipts (event_id, destination, at, outcome, attempts, event_type)
+    SELECT event_id, destination, ${rig.nowPlusMs('seq')}, 'delivered', 1, event_type
     FROM outbox.queue`)
   await query('TRUNCATE outbox.queue')
   const change = (set: string, aggregates: string) =>
@@ -64,4 +68,125 @@ test.each<[string, number[], EventFilter]>([
   const { result, entries } = await measure(() => listEvents(executor, 'outbox', search))
   expect(result.map(({ aggregateId }) => aggregateId)).toEqual(orders.map((order) => `order-${order}`))
   expect(entries).toBeLessThan(8000)
+})
+
+test.each<[string, boolean, EventFilter]>([
+  ['the events of the type, if a long period has none of them', false, { eventType: 'New', fromMs: 0 }],
+  ['the receipts of a short period', true, { eventType: 'New', untilMs: 1 }],
+  ['the receipts of a quiet destination', true, { eventType: 'Old', destination: 'other' }],
+])('a search for a type whose newest events do not match follows %s', async (_, followsReceipts, filter) => {
+  const read = async (statement: SqlStatement) => (await executor.execute(statement)).rows
+  const { isByReceipt = false } = await planSearch('outbox', { ...filter, limit: 20 }, engine.dialect, read)
+  expect(isByReceipt).toBe(followsReceipts)
+})
+
+describe('every combination of filters', () => {
+  /** A row of the queue, or a receipt. The last step of a life decides the status, unless it is a reroute. */
+  type Step = readonly [status: StatusName | 'rerouted', errorCode?: string]
+  const lives: readonly (readonly Step[])[] = [
+    [['pending']],
+    [['scheduled']],
+    [['failed', 'Timeout']],
+    [['failed', 'PayloadTooLarge']],
+    [['delivered']],
+    [['delivered', 'Timeout']],
+    [['discarded', 'Timeout']],
+    [['discarded', 'PayloadTooLarge']],
+    [['rerouted']],
+    [['delivered', 'Timeout'], ['pending']],
+    [['discarded', 'Timeout'], ['delivered']],
+    [['delivered'], ['discarded', 'Timeout']],
+    [['delivered'], ['delivered', 'PayloadTooLarge']],
+  ]
+  const isQueued = (status: string) => ['pending', 'scheduled', 'failed'].includes(status)
+  const timeOf = (n: number) => Date.UTC(2020, 0) + 1000 * n
+
+  // More than 1,000 ordinary events at each end make a search turn to the receipts.
+  const events = Array.from({ length: 2200 }, (_, n) => {
+    const isInMiddle = Math.abs(n - 1100) < 50
+    const id = `00000000-0000-7000-8000-${String(n).padStart(12, '0')}`
+    const [eventType, orderingKey] = [isInMiddle && n % 3 === 0 ? 'B' : 'A', isInMiddle && n % 5 === 0 ? 'cold' : 'hot']
+    return { n, id, eventType, orderingKey, isInMiddle }
+  })
+  const steps = events.flatMap((event) =>
+    (event.isInMiddle ? ['', 'other', 'q'] : ['q']).flatMap((destination, nth) => {
+      const life = event.isInMiddle ? lives[(event.n + 4 * nth) % lives.length]! : ([['delivered']] as const)
+      return life.map(([status, errorCode]: Step, step) => {
+        const isLast = step === life.length - 1
+        const sinceMs = timeOf(event.n + (status === 'scheduled' ? 500_000_000 : 0) - (isLast ? 0 : 20))
+        return { ...event, destination, seq: 3 * event.n + nth + 1, status, errorCode, sinceMs, isLast }
+      })
+    }),
+  )
+  const statuses = steps.filter(({ isLast, status }) => isLast && status !== 'rerouted')
+
+  beforeAll(async () => {
+    const literal = (value: string | undefined) => (value === undefined ? 'NULL' : `'${value}'`)
+    const time = (ms: number) => engine.dialect.timestamp(String(ms))
+    const insert = (table: string, rows: readonly string[]) => query(`INSERT INTO outbox.${table} VALUES (${rows.join('), (')})`)
+    const shared = (step: (typeof steps)[number]) =>
+      `'${step.id}', '${step.destination}', ${step.seq}, '${step.eventType}', ${literal(step.errorCode)}, ${time(step.sinceMs)}`
+    await rig.empty()
+    await insert(
+      'events (id, event_type, ordering_key, payload, created_at)',
+      events.map(({ n, id, eventType, orderingKey }) => `'${id}', '${eventType}', '${orderingKey}', '{}', ${time(timeOf(n))}`),
+    )
+    await query('TRUNCATE outbox.queue')
+    await insert(
+      'queue (event_id, destination, seq, event_type, last_error_code, due_at, failed_at, skips, bytes)',
+      steps
+        .filter(({ status }) => isQueued(status))
+        .map((step) => `${shared(step)}, ${step.status === 'failed' ? time(step.sinceMs) : 'NULL'}, false, 1`),
+    )
+    await insert(
+      'receipts (event_id, destination, seq, event_type, error_code, at, outcome, attempts)',
+      steps.filter(({ status }) => !isQueued(status)).map((step) => `${shared(step)}, '${step.status}', 0`),
+    )
+    await rig.analyze()
+  })
+
+  const choices: readonly (readonly EventFilter[])[] = [
+    [{}, { destination: 'q' }, { destination: '' }],
+    [{}, { errorCode: 'Timeout' }, { errorCode: 'TooLarge' }],
+    [{}, { eventType: 'A' }, { orderingKey: 'hot' }],
+    [{}, { fromMs: timeOf(1070), untilMs: timeOf(1130) }],
+  ]
+  const filters = choices.reduce((all, choice) => all.flatMap((filter) => choice.map((more) => ({ ...filter, ...more }))))
+
+  const select = ({ errorCode, fromMs = 0, untilMs = Infinity, ...equal }: EventFilter) =>
+    statuses.filter(
+      (row) =>
+        Object.entries(equal).every(([field, value]) => value === undefined || row[field as keyof typeof row] === value) &&
+        (errorCode === undefined || row.errorCode?.endsWith(errorCode) === true) &&
+        row.sinceMs >= fromMs &&
+        row.sinceMs < untilMs,
+    )
+  const nameOf = ({ id, destination, status }: Record<'id' | 'destination' | 'status', string>) =>
+    `${id} ${destination} ${status}`
+
+  test.each([undefined, 'delivered', 'discarded'] as const)('lists the first matching rows for the status %s', async (status) => {
+    const limit = 7
+    for (const filter of filters) {
+      for (const order of ['newest', 'oldest'] as const) {
+        const search = { ...filter, status, order, limit }
+        const matches = select({ ...filter, status })
+        const first = (order === 'oldest' ? matches : matches.toReversed()).slice(0, limit)
+        const listed = await listEvents(executor, 'outbox', search)
+        expect
+          .soft(
+            listed.map(({ id }) => id),
+            JSON.stringify(search),
+          )
+          .toEqual(first.map(({ id }) => id))
+        // The limit may cut between any two destinations of the last event.
+        const names = listed.map(nameOf)
+        expect
+          .soft(
+            matches.filter((row) => names.includes(nameOf(row))),
+            JSON.stringify(search),
+          )
+          .toHaveLength(listed.length)
+      }
+    }
+  })
 })

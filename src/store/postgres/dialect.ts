@@ -26,7 +26,7 @@ export const dialect: SqlDialect = {
   // With = in place of ANY, the planner could take the order from receipts_at, and read the receipts of all destinations.
   receiptsWithOutcome: (outcome, destination) => ({
     index: `receipts_${outcome}`,
-    condition: `s.outcome = '${outcome}' AND s.attempts >= 0 AND s.destination = ANY (ARRAY[${destination}])`,
+    condition: `s.outcome = '${outcome}' AND s.attempts >= 0 AND s.destination = ANY (ARRAY[CAST(${destination} AS text)])`,
     columns: ['s.destination', 's.at', ...(outcome === 'discarded' ? ['s.event_id'] : [])],
   }),
   // Only a long code is compared in whole, because two conditions would make the planner expect too few rows.

@@ -7,6 +7,8 @@ import { conditionsFor } from './search.js'
 
 /** A search tries at least this many events in the order of writing, before it turns to an index of the receipts. */
 const MIN_TRIED_EVENTS = 1000
+/** A search for a type tries this many receipts for each of those events, before it returns to the events of the type. */
+const TRIED_RECEIPTS_PER_EVENT = 10
 /** One search for each destination of discards has a parameter that ends in one of these. With more, all discards are sorted. */
 const LETTERS = 'abcdefghijklmnopqrstuvwxyz'
 
@@ -22,9 +24,13 @@ export async function planSearch(
   // One key or aggregate has fewer events than a destination or a period has receipts.
   if (namesEvents(search) && !isUnusual(search)) return search
 
+  const isSparse = async (statement: SqlStatement): Promise<boolean> => boolean(single(await read(statement)), 'is_sparse')
   const isPeriod = isTimed(search) && eventType === undefined && !namesEvents(search)
-  const isByReceipt = isPeriod || boolean(single(await read(sparsenessStatement(outbox, search, dialect))), 'is_sparse')
-  if (!isByReceipt || status !== 'discarded' || destination !== undefined) return { ...search, isByReceipt }
+  if (!isPeriod && !(await isSparse(probeEvents(outbox, search, dialect)))) return search
+  // A rare type has fewer events than a busy destination or period has receipts.
+  if (eventType !== undefined && !isUnusual(search) && (await isSparse(probeReceipts(outbox, eventType, search, dialect))))
+    return search
+  if (status !== 'discarded' || destination !== undefined) return { ...search, isByReceipt: true }
 
   // Only constants let MySQL start in the middle of an index, so a join cannot take the place of this statement.
   const sql = `SELECT d.destination
@@ -32,7 +38,7 @@ export async function planSearch(
     WHERE d.destination IS NOT NULL
     LIMIT ${LETTERS.length + 1}`
   const destinations = (await read({ sql, repeatable: true })).map((row) => text(row, 'destination'))
-  return { ...search, isByReceipt, destinations }
+  return { ...search, isByReceipt: true, destinations }
 }
 
 /**
@@ -64,16 +70,40 @@ export function searchesFor(
  * Selects `is_sparse`, which is true if the first events in the order of writing have too few matching receipts to fill the list,
  * and more events follow.
  */
-function sparsenessStatement(outbox: string, search: EventSearch, dialect: SqlDialect): SqlStatement {
+function probeEvents(outbox: string, search: EventSearch, dialect: SqlDialect): SqlStatement {
   const { limit } = search
   const parameters: Record<string, SqlParameter> = {}
   const { firstEvents, byEvent } = createSearches(outbox, search, parameters, dialect)
-  const tried = Math.max(MIN_TRIED_EVENTS, 10 * limit)
+  const tried = triedEvents(limit)
   const count = (rows: string): string => `(SELECT COUNT(*) FROM ${rows} counted)`
   const sql = `SELECT ${count(firstEvents(tried))} = ${tried} AND ${count(byEvent(firstEvents(tried)))} < ${limit} AS is_sparse`
   return { sql, parameters, repeatable: true }
 }
 
+/**
+ * Selects `is_sparse`, which is true if the first receipts of the destination or the period have too few of the type to fill the
+ * list, and more receipts follow.
+ */
+function probeReceipts(outbox: string, eventType: string, search: EventSearch, dialect: SqlDialect): SqlStatement {
+  const { limit, order, destination, fromMs, untilMs } = search
+  const parameters: Record<string, SqlParameter> = { eventtype: eventType, ...(destination !== undefined && { destination }) }
+  const inPeriod = conditionsFor({ fromMs, untilMs }, parameters, dialect).inReceipts()
+  const { index, condition, columns } =
+    destination === undefined ? allReceipts : dialect.receiptsWithOutcome('delivered', ':destination')
+  const tried = TRIED_RECEIPTS_PER_EVENT * triedEvents(limit)
+  const sql = `SELECT COUNT(*) = ${tried} AND COUNT(CASE WHEN tried.event_type = :eventtype THEN 1 END) < ${limit} AS is_sparse
+    FROM (
+      SELECT /*+ INDEX(s ${index}) */ s.event_type
+      FROM ${outbox}.receipts s
+      WHERE ${[condition, ...inPeriod].join(' AND ')}
+      ORDER BY ${columns.map((column) => `${column} ${wayOf(order)}`).join(', ')}
+      LIMIT ${tried}
+    ) tried`
+  return { sql, parameters, repeatable: true }
+}
+
+const allReceipts: ReceiptRange = { index: 'receipts_at', condition: 'true', columns: ['s.at'] }
+const triedEvents = (limit: number): number => Math.max(MIN_TRIED_EVENTS, 10 * limit)
 const wayOf = (order: EventSearch['order']): string => (order === 'oldest' ? 'ASC' : 'DESC')
 const isTimed = ({ fromMs, untilMs }: EventFilter): boolean => (fromMs ?? untilMs) !== undefined
 const isUnusual = ({ status, errorCode }: EventFilter): boolean => status === 'discarded' || errorCode !== undefined
@@ -190,7 +220,7 @@ function createSearches(
         const areFew = destinations.length > 0 && destinations.length <= LETTERS.length
         return areFew ? destinations.flatMap(at) : sorted('receipts_outcome', "s.outcome = 'discarded'")
       }
-      if (errorCode === undefined) return [along({ index: 'receipts_at', condition: hasOutcome, columns: ['s.at'] })]
+      if (errorCode === undefined) return [along({ ...allReceipts, condition: hasOutcome })]
       // This stands for a part of several codes, so every receipt with an error is read.
       if (errorCode === 'TooLarge') return sorted('receipts_error', `s.error_code IS NOT NULL AND ${hasOutcome}`)
       parameters['errorcode'] = errorCode
