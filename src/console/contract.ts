@@ -1,6 +1,7 @@
 import type { Backlog } from '../core/model/backlog.js'
 import type { ErasureProgress, ErasureSelector } from '../core/model/erasure.js'
 import type { EventIntent } from '../operations/actions/catalogue.js'
+import type { DestinationThroughput } from '../operations/diagnostics/throughput.js'
 import type { Check } from '../operations/format/checks.js'
 import type { ErasurePreview } from '../store/queue/erasure.js'
 import type { Erasure } from '../store/shared/erasure-sql.js'
@@ -39,7 +40,10 @@ export interface Calls {
    */
   act: { request: Intent & Batch; answer: { readonly events: number } }
   /** Counts what an erasure would remove. Its steps must use the returned selector. */
-  previewErasure: { request: Pick<Erasure, 'selector'>; answer: ErasurePreview & { readonly selector: ErasureSelector } }
+  previewErasure: {
+    request: Pick<Erasure, 'selector'>
+    answer: ErasurePreview & { readonly selector: ErasureSelector; readonly adoptedTables: readonly string[] }
+  }
   /** Does one step of an erasure, and is refused unless `mayWrite`. The page repeats it with the same request until it is done. */
   erase: { request: Omit<Erasure, 'actor'>; answer: ErasureProgress }
   /** Pauses or resumes a destination. It is refused unless `mayWrite`. */
@@ -81,6 +85,7 @@ export interface Overview {
   /** The same health checks as in `outbox status`. Each failed check is shown as a card. */
   readonly checks: readonly Check[]
   readonly traffic: Traffic
+  readonly throughputs: readonly DestinationThroughput[]
 }
 
 export interface EventsRequest {

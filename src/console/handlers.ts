@@ -4,11 +4,12 @@ import { checkSelector } from '../core/model/erasure.js'
 import { ConfigurationError } from '../core/model/errors.js'
 import type { SqlDatabase } from '../core/ports/index.js'
 import { boundFilter, requireBound } from '../operations/actions/bound-filter.js'
-import { resolveSelector } from '../operations/actions/erase.js'
+import { findAdoptedTables, resolveSelector } from '../operations/actions/erase.js'
 import { executeAction, executePause } from '../operations/actions/execute.js'
 import { countSkipped, queuesInFlight } from '../operations/actions/skipped.js'
 import { readDeliveryState } from '../operations/diagnostics/delivery-state.js'
 import { findVersionProblem } from '../operations/diagnostics/schema-version.js'
+import { throughputsOf } from '../operations/diagnostics/throughput.js'
 import { checkDeliveries } from '../operations/format/checks.js'
 import { findEventId, resolveEventId, resolveFilter } from '../operations/input/event-ids.js'
 import { databaseNowMs } from '../store/queries/doctor.js'
@@ -70,7 +71,8 @@ const handlers: Handlers = {
   },
   previewErasure: async ({ database, schema }, request) => {
     const selector = await resolveSelector(database, schema, request.selector)
-    return { ...(await previewErasure(database, schema, selector)), selector }
+    const adoptedTables = await findAdoptedTables(database, schema)
+    return { ...(await previewErasure(database, schema, selector)), adoptedTables, selector }
   },
   erase: ({ database, schema, actor }, erasure) => {
     checkSelector(erasure.selector)
@@ -130,5 +132,6 @@ async function readOverview({ database, databaseName, schema, actor, mayWrite }:
     paces: state.paces,
     checks: problem === null ? checks : [{ name: 'schema', ok: false, text: problem, heals: false }, ...checks],
     traffic: state.traffic,
+    throughputs: throughputsOf(state),
   }
 }

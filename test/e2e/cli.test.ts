@@ -31,7 +31,7 @@ describe('outbox status', () => {
       'queue  5  12 minutes  0  0  ?  0  0  1  0  0  up',
     ])
     expect(lines.slice(8)).toEqual([
-      'overdue  problem: late at "queue"',
+      'overdue  problem: events are late at "queue"',
       '  - 5 events wait, the oldest for 12 minutes',
       '  - 0 a minute are delivered and 0 written',
       '  - relays are running, but none of their last passes has sent it a request',

@@ -56,7 +56,7 @@ describe("doctor's delivery checks", () => {
     expect(checks.find(({ name }) => name === 'overdue')).toEqual({
       name: 'overdue',
       ok: false,
-      text: 'late at "queue": 2 events wait, the oldest for 12 minutes; 0 a minute are delivered and 0 written',
+      text: 'events are late at "queue": 2 events wait, the oldest for 12 minutes; 0 a minute are delivered and 0 written',
       heals: false,
       help: 'look at what the pending events wait for: outbox list --destination queue --status pending',
       lines: expect.arrayContaining(['outbox list --destination queue --status pending']) as unknown,

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { ann, operatorRig } from '../support/commands/operator-rig.js'
 import { delivered } from '../support/database/queue-rig.js'
 
@@ -19,6 +19,18 @@ test('a dry run counts, an erasure removes, and only the dry run repeats the val
   expect((await run('erase', '--key', MARKER, '--dry-run')).code).toBe(3)
   expect((await run('erase', '--key', MARKER, '--reason', 'again')).err).toContain('no event matches. An aggregate id or')
   expect(await json('erase', '--key', MARKER, '--reason', 'again')).toMatchObject({ done: true, events: 0 })
+})
+
+test('a dry run and an erasure name the adopted tables, which keep their rows', async () => {
+  await query(`INSERT INTO outbox.adoptions (source, state, revision, definition)
+    VALUES ('shop.outbox', 'forwarding', '1', '{}'), ('shop.former', 'undone', '1', '{}')`)
+  onTestFinished(async () => {
+    await query('DELETE FROM outbox.adoptions')
+  })
+  await write('OrderPlaced', MARKER)
+  const note = 'outbox: an erasure does not change the adopted table shop.outbox, so delete the matching rows there yourself\n'
+  expect((await run('erase', '--key', MARKER, '--dry-run')).err).toBe(note)
+  expect((await run('erase', '--key', MARKER, '--reason', 'request 88')).err).toBe(note)
 })
 
 test('it exits with 1 while an event is in flight', async () => {

@@ -2,8 +2,8 @@ import { randomUUID } from 'node:crypto'
 import { Command, Option } from 'commander'
 import { checkSelector, type ErasureProgress, type ErasureSelector, type SelectorNames } from '../../core/model/erasure.js'
 import type { SqlExecutor } from '../../core/ports/index.js'
-import { resolveSelector } from '../../operations/actions/erase.js'
-import { describeMatch, describeNoMatch, previewNotes } from '../../operations/format/erasure-text.js'
+import { findAdoptedTables, resolveSelector } from '../../operations/actions/erase.js'
+import { adoptionNotes, describeMatch, describeNoMatch, previewNotes } from '../../operations/format/erasure-text.js'
 import { printable } from '../../operations/format/escape.js'
 import { continueErasure, type ErasurePreview, previewErasure } from '../../store/queue/erasure.js'
 import type { Erasure } from '../../store/shared/erasure-sql.js'
@@ -11,7 +11,7 @@ import { addConnectionOptions, readConnection, type Connection, type ConnectionO
 import { integerBetween, readReason, reasonOption } from '../options/option.js'
 import { exitCode } from '../output/exit-code.js'
 import { withProgress } from '../output/progress.js'
-import { writeJson } from '../output/terminal.js'
+import { type Terminal, writeJson } from '../output/terminal.js'
 import { countOf, tableLines } from '../output/text.js'
 import { readActor } from './actor.js'
 import { examples, jsonFlag, type CommandContext, withDatabase } from './command.js'
@@ -78,15 +78,21 @@ async function preview(
 ): Promise<void> {
   const { schema } = connection
   const found = await withProgress(terminal, 'searching', () =>
-    withDatabase(connection, async (database) =>
-      previewErasure(database, schema, await resolveSelector(database, schema, selector, flags)),
-    ),
+    withDatabase(connection, async (database) => ({
+      ...(await previewErasure(database, schema, await resolveSelector(database, schema, selector, flags))),
+      adoptedTables: await findAdoptedTables(database, schema),
+    })),
   )
   if (json === true) writeJson(terminal, { action: 'erase', dryRun: true, ...found })
   else if (found.events === 0)
     terminal.err(`outbox: ${describeNoMatch(selector)}. An erasure would still redact the audit log and stored errors\n`)
   else terminal.out(describePreview(found))
+  if (json !== true) warnOfAdoptedTables(found.adoptedTables, terminal)
   if (found.events === 0) finish(exitCode.nothing)
+}
+
+function warnOfAdoptedTables(tables: readonly string[], terminal: Terminal): void {
+  for (const note of adoptionNotes(tables)) terminal.err(`outbox: ${printable(note)}\n`)
 }
 
 function describePreview(found: ErasurePreview): string {
@@ -120,19 +126,21 @@ async function erase(
   const { schema } = connection
   const reason = readReason(options.reason)
   const request = randomUUID()
-  const { done, erased, undelivered, waiting } = await withProgress(terminal, 'erasing', () =>
+  const { done, erased, undelivered, waiting, adoptedTables } = await withProgress(terminal, 'erasing', () =>
     withDatabase(connection, async (database) => {
       const selector = await resolveSelector(database, schema, typed, flags)
       const actor = await readActor(connection, database)
-      return runSteps(database, schema, { selector, actor, reason, request }, options.maxSeconds)
+      const adoptedTables = await findAdoptedTables(database, schema)
+      return { adoptedTables, ...(await runSteps(database, schema, { selector, actor, reason, request }, options.maxSeconds)) }
     }),
   )
   if (!done) finish(exitCode.failed)
   if (options.json === true) {
-    writeJson(terminal, { action: 'erase', dryRun: false, done, events: erased, undelivered, waiting, request })
+    writeJson(terminal, { action: 'erase', dryRun: false, done, events: erased, undelivered, waiting, request, adoptedTables })
     return
   }
   terminal.out(`${countOf(erased, 'event')} erased, ${undelivered} of them never delivered${done ? '. Nothing is left' : ''}\n`)
+  warnOfAdoptedTables(adoptedTables, terminal)
   if (done && erased === 0) terminal.err(`outbox: ${describeNoMatch(typed)}\n`)
   if (done) return
   const cause =

@@ -3,7 +3,7 @@ import { handedToDebezium, usesDebezium } from '../../core/model/debezium.js'
 import { areCountsLimited, type Backlog, describePause, maxCountedEvents } from '../../core/model/backlog.js'
 import { type DeliveryState, readDeliveryState } from '../../operations/diagnostics/delivery-state.js'
 import { findVersionProblem } from '../../operations/diagnostics/schema-version.js'
-import { throughputOf } from '../../operations/diagnostics/throughput.js'
+import { throughputsOf } from '../../operations/diagnostics/throughput.js'
 import { checkDeliveries, checkFields } from '../../operations/format/checks.js'
 import { printable } from '../../operations/format/escape.js'
 import { timeLeft } from '../../operations/format/text.js'
@@ -72,13 +72,10 @@ export function statusCommand({ terminal, finish }: CommandContext): Command {
 }
 
 function destinationLines(state: DeliveryState): string[] {
-  const { destinations, traffic } = state
+  const throughputs = throughputsOf(state)
   const count = (title: string, value: (row: Backlog) => number | undefined) =>
     ({ title, align: 'right', value: (row: Backlog) => String(value(row) ?? '-') }) as const
-  const throughputAt = (backlog: Backlog) => {
-    const rates = traffic.destinations.find((one) => one.destination === backlog.destination)
-    return rates && throughputOf(rates, backlog)
-  }
+  const throughputAt = ({ destination }: Backlog) => throughputs.find((one) => one.destination === destination)
   return tableLines<Backlog>(
     [
       { title: 'DESTINATION', value: ({ destination }) => (destination === '' ? '(no route)' : destination) },
@@ -94,7 +91,7 @@ function destinationLines(state: DeliveryState): string[] {
       count('ACKNOWLEDGED', (row) => row.acknowledged),
       { title: 'STATE', value: (row) => stateOf(row, state) },
     ],
-    destinations,
+    state.destinations,
   )
 }
 

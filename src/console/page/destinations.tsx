@@ -1,6 +1,5 @@
 import { type Backlog, describePause } from '../../core/model/backlog.js'
 import { handedToDebezium, usesDebezium } from '../../core/model/debezium.js'
-import { throughputOf } from '../../operations/diagnostics/throughput.js'
 import { shortTarget } from '../../operations/format/text.js'
 import type { Overview } from '../contract.js'
 import { eventsAddress } from './shared/address.js'
@@ -8,7 +7,7 @@ import { numberText, destinationLabel, shortAge } from './shared/format.js'
 import { useOutbox } from './shared/outbox.js'
 
 /** Shows each destination with its state, its backlog and its deliveries in the last hour. */
-export function Destinations({ now: { destinations, pauses, paces, traffic } }: { readonly now: Overview }) {
+export function Destinations({ now: { destinations, pauses, paces, traffic, throughputs } }: { readonly now: Overview }) {
   const { plan } = useOutbox()
   const shown = destinations
     .filter((one) => one.configured || one.due + one.scheduled + one.failed + one.acknowledged > 0)
@@ -56,7 +55,7 @@ export function Destinations({ now: { destinations, pauses, paces, traffic } }: 
                   <Amount count={failed} address={eventsAddress({ destination, status: 'failed' })} />
                 </td>
                 <td class="number" data-name="Delivered a minute">
-                  {numberText(flow === undefined ? 0 : throughputOf(flow, one).delivered)}
+                  {numberText(throughputs.find((rates) => rates.destination === destination)?.delivered ?? 0)}
                 </td>
                 <td class="hour">
                   {flow !== undefined && <Sparkline byMinute={flow.deliveredByMinute} name={destinationLabel(destination)} />}

@@ -2,7 +2,7 @@ import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import type { ErasureProgress, ErasureSelector } from '../../core/model/erasure.js'
 import { eraseCommandLine } from '../../operations/format/command-line.js'
-import { describeMatch, describeNoMatch, previewNotes } from '../../operations/format/erasure-text.js'
+import { adoptionNotes, describeMatch, describeNoMatch, previewNotes } from '../../operations/format/erasure-text.js'
 import { printable } from '../../operations/format/escape.js'
 import type { Calls } from '../contract.js'
 import { ReasonField } from './action/reason.js'
@@ -128,7 +128,15 @@ function Confirmation({ preview, isBusy, setBusy, setError }: ConfirmationProps)
     setBusy(false)
   }
 
-  if (progress?.done === true) return <p role="status">{progressText(progress)} Nothing is left.</p>
+  const adoptions = adoptionNotes(preview.adoptedTables).map((note) => <p key={note}>{capitalized(note)}.</p>)
+  if (progress?.done === true) {
+    return (
+      <>
+        <p role="status">{progressText(progress)} Nothing is left.</p>
+        {adoptions}
+      </>
+    )
+  }
   return (
     <form autocomplete="off" onSubmit={(event) => void erase(event)}>
       <p class="count">
@@ -136,6 +144,7 @@ function Confirmation({ preview, isBusy, setBusy, setError }: ConfirmationProps)
         queued for a destination
       </p>
       <Matches preview={preview} />
+      {adoptions}
       <ReasonField reason={reason} setReason={setReason} />
       {mayWrite && events > 1 && (
         <label>

@@ -50,7 +50,11 @@ export function EventRows({
               )}
             </td>
             <td class="error">
-              {row.status !== 'failed' && row.waitsFor !== null && <WaitsFor event={row} />}
+              {row.status !== 'failed' && row.waitsFor !== null && (
+                <span data-name="Waits for">
+                  <WaitsFor event={row} />
+                </span>
+              )}
               {row.lastErrorCode !== null && (
                 <small class="short" title={row.lastError ?? ''}>
                   <strong>{row.lastErrorCode}</strong> {row.lastError}

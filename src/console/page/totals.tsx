@@ -1,17 +1,16 @@
-import { slowestOf, throughputOf } from '../../operations/diagnostics/throughput.js'
+import { slowestOf } from '../../operations/diagnostics/throughput.js'
 import { timeLeft } from '../../operations/format/text.js'
 import type { Overview } from '../contract.js'
 import { eventsAddress } from './shared/address.js'
 import { countText, numberText, shortAge } from './shared/format.js'
 
 /** Shows the totals of all destinations. */
-export function Totals({ now: { destinations, traffic } }: { readonly now: Overview }) {
+export function Totals({ now: { destinations, throughputs } }: { readonly now: Overview }) {
   const total = (values: readonly number[]) => values.reduce((sum, value) => sum + value, 0)
   const due = total(destinations.map((one) => one.due))
   const oldest = Math.max(0, ...destinations.map((one) => one.ageSeconds))
-  const rates = traffic.destinations.map((flow) => {
-    const backlog = destinations.find(({ destination }) => destination === flow.destination)
-    const throughput = throughputOf(flow, backlog ?? { due: 0, ageSeconds: 0 })
+  const rates = throughputs.map((throughput) => {
+    const backlog = destinations.find(({ destination }) => destination === throughput.destination)
     // The deliveries before an outage or a pause predict nothing.
     return backlog?.paused && throughput.secondsLeft !== 0 ? { ...throughput, secondsLeft: null } : throughput
   })
@@ -23,7 +22,7 @@ export function Totals({ now: { destinations, traffic } }: { readonly now: Overv
     ['Failed', numberText(total(destinations.map((one) => one.failed))), 'Events that have failed, and are not acknowledged'],
     ['Written a minute', numberText(total(rates.map((one) => one.written))), period],
     ['Delivered a minute', numberText(total(rates.map((one) => one.delivered))), period],
-    ['Time to drain', timeToDrain, 'Estimated time until the last backlog is empty, at the current rates'],
+    ['Time to drain', timeToDrain, 'Estimated time until the last backlog is empty, without the events behind failed ones'],
   ] as const
   return (
     <dl class="numbers">

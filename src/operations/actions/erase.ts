@@ -1,7 +1,8 @@
 import { checkSelector, type ErasureSelector, type SelectorNames } from '../../core/model/erasure.js'
-import { ConfigurationError } from '../../core/model/errors.js'
+import { ConfigurationError, SqlError } from '../../core/model/errors.js'
 import type { SqlExecutor } from '../../core/ports/index.js'
-import { schemaVersion } from '../../store/shared/check-schema.js'
+import { readAdoptedTables } from '../../store/queries/adopted-tables.js'
+import { isPermissionDenied, schemaVersion } from '../../store/shared/check-schema.js'
 import { resolveEventIds } from '../input/event-ids.js'
 import { requireVersion } from './execute.js'
 
@@ -27,5 +28,15 @@ export async function resolveSelector(
   } catch (error) {
     // What is no id may be an address that was given to the wrong flag.
     throw error instanceof ConfigurationError ? new ConfigurationError(field, `${field} must be a UUID`) : error
+  }
+}
+
+/** Names the tables that keep rows of their own after an erasure. A user who may only erase cannot see them, and gets none. */
+export async function findAdoptedTables(executor: SqlExecutor, schema: string): Promise<readonly string[]> {
+  try {
+    return await readAdoptedTables(executor, schema)
+  } catch (error) {
+    if (error instanceof SqlError && isPermissionDenied(error)) return []
+    throw error
   }
 }

@@ -1,5 +1,6 @@
 import type { Backlog } from '../../core/model/backlog.js'
 import type { DestinationTraffic } from '../../store/queries/traffic.js'
+import type { DeliveryState } from './delivery-state.js'
 
 /** The events a minute that are written for a destination and delivered to it. */
 export interface Throughput {
@@ -7,6 +8,12 @@ export interface Throughput {
   readonly delivered: number
   /** The time until the backlog has drained. It is 0 without a backlog, and null if the backlog does not shrink. */
   readonly secondsLeft: number | null
+  /** This is present if events wait behind a failed one. They never drain by themselves, so `secondsLeft` leaves them out. */
+  readonly isBlocked?: true
+}
+
+export interface DestinationThroughput extends Throughput {
+  readonly destination: string
 }
 
 /** Fewer events a minute are no load, so a backlog of them has another cause. */
@@ -28,10 +35,28 @@ export function throughputOf(traffic: DestinationTraffic, { due, ageSeconds }: P
   return { written: rounded(written), delivered: rounded(delivered), secondsLeft: gained > 0 ? (due / gained) * 60 : null }
 }
 
+/** Returns the throughput of each destination that is configured or has had traffic. */
+export function throughputsOf({ traffic, destinations, causes, nowMs }: DeliveryState): readonly DestinationThroughput[] {
+  return traffic.destinations.map((rates) => {
+    const { destination } = rates
+    const own = causes.filter((cause) => cause.destination === destination)
+    if (!own.some(({ failed, behind }) => failed && behind > 0)) {
+      const backlog = destinations.find((one) => one.destination === destination)
+      return { destination, ...throughputOf(rates, backlog ?? { due: 0, ageSeconds: 0 }) }
+    }
+    const free = own.filter(({ failed }) => !failed)
+    const due = free.reduce((sum, { events, behind }) => sum + events + behind, 0)
+    const ageSeconds = Math.max(0, ...free.map(({ oldestMs }) => (nowMs - oldestMs) / 1000))
+    return { destination, ...throughputOf(rates, { due, ageSeconds }), isBlocked: true }
+  })
+}
+
 /** Returns the throughput of the queue that drains last. Queues drain side by side, so their rates cannot be added up. */
 export function slowestOf(throughputs: readonly Throughput[]): Throughput | undefined {
-  const rank = ({ secondsLeft, written, delivered }: Throughput): number =>
-    secondsLeft ?? (written > delivered ? Infinity : Number.MAX_VALUE)
+  const rank = ({ secondsLeft, written, delivered, isBlocked }: Throughput): number => {
+    if (secondsLeft === null) return written > delivered ? Infinity : Number.MAX_VALUE
+    return secondsLeft === 0 && isBlocked ? Number.MIN_VALUE : secondsLeft
+  }
   return throughputs.reduce<Throughput | undefined>(
     (slowest, one) => (slowest === undefined || rank(one) > rank(slowest) ? one : slowest),
     undefined,

@@ -121,7 +121,7 @@ export function describeDiagnostic(diagnostic: Diagnostic, nowMs: number): Diagn
     case 'destination-down':
       return { title: `${diagnostic.error.code} at ${place}`, ...explainOutage(diagnostic) }
     case 'backlog-late':
-      return { title: `late at ${place}`, ...explainBacklog(diagnostic) }
+      return { title: `events are late at ${place}`, ...explainBacklog(diagnostic) }
     case 'backlog-growing':
       return { title: `the backlog of ${place} grows`, ...explainBacklog(diagnostic) }
     case 'events-retrying':

@@ -1,6 +1,6 @@
 import type { ErasureSelector } from '../../core/model/erasure.js'
 import type { ErasurePreview } from '../../store/queue/erasure.js'
-import { countOf } from './text.js'
+import { countOf, quotedUnlessPlain } from './text.js'
 
 /** Says why a group of events matches, such as `customerId: c-10421`. */
 export function describeMatch({ field, value }: ErasurePreview['matches'][number]): string {
@@ -17,6 +17,14 @@ export function previewNotes({ events, matches, unblocked }: ErasurePreview): re
       ? [`the erasure unblocks ${countOf(unblocked, 'other event')} of the same ordering keys, which relays will then send`]
       : []),
   ]
+}
+
+/** Warns of the rows that an erasure cannot reach. */
+export function adoptionNotes(adoptedTables: readonly string[]): readonly string[] {
+  return adoptedTables.map(
+    (table) =>
+      `an erasure does not change the adopted table ${quotedUnlessPlain(table)}, so delete the matching rows there yourself`,
+  )
 }
 
 /** Says that a selector has found no event, and what to try instead. */

@@ -70,10 +70,11 @@ export function eventsWait(events: number, sinceMs: number, nowMs: number): stri
   return events === 1 ? `1 event waits, for ${age}` : `${events} events wait, the oldest for ${age}`
 }
 
-/** Says when a backlog will have drained: `5 minutes`, or `grows`. */
+/** Says when a backlog will have drained: `5 minutes`, `grows`, or `blocked` if all of it waits behind failed events. */
 export function timeLeft(throughput: Throughput | undefined): string {
-  if (throughput === undefined || throughput.secondsLeft === 0) return '-'
-  const { written, delivered, secondsLeft } = throughput
+  if (throughput === undefined) return '-'
+  const { written, delivered, secondsLeft, isBlocked } = throughput
+  if (secondsLeft === 0) return isBlocked ? 'blocked' : '-'
   if (secondsLeft === null) return written > delivered ? 'grows' : '?'
   return formatAge(secondsLeft)
 }

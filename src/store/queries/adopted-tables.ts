@@ -29,6 +29,15 @@ const moveStopped: Fault = {
   problem: `has pending rows whose move has made no progress for ${MAX_IDLE_MOVE_SECONDS / 60} minutes`,
 }
 
+export async function readAdoptedTables(executor: SqlExecutor, schema: string): Promise<readonly string[]> {
+  const { quoted } = await engineOf(executor)
+  const sql = `SELECT a.source
+    FROM ${quoted(schema)}.adoptions a
+    WHERE a.state <> 'undone'
+    ORDER BY a.source`
+  return (await executor.execute({ sql, repeatable: true })).rows.map((row) => text(row, 'source'))
+}
+
 export async function findBrokenAdoptions(
   executor: SqlExecutor,
   schema: string,

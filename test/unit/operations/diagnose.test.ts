@@ -3,7 +3,9 @@ import type { Backlog } from '../../../src/core/model/backlog.js'
 import type { RequestLoad } from '../../../src/core/relay/request-load.js'
 import type { Contrast } from '../../../src/operations/diagnostics/contrast.js'
 import type { DeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
+import { slowestOf, throughputsOf } from '../../../src/operations/diagnostics/throughput.js'
 import { checkDeliveries } from '../../../src/operations/format/checks.js'
+import { timeLeft } from '../../../src/operations/format/text.js'
 import type { Cause } from '../../../src/store/queries/causes.js'
 
 const nowMs = Date.parse('2026-12-16T10:00:00Z')
@@ -167,11 +169,22 @@ test('a misspelt destination is reported with a suggestion, and any other withou
 
 test('a shrinking backlog is reported with its rates and its time to drain', () => {
   expect(problems({ causes: [{ ...cause, events: 4000 }], traffic: traffic(800, 1200), alarmAgeSeconds: 86_400 })).toEqual([
-    `overdue problem: late at "orders"
+    `overdue problem: events are late at "orders"
 - 4000 events wait, the oldest for 3 hours
 - 1200 a minute are delivered and 800 written
 It recovers automatically: it drains in 10 minutes`,
   ])
+})
+
+test.each([
+  ['nothing else waits', [], traffic(1200, 800), 'blocked'],
+  ['the others are ordinary traffic', [{ ...cause, events: 3, oldestMs: nowMs }], traffic(800, 1200), 'blocked'],
+  ['the others are a backlog', [{ ...cause, events: 4000 }], traffic(800, 1200), '10 minutes'],
+])('the time to drain leaves out the events behind a failed one, if %s', (_, others, traffic, expected) => {
+  const causes = [{ ...cause, failed: true, behind: 2000 }, ...others]
+  const destinations = [{ ...up, due: 2000 + (others[0]?.events ?? 0), ageSeconds: 3600 }]
+  const throughputs = throughputsOf({ nowMs, destinations, causes, traffic } as unknown as DeliveryState)
+  expect(timeLeft(slowestOf([{ written: 5, delivered: 5, secondsLeft: 0 }, ...throughputs]))).toBe(expected)
 })
 
 const session = { kind: 'session', name: '4711', user: 'ann', application: 'psql', seconds: 10_800, transactions: 9 } as const
