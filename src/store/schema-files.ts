@@ -55,10 +55,19 @@ export function readSqlSources(engine: EngineName, routineNames: RoutineNames): 
   }
 }
 
-function readFiles(engine: EngineName): (group: keyof SqlSources) => readonly SchemaFile[] {
-  const manifest = readManifest()
-  const sources = readSqlSources(engine, manifest.mysqlRoutines)
-  return (group) => sources[group].map(({ path, text }) => schemaFile(engine, path, text, manifest.files[engine][path]?.effects))
+type FileReader = (group: keyof SqlSources) => readonly SchemaFile[]
+
+/** The files belong to the package, so a process reads and splits them only once. */
+const readers: Partial<Record<EngineName, FileReader>> = {}
+
+const readFiles = (engine: EngineName): FileReader => (readers[engine] ??= createReader(engine))
+
+function createReader(engine: EngineName): FileReader {
+  const { files, mysqlRoutines } = readManifest()
+  const sources = readSqlSources(engine, mysqlRoutines)
+  const groups: Partial<Record<keyof SqlSources, readonly SchemaFile[]>> = {}
+  return (group) =>
+    (groups[group] ??= sources[group].map(({ path, text }) => schemaFile(engine, path, text, files[engine][path]?.effects)))
 }
 
 export function readSchemaDefinition(engine: EngineName = 'postgres'): SchemaDefinition {

@@ -1,13 +1,14 @@
-/** One token of MySQL's grammar, as far as it matters here: what a colon may hide in, and named parameters. */
-const TOKEN =
-  /'(?:[^'\\]|\\[^]|'')*'|"(?:[^"\\]|\\[^]|"")*"|`[^`]*`|(?<comment>--[^\n]*|#[^\n]*|\/\*[^]*?\*\/)|(?<space>\s+)|:(?<name>\w+)|\w+|[^]/g
+/** Strings, quoted names and comments, in which a colon or a semicolon may hide. */
+const HIDING = /'(?:[^'\\]|\\[^]|'')*'|"(?:[^"\\]|\\[^]|"")*"|`[^`]*`|(?<comment>--[^\n]*|#[^\n]*|\/\*[^]*?\*\/)/
+const PARAMETER = new RegExp(`${HIDING.source}|:(?<name>\\w+)`, 'g')
+const TOKEN = new RegExp(`${HIDING.source}|\\w+|\\S`, 'g')
 
 /** Finds the named parameters of a statement. One of `names` stands between each two of `pieces`. */
 export function parseSqlText(sql: string): { readonly pieces: readonly string[]; readonly names: readonly string[] } {
   const pieces: string[] = []
   const names: string[] = []
   let pieceStart = 0
-  for (const match of sql.matchAll(TOKEN)) {
+  for (const match of sql.matchAll(PARAMETER)) {
     const name = match.groups?.['name']
     if (name === undefined) continue
     pieces.push(sql.slice(pieceStart, match.index))
@@ -18,9 +19,7 @@ export function parseSqlText(sql: string): { readonly pieces: readonly string[];
 }
 
 export function endsWithSemicolon(sql: string): boolean {
-  const last = [...sql.matchAll(TOKEN)].findLast(
-    ({ groups }) => groups?.['comment'] === undefined && groups?.['space'] === undefined,
-  )
+  const last = [...sql.matchAll(TOKEN)].findLast(({ groups }) => groups?.['comment'] === undefined)
   return last?.[0] === ';'
 }
 

@@ -5,6 +5,7 @@ import {
   describeWrongGrants,
   findMissingState,
   readCatalogue,
+  readCatalogueOf,
   readInstalledMeta,
   type MigrationTarget,
   type RecordedFile,
@@ -124,7 +125,7 @@ function applyBatch(target: MigrationTarget, files: readonly SchemaFile[], catal
     const statements = migration.describe(file)
     const isRepeatable = file.version === null && statements.every(({ kind }) => kind === 'routine' || kind === 'view')
     // Another migrator, or an earlier attempt of this one, may have done a part since the catalogue was read.
-    const current = isRepeatable && !isRecorded ? catalogue : await readCatalogue(target, executor)
+    const current = isRepeatable && !isRecorded ? catalogue : await readCatalogueOf(target, statements, executor)
     return planFile(statements, current, isRecorded)
   })
 }

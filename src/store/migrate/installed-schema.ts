@@ -32,6 +32,19 @@ export function readCatalogue({ context, engine, statements }: MigrationTarget, 
   return engine.migration.readCatalogue(executor ?? context.database, context, ['migrations', ...objectNames(statements)])
 }
 
+/** Reads only as much of the catalogue as the plan of these statements needs, because a first migration does so for each file. */
+export function readCatalogueOf(
+  target: MigrationTarget,
+  statements: readonly SchemaStatement[],
+  executor: SqlExecutor,
+): Promise<Catalogue> {
+  // The catalogue finds a trigger by its table, which the statement does not tell.
+  if (statements.some(({ kind }) => kind === 'trigger')) return readCatalogue(target, executor)
+  // The name of a column or an index begins with that of its table.
+  const objects = statements.map((statement) => ({ ...statement, name: statement.name.replace(/\..*/, '') }))
+  return readCatalogue({ ...target, statements: objects }, executor)
+}
+
 export type RecordedFile = Pick<SchemaFile, 'name' | 'version' | 'checksum'>
 
 export async function readRecordedFiles(

@@ -32,15 +32,16 @@ export function splitStatements(sql: string): readonly string[] {
  * for a string that begins with `CALL`, which is the text of a prepared statement.
  */
 export function renameRoutines(sql: string, rename: (name: string) => string | undefined): string {
-  const code = codeOf(sql)
+  const tokens = tokensOf(sql)
+  const code = tokens.filter(isCode)
   const mayNameRoutine = (index: number): boolean => {
     if (code[index - 1] !== '.') return code[index + 1] === '('
     return code[index - 2] === 'outbox' && (code[index + 1] === '(' || isRoutineKeyword(code[index - 3]))
   }
   let index = 0
-  return tokensOf(sql)
+  return tokens
     .map((text) => (isCode(text) && mayNameRoutine(index++) ? (rename(text) ?? text) : text))
-    .map((text) => text.replace(/(?<=^'CALL )\w+/, (name) => rename(name) ?? name))
+    .map((text) => (text.startsWith("'CALL ") ? text.replace(/(?<=^'CALL )\w+/, (name) => rename(name) ?? name) : text))
     .join('')
 }
 
@@ -53,13 +54,22 @@ const UNICODE = 'CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_bin'
 
 /** Without a character set of its own, a parameter or result takes that of the session's database, which is the service's. */
 export function withUnicodeParameters(createRoutine: string): string {
-  const tokens = [...tokensOf(createRoutine)]
-  const headerLength = tokens.findIndex((text) => ['DATA', 'BEGIN', 'RETURN'].includes(text))
-  for (const [index, text] of tokens.slice(0, headerLength).entries()) {
+  const tokens = tokensOfHeader(createRoutine)
+  const body = createRoutine.slice(tokens.join('').length)
+  for (const [index, text] of tokens.entries()) {
     if (!['CHAR', 'VARCHAR', 'TEXT', 'MEDIUMTEXT', 'LONGTEXT'].includes(text)) continue
     const endOfType = text.endsWith('CHAR') ? tokens.indexOf(')', index) : index
     const next = tokens.slice(endOfType + 1).find(isCode)
     if (next !== 'CHARACTER' && next !== 'COLLATE') tokens[endOfType] = `${tokens[endOfType]} ${UNICODE}`
   }
-  return tokens.join('')
+  return tokens.join('') + body
+}
+
+function tokensOfHeader(createRoutine: string): string[] {
+  const tokens: string[] = []
+  for (const [text] of createRoutine.matchAll(token)) {
+    if (['DATA', 'BEGIN', 'RETURN'].includes(text)) break
+    tokens.push(text)
+  }
+  return tokens
 }
