@@ -35,7 +35,7 @@ export interface OtherObject {
 export interface ScratchSchema {
   /** Runs statements in one session, which has the settings of a migration. */
   readonly sql: Pick<PlainSql, 'query'>
-  snapshot(): Promise<Snapshot>
+  readonly read: { readonly [Part in keyof Snapshot]: () => Promise<Snapshot[Part]> }
   close(): Promise<void>
 }
 

@@ -21,14 +21,14 @@ export async function install(engine: EngineName, sources: SqlSources, scratch: 
   const hasView = ({ text }: SqlSource): boolean => text.includes('CREATE OR REPLACE VIEW')
   const functions = sources.functions.toSorted((a, b) => Number(hasView(a)) - Number(hasView(b)))
   const effects = new Map<string, readonly StatementEffect[]>()
-  let snapshot = await scratch.snapshot()
+  let snapshot = await readSnapshot(scratch)
   for (const { path, text } of [...sources.migrations, ...functions, ...sources.grants, ...sources.inbox]) {
     const ofFile: StatementEffect[] = []
     for (const sql of migration.split(text)) {
       try {
         const filled = await run(scratch, sql, ofFile)
         const before = snapshot
-        snapshot = await scratch.snapshot()
+        snapshot = await snapshotAfter(sql, before, scratch)
         // The first rows of a table are part of creating it. Later, `RequiredState` looks after them.
         ofFile.push(filled === undefined ? effectOf(sql, before, snapshot) : { kind: 'table', name: filled })
       } catch (cause) {
@@ -38,6 +38,21 @@ export async function install(engine: EngineName, sources: SqlSources, scratch: 
     effects.set(path, ofFile)
   }
   return { effects, snapshot }
+}
+
+const readSnapshot = async ({ read }: ScratchSchema): Promise<Snapshot> => ({
+  tables: await read.tables(),
+  columns: await read.columns(),
+  indexes: await read.indexes(),
+  objects: await read.objects(),
+  grants: await read.grants(),
+})
+
+/** Most statements create a routine or grant a privilege, and reading the whole catalogue after each would take most of the time. */
+async function snapshotAfter(sql: string, before: Snapshot, scratch: ScratchSchema): Promise<Snapshot> {
+  if (sql.startsWith('GRANT ')) return { ...before, grants: await scratch.read.grants() }
+  if (/^CREATE (OR REPLACE )?(FUNCTION|PROCEDURE) /.test(sql)) return { ...before, objects: await scratch.read.objects() }
+  return readSnapshot(scratch)
 }
 
 /** Runs a statement. Returns the table that it filled, if an earlier statement of its file created that table. */

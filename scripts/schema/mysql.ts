@@ -152,13 +152,14 @@ export async function openMysqlSchema(): Promise<ScratchSchema> {
 
   return {
     sql: { query },
-    snapshot: async () => ({
-      tables: withoutNulls(await query(tablesSql)),
-      columns: await readColumns(),
-      indexes: (await query<IndexDefinition>(indexesSql)).map((index) => ({ ...index, isUnique: Number(index.isUnique) === 1 })),
-      objects: withoutNulls(await queryAll(objectsSql)),
-      grants: withoutNulls(await queryAll(grantsSql)),
-    }),
+    read: {
+      tables: async () => withoutNulls(await query(tablesSql)),
+      columns: readColumns,
+      indexes: async () =>
+        (await query<IndexDefinition>(indexesSql)).map((index) => ({ ...index, isUnique: Number(index.isUnique) === 1 })),
+      objects: async () => withoutNulls(await queryAll(objectsSql)),
+      grants: async () => withoutNulls(await queryAll(grantsSql)),
+    },
     close,
   }
 }

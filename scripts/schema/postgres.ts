@@ -102,13 +102,13 @@ export async function openPostgresSchema(): Promise<ScratchSchema> {
   for (const role of sharedRoleNames) await query(`CREATE ROLE ${role}`)
   return {
     sql: { query },
-    snapshot: async () => ({
-      tables: withoutNulls(await query(tablesSql)),
-      columns: withoutNulls(await query(columnsSql)),
-      indexes: withoutNulls(await query(indexesSql)),
-      objects: withoutNulls(await query(objectsSql)),
-      grants: withoutNulls(await query(grantsSql)),
-    }),
+    read: {
+      tables: async () => withoutNulls(await query(tablesSql)),
+      columns: async () => withoutNulls(await query(columnsSql)),
+      indexes: async () => withoutNulls(await query(indexesSql)),
+      objects: async () => withoutNulls(await query(objectsSql)),
+      grants: async () => withoutNulls(await query(grantsSql)),
+    },
     close: () => client.end().then(() => server.stop()),
   }
 }
