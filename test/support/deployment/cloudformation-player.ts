@@ -1,6 +1,7 @@
 // Plays CloudFormation against a local stack. It creates secrets, buses, rules and functions, and sends the custom resource's
 // requests to the built handler. Every other resource only gets a name.
 import { randomUUID } from 'node:crypto'
+import { fileURLToPath } from 'node:url'
 import { isDeepStrictEqual } from 'node:util'
 import { EventBridge } from '@aws-sdk/client-eventbridge'
 import { SecretsManager } from '@aws-sdk/client-secrets-manager'
@@ -33,6 +34,8 @@ export interface PlayerOptions {
   /** The endpoint of the local stack. */
   readonly endpoint: string
   readonly responses: CloudFormationEndpoint
+  /** The processes that run the functions. The stacks of an account share them, and the account stops them. */
+  readonly hosts: Map<string, LocalFunction>
   /** Adapts a function's environment to the local stack, which has one cluster only. */
   readonly localise: (environment: Environment) => Environment
   /** Is called after each change that can affect a function, with the logical id of the resource. */
@@ -48,7 +51,7 @@ export class PlayedStack {
   /** What the migration has logged in the latest deployment. */
   log = ''
   readonly #live = new Map<string, Deployed>()
-  readonly #processes = new Map<string, LocalFunction>()
+  readonly #instances = new Map<string, object>()
   readonly #pseudoParameters: Environment
   #template: Resources = {}
 
@@ -115,11 +118,7 @@ export class PlayedStack {
   /** Invokes each deployed function that runs this handler. */
   invoke(handler: Handler, event: unknown = {}): Promise<readonly InvocationResult[]> {
     const functions = [...this.#live.values()].filter((one) => handlerOf(one) === handler)
-    return Promise.all(functions.map((one) => this.#processOf(one).invoke(event)))
-  }
-
-  async stop(): Promise<void> {
-    await Promise.all([...this.#processes.values()].map((one) => one.stop()))
+    return Promise.all(functions.map((one) => this.#invoke(one, event)))
   }
 
   async #put(id: string, type: string, properties: Properties): Promise<string | undefined> {
@@ -175,7 +174,8 @@ export class PlayedStack {
     const { responses } = this.options
     const provider = [...this.#live.values()].find(({ arn }) => arn === properties['ServiceToken'])!
     const RequestId = randomUUID()
-    const { logs } = await this.#processOf(provider).invoke(
+    const { logs } = await this.#invoke(
+      provider,
       deploymentRequest(responses.url, {
         RequestType,
         RequestId,
@@ -199,20 +199,29 @@ export class PlayedStack {
     return this.options.localise(variables)
   }
 
-  #processOf(deployed: Deployed): LocalFunction {
+  #invoke(deployed: Deployed, event: unknown): Promise<InvocationResult> {
+    const { endpoint, hosts } = this.options
     const handler = handlerOf(deployed)!
     const settings = this.#environmentOf(deployed)
     const key = JSON.stringify([handler, settings])
-    const definition = {
-      name: deployed.id,
-      hostPath: builtFile('local', 'lambda-host.mjs'),
-      modulePath: builtFile('lambdas', handler, 'index.mjs'),
-      timeoutSeconds: Number(deployed.properties['Timeout']),
-      isShortLived: true,
-      environment: { ...lambdaEnvironment(deployed.id, this.options.endpoint), ...settings },
+    if (!this.#instances.has(key)) {
+      this.#instances.set(key, {
+        instance: randomUUID(),
+        modulePath: builtFile('lambdas', handler, 'index.mjs'),
+        environment: { ...lambdaEnvironment(deployed.id, endpoint), ...settings },
+      })
     }
-    if (!this.#processes.has(key)) this.#processes.set(key, new LocalFunction(definition, () => undefined))
-    return this.#processes.get(key)!
+    const timeoutSeconds = Number(deployed.properties['Timeout'])
+    const name = `${handler}-${timeoutSeconds}`
+    const definition = {
+      name,
+      hostPath: builtFile('local', 'lambda-host.mjs'),
+      modulePath: fileURLToPath(new URL('function-host.mjs', import.meta.url)),
+      timeoutSeconds,
+      environment: lambdaEnvironment(name, endpoint),
+    }
+    if (!hosts.has(name)) hosts.set(name, new LocalFunction(definition, () => undefined))
+    return hosts.get(name)!.invoke({ ...this.#instances.get(key), event })
   }
 
   #resolve(value: unknown): unknown {

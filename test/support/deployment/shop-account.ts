@@ -11,8 +11,9 @@ import { Stack } from 'aws-cdk-lib'
 import { CfnRule, EventBus } from 'aws-cdk-lib/aws-events'
 import { type CfnSecret, Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Queue } from 'aws-cdk-lib/aws-sqs'
-import { afterAll, inject, onTestFinished } from 'vitest'
+import { afterAll, inject } from 'vitest'
 import { OutboxRelay, type OutboxRelayProps } from '../../../lib/index.js'
+import type { LocalFunction } from '../../../src/local/lambda/local-function.js'
 import { ACCOUNT, REGION } from '../../../src/local/protocol/service-call.js'
 import { createApp } from './cdk-app.js'
 import { startCloudFormationEndpoint } from './cloudformation-endpoint.js'
@@ -50,7 +51,9 @@ export async function startShopAccount() {
   const responses = await startCloudFormationEndpoint()
   const secrets = new SecretsManager(sdkOptions(endpoint))
   const events = new EventBridge(sdkOptions(endpoint))
+  const hosts = new Map<string, LocalFunction>()
   afterAll(async () => {
+    await Promise.all([...hosts.values()].map((host) => host.stop()))
     secrets.destroy()
     events.destroy()
     await responses.stop()
@@ -133,9 +136,6 @@ export async function startShopAccount() {
     await receive()
 
     const stacks: PlayedStack[] = []
-    onTestFinished(async () => {
-      await Promise.all(stacks.map((one) => one.stop()))
-    })
     const lockouts: string[] = []
     const afterStep = async (id: string) => {
       for (const handler of ['relay', 'monitor', 'cleanup'] as const)
@@ -150,7 +150,7 @@ export async function startShopAccount() {
       /** Names each step after which a deployed function could not log in. */
       lockouts,
       newStack(): PlayedStack {
-        stacks.push(new PlayedStack(`${team}-${stacks.length}`, { endpoint, responses, localise, afterStep }))
+        stacks.push(new PlayedStack(`${team}-${stacks.length}`, { endpoint, responses, hosts, localise, afterStep }))
         return stacks.at(-1)!
       },
       templateOf(app: ShopApp): Resources {
