@@ -46,6 +46,8 @@ export function createCdk(options: CdkOptions, checkout = root): Cdk {
     CDK_HOME: path.join(directory, 'cdk-home'),
     CDK_DISABLE_VERSION_CHECK: '1',
     CDK_DISABLE_CLI_TELEMETRY: 'true',
+    // The CDK's own template rules take two thirds of each synthesis. The stage "templates" runs them.
+    CDK_VALIDATION: 'false',
     CI: '1',
   }
   // The first releases have this rig in another folder.
