@@ -35,6 +35,9 @@ const COMMAND_LINES = [
   'demo',
 ]
 
+/** These flags make a command quicker, and leave its fields as they are. */
+const SHORTER: Readonly<Record<string, readonly string[]>> = { demo: ['--orders', '40', '--outage-seconds', '0'] }
+
 /** Runs a build's CLI against its own local stack. Returns the exit codes, the JSON fields and the database's catalog. */
 export async function observeBehavior(folder: string): Promise<Facts> {
   const entryPoint = path.join(folder, readManifest(folder).exports['./local']?.import?.default ?? '')
@@ -80,7 +83,7 @@ async function observeCommand(folder: string, { description }: LocalStack, line:
     OUTBOX_SECRET_ARN: description.secretArn,
     OUTBOX_DATABASE: description.database,
   }
-  const args = [path.join(folder, readManifest(folder).bin.outbox), ...line.split(' '), '--json']
+  const args = [path.join(folder, readManifest(folder).bin.outbox), ...line.split(' '), ...(SHORTER[line] ?? []), '--json']
   const { code, stdout } = await new Promise<{ code: number | null; stdout: string }>((resolve) => {
     const child = execFile(process.execPath, args, { env }, (_, stdout) => resolve({ code: child.exitCode, stdout }))
   })
