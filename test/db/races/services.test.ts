@@ -1,4 +1,4 @@
-import { beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, onTestFinished, test } from 'vitest'
 import { ids, startQueueRig, type Session } from '../../support/database/queue-rig.js'
 import { drain, sqlStateOf, waitsForLock } from './sessions.js'
 
@@ -10,7 +10,9 @@ const [a, b, c, d] = (await Promise.all(Array.from({ length: 4 }, () => rig.open
   Session,
 ]
 
-beforeEach(() => rig.reset(['a'], [{ eventType: '*', to: 'a' }]))
+const routes = [{ eventType: '*', to: 'a' }]
+
+beforeEach(() => rig.clear(['a'], routes))
 
 test("a second writer of a key waits for the first one's commit, so events are delivered in commit order", async () => {
   await a.query('BEGIN')
@@ -74,6 +76,7 @@ test('when two writers lock two keys in opposite order, one gets a deadlock erro
 test.runIf(rig.engine === 'postgres')('5,000 keys in each of four statements at once do not deadlock', async () => {
   // On a busy machine, one of these statements can take longer than the 5 s that the next one would wait.
   await rig.query('ALTER FUNCTION outbox.enqueue SET lock_timeout = 0')
+  onTestFinished(() => rig.reset(['a'], routes))
   const sql = (keys: string) =>
     `INSERT INTO outbox.events (event_type, payload, ordering_key) SELECT 'A', '1', 'k' || i FROM ${keys} i`
   await a.query('BEGIN')
