@@ -25,16 +25,17 @@ import { startTraffic } from './traffic.js'
 
 const within = () => ({ schema: 'outbox', clock: systemClock, deadline: deadlineAfter(systemClock, 120_000) })
 
-/**
- * Most steps on MySQL create, grant or record a routine that nothing calls yet. They are all alike, and each interruption costs
- * two migrations, so only about one in 16 of them gets one.
- */
-const changesOfTheSchema = {
-  test: (step: string) =>
-    !/^(CREATE (FUNCTION|PROCEDURE)|GRANT EXECUTE|(COMMIT of )?INSERT INTO \S+migrations[^]*'(functions|released)\/)/.test(
-      step,
-    ) || createHash('sha256').update(step).digest().readUInt8() < 16,
+/** Each interruption costs two migrations, so of the steps that are all alike only about one in 16 gets one. */
+const alikeSteps: Readonly<Record<EngineName, RegExp>> = {
+  // These create, grant or record a routine that nothing calls yet.
+  mysql: /^(CREATE (FUNCTION|PROCEDURE)|GRANT EXECUTE|(COMMIT of )?INSERT INTO \S+migrations[^]*'(functions|released)\/)/,
+  // These are rolled back, which leaves the state of the commit before them. Every commit gets an interruption.
+  postgres: /^(CREATE OR REPLACE FUNCTION|INSERT INTO \S+migrations[^]*'functions\/)/,
 }
+
+const stepsToInterrupt = (engine: EngineName) => ({
+  test: (step: string) => !alikeSteps[engine].test(step) || createHash('sha256').update(step).digest().readUInt8() < 16,
+})
 
 /** Runs each release together with this one: during an upgrade and its rollback, and on a new installation. */
 export function testTwoReleases(engine: EngineName) {
@@ -83,7 +84,7 @@ export function testTwoReleases(engine: EngineName) {
             .toBeGreaterThan(count)
           expect(traffic.state.errors, statement).toEqual([])
         },
-        engine === 'mysql' ? changesOfTheSchema : undefined,
+        stepsToInterrupt(engine),
       )
       expect(interruptions).toBeGreaterThan(2 * (schemaVersion - released.schemaVersion))
 
