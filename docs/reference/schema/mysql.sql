@@ -857,17 +857,11 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- forget_audited_events_bedf5fc8(p_ids json)
 --   Source: functions/erasure/forget_audited_events.sql.
 --
--- forward_row_8b23bc90(p_revision varchar(64), p_source varchar(255), p_source_id longtext, p_event_type longtext,
---     p_event_version longtext, p_aggregate_type longtext, p_aggregate_id longtext, p_ordering_key longtext, p_destination
---     longtext, p_headers longtext, p_payload longtext, p_idempotency_key longtext, p_available_at longtext, p_created_at
---     longtext, p_reason text, p_source_row longtext) RETURNS text
---   Source: functions/adoption/forward_row.sql.
---
 -- forward_row_b4bb565b(p_revision varchar(64), p_source varchar(255), p_source_id longtext, p_event_type longtext,
 --     p_event_version longtext, p_aggregate_type longtext, p_aggregate_id longtext, p_ordering_key longtext, p_destination
 --     longtext, p_headers longtext, p_payload longtext, p_idempotency_key longtext, p_available_at longtext, p_created_at
 --     longtext, p_reason text, p_source_row longtext) RETURNS text
---   Source: released/forward_row_b4bb565b.sql. Only earlier releases call it.
+--   Source: functions/adoption/forward_row.sql.
 --
 -- hand_over_event(p_generation varchar(64), p_id char(36), p_type varchar(255), p_key varchar(255))
 --   Source: released/hand_over_event.sql. Only earlier releases call it.
@@ -929,7 +923,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- lock_history_40ccb089()
 --   Source: functions/operate/lock_history.sql.
 --
--- lock_moved_key_cad9bbc9(p_key longtext, p_may_wait tinyint(1)) RETURNS tinyint(1)
+-- lock_moved_key_cc3be683(p_key longtext) RETURNS tinyint(1)
 --   Source: functions/adoption/lock_moved_key.sql.
 --
 -- logs_full_rows() RETURNS tinyint(1)
@@ -1023,9 +1017,6 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: functions/relay/refuse.sql. Granted to outbox_cleanup, outbox_relay.
 --
 -- release_held_rows_4b0f087c(p_source varchar(255), p_max_rows int) RETURNS int
---   Source: released/release_held_rows_4b0f087c.sql. Only earlier releases call it.
---
--- release_held_rows_6561700c(p_source varchar(255), p_max_rows int) RETURNS int
 --   Source: functions/adoption/release_held_rows.sql.
 --
 -- renew_floors_3894626b(p_destinations json, p_is_exhaustive tinyint(1))
@@ -1097,19 +1088,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- send_corrected_row_70898a19(p_id bigint, p_correction longtext, p_actor varchar(255), p_reason longtext, p_request char(36))
 --     RETURNS text
---   Source: released/send_corrected_row_70898a19.sql. Only earlier releases call it. Granted to outbox_operator.
---
--- send_corrected_row_974e638b(p_id bigint, p_correction longtext, p_actor varchar(255), p_reason longtext, p_request char(36))
---     RETURNS text
 --   Source: functions/adoption/send_corrected_row.sql. Granted to outbox_operator.
 --
 -- send_row_6a7eaafe(p_origin varchar(20), p_event_id char(36), p_source varchar(255), p_source_id longtext, p_event_type
---     longtext, p_event_version longtext, p_aggregate_type longtext, p_aggregate_id longtext, p_ordering_key longtext,
---     p_destination longtext, p_headers longtext, p_payload longtext, p_idempotency_key longtext, p_available_at longtext,
---     p_created_at longtext, p_reason text, p_source_row longtext) RETURNS text
---   Source: released/send_row_6a7eaafe.sql. Only earlier releases call it.
---
--- send_row_fe50e2c9(p_origin varchar(20), p_event_id char(36), p_source varchar(255), p_source_id longtext, p_event_type
 --     longtext, p_event_version longtext, p_aggregate_type longtext, p_aggregate_id longtext, p_ordering_key longtext,
 --     p_destination longtext, p_headers longtext, p_payload longtext, p_idempotency_key longtext, p_available_at longtext,
 --     p_created_at longtext, p_reason text, p_source_row longtext) RETURNS text

@@ -5,14 +5,21 @@ import type { DryRun } from '../../operations/adopt/dry-run.js'
 import { suggestColumn } from '../../operations/adopt/mapping.js'
 import { describeConstraint } from '../../operations/adopt/mark.js'
 import { printable } from '../../operations/format/escape.js'
-import { eventFields, sourceOf, type Adoption } from '../../store/shared/adoption-port.js'
+import { eventFields, sourceOf, type Adoption, type MappedField, type SourceTable } from '../../store/shared/adoption-port.js'
 import { countOf, fieldLines } from './text.js'
 
 const indented = (lines: readonly string[]): readonly string[] => lines.map((line) => `  ${line}`)
 
 export function mappingLines({ table, fields }: Adoption): readonly string[] {
-  const lines = fieldLines(fields.map(({ field, sql, columns, isExpression }) => [field, isExpression ? sql : columns.join()]))
-  return [printable(`The events of ${sourceOf(table)} get:`), ...indented(lines)]
+  const lines = fieldLines(fields.map((mapped) => [mapped.field, describeSource(table, mapped)]))
+  return [printable(`Each row of ${sourceOf(table)} becomes an event with these fields:`), ...indented(lines)]
+}
+
+/** Only a UUID stays the event's id, and the type does not always tell whether a value is one. */
+function describeSource(table: SourceTable, { field, kind, sql, columns, isExpression }: MappedField): string {
+  const source = isExpression ? sql : columns.join()
+  if (field !== 'id' || (!isExpression && table.columns.find(({ name }) => name === source)?.type === 'uuid')) return source
+  return kind === 'integer' ? `a UUID derived from ${source}` : `${source}, or a UUID derived from it if it is not one`
 }
 
 /** Says what follows from the options that were given, and from those that were not. */

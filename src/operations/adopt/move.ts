@@ -8,6 +8,7 @@ import {
   fieldsThatMayFail,
   finishBatchStatements,
   listStatements,
+  lockPendingKeysStatements,
   lockRowsStatement,
   markStatement,
   pendingSql,
@@ -97,6 +98,7 @@ export async function movePendingRows(
     if (hasOrderingKey && failed.length === 0) await run(waitForPendingKeyStatement(move, batch))
     return withoutWaiting(context, run, batch.size, async () => {
       if (mark.length > 0) await run(lockRowsStatement(move, batch))
+      if (failed.length === 0) await runAll(run, lockPendingKeysStatements(move, batch))
       const rows = await run(sendStatement(isUndecided ? unfiltered : move, batch, failed))
       const unmarked = isUndecided ? 0 : isUnmarkable(batch) ? 1 : await markRows(run, move, batch)
       await runAll(run, finishBatchStatements(move, batch))

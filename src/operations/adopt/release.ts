@@ -1,6 +1,7 @@
 // Sends the rows that were held during a move, and ends the move.
 import { inTransaction, retrying, runAll, type AdoptionContext } from '../../store/adoption/context.js'
 import {
+  lockHeldKeysStatements,
   newestHeldStatement,
   noteProgressStatement,
   releaseStatement,
@@ -86,7 +87,10 @@ function releaseBatch(
     if (!isStillMoving(await lockAdoption(context, run, table), record)) return 'finished'
     const newest = integerOrNull(single(await run(newestHeldStatement(engine, schema, table))), 'newest')
     await runAll(run, [engine.limitIdleTime, ...firstLock])
-    const released = await withoutWaiting(context, run, maxRows, () => run(releaseStatement(engine, schema, table, maxRows)))
+    const released = await withoutWaiting(context, run, maxRows, async () => {
+      await runAll(run, lockHeldKeysStatements(engine, schema, table, maxRows))
+      return run(releaseStatement(engine, schema, table, maxRows))
+    })
     const rows = integer(single(released), 'released')
     if (rows > 0) await run(noteProgressStatement(engine, schema, table))
     if (writers === 'go on' || rows === maxRows) return { maxRows, rows, newest }

@@ -12,6 +12,7 @@ import {
   type TableName,
   type WHERE,
 } from '../shared/adoption-port.js'
+import { UNLIMITED } from './outcome-sql.js'
 import { isSource } from './records.js'
 
 export interface Move {
@@ -114,7 +115,7 @@ const fromBatch = (move: Move, batch: Batch): string => `FROM ${listed(move, bat
     JOIN ${tableSql(move.engine, move.adoption.table)} ON ${hasListedKey(move)}`
 
 const waitForKey = (engine: AdoptionEngine, schema: string, firstRow: string): string =>
-  `SELECT ${engine.call(schema, 'lock_moved_key', ['first_row.ordering_key', 'TRUE'])} AS locked
+  `SELECT ${engine.waitForKey(schema, 'first_row.ordering_key')} AS locked
 FROM (
     ${firstRow}
     LIMIT 1
@@ -138,6 +139,32 @@ export const waitForHeldKeyStatement = (engine: AdoptionEngine, schema: string, 
     FROM ${engine.ownTable(schema, 'held_rows')}
     WHERE ${isSource({ engine, schema }, table)}
     ORDER BY position`,
+  )
+
+const keyFields = ['id', 'ordering_key', 'idempotency_key'] as const
+
+export const lockPendingKeysStatements = (move: Move, batch: Batch): readonly string[] =>
+  move.engine.lockKeys(
+    move.adoption.schema,
+    `SELECT ${keyFields.map((field) => `${fieldSql(move.engine, move.adoption, field)} AS ${storedName(field)}`).join(', ')}
+    ${fromBatch(move, batch)}
+    WHERE ${isDue(move)}
+    ${UNLIMITED}`,
+  )
+
+export const lockHeldKeysStatements = (
+  engine: AdoptionEngine,
+  schema: string,
+  table: TableName,
+  maxRows: number,
+): readonly string[] =>
+  engine.lockKeys(
+    schema,
+    `SELECT CASE WHEN NOT is_sent THEN source_id END AS source_id, ordering_key, idempotency_key
+    FROM ${engine.ownTable(schema, 'held_rows')}
+    WHERE ${isSource({ engine, schema }, table)}
+    ORDER BY position
+    LIMIT ${maxRows}`,
   )
 
 /**
@@ -169,7 +196,6 @@ WHERE (${move.pending.condition})`
  */
 export function sendStatement(move: Move, batch: Batch, failed: readonly FailedValue[]): string {
   const { engine, adoption } = move
-  const unlimited = `LIMIT ${Number.MAX_SAFE_INTEGER}`
   return `SELECT CASE WHEN result IN ('sent', 'duplicate', 'new') THEN result ELSE 'refused' END AS outcome, COUNT(*) AS total
 FROM (
   SELECT CASE
@@ -186,9 +212,9 @@ FROM (
     ${fromBatch(move, batch)}
     WHERE ${isDue(move)}
     ORDER BY ${listedPosition(move)}
-    ${unlimited}
+    ${UNLIMITED}
   ) AS mapped
-  ${unlimited}
+  ${UNLIMITED}
 ) AS results
 GROUP BY 1`
 }

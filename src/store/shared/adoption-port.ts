@@ -171,6 +171,13 @@ export interface AdoptionEngine {
   readonly limitIdleTime: string
   /** Ends the waits for locks that a statement cannot refuse with NOWAIT, as far as the engine can. */
   readonly stopWaiting: readonly string[]
+  /**
+   * Locks what a query's `source_id`, `ordering_key` and `idempotency_key` name, or fails at once if a service holds any of it. It
+   * is empty where `send_row` does that.
+   */
+  readonly lockKeys: (schema: string, rows: string) => readonly string[]
+  /** Returns an expression that waits until no service holds an ordering key. */
+  readonly waitForKey: (schema: string, key: string) => string
   /** Precedes the end of the transaction, and restores what the session must not keep. */
   readonly closing: (ending: 'commit' | 'rollback') => readonly string[]
   /** Restores the session's settings after a failure, on an engine where a rollback does not. */
@@ -214,7 +221,7 @@ export interface AdoptionEngine {
   readonly findRowProblem: (schema: string) => string
   readonly call: (
     schema: string,
-    routine: 'release_held_rows' | 'lock_moved_key' | 'adopted_event_id' | 'adopted_headers',
+    routine: 'release_held_rows' | 'adopted_event_id' | 'adopted_headers',
     args: readonly string[],
   ) => string
   /** Converts a key to JSON text. */

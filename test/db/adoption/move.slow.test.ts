@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from 'vitest'
 import { planUndo, undoAdoption } from '../../../src/operations/adopt/adopt.js'
-import { like, startAdoptionRig, type Client } from '../../support/database/adoption-rig.js'
+import { startAdoptionRig, type Client } from '../../support/database/adoption-rig.js'
 
 const rig = await startAdoptionRig()
 const { admin, on } = rig
@@ -177,9 +177,17 @@ it.each([
   })
   // InnoDB locks the neighbour of a deleted key that is inserted again, so no two tests share one.
   const map = ['ordering_key=k', ...(subject === 'idempotency key' ? [`idempotency_key=CONCAT('${subject} ', k)`] : [])]
-  const adopted = rig.adopt({ map, pending: 'NOT sent', mark: 'sent = true', orderBy: 'k' }, { before: hold })
+  // A batch of both rows that begins to send would wait, until the service deadlocks with it or the lock times out.
+  let sendsBothRows = false
+  const before = (sql: string): unknown => {
+    sendsBothRows ||= /AS outcome[^]*position > 0 AND position <= 2|release_held_rows\w*\(.*, 100\)/.test(sql)
+    return hold(sql)
+  }
+  const adopted = rig.adopt({ map, pending: 'NOT sent', mark: 'sent = true', orderBy: 'k' }, { before })
 
   await expect.poll(() => rig.sourceIds(), { timeout: 15_000 }).toEqual([uuid(1)])
+  // PostgreSQL gives way within that statement.
+  expect(rig.isMysql && sendsBothRows).toBe(false)
   await service.query(event('ordering_key', 'a'))
   await service.query('ROLLBACK')
   await adopted

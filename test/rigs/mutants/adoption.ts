@@ -55,7 +55,7 @@ export const mutantsOfAdoption: readonly Mutant[] = [
     find: "IF p_origin IN ('pending', 'held') AND",
     replace: 'IF false AND',
     killers: inMove('gives way to a service'),
-    mysql: { file: mysqlFunction('send_row'), find: "IF p_origin IN ('pending', 'held') AND", replace: 'IF FALSE AND' },
+    mysql: { file: 'src/store/mysql/adoption/engine.ts', find: '\n  lockKeys,', replace: '\n  lockKeys: () => [],' },
   },
   {
     name: 'adopt-unwatched',

@@ -5,6 +5,7 @@ import { openSession, resetSession } from '../script.js'
 import { quotedSchema, routine } from '../sql-name.js'
 import { asColumn, columnDefinition, decodeKey, encodeKey } from './columns.js'
 import { readRules } from './constraints.js'
+import { lockKeys } from './key-locks.js'
 import { readKind, readTable, readTriggers } from './table.js'
 import { createTriggers, dropTrigger, triggerNames } from './triggers.js'
 import { asText, quotedTable, quoteName, quoteText } from './values.js'
@@ -39,6 +40,8 @@ export const mysqlAdoption: AdoptionEngine = {
   ],
   limitIdleTime: 'SET SESSION wait_timeout = 1',
   stopWaiting: [],
+  lockKeys,
+  waitForKey: (schema, key) => `${routine(schema, 'lock_moved_key')}(${key})`,
   closing: (ending) => [ending.toUpperCase(), resetSettings],
   resetSettings,
   hasTransactionalDdl: false,

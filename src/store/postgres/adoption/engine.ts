@@ -43,6 +43,8 @@ export const postgresAdoption: AdoptionEngine = {
   limitIdleTime: "SET LOCAL idle_in_transaction_session_timeout = '700ms'",
   // Writers lock a table briefly to extend it, so an even shorter limit would fail many batches.
   stopWaiting: ["SET LOCAL lock_timeout = '10ms'"],
+  lockKeys: () => [],
+  waitForKey: (schema, key) => `${ownTable(schema, 'lock_moved_key')}(${key}, TRUE)`,
   closing: () => [],
   hasTransactionalDdl: true,
 

@@ -34,7 +34,7 @@ BEGIN
     -- The row is gone if it was erased meanwhile.
     IF ROW_COUNT() = 1 AND NOT v_is_sent THEN
       SET v_outcome = send_row(
-        'held', NULL, p_source, v_source_id, v_event_type, v_event_version, v_aggregate_type, v_aggregate_id, v_ordering_key,
+        'new', NULL, p_source, v_source_id, v_event_type, v_event_version, v_aggregate_type, v_aggregate_id, v_ordering_key,
         v_destination, v_headers, v_payload, v_idempotency_key, v_available_at, v_created_at, v_reason, v_source_row
       );
     END IF;

@@ -1,8 +1,7 @@
 -- Writes the event for a row of an adopted table, or stores the row as refused. Returns 'sent', 'duplicate' or the reason.
 --
--- p_origin is 'new' for a row that was just inserted, 'held' for one that waited for a move, 'pending' for one that is being
--- moved and may have been sent before, and 'refused' for one that is stored already.
--- A p_reason refuses the row without a check.
+-- p_origin is 'new' for a row that was just inserted, 'pending' for one that is being moved and may have been sent before, and
+-- 'refused' for one that is stored already. A p_reason refuses the row without a check.
 CREATE FUNCTION outbox.send_row(
   p_origin VARCHAR(20),
   p_event_id CHAR(36),
@@ -30,31 +29,7 @@ BEGIN
     p_source_id, p_event_type, p_event_version, p_aggregate_type, p_aggregate_id, p_ordering_key, p_destination, p_headers,
     p_payload, p_idempotency_key, p_available_at, p_created_at
   ));
-  DECLARE v_has_same_key, v_has_same_content, v_ignored BOOLEAN;
-
-  -- The move gives way to a service that has written the same key or id, for which the INSERT below would wait.
-  IF p_origin IN ('pending', 'held') AND v_reason IS NULL THEN
-    IF p_ordering_key IS NOT NULL THEN
-      SET v_ignored = lock_moved_key(p_ordering_key, FALSE);
-    END IF;
-
-    IF p_idempotency_key IS NOT NULL THEN
-      SELECT COUNT(*) > 0
-      INTO v_ignored
-      FROM writer_locks FORCE INDEX (PRIMARY)
-      WHERE bucket = CRC32(p_idempotency_key) % 1024
-        AND kind = 'idempotency'
-        AND lock_key = CAST(p_idempotency_key AS CHAR(255)) COLLATE utf8mb4_0900_bin
-        AND is_lock = TRUE
-      FOR SHARE NOWAIT;
-    END IF;
-
-    SELECT COUNT(*) > 0
-    INTO v_ignored
-    FROM events FORCE INDEX (PRIMARY)
-    WHERE id = v_id
-    FOR SHARE NOWAIT;
-  END IF;
+  DECLARE v_has_same_key, v_has_same_content BOOLEAN;
 
   WHILE v_reason IS NULL DO
     BEGIN
@@ -102,10 +77,7 @@ BEGIN
       FOR SHARE;
     END IF;
 
-    IF p_origin IN ('new', 'held')
-      AND NOT v_has_same_key
-      AND NOT REPLACE(v_id, '-', '') <=> REPLACE(LOWER(p_source_id), '-', '')
-    THEN
+    IF p_origin = 'new' AND NOT v_has_same_key AND NOT REPLACE(v_id, '-', '') <=> REPLACE(LOWER(p_source_id), '-', '') THEN
       -- The table has reused an id that is no UUID, so this is another event with the same content.
       SET v_id = adopted_event_id(p_source, NULL, NULL, NULL);
     ELSEIF v_has_same_content THEN

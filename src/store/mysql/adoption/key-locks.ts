@@ -1,0 +1,31 @@
+// Takes the locks that a batch's INSERTs would wait for. A batch that holds a key must not wait for another, because InnoDB ends a
+// deadlock by rolling back the smaller transaction. MySQL ignores NOWAIT in a stored function, so `send_row` cannot do this.
+import type { AdoptionEngine } from '../../shared/adoption-port.js'
+import { quotedSchema } from '../sql-name.js'
+
+const asKey = (sql: string): string => `CAST(LEFT(${sql}, 255) AS CHAR(255)) COLLATE utf8mb4_0900_bin`
+
+/** A key that is not in use gets its lock row and its guard row at once, as it does in functions/write/enqueue.sql. */
+export const lockKeys: AdoptionEngine['lockKeys'] = (schema, rows) => [
+  `INSERT INTO ${quotedSchema(schema)}.writer_locks (bucket, kind, lock_key, is_lock)
+SELECT CRC32(wanted.lock_key) % 1024, wanted.kind, wanted.lock_key, halves.is_lock
+FROM (
+  SELECT DISTINCT kinds.kind, ${asKey("IF(kinds.kind = 'ordering', ordering_key, idempotency_key)")} AS lock_key
+  FROM (${rows}) AS batch
+  CROSS JOIN (SELECT 'ordering' AS kind UNION ALL SELECT 'idempotency') AS kinds
+  WHERE OCTET_LENGTH(IF(kinds.kind = 'ordering', ordering_key, idempotency_key)) BETWEEN 1 AND 255
+) AS wanted
+LEFT JOIN ${quotedSchema(schema)}.writer_locks AS taken FORCE INDEX (PRIMARY)
+  ON taken.bucket = CRC32(wanted.lock_key) % 1024
+  AND taken.kind = ${asKey('wanted.kind')}
+  AND taken.lock_key = wanted.lock_key
+  AND taken.is_lock = TRUE
+STRAIGHT_JOIN (SELECT TRUE AS is_lock UNION ALL SELECT FALSE) AS halves
+WHERE halves.is_lock OR taken.bucket IS NULL
+FOR UPDATE OF taken NOWAIT
+ON DUPLICATE KEY UPDATE bucket = writer_locks.bucket`,
+  `SELECT COUNT(*) AS locked
+FROM (${rows}) AS batch
+STRAIGHT_JOIN ${quotedSchema(schema)}.events AS twin FORCE INDEX (PRIMARY) ON twin.id = ${asKey('LOWER(batch.source_id)')}
+FOR SHARE OF twin NOWAIT`,
+]
