@@ -19,7 +19,7 @@ import { messageOf, runSteps, type Result } from './steps.js'
 import { terraformDriftSteps, terraformSteps } from './terraform-run.js'
 import { upgradeFrom } from './upgrade-run.js'
 
-/** Four minutes on a quiet machine; beyond this, something hangs. */
+/** Seven minutes on a quiet machine; beyond this, something hangs. */
 const LIMIT_SECONDS = 900
 
 const { values: flags } = parseArgs({
