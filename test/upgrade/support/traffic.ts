@@ -8,7 +8,7 @@ import type { ClientLibrary } from './released.js'
 
 const KEYS = 4
 /** Keeps the traffic from starving the migration on a small machine. */
-const THINK_MS = 40
+const THINK_MS = 160
 
 /** Services that write and consumers that handle events, as the user `shop`, until they are stopped. */
 export async function startTraffic(engine: EngineName, stack: LocalStackDescription, first: ClientLibrary) {

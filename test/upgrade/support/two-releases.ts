@@ -225,7 +225,7 @@ async function startSite(engine: EngineName, released: Release, start: typeof st
       installation: 'local',
       destinations,
       modulePath,
-      settings: { passSeconds: 20 },
+      settings: { passSeconds: 5 },
     })
     onTestFinished(() => relay.stop())
     const passes = repeat(relay)
