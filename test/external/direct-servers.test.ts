@@ -104,7 +104,7 @@ describeDirectStore('mysql2', urlOf(mysql), async (script) => {
 })
 
 test('a MySQL user who may not create the schema is told what to grant', async () => {
-  await expect(migrate(openForTest(urlOf(mysql)), within('denied'))).rejects.toThrow("'denied'; migrate as an administrator")
+  await expect(migrate(openForTest(urlOf(mysql)), within('denied'))).rejects.toThrow('GRANT ALL ON `denied`.* TO')
 })
 
 test('a connection never falls back to plain text', async () => {

@@ -238,6 +238,7 @@ export function feedPublisherContract(rig: DebeziumRig): void {
     const proxy = await startTcpProxy(Number(new URL(rig.url).port))
     const database = openDatabase({ kind: 'direct', url: proxy.url(rig.url) })
     onTestFinished(() => database.close().then(() => proxy.stop()))
+    await rig.deploy({ cdc })
     await rig.takeFeed()
     const options = { source: 'shop', requestTimeoutMs: 20_000, store: createDebeziumStore(database, 'outbox') }
     return {
