@@ -39,7 +39,7 @@ export async function terraformSteps(site: Site, signal: AbortSignal): Promise<r
     {
       name: 'a failed migration fails the apply with its reason, and the next apply too, and neither changes the relay',
       async check() {
-        const reason = 'must not deliver from it'
+        const reason = 'whose functions would be locked out'
         const before = await configurationOf(lambda, 'relay')
         await site.outbox('migrate', '--schema', 'taken', '--installation', 'somebody-else')
         await terraform.applyFails({ ...second, schema: 'taken' }, reason)

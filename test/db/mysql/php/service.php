@@ -35,7 +35,7 @@ namespace {
         $charset = $to['driver'] === 'mysql' ? ';charset=utf8mb4' : '';
         $dsn = "{$to['driver']}:host={$to['host']};port={$to['port']};dbname={$to['database']}$charset";
         $db = new PDO($dsn, $to['username'], $to['password']);
-        if ($consumes) require __DIR__ . '/../../../examples/php/place-order.php';
+        if ($consumes) require __DIR__ . '/../../../../examples/php/place-order.php';
         transaction($db, function () use ($db, $customer, $end, $consumes): void {
             if ($consumes) countOrder($db, $customer);
             else placeOrder($db, random_int(1, 1_000_000_000), $customer, '19.90');
