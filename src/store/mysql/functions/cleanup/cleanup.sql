@@ -1,7 +1,7 @@
 -- Deletes up to p_max_rows events that are past retention, with their receipts. Returns {"deleted", "next_at"}.
 --
--- It reads a limited number of receipts from the time p_from on, so that no call reads past all the events that a replay or another
--- destination keeps. Begin with a NULL p_from, and pass next_at to the next call until that is null.
+-- It reads a limited number of receipts from the time p_from on, so that no call reads past all the events that a replay or
+-- another destination keeps. Begin with a NULL p_from, and pass next_at to the next call until that is null.
 --
 -- STRAIGHT_JOIN and FORCE INDEX make each join one lookup for each event. Only rows that exist are deleted, by their whole
 -- primary key: a scan, a range or a miss would lock gaps in which services insert. With Debezium, they insert receipts too.
