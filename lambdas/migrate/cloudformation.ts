@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import type { Context } from 'aws-lambda'
 import { migrateSettings } from '../../src/config/settings.js'
-import { storedSettingsVariables } from '../../src/config/stored-settings.js'
+import { PASSWORDS_REVISION, storedSettingsVariables } from '../../src/config/stored-settings.js'
 import type { Environment } from '../stored-settings.js'
 
 /** Describes the fields that are read from a custom resource request. Every property value arrives as a string. */
@@ -23,6 +23,15 @@ interface Properties {
   readonly [name: string]: unknown
 }
 
+interface ResourceHooks<Result> {
+  /** Tells whether a migration with the settings in a request records something else than the function's own. */
+  readonly recordsOtherSettings: (settings: Environment) => Promise<boolean>
+  /** Handles a delete that needs no migration. */
+  readonly remove?: (event: DeploymentRequest, context: Context) => Promise<void>
+  /** Returns the attributes of the resource, which the stack's outputs may show. */
+  readonly attributesOf?: (result: Result | undefined) => Readonly<Record<string, string>>
+}
+
 /** CloudFormation limits a response to 4,096 bytes. The rest is for the ids and the log's location. */
 const MAX_REASON_BYTES = 2_400
 /** The pauses between the attempts to send a response. Without one, CloudFormation waits until the resource times out. */
@@ -39,16 +48,11 @@ const SEND_TIMEOUT_MS = 5_000
  * - If a later resource failed, it is a delete of the new id, after the function has got its previous settings back.
  *
  * Both restore the installation, its users and its routes if they can. They always report success, so that a deployment can roll
- * back while the database is unreachable. A delete with the function's own settings runs nothing, so deleting the stack does not
- * touch the database.
- *
- * @param recordsOtherSettings tells whether a migration with the settings in a request records something else than the function's own.
- * @param attributesOf returns the attributes of the resource, which the stack's outputs may show.
+ * back while the database is unreachable. A delete with the function's own settings runs no migration.
  */
 export function answeringCloudFormation<Result>(
   run: (event: unknown, context: Context) => Promise<Result>,
-  recordsOtherSettings: (settings: Environment) => Promise<boolean>,
-  attributesOf?: (result: Result | undefined) => Readonly<Record<string, string>>,
+  { recordsOtherSettings, remove, attributesOf }: ResourceHooks<Result>,
 ): (event: unknown, context: Context) => Promise<Result | undefined> {
   return async (event, context) => {
     if (!isDeploymentRequest(event)) return run(event, context)
@@ -59,7 +63,9 @@ export function answeringCloudFormation<Result>(
       const settings = event.ResourceProperties?.Settings
       try {
         // The cleanup after a successful update looks the same. There the migration finds nothing to change.
-        return settings !== undefined && (await recordsOtherSettings(settings)) ? await run(event, context) : undefined
+        if (settings !== undefined && (await recordsOtherSettings(settings))) return await run(event, context)
+        await remove?.(event, context)
+        return undefined
       } finally {
         // An error still fails the invocation, which leaves it in the log and in the queue of failed invocations.
         await succeed(before ?? physicalId)
@@ -97,6 +103,11 @@ export function isRollback({ RequestType, PhysicalResourceId, ResourceProperties
 /** Tells whether an event is either form of a rollback. The cleanup after an update counts too, because it looks the same. */
 export function restoresSettings(event: unknown): boolean {
   return isDeploymentRequest(event) && (event.RequestType === 'Delete' || isRollback(event))
+}
+
+/** Identifies a resource by the values that it was created with. Its delete has the same, unless it was updated meanwhile. */
+export function creationOf({ StackId, LogicalResourceId, ResourceProperties }: DeploymentRequest): string {
+  return idOf({ ...ResourceProperties, StackId, LogicalResourceId })
 }
 
 function shortened(reason: string): string {
@@ -139,6 +150,7 @@ const recordedVariables: readonly string[] = [
   migrateSettings.routes.env,
   migrateSettings.source.env,
   migrateSettings.backlogAgeSeconds.env,
+  PASSWORDS_REVISION,
 ]
 
 /**

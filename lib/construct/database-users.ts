@@ -1,13 +1,17 @@
 import { createHash } from 'node:crypto'
-import { type Duration, Stack } from 'aws-cdk-lib'
+import { type Duration, Lazy, Stack } from 'aws-cdk-lib'
 import { type PolicyStatement, ServicePrincipal } from 'aws-cdk-lib/aws-iam'
 import type { IKey } from 'aws-cdk-lib/aws-kms'
 import type { Function as LambdaFunction } from 'aws-cdk-lib/aws-lambda'
 import { CfnRotationSchedule, type CfnSecret, type ISecret, Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Construct, type IDependable } from 'constructs'
+import { PASSWORDS_REVISION } from '../../src/config/stored-settings.js'
 import { userName, type UserRole } from '../../src/core/model/database-user.js'
 import { acknowledge } from '../shared/nag.js'
+import type { Variable } from './environment.js'
 import { secretPermissions } from './permissions.js'
+
+const REVISION_CHARACTERS = 8
 
 export interface DatabaseUsersProps {
   readonly installation: string
@@ -50,13 +54,18 @@ export class DatabaseUsers extends Construct {
     return Object.fromEntries(this.#secrets)
   }
 
-  /** A digest of how the passwords are generated. If an aspect changes that, CloudFormation generates new ones. */
-  get fingerprint(): string {
+  /** Makes the migration run when an aspect changes how the passwords are generated, and again when that is rolled back. */
+  get revision(): Variable {
+    const value = Lazy.string({ produce: () => this.#digestGenerators() })
+    return { name: PASSWORDS_REVISION, value, estimate: 'x'.repeat(REVISION_CHARACTERS), isCollection: false }
+  }
+
+  #digestGenerators(): string {
     const generators = [...this.#secrets.values()].map(({ node }) => (node.defaultChild as CfnSecret).generateSecretString)
     return createHash('sha256')
       .update(JSON.stringify(Stack.of(this).resolve(generators)))
       .digest('hex')
-      .slice(0, 16)
+      .slice(0, REVISION_CHARACTERS)
   }
 
   /** The ARN of each secret, by role. */

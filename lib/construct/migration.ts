@@ -1,13 +1,11 @@
 import { CustomResource, Duration, FileSystem, Lazy } from 'aws-cdk-lib'
 import type { Construct, IConstruct, IDependable } from 'constructs'
 import { refuse, inSchema } from '../../src/config/problem.js'
-import type { DatabaseUsers } from './database-users.js'
 import type { OutboxRelayBaseProps } from './outbox-relay-props.js'
 import { handlerFolder, type RelayFunction } from './relay-function.js'
 
 export interface MigrationProps {
   readonly function: RelayFunction
-  readonly users: DatabaseUsers
   /** The resources that the migration depends on. */
   readonly after: readonly IDependable[]
   /** The resources that must not change until the migration has succeeded. */
@@ -33,7 +31,6 @@ export function migrateAtDeploy(scope: Construct, id: string, props: MigrationPr
       Release: FileSystem.fingerprint(handlerFolder('migrate')),
       // This is read at synthesis, because destinations may be added until then.
       Settings: Lazy.any({ produce: () => props.function.settings.fingerprint }),
-      Passwords: Lazy.string({ produce: () => props.users.fingerprint }),
     },
   })
   // The function's permissions and its handling of failed invocations must exist first.

@@ -167,7 +167,7 @@ export class OutboxFunctions {
     unsubscribed?: readonly string[],
   ): readonly Variable[] {
     const { routes, source, takeOverFrom } = this.props
-    return handlerEnvironment(migrateSettings, {
+    const variables = handlerEnvironment(migrateSettings, {
       ...this.placeOf('master'),
       ...(destinations && { destinations }),
       routes,
@@ -181,6 +181,7 @@ export class OutboxFunctions {
       // RDS Proxy does not support users that take turns in one secret.
       rotationStrategy: this.props.proxy === undefined ? 'alternating-users' : 'single-user',
     })
+    return [...variables, this.users.revision]
   }
 
   /** Creates the only function that logs in as the master user. */

@@ -131,7 +131,6 @@ export class OutboxRelay extends MeasuredOutbox {
     } else {
       const migration = migrateAtDeploy(this, 'Migration', {
         function: migrate,
-        users,
         after: [...instancesOf(props), ...(network === undefined ? [] : [network.ready])],
         before: schedules,
       })

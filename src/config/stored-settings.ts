@@ -11,6 +11,9 @@ export const storedSettingsVariables = {
   revision: 'OUTBOX_SETTINGS_REVISION',
 } as const
 
+/** This variable of the migrate function changes whenever CloudFormation generates new passwords in the users' secrets. */
+export const PASSWORDS_REVISION = 'OUTBOX_PASSWORDS_REVISION'
+
 export interface StoredSettings {
   readonly revision: string
   readonly variables: Readonly<Record<string, string>>

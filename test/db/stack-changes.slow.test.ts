@@ -85,6 +85,10 @@ const changes: Readonly<Record<string, Change>> = {
   },
   'a destination is renamed': { to: { destination: 'shop' } },
   'a bus is replaced': replacedBus,
+  'the construct is moved, and its bus is replaced': {
+    ...replacedBus,
+    to: { ...replacedBus.to, id: 'Events', installation: FIRST },
+  },
   'a bus is replaced together with its rule': {
     from: { target: { busName: 'first', rule: 'in the app' } },
     to: { target: { busName: 'second', rule: 'in the app' } },
@@ -201,14 +205,16 @@ test("a copy of another environment's database sends none of its events if the r
   expect(await account.receive()).toMatchObject([{ source: `${team.installation}_b`, data: { position: 0 } }])
 })
 
-test('a password that CloudFormation generates again for an aspect reaches the database', async () => {
+test('a password that CloudFormation generates again for an aspect reaches the database, also in a rollback', async () => {
   const team = await account.newTeam()
   const stack = team.newStack()
   await deploying({})(team, stack)
-  await deploying({ relaySecret: 'regenerated' })(team, stack)
   const backlog = backlogOf(team)
-  await backlog.write()
-  await backlog.expectDelivered()
+  for (const ending of ['rollback', 'success'] as const) {
+    await stack.deploy(team.templateOf({ relaySecret: 'regenerated' }), ending)
+    await backlog.write()
+    await backlog.expectDelivered()
+  }
 })
 
 test('a failed login names the user, and a command that restores it', async () => {

@@ -24,6 +24,8 @@ export interface Routing {
   readonly unsubscribed?: readonly string[] | undefined
   /** Says that the relay has these destinations already, as in a rollback. Otherwise it may still use the previous ones. */
   readonly isInEffect?: boolean | undefined
+  /** Identifies the first migration of a new construct, so that the construct's rollback can end the pauses that it begins. */
+  readonly creation?: string | undefined
   /** Lets writers hand events to Debezium themselves. The events of an omitted destination all go through the relay. */
   readonly debezium?: readonly DebeziumSettings[] | undefined
 }

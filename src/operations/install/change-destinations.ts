@@ -8,7 +8,7 @@ import { readRecordedRouting } from '../../store/queries/recorded-routing.js'
 import { addDestinationRow, configure, type StrandedEvents } from '../../store/queue/configure.js'
 import { type BacklogContext, moveBacklog, waitForOpenTransactions } from '../../store/queue/move-backlog.js'
 import { readOperatorPauses, setPaused } from '../../store/queue/pause.js'
-import { mayLift, MOVING, planPause } from './destination-pauses.js'
+import { mayLift, MOVING, planPause, requestOfPause } from './destination-pauses.js'
 import { type DestinationChange, findRenames, findUnfinishedRenames, named, type Rename } from './destination-renames.js'
 
 export interface DestinationsReport {
@@ -41,7 +41,9 @@ export async function changeDestinations(context: BacklogContext, routing: Routi
     if (reason === null || reason === current) continue
     if (!named(change.recorded, name)) await addDestinationRow(database, schema, name, context)
     if (current !== undefined) await lift(context, name)
-    await pause(context, name, reason)
+    // A renamed destination may only have taken an earlier deployment's pause along.
+    const creation = pauses.some((one) => one.reason === reason) ? undefined : routing.creation
+    await pause(context, name, reason, creation && requestOfPause(creation, name))
   }
   // A former name stays paused, or a relay that is still deployed could deliver a late event ahead of the moved ones.
   for (const { from } of moves) await pause(context, from.name, MOVING)
@@ -106,8 +108,13 @@ function withFormerNames({ destinations, routes }: Routing, { wanted }: Destinat
 }
 
 /** Leaves a destination that is paused already as it is. */
-async function pause(context: BacklogContext, destination: string, reason: string): Promise<void> {
-  const change = { action: 'pause', destination, actor: deploymentActor, reason, request: randomUUID() } as const
+async function pause(
+  context: BacklogContext,
+  destination: string,
+  reason: string,
+  request: string = randomUUID(),
+): Promise<void> {
+  const change = { action: 'pause', destination, actor: deploymentActor, reason, request } as const
   await setPaused(context.database, context.schema, change, context)
 }
 

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import type { OperatorPause } from '../../store/queue/pause.js'
 import { type DestinationChange, findReplacedTarget, type Rename, type WantedDestination } from './destination-renames.js'
 
@@ -43,6 +44,17 @@ export function planPause(
 /** Tells whether a migration may end a pause. It never ends that of an operator. */
 export function mayLift(reason: string): boolean {
   return reason === MOVING || reason.startsWith(UNSUBSCRIBED)
+}
+
+/** Returns the target that a bus or topic without subscribers has replaced, or null for a pause with another reason. */
+export function replacedTargetOf(reason: string): string | null {
+  return reason.startsWith(UNSUBSCRIBED) ? reason.slice(UNSUBSCRIBED.length) : null
+}
+
+/** Returns the request id under which a construct's first migration begins a pause, and by which it recognizes that pause. */
+export function requestOfPause(creation: string, destination: string): string {
+  const digest = createHash('sha256').update(`${creation} ${destination}`).digest('hex')
+  return digest.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, '$1-$2-$3-$4-$5')
 }
 
 function inheritedReason({ destination, actor, reason }: OperatorPause): string {

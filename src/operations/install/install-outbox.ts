@@ -50,7 +50,9 @@ export async function installOutbox(context: MigrationContext, request: InstallR
   else await configureDebezium(context, routing.debezium ?? [], report.installation)
   if (routing !== undefined) await recordAlarmAge(database, schema, request.backlogAgeSeconds ?? null, context)
   const { stranded, paused } = routing === undefined ? { stranded: [], paused: [] } : await changeDestinations(context, routing)
-  if (routing !== undefined) await recordSettingDigests(database, schema, request.settingDigests ?? {}, context)
+  // Every later migration replaces the digests, and so shows that a creation was not the last.
+  const digests = { ...request.settingDigests, ...(routing?.creation !== undefined && { creation: routing.creation }) }
+  if (routing !== undefined) await recordSettingDigests(database, schema, digests, context)
   return {
     ...report,
     stranded,

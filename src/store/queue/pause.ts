@@ -24,6 +24,19 @@ export async function setPaused(
   return boolean(single(rows), 'changed')
 }
 
+/** Tells whether the audit log has the entry of a request. */
+export async function wasRequested(
+  executor: SqlExecutor,
+  schema: string,
+  request: string,
+  options?: SqlCallOptions,
+): Promise<boolean> {
+  const { quoted, dialect } = await engineOf(executor, options)
+  const sql = `SELECT a.id FROM ${quoted(schema)}.audit a WHERE ${dialect.isListed('a.request', ':requests')}`
+  const parameters = { requests: JSON.stringify([request]) }
+  return (await executor.execute({ sql, parameters, repeatable: true }, options)).rows.length > 0
+}
+
 /** Lists the destinations that operators or deployments have paused, by name. */
 export async function readOperatorPauses(
   executor: SqlExecutor,

@@ -5,6 +5,8 @@ import type { Route, Routing } from '../../../src/core/model/route.js'
 import type { SqlExecutor } from '../../../src/core/ports/index.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { changeDestinations } from '../../../src/operations/install/change-destinations.js'
+import { endPausesOfCreation } from '../../../src/operations/install/creation-pauses.js'
+import { recordSettingDigests } from '../../../src/store/queue/configure.js'
 import { readOperatorPauses, setPaused } from '../../../src/store/queue/pause.js'
 import { delivered, failed, ids, retryAfter, startQueueRig } from '../../support/database/queue-rig.js'
 
@@ -245,6 +247,48 @@ describe('a new bus without subscribers', () => {
     if (when === 'after') for (const action of ['resume', 'pause'] as const) await operate(action, 'a')
     await deploy('a bus1 X', { isRollback: true })
     expect(await readOperatorPauses(executor, 'outbox')).toMatchObject([{ destination: 'a', actor: 'ann' }])
+  })
+})
+
+describe('the deletion of a construct', () => {
+  const contextWith = (sleep = (ms: number) => systemClock.sleep(ms)) => ({
+    database: executor,
+    schema: 'outbox',
+    clock: { ...systemClock, sleep },
+    deadline: deadlineAfter(systemClock, 60_000),
+  })
+  async function create(description: string, creation: string) {
+    await changeDestinations(contextWith(), { ...routingOf(description), creation })
+    await recordSettingDigests(executor, 'outbox', { creation })
+  }
+  const replacePause = async () => {
+    for (const action of ['resume', 'pause'] as const) await operate(action, 'a')
+  }
+  const nothing = () => Promise.resolve()
+
+  test.each([
+    { pause: 'that it has begun', before: 'a bus1 X', own: 'a bus2 X', paused: [] },
+    { pause: 'that it has found', before: 'a bus2 X', own: 'a bus2 X', paused: ['a'] },
+    { pause: 'that it has taken along in a rename', before: 'c bus2 X', own: 'a bus2 X', paused: ['a'] },
+    { pause: 'of an operator', before: 'a bus1 X', own: 'a bus2 X', meanwhile: replacePause, paused: ['a'] },
+    {
+      pause: 'that a later construct needs',
+      before: 'a bus1 X',
+      own: 'a bus2 X',
+      meanwhile: () => create('a bus2 X', 'later'),
+      paused: ['a'],
+    },
+  ])('leaves $paused paused after a pause $pause', async ({ before, own, meanwhile = nothing, paused }) => {
+    const creation = randomUUID()
+    await deploy(`${before[0]} bus1 X`)
+    await deploy(before)
+    await create(own, creation)
+    const whileRelayMayRun = async () => {
+      expect(await pausedNames()).toEqual(['a'])
+      await meanwhile()
+    }
+    await endPausesOfCreation(contextWith(whileRelayMayRun), routingOf(own), creation)
+    expect(await pausedNames()).toEqual(paused)
   })
 })
 

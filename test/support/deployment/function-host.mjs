@@ -2,6 +2,11 @@
 // Each function gets its own instance of the bundle's entry module, which is where a handler keeps its settings and connections.
 import { pathToFileURL } from 'node:url'
 
+// A deleted construct waits this long for its relay to lose its permissions. Here no invocation outlasts its function.
+const DELETED_RELAY_MS = 25_000
+const { setTimeout } = globalThis
+globalThis.setTimeout = (wake, ms, ...more) => setTimeout(wake, ms === DELETED_RELAY_MS ? 0 : ms, ...more)
+
 export async function handler({ instance, modulePath, environment, event }, context) {
   for (const name of Object.keys(process.env)) Reflect.deleteProperty(process.env, name)
   Object.assign(process.env, environment)

@@ -8,7 +8,7 @@ import {
   relaySettings,
   type Settings,
 } from '../../../src/config/settings.js'
-import { joinSettings, storedSettingsVariables } from '../../../src/config/stored-settings.js'
+import { joinSettings, PASSWORDS_REVISION, storedSettingsVariables } from '../../../src/config/stored-settings.js'
 
 export const functionKeys = ['relay', 'helper', 'monitor', 'cleanup', 'migrate'] as const
 export type FunctionKey = (typeof functionKeys)[number]
@@ -88,7 +88,8 @@ export function readEnvironment(
   const known = Object.entries({ ...directSettings, ...settingsOf[key] }).filter(
     ([, setting]) => setting.default !== undefined || setting.env in all,
   )
-  const others = Object.entries(all).filter(([name]) => !known.some(([, { env }]) => env === name))
+  // Only CloudFormation generates passwords.
+  const others = Object.entries(all).filter(([name]) => name !== PASSWORDS_REVISION && !known.some(([, { env }]) => env === name))
   const settings = parseSettings(Object.fromEntries(known), all)
   // Terraform sorts the names of an object.
   const names = key === 'monitor' ? { deployedDestinations: sorted(settings.deployedDestinations as string[]) } : {}

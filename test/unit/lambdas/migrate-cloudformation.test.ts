@@ -28,18 +28,20 @@ afterAll(() => cloudFormation.stop())
 const request = (RequestType: string, more: Readonly<Record<string, unknown>> = {}) =>
   deploymentRequest(cloudFormation.url, { RequestType, ResourceProperties: properties, ...more })
 
-const differs = (requested: Environment) => recordsOtherSettings(requested, settings, () => Promise.resolve(settings))
+const hooks = {
+  recordsOtherSettings: (requested: Environment) => recordsOtherSettings(requested, settings, () => Promise.resolve(settings)),
+}
 
 const handler = answeringCloudFormation((event) => {
   calls.push(event)
   return Promise.resolve('migrated')
-}, differs)
+}, hooks)
 
 const refusing = (message: string) =>
   answeringCloudFormation((event) => {
     calls.push(event)
     return Promise.reject(new SchemaError(message))
-  }, differs)
+  }, hooks)
 
 const answers = () => cloudFormation.received.map(({ answer }) => answer)
 
@@ -150,7 +152,10 @@ it('an invocation from outside CloudFormation runs the migration directly', asyn
 
 it('the attributes of the resource are sent with the response, within its 4,096 bytes', async () => {
   const run = () => Promise.resolve('\u20ac'.repeat(10_000))
-  await answeringCloudFormation(run, differs, (result) => ({ PausedDestinations: result! }))(request('Create'), context)
+  await answeringCloudFormation(run, { ...hooks, attributesOf: (result) => ({ PausedDestinations: result! }) })(
+    request('Create'),
+    context,
+  )
   expect(answers()).toMatchObject([{ Data: { PausedDestinations: expect.stringMatching(/^\u20ac+$/) as string } }])
   expect(cloudFormation.received[0]!.bytes).toBeLessThan(4096)
 })

@@ -1,0 +1,45 @@
+// The rollback of a new construct never calls the migration of the construct that it was to replace. So the new construct ends
+// the pauses that it has begun itself, when it is deleted.
+import { deadlineAfter } from '../../core/model/deadline.js'
+import type { Routing } from '../../core/model/route.js'
+import { readSettingDigests } from '../../store/queries/recorded-routing.js'
+import type { BacklogContext } from '../../store/queue/move-backlog.js'
+import { readOperatorPauses, wasRequested } from '../../store/queue/pause.js'
+import { changeDestinations } from './change-destinations.js'
+import { replacedTargetOf, requestOfPause } from './destination-pauses.js'
+
+/** The deleted relay's last invocation may still run, and can send to the new target until IAM has withdrawn its permissions. */
+const DELETED_RELAY_MS = 25_000
+
+/** The deletion of a stack waits this long for a database that may be gone. */
+const READ_MS = 35_000
+
+/**
+ * Gives each destination that a construct's first migration has paused its earlier target back, and resumes it. It does nothing
+ * if another migration has run since, because that one's relay may have the new target.
+ *
+ * @param routing is the construct's own. `creation` identifies its first migration.
+ */
+export async function endPausesOfCreation(context: BacklogContext, routing: Routing, creation: string): Promise<void> {
+  if ((await findEarlierTargets(context, creation)).length === 0) return
+  await context.clock.sleep(DELETED_RELAY_MS)
+  const earlier = await findEarlierTargets(context, creation)
+  if (earlier.length === 0) return
+  const targets = { ...routing.targets, ...Object.fromEntries(earlier) }
+  await changeDestinations(context, { ...routing, targets, isInEffect: true })
+}
+
+async function findEarlierTargets(
+  { database, schema, clock }: BacklogContext,
+  creation: string,
+): Promise<readonly (readonly [destination: string, target: string])[]> {
+  const options = { deadline: deadlineAfter(clock, READ_MS) }
+  if ((await readSettingDigests(database, schema, options))['creation'] !== creation) return []
+  const found: [string, string][] = []
+  for (const { destination, reason } of await readOperatorPauses(database, schema, options)) {
+    const target = replacedTargetOf(reason)
+    if (target !== null && (await wasRequested(database, schema, requestOfPause(creation, destination), options)))
+      found.push([destination, target])
+  }
+  return found
+}
