@@ -119,7 +119,7 @@ async function pause(
 }
 
 /** Ends a migration's pause. It reads the pause again, because an operator may have replaced it during a long move. */
-async function lift(context: BacklogContext, destination: string): Promise<void> {
+export async function lift(context: BacklogContext, destination: string): Promise<void> {
   const { database, schema } = context
   const pauses = await readOperatorPauses(database, schema, context)
   if (!pauses.some((one) => one.destination === destination && mayLift(one.reason))) return

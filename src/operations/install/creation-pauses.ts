@@ -3,16 +3,23 @@
 import { deadlineAfter } from '../../core/model/deadline.js'
 import type { Routing } from '../../core/model/route.js'
 import { readSettingDigests } from '../../store/queries/recorded-routing.js'
+import { recordSettingDigests } from '../../store/queue/configure.js'
 import type { BacklogContext } from '../../store/queue/move-backlog.js'
 import { readOperatorPauses, wasRequested } from '../../store/queue/pause.js'
-import { changeDestinations } from './change-destinations.js'
+import { changeDestinations, lift } from './change-destinations.js'
 import { replacedTargetOf, requestOfPause } from './destination-pauses.js'
 
-/** The deleted relay's last invocation may still run, and can send to the new target until IAM has withdrawn its permissions. */
-const DELETED_RELAY_MS = 25_000
+/** The deleted relay's last invocation may still send to the new target. This outlasts its default timeout, and its permissions. */
+const DELETED_RELAY_MS = 95_000
 
 /** The deletion of a stack waits this long for a database that may be gone. */
 const READ_MS = 35_000
+
+/** Records that a construct's first migration is the latest one. Any later migration replaces the digests, and so this record. */
+export async function recordCreation(context: BacklogContext, creation: string): Promise<void> {
+  const { database, schema } = context
+  await recordSettingDigests(database, schema, { ...(await readSettingDigests(database, schema, context)), creation }, context)
+}
 
 /**
  * Gives each destination that a construct's first migration has paused its earlier target back, and resumes it. It does nothing
@@ -26,7 +33,8 @@ export async function endPausesOfCreation(context: BacklogContext, routing: Rout
   const earlier = await findEarlierTargets(context, creation)
   if (earlier.length === 0) return
   const targets = { ...routing.targets, ...Object.fromEntries(earlier) }
-  await changeDestinations(context, { ...routing, targets, isInEffect: true })
+  await changeDestinations(context, { ...routing, targets })
+  for (const [destination] of earlier) await lift(context, destination)
 }
 
 async function findEarlierTargets(

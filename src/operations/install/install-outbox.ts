@@ -9,6 +9,7 @@ import type { MigrationContext } from '../../store/schema/port.js'
 import { migrate, type MigrationReport } from '../../store/migrate/migrator.js'
 import { makeUsers, readRoleNames, type RoleNames } from '../../store/migrate/users.js'
 import { changeDestinations } from './change-destinations.js'
+import { recordCreation } from './creation-pauses.js'
 import { checkUserClaims, type UserClaim } from './user-claims.js'
 
 export interface InstallRequest extends UserClaim {
@@ -49,8 +50,8 @@ export async function installOutbox(context: MigrationContext, request: InstallR
   if (routing === undefined) await renewDebeziumTrigger(context)
   else await configureDebezium(context, routing.debezium ?? [], report.installation)
   if (routing !== undefined) await recordAlarmAge(database, schema, request.backlogAgeSeconds ?? null, context)
+  if (routing?.creation !== undefined) await recordCreation(context, routing.creation)
   const { stranded, paused } = routing === undefined ? { stranded: [], paused: [] } : await changeDestinations(context, routing)
-  // Every later migration replaces the digests, and so shows that a creation was not the last.
   const digests = { ...request.settingDigests, ...(routing?.creation !== undefined && { creation: routing.creation }) }
   if (routing !== undefined) await recordSettingDigests(database, schema, digests, context)
   return {

@@ -5,8 +5,7 @@ import type { Route, Routing } from '../../../src/core/model/route.js'
 import type { SqlExecutor } from '../../../src/core/ports/index.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { changeDestinations } from '../../../src/operations/install/change-destinations.js'
-import { endPausesOfCreation } from '../../../src/operations/install/creation-pauses.js'
-import { recordSettingDigests } from '../../../src/store/queue/configure.js'
+import { endPausesOfCreation, recordCreation } from '../../../src/operations/install/creation-pauses.js'
 import { readOperatorPauses, setPaused } from '../../../src/store/queue/pause.js'
 import { delivered, failed, ids, retryAfter, startQueueRig } from '../../support/database/queue-rig.js'
 
@@ -258,8 +257,8 @@ describe('the deletion of a construct', () => {
     deadline: deadlineAfter(systemClock, 60_000),
   })
   async function create(description: string, creation: string) {
+    await recordCreation(contextWith(), creation)
     await changeDestinations(contextWith(), { ...routingOf(description), creation })
-    await recordSettingDigests(executor, 'outbox', { creation })
   }
   const replacePause = async () => {
     for (const action of ['resume', 'pause'] as const) await operate(action, 'a')
@@ -289,6 +288,15 @@ describe('the deletion of a construct', () => {
     }
     await endPausesOfCreation(contextWith(whileRelayMayRun), routingOf(own), creation)
     expect(await pausedNames()).toEqual(paused)
+  })
+
+  test('keeps the pause of a destination that it has sent back, because the earlier relay still has the new bus', async () => {
+    const creation = randomUUID()
+    await deploy('a bus1 X, b bus3 Y')
+    await deploy('a bus2 X, b bus3 Y')
+    await create('a bus1 X, b bus4 Y', creation)
+    await endPausesOfCreation(contextWith(nothing), routingOf('a bus1 X, b bus4 Y'), creation)
+    expect(await pausedNames()).toEqual(['a'])
   })
 })
 

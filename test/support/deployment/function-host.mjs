@@ -2,8 +2,8 @@
 // Each function gets its own instance of the bundle's entry module, which is where a handler keeps its settings and connections.
 import { pathToFileURL } from 'node:url'
 
-// A deleted construct waits this long for its relay to lose its permissions. Here no invocation outlasts its function.
-const DELETED_RELAY_MS = 25_000
+// A deleted construct waits this long for its relay's last invocation. Here no invocation outlasts its function.
+const DELETED_RELAY_MS = 95_000
 const { setTimeout } = globalThis
 globalThis.setTimeout = (wake, ms, ...more) => setTimeout(wake, ms === DELETED_RELAY_MS ? 0 : ms, ...more)
 
