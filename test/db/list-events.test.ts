@@ -1,9 +1,8 @@
-import { beforeAll, describe, expect, test } from 'vitest'
-import type { SqlStatement } from '../../src/core/ports/index.js'
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import type { SqlExecutor } from '../../src/core/ports/index.js'
 import { engineOf } from '../../src/store/engine.js'
 import { listEvents } from '../../src/store/queries/events.js'
 import type { EventFilter, StatusName } from '../../src/store/shared/engine-port.js'
-import { planSearch } from '../../src/store/shared/list-searches.js'
 import { startPlanRig } from '../support/database/plan-rig.js'
 
 const rig = await startPlanRig('list_events')
@@ -11,6 +10,10 @@ const { query, executor, measure, dialect } = rig.session
 const engine = await engineOf(executor)
 
 const longCode = 'x'.repeat(150)
+const change = (set: string, aggregates: string) =>
+  query(
+    `UPDATE outbox.receipts SET ${set} WHERE event_id IN (SELECT id FROM outbox.events WHERE aggregate_id IN (${aggregates}))`,
+  )
 
 /** 10,000 events are delivered, 10,000 wait, and one of those has failed. A few receipts in the middle are unusual. */
 beforeAll(async () => {
@@ -22,10 +25,6 @@ beforeAll(async () => {
     SELECT event_id, destination, ${rig.nowPlusMs('seq')}, 'delivered', 1, event_type
     FROM outbox.queue`)
   await query('TRUNCATE outbox.queue')
-  const change = (set: string, aggregates: string) =>
-    query(
-      `UPDATE outbox.receipts SET ${set} WHERE event_id IN (SELECT id FROM outbox.events WHERE aggregate_id IN (${aggregates}))`,
-    )
   await change(`outcome = 'discarded', error_code = 'PayloadTooLarge'`, `'order-4001', 'order-4002'`)
   await change(`outcome = 'discarded', error_code = '${longCode}1', destination = 'gone'`, `'order-4003'`)
   await change(`error_code = '${longCode}2'`, `'order-4004'`)
@@ -70,14 +69,59 @@ test.each<[string, number[], EventFilter]>([
   expect(entries).toBeLessThan(8000)
 })
 
-test.each<[string, boolean, EventFilter]>([
-  ['the events of the type, if a long period has none of them', false, { eventType: 'New', fromMs: 0 }],
-  ['the receipts of a short period', true, { eventType: 'New', untilMs: 1 }],
-  ['the receipts of a quiet destination', true, { eventType: 'Old', destination: 'other' }],
-])('a search for a type whose newest events do not match follows %s', async (_, followsReceipts, filter) => {
-  const read = async (statement: SqlStatement) => (await executor.execute(statement)).rows
-  const { isByReceipt = false } = await planSearch('outbox', { ...filter, limit: 20 }, engine.dialect, read)
-  expect(isByReceipt).toBe(followsReceipts)
+describe('with many entries in the first index that a filter suggests', () => {
+  const HOUR_MS = 3_600_000
+  const twentyFrom = (first: number) => Array.from({ length: 20 }, (_, n) => first + n)
+  const ordersOf = (events: readonly { aggregateId: string | null }[]) =>
+    events.map(({ aggregateId }) => Number(aggregateId?.slice('order-'.length)))
+
+  /** Nearly every delivery had an error, and the first 9,000 were replayed two hours later. */
+  beforeAll(async () => {
+    await query(`UPDATE outbox.receipts SET error_code = 'Timeout'`)
+    await change(`error_code = 'TooLarge'`, `'order-9600'`)
+    await change(`error_code = 'KafkaRecordTooLarge'`, `'order-9500', 'order-9700'`)
+    await query(`INSERT INTO outbox.receipts (event_id, destination, at, outcome, attempts, event_type, error_code)
+      SELECT event_id, destination, ${rig.nowPlusMs(`(${2 * HOUR_MS} + nth)`)}, outcome, 1, event_type, error_code
+      FROM (SELECT r.*, ROW_NUMBER() OVER (ORDER BY r.at) AS nth FROM outbox.receipts r) numbered
+      WHERE nth <= 9000`)
+    await rig.analyze()
+  })
+
+  test.each<[string, number[], EventFilter]>([
+    ['replayed events until a time', twentyFrom(1), { untilMs: Date.now() + 3 * HOUR_MS }],
+    ['replayed events since a time', twentyFrom(1), { fromMs: 0 }],
+    ['replayed events of a destination since a time', twentyFrom(1), { fromMs: 0, destination: 'q' }],
+    ['oversized events among other errors', [9500, 9600, 9700], { errorCode: 'TooLarge' }],
+    ['a frequent error at a quiet destination', [4005, 4006], { errorCode: 'Timeout', destination: 'other' }],
+    ['a frequent type at a quiet destination', [4005, 4006], { eventType: 'Old', destination: 'other' }],
+    ['a frequent type in a short period', [], { eventType: 'New', untilMs: 1 }],
+    ['a rare type at a busy destination', [], { eventType: 'Rare', destination: 'q' }],
+    ['a rare type in a backlog', [], { status: 'pending', eventType: 'Rare' }],
+  ])('a search for %s stops when another index has the answer', async (_, orders, filter) => {
+    const search = { status: 'delivered', ...filter, order: 'oldest', limit: 20 } as const
+    const { result, entries } = await measure(() => listEvents(executor, 'outbox', search))
+    expect(ordersOf(result)).toEqual(orders)
+    expect(entries).toBeLessThan(9000)
+  })
+
+  test.each<[string, number[], EventFilter]>([
+    ['a frequent type at a busy destination that never got it', [], { eventType: 'New', destination: 'q' }],
+    ['a period that most events have left by a replay', twentyFrom(9001), { untilMs: Date.now() + HOUR_MS }],
+    ['a frequent type that is not in the backlog', [], { status: 'pending', eventType: 'Old' }],
+  ])('a search for %s reads in parts', async (_, orders, filter) => {
+    const counts: number[] = []
+    const measured: SqlExecutor = {
+      ...executor,
+      async execute(statement) {
+        const { result, entries } = await measure(() => executor.execute(statement))
+        counts.push(entries)
+        return result
+      },
+    }
+    const search = { status: 'delivered', ...filter, order: 'oldest', limit: 20 } as const
+    expect(ordersOf(await listEvents(measured, 'outbox', search, { partRows: 1000 }))).toEqual(orders)
+    expect(Math.max(...counts)).toBeLessThan(9000)
+  })
 })
 
 describe('every combination of filters', () => {
@@ -188,5 +232,53 @@ describe('every combination of filters', () => {
           .toHaveLength(listed.length)
       }
     }
+  })
+
+  test.each<EventFilter>([
+    { status: 'pending' },
+    { status: 'failed', orderingKey: 'cold' },
+    { status: 'delivered', eventType: 'B' },
+    { eventType: 'B', orderingKey: 'cold' },
+    { errorCode: 'TooLarge', destination: 'q' },
+    { fromMs: timeOf(1095), untilMs: timeOf(1105) },
+  ])('loses and repeats no row between two parts, for %j', async (filter) => {
+    for (const order of ['newest', 'oldest'] as const) {
+      // A part of 5 entries often ends among the destinations of one event.
+      const listed = await listEvents(executor, 'outbox', { ...filter, order, limit: 500 }, { partRows: 5 })
+      expect(listed.map(nameOf).toSorted()).toEqual(select(filter).map(nameOf).toSorted())
+    }
+  })
+
+  test('does not count a lost event towards the limit', async () => {
+    await query(`INSERT INTO outbox.events (event_type, ordering_key, payload) VALUES ('B', 'cold', '{}'), ('B', 'cold', '{}')`)
+    await query(`DELETE FROM outbox.queue WHERE event_id > '${events.at(-1)?.id}'`)
+    const filter = { eventType: 'B', orderingKey: 'cold' }
+    const listed = await listEvents(executor, 'outbox', { ...filter, limit: 2 })
+    expect(listed.map(({ id }) => id)).toEqual(
+      select(filter)
+        .map(({ id }) => id)
+        .slice(-2),
+    )
+  })
+
+  test.runIf(rig.engine === 'mysql')('finds the oversized events before the migration has indexed the errors', async () => {
+    const setSchema = async (versionChange: string, visibility: string) => {
+      await query(`UPDATE outbox.meta SET schema_version = schema_version ${versionChange}`)
+      await query(`ALTER TABLE outbox.receipts ALTER INDEX receipts_error ${visibility}`)
+    }
+    await setSchema('- 1', 'INVISIBLE')
+    onTestFinished(() => setSchema('+ 1', 'VISIBLE'))
+    const filter = { status: 'delivered', errorCode: 'TooLarge' } as const
+    const listed = await listEvents(executor, 'outbox', { ...filter, limit: 500 }, { partRows: 500 })
+    expect(listed.map(nameOf).toSorted()).toEqual(select(filter).map(nameOf).toSorted())
+  })
+
+  test('finds the oversized events if an error code is too long for the index', async () => {
+    await query(
+      `UPDATE outbox.receipts SET error_code = '${longCode}TooLarge' WHERE error_code = 'PayloadTooLarge' AND seq % 2 = 0`,
+    )
+    const filter = { status: 'delivered', errorCode: 'TooLarge' } as const
+    const listed = await listEvents(executor, 'outbox', { ...filter, limit: 500 }, { partRows: 500 })
+    expect(listed.map(nameOf).toSorted()).toEqual(select(filter).map(nameOf).toSorted())
   })
 })

@@ -3,6 +3,7 @@ import { routine } from './sql-name.js'
 
 export const dialect: SqlDialect = {
   hasTextIds: true,
+  eventId: (parameter) => parameter,
   isListed: (column, parameter) =>
     `${column} IN (SELECT i.id FROM JSON_TABLE(${parameter}, '$[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) i)`,
   now: 'UTC_TIMESTAMP(3)',
@@ -26,6 +27,13 @@ export const dialect: SqlDialect = {
     condition: `s.error_code = ${code}`,
     columns: ['s.at', 's.event_id'],
   }),
+  // An index of prefixes serves no ORDER BY, so the order comes from forcing it. With >, MySQL would read every receipt of the
+  // previous code, so the range starts at the next possible text.
+  nextErrorCode: (outbox, previous) => `SELECT /*+ NO_MRR(s) */ s.error_code AS code
+    FROM ${outbox}.receipts s FORCE INDEX (receipts_error)
+    WHERE s.error_code >= CONCAT(CONVERT(${previous} USING utf8mb4), CHAR(0 USING utf8mb4))
+    LIMIT 1`,
+  queueIndexByDestination: 'queue_key',
   milliseconds: (column, name) => `TIMESTAMPDIFF(MICROSECOND, '1970-01-01', ${column}) DIV 1000 AS ${name}`,
   timestamp: (parameter) => `'1970-01-01' + INTERVAL ${parameter} * 1000 MICROSECOND`,
   notExists: (rows) => `(SELECT COUNT(*) FROM ${rows}) = 0`,

@@ -1,7 +1,5 @@
-import type { SqlParameter, SqlStatement } from '../../core/ports/index.js'
 import { mysqlRoutines } from '../shared/generated.js'
-import type { Engine, PlannedSearch } from '../shared/engine-port.js'
-import { searchesFor } from '../shared/list-searches.js'
+import type { Engine } from '../shared/engine-port.js'
 import { behind } from '../shared/search.js'
 import { quotedSchema, routine } from './sql-name.js'
 import { dialect } from './dialect.js'
@@ -24,8 +22,8 @@ const blockedBy = (outbox: string): string => `(
 ) AS blocked_by`
 
 /**
- * Selects the status of each event that the query `found` returns as `id`, `created_at` and `destination`. A null destination
- * stands for all. This repeats the view `status`, because MySQL would materialise all of that view for a join.
+ * Selects the status of each event that the query `found` returns as `id` and `destination`. A null destination stands for all.
+ * This repeats the view `status`, because MySQL would materialise all of that view for a join.
  *
  * STRAIGHT_JOIN starts from the events found. COUNT(*) = 0 stays a lookup, whereas NOT EXISTS could read a whole table. With
  * the statistics of an empty queue, MySQL would scan the queue for each event unless its index is forced.
@@ -106,14 +104,15 @@ export const reports: Engine['reports'] = {
   statuses: (schema, id) => ({
     sql: `${statusesOf(
       quotedSchema(schema),
-      'SELECT :id AS id, NULL AS created_at, NULL AS destination',
+      'SELECT :id AS id, NULL AS destination',
       `, ${behind(quotedSchema(schema), 'e.id')}`,
     )} ORDER BY s.destination`,
     parameters: { id },
     repeatable: true,
   }),
 
-  list: listStatement,
+  list: (schema, chosen) =>
+    statusesOf(quotedSchema(schema), chosen, `, s.seq, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', o.created_at) AS created_at_us`),
 
   event: (schema, id) => ({
     sql: `SELECT
@@ -184,14 +183,4 @@ export const reports: Engine['reports'] = {
   cures: () => ({ trigger: 'as the master, run outbox migrate' }),
 
   now: () => ({ sql: `SELECT ${milliseconds('UTC_TIMESTAMP(3)', 'now_ms')}`, repeatable: true }),
-}
-
-function listStatement(schema: string, search: PlannedSearch): SqlStatement {
-  const outbox = quotedSchema(schema)
-  const parameters: Record<string, SqlParameter> = {}
-  const { order, searches } = searchesFor(outbox, search, parameters, dialect)
-  const sql = `${statusesOf(outbox, searches.join(' UNION ALL '))}
-    ORDER BY ${order}
-    LIMIT ${search.limit}`
-  return { sql, parameters, repeatable: true }
 }

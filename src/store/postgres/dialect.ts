@@ -13,6 +13,7 @@ const distinct = (column: string, table: string, condition: string): string => `
 
 export const dialect: SqlDialect = {
   hasTextIds: false,
+  eventId: (parameter) => `CAST(${parameter} AS uuid)`,
   isListed: (column, parameter) =>
     `${column} = ANY (ARRAY(SELECT CAST(json_array_elements_text(CAST(${parameter} AS json)) AS uuid)))`,
   now: 'now()',
@@ -36,6 +37,13 @@ export const dialect: SqlDialect = {
       AND (length(${code}) < 100 OR s.error_code = ${code})`,
     columns: ['substr(s.error_code, 1, 100)', 's.at', 's.event_id'],
   }),
+  nextErrorCode: (outbox, previous) => `SELECT substr(s.error_code, 1, 100) AS code
+    FROM ${outbox}.receipts s
+    WHERE s.error_code IS NOT NULL
+      AND substr(s.error_code, 1, 100) > ${previous}
+    ORDER BY 1
+    LIMIT 1`,
+  queueIndexByDestination: null,
   milliseconds: (column, name) =>
     `CASE WHEN isfinite(${column}) THEN CAST(extract(epoch FROM ${column}) * 1000 AS bigint) END AS ${name}`,
   timestamp: (parameter) => `to_timestamp(CAST(${parameter} AS double precision) / 1000)`,

@@ -1,6 +1,4 @@
-import type { SqlParameter, SqlStatement } from '../../core/ports/index.js'
-import type { Engine, PlannedSearch } from '../shared/engine-port.js'
-import { searchesFor } from '../shared/list-searches.js'
+import type { Engine } from '../shared/engine-port.js'
 import { behind } from '../shared/search.js'
 import { quotedSchema } from './sql-name.js'
 import { dialect } from './dialect.js'
@@ -51,7 +49,20 @@ export const reports: Engine['reports'] = {
     repeatable: true,
   }),
 
-  list: listStatement,
+  // OFFSET 0 forces one lookup in the view for each event instead of a join.
+  list: (schema, chosen) => `SELECT
+      ${statusColumns},
+      ${blockedBy(quotedSchema(schema))},
+      s.seq,
+      CAST(extract(epoch FROM s.created_at) * 1000000 AS bigint) AS created_at_us
+    FROM (${chosen}) e
+    CROSS JOIN LATERAL (
+      SELECT *
+      FROM ${quotedSchema(schema)}.status s
+      WHERE s.id = e.id
+        AND s.destination = COALESCE(e.destination, s.destination)
+      OFFSET 0
+    ) s`,
 
   event: (schema, id) => ({
     sql: `SELECT
@@ -115,23 +126,4 @@ export const reports: Engine['reports'] = {
   cures: (schema) => ({ trigger: `ALTER TABLE ${schema}.events ENABLE ALWAYS TRIGGER enqueue` }),
 
   now: () => ({ sql: 'SELECT CAST(extract(epoch FROM clock_timestamp()) * 1000 AS bigint) AS now_ms', repeatable: true }),
-}
-
-function listStatement(schema: string, search: PlannedSearch): SqlStatement {
-  const outbox = quotedSchema(schema)
-  const parameters: Record<string, SqlParameter> = {}
-  const { order, searches } = searchesFor(outbox, search, parameters, dialect)
-  // OFFSET 0 forces one lookup in the view for each event instead of a join.
-  const sql = `SELECT ${statusColumns}, ${blockedBy(outbox)}
-    FROM (${searches.join(' UNION ALL ')}) e
-    CROSS JOIN LATERAL (
-      SELECT *
-      FROM ${outbox}.status s
-      WHERE s.id = e.id
-        AND s.destination = COALESCE(e.destination, s.destination)
-      OFFSET 0
-    ) s
-    ORDER BY ${order}
-    LIMIT ${search.limit}`
-  return { sql, parameters, repeatable: true }
 }

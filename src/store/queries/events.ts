@@ -1,9 +1,13 @@
-import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
+import type { SqlExecutor, SqlParameter, SqlRow } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import type { EventSearch } from '../shared/engine-port.js'
 import { readAllRows } from '../shared/large-results.js'
-import { planSearch } from '../shared/list-searches.js'
-import { text } from '../shared/row.js'
+import { listedTablesOf } from '../shared/list-searches.js'
+import { directionOf, matchesAtOnce } from '../shared/list-sql.js'
+import { integerOrNull, text } from '../shared/row.js'
+import { type PartReader, searchInParts } from './list-parts.js'
+import { isSchemaBehind } from './meta.js'
+import type { PartOptions } from './queue-parts.js'
 import { eventStatus, type EventStatus } from './status.js'
 
 /**
@@ -16,17 +20,44 @@ export async function listEvents(
   executor: SqlExecutor,
   schema: string,
   search: EventSearch,
-  options?: SqlCallOptions,
+  options?: PartOptions,
 ): Promise<readonly EventStatus[]> {
   const { reports, quoted, dialect } = await engineOf(executor, options)
-  const planned = await planSearch(
-    quoted(schema),
-    search,
+  const direction = directionOf(search)
+  const reader: PartReader = {
+    outbox: quoted(schema),
     dialect,
-    async (query) => (await executor.execute(query, options)).rows,
-  )
-  const statement = reports.list(schema, planned)
-  return (await readAllRows(executor, statement, ['id', 'destination'], options)).map(eventStatus)
+    search,
+    read: async (statement) => (await executor.execute(statement, options)).rows,
+    isSchemaBehind: () => isSchemaBehind(executor, schema, options),
+    readStatuses: (chosen, parameters) => {
+      const sql = `${reports.list(schema, chosen)}
+        ORDER BY ${sortColumnOf(search)} ${direction}, e.id ${direction}, s.destination
+        LIMIT ${search.limit}`
+      return readAllRows(executor, { sql, parameters, repeatable: true }, ['id', 'destination'], options)
+    },
+  }
+  const parameters: Record<string, SqlParameter> = {}
+  const chosen = matchesAtOnce(reader, parameters)
+  if (chosen !== undefined) return (await reader.readStatuses(chosen, parameters)).map(eventStatus)
+
+  const rows: SqlRow[] = []
+  for (const table of listedTablesOf(search)) rows.push(...(await searchInParts(table, reader, options?.partRows)))
+  return firstOf(rows, search).map(eventStatus)
+}
+
+const sortColumnOf = ({ orderingKey }: EventSearch): string => (orderingKey === undefined ? 'created_at_us' : 'seq')
+
+/** Merges the results of several statements. If an event's status changed between two of them, the later one counts. */
+function firstOf(rows: readonly SqlRow[], search: EventSearch): readonly SqlRow[] {
+  const sign = search.order === 'oldest' ? 1 : -1
+  const placeOf = (row: SqlRow): number => integerOrNull(row, sortColumnOf(search)) ?? 0
+  const compare = (column: string, a: SqlRow, b: SqlRow): number =>
+    Buffer.compare(Buffer.from(text(a, column)), Buffer.from(text(b, column)))
+  const latest = new Map(rows.map((row) => [JSON.stringify([row['id'], row['destination']]), row]))
+  return [...latest.values()]
+    .toSorted((a, b) => sign * (placeOf(a) - placeOf(b) || compare('id', a, b)) || compare('destination', a, b))
+    .slice(0, search.limit)
 }
 
 /** Returns those of the ids that the outbox knows. An event that was deleted by hand is still known while it is queued. */

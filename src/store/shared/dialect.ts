@@ -12,6 +12,8 @@ export interface ReceiptRange {
 export interface SqlDialect {
   /** True if an event's id is any text, compared exactly, and false if it is a UUID. */
   readonly hasTextIds: boolean
+  /** Converts a parameter to the type of an event's id. */
+  readonly eventId: (parameter: string) => string
   /** Tests whether a UUID column is in a parameter that holds a JSON array. */
   readonly isListed: (column: string, parameter: string) => string
   /** The current time, which is constant within a statement. */
@@ -31,6 +33,10 @@ export interface SqlDialect {
   readonly discardDestinations: (outbox: string) => string
   readonly receiptsWithOutcome: (outcome: 'delivered' | 'discarded', destination: string) => ReceiptRange
   readonly receiptsWithError: (code: string) => ReceiptRange
+  /** Selects as `code` the receipts' next error code after a given one, with one index lookup. Only short codes are exact. */
+  readonly nextErrorCode: (outbox: string, previous: string) => string
+  /** The index that holds all queued events by their destination, if there is one. */
+  readonly queueIndexByDestination: string | null
   /** Selects a timestamp as Unix milliseconds. The result is null if the timestamp is null or infinite. */
   readonly milliseconds: (column: string, name: string) => string
   /** Converts a parameter in Unix milliseconds to a timestamp. */

@@ -38,13 +38,6 @@ export interface EventSearch extends EventFilter {
   readonly order?: 'newest' | 'oldest' | undefined
 }
 
-export interface PlannedSearch extends EventSearch {
-  /** True if delivered and discarded events are chosen in the order of their receipts, and not in the order of writing. */
-  readonly isByReceipt?: boolean
-  /** The destinations that have discards, if the search needs them. */
-  readonly destinations?: readonly string[]
-}
-
 /** `replay` applies to delivered or discarded events. The others apply to queued events: see apply_action.sql. */
 export type ActionName = 'send' | 'redrive' | 'release' | 'reroute' | 'discard' | 'acknowledge' | 'replay'
 
@@ -155,7 +148,8 @@ export interface Engine {
   /** The command line and the console read with these statements. */
   readonly reports: {
     statuses(schema: string, id: string): SqlStatement
-    list(schema: string, search: PlannedSearch): SqlStatement
+    /** Selects the statuses `s` of the rows `e` that a query of list-sql.ts chooses, with `seq` and `created_at_us`, unsorted. */
+    list(schema: string, chosen: string): string
     event(schema: string, id: string): SqlStatement
     history(schema: string, id: string): SqlStatement
     /** Earlier releases installed only `doctor`, which also reads the whole queue. */

@@ -117,10 +117,18 @@ export const mutantsOfOperators: readonly Mutant[] = [
   {
     name: 'key-by-the-clock',
     breaks: 'the events of a key are listed by when their transactions began, not as they are delivered',
-    file: 'src/store/shared/list-searches.ts',
-    find: "orderingKey === undefined ? `e.created_at ${way}, e.id` : 's.seq'",
-    replace: '`e.created_at ${way}, e.id`',
+    file: 'src/store/queries/events.ts',
+    find: "orderingKey === undefined ? 'created_at_us' : 'seq'",
+    replace: "'created_at_us'",
     killers: [{ file: HISTORY, test: 'is in delivery order for an ordering key' }],
+  },
+  {
+    name: 'gap-between-the-parts-of-a-list',
+    breaks: 'a list leaves out the events at the end of each part that it reads',
+    file: 'src/store/shared/list-sql.ts',
+    find: "['>', '<='] : ['<', '>=']",
+    replace: "['>', '<'] : ['<', '>']",
+    killers: [{ file: 'test/db/list-events.test.ts', test: 'loses and repeats no row between two parts' }],
   },
   {
     name: 'payload-without-a-trace',
