@@ -62,13 +62,9 @@ describe('the Data API with the secrets of another Secrets Manager', () => {
       const clerk = { records: [[{ stringValue: 'clerk' }]] }
       expect(await select(before, guarded, 'postgres')).toMatchObject(clerk)
       await owner.query("ALTER ROLE clerk PASSWORD 'new'")
-      // however often the open connection is used, it does not stay
-      const connected = async () => {
-        await select(before, guarded, 'postgres')
-        return (await owner.query("SELECT FROM pg_stat_activity WHERE usename = 'clerk'")).rowCount
-      }
-      await expect.poll(connected).toBe(0)
       const refusal = expect.stringContaining('password authentication failed for user "clerk"') as string
+      // Polling keeps the open connection in use.
+      await expect.poll(() => select(before, guarded, 'postgres'), { timeout: 10_000 }).toMatchObject({ message: refusal })
       expect(await select(before, guarded, 'postgres')).toMatchObject({ message: refusal })
       expect(await select(after, guarded, 'postgres')).toMatchObject(clerk)
     } finally {

@@ -146,6 +146,11 @@ describe('statements of the local Data API', () => {
       .toEqual([])
     for (let call = 0; call < 5; call++) expect(await value('SHOW work_mem')).toEqual({ stringValue: '4MB' })
     expect(await sqlState(execute('SELECT * FROM gone'))).toBe('42P01')
+    await execute('SET ROLE pg_monitor')
+    for (let call = 0; call < 5; call++) expect(await value('SELECT current_user::text')).toEqual({ stringValue: 'postgres' })
+    await execute('BEGIN')
+    await execute('CREATE TABLE committed_alone (n int)')
+    expect(await api.db.query('SELECT n FROM committed_alone')).toEqual([])
   })
 
   it('a plain BEGIN opens no transaction', async () => {

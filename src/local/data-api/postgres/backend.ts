@@ -1,4 +1,4 @@
-import type { FieldDef, Pool, PoolClient, QueryResult } from 'pg'
+import type { ClientConfig, FieldDef, Pool, PoolClient, QueryResult } from 'pg'
 import { loadPg } from '../../postgres/client.js'
 import type { Backend, BoundStatement, Connection, DatabaseServer, StatementResult } from '../shared/backend.js'
 import type { DatabaseLogin } from '../../server/contract.js'
@@ -11,14 +11,21 @@ import { parseSqlText } from '../../../db/pg/sql-text.js'
 
 /** One pool for each login and database. Below the limit of 300 of the local PostgreSQL, with room for others. */
 const POOL_SIZE = 100
-/** An open connection is not asked for a password, so it is closed after this time and a replaced password is refused. */
-const LOGIN_SECONDS = 1
+/** An open connection is not asked for a password, so a login is tried again after this time, and a replaced one is refused. */
+const LOGIN_MS = 1000
+/** A new connection compiles and plans every function again, but only a new one gets the changed settings of its role. */
+const LIFETIME_SECONDS = 20
+/** `DROP DATABASE` waits five seconds for other sessions to end. */
+const IDLE_MS = 3000
 /** After this timeout a call is told that the database is unavailable, as if no connection could be made. */
 const CONNECT_TIMEOUT_MS = 10_000
+/** Ends an open transaction, and does all that `DISCARD ALL` does except to forget the plans, which are costly to make again. */
+const RESET_SESSION = `BEGIN; ROLLBACK; CLOSE ALL; SET SESSION AUTHORIZATION DEFAULT; RESET ALL; DEALLOCATE ALL; UNLISTEN *;
+  SELECT pg_advisory_unlock_all(); DISCARD TEMP; DISCARD SEQUENCES`
 
 /** PostgreSQL behind the Data API. @throws ConfigurationError, at the first call, if the package `pg` is not installed. */
 export function createPostgresBackend(server: DatabaseServer): Backend {
-  const pools = new Map<string, Pool>()
+  const pools = new Map<string, LoginPool>()
   const opened = new Set<Connection>()
   const config = (login: DatabaseLogin, database: string) => ({
     host: server.host,
@@ -33,7 +40,7 @@ export function createPostgresBackend(server: DatabaseServer): Backend {
     connectionTimeoutMillis: CONNECT_TIMEOUT_MS,
   })
 
-  const poolFor = async (login: DatabaseLogin, database: string): Promise<Pool> => {
+  const poolFor = async (login: DatabaseLogin, database: string): Promise<LoginPool> => {
     const pg = await loadPg()
     const key = JSON.stringify([login.user, login.password, database])
     const known = pools.get(key)
@@ -41,13 +48,15 @@ export function createPostgresBackend(server: DatabaseServer): Backend {
     const pool = new pg.Pool({
       ...config(login, database),
       max: POOL_SIZE,
-      maxLifetimeSeconds: LOGIN_SECONDS,
+      maxLifetimeSeconds: LIFETIME_SECONDS,
+      idleTimeoutMillis: IDLE_MS,
       allowExitOnIdle: true,
     })
     // an idle connection that breaks leaves the pool; the next call opens another
     pool.on('error', () => undefined)
-    pools.set(key, pool)
-    return pool
+    const created = checkingLogin(pool, config(login, database))
+    pools.set(key, created)
+    return created
   }
 
   return {
@@ -64,22 +73,49 @@ export function createPostgresBackend(server: DatabaseServer): Backend {
       }
     },
     cancel: async (login, database, id) => {
-      const pg = await loadPg()
-      const client = new pg.Client(config(login, database))
-      client.on('error', () => undefined)
-      try {
-        await client.connect()
-        await client.query('SELECT pg_cancel_backend($1)', [id])
-      } catch {
-        // the server is gone, and with it the statement
-      } finally {
-        await client.end().catch(() => undefined)
-      }
+      // If this fails, the server is gone, and with it the statement.
+      await logIn(config(login, database), `SELECT pg_cancel_backend(${id})`).catch(() => undefined)
     },
     close: async () => {
       for (const connection of opened) connection.destroy()
       await Promise.all([...pools.values()].map((pool) => pool.end()))
     },
+  }
+}
+
+interface LoginPool {
+  connect(): Promise<PoolClient>
+  end(): Promise<void>
+}
+
+/** Hands out open connections only while the server still accepts their login. */
+function checkingLogin(pool: Pool, config: ClientConfig): LoginPool {
+  let acceptedAt = 0
+  pool.on('connect', () => (acceptedAt = performance.now()))
+  let checking: Promise<void> | undefined
+  const check = async (): Promise<void> => {
+    await logIn(config).finally(() => (checking = undefined))
+    acceptedAt = performance.now()
+  }
+  return {
+    async connect() {
+      if (pool.totalCount > 0 && performance.now() - acceptedAt > LOGIN_MS) await (checking ??= check())
+      return pool.connect()
+    },
+    end: () => pool.end(),
+  }
+}
+
+/** Opens a connection of its own, runs `sql` if there is any, and closes it. */
+async function logIn(config: ClientConfig, sql?: string): Promise<void> {
+  const pg = await loadPg()
+  const client = new pg.Client(config)
+  client.on('error', () => undefined)
+  try {
+    await client.connect()
+    if (sql !== undefined) await client.query(sql)
+  } finally {
+    await client.end().catch(() => undefined)
   }
 }
 
@@ -122,7 +158,7 @@ function wrap(client: PoolClient, onEnd: () => void): Connection {
       })
     },
     metadata: (result) => columnMetadata(client, result.columns, fields.get(result) ?? []),
-    release: () => end(() => (broken ? close() : void client.query('DISCARD ALL').then(giveBack, close))),
+    release: () => end(() => (broken ? close() : void client.query(RESET_SESSION).then(giveBack, close))),
     destroy: () => end(close),
   }
 }
