@@ -1,5 +1,5 @@
 import path from 'node:path'
-import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config'
+import { defineConfig, type Plugin, type TestProjectInlineConfiguration } from 'vitest/config'
 import { entryPoints, root } from './scripts/build.mjs'
 import { findMysqld } from './src/local/mysql/mysqld.js'
 import { chromiumPath, hasChromium } from './test/support/console/chromium.js'
@@ -53,12 +53,23 @@ function needing(
 const onRequest = (name: string, include: string[], options: Options): TestProjectInlineConfiguration[] =>
   process.argv.some((argument) => argument === name || argument === `--project=${name}`) ? [project(name, include, options)] : []
 
+/** Vitest reads a cached global setup as bytes, and then crashes on any stack trace that passes through it. */
+const uncachedGlobalSetup: Plugin = {
+  name: 'uncached-global-setup',
+  configureVitest({ experimental_defineCacheKeyGenerator: defineKey }) {
+    defineKey(({ environment }) => (environment.name === '__vitest__' ? false : undefined))
+  },
+}
+
 export default defineConfig({
+  plugins: [uncachedGlobalSetup],
   test: {
     // Most tests wait for a database, a timer or a process, so more files run at once than there are cores.
     maxWorkers: 4,
     // A worker lives too briefly to gain from V8's most expensive optimisation.
     execArgv: ['--no-turbo-inlining'],
+    // Each file is transformed once, and not again for each project and run.
+    experimental: { fsModuleCache: true },
     expect: { poll: { timeout: 15_000 } },
     // On Node.js 20, each process would print this warning of seven lines.
     env: { AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true' },
