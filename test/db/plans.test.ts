@@ -1,10 +1,16 @@
 import { beforeEach, describe, expect, test } from 'vitest'
+import { countKeyed, findBlockedKeys, findUnqueuedEvents } from '../../src/compat/cli/queries.js'
 import { deadlineAfter } from '../../src/core/model/deadline.js'
-import type { CleanupBatch, SqlExecutor } from '../../src/core/ports/index.js'
+import type { CleanupBatch, SqlDatabase, SqlExecutor } from '../../src/core/ports/index.js'
 import { systemClock } from '../../src/db/shared/system-clock.js'
+import { engines } from '../../src/store/engine.js'
+import { findMissingState, migrationTarget } from '../../src/store/migrate/installed-schema.js'
 import { searchAuditLog } from '../../src/store/queries/audit-log.js'
+import { type Cause, readCauses, readCausesOfOldest } from '../../src/store/queries/causes.js'
 import { readQueueHealth } from '../../src/store/queries/doctor.js'
 import type { PartOptions } from '../../src/store/queries/queue-parts.js'
+import { readGroups } from '../../src/store/queries/queued-groups.js'
+import { listRefusedRows } from '../../src/store/queries/refused-rows.js'
 import { readTraffic } from '../../src/store/queries/traffic.js'
 import { countQueued, previewAction } from '../../src/store/queue/actions.js'
 import { configure } from '../../src/store/queue/configure.js'
@@ -158,8 +164,9 @@ test('what must read a whole table does so in parts, and has the result of one s
   const [total, partRows] = [3000, 150]
   const isMysql = rig.engine === 'mysql'
   // The ids, and the times of the failures and discards, are not in the order of seq.
-  await query(`INSERT INTO outbox.events (id, event_type, payload, ordering_key)
-    SELECT ${isMysql ? 'BIN_TO_UUID(UNHEX(MD5(i)))' : uuid}, CASE WHEN i % 40 = 0 THEN 'Rare' ELSE 'A' END, '{}', CONCAT('k', i % 499)
+  await query(`INSERT INTO outbox.events (id, event_type, payload, ordering_key, aggregate_id)
+    SELECT ${isMysql ? 'BIN_TO_UUID(UNHEX(MD5(i)))' : uuid}, CASE WHEN i % 40 = 0 THEN 'Rare' ELSE 'A' END, '{}',
+      CASE WHEN i % 4 = 0 THEN CONCAT('k', i % 499) ELSE 'hot' END, CASE WHEN i % 7 <> 3 THEN 'large' END
     FROM ${series(total)}`)
   await query(`INSERT INTO outbox.receipts (event_id, destination, at, outcome, attempts, seq)
     SELECT event_id, 'other', ${rig.nowPlusMs('-seq')}, 'discarded', 1, seq FROM outbox.queue`)
@@ -168,9 +175,17 @@ test('what must read a whole table does so in parts, and has the result of one s
   await query(`DELETE FROM outbox.events WHERE ordering_key = 'k2'`)
   await query(`INSERT INTO outbox.audit (actor, action, reason, filter, request, ${isMysql ? 'events' : 'event_ids'})
     SELECT 'test', 'discard', CONCAT('ticket ', i % 700, '.'), '{}', ${uuid}, ${isMysql ? '0' : `'{}'`} FROM ${series(total)}`)
+  await query(`INSERT INTO outbox.refused_rows (source, event_id, reason)
+    SELECT 'shop.orders', ${uuid}, CASE WHEN i % 700 = 0 THEN 'headers' ELSE 'payload' END FROM ${series(total)}`)
+  if (!isMysql) {
+    await query(`INSERT INTO outbox.held_rows (source) SELECT CONCAT('shop.t', i % 2) FROM ${series(total)}`)
+    for (const table of ['receipts', 'queue'])
+      await query(`DELETE FROM outbox.${table} WHERE event_id IN (SELECT id FROM outbox.events WHERE ordering_key = 'k3')`)
+    await query('ANALYZE outbox.refused_rows, outbox.held_rows')
+  }
   await rig.analyze()
 
-  type Call = (executor: SqlExecutor, options: PartOptions) => Promise<unknown>
+  type Call = (executor: SqlDatabase, options: PartOptions) => Promise<unknown>
   const preview =
     (action: ActionName, filter: ActionFilter): Call =>
     async (executor, options) => {
@@ -186,6 +201,13 @@ test('what must read a whole table does so in parts, and has the result of one s
     release: preview('release', {}),
     reroute: preview('reroute', { eventType: 'Rare', to: 'other' }),
     'replay of discards': preview('replay', { status: 'discarded' }),
+    'action on a large key': preview('discard', { orderingKey: 'hot' }),
+    'action on a large aggregate': preview('discard', { aggregateId: 'large' }),
+    'replay of a large key': preview('replay', { status: 'discarded', orderingKey: 'hot' }),
+    groups: async (executor, options) => new Set(await readGroups(executor, 'outbox', {}, options)),
+    'groups of a large key': async (executor, options) =>
+      new Set(await readGroups(executor, 'outbox', { orderingKey: 'hot' }, options)),
+    'refused rows': (executor, options) => listRefusedRows(executor, 'outbox', { column: 'headers' }, 20, options),
     counts: async (executor, options) => new Set(await countQueued(executor, 'outbox', {}, options)),
     orphans: async (executor, options) => (await readQueueHealth(executor, 'outbox', options)).orphans,
     'removed destinations': (executor, options) => configure(executor, 'outbox', routing, options),
@@ -194,26 +216,56 @@ test('what must read a whole table does so in parts, and has the result of one s
       await moveBacklog({ ...context, ...options, database }, 'removed', 'other'),
       await countQueued(session.executor, 'outbox', { destination: 'removed' }),
     ],
+    // The deprecated reports exist only on PostgreSQL, and so do sequences.
+    ...(!isMysql && {
+      'blocked keys': (database, options) => findBlockedKeys({ ...context, ...options, database }, {}, 20),
+      'events in no queue': (database, options) => findUnqueuedEvents({ ...context, ...options, database }, {}, 20),
+      'keyed events': (database, options) =>
+        countKeyed({ ...context, ...options, database }, { action: 'discard', filter: {} }, total),
+      sequences: async (database, options) => {
+        await query('TRUNCATE outbox.receipts')
+        for (const name of ['queue_seq', 'held_rows_position_seq'])
+          await query(`SELECT setval('outbox.${name}', last_value - 1) FROM outbox.${name}`)
+        const missing = await findMissingState(migrationTarget({ ...context, ...options, database }, engines.postgres, []))
+        for (const { restore } of missing) await query(restore)
+        expect(missing).toHaveLength(2)
+        return missing
+      },
+    }),
   }
 
   for (const [name, call] of Object.entries(calls)) {
     let most = 0
     let previous: Promise<unknown> = Promise.resolve()
-    const measured: SqlExecutor = {
-      ...session.executor,
-      async execute(statement) {
-        const measuring = previous.then(() => session.measure(() => session.executor.execute(statement)))
-        previous = measuring
-        const { result, entries } = await measuring
-        // PostgreSQL has no index with which configure() could find the events without a route.
-        if (!statement.sql.includes('.configure(')) most = Math.max(most, entries)
-        return result
-      },
+    const execute: SqlExecutor['execute'] = async (statement) => {
+      const measuring = previous.then(() => session.measure(() => session.executor.execute(statement)))
+      previous = measuring
+      const { result, entries } = await measuring
+      most = Math.max(most, entries)
+      return result
     }
+    // Each statement is measured in a transaction of its own.
+    const transaction = { execute, commit: async () => {}, rollback: async () => {} }
+    const measured = { ...session.executor, execute, begin: () => Promise.resolve(transaction) } as SqlDatabase
     const inParts = await call(measured, { partRows })
-    expect.soft(most, name).toBeLessThan(total)
+    expect.soft(most, name).toBeLessThan(0.9 * total)
     expect.soft(inParts, name).toEqual(await call(measured, {}))
   }
+})
+
+test('the causes of a backlog that is too large to count cost the same at any size, and have the same culprits', async () => {
+  await fill({ key: `CONCAT('k', i % 10)`, failed: `CASE WHEN i <= 10 THEN ${dialect.now} END` }, 3000)
+  await query(`UPDATE outbox.queue SET acknowledged = TRUE WHERE seq <= 10`)
+  await fill({ destination: `'other'`, failed: dialect.now }, 2)
+  await rig.analyze()
+  const culprits = (causes: readonly Cause[]) =>
+    causes.map(({ destination, failed, events }) => ({ destination, failed, events }))
+  const { result, entries } = await session.measure(() =>
+    readCausesOfOldest(session.executor, 'outbox', ['other', 'q'], { partRows: 50 }),
+  )
+  expect(entries).toBeLessThan(1500)
+  expect(result.map(({ behind }) => behind)).toEqual([50, 0])
+  expect(culprits(result)).toEqual(culprits(await readCauses(session.executor, 'outbox')))
 })
 
 /** Adds deliveries to a destination. Their age in milliseconds and their `seq` are SQL that may use the number `i`. */

@@ -893,6 +893,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- spellings(p_value text) RETURNS text[]
 --   Source: functions/erasure/spellings.sql.
 --
+-- store_routes(p_destinations text, p_routes text) RETURNS void
+--   Source: functions/write/store_routes.sql.
+--
 -- table_health() RETURNS TABLE(trigger_on boolean, oldest_transaction_ms bigint, dead_rows bigint)
 --   Source: functions/monitor/table_health.sql. Granted to outbox_operator.
 --
@@ -922,7 +925,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- wake_successors(p_destination text, p_keys text[], p_seqs bigint[]) RETURNS void
 --   Source: functions/relay/wake_successors.sql.
 --
--- wake_unrouted(p_max_rows integer) RETURNS void
+-- wake_unrouted(p_after uuid, p_through uuid) RETURNS void
 --   Source: functions/write/wake_unrouted.sql.
 --
 -- write_feed(p_topic text, p_key text, p_value text, p_content_type text, p_event_id text, p_event_type text, p_traceparent

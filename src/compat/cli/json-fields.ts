@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import type { Terminal } from '../../cli/output/terminal.js'
 import type { Backlog } from '../../core/model/backlog.js'
-import type { ActionFilter } from '../../store/shared/engine-port.js'
+import type { ActionFilter, ActionName } from '../../store/shared/engine-port.js'
 import { isMisconfigured, totalBacklog } from '../backlog.js'
 import { LEGACY_ACTIONS } from './actions.js'
 import { countKeyed, readEvents, readFailureCounts, readTableSizes, type EventKey, type Fields } from './queries.js'
@@ -52,7 +52,8 @@ const show: AddFields = (output, command, terminal) =>
 const action: AddFields = async (output, command, terminal) => {
   const { dryRun, events, filter, more } = output as { dryRun: boolean; events: number; filter: ActionFilter; more?: boolean }
   if (dryRun) {
-    const keyed = await withSource(command, terminal, (source) => countKeyed(source, command.name(), filter, events))
+    const planned = { action: command.name() as ActionName, filter }
+    const keyed = await withSource(command, terminal, (source) => countKeyed(source, planned, events))
     return { ...output, keyed }
   }
   // Reaching a limit that the caller gave counted as complete.

@@ -1,12 +1,16 @@
 // Reads what the JSON of 6b76a10 had and today's reports lack. That release ran only on PostgreSQL.
 import type { SqlExecutor, SqlParameter } from '../../core/ports/index.js'
-import type { ActionFilter, EventFilter } from '../../store/shared/engine-port.js'
+import { dialect } from '../../store/postgres/dialect.js'
 import { quotedSchema } from '../../store/postgres/sql-name.js'
+import { type PartOptions, queueParts, tableParts } from '../../store/queries/queue-parts.js'
+import { partsOf } from '../../store/queue/action-parts.js'
+import { inPart, type TablePart } from '../../store/shared/dialect.js'
+import type { EventFilter, PlannedAction } from '../../store/shared/engine-port.js'
 import { readAllRows } from '../../store/shared/large-results.js'
 import { text } from '../../store/shared/row.js'
 
 /** An outbox on PostgreSQL. */
-export interface Source {
+export interface Source extends Pick<PartOptions, 'partRows'> {
   readonly database: SqlExecutor
   readonly schema: string
 }
@@ -32,6 +36,9 @@ export interface BlockedKey {
 
 /** With 8 kB of headers each, escaped twice, this many events fit into the Data API's reply of 1 MiB. */
 const EVENTS_PER_CALL = 25
+
+/** A search reads this many events in one statement, with two lookups for each. */
+const PART_EVENTS = 250_000
 
 const epochMs = (column: string): string =>
   `CASE WHEN isfinite(${column}) THEN CAST(extract(epoch FROM ${column}) * 1000 AS bigint) END`
@@ -108,57 +115,99 @@ export async function readEvents(source: Source, keys: readonly EventKey[]): Pro
 }
 
 /** Returns the newest events that are in no queue and have no receipt, because they were written while the trigger was disabled. */
-export function findUnqueuedEvents(source: Source, filter: EventFilter, limit: number): Promise<EventKey[]> {
+export async function findUnqueuedEvents(source: Source, filter: EventFilter, limit: number): Promise<EventKey[]> {
   const outbox = quotedSchema(source.schema)
-  const query = `
-    SELECT event.id, event.destination
-    FROM ${outbox}.events AS event
-    WHERE NOT EXISTS (SELECT FROM ${outbox}.queue WHERE event_id = event.id)
-      AND NOT EXISTS (SELECT FROM ${outbox}.receipts WHERE event_id = event.id)
-      AND (CAST(:type AS text) IS NULL OR event.event_type = :type)
-      AND (CAST(:key AS text) IS NULL OR event.ordering_key = :key)
-      AND (CAST(:destination AS text) IS NULL OR event.destination = :destination)
-    ORDER BY event.id DESC
-    LIMIT :limit`
+  const events = { table: `${outbox}.events`, order: { column: 'id', type: 'uuid' }, rows: PART_EVENTS }
+  const newestFirst: (TablePart | undefined)[] = []
+  for await (const part of tableParts(source.database, events, source)) newestFirst.unshift(part)
+
   const { eventType: type = null, orderingKey: key = null, destination = null } = filter
-  return select(source, query, { type, key, destination, limit })
+  const found: EventKey[] = []
+  for (const part of newestFirst) {
+    const parameters = { type, key, destination, limit: limit - found.length }
+    const query = `
+      SELECT event.id, event.destination
+      FROM ${events.table} AS event
+      WHERE ${inPart('event', part, parameters, events.order)}
+        AND ${dialect.notExists(`${outbox}.queue WHERE event_id = event.id`)}
+        AND ${dialect.notExists(`${outbox}.receipts WHERE event_id = event.id`)}
+        AND (CAST(:type AS text) IS NULL OR event.event_type = :type)
+        AND (CAST(:key AS text) IS NULL OR event.ordering_key = :key)
+        AND (CAST(:destination AS text) IS NULL OR event.destination = :destination)
+      ORDER BY event.id DESC
+      LIMIT :limit`
+    found.push(...(await select<EventKey>(source, query, parameters)))
+    if (found.length >= limit) break
+  }
+  return found
 }
 
 /** Returns the ordering keys that wait behind a failed event, the longest blocked first. */
-export function findBlockedKeys(source: Source, { orderingKey }: EventFilter, limit: number): Promise<BlockedKey[]> {
-  const outbox = quotedSchema(source.schema)
-  const query = `
-    SELECT
-      failed.ordering_key AS "orderingKey",
-      failed.destination,
-      failed.event_id AS "eventId",
-      failed.event_type AS "eventType",
-      ${epochMs('failed.failed_at')} AS "failedAtMs",
-      failed.last_error_code AS "lastErrorCode",
-      failed.last_error AS "lastError",
-      (
-        SELECT count(*)
-        FROM ${outbox}.queue
-        WHERE destination = failed.destination
-          AND ordering_key = failed.ordering_key
-          AND failed_at IS NULL
-      ) AS waiting
-    FROM ${outbox}.queue AS failed
-    WHERE failed.failed_at IS NOT NULL
-      AND failed.ordering_key = COALESCE(:key, failed.ordering_key)
-    ORDER BY failed.failed_at, failed.event_id
-    LIMIT :limit`
-  return select(source, query, { key: orderingKey ?? null, limit })
+export async function findBlockedKeys(source: Source, { orderingKey }: EventFilter, limit: number): Promise<BlockedKey[]> {
+  let blocked: Omit<BlockedKey, 'waiting'>[] = []
+  for await (const part of queueParts(source.database, source.schema, source)) {
+    const parameters = { key: orderingKey ?? null, limit }
+    const query = `
+      SELECT
+        failed.ordering_key AS "orderingKey",
+        failed.destination,
+        failed.event_id AS "eventId",
+        failed.event_type AS "eventType",
+        ${epochMs('failed.failed_at')} AS "failedAtMs",
+        failed.last_error_code AS "lastErrorCode",
+        failed.last_error AS "lastError"
+      FROM ${quotedSchema(source.schema)}.queue AS failed
+      WHERE ${inPart('failed', part, parameters, dialect.queueOrder)}
+        AND failed.failed_at IS NOT NULL
+        AND failed.ordering_key = COALESCE(:key, failed.ordering_key)
+      ORDER BY failed.failed_at, failed.event_id
+      LIMIT :limit`
+    blocked.push(...(await select<Omit<BlockedKey, 'waiting'>>(source, query, parameters)))
+    blocked = blocked.sort((a, b) => a.failedAtMs - b.failedAtMs).slice(0, limit)
+  }
+  const waiting = await countWaiting(source, blocked)
+  return blocked.map((key, place) => ({ ...key, waiting: waiting.get(place) ?? 0 }))
+}
+
+/** Counts the events of each key that have not failed, by the key's place in the list. */
+async function countWaiting(
+  source: Source,
+  keys: readonly Pick<BlockedKey, 'destination' | 'orderingKey'>[],
+): Promise<ReadonlyMap<number, number>> {
+  const wanted = JSON.stringify(keys.map(({ destination, orderingKey: key }, place) => ({ destination, key, place })))
+  const counts = new Map<number, number>()
+  for await (const part of queueParts(source.database, source.schema, source)) {
+    const parameters = { wanted }
+    const query = `
+      SELECT wanted.place, count(*) AS events
+      FROM json_to_recordset(CAST(:wanted AS json)) AS wanted (destination text, key text, place integer)
+      JOIN ${quotedSchema(source.schema)}.queue AS queued
+        ON queued.destination = wanted.destination
+        AND queued.ordering_key = wanted.key
+      WHERE ${inPart('queued', part, parameters, dialect.queueOrder)}
+        AND queued.failed_at IS NULL
+      GROUP BY wanted.place
+      ORDER BY wanted.place`
+    for (const { place, events } of await select<{ place: number; events: number }>(source, query, parameters))
+      counts.set(place, (counts.get(place) ?? 0) + events)
+  }
+  return counts
 }
 
 /** Counts the events with an ordering key among the first `limit` that an action would take. */
-export async function countKeyed(source: Source, action: string, filter: ActionFilter, limit: number): Promise<number> {
+export async function countKeyed(source: Source, planned: PlannedAction, limit: number): Promise<number> {
   const query = `
-    SELECT count(DISTINCT (event_id, destination)) AS keyed
-    FROM ${quotedSchema(source.schema)}.choose(:action, :filter, CAST(:limit AS integer))
-    WHERE ordering_key IS NOT NULL`
-  const [row] = await select<{ keyed: number }>(source, query, { action, filter: JSON.stringify(filter), limit })
-  return row?.keyed ?? 0
+    SELECT count(*) AS events, count(ordering_key) AS keyed
+    FROM ${quotedSchema(source.schema)}.choose(:action, :filter, CAST(:limit AS integer))`
+  const total = { events: 0, keyed: 0 }
+  for await (const filter of partsOf(source.database, source.schema, planned, source)) {
+    const parameters = { action: planned.action, filter: JSON.stringify(filter), limit: limit - total.events }
+    const [part] = await select<typeof total>(source, query, parameters)
+    total.events += part?.events ?? 0
+    total.keyed += part?.keyed ?? 0
+    if (total.events >= limit) break
+  }
+  return total.keyed
 }
 
 /** Returns how often in a row relays have backed off from each destination. */

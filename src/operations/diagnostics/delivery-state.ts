@@ -1,9 +1,9 @@
-import { type Backlog, pausedByOperator } from '../../core/model/backlog.js'
+import { areCountsLimited, type Backlog, pausedByOperator } from '../../core/model/backlog.js'
 import { type ReplicationSlot, usesDebezium } from '../../core/model/debezium.js'
 import { SqlError } from '../../core/model/errors.js'
 import { type HorizonHolder, reportedHorizonAge } from '../../core/model/horizon.js'
 import type { BrokenAdoption, Pass, SqlDatabase } from '../../core/ports/index.js'
-import { type Cause, readCauses } from '../../store/queries/causes.js'
+import { type Cause, readCauses, readCausesOfOldest } from '../../store/queries/causes.js'
 import { type DestinationPace, readPaces } from '../../store/queries/destinations.js'
 import { databaseNowMs } from '../../store/queries/doctor.js'
 import {
@@ -73,7 +73,7 @@ export async function readDeliveryState(database: SqlDatabase, schema: string): 
   const lost = isCurrent ? await store.findLostEvents().catch(nullIfUnreadable) : null
   const unsent = isCurrent ? await store.countUnsentRows().catch(nullIfUnreadable) : null
   const brokenAdoptions = unsent && unsent.tables > 0 ? await store.findBrokenAdoptions().catch(nullIfUnreadable) : null
-  const causes = isAnythingWrong ? await readCauses(database, schema) : []
+  const causes = isAnythingWrong ? await findCauses(database, schema, destinations) : []
   const contrasts = await readContrasts(database, schema, causes).catch(nullIfUnreadable)
   const backlogged = [...new Set(causes.filter(({ errorCode }) => errorCode === null).map(({ destination }) => destination))]
   return {
@@ -98,6 +98,12 @@ export async function readDeliveryState(database: SqlDatabase, schema: string): 
     ...((await isServerReadOnly(database)) && { readOnly: true }),
     nowMs: await databaseNowMs(database),
   }
+}
+
+function findCauses(database: SqlDatabase, schema: string, backlogs: readonly Backlog[]): Promise<readonly Cause[]> {
+  if (!areCountsLimited(backlogs)) return readCauses(database, schema)
+  const names = backlogs.map(({ destination }) => destination)
+  return readCausesOfOldest(database, schema, names)
 }
 
 async function readTypes(database: SqlDatabase, schema: string, destination: string): Promise<readonly string[]> {

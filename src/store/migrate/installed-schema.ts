@@ -1,4 +1,5 @@
 import type { SqlExecutor } from '../../core/ports/index.js'
+import { readHighestSeq } from '../queries/queue-parts.js'
 import type { Engine } from '../shared/engine-port.js'
 import { boolean, integer, integerOrNull, single, text, textOrNull } from '../shared/row.js'
 import { compareGrants, grantKey, type Grant, type Permissions } from '../schema/grants.js'
@@ -84,9 +85,10 @@ export async function readInstalledMeta(
 }
 
 export async function findMissingState({ context, engine }: MigrationTarget): Promise<readonly RequiredState[]> {
-  const required = engine.migration.requiredState(context.schema)
+  const { database, schema } = context
+  const required = await engine.migration.requiredState(schema, () => readHighestSeq(database, schema, context))
   const sql = `SELECT ${required.map(({ isMissing }, index) => `(${isMissing}) IS TRUE AS missing_${index}`).join(', ')}`
-  const row = single((await context.database.execute({ sql, repeatable: true }, context)).rows)
+  const row = single((await database.execute({ sql, repeatable: true }, context)).rows)
   return required.filter((_, index) => boolean(row, `missing_${index}`))
 }
 

@@ -40,5 +40,8 @@ export const dialect: SqlDialect = {
   destinationMode: (schema, row) =>
     `${routine(schema, 'destination_mode')}(${row}.failures, ${row}.paused_until, ${row}.error_code)`,
   auditedEvents: (outbox) => `${outbox}.audit a JOIN ${outbox}.audit_events t ON t.act_id = a.id`,
+  // With failed_at, which IS NULL has made a constant, MySQL would sort all rows.
+  waitingOrder: 'q.due_at',
+  bigintType: 'SIGNED',
   queueOrder: { column: 'seq', type: 'SIGNED' },
 }

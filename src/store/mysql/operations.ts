@@ -1,5 +1,5 @@
 import type { SqlParameter, SqlStatement } from '../../core/ports/index.js'
-import { inQueuePart } from '../shared/dialect.js'
+import { inPart } from '../shared/dialect.js'
 import type { ActionFilter, Engine, EventFilter, ActionName, PlannedAction } from '../shared/engine-port.js'
 import { integer, single, text } from '../shared/row.js'
 import { conditionsFor } from '../shared/search.js'
@@ -225,7 +225,7 @@ function queued(schema: string, filter: ActionFilter, parameters: Record<string,
         AND l.until > UTC_TIMESTAMP(3)
         AND s.seq MEMBER OF (l.events))
     WHERE ${ofQueue(outbox)}
-      AND ${inQueuePart('s', filter.part, parameters, dialect)}`
+      AND ${inPart('s', filter.part, parameters, dialect.queueOrder)}`
 }
 
 /** Selects the events of a replay: those that left the queues, unless they are queued again or this replay has taken them. */
@@ -261,8 +261,8 @@ function replayed(schema: string, filter: ActionFilter, parameters: Record<strin
       AND r.destination = m.target
       AND r.replay_id = :replay_id)`
   // Without the hint, a wide time range is read by a table scan and sorted.
-  const hasOwnIndex =
-    (ids ?? aggregateId ?? orderingKey) !== undefined || (filter.status === 'discarded' && filter.periodFromMs === undefined)
+  const startsAtEvents = ids !== undefined || ((aggregateId ?? orderingKey) !== undefined && filter.part === undefined)
+  const hasOwnIndex = startsAtEvents || (filter.status === 'discarded' && filter.periodFromMs === undefined)
   const indexHint = fromMs === undefined || hasOwnIndex ? '' : 'FORCE INDEX (receipts_at)'
   // The events of a key may be discarded in any order. Deliveries need no sort, because the index returns them in order.
   const order = filter.status === 'discarded' ? 'm.seq, m.at' : 'm.at'

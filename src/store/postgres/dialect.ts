@@ -1,8 +1,8 @@
 import type { SqlDialect } from '../shared/dialect.js'
 import { quotedSchema } from './sql-name.js'
 
-/** DISTINCT would read the whole index. */
-const distinct = (column: string, table: string, condition: string): string => `WITH RECURSIVE found AS (
+/** Selects the values of an index's first column, with one lookup for each. DISTINCT would read the whole index. */
+export const distinct = (column: string, table: string, condition: string): string => `WITH RECURSIVE found AS (
     SELECT min(${column}) AS ${column} FROM ${table} WHERE ${condition}
     UNION ALL
     SELECT (SELECT min(n.${column}) FROM ${table} n WHERE ${condition} AND n.${column} > f.${column})
@@ -51,5 +51,7 @@ export const dialect: SqlDialect = {
   destinationMode: (schema, row) => `${quotedSchema(schema)}.destination_mode(${row}, now())`,
   auditedEvents: (outbox) =>
     `${outbox}.audit a CROSS JOIN LATERAL unnest(a.event_ids, a.destinations) AS t(event_id, destination)`,
+  waitingOrder: 'q.failed_at, q.due_at',
+  bigintType: 'bigint',
   queueOrder: { column: 'event_id', type: 'uuid' },
 }

@@ -13,10 +13,19 @@ export const operations: Engine['operations'] = {
     repeatable: true,
   }),
 
-  wakeUnrouted: (schema, maxRows) => ({
-    sql: `SELECT 1 AS woken FROM ${quotedSchema(schema)}.wake_unrouted(${maxRows})`,
-    repeatable: false,
-  }),
+  // The routes come last, so that the locks of all destinations are held only for a moment.
+  configureInParts: (schema, destinations, routes, parts) => [
+    ...parts.map(({ after = null, through = null }) => ({
+      sql: `SELECT 1 AS woken FROM ${quotedSchema(schema)}.wake_unrouted(CAST(:after AS uuid), CAST(:through AS uuid))`,
+      parameters: { after, through },
+      repeatable: true,
+    })),
+    {
+      sql: `SELECT 1 AS configured FROM ${quotedSchema(schema)}.store_routes(:destinations, :routes)`,
+      parameters: { destinations, routes },
+      repeatable: true,
+    },
+  ],
 
   // Autovacuum has no user.
   openTransactions: () => ({

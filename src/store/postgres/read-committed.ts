@@ -28,28 +28,39 @@ export async function executeReadCommitted(
   } catch (error) {
     if (!(error instanceof SqlError && error.sqlState === WRONG_ISOLATION && 'begin' in executor)) throw error
   }
+  return executeAllReadCommitted(executor, [statement], options)
+}
+
+/** Runs statements in one READ COMMITTED transaction on PostgreSQL, and returns the result of the last. */
+export async function executeAllReadCommitted(
+  database: SqlDatabase,
+  statements: readonly SqlStatement[],
+  options?: SqlCallOptions,
+): Promise<SqlResult> {
+  const isRepeatable = statements.every(({ repeatable }) => repeatable)
   let unknownOutcome: SqlError | undefined
   for (let attempt = 1; ; attempt++) {
     try {
-      return await executeInTransaction(executor, statement, options)
+      return await executeInTransaction(database, statements, options)
     } catch (error) {
       if (!(error instanceof SqlError)) throw error
       // Once a commit may have happened, a later failure must not tell the caller that nothing was changed.
       if (error.kind === 'ambiguous') unknownOutcome = error
-      if (error.kind === 'permanent' || !statement.repeatable || attempt === MAX_ATTEMPTS) throw unknownOutcome ?? error
+      if (error.kind === 'permanent' || !isRepeatable || attempt === MAX_ATTEMPTS) throw unknownOutcome ?? error
     }
   }
 }
 
 async function executeInTransaction(
   database: SqlDatabase,
-  statement: SqlStatement,
+  statements: readonly SqlStatement[],
   options?: SqlCallOptions,
 ): Promise<SqlResult> {
   const transaction = await database.begin(options)
   try {
     for (const sql of OPENING_STATEMENTS) await transaction.execute({ sql, repeatable: true }, options)
-    const result = await transaction.execute(statement, options)
+    let result: SqlResult = { rows: [], updatedRows: 0, repeated: false }
+    for (const statement of statements) result = await transaction.execute(statement, options)
     await transaction.commit(options)
     return result
   } catch (error) {

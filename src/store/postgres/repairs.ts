@@ -1,5 +1,6 @@
 import { SchemaError, SqlError } from '../../core/model/errors.js'
 import type { MigrationContext, MigrationEngine, RequiredState } from '../schema/port.js'
+import { distinct } from './dialect.js'
 import { quotedSchema } from './sql-name.js'
 
 /** An interrupted concurrent build leaves an invalid index, which no query uses. It is the only thing that is dropped. */
@@ -39,7 +40,7 @@ async function waitForBuilds({ database, schema, clock, deadline }: MigrationCon
 /** The highest `seq` of all receipts is looked for among this many of the newest, which an index finds. */
 const RECENT_RECEIPTS = 10_000
 
-export const requiredState: MigrationEngine['requiredState'] = (schema) => {
+export const requiredState: MigrationEngine['requiredState'] = async (schema, readHighestSeq) => {
   const outbox = quotedSchema(schema)
   // Logical replication copies rows but not sequences. New events would then overtake older ones of their key.
   const sequence = (name: string, highestUsed: string): RequiredState => {
@@ -60,12 +61,17 @@ export const requiredState: MigrationEngine['requiredState'] = (schema) => {
     sequence(
       'queue_seq',
       `greatest(
-        (SELECT max(seq) FROM ${outbox}.queue),
+        CAST(${(await readHighestSeq()) ?? 'NULL'} AS bigint),
         (SELECT max(seq) FROM (SELECT seq FROM ${outbox}.receipts ORDER BY at DESC LIMIT ${RECENT_RECEIPTS}) recent))`,
     ),
     sequence('audit_id_seq', `(SELECT max(id) FROM ${outbox}.audit)`),
     sequence('refused_rows_id_seq', `(SELECT max(id) FROM ${outbox}.refused_rows)`),
-    sequence('held_rows_position_seq', `(SELECT max(position) FROM ${outbox}.held_rows)`),
+    // The primary key finds the highest position of each source.
+    sequence(
+      'held_rows_position_seq',
+      `(SELECT max((SELECT max(h.position) FROM ${outbox}.held_rows h WHERE h.source = s.source))
+        FROM (${distinct('source', `${outbox}.held_rows`, 'true')}) s)`,
+    ),
     // A restore without privileges loses this one, and lastval() would then fail after an INSERT into an adopted table.
     {
       name: 'the privilege to read sequence kept_lastval',

@@ -1,8 +1,10 @@
-import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
+import type { SqlCallOptions, SqlExecutor, SqlRow } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import { readAllRows } from '../shared/large-results.js'
 import { boolean, integer, text, textOrNull } from '../shared/row.js'
 import type { SqlDialect } from '../shared/dialect.js'
+import { oldestQueued } from '../shared/search.js'
+import type { PartOptions } from './queue-parts.js'
 
 /**
  * Describes why a group of events is waiting. They share a destination, a state and an error code. Each due event counts
@@ -34,12 +36,58 @@ export interface Cause {
   readonly keyRange: readonly [string, string]
 }
 
-/** Returns the causes that hold up the most events, largest first. */
+/** Returns the causes that hold up the most events, largest first. It reads the whole queue in one statement. */
 export async function readCauses(executor: SqlExecutor, schema: string, options?: SqlCallOptions): Promise<readonly Cause[]> {
   const { quoted, dialect } = await engineOf(executor, options)
-  const sql = causesSql(quoted(schema), dialect)
-  const rows = await readAllRows(executor, { sql, repeatable: true }, ['id', 'destination'], options)
-  return rows.map((row) => ({
+  const sql = `WITH ${causesSql(quoted(schema), `${quoted(schema)}.queue`, dialect)}`
+  return (await readAllRows(executor, { sql, repeatable: true }, ['id', 'destination'], options)).map(causeOf)
+}
+
+/** A queue of any size has its causes read from this many of its oldest waiting events, and as many failed ones. */
+const OLDEST_EVENTS = 50_000
+
+/**
+ * Does the same for a backlog that is too large to count. It reads only the oldest events of each destination, so the counts are
+ * lower bounds. It adds the heads of their ordering keys, which may have been acknowledged, and are the cause all the same.
+ */
+export async function readCausesOfOldest(
+  executor: SqlExecutor,
+  schema: string,
+  destinations: readonly string[],
+  options?: PartOptions,
+): Promise<readonly Cause[]> {
+  const { quoted, dialect } = await engineOf(executor, options)
+  const outbox = quoted(schema)
+  const columns = `q.event_id, q.destination, q.seq, q.ordering_key, q.event_type, q.due_at, q.failed_at, q.acknowledged,
+    q.crashes, q.last_error_code, q.last_error`
+  const sql = `WITH oldest AS (
+      ${oldestQueued(outbox, columns, options?.partRows ?? OLDEST_EVENTS, dialect)}
+    ),
+    examined AS (
+      SELECT * FROM oldest
+      UNION
+      SELECT head.*
+      FROM (SELECT DISTINCT destination, ordering_key FROM oldest) k
+      CROSS JOIN LATERAL (
+        SELECT /*+ INDEX(q queue_key) */ ${columns}
+        FROM ${outbox}.queue q
+        WHERE q.destination = k.destination
+          AND q.ordering_key = k.ordering_key
+        ORDER BY q.destination, q.ordering_key, q.seq
+        LIMIT 1
+      ) head
+    ),
+    ${causesSql(outbox, 'examined', dialect)}`
+  const causes: Cause[] = []
+  for (const destination of destinations) {
+    const rows = await readAllRows(executor, { sql, parameters: { destination }, repeatable: true }, ['id'], options)
+    causes.push(...rows.map(causeOf))
+  }
+  return causes.sort((a, b) => b.events + b.behind - (a.events + a.behind)).slice(0, MAX_CAUSES)
+}
+
+function causeOf(row: SqlRow): Cause {
+  return {
     destination: text(row, 'destination'),
     failed: boolean(row, 'failed'),
     suspected: boolean(row, 'suspected'),
@@ -54,7 +102,7 @@ export async function readCauses(executor: SqlExecutor, schema: string, options?
     crashes: integer(row, 'crashes'),
     typeRange: [text(row, 'first_type'), text(row, 'last_type')],
     keyRange: [text(row, 'first_key'), text(row, 'last_key')],
-  }))
+  }
 }
 
 /** An event is reported as a suspected poison event after more crashes than this. */
@@ -64,8 +112,10 @@ const MAX_CAUSES = 100
 /**
  * Groups the heads of the ordering keys, and counts the events behind them. Grouping by plain columns tells the planner that
  * there are few groups. The sum is returned as text, because its type differs between the engines.
+ *
+ * The result follows WITH. `queue` names the rows to read.
  */
-function causesSql(outbox: string, dialect: SqlDialect): string {
+function causesSql(outbox: string, queue: string, dialect: SqlDialect): string {
   const isWaiting = 'q.failed_at IS NULL AND NOT q.acknowledged'
   // A failed event has left its key if its route skips failures, or if it was released.
   const orderingKey = `COALESCE(
@@ -89,7 +139,7 @@ function causesSql(outbox: string, dialect: SqlDialect): string {
       MAX(COALESCE(q.event_type, '')) AS last_type,
       MIN(${orderingKey}) AS first_key,
       MAX(${orderingKey}) AS last_key
-    FROM ${outbox}.queue q
+    FROM ${queue} q
     LEFT JOIN ordering_keys k
       ON k.destination = q.destination
       AND k.ordering_key = q.ordering_key
@@ -98,7 +148,7 @@ function causesSql(outbox: string, dialect: SqlDialect): string {
       AND q.due_at <= ${dialect.now}
       AND (q.ordering_key IS NULL OR k.first IS NOT NULL OR q.failed_at IS NOT NULL)
     GROUP BY q.destination, q.failed_at IS NOT NULL, q.last_error_code${suspected ? ', q.seq' : ''}`
-  return `WITH ordering_keys AS (
+  return `ordering_keys AS (
       SELECT
         q.destination,
         q.ordering_key,
@@ -106,7 +156,7 @@ function causesSql(outbox: string, dialect: SqlDialect): string {
         COUNT(*) AS events,
         COUNT(CASE WHEN ${isWaiting} THEN 1 END) AS waiting,
         MIN(CASE WHEN ${isWaiting} THEN q.due_at END) AS oldest
-      FROM ${outbox}.queue q
+      FROM ${queue} q
       WHERE q.ordering_key IS NOT NULL
       GROUP BY q.destination, q.ordering_key
     ),
@@ -133,7 +183,7 @@ function causesSql(outbox: string, dialect: SqlDialect): string {
       c.first_key,
       c.last_key
     FROM causes c
-    JOIN ${outbox}.queue example ON example.destination = c.destination AND example.seq = c.seq
+    JOIN ${queue} example ON example.destination = c.destination AND example.seq = c.seq
     WHERE c.events + c.behind > 0
     ORDER BY c.events + c.behind DESC, c.seq
     LIMIT ${MAX_CAUSES}`

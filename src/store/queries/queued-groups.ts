@@ -1,8 +1,11 @@
-import type { SqlCallOptions, SqlExecutor, SqlParameter } from '../../core/ports/index.js'
+import type { SqlExecutor, SqlParameter } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
-import type { EventFilter, StatusName } from '../shared/engine-port.js'
+import { inPart } from '../shared/dialect.js'
+import type { ActionFilter, EventFilter, StatusName } from '../shared/engine-port.js'
+import { readAllRows } from '../shared/large-results.js'
 import { boolean, integer, integerOrNull, text, textOrNull } from '../shared/row.js'
 import { conditionsFor } from '../shared/search.js'
+import { namesFewEvents, type PartOptions, queueParts } from './queue-parts.js'
 
 /** Describes queued events that share a destination, status, type and error code. */
 export interface QueuedGroup {
@@ -17,6 +20,8 @@ export interface QueuedGroup {
   readonly oldestMs: number | null
 }
 
+const MAX_GROUPS = 50
+
 /**
  * Groups the queued events that match a filter, and returns the 50 largest groups, largest first.
  *
@@ -27,9 +32,34 @@ export async function readGroups(
   executor: SqlExecutor,
   schema: string,
   filter: EventFilter,
-  options?: SqlCallOptions,
+  options?: PartOptions,
 ): Promise<readonly QueuedGroup[]> {
   if (filter.status === 'delivered' || filter.status === 'discarded') return []
+  if (await namesFewEvents(executor, schema, filter, options)) return readGroupsOfPart(executor, schema, filter, options)
+  const groups = new Map<string, QueuedGroup>()
+  for await (const part of queueParts(executor, schema, options)) {
+    for (const group of await readGroupsOfPart(executor, schema, { ...filter, part: part ?? {} }, options)) {
+      const name = JSON.stringify([group.destination, group.status, group.eventType, group.errorCode])
+      const before = groups.get(name)
+      groups.set(name, before === undefined ? group : addGroups(before, group))
+    }
+  }
+  return [...groups.values()].sort((a, b) => b.events - a.events).slice(0, MAX_GROUPS)
+}
+
+function addGroups(first: QueuedGroup, second: QueuedGroup): QueuedGroup {
+  const older = (second.oldestMs ?? Infinity) < (first.oldestMs ?? Infinity) ? second : first
+  return { ...older, events: first.events + second.events }
+}
+
+async function readGroupsOfPart(
+  executor: SqlExecutor,
+  schema: string,
+  filter: ActionFilter,
+  options?: PartOptions,
+): Promise<readonly QueuedGroup[]> {
+  // A group that is small in one part may be among the largest of all parts.
+  const isOneOfSeveral = (filter.part?.after ?? filter.part?.through) !== undefined
   const { quoted, dialect } = await engineOf(executor, options)
   const parameters: Record<string, SqlParameter> = {}
   const { ofQueue } = conditionsFor(filter, parameters, dialect)
@@ -47,10 +77,12 @@ export async function readGroups(
       ${dialect.milliseconds('MIN(COALESCE(s.failed_at, s.due_at))', 'oldest_ms')}
     FROM ${quoted(schema)}.queue s
     WHERE ${ofQueue(quoted(schema))}
+      AND ${inPart('s', filter.part, parameters, dialect.queueOrder)}
     GROUP BY s.destination, ${failed}, ${scheduled}, s.event_type, s.last_error_code
-    ORDER BY events DESC, s.destination
-    LIMIT 50`
-  return (await executor.execute({ sql, parameters, repeatable: true }, options)).rows.map((row) => ({
+    ORDER BY events DESC, s.destination, s.event_type, error_code, failed, scheduled
+    ${isOneOfSeveral ? '' : `LIMIT ${MAX_GROUPS}`}`
+  const key = ['destination', 'failed', 'scheduled', 'event_type', 'error_code']
+  return (await readAllRows(executor, { sql, parameters, repeatable: true }, key, options)).map((row) => ({
     destination: text(row, 'destination'),
     status: boolean(row, 'failed') ? 'failed' : boolean(row, 'scheduled') ? 'scheduled' : 'pending',
     eventType: textOrNull(row, 'event_type'),

@@ -2,9 +2,11 @@
 import type { SqlCallOptions, SqlExecutor, SqlParameter, SqlRow, UnsentRows } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import { eventFields } from '../shared/adoption-port.js'
+import { inPart, type TablePart } from '../shared/dialect.js'
 import { readLongText } from '../shared/large-results.js'
 import { boolean, integer, integerOrNull, single, text, textOrNull } from '../shared/row.js'
 import { MAX_IDLE_MOVE_SECONDS } from './adopted-tables.js'
+import { type PartOptions, tableParts } from './queue-parts.js'
 
 /** A broken service may write millions of such rows, so counts stop here. */
 export const MAX_COUNTED_ROWS = 10_000
@@ -57,6 +59,8 @@ const columnAtFault = `SUBSTRING(r.reason FROM 1 FOR POSITION(' ' IN CONCAT(r.re
 
 /** A page of this size stays below the Data API's 1 MiB a response. */
 const ROWS_PER_CALL = 250
+/** A search reads this many rows in one statement. */
+const PART_ROWS = 50_000
 const MAX_GROUPS = 20
 
 /** Counts refused and overdue held rows, with the privileges of a monitor. */
@@ -111,13 +115,14 @@ export async function listRefusedRows(
   schema: string,
   filter: RefusedRowFilter,
   limit: number,
+  options?: PartOptions,
 ): Promise<readonly RefusedRow[]> {
   if (filter.rows?.length === 0) return []
-  const { quoted, dialect } = await engineOf(executor)
-  const { conditions, parameters } = conditionsOf(filter)
-  const found: RefusedRow[] = []
-  while (found.length < limit) {
-    const pageSize = Math.min(ROWS_PER_CALL, limit - found.length)
+  const { quoted, dialect } = await engineOf(executor, options)
+  const table = `${quoted(schema)}.refused_rows`
+  const order = { column: 'id', type: dialect.bigintType }
+  const readPage = async (part: TablePart, pageSize: number): Promise<readonly RefusedRow[]> => {
+    const { conditions, parameters } = conditionsOf(filter)
     const sql = `SELECT
         r.id,
         r.source,
@@ -126,13 +131,23 @@ export async function listRefusedRows(
         ${dialect.milliseconds('r.refused_at', 'refused_at_ms')},
         ${columnAtFault} AS fault,
         LEFT(r.reason, 500) AS reason
-      FROM ${quoted(schema)}.refused_rows r
-      WHERE ${[`r.id > ${found.at(-1)?.row ?? 0}`, ...conditions].join(' AND ')}
+      FROM ${table} r
+      WHERE ${[inPart('r', part, parameters, order), ...conditions].join(' AND ')}
       ORDER BY r.id
       LIMIT ${pageSize}`
-    const { rows } = await executor.execute({ sql, parameters, repeatable: true })
-    found.push(...rows.map(refusedRow))
-    if (rows.length < pageSize) break
+    return (await executor.execute({ sql, parameters, repeatable: true }, options)).rows.map(refusedRow)
+  }
+
+  const found: RefusedRow[] = []
+  const parts = filter.rows === undefined ? tableParts(executor, { table, order, rows: PART_ROWS }, options) : [undefined]
+  for await (const part of parts) {
+    for (let after = part?.after; ; after = String(found.at(-1)?.row)) {
+      const pageSize = Math.min(ROWS_PER_CALL, limit - found.length)
+      const page = await readPage({ ...part, after }, pageSize)
+      found.push(...page)
+      if (found.length >= limit) return found
+      if (page.length < pageSize) break
+    }
   }
   return found
 }
@@ -169,7 +184,7 @@ export async function readRefusedText(
 
 function conditionsOf({ rows, table, column }: RefusedRowFilter): {
   readonly conditions: readonly string[]
-  readonly parameters: Readonly<Record<string, SqlParameter>>
+  readonly parameters: Record<string, SqlParameter>
 } {
   const nameWithoutSchema = `SUBSTRING(r.source FROM POSITION('.' IN r.source) + 1)`
   return {

@@ -3,6 +3,7 @@
 import type { SqlExecutor, SqlRow } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import { integer, integerOrNull, text, textOrNull } from '../shared/row.js'
+import { oldestQueued } from '../shared/search.js'
 
 /** The properties of an event by which a destination is likely to treat it differently. */
 export interface EventTraits {
@@ -35,24 +36,11 @@ export async function sampleRejected(
   { destination, errorCode }: { readonly destination: string; readonly errorCode: string },
 ): Promise<readonly RejectedSample[]> {
   const { quoted, dialect } = await engineOf(executor)
-  // This is the order of the index queue_age.
-  const oldest = (condition: string): string => `(
-          SELECT q.event_id, q.due_at, q.tried_at, q.last_error_code
-          FROM ${quoted(schema)}.queue q
-          WHERE q.destination = :destination
-            AND q.acknowledged = FALSE
-            AND ${condition}
-          ORDER BY q.failed_at, q.due_at
-          LIMIT ${MAX_QUEUE_ROWS}
-        )`
+  const columns = 'q.event_id, q.due_at, q.tried_at, q.last_error_code'
   const sql = `SELECT ${TRAITS}, ${dialect.milliseconds('s.due_at', 'due_ms')}, ${dialect.milliseconds('s.tried_at', 'tried_ms')}
     FROM (
       SELECT o.event_id, o.due_at, o.tried_at
-      FROM (
-        ${oldest('q.failed_at IS NULL')}
-        UNION ALL
-        ${oldest('q.failed_at IS NOT NULL')}
-      ) o
+      FROM (${oldestQueued(quoted(schema), columns, MAX_QUEUE_ROWS, dialect)}) o
       WHERE o.last_error_code = :error_code
       ORDER BY o.tried_at IS NULL, o.tried_at DESC
       LIMIT ${SAMPLE_SIZE}

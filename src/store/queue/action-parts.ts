@@ -2,8 +2,8 @@
 import type { SqlCallOptions, SqlExecutor, SqlParameter } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import { isSchemaBehind } from '../queries/meta.js'
-import { type PartOptions, queueParts } from '../queries/queue-parts.js'
-import { inQueuePart } from '../shared/dialect.js'
+import { namesFewEvents, type PartOptions, queueParts } from '../queries/queue-parts.js'
+import { inPart } from '../shared/dialect.js'
 import type { ActionFilter, OperatorAction, PlannedAction } from '../shared/engine-port.js'
 import { integer, text } from '../shared/row.js'
 import { conditionsFor } from '../shared/search.js'
@@ -16,11 +16,12 @@ type Batch = Pick<OperatorAction, 'action' | 'filter' | 'maxRows'>
 export async function* partsOf(
   executor: SqlExecutor,
   schema: string,
-  { action, filter }: Pick<PlannedAction, 'filter'> & Partial<PlannedAction>,
+  { action, filter: whole }: Pick<PlannedAction, 'filter'> & Partial<PlannedAction>,
   options?: PartOptions,
 ): AsyncGenerator<ActionFilter, void, void> {
-  // Ids and keys have their own indexes.
-  if ((filter.ids ?? filter.aggregateId ?? filter.orderingKey) !== undefined) return yield filter
+  if (await namesFewEvents(executor, schema, whole, options)) return yield whole
+  // The open part keeps the search away from the many events of the key or aggregate, also if the table needs no parts.
+  const filter = (whole.aggregateId ?? whole.orderingKey) === undefined ? whole : { ...whole, part: {} }
   if (action === 'replay') return yield* partsOfPeriod(executor, schema, filter, options)
   for await (const part of queueParts(executor, schema, options)) {
     // An earlier release's choose.sql would ignore the part.
@@ -131,7 +132,7 @@ async function withEarlierEvents(
       SELECT /*+ JOIN_ORDER(s, k) */ s.event_id, s.destination, s.seq
       FROM ${outbox}.queue s
       JOIN (SELECT ordering_key, MAX(seq) AS seq FROM chosen GROUP BY ordering_key) k ON k.ordering_key = s.ordering_key
-      WHERE ${inQueuePart('s', filter.part, parameters, dialect)}
+      WHERE ${inPart('s', filter.part, parameters, dialect.queueOrder)}
         AND s.seq < k.seq
         AND ${matches}
       UNION

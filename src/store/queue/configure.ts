@@ -1,9 +1,9 @@
 import type { SqlCallOptions, SqlDatabase, SqlExecutor } from '../../core/ports/index.js'
 import { destinationsOf, type Routing } from '../../core/model/route.js'
 import { engineOf } from '../engine.js'
-import { executeReadCommitted } from '../postgres/read-committed.js'
-import { countInParts, type PartOptions } from '../queries/queue-parts.js'
-import { integer, single } from '../shared/row.js'
+import { executeAllReadCommitted, executeReadCommitted } from '../postgres/read-committed.js'
+import { countInParts, type PartOptions, queueParts } from '../queries/queue-parts.js'
+import type { TablePart } from '../shared/dialect.js'
 
 const WAKE_BATCH_EVENTS = 50_000
 
@@ -30,13 +30,35 @@ export async function configure(
     to: destinationsOf(route),
     skips: route.onFailure === 'skip',
   }))
-  const { operations, quoted } = await engineOf(executor, options)
+  const { quoted } = await engineOf(executor, options)
   const named = destinations.map((name) => ({ name, target: targets[name] }))
-  if ('begin' in executor) await wakeUnroutedAhead(executor, schema, WAKE_BATCH_EVENTS, options)
-  await executeReadCommitted(executor, operations.configure(schema, JSON.stringify(named), JSON.stringify(rows)), options)
+  await storeAndWake(executor, schema, JSON.stringify(named), JSON.stringify(rows), options)
   const configured = `SELECT d.name FROM ${quoted(schema)}.destinations d WHERE d.configured`
   const stranded = await countInParts(executor, schema, `q.destination <> '' AND q.destination NOT IN (${configured})`, options)
   return [...stranded].map(([destination, events]) => ({ destination, events }))
+}
+
+/** Stores the routes, and wakes the events that had none. No statement wakes more than one batch. */
+async function storeAndWake(
+  executor: SqlExecutor | SqlDatabase,
+  schema: string,
+  destinations: string,
+  routes: string,
+  options?: PartOptions,
+): Promise<void> {
+  const { operations } = await engineOf(executor, options)
+  if ('begin' in executor && operations.configureInParts !== undefined) {
+    const parts: TablePart[] = []
+    for await (const part of queueParts(executor, schema, { partRows: WAKE_BATCH_EVENTS, ...options })) {
+      if (part !== undefined) parts.push(part)
+    }
+    if (parts.length > 0) {
+      await executeAllReadCommitted(executor, operations.configureInParts(schema, destinations, routes, parts), options)
+      return
+    }
+  }
+  if ('begin' in executor) await wakeUnroutedAhead(executor, schema, options)
+  await executeReadCommitted(executor, operations.configure(schema, destinations, routes), options)
 }
 
 /**
@@ -45,19 +67,12 @@ export async function configure(
  *
  * The batches share a transaction, because a relay would put each to sleep again under the old routes.
  */
-export async function wakeUnroutedAhead(
-  database: SqlDatabase,
-  schema: string,
-  batchEvents: number,
-  options?: SqlCallOptions,
-): Promise<void> {
-  const { operations, quoted } = await engineOf(database, options)
-  const sql = `SELECT COUNT(*) AS events
-    FROM ${quoted(schema)}.queue
-    WHERE destination = ''
-      AND next_at IS NULL
-      AND failed_at IS NULL`
-  const asleep = integer(single((await database.execute({ sql, repeatable: true }, options)).rows), 'events')
+async function wakeUnroutedAhead(database: SqlDatabase, schema: string, options?: PartOptions): Promise<void> {
+  const { operations } = await engineOf(database, options)
+  if (operations.wakeUnrouted === undefined) return
+  const batchEvents = options?.partRows ?? WAKE_BATCH_EVENTS
+  const isAsleep = `q.destination = '' AND q.next_at IS NULL AND q.failed_at IS NULL`
+  const asleep = (await countInParts(database, schema, isAsleep, options)).get('') ?? 0
   if (asleep < batchEvents) return
   const transaction = await database.begin(options)
   try {

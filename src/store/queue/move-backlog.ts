@@ -6,7 +6,7 @@ import type { SqlExecutor, SqlParameter } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import { type PartOptions, queueParts } from '../queries/queue-parts.js'
 import type { MigrationContext } from '../schema/port.js'
-import { inQueuePart, type QueuePart } from '../shared/dialect.js'
+import { inPart, type TablePart } from '../shared/dialect.js'
 import { text } from '../shared/row.js'
 import { applyAction } from './actions.js'
 
@@ -61,7 +61,7 @@ export async function moveBacklog(context: BacklogContext, from: string, to: str
   return true
 }
 
-async function movePart(context: BacklogContext, part: QueuePart | undefined, from: string, to: string): Promise<boolean> {
+async function movePart(context: BacklogContext, part: TablePart | undefined, from: string, to: string): Promise<boolean> {
   const { database, schema, clock, deadline } = context
   const { quoted, dialect } = await engineOf(database, context)
   const parameters: Record<string, SqlParameter> = { destination: from }
@@ -69,7 +69,7 @@ async function movePart(context: BacklogContext, part: QueuePart | undefined, fr
     FROM ${quoted(schema)}.queue q
     WHERE q.destination = :destination
       AND (q.failed_at IS NULL OR q.ordering_key IS NOT NULL)
-      AND ${inQueuePart('q', part, parameters, dialect)}
+      AND ${inPart('q', part, parameters, dialect.queueOrder)}
     LIMIT ${BATCH_EVENTS}`
   const action = { action: 'reroute', maxRows: BATCH_EVENTS, actor: deploymentActor, reason: `Renamed to ${to}` } as const
   do {

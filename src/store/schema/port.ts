@@ -89,7 +89,11 @@ export interface MigrationEngine {
   /** Returns the statements that build an index on an existing table without blocking its writers. */
   indexStatements(schema: string, index: IndexDefinition, catalogue: Catalogue): readonly string[]
   buildIndex(context: MigrationContext, statements: readonly string[]): Promise<void>
-  requiredState(schema: string): readonly RequiredState[]
+  /** `readHighestSeq` reads the whole queue, in parts. */
+  requiredState(
+    schema: string,
+    readHighestSeq: () => Promise<bigint | null>,
+  ): readonly RequiredState[] | Promise<readonly RequiredState[]>
   /** Returns the clause of `ALTER TABLE` that gives an existing column its definition back. */
   restoreColumn(column: ColumnDefinition): string
   readPermissions(context: MigrationContext): Promise<Permissions>

@@ -47,24 +47,33 @@ export interface SqlDialect {
   readonly destinationMode: (schema: string, row: string) => string
   /** Joins each audit entry `a` with a row `t` for each changed event, which has `event_id` and the resulting `destination`. */
   readonly auditedEvents: (outbox: string) => string
-  /** The first column of the primary key of `queue`, and the type to which a parameter is cast for it. */
-  readonly queueOrder: { readonly column: 'event_id' | 'seq'; readonly type: string }
+  /** Sorts the rows `q` that have not failed in the order of the index `queue_age`. */
+  readonly waitingOrder: string
+  /** The type to which a parameter is cast for a `bigint` column. */
+  readonly bigintType: string
+  readonly queueOrder: PartOrder & { readonly column: 'event_id' | 'seq' }
 }
 
-/** A range of `queue`, in the values of `queueOrder`. It is open on a side without a bound. */
-export interface QueuePart {
+/** The first column of a table's primary key, and the type to which a parameter is cast for it. */
+export interface PartOrder {
+  readonly column: string
+  readonly type: string
+}
+
+/** A range of a table, in the values of its `PartOrder`. It is open on a side without a bound. */
+export interface TablePart {
   readonly after?: string | undefined
   readonly through?: string | undefined
 }
 
-/** Builds the condition that a row of `queue` is in a part, and adds its bounds to `parameters`. */
-export function inQueuePart(
+/** Builds the condition that a row is in a part, and adds its bounds to `parameters`. */
+export function inPart(
   row: string,
-  part: QueuePart | undefined,
+  part: TablePart | undefined,
   parameters: Record<string, SqlParameter>,
-  { queueOrder: { column, type } }: SqlDialect,
+  { column, type }: PartOrder,
 ): string {
-  const compare = (operator: string, bound: keyof QueuePart): string => {
+  const compare = (operator: string, bound: keyof TablePart): string => {
     const value = part?.[bound]
     if (value === undefined) return 'TRUE'
     parameters[`part_${bound}`] = value

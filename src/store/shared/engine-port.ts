@@ -10,7 +10,7 @@ import type {
   SqlStatement,
 } from '../../core/ports/index.js'
 import type { MigrationContext, MigrationEngine } from '../schema/port.js'
-import type { QueuePart, SqlDialect } from './dialect.js'
+import type { TablePart, SqlDialect } from './dialect.js'
 
 export const statusNames = ['scheduled', 'pending', 'failed', 'delivered', 'discarded'] as const
 export type StatusName = (typeof statusNames)[number]
@@ -48,8 +48,11 @@ export interface ActionFilter extends EventFilter {
   readonly replayId?: string | undefined
   /** If `fromMs` starts one part of a replay's period, this starts the whole. An event belongs to the part of its first receipt. */
   readonly periodFromMs?: number | undefined
-  /** Limits an action other than a replay to one part of the queue. */
-  readonly part?: QueuePart | undefined
+  /**
+   * Limits an action other than a replay to one part of the queue. With any part, even an open one, each row's event is looked up
+   * to test its ordering key and aggregate. Otherwise the search begins with all events of the key or aggregate.
+   */
+  readonly part?: TablePart | undefined
   /** Marks replayed messages, so that consumers with an inbox handle them again. */
   readonly again?: boolean | undefined
 }
@@ -161,7 +164,10 @@ export interface Engine {
   /** Operators and deployments run these statements. */
   readonly operations: {
     configure(schema: string, destinations: string, routes: string): SqlStatement
-    wakeUnrouted(schema: string, maxRows: number): SqlStatement
+    /** Returns one transaction that replaces `configure`, on an engine where that statement reads the whole queue. */
+    configureInParts?(schema: string, destinations: string, routes: string, parts: readonly TablePart[]): readonly SqlStatement[]
+    /** Does a share of the work of `configure` beforehand, on an engine that has an index for the unrouted events. */
+    wakeUnrouted?(schema: string, maxRows: number): SqlStatement
     /** Selects an `id` for each transaction of another session that has written, or that holds a snapshot. */
     openTransactions(): SqlStatement
     /**

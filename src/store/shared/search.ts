@@ -1,5 +1,6 @@
+import { maxCountedEvents } from '../../core/model/backlog.js'
 import type { SqlParameter } from '../../core/ports/index.js'
-import type { EventFilter } from './engine-port.js'
+import type { ActionFilter, EventFilter } from './engine-port.js'
 import type { SqlDialect } from './dialect.js'
 
 /** Expresses each status by stored columns, because a computed status could not use an index. */
@@ -11,24 +12,45 @@ const queueConditions = (now: string) => ({
   discarded: 'false',
 })
 
-/** Counts the later events of the same ordering key that wait for the event `id` at `s.destination`. */
+/** Counts the later events of its ordering key that wait for the event `id` at `s.destination`, up to the limit of counts. */
 export const behind = (outbox: string, id: string): string => `(
   SELECT COUNT(*)
-  FROM ${outbox}.queue q
-  JOIN ${outbox}.queue later
-    ON later.destination = q.destination
-    AND later.ordering_key = q.ordering_key
-    AND later.seq > q.seq
-  WHERE q.event_id = ${id}
-    AND q.destination = s.destination
+  FROM (
+    SELECT 1
+    FROM ${outbox}.queue q
+    JOIN ${outbox}.queue later
+      ON later.destination = q.destination
+      AND later.ordering_key = q.ordering_key
+      AND later.seq > q.seq
+    WHERE q.event_id = ${id}
+      AND q.destination = s.destination
+    LIMIT ${maxCountedEvents}
+  ) counted
 ) AS behind`
+
+/** Selects columns of the `limit` oldest waiting rows `q` at `:destination`, and of as many failed ones. None is acknowledged. */
+export function oldestQueued(outbox: string, columns: string, limit: number, dialect: SqlDialect): string {
+  // To PostgreSQL, the hint is a comment.
+  const oldest = (condition: string, order: string): string => `(
+    SELECT /*+ INDEX(q queue_age) */ ${columns}
+    FROM ${outbox}.queue q
+    WHERE q.destination = :destination
+      AND q.acknowledged = FALSE
+      AND ${condition}
+    ORDER BY ${order}
+    LIMIT ${limit}
+  )`
+  return `${oldest('q.failed_at IS NULL', dialect.waitingOrder)}
+    UNION ALL
+    ${oldest('q.failed_at IS NOT NULL', 'q.failed_at, q.due_at')}`
+}
 
 /**
  * Builds conditions for only the fields that a filter has, so that a search can follow an index, and adds their values to
  * `parameters`. In the conditions, `e` is a row of `events`, and `s` is a row of `queue` or `receipts`.
  */
 export function conditionsFor(
-  { ids, status, ...others }: EventFilter,
+  { ids, status, part, ...others }: EventFilter & Pick<ActionFilter, 'part'>,
   parameters: Record<string, SqlParameter>,
   dialect: SqlDialect,
 ) {
@@ -53,7 +75,11 @@ export function conditionsFor(
   ]
   const inReceipts = () => atDestination('s.at', 's.error_code')
   const ofRow = (outbox: string) => {
-    const event = (condition: string) => `s.event_id IN (SELECT e.id FROM ${outbox}.events e WHERE ${condition})`
+    // A subquery with a value is one lookup for each row, and never a join that begins with all events of the key.
+    const event = (condition: string) =>
+      (ids ?? part) === undefined
+        ? `s.event_id IN (SELECT e.id FROM ${outbox}.events e WHERE ${condition})`
+        : `(SELECT ${condition} FROM ${outbox}.events e WHERE e.id = s.event_id)`
     return bindGiven({
       ids: dialect.isListed('s.event_id', ':ids'),
       aggregateId: event('e.aggregate_id = :aggregateid'),

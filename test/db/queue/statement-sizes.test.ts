@@ -6,7 +6,7 @@ import type { SqlDatabase, SqlExecutor } from '../../../src/core/ports/index.js'
 import { readQueueHealth } from '../../../src/store/queries/doctor.js'
 import { partsOf } from '../../../src/store/queue/action-parts.js'
 import { applyAction, countQueued, previewAction } from '../../../src/store/queue/actions.js'
-import { wakeUnroutedAhead } from '../../../src/store/queue/configure.js'
+import { configure } from '../../../src/store/queue/configure.js'
 import { readSqlSources } from '../../../src/store/schema-files.js'
 import type { ActionFilter } from '../../../src/store/shared/engine-port.js'
 import { mysqlRoutines } from '../../../src/store/shared/generated.js'
@@ -26,28 +26,36 @@ beforeEach(() => rig.clear(['a', 'b', 'c'], [{ eventType: 'Routed', to: ['a', 'b
 
 describe('waking unrouted events in batches', () => {
   const asleep = async () => (await rig.query(`SELECT seq FROM outbox.queue WHERE destination = '' AND next_at IS NULL`)).length
-  const afterEachBatch = (check: () => Promise<void>): SqlDatabase => ({
-    ...dataApi,
-    async begin() {
-      const transaction = await dataApi.begin()
-      return { ...transaction, execute: (statement) => transaction.execute(statement).finally(check) }
-    },
-  })
+  const routes = [{ eventType: '*', to: 'a' }]
+  const deployInBatches = (afterEachBatch: () => Promise<void>) => {
+    const database: SqlDatabase = {
+      ...dataApi,
+      async begin() {
+        const transaction = await dataApi.begin()
+        return {
+          ...transaction,
+          async execute(statement) {
+            const result = await transaction.execute(statement)
+            if (statement.sql.includes('wake_unrouted')) await afterEachBatch()
+            return result
+          },
+        }
+      },
+    }
+    return configure(database, 'outbox', { destinations: ['a'], routes }, { partRows: 3 })
+  }
 
-  test('shows relays nothing before the last batch, leaves less than one, and keeps the order of a key', async () => {
-    const older = await rig.write('Unrouted', 'k', 11)
+  test('shows relays nothing before the last batch, wakes all, and keeps the order of a key', async () => {
+    // No index of PostgreSQL has a sleeping event that is acknowledged and has no ordering key.
+    const older = [...(await rig.write('Unrouted', null, 2)), ...(await rig.write('Unrouted', 'k', 9))]
     await rig.claim('a')
+    await rig.act('acknowledge', {}, { maxRows: 2 })
     const seen: number[] = []
-    await wakeUnroutedAhead(
-      afterEachBatch(async () => void seen.push(await asleep())),
-      'outbox',
-      3,
-    )
-    expect([...seen, await asleep()]).toEqual([11, 11, 11, 2])
+    await deployInBatches(async () => void seen.push(await asleep()))
+    expect(seen.length).toBeGreaterThanOrEqual(3)
+    expect(new Set(seen)).toEqual(new Set([11]))
+    expect(await asleep()).toBe(0)
 
-    // A relay still has the old routes.
-    await rig.claim('a')
-    await rig.configure(['a'], [{ eventType: '*', to: 'a' }])
     const newer = await rig.write('Unrouted', 'k')
     expect(ids(await rig.claim('a'))).toEqual([...older, ...newer])
   })
@@ -55,10 +63,9 @@ describe('waking unrouted events in batches', () => {
   test('changes nothing and keeps no lock if it is interrupted', async () => {
     await rig.write('Unrouted', 'k', 6)
     await rig.claim('a')
-    const interrupted = afterEachBatch(() => Promise.reject(new Error('interrupted')))
-    await expect(wakeUnroutedAhead(interrupted, 'outbox', 3)).rejects.toThrow('interrupted')
+    await expect(deployInBatches(() => Promise.reject(new Error('interrupted')))).rejects.toThrow('interrupted')
     expect(await asleep()).toBe(6)
-    await rig.configure(['a'], [{ eventType: '*', to: 'a' }])
+    await rig.configure(['a'], routes)
     expect(await asleep()).toBe(0)
   })
 })
@@ -84,22 +91,25 @@ test('with too many events to route, the horizon holds back every destination', 
 describe('an action on a queue in parts', () => {
   const inParts = { partRows: 2 }
 
-  test('reroutes no event past an earlier one of its key that was in flight when its part was read', async () => {
-    const written = await rig.write('Other', 'k', 7, { destination: 'a' })
-    const inFlight = await rig.claim('a', { maxRows: 1 })
-    const releasingAfterFirstPart: SqlExecutor = {
-      ...dataApi,
-      async execute(statement) {
-        if (statement.parameters?.['part_after'] !== undefined && inFlight.length > 0) await rig.settle('a', inFlight, unsent)
-        return dataApi.execute(statement)
-      },
-    }
-    const planned = { action: 'reroute', filter: { to: 'c' }, maxRows: 4, actor: 'test', reason: 'test' } as const
-    const next = () => applyAction(releasingAfterFirstPart, 'outbox', { ...planned, request: randomUUID() }, inParts)
-    expect(await next()).toBe(4)
-    expect(ids(await rig.claim('c'))).toEqual(written.slice(0, 4))
-    expect([await next(), await next()]).toEqual([3, 0])
-  })
+  test.each([{}, { orderingKey: 'k' }])(
+    'reroutes no event past an earlier one of its key that was in flight when its part was read: %j',
+    async (filter) => {
+      const written = await rig.write('Other', 'k', 7, { destination: 'a' })
+      const inFlight = await rig.claim('a', { maxRows: 1 })
+      const releasingAfterFirstPart: SqlExecutor = {
+        ...dataApi,
+        async execute(statement) {
+          if (statement.parameters?.['part_after'] !== undefined && inFlight.length > 0) await rig.settle('a', inFlight, unsent)
+          return dataApi.execute(statement)
+        },
+      }
+      const planned = { action: 'reroute', filter: { ...filter, to: 'c' }, maxRows: 4, actor: 'test', reason: 'test' } as const
+      const next = () => applyAction(releasingAfterFirstPart, 'outbox', { ...planned, request: randomUUID() }, inParts)
+      expect(await next()).toBe(4)
+      expect(ids(await rig.claim('c'))).toEqual(written.slice(0, 4))
+      expect([await next(), await next()]).toEqual([3, 0])
+    },
+  )
 
   test("uses only an earlier release's routines on its schema, as doctor does", async () => {
     await rig.write('Other', null, 3, { destination: 'a' })
@@ -151,6 +161,7 @@ describe('a replay in parts', () => {
     ['to the same destinations', {}, undefined],
     ['to another destination', { to: 'c' }, undefined],
     ['of one destination', { destination: 'b' }, undefined],
+    ['of one ordering key', { orderingKey: 'k' }, undefined],
     ['with a limit', {}, 7],
   ])('%s has the preview of the whole period', async (_, filter, maxRows) => {
     const planned = { action: 'replay', filter, maxRows } as const

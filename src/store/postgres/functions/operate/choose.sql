@@ -8,7 +8,8 @@
 --   status            'scheduled', 'pending' or 'failed'; for a replay 'delivered' (the default) or 'discarded'
 --   fromMs, untilMs   when the event became due, failed, or was delivered or discarded
 --   periodFromMs      if fromMs starts one part of a replay's period, the start of the whole period
---   part              {"after", "through"}, a range of the ids of queued events
+--   part              {"after", "through"}, a range of the ids of queued events. With any part, even {}, the search does not
+--                     begin with all events of the aggregate or ordering key
 --   to                the target of a reroute or replay
 --   replayId          leaves out what this replay has taken already
 CREATE OR REPLACE FUNCTION choose(p_action text, p_filter text, p_max_rows integer)
@@ -22,9 +23,11 @@ SET plan_cache_mode = force_custom_plan
 AS $$
 #variable_conflict use_column
 DECLARE
-  f         record;
-  v_after   uuid;
-  v_through uuid;
+  f          record;
+  v_after    uuid;
+  v_through  uuid;
+  -- Each row's event must be looked up, to test its aggregate and its ordering key.
+  v_looks_up boolean;
 BEGIN
   SELECT *
   INTO f
@@ -34,13 +37,15 @@ BEGIN
     part json
   );
 
-  IF f."aggregateId" IS NOT NULL OR f."orderingKey" IS NOT NULL THEN
+  v_looks_up := f."aggregateId" IS NOT NULL OR f."orderingKey" IS NOT NULL;
+
+  IF v_looks_up AND f.ids IS NULL AND f.part IS NULL THEN
+    v_looks_up := false;
     f.ids := ARRAY(
       SELECT e.id
       FROM events e
       WHERE (f."aggregateId" IS NULL OR e.aggregate_id = f."aggregateId")
         AND (f."orderingKey" IS NULL OR e.ordering_key = f."orderingKey")
-        AND (f.ids IS NULL OR e.id = ANY (f.ids))
     );
   END IF;
 
@@ -72,6 +77,12 @@ BEGIN
       AND (f."periodFromMs" IS NULL OR m.at >= to_timestamp(f."fromMs" / 1000))
       -- An event that was deleted by hand cannot be queued. A batch of such events would end the replay too early.
       AND EXISTS (SELECT FROM events e WHERE e.id = m.event_id OFFSET 0)
+      AND (NOT v_looks_up OR (
+        SELECT (f."aggregateId" IS NULL OR e.aggregate_id = f."aggregateId")
+          AND (f."orderingKey" IS NULL OR e.ordering_key = f."orderingKey")
+        FROM events e
+        WHERE e.id = m.event_id
+      ))
       -- An event can have several receipts. Only its first counts, so that the limit counts events.
       AND NOT EXISTS (
         SELECT 1
@@ -132,6 +143,12 @@ BEGIN
   WHERE (f.ids IS NULL OR q.event_id = ANY (f.ids))
     AND (v_after IS NULL OR q.event_id > v_after)
     AND (v_through IS NULL OR q.event_id <= v_through)
+    AND (NOT v_looks_up OR (
+      SELECT (f."aggregateId" IS NULL OR e.aggregate_id = f."aggregateId")
+        AND (f."orderingKey" IS NULL OR e.ordering_key = f."orderingKey")
+      FROM events e
+      WHERE e.id = q.event_id
+    ))
     AND (f.destination IS NULL OR q.destination = f.destination)
     AND (f."eventType" IS NULL OR q.event_type = f."eventType")
     AND (f."errorCode" IS NULL
