@@ -14,8 +14,10 @@ import * as onKysely from '../../src/client/drivers/kysely.js'
 import * as onMysql2 from '../../src/client/drivers/mysql2.js'
 import * as onPg from '../../src/client/drivers/pg.js'
 import * as onSql from '../../src/client/drivers/sql.js'
+import { inboxStores } from '../../src/store/inbox-stores.js'
+import type { Run } from '../../src/store/shared/writing-port.js'
 import { startConsumerDatabase } from '../support/database/consumer-database.js'
-import { describeTimeout, gate, invocation, messageOf } from './contracts/timeout-contract.js'
+import { describeTimeout, gate, invocation, messageOf, sessionRunning } from './contracts/timeout-contract.js'
 
 const database = await startConsumerDatabase((inject('mysqlUrl') as string | undefined) === undefined ? 'postgres' : 'mysql')
 const { api, login, engine } = database
@@ -25,8 +27,11 @@ function closedAfterwards<Pool extends { end(): Promise<void> }>(pool: Pool): Po
   afterAll(() => pool.end())
   return pool
 }
-const pgPool = () => closedAfterwards(new pg.Pool({ ...login, max: 1 }).on('error', () => undefined))
-const mysqlPool = () => closedAfterwards(mysql.createPool({ ...login, connectionLimit: 1, allowPublicKeyRetrieval: true }))
+// No pool listens for errors, so an error event that a timeout causes would fail the run.
+const pgPool = (max: number) => closedAfterwards(new pg.Pool({ ...login, max }))
+const postgresJs = (max: number) => closedAfterwards(postgres({ ...login, max }))
+const mysqlPool = (connectionLimit: number) =>
+  closedAfterwards(mysql.createPool({ ...login, connectionLimit, allowPublicKeyRetrieval: true }))
 
 const dataApiInbox = dataApi.createInbox({ database: api.databaseAs(login.user), ...options })
 describeTimeout('the RDS Data API', database, {
@@ -34,21 +39,24 @@ describeTimeout('the RDS Data API', database, {
   prepare: (tx, sql) => tx.execute.bind(tx, { sql, repeatable: false }),
 })
 
-function describeDrizzle(name: string, db: onDrizzle.DrizzleDatabase<onDrizzle.DrizzleTransaction>, keepsConnection = false) {
+type Drizzle = onDrizzle.DrizzleDatabase<onDrizzle.DrizzleTransaction>
+
+function describeDrizzle(name: string, db: Drizzle, larger?: Drizzle) {
   describeTimeout(`Drizzle on ${name}`, database, {
     inbox: onDrizzle.createInbox({ database: db, ...options }),
+    withSecondConnection: larger && onDrizzle.createInbox({ database: larger, ...options }),
     prepare: (tx, sql) => {
       // PostgreSQL's builder sends its statement when it is awaited, and MySQL's at once.
       const builder = engine === 'postgres' ? tx.execute(drizzleSql.raw(sql)) : undefined
       return () => builder ?? tx.execute(drizzleSql.raw(sql))
     },
-    keepsConnection,
   })
 }
 
-function describeKysely(dialect: Dialect) {
+function describeKysely(dialect: Dialect, larger: Dialect) {
   describeTimeout('Kysely', database, {
     inbox: onKysely.createInbox({ database: new Kysely<object>({ dialect }), ...options }),
+    withSecondConnection: onKysely.createInbox({ database: new Kysely<object>({ dialect: larger }), ...options }),
     prepare: (trx, sql) => {
       const derived = trx.withoutPlugins()
       const compiled = kyselySql.raw(sql).compile(derived)
@@ -58,7 +66,7 @@ function describeKysely(dialect: Dialect) {
 }
 
 /** The inbox cannot see the connection behind such a wrapper. */
-function describeWrapper(connect: () => Promise<onSql.AnyTransaction & { release(): void }>) {
+function wrapped(connect: () => Promise<onSql.AnyTransaction & { release(): void }>) {
   const transaction = async <Value>(work: (tx: onSql.AnyTransaction) => Promise<Value>) => {
     const connection = await connect()
     try {
@@ -73,37 +81,52 @@ function describeWrapper(connect: () => Promise<onSql.AnyTransaction & { release
       connection.release()
     }
   }
-  const inbox = onSql.createInbox({ database: { transaction }, ...options })
-  describeTimeout('a plain wrapper', database, { inbox, prepare: (tx, sql) => () => tx.query(sql, []), keepsConnection: true })
+  return onSql.createInbox({ database: { transaction }, ...options })
+}
+
+function describeWrapper(inbox: onSql.Inbox<onSql.AnyTransaction>, withSecondConnection: typeof inbox) {
+  describeTimeout('a plain wrapper', database, {
+    inbox,
+    withSecondConnection,
+    prepare: (tx, sql) => () => tx.query(sql, []),
+    keepsConnection: true,
+  })
 }
 
 if (engine === 'postgres') {
-  const pool = pgPool()
+  const [pool, larger] = [pgPool(1), pgPool(2)]
   describeTimeout('pg', database, {
     inbox: onPg.createInbox({ database: pool, ...options }),
     prepare: (tx, sql) => () => tx.query(sql),
   })
   describeDrizzle('pg', drizzleOnPg(pool))
-  describeDrizzle('postgres.js', drizzleOnPostgresJs(closedAfterwards(postgres({ ...login, max: 1 }))))
+  describeDrizzle('postgres.js', drizzleOnPostgresJs(postgresJs(1)), drizzleOnPostgresJs(postgresJs(2)))
   describeTimeout('postgres.js', database, {
-    inbox: onSql.createInbox({ database: closedAfterwards(postgres({ ...login, max: 1 })), ...options }),
+    inbox: onSql.createInbox({ database: postgresJs(1), ...options }),
+    withSecondConnection: onSql.createInbox({ database: postgresJs(2), ...options }),
     prepare: (tx, sql) => () => tx.unsafe(sql),
   })
   const client = dataApi.createRdsDataClient(api.clientConfig)
   afterAll(() => client.destroy())
   const target = { resourceArn: api.resourceArn, secretArn: api.secretFor(login.user), database: api.database }
   describeDrizzle('the RDS Data API', drizzleOnDataApi(client, target))
-  describeKysely(new PostgresDialect({ pool }))
-  describeWrapper(() => pool.connect())
+  describeKysely(new PostgresDialect({ pool }), new PostgresDialect({ pool: larger }))
+  describeWrapper(
+    wrapped(() => pool.connect()),
+    wrapped(() => larger.connect()),
+  )
 } else {
-  const pool = mysqlPool()
+  const [pool, larger] = [mysqlPool(1), mysqlPool(2)]
   describeTimeout('mysql2', database, {
     inbox: onMysql2.createInbox({ database: pool, ...options }),
     prepare: (tx, sql) => () => tx.query(sql),
   })
   describeDrizzle('mysql2', drizzleOnMysql(pool))
-  describeKysely(new MysqlDialect({ pool: pool.pool }))
-  describeWrapper(() => pool.getConnection())
+  describeKysely(new MysqlDialect({ pool: pool.pool }), new MysqlDialect({ pool: larger.pool }))
+  describeWrapper(
+    wrapped(() => pool.getConnection()),
+    wrapped(() => larger.getConnection()),
+  )
 }
 
 describe('the time limit', () => {
@@ -147,6 +170,23 @@ describe('the time limit', () => {
     await release()
     await allEnded()
     expect([effect.mock.calls, await isRecorded('first')]).toEqual([[], false])
+  })
+
+  test('spares a session that has moved on to another transaction, as it may behind a pooler', async () => {
+    const [store, consumer] = [inboxStores[engine], api.databaseAs(login.user)]
+    const runIn =
+      (tx: dataApi.DataApiTransaction): Run =>
+      async (statement) =>
+        (await tx.execute(statement)).rows
+    const record = { ...options, eventId: 'spared', replayId: '', callId: 'c1', queueArn: undefined }
+    const { sessionId = '' } = await consumer.transaction((tx) => store.insert(runIn(tx), record, {}))
+    const blocked = 'INSERT INTO orders (id) VALUES (1)'
+    const release = await database.hold(blocked)
+    const other = consumer.transaction((tx) => tx.execute(blocked), { maxAttempts: 1 })
+    const id = sessionId.replace(/^\d+/, String(await sessionRunning(database, blocked)))
+    await consumer.transaction((tx) => store.endOtherSession(runIn(tx), { id, how: 'terminate', askedAtMs: Date.now() - 60_000 }))
+    await release()
+    await expect(other).resolves.toBeDefined()
   })
 
   test('lets a redelivery wait only once, although the transaction is retried', async () => {

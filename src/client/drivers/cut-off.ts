@@ -1,30 +1,61 @@
 // These functions stop a transaction whose handler has timed out: see `CutOff`. Some read members that a library does not document.
 // If a version lacks one, the transaction is aborted in the database, which is as safe but keeps the connection for longer.
+import { OutboxError } from '../../core/model/errors.js'
+import type { EndSession } from '../inbox/attempt.js'
 import { fieldsOf } from '../inbox/message-content.js'
 
-type Abort = () => Promise<void>
-
 /** Closes a connection of pg or mysql2. The server rolls back, the connection refuses statements, and its pool drops it. */
-export function closeConnection(connection: unknown): true {
+export function closeConnection(connection: unknown): void {
   const closable = connection as { destroy?(): void; end(done: () => void): void }
   if (closable.destroy === undefined) closable.end(() => undefined)
   else closable.destroy()
+}
+
+const abandoned = (): Error => new OutboxError('TransactionOver', 'the inbox has abandoned this transaction')
+
+export function refuseStatement(): never {
+  throw abandoned()
+}
+
+/** For a connection of pg or mysql2. */
+export async function cutOffConnection(connection: unknown, endSession: EndSession): Promise<true> {
+  const close = () => {
+    closeConnection(connection)
+    failPendingStatements(connection)
+  }
+  await endSession({ close })
   return true
 }
 
-/** For a library whose transaction refuses statements once it has ended. The abort covers the time until then. */
-export async function abortAndEnd(_tx: unknown, abortInDatabase: Abort): Promise<true> {
-  await abortInDatabase()
+/** A closed connection of mysql2 never answers a statement that the server has killed, so the handler would wait forever. */
+function failPendingStatements(connection: unknown): void {
+  const inner = (fieldsOf(connection)['connection'] ?? connection) as Partial<Mysql2Connection>
+  if (inner.handlePacket === undefined) return
+  inner.on?.('error', () => undefined)
+  inner.stream?.destroy(abandoned())
+}
+
+interface Mysql2Connection {
+  readonly handlePacket: unknown
+  readonly stream: { destroy(error: Error): void }
+  on(event: 'error', listener: () => void): void
+}
+
+/** For a library that survives the end of its session, and whose transaction refuses statements once it has ended. */
+export async function cutOffSession(_tx: unknown, endSession: EndSession): Promise<true> {
+  await endSession({})
   return true
 }
 
 /** For the transaction of any library, or for the client in one of Drizzle's. */
-export async function cutOffAny(tx: unknown, abortInDatabase: Abort): Promise<boolean> {
+export async function cutOffAny(tx: unknown, endSession: EndSession): Promise<boolean> {
   const connection = await pooledConnectionOf(tx)
-  if (typeof fieldsOf(connection)['end'] === 'function') return closeConnection(connection)
-  await abortInDatabase()
+  if (typeof fieldsOf(connection)['end'] === 'function') return cutOffConnection(connection, endSession)
   // postgres.js refuses late statements since version 4, whose transactions also have `rollback`.
-  return typeof tx === 'function' && 'savepoint' in tx && 'unsafe' in tx && 'rollback' in tx
+  if (typeof tx === 'function' && 'savepoint' in tx && 'unsafe' in tx && 'rollback' in tx) return cutOffSession(tx, endSession)
+  if (isMikroOrmOnKysely(tx)) return cutOffMikroOrm(tx, endSession)
+  await endSession({ how: 'abort' })
+  return false
 }
 
 /** A connection outside a pool is not returned, because nothing would replace it. */
@@ -42,4 +73,49 @@ async function pooledConnectionOf(tx: unknown): Promise<unknown> {
 
 function isKnexTransaction(tx: unknown): tx is { readonly client: { acquireConnection(): Promise<object> } } {
   return typeof tx === 'function' && 'isTransaction' in tx && 'client' in tx
+}
+
+interface MikroOrmManager {
+  getTransactionContext(): KyselyTransaction
+  getConnection(): object
+}
+
+function isMikroOrmOnKysely(tx: unknown): tx is MikroOrmManager {
+  return fieldsOf((tx as Partial<MikroOrmManager> | undefined)?.getTransactionContext?.())['isRolledBack'] === false
+}
+
+async function cutOffMikroOrm(em: MikroOrmManager, endSession: EndSession): Promise<true> {
+  const trx = em.getTransactionContext()
+  // Only the versions that have this method listen for the errors of a connection of pg.
+  await endSession({ how: 'handlePoolErrors' in em.getConnection() ? 'terminate' : 'abort' })
+  // MikroORM runs a statement that arrives during its rollback, and never releases a connection whose rollback fails.
+  await interceptUntilRollback(trx, async (send, isRollback) =>
+    isRollback ? send().catch(() => ({ rows: [] })) : refuseStatement(),
+  )
+  return true
+}
+
+interface KyselyConnection {
+  executeQuery(query: { readonly sql: string }, ...options: never[]): Promise<unknown>
+}
+
+interface KyselyTransaction {
+  getExecutor(): { provideConnection(use: (connection: KyselyConnection) => Promise<void>): Promise<void> }
+}
+
+/** Passes each statement on the connection of a Kysely transaction through `intercept`, up to and including its rollback. */
+export async function interceptUntilRollback(
+  trx: KyselyTransaction,
+  intercept: (send: () => Promise<unknown>, isRollback: boolean) => Promise<unknown>,
+): Promise<void> {
+  await trx.getExecutor().provideConnection((connection) => {
+    const executeQuery = connection.executeQuery.bind(connection)
+    connection.executeQuery = (query, ...options) => {
+      const isRollback = query.sql === 'rollback'
+      return intercept(() => executeQuery(query, ...options), isRollback).finally(() => {
+        if (isRollback) connection.executeQuery = executeQuery
+      })
+    }
+    return Promise.resolve()
+  })
 }

@@ -8,6 +8,7 @@ import { nameOfEngine } from '../../store/shared/engine-name.js'
 import type { Driver } from '../../store/shared/writing-port.js'
 import { commitProofOf } from '../../store/writing.js'
 import { outboxOf, type Outbox, type OutboxOptions } from '../writer/outbox.js'
+import { cutOffSession } from './cut-off.js'
 import { noTransaction } from './no-transaction.js'
 
 export { SqlError, type SqlFailureKind } from '../../core/model/errors.js'
@@ -65,10 +66,7 @@ export const createOutbox = (options?: OutboxOptions): Outbox<DataApiTransaction
  * await inbox.handle(event, (tx) => tx.execute('UPDATE stock SET reserved = reserved + 1 WHERE sku = :sku', { sku }))
  */
 export const createInbox = (options: InboxOptions<DataApiDatabase>): PrunableInbox<DataApiTransaction> =>
-  inboxOf(driver, options, (database, work) => database.transaction(work), endsByItself)
-
-/** The rollback waits for a running statement, and every later statement waits for the rollback and is then refused. */
-const endsByItself = (): boolean => true
+  inboxOf(driver, options, (database, work) => database.transaction(work), cutOffSession)
 
 /**
  * Erases events in every state, and every trace of them, and resolves when nothing is left. It takes several transactions of its

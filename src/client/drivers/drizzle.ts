@@ -1,10 +1,10 @@
 import { sql, type SQL } from 'drizzle-orm'
-import { OutboxError } from '../../core/model/errors.js'
 import { guardRetries } from '../../db/data-api/retry-guard.js'
+import type { EndSession } from '../inbox/attempt.js'
 import { inboxOf, type InboxOptions, type PrunableInbox } from '../inbox/inbox.js'
 import { outboxOf, type Outbox, type OutboxOptions } from '../writer/outbox.js'
 import { refuseIdleConnection } from './connections.js'
-import { cutOffAny } from './cut-off.js'
+import { cutOffAny, refuseStatement } from './cut-off.js'
 import { isInTransaction } from './mysql2-status.js'
 import { noTransaction } from './no-transaction.js'
 import { withOwnOutcome } from './outcome.js'
@@ -78,14 +78,10 @@ function inTransaction<Tx, Value>(database: DrizzleDatabase<Tx>, work: (tx: Tx) 
   return onOwnConnection((guarded) => withOwnOutcome((run) => database.transaction(run), guarded), connectionOf, work)
 }
 
-async function cutOff(tx: DrizzleTransaction, abortInDatabase: () => Promise<void>): Promise<boolean> {
+async function cutOff(tx: DrizzleTransaction, endSession: EndSession): Promise<boolean> {
   const { session = {} } = tx as { readonly session?: { readonly client?: unknown; readonly transactionId?: unknown } }
-  const isCutOff = await cutOffAny(session.client, abortInDatabase)
-  // The Data API rejects the abort while a statement is running, so the transaction's own session must refuse the next one.
-  if (session.transactionId !== undefined) Object.assign(session, { prepareQuery: refuseStatement })
-  return isCutOff
-}
-
-function refuseStatement(): never {
-  throw new OutboxError('TransactionOver', 'the inbox has abandoned this transaction')
+  if (session.transactionId === undefined) return cutOffAny(session.client, endSession)
+  // The Data API has no connection to close, so the transaction's own session refuses the next statement.
+  await endSession({ close: () => void Object.assign(session, { prepareQuery: refuseStatement }) })
+  return true
 }

@@ -1,6 +1,8 @@
 import { sql, type Kysely, type Transaction } from 'kysely'
+import type { EndSession } from '../inbox/attempt.js'
 import { inboxOf, type InboxOptions, type PrunableInbox } from '../inbox/inbox.js'
 import { outboxOf, type Outbox, type OutboxOptions } from '../writer/outbox.js'
+import { interceptUntilRollback, refuseStatement } from './cut-off.js'
 import { noTransaction } from './no-transaction.js'
 import { withOwnOutcome } from './outcome.js'
 import { watchingForRetries } from './sdk-retries.js'
@@ -53,9 +55,15 @@ export const createInbox = <Tables>(options: InboxOptions<Kysely<Tables>>): Prun
     createDriver(),
     options,
     (database, work) => withOwnOutcome((run) => database.transaction().execute(run), work),
-    async (trx, abortInDatabase) => {
-      await abortInDatabase()
-      // The versions of Kysely that refuse late statements give a transaction an executor of its own class.
-      return trx.getExecutor().constructor !== options.database.getExecutor().constructor
-    },
+    (trx, endSession) => cutOff(options.database, trx, endSession),
   )
+
+async function cutOff<Tables>(database: Kysely<Tables>, trx: Transaction<Tables>, endSession: EndSession): Promise<boolean> {
+  // Kysely does not listen for the errors of a connection of pg, so terminating its session would end the process.
+  await endSession({ how: 'abort' })
+  // The versions of Kysely that refuse late statements give a transaction an executor of its own class.
+  if (trx.getExecutor().constructor === database.getExecutor().constructor) return false
+  // Kysely closes a connection whose rollback fails.
+  await interceptUntilRollback(trx, (send, isRollback) => (isRollback ? send().then(refuseStatement) : send()))
+  return true
+}

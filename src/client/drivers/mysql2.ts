@@ -6,7 +6,7 @@ import { inboxOf, type InboxOptions, type PrunableInbox } from '../inbox/inbox.j
 import { outboxOf, type Outbox, type OutboxOptions } from '../writer/outbox.js'
 import { isInTransaction } from './mysql2-status.js'
 import { numbered, taggedDriver } from './tagged.js'
-import { closeConnection } from './cut-off.js'
+import { closeConnection, cutOffConnection } from './cut-off.js'
 import { noTransaction } from './no-transaction.js'
 
 export * from './exports.js'
@@ -43,7 +43,7 @@ export const createOutbox = (options?: OutboxOptions): Outbox<Connection> => out
  * await inbox.handle(event, (tx) => tx.query('UPDATE stock SET reserved = reserved + 1 WHERE sku = ?', [sku]))
  */
 export const createInbox = (options: InboxOptions<Pool>): PrunableInbox<Connection> =>
-  inboxOf(driver, options, inTransaction, closeConnection)
+  inboxOf(driver, options, inTransaction, cutOffConnection)
 
 /**
  * Erases events in every state, and every trace of them, and resolves when nothing is left. It takes several transactions of its

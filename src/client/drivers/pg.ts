@@ -5,7 +5,7 @@ import { eraseWith, type EraseOptions } from '../erasure/erase-events.js'
 import { inboxOf, type InboxOptions, type PrunableInbox } from '../inbox/inbox.js'
 import { outboxOf, type Outbox, type OutboxOptions } from '../writer/outbox.js'
 import { numbered, taggedDriver } from './tagged.js'
-import { closeConnection } from './cut-off.js'
+import { closeConnection, cutOffConnection } from './cut-off.js'
 import { noTransaction } from './no-transaction.js'
 
 export * from './exports.js'
@@ -42,7 +42,7 @@ export const createOutbox = (options?: OutboxOptions): Outbox<ClientBase> => out
  * await inbox.handle(event, (client) => client.query('UPDATE stock SET reserved = reserved + 1 WHERE sku = $1', [sku]))
  */
 export const createInbox = (options: InboxOptions<Pool>): PrunableInbox<ClientBase> =>
-  inboxOf(driver, options, inTransaction, closeConnection)
+  inboxOf(driver, options, inTransaction, cutOffConnection)
 
 /**
  * Erases events in every state, and every trace of them, and resolves when nothing is left. It takes several transactions of its

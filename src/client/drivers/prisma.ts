@@ -3,7 +3,7 @@ import type { Driver } from '../../store/shared/writing-port.js'
 import { inboxOf, type InboxOptions, type PrunableInbox } from '../inbox/inbox.js'
 import { outboxOf, type Outbox, type OutboxOptions } from '../writer/outbox.js'
 import { taggedDriver } from './tagged.js'
-import { abortAndEnd } from './cut-off.js'
+import { cutOffSession } from './cut-off.js'
 import { noTransaction } from './no-transaction.js'
 
 export * from './exports.js'
@@ -80,4 +80,4 @@ export const createOutbox = (options?: OutboxOptions): Outbox<PrismaTransaction>
  * await inbox.handle(event, (tx) => tx.stock.update({ where: { sku }, data: { reserved: { increment: 1 } } }))
  */
 export const createInbox = <Tx extends PrismaTransaction>(options: InboxOptions<PrismaDatabase<Tx>>): PrunableInbox<Tx> =>
-  inboxOf<Tx, PrismaDatabase<Tx>>(createDriver(), options, (database, work) => database.$transaction(work), abortAndEnd)
+  inboxOf<Tx, PrismaDatabase<Tx>>(createDriver(), options, (database, work) => database.$transaction(work), cutOffSession)

@@ -86,8 +86,20 @@ export const createOutbox = (options?: OutboxOptions): Outbox<SqlLibraryTransact
  * const inbox = createInbox({ consumer: 'stock', database: dataSource })
  * await inbox.handle(event, (manager) => manager.increment(Stock, { sku }, 'reserved', 1))
  */
-export const createInbox: CreateInbox = (options: InboxOptions<unknown>) =>
-  inboxOf<never, unknown>(createDriver(), options, inTransaction, cutOffAny)
+export const createInbox: CreateInbox = (options: InboxOptions<unknown>): PrunableInbox<never> => {
+  const inbox = inboxOf<never, unknown>(createDriver(), options, inTransaction, cutOffAny)
+  return { ...inbox, handle: (event, effect, handleOptions) => inbox.handle(event, flushing(effect), handleOptions) }
+}
+
+/** MikroORM would write the changed entities only as part of its commit, which the deadline does not interrupt. */
+function flushing<Value>(effect: (tx: never) => Promise<Value>): typeof effect {
+  return async (tx) => {
+    const value = await effect(tx)
+    const em = tx as { readonly isInTransaction?: unknown; flush?(): Promise<void> }
+    if (em.isInTransaction !== undefined) await em.flush?.()
+    return value
+  }
+}
 
 /** Each signature gives the handlers the transaction type of one kind of database. */
 interface CreateInbox {

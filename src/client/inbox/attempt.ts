@@ -1,28 +1,26 @@
-import type { OutboxError } from '../../core/model/errors.js'
+import { OutboxError } from '../../core/model/errors.js'
 import type { Driver } from '../../store/shared/writing-port.js'
-import { sessionOf, type InboxSession } from './session.js'
+import { endSession, type EndOptions } from './end-session.js'
+import { sessionOf, type InboxSession, type InNewSession } from './session.js'
 import { timedOut, type TimeLimit } from './time-limit.js'
 
+/** Rolls a transaction back in the database, even in the middle of a statement, and makes its session refuse further ones. */
+export type EndSession = (options: EndOptions) => Promise<unknown>
+
 /**
- * Stops a transaction whose handler is still running. `abortInDatabase` rolls it back after any running statement, and makes the
- * database refuse further statements until the library ends the transaction.
+ * Stops a transaction whose handler is still running, by calling `endSession` as its library allows.
  *
- * Returns true if `tx` will refuse statements even after that. Otherwise the library must keep the connection until the handler
- * has returned, because a late statement would run outside the transaction, or in somebody else's.
+ * Returns true if `tx` will refuse statements even after the library has ended it. Otherwise the library must keep the connection
+ * until the handler has returned, because a late statement would run outside the transaction, or in somebody else's.
  */
-export type CutOff<Tx> = (tx: Tx, abortInDatabase: () => Promise<void>) => boolean | Promise<boolean>
+export type CutOff<Tx> = (tx: Tx, endSession: EndSession) => Promise<boolean>
 
 /** Says how a library begins and stops the inbox's own transactions. */
 export interface Transactions<Tx> {
   readonly driver: Driver<Tx>
   readonly inTransaction: <Value>(work: (tx: Tx) => Promise<Value>) => Promise<Value>
+  readonly inNewSession: InNewSession
   readonly cutOff: CutOff<Tx>
-}
-
-/** This works with any library. */
-export async function cutOffInDatabase(_tx: unknown, abortInDatabase: () => Promise<void>): Promise<boolean> {
-  await abortInDatabase()
-  return false
 }
 
 /** An attempt to handle one event. Once it is abandoned, none of its transactions begins to commit. */
@@ -31,6 +29,8 @@ export class Attempt<Tx> {
   readonly #abandoned: Promise<void>
   #resolveAbandoned!: () => void
   #reason: OutboxError | undefined
+  #ending: Promise<unknown> | undefined
+  #mayHoldLocks = false
 
   constructor(transactions: Transactions<Tx>) {
     this.#transactions = transactions
@@ -42,13 +42,14 @@ export class Attempt<Tx> {
     if (limit === undefined) return work()
     let timer = setTimeout(() => this.abandon(timedOut()), limit.workMs)
     try {
-      const outcome = work()
+      const outcome = work().finally(() => this.#ending)
       await Promise.race([outcome, this.#abandoned])
       clearTimeout(timer)
       // Lambda freezes the process after its response, so the rollback must be awaited. A commit in flight may still succeed.
       return await Promise.race([outcome, new Promise<never>((_, reject) => (timer = setTimeout(reject, limit.graceMs)))])
     } catch (error) {
-      throw this.#reason ?? error
+      if (this.#reason === undefined) throw error
+      throw this.#mayHoldLocks ? withLocksHeld(this.#reason) : this.#reason
     } finally {
       clearTimeout(timer)
     }
@@ -73,14 +74,21 @@ export class Attempt<Tx> {
       const running = session.then((opened) => work(tx, opened))
       await Promise.race([running, this.#abandoned])
       if (this.#reason === undefined) return running
-      const isCutOff = await this.#transactions.cutOff(tx, () => session.then(abort, () => undefined))
+      const isCutOff = await this.#transactions.cutOff(tx, (options) => this.#endSession(session, options))
       if (!isCutOff) await Promise.allSettled([running])
       throw this.#reason
     })
   }
+
+  #endSession(session: Promise<InboxSession>, options: EndOptions): Promise<unknown> {
+    const { released, ended } = endSession(session, this.#transactions.inNewSession, options)
+    this.#mayHoldLocks = true
+    this.#ending = ended.then((isOver) => (this.#mayHoldLocks = !isOver))
+    return released
+  }
 }
 
-/** The statements are sent together, so that no statement of the handler comes between them. The last one always fails. */
-async function abort({ store, run }: InboxSession): Promise<void> {
-  await Promise.allSettled(store.abortStatements.map(async (sql) => run({ sql, repeatable: false })))
+function withLocksHeld({ code, message }: OutboxError): OutboxError {
+  const cure = 'check that the pool allows a second connection'
+  return new OutboxError(code, `${message}. A statement could not be ended in time, and may still hold locks: ${cure}`)
 }

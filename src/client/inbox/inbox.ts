@@ -2,7 +2,7 @@ import { ConfigurationError, OutboxError } from '../../core/model/errors.js'
 import type { InboxCapabilities, InboxRecord, InboxScope } from '../../store/shared/inbox-port.js'
 import { requireSchema } from '../../store/shared/schema-name.js'
 import type { Driver } from '../../store/shared/writing-port.js'
-import { Attempt, cutOffInDatabase, type CutOff, type Transactions } from './attempt.js'
+import { Attempt, type CutOff, type Transactions } from './attempt.js'
 import { inProcessSpan } from './process-span.js'
 import { pruneInbox, type PruneOptions, type PruneResult } from './prune.js'
 import { waitLimitedByDatabase, waitLimitedByTimer, waitWithoutLimit, type RecordWait } from './record-wait.js'
@@ -90,7 +90,7 @@ export function inboxOf<Tx, Database>(
   driver: Driver<Tx>,
   { database, consumer, ownsUnnamedInbox = false, schema = 'outbox' }: Partial<InboxOptions<Database>> = {},
   inTransaction: <Value>(database: Database, work: (tx: Tx) => Promise<Value>) => Promise<Value>,
-  cutOff: CutOff<Tx> = cutOffInDatabase,
+  cutOff: CutOff<Tx>,
 ): PrunableInbox<Tx> {
   if (database === undefined)
     throw new ConfigurationError(
@@ -103,8 +103,8 @@ export function inboxOf<Tx, Database>(
   const ownScope: InboxScope = { schema, consumer }
   const unnamedScope: InboxScope = { schema, consumer: undefined }
   const usesUnnamedInbox = consumer === undefined || ownsUnnamedInbox
-  const transactions: Transactions<Tx> = { driver, inTransaction: (work) => inTransaction(database, work), cutOff }
   const inNewSession: InNewSession = (work) => inTransaction(database, async (tx) => work(await sessionOf(driver, tx)))
+  const transactions: Transactions<Tx> = { driver, inTransaction: (work) => inTransaction(database, work), inNewSession, cutOff }
   const detector = new SharedInboxDetector(inNewSession, schema)
   const capabilities: InboxCapabilities = {}
 
@@ -117,10 +117,13 @@ export function inboxOf<Tx, Database>(
   ): Promise<Recorded> {
     const insert = async (scope: InboxScope, queue?: string): Promise<Recorded> => {
       const record = recordOf(scope, event, queue)
-      const isNew = await session.store.insert(session.run, record, capabilities, maxWaitMs).catch((error: unknown) => {
-        detector.reset()
-        return explainMissingTable(scope, 'SELECT and INSERT')(error)
-      })
+      const { isNew, sessionId } = await session.store
+        .insert(session.run, record, capabilities, maxWaitMs)
+        .catch((error: unknown) => {
+          detector.reset()
+          return explainMissingTable(scope, 'SELECT and INSERT')(error)
+        })
+      session.id = sessionId
       return { record, isNew }
     }
     // The unnamed inbox always comes first, so that all versions of a consumer wait for each other there and cannot deadlock.

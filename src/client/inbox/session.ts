@@ -8,6 +8,8 @@ import type { Driver, Run } from '../../store/shared/writing-port.js'
 export interface InboxSession {
   readonly store: InboxStore
   readonly run: Run
+  /** Identifies the session to another one. The insert of a record returns it. */
+  id?: string | undefined
 }
 
 /** Runs `work` in a new transaction, and commits it. */

@@ -1,18 +1,16 @@
 import { SchemaError } from '../../core/model/errors.js'
 import type { SqlStatement } from '../../core/ports/index.js'
-import { countIn, flagIn, hexIn } from '../shared/inbox-answer.js'
-import type { InboxRecord, InboxScope, InboxStore, PruneBatch } from '../shared/inbox-port.js'
+import { countIn, flagIn, hexIn, sessionIn } from '../shared/inbox-answer.js'
+import type { BusySession, InboxRecord, InboxScope, InboxStore, InsertResult, PruneBatch } from '../shared/inbox-port.js'
 import { inboxTableName, insertColumns, matchesAll, scopeColumns, selectRecord, valuesClause } from '../shared/inbox-sql.js'
 import type { Run } from '../shared/writing-port.js'
 import { quotedSchema } from './sql-name.js'
 
-/** MySQL has no failed state for a transaction, so the session ends itself. That needs no permission. */
-const abortStatements = ['KILL CONNECTION_ID()']
-
 export const inboxStore: InboxStore = {
   insert,
   awaitRecord,
-  abortStatements,
+  endStatements: () => ['KILL CONNECTION_ID()'],
+  endOtherSession,
   isStillRecorded,
   selectStatement,
   canStoreQueue,
@@ -27,12 +25,12 @@ function selectStatement(record: InboxRecord, columns: string): SqlStatement {
   return selectRecord(tableOf(record), record, columns)
 }
 
-async function insert(run: Run, record: InboxRecord): Promise<boolean> {
+async function insert(run: Run, record: InboxRecord): Promise<InsertResult> {
   const columns = { ...insertColumns(record), call_id: record.callId }
   await run({ sql: `INSERT IGNORE INTO ${tableOf(record)} ${valuesClause(columns)}`, parameters: columns, repeatable: true })
 
   // FOR SHARE also sees a row that was committed after this transaction's snapshot. It locks a gap only at a page boundary.
-  const { sql, parameters } = selectStatement(record, 'call_id = :call_id AS recorded')
+  const { sql, parameters } = selectStatement(record, 'call_id = :call_id AS recorded, CONNECTION_ID() AS session')
   const rows = await run({ sql: `${sql} FOR SHARE`, parameters: { ...parameters, call_id: record.callId }, repeatable: true })
   // IGNORE also hides truncation and violated constraints. Neither must count as "handled before".
   if (rows.length === 0) {
@@ -41,7 +39,7 @@ async function insert(run: Run, record: InboxRecord): Promise<boolean> {
         'check that the table is unaltered and the connection uses utf8mb4',
     )
   }
-  return flagIn(rows, 'recorded')
+  return { isNew: flagIn(rows, 'recorded'), sessionId: sessionIn(rows) }
 }
 
 /**
@@ -51,6 +49,21 @@ async function insert(run: Run, record: InboxRecord): Promise<boolean> {
 async function awaitRecord(run: Run, record: InboxRecord, maxWaitMs = 0): Promise<void> {
   const statement = selectStatement(record, `/*+ MAX_EXECUTION_TIME(${maxWaitMs}) */ 1 AS handled`)
   await run({ ...statement, sql: `${statement.sql} FOR SHARE` })
+}
+
+/**
+ * A pooler hands a session to other clients, and only the permission PROCESS shows whose transaction it has. So the session must
+ * still be in a statement that began before it was asked to end. The KILL expires, because Lambda may freeze us before it is sent.
+ */
+async function endOtherSession(run: Run, { id, askedAtMs }: BusySession): Promise<void> {
+  const sql = `
+    SELECT UNIX_TIMESTAMP() AS seen
+    FROM information_schema.processlist
+    WHERE id = ${id}
+      AND command <> 'Sleep'
+      AND time >= ${Math.floor((Date.now() - askedAtMs) / 1_000)}`
+  const rows = await run({ sql, repeatable: true })
+  if (rows.length > 0) await run({ sql: `KILL IF(UNIX_TIMESTAMP() <= ${countIn(rows, 'seen') + 1}, ${id}, 0)`, repeatable: true })
 }
 
 async function isStillRecorded(run: Run, record: InboxRecord): Promise<boolean> {

@@ -1,6 +1,15 @@
 import type { SqlStatement } from '../../core/ports/index.js'
-import { asFlag, countIn, flagIn } from '../shared/inbox-answer.js'
-import type { InboxCapabilities, InboxRecord, InboxScope, InboxStore, PruneBatch } from '../shared/inbox-port.js'
+import { asFlag, countIn, flagIn, sessionIn } from '../shared/inbox-answer.js'
+import type {
+  BusySession,
+  InboxCapabilities,
+  InboxRecord,
+  InboxScope,
+  InboxStore,
+  InsertResult,
+  PruneBatch,
+  SessionEnd,
+} from '../shared/inbox-port.js'
 import { inboxTableName, insertColumns, matchesAll, scopeColumns, selectRecord, valuesClause } from '../shared/inbox-sql.js'
 import type { Run } from '../shared/writing-port.js'
 import { quotedSchema } from './sql-name.js'
@@ -17,15 +26,18 @@ const CAN_MARK_CALL = `EXISTS (
     AND has_function_privilege(p.oid, 'EXECUTE')
 )`
 
-const FAIL = "SELECT CAST('the inbox has abandoned this transaction' AS integer)"
+/** A pooler hands a session to other clients, so its id includes that of the transaction. It is null until that has written. */
+const sessionId = (pid: string, xid: string): string => `CAST(${pid} AS text) || '/' || CAST(${xid} AS text)`
 
-/**
- * The rollback also discards savepoints, by which a handler could leave the failed state. Prisma lets a statement of the handler
- * come between two of these, and drops those after an error, so the list also begins with one.
- */
-const abortStatements = [FAIL, 'ROLLBACK AND CHAIN', FAIL]
-
-export const inboxStore: InboxStore = { insert, abortStatements, isStillRecorded, selectStatement, canStoreQueue, prune }
+export const inboxStore: InboxStore = {
+  insert,
+  endStatements,
+  endOtherSession,
+  isStillRecorded,
+  selectStatement,
+  canStoreQueue,
+  prune,
+}
 
 function tableOf(scope: InboxScope): string {
   return `${quotedSchema(scope.schema)}.${inboxTableName(scope)}`
@@ -39,7 +51,7 @@ function selectStatement(record: InboxRecord, columns: string): SqlStatement {
  * Calls `set_config` through a function if the inbox has it, because RDS Proxy pins a session whose statement names it. The
  * question comes first, since a call of a missing function would abort the consumer's transaction.
  */
-async function insert(run: Run, record: InboxRecord, capabilities: InboxCapabilities, maxWaitMs?: number): Promise<boolean> {
+async function insert(run: Run, record: InboxRecord, capabilities: InboxCapabilities, maxWaitMs?: number): Promise<InsertResult> {
   const { schema, callId } = record
   const columns = insertColumns(record)
   const hasFunction = (capabilities.canMarkCall ??= await canMarkCall(run, schema))
@@ -51,7 +63,9 @@ async function insert(run: Run, record: InboxRecord, capabilities: InboxCapabili
     ELSE current_setting(${LATEST_CALL}, true)
   END`
   // Until the function exists each insert looks for it, so that a running consumer notices the migration.
-  const answer = `${asFlag(isOwnRecord)} AS recorded, ${asFlag(hasFunction ? 'true' : CAN_MARK_CALL)} AS markable`
+  const markable = asFlag(hasFunction ? 'true' : CAN_MARK_CALL)
+  const session = sessionId('pg_backend_pid()', 'CAST(pg_current_xact_id_if_assigned() AS xid)')
+  const answer = `${asFlag(isOwnRecord)} AS recorded, ${markable} AS markable, ${session} AS session`
   const sql = maxWaitMs === undefined ? insertSql(record, answer) : briefInsertSql(record, answer, maxWaitMs)
   const parameters = { ...columns, call_id: callId, ...(!hasFunction && { schema }) }
   // After a failure the next insert asks again, in case the database was restored to a state before its migration.
@@ -60,7 +74,7 @@ async function insert(run: Run, record: InboxRecord, capabilities: InboxCapabili
     throw error
   })
   capabilities.canMarkCall = flagIn(rows, 'markable')
-  return flagIn(rows, 'recorded')
+  return { isNew: flagIn(rows, 'recorded'), sessionId: sessionIn(rows) }
 }
 
 function insertSql(record: InboxRecord, answer: string): string {
@@ -91,6 +105,26 @@ function briefInsertSql(record: InboxRecord, answer: string, maxWaitMs: number):
     )
     SELECT ${answer}, set_config('lock_timeout', timeout, true) AS restored
     FROM original, (SELECT count(*) FROM inserted) AS finished`
+}
+
+/**
+ * The rollback leaves an earlier failed state, and discards savepoints, by which a handler could leave ours. Prisma lets a
+ * statement of the handler come between two of these, and drops those after an error, so the list also begins with its end.
+ */
+function endStatements(how: SessionEnd): readonly string[] {
+  const end =
+    how === 'terminate'
+      ? 'SELECT pg_terminate_backend(pg_backend_pid())'
+      : "SELECT CAST('the inbox has abandoned this transaction' AS integer)"
+  return [end, 'ROLLBACK AND CHAIN', end]
+}
+
+async function endOtherSession(run: Run, { id, how }: BusySession): Promise<void> {
+  const sql = `
+    SELECT ${how === 'terminate' ? 'pg_terminate_backend' : 'pg_cancel_backend'}(pid) AS ended
+    FROM pg_stat_activity
+    WHERE ${sessionId('pid', 'backend_xid')} = :id`
+  await run({ sql, parameters: { id }, repeatable: true })
 }
 
 async function canMarkCall(run: Run, schema: string): Promise<boolean> {

@@ -21,6 +21,11 @@ export function hexIn(row: SqlRow, column: string): string {
   return valueIn([row], column, /^([\dA-F]{2})*$/, 'hexadecimal text')
 }
 
+/** Reads the id of a session. Only a timeout needs it, so a test double may leave it out. */
+export function sessionIn(rows: readonly SqlRow[]): string | undefined {
+  return /^[\d/]+$/.exec(String(rows[0]?.['session']))?.[0]
+}
+
 function valueIn(rows: readonly SqlRow[], column: string, pattern: RegExp, allowed: string): string {
   const value = rows[0]?.[column]
   if (rows.length === 1 && pattern.test(String(value))) return String(value)

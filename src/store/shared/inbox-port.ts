@@ -25,6 +25,27 @@ export interface InboxCapabilities {
   canMarkCall?: boolean | undefined
 }
 
+export interface InsertResult {
+  /** False if the event was recorded before. */
+  readonly isNew: boolean
+  /** Identifies this session to `endOtherSession`, so that no further statement needs to ask. */
+  readonly sessionId: string | undefined
+}
+
+/**
+ * `terminate` ends a session. `abort` leaves it open, in a failed transaction that refuses statements until it is rolled back.
+ * MySQL has no such state, and always terminates.
+ */
+export type SessionEnd = 'terminate' | 'abort'
+
+/** A session that has not answered its `endStatements`. */
+export interface BusySession {
+  readonly id: string
+  readonly how: SessionEnd
+  /** When those statements were sent, by `Date.now()`. */
+  readonly askedAtMs: number
+}
+
 export interface PruneBatch {
   readonly olderThanDays: number
   /** Maximum number of records to delete. */
@@ -34,14 +55,16 @@ export interface PruneBatch {
 /** The inbox's SQL for one database engine. Each `run` executes in the consumer's open transaction. */
 export interface InboxStore {
   /**
-   * Returns false if the event was recorded before. Waits for another open transaction that has recorded it, and fails after
-   * `maxWaitMs` unless the store has `awaitRecord`.
+   * Records an event. Waits for another open transaction that has recorded it, and fails after `maxWaitMs` unless the store has
+   * `awaitRecord`.
    */
-  insert(run: Run, record: InboxRecord, capabilities: InboxCapabilities, maxWaitMs?: number): Promise<boolean>
+  insert(run: Run, record: InboxRecord, capabilities: InboxCapabilities, maxWaitMs?: number): Promise<InsertResult>
   /** Waits until no other transaction holds the record, and fails after `maxWaitMs`. It needs a transaction of its own. */
   readonly awaitRecord?: (run: Run, record: InboxRecord, maxWaitMs?: number) => Promise<void>
   /** These roll the transaction back, and leave its session unable to run a statement. The last one fails. */
-  readonly abortStatements: readonly string[]
+  endStatements(how: SessionEnd): readonly string[]
+  /** Interrupts another session of the same user, unless it has moved on to other work. That needs no permission. */
+  endOtherSession(run: Run, session: BusySession): Promise<void>
   /** Returns whether a record that this transaction inserted has survived, which it has not after a rollback. */
   isStillRecorded(run: Run, record: InboxRecord): Promise<boolean>
   /** Builds the statement that selects `columns` of a record. */

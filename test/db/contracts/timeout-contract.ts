@@ -7,9 +7,13 @@ export interface ConsumerUnderTest<Tx> {
   readonly inbox: Inbox<Tx>
   /** Builds a statement as far as the library can without sending it, and returns the function that sends it. */
   prepare(tx: Tx, sql: string): () => PromiseLike<unknown>
+  /** The same consumer with a pool of two, if the inbox cannot close a connection of this library to make room for another. */
+  readonly withSecondConnection?: Inbox<Tx> | undefined
   /** True if the library keeps the connection until the handler returns. */
   readonly keepsConnection?: boolean
 }
+
+const realSetTimeout = setTimeout
 
 export const messageOf = (id: string, attributes: Record<string, string> = { ApproximateReceiveCount: '1' }) => ({
   messageId: id,
@@ -17,10 +21,15 @@ export const messageOf = (id: string, attributes: Record<string, string> = { App
   attributes,
 })
 
-/** Returns a context, and a function that fires the timer of its deadline. So no test depends on how long a statement takes. */
-export function invocation() {
+/**
+ * Returns a context, and a function that fires the timer of its deadline. So no test depends on how long a statement takes.
+ * `graceMs` replaces the inbox's wait for the rollback, and `answerMs` its wait before it takes a session to be busy.
+ */
+export function invocation({ graceMs = 500, answerMs = 100 } = {}) {
   const remainingMs = 600_000
   const timers = vi.spyOn(globalThis, 'setTimeout')
+  const delays: Record<number, number> = { 500: graceMs, 100: answerMs }
+  timers.mockImplementation((fire, delay = 0, ...rest) => realSetTimeout(fire, delays[delay] ?? delay, ...rest))
   onTestFinished(() => timers.mockRestore())
   const expire = () => timers.mock.calls.findLast(([, delay]) => delay === remainingMs - 1_000)![0]()
   return { context: { getRemainingTimeInMillis: () => remainingMs }, expire }
@@ -32,11 +41,26 @@ export function gate() {
   return { open, opened }
 }
 
+interface Delivery<Tx> {
+  readonly context?: unknown
+  readonly attributes?: Record<string, string>
+  readonly inbox?: Inbox<Tx> | undefined
+}
+
+/** Waits until a session of the server is running `sql`, and returns its id. */
+export async function sessionRunning(database: ConsumerDatabase, sql: string): Promise<unknown> {
+  const running =
+    database.engine === 'mysql'
+      ? `SELECT id AS id FROM information_schema.processlist WHERE info = '${sql}' AND user = '${database.login.user}'`
+      : `SELECT pid AS id FROM pg_stat_activity WHERE query = '${sql}' AND usename = '${database.login.user}'`
+  return vi.waitUntil(async () => (await database.query(running))[0]?.['id'], { timeout: 10_000, interval: 10 })
+}
+
 let lastOrder = 1_000_000
 
 /** What a consumer may expect when its function's time runs out, whatever its driver. */
 export function describeTimeout<Tx>(name: string, database: ConsumerDatabase, consumer: ConsumerUnderTest<Tx>): void {
-  const { inbox, keepsConnection = false } = consumer
+  const { withSecondConnection, keepsConnection = false } = consumer
   const isMysql = database.engine === 'mysql'
   const insert = (id: number) => `INSERT INTO orders (id) VALUES (${id})`
   const stored = async (...ids: number[]) =>
@@ -53,7 +77,7 @@ export function describeTimeout<Tx>(name: string, database: ConsumerDatabase, co
   async function deliver(
     ids: number[],
     effect: (id: number, tx: Tx) => Promise<unknown>,
-    { context, attributes }: { context?: unknown; attributes?: Record<string, string> } = {},
+    { context, attributes, inbox = consumer.inbox }: Delivery<Tx> = {},
   ) {
     const codes: Record<string, unknown> = {}
     const handler = sqsHandler(inbox, { A: ({ id }, tx) => effect(Number(id), tx) }, (error, { messageId }) => {
@@ -66,10 +90,37 @@ export function describeTimeout<Tx>(name: string, database: ConsumerDatabase, co
   const place = async (id: number, tx: Tx) => consumer.prepare(tx, insert(id))()
   const newOrders = () => [++lastOrder, ++lastOrder, ++lastOrder, ++lastOrder] as const
 
+  /** A connection that the library keeps is only idle on PostgreSQL. */
+  async function expectEnded(session: unknown) {
+    const alive = isMysql
+      ? `SELECT 1 FROM information_schema.processlist WHERE id = ${String(session)}`
+      : `SELECT 1 FROM pg_stat_activity WHERE pid = ${String(session)} ${keepsConnection ? "AND state = 'active'" : ''}`
+    await expect.poll(() => database.query(alive), { interval: 10, timeout: 5_000 }).toEqual([])
+  }
+
+  /** Delivers an event whose handler waits for a row that another session holds, and lets the time run out. */
+  async function timeOutInStatement(inbox: Inbox<Tx> | undefined, graceMs: number) {
+    const [slow, blocked, late] = newOrders()
+    const { context, expire } = invocation({ graceMs })
+    const release = await database.hold(insert(blocked))
+    let settle!: (outcome: string) => void
+    const nextStatement = new Promise<string>((resolve) => (settle = resolve))
+    const blocking = async (tx: Tx) => {
+      await place(slow, tx)
+      await outcomeOf(() => place(blocked, tx))
+      settle(await outcomeOf(() => place(late, tx)))
+    }
+    const handled = (inbox ?? consumer.inbox).handle(String(slow), blocking, { context, redelivered: false })
+    const session = await sessionRunning(database, insert(blocked))
+    expire()
+    const error = await handled.catch((thrown: unknown) => thrown)
+    return { slow, error, session, release, nextStatement, committed: () => stored(slow, blocked, late) }
+  }
+
   describe(`a timeout with ${name}`, () => {
     test('rolls back, fails the rest of the batch, and refuses what the handler does later', async () => {
       const [first, slow, rest, late] = newOrders()
-      const { context, expire } = invocation()
+      const { context, expire } = invocation({ graceMs: keepsConnection ? 100 : 10_000, answerMs: 10_000 })
       const [resumed, returned] = [gate(), gate()]
       const outcomes: string[] = []
       const slowly = async (id: number, tx: Tx) => {
@@ -96,41 +147,40 @@ export function describeTimeout<Tx>(name: string, database: ConsumerDatabase, co
       expect(await stored(first, slow, rest, late)).toEqual([first, slow, rest])
     })
 
-    test.skipIf(keepsConnection)('lets the next invocation follow at once', async () => {
+    test.skipIf(keepsConnection)('lets the next invocation follow at once, in another session', async () => {
       const [slow, next] = newOrders()
-      const { context, expire } = invocation()
-      const hanging = () => new Promise(() => setImmediate(expire))
-      expect(await deliver([slow], hanging, { context })).toEqual({ [slow]: 'HandlerTimedOut' })
+      const { context, expire } = invocation({ graceMs: 10_000, answerMs: 10_000 })
+      // The handler first waits for a row, only so that the server shows which session it has.
+      const release = await database.hold(insert(slow))
+      const hanging = (id: number, tx: Tx) => place(id, tx).then(() => new Promise(() => setImmediate(expire)))
+      const delivery = deliver([slow], hanging, { context })
+      const session = await sessionRunning(database, insert(slow))
+      await release()
+      expect(await delivery).toEqual({ [slow]: 'HandlerTimedOut' })
       expect(await deliver([next], place)).toEqual({})
+      await expectEnded(session)
     })
 
-    test('returns while a statement is running, which neither commits nor lets another follow', async () => {
-      const [slow, blocked, late] = newOrders()
-      const { context, expire } = invocation()
-      const release = await database.hold(insert(blocked))
-      const [began, returned] = [gate(), gate()]
-      let outcome = ''
-      const blocking = async (id: number, tx: Tx) => {
-        await place(id, tx)
-        began.open()
-        await outcomeOf(() => place(blocked, tx))
-        outcome = await outcomeOf(() => place(late, tx))
-        returned.open()
+    test('ends a statement that waits for a lock, and frees the locks of the handler', async () => {
+      const { slow, error, session, release, nextStatement, committed } = await timeOutInStatement(withSecondConnection, 10_000)
+      try {
+        expect(error).toMatchObject({ code: 'HandlerTimedOut', message: expect.not.stringContaining('may still') as unknown })
+        await expectEnded(session)
+        // The redelivery needs both the record and the row of the abandoned transaction.
+        expect(await deliver([slow], place)).toEqual({})
+      } finally {
+        await release()
       }
-      const delivery = deliver([slow], blocking, { context })
-      await began.opened
-      const running = isMysql
-        ? `SELECT 1 FROM information_schema.processlist WHERE info = '${insert(blocked)}'`
-        : `SELECT 1 FROM pg_stat_activity WHERE state = 'active' AND query = '${insert(blocked)}'`
-      await expect.poll(() => database.query(running)).toHaveLength(1)
-      expire()
-      expect(await delivery).toEqual({ [slow]: 'HandlerTimedOut' })
+      expect([await nextStatement, await committed()]).toEqual(['refused', [slow]])
+    })
 
+    test.runIf(withSecondConnection)('returns in time without a second connection, and commits nothing later', async () => {
+      const { slow, error, release, nextStatement, committed } = await timeOutInStatement(undefined, 200)
       await release()
-      await returned.opened
-      expect(outcome).toBe('refused')
+      expect(error).toMatchObject({ code: 'HandlerTimedOut', message: expect.stringContaining('may still') as unknown })
+      expect(await nextStatement).toBe('refused')
       expect(await deliver([slow], place)).toEqual({})
-      expect(await stored(slow, blocked, late)).toEqual([slow])
+      expect(await committed()).toEqual([slow])
     })
 
     test("fails a redelivery alone if its record is held, and leaves the handler's lock timeout as it was", async () => {

@@ -1,15 +1,19 @@
-// This file runs only in `check:full`. Each pool has one connection.
+// This file runs only in `check:full`. Each pool has one connection, unless the library needs a second.
+import { RDSData } from '@aws-sdk/client-rds-data'
 import { MikroORM as MysqlOrm } from '@mikro-orm/mysql'
-import { MikroORM } from '@mikro-orm/postgresql'
+import { EntitySchema, MikroORM } from '@mikro-orm/postgresql'
 import { PrismaMariaDb } from '@prisma/adapter-mariadb'
 import { PrismaPg } from '@prisma/adapter-pg'
 import createKnex from 'knex'
+import { Kysely, sql as kyselySql } from 'kysely'
+import { DataApiDialect } from 'kysely-data-api'
 import { Sequelize } from 'sequelize'
 import { DataSource } from 'typeorm'
-import { afterAll } from 'vitest'
+import { afterAll, expect, test } from 'vitest'
+import * as onKysely from '../../../src/client/drivers/kysely.js'
 import * as onPrisma from '../../../src/client/drivers/prisma.js'
 import { createInbox } from '../../../src/client/drivers/sql.js'
-import { describeTimeout } from '../../db/contracts/timeout-contract.js'
+import { describeTimeout, invocation, sessionRunning } from '../../db/contracts/timeout-contract.js'
 import { startConsumerDatabase } from '../../support/database/consumer-database.js'
 import { PrismaClient as MysqlClient } from './generated/mysql/client.js'
 import { PrismaClient } from './generated/postgres/client.js'
@@ -22,12 +26,16 @@ for (const engine of ['postgres', 'mysql'] as const) {
   const options = { consumer: 'stock', schema: database.schema }
   const pool = { min: 0, max: 1 }
 
-  const prisma = isMysql
-    ? (new MysqlClient({ adapter: new PrismaMariaDb({ ...login, ...extra, connectionLimit: 1 }) }) as unknown as PrismaClient)
-    : new PrismaClient({ adapter: new PrismaPg({ ...login, ...pool }) })
-  afterAll(() => prisma.$disconnect())
+  const prismaInbox = (max: number) => {
+    const prisma = isMysql
+      ? (new MysqlClient({ adapter: new PrismaMariaDb({ ...login, ...extra, connectionLimit: max }) }) as unknown as PrismaClient)
+      : new PrismaClient({ adapter: new PrismaPg({ ...login, max }) })
+    afterAll(() => prisma.$disconnect())
+    return onPrisma.createInbox({ database: prisma, ...options })
+  }
   describeTimeout(`Prisma on ${engine}`, database, {
-    inbox: onPrisma.createInbox({ database: prisma, ...options }),
+    inbox: prismaInbox(1),
+    withSecondConnection: prismaInbox(2),
     prepare: (tx, sql) => () => tx.$executeRawUnsafe(sql),
   })
 
@@ -59,14 +67,48 @@ for (const engine of ['postgres', 'mysql'] as const) {
     prepare: (transaction, sql) => () => sequelize.query(sql, { transaction }),
   })
 
-  const orm = await (isMysql ? (MysqlOrm as unknown as typeof MikroORM) : MikroORM).init({
-    ...{ ...login, dbName: login.database, driverOptions: extra, pool },
-    ...{ entities: [], discovery: { warnWhenNoEntities: false }, ensureDatabase: false },
+  const Order = new EntitySchema<{ id: number }>({
+    name: 'Order',
+    tableName: 'orders',
+    properties: { id: { type: 'number', primary: true } },
   })
-  afterAll(() => orm.close())
+  const mikroOrmInbox = async (max: number) => {
+    const orm = await (isMysql ? (MysqlOrm as unknown as typeof MikroORM) : MikroORM).init({
+      ...{ ...login, dbName: login.database, driverOptions: extra, pool: { min: 0, max } },
+      ...{ entities: [Order], ensureDatabase: false, logger: () => undefined },
+    })
+    afterAll(() => orm.close())
+    return createInbox({ database: orm.em, ...options })
+  }
+  const withSecondConnection = await mikroOrmInbox(2)
   describeTimeout(`MikroORM on ${engine}`, database, {
-    inbox: createInbox({ database: orm.em, ...options }),
+    inbox: await mikroOrmInbox(1),
+    withSecondConnection,
     prepare: (em, sql) => () => em.execute(sql),
+  })
+
+  test(`MikroORM on ${engine}: the deadline also ends the flush of the entities that a handler has changed`, async () => {
+    const { context, expire } = invocation({ graceMs: 10_000 })
+    const release = await database.hold('INSERT INTO orders (id) VALUES (7)')
+    const handled = withSecondConnection.handle('flushed', (em) => Promise.resolve(em.create(Order, { id: 7 })), { context })
+    await sessionRunning(database, isMysql ? 'insert into `orders` (`id`) values (7)' : 'insert into "orders" ("id") values (7)')
+    expire()
+    await expect(handled).rejects.toMatchObject({ code: 'HandlerTimedOut' })
+    await release()
+    expect(await withSecondConnection.handle('flushed', () => Promise.resolve())).toMatchObject({ handled: true })
+  })
+
+  // This version of Kysely does not refuse late statements, and its dialect rolls back without a statement.
+  const { api } = database
+  const client = new RDSData({ ...api.clientConfig, maxAttempts: 1 })
+  afterAll(() => client.destroy())
+  const driver = { client, resourceArn: api.resourceArn, secretArn: api.secretFor(login.user), database: api.database }
+  describeTimeout(`Kysely with the RDS Data API on ${engine}`, database, {
+    inbox: onKysely.createInbox({
+      database: new Kysely<object>({ dialect: new DataApiDialect({ mode: engine, driver }) }),
+      ...options,
+    }),
+    prepare: (trx, sql) => () => kyselySql.raw(sql).execute(trx),
     keepsConnection: true,
   })
 }

@@ -39,6 +39,14 @@ export const mutantsOfConsumers: readonly Mutant[] = [
     killers: [{ file: OF_TIMEOUT, test: 'starts no handler in a transaction that begins too late' }],
   },
   {
+    name: 'leave-a-statement-running',
+    breaks: 'a handler that times out in a statement keeps its locks until that statement ends',
+    file: 'src/client/inbox/end-session.ts',
+    find: 'id !== undefined',
+    replace: 'false',
+    killers: [{ file: OF_TIMEOUT, test: 'ends a statement that waits for a lock' }],
+  },
+  {
     name: 'share-the-inbox-between-names',
     breaks: 'named consumers share their records, so the second one skips every event',
     file: 'src/store/shared/inbox-sql.ts',
