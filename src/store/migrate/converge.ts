@@ -52,7 +52,9 @@ export async function converge(
 
   const bootstrap = migration.bootstrap(context.schema, catalogue)
   if (bootstrap.length > 0) await migration.run(context, 'migrations', () => Promise.resolve(bootstrap))
-  await applyFiles(definition.migrations)
+  // An upgrade never holds one table's lock while it waits for another's. Nobody can be using the tables of a new outbox.
+  const isNew = found.recorded.length === 0 && !catalogue.has('table events')
+  await applyFiles(definition.migrations, isNew && migration.hasTransactionalDdl ? 'together' : 'one by one')
   // An outbox that has a trigger may be in use, even if it is empty.
   if (![...catalogue.keys()].some((key) => key.startsWith('trigger '))) await migration.completeFirstInstallation?.(context)
   const state = await restoreState(target, catalogue)

@@ -27,6 +27,7 @@ const FILES_PER_LOCK = 50
  * resumed from the catalogue. Meanwhile a second transaction keeps the file's record locked, where another migrator waits.
  */
 export const migration: MigrationEngine = {
+  hasTransactionalDdl: false,
   split: splitStatements,
   describe,
   requireSettings,

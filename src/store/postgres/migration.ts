@@ -21,6 +21,7 @@ const SHORT_ATTEMPTS = 3
 
 /** On PostgreSQL files are applied in one transaction, together with their records in `migrations`. */
 export const migration: MigrationEngine = {
+  hasTransactionalDdl: true,
   split: splitStatements,
   describe,
   requireSettings,

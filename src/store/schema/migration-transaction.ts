@@ -5,8 +5,11 @@ import type { MigrationContext, SchemaFile } from './port.js'
 /** What passes by itself. After a commit whose answer was lost, the next attempt finds the file's record, or does not. */
 const passing: readonly SqlFailureKind[] = ['not-executed', 'rolled-back', 'transaction-lost', 'ambiguous']
 
-/** Names the files of one transaction in its errors. Only those with new routines share one. */
-export const nameOfFiles = (files: readonly SchemaFile[]): string => (files.length > 1 ? 'new functions' : (files[0]?.name ?? ''))
+/** Names the files of one transaction in its errors. New routines share one, and so may the tables of a new outbox. */
+export function nameOfFiles([first, ...others]: readonly SchemaFile[]): string {
+  if (others.length === 0) return first?.name ?? ''
+  return first?.version === null ? 'new functions' : 'new tables'
+}
 
 /**
  * Runs `opening` and `work` in a transaction, again and again until it succeeds, fails for good, or the deadline is near.

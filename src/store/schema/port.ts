@@ -80,6 +80,8 @@ export interface MigrationEngine {
   readHiddenObjects?(context: MigrationContext, catalogue: Catalogue): Promise<readonly string[]>
   /** Fills new tables for existing events. It runs before the triggers are replaced, and again for what was written meanwhile. */
   backfill?(context: MigrationContext, catalogue: Catalogue): Promise<void>
+  /** Whether a rollback also undoes changes of the schema. */
+  readonly hasTransactionalDdl: boolean
   /** Returns the statements that must run before any file, such as the one that creates `migrations`. */
   bootstrap(schema: string, catalogue: Catalogue): readonly string[]
   /** Creates the schema unless it exists, and runs statements in it. Nothing is recorded. */

@@ -24,12 +24,13 @@ describe('a migration', () => {
     // ON CONFLICT watches one index: with another one, two migrators at one file would now and then fail in place of waiting
     const unique = `SELECT indexname FROM pg_indexes WHERE schemaname = $1 AND tablename = 'migrations'`
     expect(await api.db.query(unique, [schema])).toEqual([{ indexname: 'migrations_pkey' }])
+    expect(api.requests.length).toBeLessThan(400)
     api.requests.length = 0
     expect(await migrate(database, within(schema))).toEqual({ schema, schemaVersion, applied: [], installation: null })
     expect(api.requests.map(({ operation }) => operation)).not.toContain('BeginTransaction')
   })
 
-  test('serves two outboxes in one database, each with its own events, in schemas of any plain name', async () => {
+  test('creates the same schema as the printed SQL, under any plain name, and each outbox has its own events', async () => {
     await api.db.query(schemaSql({ schema: 'shop' }))
     await migrate(database, within('select')) // a reserved word
     expect(await deliverOne('select')).toEqual(delivered)
@@ -174,12 +175,9 @@ describe('a compatible schema of a newer release', () => {
 })
 
 describe('the printed SQL', () => {
-  test('creates the same schema as the migrator, which then has nothing to do', async () => {
-    const [byHand, byMigrator] = [emptySchema(), emptySchema()]
-    await api.db.query(schemaSql({ schema: byHand }))
-    await migrate(database, within(byMigrator))
-    expect(await migrate(database, within(byHand))).toEqual({ schema: byHand, schemaVersion, applied: [], installation: null })
-    expect(await describeSchema(byHand)).toEqual(await describeSchema(byMigrator))
+  test('leaves nothing for the migrator to do', async () => {
+    const schema = await installed()
+    expect(await migrate(database, within(schema))).toEqual({ schema, schemaVersion, applied: [], installation: null })
   })
 
   test('creates the inbox', async () => {
