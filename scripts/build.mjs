@@ -29,8 +29,6 @@ const jsoncModule = 'src/config/file/jsonc-package.ts'
 const selfContainedModules = ['src/telemetry/tracing/otlp-sdk.ts', jsoncModule]
 /** What `npx --no-install aurora-outbox-relay` runs. */
 const command = 'bin/outbox.ts'
-/** Only the command uses this module, but the tests of later releases load it to install this release's schema. */
-const schemaSqlModule = 'src/store/migrate/schema-sql.ts'
 
 /** 20: what runs it on a laptop; Lambda runs it on 24. */
 const target = 'node20'
@@ -224,7 +222,7 @@ const withoutPackagesInMaps = {
 
 /** No type is checked here (`npm run types` does); imports already end in `.js`, so each file stands as it is. */
 async function transpileTree() {
-  const sources = await reachedFrom([...Object.values(entryPoints), schemaSqlModule])
+  const sources = await reachedFrom(Object.values(entryPoints))
   const written = await Promise.all(
     sources.map(async (source) => {
       const file = path.join('dist/esm', source.replace(/\.ts$/, '.js'))

@@ -61,6 +61,8 @@ export async function startLocalStack(options: LocalStackOptions = {}): Promise<
     started.push(() => databaseServer.stop())
     const database = await prepareDatabase(databaseServer, config.schema)
     started.push(() => database.close())
+    // A database that is kept may hold any release or format 1, which only the migration can tell.
+    if (options.dataDirectory === undefined && options.mysqlUrl === undefined) await database.install()
     if (databaseServer.engine === 'postgres') await database.run(extendSearchPathSql)
     const secretsManager = createSecretsManager({
       log,

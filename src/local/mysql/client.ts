@@ -12,6 +12,9 @@ export async function loadMysql(): Promise<typeof mysql> {
   }
 }
 
+/** Turns a script for the `mysql` command into one query. The server itself finds the end of a routine's body. */
+export const asOneQuery = (script: string): string => script.replaceAll(/^DELIMITER .*$/gm, '').replaceAll(/^\/\/$/gm, ';')
+
 /** Opens connections to the database, and creates it if it is missing. `url` names any database of the same server. */
 export async function openMysql(url: (database: string) => string, database: string): Promise<PlainSql> {
   const { createConnection, createPool, escapeId } = await loadMysql()

@@ -77,7 +77,10 @@ const program = (more: readonly string[]): ServerProgram => ({
       // The default depends on how the server was compiled.
       ...['--character-set-server=utf8mb4', '--collation-server=utf8mb4_0900_ai_ci'],
       // a crash of the server alone loses no commit
-      ...(isTemporary ? ['--innodb-flush-method=nosync'] : []),
+      ...(isTemporary ? ['--innodb-flush-method=nosync', '--innodb-doublewrite=OFF'] : []),
+      '--performance-schema=OFF',
+      // Spinning and threads of its own for the log pay off only on a machine with many idle cores.
+      ...['--innodb-log-writer-threads=OFF', '--innodb-sync-spin-loops=0', '--innodb-log-wait-for-flush-spin-hwm=0'],
     ]
     return {
       initialize: [mysqld, ...settings, '--initialize-insecure'],
@@ -86,9 +89,7 @@ const program = (more: readonly string[]): ServerProgram => ({
         ...['/bin/sh', '-c', 'echo $$ > "$0" && exec "$@"', pidFile],
         ...[mysqld, ...settings, `--pid-file=${pidFile}`, `--tmpdir=${temporary}`, `--init-file=${firstSql}`],
         ...['--bind-address=127.0.0.1', `--port=${port}`, '--socket=', '--mysqlx=OFF', '--skip-name-resolve'],
-        ...['--default-time-zone=+00:00', '--max-connections=300', '--performance-schema=OFF'],
-        // Spinning and threads of its own for the log pay off only on a machine with many idle cores.
-        ...['--innodb-log-writer-threads=OFF', '--innodb-sync-spin-loops=0', '--innodb-log-wait-for-flush-spin-hwm=0', ...more],
+        ...['--default-time-zone=+00:00', '--max-connections=300', ...more],
       ],
     }
   },

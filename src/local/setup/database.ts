@@ -5,7 +5,9 @@ import { usingDatabase } from '../../db/open-database.js'
 import { databaseOptionsOf } from '../shared/database-options.js'
 import { newPassword } from '../../secrets/login.js'
 import type { UserSecrets } from '../../secrets/user-secrets.js'
+import { schemaSql } from '../../store/migrate/schema-sql.js'
 import { createOutboxStore } from '../../store/queue/outbox-store.js'
+import { asOneQuery } from '../mysql/client.js'
 import { ACCOUNT, REGION } from '../protocol/service-call.js'
 import { secretArn, type SecretsManager } from '../secrets/secrets-manager.js'
 import type { DatabaseLogin, LocalDatabaseServer } from '../server/contract.js'
@@ -33,6 +35,8 @@ export function createSecrets(secrets: SecretsManager, { user, password }: Datab
 export interface OutboxDatabase {
   backlog(): Promise<readonly Backlog[]>
   run(sql: string): Promise<unknown>
+  /** Installs the schema in an empty database with one query, where the migration makes hundreds of calls. */
+  install(): Promise<unknown>
   close(): Promise<void>
 }
 
@@ -49,7 +53,15 @@ export async function prepareDatabase(server: LocalDatabaseServer, schema: strin
     execute: async ({ sql }) => ({ rows: await database.query<SqlRow>(sql), updatedRows: 0, repeated: false }),
   }
   const store = createOutboxStore(executor, { schema })
-  return { backlog: () => store.backlog(), run: (sql) => database.query(sql), close: () => database.close() }
+  return {
+    backlog: () => store.backlog(),
+    run: (sql) => database.query(sql),
+    install() {
+      const script = schemaSql({ schema, engine: server.engine })
+      return database.query(server.engine === 'mysql' ? asOneQuery(script) : script)
+    },
+    close: () => database.close(),
+  }
 }
 
 /** Runs `work` on the database of a stack, through its Data API. */
