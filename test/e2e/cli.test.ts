@@ -311,9 +311,8 @@ describe('outbox migrate', () => {
   })
 
   test('escapes the name of the installation that the database holds', async () => {
-    await json('migrate', '--schema', 'named', ...owner)
-    await query('UPDATE named.meta SET installation = $1', ['a\u001B[2J'])
-    expect((await run('migrate', '--schema', 'named', ...owner)).out).toContain('installation: a\\u001b[2J\n')
+    await query('UPDATE outbox.meta SET installation = $1', ['a\u001B[2J'])
+    expect((await run('migrate', ...owner)).out).toContain('installation: a\\u001b[2J\n')
   })
 
   test('takes database, schema and installation from the configuration file unless a flag or variable sets them', async () => {
@@ -339,8 +338,8 @@ describe('outbox migrate', () => {
   })
 
   test('refuses to hand an outbox to a second installation, naming both', async () => {
-    await json('migrate', '--schema', 'taken', '--installation', 'first', ...owner)
-    const { code, err } = await run('migrate', '--schema', 'taken', '--installation', 'second', ...owner)
+    await json('migrate', '--installation', 'first', ...owner)
+    const { code, err } = await run('migrate', '--installation', 'second', ...owner)
     expect(err).toMatch(/^outbox: .*"first".*"second".*\n$/)
     expect(code).toBe(4)
   })

@@ -5,9 +5,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest'
-import { deadlineAfter } from '../../../src/core/model/deadline.js'
-import { systemClock } from '../../../src/db/shared/system-clock.js'
-import { migrate } from '../../../src/store/migrate/migrator.js'
+import { installOnMysql } from '../../support/database/mysql-connection.js'
 import { startMysqlDataApi } from '../../support/database/mysql.js'
 
 const hasPhp = spawnSync('php', ['--version']).status === 0
@@ -27,8 +25,7 @@ else
 
     beforeAll(async () => {
       const { database } = api
-      const outbox = api.databaseAs()
-      await migrate(outbox, { schema, clock: systemClock, deadline: deadlineAfter(systemClock, 60_000) })
+      await installOnMysql(inject('mysqlUrl'), schema)
       await api.query(`CREATE TABLE ${database}.orders
       (id BIGINT AUTO_INCREMENT PRIMARY KEY, customer VARCHAR(255) NOT NULL UNIQUE, total DECIMAL(10, 2) NOT NULL) CHARACTER SET utf8mb4`)
       await api.query(`CREATE USER ${shop} IDENTIFIED BY 'any'`)

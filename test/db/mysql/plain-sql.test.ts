@@ -1,15 +1,16 @@
 import { randomUUID } from 'node:crypto'
-import { afterAll, beforeEach, expect, it } from 'vitest'
+import { afterAll, beforeEach, expect, inject, it } from 'vitest'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
-import { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'
+import { migrateInbox } from '../../../src/store/migrate/migrator.js'
+import { installOnMysql } from '../../support/database/mysql-connection.js'
 import { startMysqlDataApi } from '../../support/database/mysql.js'
 
 // What docs/guide and docs/reference/writing.md say of services that write plain SQL, as a user with the role outbox_writer.
 const schema = `plain_${randomUUID().slice(0, 8)}`
 const api = await startMysqlDataApi([schema])
 const outbox = api.databaseAs()
-await migrate(outbox, { schema, clock: systemClock, deadline: deadlineAfter(systemClock, 60_000) })
+await installOnMysql(inject('mysqlUrl'), schema)
 await migrateInbox(outbox, { schema, clock: systemClock, deadline: deadlineAfter(systemClock, 60_000) })
 const user = `plain_${randomUUID().slice(0, 8)}`
 await api.query(`CREATE USER ${user} IDENTIFIED BY 'any'`)

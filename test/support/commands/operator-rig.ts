@@ -4,6 +4,7 @@ import { startTestDataApi } from '../database/data-api.js'
 import { fakeTerminal } from './fake-terminal.js'
 import { startTestServices } from '../local-stack/local-services.js'
 import { queueRig } from '../database/queue-rig.js'
+import { renewingOutbox } from '../database/renew-outbox.js'
 
 /** Who runs the commands, as STS says it. */
 export const ann = 'arn:aws:iam::000000000000:user/ann'
@@ -17,6 +18,14 @@ export async function operatorRig() {
   const api = await startTestDataApi()
   const services = await startTestServices()
   const rig = queueRig(api.pgUrl)
+  const renew = renewingOutbox(
+    rig,
+    ['queue', 'bus'],
+    [
+      { eventType: 'Order*', to: 'queue' },
+      { eventType: 'Both', to: ['queue', 'bus'] },
+    ],
+  )
   const user = `on_call_${api.database}`
   const environment: Record<string, string> = {
     AWS_ENDPOINT_URL: api.endpoint,
@@ -41,13 +50,7 @@ export async function operatorRig() {
   beforeEach(async () => {
     api.clearFaults()
     services.faults.clear()
-    await rig.reset(
-      ['queue', 'bus'],
-      [
-        { eventType: 'Order*', to: 'queue' },
-        { eventType: 'Both', to: ['queue', 'bus'] },
-      ],
-    )
+    await renew()
     await api.db.query(`GRANT outbox_operator TO ${user}`)
   })
 

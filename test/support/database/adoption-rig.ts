@@ -17,7 +17,7 @@ import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
 import { configure } from '../../../src/store/queue/configure.js'
 import { startTestDataApi } from './data-api.js'
 import { fakeTerminal } from '../commands/fake-terminal.js'
-import { mysqlCalls } from './mysql-connection.js'
+import { installOnMysql, mysqlCalls } from './mysql-connection.js'
 import { startMysqlDataApi } from './mysql.js'
 
 type Row = Record<string, unknown>
@@ -66,7 +66,7 @@ export async function startAdoptionRig() {
 
   const admin = await connect(url())
   if (isMysql) await admin.query('DROP DATABASE IF EXISTS outbox')
-  await admin.script(schemaSql({ schema: 'outbox', engine: on('postgres', 'mysql') }))
+  await (isMysql ? installOnMysql(url(), 'outbox') : admin.script(schemaSql({ schema: 'outbox' })))
   await admin.query(on(`CREATE ROLE ${user} LOGIN PASSWORD 'any'`, `CREATE USER ${user} IDENTIFIED BY 'any'`))
   await admin.script(
     on(

@@ -1,6 +1,8 @@
 import mysql, { type RowDataPacket } from 'mysql2/promise'
 import { SqlError } from '../../../src/core/model/errors.js'
 import type { SqlExecutor } from '../../../src/core/ports/index.js'
+import { asOneQuery } from '../../../src/local/mysql/client.js'
+import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
 import type { Connections, TestConnection } from './connection.js'
 
 export interface MysqlConnection extends TestConnection {
@@ -34,6 +36,16 @@ export function mysqlConnection(url: string): MysqlConnection & Connections {
       const client = await pool.getConnection()
       return { query: (sql) => client.query(sql), end: (broken) => (broken ? client.destroy() : client.release()) }
     },
+  }
+}
+
+/** Installs the outbox with one query. Use `run` where the statements of the script are the subject. */
+export async function installOnMysql(url: string, schema: string): Promise<void> {
+  const connection = await mysql.createConnection({ uri: url, multipleStatements: true, allowPublicKeyRetrieval: true })
+  try {
+    await connection.query(asOneQuery(schemaSql({ schema, engine: 'mysql' })))
+  } finally {
+    connection.destroy()
   }
 }
 

@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto'
 import mysql from 'mysql2/promise'
 import { afterAll, inject } from 'vitest'
-import { inboxSql, schemaSql } from '../../../src/store/migrate/schema-sql.js'
+import { inboxSql } from '../../../src/store/migrate/schema-sql.js'
 import { serveDataApi, type ServedDataApi } from './data-api.js'
 import type { DriverDatabase } from '../../db/contracts/driver-contract.js'
-import { mysqlConnection } from './mysql-connection.js'
+import { installOnMysql, mysqlConnection } from './mysql-connection.js'
 
 export interface MysqlDataApi extends ServedDataApi {
   /** Statements of the superuser, past the Data API. */
@@ -72,7 +72,7 @@ export async function startMysqlServiceDatabase(): Promise<MysqlServiceDatabase>
   const query = (sql: string) => api.query(sql)
   const script = mysqlConnection(inject('mysqlUrl'))
   await query('DROP DATABASE IF EXISTS outbox')
-  await script.run(schemaSql({ schema: 'outbox', engine: 'mysql' }))
+  await installOnMysql(inject('mysqlUrl'), 'outbox')
   await script.run(inboxSql({ schema: 'outbox', engine: 'mysql' }))
   const user = `shop_${database.slice(-8)}`
   await query(`CREATE TABLE ${database}.orders (id BIGINT PRIMARY KEY)`)

@@ -14,7 +14,7 @@ import type { OperatorAction } from '../../../src/store/shared/engine-port.js'
 import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
 import { nextEventId } from '../../../src/client/writer/event-id.js'
 import { type Connections, type ServiceConnection, type TestConnection, postgresConnection } from './connection.js'
-import { mysqlConnection } from './mysql-connection.js'
+import { installOnMysql, mysqlConnection } from './mysql-connection.js'
 import { freshDatabase } from './postgres.js'
 
 export const delivered: Outcome = { kind: 'delivered', messageId: 'm' }
@@ -92,7 +92,7 @@ export function mysqlQueueRig(server: string): QueueRig {
   const connection = mysqlConnection(server)
   return rigOn(connection, 'mysql', connection, async () => {
     await connection.query('DROP DATABASE IF EXISTS outbox')
-    await connection.run(schemaSql({ schema: 'outbox', engine: 'mysql' }))
+    await installOnMysql(server, 'outbox')
   })
 }
 

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, inject, test } from 'vitest'
 import { createOutbox } from '../../../src/client/drivers/data-api.js'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import type { SqlDatabase } from '../../../src/core/ports/index.js'
@@ -21,6 +21,7 @@ import { readRoleNames } from '../../../src/store/migrate/users.js'
 import { configure } from '../../../src/store/queue/configure.js'
 import { createOutboxStore } from '../../../src/store/queue/outbox-store.js'
 import type { ServedDataApi } from '../../support/database/data-api.js'
+import { installOnMysql } from '../../support/database/mysql-connection.js'
 import { documentSql } from '../../support/database/outbox-sql.js'
 import { interruptAtEachStatement } from './interruptions.js'
 import { loadRelease, released } from './released.js'
@@ -50,7 +51,7 @@ export function convergenceRig(
     newSchema,
     install: async () => {
       const schema = newSchema()
-      await runScript(schemaSql({ schema, engine }))
+      await (engine === 'mysql' ? installOnMysql(inject('mysqlUrl'), schema) : runScript(schemaSql({ schema })))
       return schema
     },
     converge: (schema: string) => migrate(database, context(schema)),
@@ -199,8 +200,9 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
       () => (service.isRunning = false),
     )
     await writing
-    expect(interruptions).toBeGreaterThan(10)
-    expect(refused).toBeGreaterThan(10)
+    // PostgreSQL creates all tables in one transaction.
+    expect(interruptions).toBeGreaterThan(isMysql ? 10 : 3)
+    expect(refused).toBeGreaterThan(isMysql ? 10 : 0)
     expect(committed).not.toEqual([])
 
     await configure(database, schema, { destinations: ['queue'], routes: [{ eventType: '*', to: 'queue' }] })
