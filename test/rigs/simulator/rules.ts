@@ -23,19 +23,38 @@ function promisedLimits({ trouble, outageSeconds, acceptsPerSecond }: Scenario):
   return failsQuickly || trouble === 'hang' ? { ...inOutage, resumedAfter: 15, left: 0 } : inOutage
 }
 
-/** Returns how much worse than the earlier release a run may be. Only throttling limits the requests that it draws. */
-export function limitsBeside(earlier: Figures, { trouble }: Scenario): Limits {
+/**
+ * Returns how much worse than the earlier release a run may be. Only throttling limits the requests that it draws. Otherwise a
+ * median wait of up to a second always passes, so the earlier release need not run.
+ */
+async function limitsBeside(measureEarlier: () => Promise<Figures>, { trouble }: Scenario, current: Figures): Promise<Limits> {
+  const throttles = trouble === '429' || trouble === '429ra'
+  if (!throttles && current.medianWait <= 1) return {}
+  const earlier = await measureEarlier()
   const medianWait = Math.max(1.5 * earlier.medianWait, earlier.medianWait + 1)
-  return trouble === '429' || trouble === '429ra' ? { medianWait, troubled: 1.5 * earlier.troubled } : { medianWait }
+  return throttles ? { medianWait, troubled: 1.5 * earlier.troubled } : { medianWait }
 }
 
-/** Runs a scenario, and checks the promises and these limits. If a limit needs it, it also runs it without its trouble. */
-export async function judge(lab: Lab, scenario: Scenario, seed: number, ownLimits: Limits = {}): Promise<Verdict> {
-  const limits = { ...promisedLimits(scenario), ...ownLimits }
+/**
+ * Runs a scenario, and checks the promises and these limits. If an event has waited longer than the trouble may delay it, the
+ * scenario runs again without its trouble.
+ *
+ * @param measureEarlier - runs the same scenario with the earlier release, if the two are to be compared
+ */
+export async function judge(
+  lab: Lab,
+  scenario: Scenario,
+  seed: number,
+  ownLimits: Limits = {},
+  measureEarlier?: () => Promise<Figures>,
+): Promise<Verdict> {
   const run = await simulate(lab, scenario, { seed })
-  const needsControl = Number.isFinite(limits.longestDelay)
+  const measured = measure(run)
+  const compared = measureEarlier && (await limitsBeside(measureEarlier, scenario, measured))
+  const limits = { ...promisedLimits(scenario), ...compared, ...ownLimits }
+  const needsControl = measured.longestWait > (limits.longestDelay ?? Infinity)
   const control = needsControl ? await simulate(lab, { ...scenario, trouble: 'none' }, { seed }) : undefined
-  const figures = { ...measure(run), ...(control && { longestDelay: longestDelay(run, control) }) }
+  const figures = { ...measured, ...(control && { longestDelay: longestDelay(run, control) }) }
   const problems = Object.entries(limits).flatMap(([name, limit]) => {
     const value = figures[name as keyof Limits] ?? 0
     return value > limit ? [`${name} is ${value}, and may be at most ${limit}`] : []

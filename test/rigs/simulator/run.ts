@@ -8,16 +8,20 @@ import { crossing, sampleOfCrossing } from './crossing.js'
 import { goals } from './goals.js'
 import { EARLIER_RELEASE, loadProduct, openLab, type Lab, type Product } from './lab.js'
 import { describeRequest, measure } from './measure.js'
-import { judge, limitsBeside, type Limits } from './rules.js'
+import { judge, type Limits } from './rules.js'
 import { parseScenario } from './scenario.js'
 import { simulate } from './simulate.js'
 
 const USAGE =
   'npm run simulate -- [--engine postgres|mysql] [--seed 1] [--earlier] [--trace] goals|compared|cross|sample|<scenario>...'
 
+/** No run needs its commits after a crash of the server. */
+const MYSQL_SETTINGS = ['--innodb-flush-log-at-trx-commit=0', '--innodb-doublewrite=OFF']
+
 interface Job {
   readonly name: string
   readonly limits?: Limits | undefined
+  readonly isCompared?: true
 }
 
 const { values: options, positionals } = parseArgs({
@@ -35,35 +39,33 @@ if (positionals.length === 0 || !Number.isInteger(seed) || !['postgres', 'mysql'
   process.exit(2)
 }
 const engine = options.engine as EngineName
-const server = engine === 'mysql' ? await startMysql() : await startPostgres()
 
-async function inLab<Result>(product: Product | undefined, work: (lab: Lab) => Promise<Result>): Promise<Result> {
-  const lab = await openLab(engine, server.url(engine === 'mysql' ? '' : 'postgres'), product)
-  return work(lab).finally(() => lab.database.close())
-}
-
-/** The limits of a comparison follow from a run of the earlier release. */
-async function comparisons(lab: Lab): Promise<readonly Job[]> {
-  const jobs: Job[] = []
-  for (const name of comparedScenarios) {
-    const scenario = parseScenario(name)
-    const earlier = measure(await simulate(lab, scenario, { seed }))
-    jobs.push({ name, limits: { ...limitsBeside(earlier, scenario), longestDelay: Infinity, ...exceptions[name] } })
+/** Each lab has a server of its own, because MySQL has only one database `outbox`. */
+async function inLab(product: Product | undefined, work: (lab: Lab) => Promise<void>): Promise<void> {
+  const server = engine === 'mysql' ? await startMysql({ settings: MYSQL_SETTINGS }) : await startPostgres()
+  try {
+    const lab = await openLab(engine, server.url(engine === 'mysql' ? '' : 'postgres'), product)
+    await work(lab).finally(() => lab.database.close())
+  } finally {
+    await server.stop()
   }
-  return jobs
 }
 
-async function jobsOf(word: string): Promise<readonly Job[]> {
+function jobsOf(word: string): readonly Job[] {
   if (word === 'goals') return goals.flatMap(({ quick, more, limits }) => [quick, ...more].map((name) => ({ name, limits })))
-  if (word === 'compared') return inLab(await loadProduct(EARLIER_RELEASE), comparisons)
+  if (word === 'compared') {
+    return comparedScenarios.map((name) => ({ name, limits: { longestDelay: Infinity, ...exceptions[name] }, isCompared: true }))
+  }
   if (word === 'cross') return crossing().map((name) => ({ name }))
   return (word === 'sample' ? sampleOfCrossing(seed, 50) : [word]).map((name) => ({ name }))
 }
 
-async function runJobs(lab: Lab, jobs: readonly Job[]): Promise<void> {
+async function runJobs(lab: Lab, jobs: readonly Job[], earlierLab?: Lab): Promise<void> {
   let failed = 0
-  for (const { name, limits } of jobs) {
-    const { run, figures, problems } = await judge(lab, parseScenario(name), seed, limits)
+  for (const { name, limits, isCompared } of jobs) {
+    const scenario = parseScenario(name)
+    const measureEarlier = isCompared && earlierLab && (async () => measure(await simulate(earlierLab, scenario, { seed })))
+    const { run, figures, problems } = await judge(lab, scenario, seed, limits, measureEarlier)
     if (options.trace) console.log(run.destination.requests.map(describeRequest).join('\n'))
     const shown = Object.entries(figures).flatMap(([figure, value]) => (value === 0 ? [] : [`${figure}=${value}`]))
     console.log([`${name} ${shown.join(' ')}`, ...problems].join('\n  FAILED: '))
@@ -73,10 +75,8 @@ async function runJobs(lab: Lab, jobs: readonly Job[]): Promise<void> {
   process.exitCode = failed > 0 ? 1 : 0
 }
 
-try {
-  const jobs: Job[] = []
-  for (const word of positionals) jobs.push(...(await jobsOf(word)))
-  await inLab(options.earlier ? await loadProduct(EARLIER_RELEASE) : undefined, (lab) => runJobs(lab, jobs))
-} finally {
-  await server.stop()
-}
+const jobs = positionals.flatMap(jobsOf)
+await inLab(options.earlier ? await loadProduct(EARLIER_RELEASE) : undefined, async (lab) => {
+  if (!jobs.some(({ isCompared }) => isCompared)) return runJobs(lab, jobs)
+  return inLab(await loadProduct(EARLIER_RELEASE), (earlierLab) => runJobs(lab, jobs, earlierLab))
+})

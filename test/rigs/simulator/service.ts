@@ -37,8 +37,9 @@ export class SimulatedService {
   async run(): Promise<void> {
     const { seconds, rate, atOnset, backlog, every } = this.scenario
     const dueBy = (ms: number): number => Math.floor((rate * ms) / 1000)
-    for (let atMs = 0; atMs < ONSET_MS + seconds * 1000 && !this.#hasRecovered(); atMs += WRITE_EVERY_MS) {
+    for (let atMs = 0; atMs < ONSET_MS + seconds * 1000; atMs += WRITE_EVERY_MS) {
       await this.clock.sleep(atMs - this.clock.nowMs())
+      if (this.#hasRecovered()) break
       if (atMs === ONSET_MS) await this.write([...atOnset, ...this.#draw(backlog)])
       if (atMs > ONSET_MS && (atMs - ONSET_MS) % (every * 1000) === 0) await this.write([{ count: 1, isBad: true }])
       await this.write(this.#draw(dueBy(atMs + WRITE_EVERY_MS) - dueBy(atMs)))
