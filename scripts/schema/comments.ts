@@ -87,7 +87,7 @@ export const tableComments: Readonly<Record<string, TableComments>> = {
       error: 'The error message behind the last pause.',
       accepted_at: 'The time of the latest claim from which it accepted an event.',
       unavailable: 'Whether it was unavailable at the last pause. Otherwise it responded, and rejected all that it got.',
-      recovered_at: 'When it last accepted an event after a run of misses. Older events get their first try whatever it rejects.',
+      recovered_at: 'When it accepted an event after a run of misses. Older events get a try, until it accepts a retry.',
       rejections: 'The misses since the last delivery, apart from those of retries. It is 0 in a backoff that it asked for.',
       retries_paused_until: 'No relay retries its rejected events before this time, unless it accepts another event.',
       max_per_second: 'The maxPerSecond of the last claim, for display. It is null without a limit.',

@@ -51,6 +51,21 @@ test('an event that is always rejected fails while others are accepted, and star
   expect(measure(run)).toMatchObject({ backoffs: 0, charged: 0, left: 0 })
 })
 
+test('a destination that is down again soon after an outage is not sent its backlog', async () => {
+  let relapsedMs = 0
+  const script = async ({ clock, destination, scenario }: World) => {
+    await clock.sleep(ONSET_MS + scenario.outageSeconds * 1000)
+    const accepted = () => destination.requests.filter(({ trouble }) => trouble === 'none').length
+    for (let look = 0; look < 200 && accepted() < 200; look++) await clock.sleep(50)
+    relapsedMs = clock.nowMs()
+    Object.assign(scenario, { outageSeconds: 60 })
+  }
+  const { destination } = await simulate(lab, parseScenario('503/outage3/rate=0/backlog=1000/seconds=15'), { seed, script })
+  const since = destination.requests.filter(({ startedMs }) => startedMs > relapsedMs)
+  expect(new Set(since.map(({ trouble }) => trouble))).toEqual(new Set(['503']))
+  expect(since.length).toBeLessThanOrEqual(200)
+})
+
 test("after an operator's pause, a relay begins at most two more rounds of requests", async () => {
   let pausedMs = 0
   const script = async ({ clock, executor }: World) => {

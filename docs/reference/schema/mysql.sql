@@ -119,7 +119,7 @@ CREATE TABLE destinations (
   accepted_at datetime(3),
   -- Whether it was unavailable at the last pause. Otherwise it responded, and rejected all that it got.
   unavailable boolean NOT NULL DEFAULT 1,
-  -- When it last accepted an event after a run of misses. Older events get their first try whatever it rejects.
+  -- When it accepted an event after a run of misses. Older events get a try, until it accepts a retry.
   recovered_at datetime(3) NOT NULL DEFAULT '1970-01-01 00:00:00.000',
   -- The misses since the last delivery, apart from those of retries. It is 0 in a backoff that it asked for.
   rejections int NOT NULL DEFAULT 0,
@@ -651,6 +651,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- apply_action_95789d02(p_action varchar(20), p_destination varchar(255), p_seqs json, p_target varchar(255), p_audit_id bigint)
 --   Source: released/apply_action_95789d02.sql. Only earlier releases call it.
 --
+-- backoff_left_ms_564dd349(p_failures int, p_paused_until datetime(3), p_error_code text) RETURNS bigint
+--   Source: functions/health/backoff_left_ms.sql.
+--
 -- check_key_idle(p_generation varchar(64), p_id char(36), p_key varchar(255), OUT p_idle tinyint(1))
 --   Source: functions/debezium/check_key_idle.sql.
 --
@@ -985,8 +988,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- read_selector_c09d0ab9(p_selector longtext) RETURNS json
 --   Source: functions/erasure/read_selector.sql.
 --
--- record_health_2b8ffa1a(p_destination varchar(255), p_lease_taken_at datetime(3), p_lease_until datetime(3), p_leased int,
---     p_pause json, p_settled int, p_delivered int, p_refused_in_line int, p_refused_retries int, OUT p_mode varchar(20))
+-- record_health_cea5f9aa(p_destination varchar(255), p_lease_taken_at datetime(3), p_lease_until datetime(3), p_leased int,
+--     p_pause json, p_settled int, p_delivered int, p_delivered_retries int, p_refused_in_line int, p_refused_retries int, OUT
+--     p_mode varchar(20))
 --   Source: functions/health/record_health.sql.
 --
 -- record_pass(p_id varchar(255), p_kind varchar(20), p_version varchar(255), p_totals longtext) RETURNS int
@@ -1015,6 +1019,10 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- refuse(p_reason text) RETURNS tinyint(1)
 --   Source: functions/relay/refuse.sql. Granted to outbox_cleanup, outbox_relay.
+--
+-- rejects_all_e008f4ef(p_failures int, p_paused_until datetime(3), p_error_code text, p_unavailable tinyint(1)) RETURNS
+--     tinyint(1)
+--   Source: functions/health/rejects_all.sql. Granted to outbox_operator.
 --
 -- release_held_rows_4b0f087c(p_source varchar(255), p_max_rows int) RETURNS int
 --   Source: functions/adoption/release_held_rows.sql.
@@ -1099,7 +1107,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- settle(p_reports longtext) RETURNS json
 --   Source: released/settle.sql. Only earlier releases call it. Granted to outbox_relay.
 --
--- settle_29219ab3(p_reports longtext) RETURNS json
+-- settle_143c6873(p_reports longtext) RETURNS json
 --   Source: functions/relay/settle.sql. Granted to outbox_relay.
 --
 -- settle_4e350fad(p_reports longtext) RETURNS json
@@ -1108,7 +1116,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- settle_report(p_report json, INOUT p_lost json)
 --   Source: released/settle_report.sql. Only earlier releases call it.
 --
--- settle_report_a04b9cc2(p_report json, INOUT p_results json)
+-- settle_report_342f152b(p_report json, INOUT p_results json)
 --   Source: functions/relay/settle_report.sql.
 --
 -- settle_report_f31c0567(p_report json, INOUT p_lost json)

@@ -121,7 +121,7 @@ CREATE TABLE destinations (
   accepted_at timestamptz,
   -- Whether it was unavailable at the last pause. Otherwise it responded, and rejected all that it got.
   unavailable boolean NOT NULL DEFAULT true,
-  -- When it last accepted an event after a run of misses. Older events get their first try whatever it rejects.
+  -- When it accepted an event after a run of misses. Older events get a try, until it accepts a retry.
   recovered_at timestamptz NOT NULL DEFAULT '-infinity'::timestamp with time zone,
   -- The misses since the last delivery, apart from those of retries. It is 0 in a backoff that it asked for.
   rejections integer NOT NULL DEFAULT 0,
@@ -599,6 +599,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --     bigint, oldest_failed_ms bigint, blocked_keys bigint)
 --   Source: functions/monitor/backlog.sql. Granted to outbox_monitor, outbox_operator.
 --
+-- backoff_left_ms(p_state destinations, p_now timestamp with time zone) RETURNS bigint
+--   Source: functions/health/backoff_left_ms.sql.
+--
 -- choose(p_action text, p_filter text, p_max_rows integer) RETURNS TABLE(event_id uuid, destination text, ordering_key text,
 --     failed boolean, since timestamp with time zone, held_until timestamp with time zone)
 --   Source: functions/operate/choose.sql. Granted to outbox_operator.
@@ -819,8 +822,8 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- read_selector(p_selector text) RETURNS jsonb
 --   Source: functions/erasure/read_selector.sql.
 --
--- record_health(p_state destinations, p_lease leases, p_pause jsonb, p_settled integer, p_delivered integer, p_refused_in_line
---     integer, p_refused_retries integer) RETURNS text
+-- record_health(p_state destinations, p_lease leases, p_pause jsonb, p_settled integer, p_delivered integer,
+--     p_delivered_retries integer, p_refused_in_line integer, p_refused_retries integer) RETURNS text
 --   Source: functions/health/record_health.sql.
 --
 -- record_pass(p_id text, p_kind text, p_version text, p_totals text) RETURNS void
@@ -843,6 +846,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- redact_format1(p_selector jsonb, p_ids uuid[]) RETURNS void
 --   Source: functions/erasure/redact_format1.sql.
+--
+-- rejects_all(p_state destinations, p_now timestamp with time zone) RETURNS boolean
+--   Source: functions/health/rejects_all.sql. Granted to outbox_operator.
 --
 -- release_held_rows(p_source text, p_max_rows integer) RETURNS integer
 --   Source: functions/adoption/release_held_rows.sql.

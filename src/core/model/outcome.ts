@@ -18,7 +18,7 @@ export type EntryAnswer =
       readonly fault: Fault
       readonly code: string
       readonly reason: string
-      /** Set if the destination works and refused only this message, or only its partition is unavailable. */
+      /** @deprecated It has no effect, because relays judge a destination by what it accepts. */
       readonly destinationUp?: true
       /** Set with the fault `busy` if the destination says that it gets too much. */
       readonly throttled?: true

@@ -21,9 +21,8 @@ export type Answer = EntryAnswer | DestinationFault
 
 export type Failure = Exclude<Answer, { readonly kind: 'accepted' }>
 
-/** Returns true if the destination as a whole is unavailable, so that the result says nothing about the event. */
+/** Returns true if the whole request found the destination unavailable. That decides only how the status describes an outage. */
 export function isUnavailable(answer: Answer): boolean {
-  if (answer.kind === 'refused') return answer.fault === 'busy' && answer.destinationUp !== true
   return answer.kind === 'destination-fault' && answer.fault === 'busy'
 }
 

@@ -60,10 +60,8 @@ export interface Pause extends Refusal {
   readonly pauseMs: number
   /** Set if misses are the cause, and not the destination's own request. The backoff then ends with ten probes instead of one. */
   readonly missed?: true
-  /** Set in addition if the destination responds, and may reject only the events that it got. */
+  /** Set in addition if the destination responds. That decides only whether the status calls it rejecting or down. */
   readonly rejecting?: true
-  /** Set in addition if its response says that it works. Only many misses then start the backoff. */
-  readonly destinationUp?: true
 }
 
 /** `destination_mode.sql` defines these modes, and `record_health.sql` adds `recovering`. */

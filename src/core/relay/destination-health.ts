@@ -25,7 +25,7 @@ const MODES = {
   throttled: { requests: 'one', isBatching: false, waitsForEvidence: true },
   /** A backoff has ended, and the destination has accepted none of the probes yet. */
   probing: { requests: 'one', isBatching: false, waitsForEvidence: false },
-  /** It rejects some events, and each of those that are older than its recovery gets one try. */
+  /** It has accepted an event after a run of misses, and each older event gets one try. */
   recovering: { requests: 'all', isBatching: true, waitsForEvidence: false },
   /** The relay releases what it holds, and the database must hear of the failures before the next claim. */
   reporting: { requests: 'none', isBatching: false, waitsForEvidence: false },
@@ -110,7 +110,7 @@ export class DestinationHealth {
   recordRequest(request: AnsweredRequest): void {
     this.#sentSinceRelease += request.events.length
     const failures = request.answers.filter(mayBeTheDestination)
-    const failure = failures.find(isThrottled) ?? failures.find(isUnavailable) ?? failures[0]
+    const failure = failures.find(isThrottled) ?? failures[0]
     if (request.answers.some(({ kind }) => kind === 'accepted')) this.#recordAcceptance(request)
     else if (failure !== undefined && isThrottled(failure)) this.#recordThrottling(request, failure)
     else if (failure !== undefined && !this.hasAcceptedSince(request.startedMs)) this.#recordMiss(request, failure)
@@ -160,9 +160,11 @@ export class DestinationHealth {
   #recordMiss({ events, startedMs }: AnsweredRequest, failure: Failure): void {
     this.#count(failure)
     this.#throttles = 0
-    const isExpected = this.#failures > 0 || (this.#isRecovering && !isUnavailable(failure))
     const isFromThisEnd = startedMs > this.#turnedAtMs && events.some(({ attempts }) => attempts <= 1)
-    if (isFromThisEnd && !isExpected) this.#missesAtThisEnd += 1 + (this.context.clock.nowMs() - startedMs) / 1000
+    if (!isFromThisEnd || this.#failures > 0) return
+    const seconds = (this.context.clock.nowMs() - startedMs) / 1000
+    // A recovering destination is expected to miss, so only the time for which a miss holds up other events counts.
+    this.#missesAtThisEnd += this.#isRecovering ? Math.floor(seconds) : 1 + seconds
   }
 
   #count(failure: Failure): void {
@@ -196,8 +198,7 @@ export class DestinationHealth {
       return { code, reason, failures, pauseMs: retryAfterMsOf(failure) ?? pauseMs(failures, settings.policy, random) }
     }
     const pause = { code, reason, failures, pauseMs: missedPauseMs(failures, settings.policy, random), missed: true } as const
-    if (isUnavailable(failure)) return pause
-    return { ...pause, rejecting: true, ...('destinationUp' in failure && { destinationUp: true }) }
+    return isUnavailable(failure) ? pause : { ...pause, rejecting: true }
   }
 }
 

@@ -34,7 +34,7 @@ export async function publishBatches(
         for (const [index, message] of batch.entries()) {
           const answer = answers[index]
           const isConfined = answer?.kind === 'destination-fault' && sparesOthers(answer.code, partition)
-          byMessage.set(message, isConfined ? { ...answer, kind: 'refused', destinationUp: true } : answer)
+          byMessage.set(message, isConfined ? { ...answer, kind: 'refused' } : answer)
         }
       })
     }),

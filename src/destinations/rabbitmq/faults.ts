@@ -10,7 +10,6 @@ import type { RabbitmqErrorCode } from './kind.js'
 export const NACKED: EntryAnswer = {
   ...brokerFault('RabbitMQNack', 'a queue that is bound to the exchange rejected the message'),
   kind: 'refused',
-  destinationUp: true,
   partlyDelivered: true,
 }
 
@@ -51,7 +50,7 @@ export function classifyFailure(error: unknown): DestinationFault {
   return brokerFault('RabbitMQUnavailable', reason)
 }
 
-/** The event is retried, since a binding or permission may be on its way. Other routing keys are not held up meanwhile. */
+/** The event is retried, since a binding or permission may be on its way. */
 function refusedRoutingKey(code: RabbitmqErrorCode, reason: string): EntryAnswer {
-  return { kind: 'refused', fault: 'unclear', destinationUp: true, code, reason }
+  return { kind: 'refused', fault: 'unclear', code, reason }
 }

@@ -37,7 +37,7 @@ export function classifyReply(reply: Reply, webhookId: string, nowMs: number): P
   if (status === 429) return { kind: 'destination-fault', fault: 'busy', throttled: true, code, reason }
   const fault = NOT_THE_EVENT.has(status) ? 'busy' : 'unclear'
   if (INVALID_EVENT.has(status)) return answered({ kind: 'refused', fault: 'event', code, reason })
-  if (REFUSED_REQUEST.has(status)) return answered({ kind: 'refused', fault, destinationUp: true, code, reason })
+  if (REFUSED_REQUEST.has(status)) return answered({ kind: 'refused', fault, code, reason })
   return { kind: 'destination-fault', fault, code, reason }
 }
 

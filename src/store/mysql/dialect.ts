@@ -39,6 +39,8 @@ export const dialect: SqlDialect = {
   notExists: (rows) => `(SELECT COUNT(*) FROM ${rows}) = 0`,
   destinationMode: (schema, row) =>
     `${routine(schema, 'destination_mode')}(${row}.failures, ${row}.paused_until, ${row}.error_code)`,
+  rejectsAll: (schema, row) =>
+    `${routine(schema, 'rejects_all')}(${row}.failures, ${row}.paused_until, ${row}.error_code, ${row}.unavailable)`,
   auditedEvents: (outbox) => `${outbox}.audit a JOIN ${outbox}.audit_events t ON t.act_id = a.id`,
   // With failed_at, which IS NULL has made a constant, MySQL would sort all rows.
   waitingOrder: 'q.due_at',

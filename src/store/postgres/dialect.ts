@@ -49,6 +49,7 @@ export const dialect: SqlDialect = {
   timestamp: (parameter) => `to_timestamp(CAST(${parameter} AS double precision) / 1000)`,
   notExists: (rows) => `NOT EXISTS (SELECT 1 FROM ${rows} OFFSET 0)`,
   destinationMode: (schema, row) => `${quotedSchema(schema)}.destination_mode(${row}, now())`,
+  rejectsAll: (schema, row) => `${quotedSchema(schema)}.rejects_all(${row}, now())`,
   auditedEvents: (outbox) =>
     `${outbox}.audit a CROSS JOIN LATERAL unnest(a.event_ids, a.destinations) AS t(event_id, destination)`,
   waitingOrder: 'q.failed_at, q.due_at',

@@ -41,7 +41,7 @@ export interface DestinationPace {
 
 export async function readPaces(executor: SqlExecutor, schema: string): Promise<readonly DestinationPace[]> {
   const { quoted, dialect } = await engineOf(executor)
-  const sql = `SELECT d.name, d.max_per_second, ${dialect.destinationMode(schema, 'd')} <> 'up' AND NOT d.unavailable AS rejects_all
+  const sql = `SELECT d.name, d.max_per_second, ${dialect.rejectsAll(schema, 'd')} AS rejects_all
     FROM ${quoted(schema)}.destinations d
     WHERE d.configured
     ORDER BY d.name`

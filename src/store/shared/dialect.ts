@@ -45,6 +45,8 @@ export interface SqlDialect {
   readonly notExists: (rows: string) => string
   /** Returns the `DestinationMode` of a row of `destinations`. */
   readonly destinationMode: (schema: string, row: string) => string
+  /** Tells whether that row's destination responds, but has rejected all recent requests. */
+  readonly rejectsAll: (schema: string, row: string) => string
   /** Joins each audit entry `a` with a row `t` for each changed event, which has `event_id` and the resulting `destination`. */
   readonly auditedEvents: (outbox: string) => string
   /** Sorts the rows `q` that have not failed in the order of the index `queue_age`. */

@@ -75,6 +75,7 @@ const allowed: Readonly<Record<(typeof roles)[number], readonly string[]>> = {
       'horizon_holders',
       'open_payload',
       'payload_chunks',
+      'rejects_all',
       'repair',
       'replay',
       'send_corrected_row',

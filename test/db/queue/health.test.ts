@@ -35,7 +35,7 @@ describe('the misses of all relays together', () => {
   test.each([
     ['has been idle', false, unavailable(), 3],
     ['has just accepted an event', true, unavailable(), 20],
-    ['says that it works', false, { ...rejecting(), destinationUp: true } as const, 20],
+    ['has been idle, and responds', false, rejecting(), 3],
   ])('start a backoff at a destination that %s', async (_, hasAccepted, backoff, misses) => {
     await write('Bad', null, 30)
     if (hasAccepted) await settle('a', await claimRows(1), delivered)
@@ -111,15 +111,31 @@ describe('a destination that accepts an event after a run of misses', () => {
     await settle('a', await claim('a'), delivered)
   })
 
-  test('may reject each older event once without a backoff, but no younger ones', async () => {
-    expect([await miss(await claimRows(25)), await miss(await claim('a'))]).toEqual(['recovering', 'recovering'])
+  test.each([
+    ['responds', rejecting()],
+    ['is unavailable', unavailable()],
+  ])('may reject each older event once without a backoff, but no younger ones, if it %s', async (_, backoff) => {
+    const modes = [await miss(await claimRows(25), backoff), await miss(await claim('a'), backoff)]
+    expect(modes).toEqual(['recovering', 'recovering'])
     await query(`UPDATE outbox.destinations SET recovered_at = recovered_at - ${dialect.ms(1000)} WHERE name = 'a'`)
     await write('Bad', null, 20)
-    expect(await miss(await claim('a'))).toBe('backing_off')
+    expect(await miss(await claim('a'), backoff)).toBe('backing_off')
   })
 
-  test('gets a backoff if it is unavailable again', async () => {
-    expect(await miss(await claimRows(25), unavailable())).toBe('backing_off')
+  test('gets a backoff if it throttles', async () => {
+    expect(await miss(await claimRows(25), throttled())).toBe('backing_off')
+  })
+
+  test.each([
+    ['ends the tries of older events', 0, 'backing_off'],
+    ['goes on with those tries, if more misses came before', 3, 'recovering'],
+  ])('and then an event that it has rejected %s', async (_, misses, mode) => {
+    await settle('a', await claimRows(1), rejected())
+    const taken = await claimRows(1 + misses)
+    const [retried, untried] = [taken.filter(({ attempts }) => attempts > 0), taken.filter(({ attempts }) => attempts === 0)]
+    if (misses > 0) await miss(untried)
+    await settle('a', retried, delivered)
+    expect(await miss(await claimRows(25))).toBe(mode)
   })
 })
 

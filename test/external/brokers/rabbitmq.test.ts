@@ -88,7 +88,7 @@ describe('a RabbitMQ message', () => {
     await broker.declare('returns', { bindingKey: 'OrderCreated' })
     const publisher = open('returns')
     const unbound = { id: 'b', eventType: 'Unbound' }
-    const returned = { fault: 'unclear', destinationUp: true, code: 'RabbitMQUnroutable' }
+    const returned = { fault: 'unclear', code: 'RabbitMQUnroutable' }
     expect(await send(publisher, [{ id: 'a' }, unbound, { id: 'c' }])).toMatchObject([accepted, returned, accepted])
     await broker.declare('returns', { bindingKey: 'Unbound' })
     expect(await send(publisher, [unbound])).toMatchObject([accepted])
@@ -139,7 +139,7 @@ describe('a RabbitMQ message', () => {
       ok = Users:set_topic_permissions(<<"relay">>, <<"/">>, <<"topics">>, <<"^Order">>, <<"^$">>, <<>>)`)
     const login = { username: 'relay', password: 'p@ss/:%' }
     const answers = await send(open('topics', {}, login), [{ id: 'a', eventType: 'Forbidden' }, { id: 'b' }])
-    expect(answers).toMatchObject([{ code: 'RabbitMQAccessRefused', destinationUp: true }, accepted])
+    expect(answers).toMatchObject([{ code: 'RabbitMQAccessRefused' }, accepted])
     expect(await send(open('amq.topic', {}, login))).toMatchObject([{ code: 'RabbitMQAccessRefused', fault: 'busy' }])
   })
 })
@@ -163,10 +163,7 @@ describe('RabbitMQ failures', () => {
 
   it('no event is charged for a full queue', async () => {
     await broker.declare('full', { arguments: { 'x-max-length': 1, 'x-overflow': 'reject-publish' } })
-    expect(await send(open('full'), named(2))).toMatchObject([
-      accepted,
-      { fault: 'busy', destinationUp: true, code: 'RabbitMQNack' },
-    ])
+    expect(await send(open('full'), named(2))).toMatchObject([accepted, { fault: 'busy', code: 'RabbitMQNack' }])
   })
 
   it('no event is charged when more requests are in flight than the broker has channels', async () => {

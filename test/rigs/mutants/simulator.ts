@@ -48,11 +48,11 @@ export const mutantsOfTheSimulator: readonly Mutant[] = [
   },
   {
     name: 'simulate-no-recovery',
-    breaks: 'events that are buried among 500s wait for probes',
+    breaks: 'events that are buried among failing ones wait for probes',
     file: 'src/core/relay/destination-health.ts',
-    find: 'rejecting: true,',
-    replace: '',
-    killers: killedBy('events that are buried among 500s'),
+    find: ', missed: true } as const',
+    replace: ' } as const',
+    killers: killedBy('events that are buried among failing ones'),
   },
   {
     name: 'simulate-real-randomness',

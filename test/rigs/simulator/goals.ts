@@ -14,9 +14,6 @@ export interface Goal {
 
 const goal = (title: string, parts: Omit<Goal, 'title'>): Goal => ({ title, ...parts })
 
-/** The goal's own limit on the wait is the stricter one, which saves the run without trouble. */
-const withoutControl = { longestDelay: Infinity }
-
 export const goals: readonly Goal[] = [
   goal('200 events behind 500 that fail quickly arrive within 5 s', {
     quick: '503/burst500/rate=0/seconds=6',
@@ -24,7 +21,7 @@ export const goals: readonly Goal[] = [
       `${trouble}/burst500/rate=0/seconds=20`,
       `${trouble}/burst500/seconds=30`,
     ]),
-    limits: { longestWait: 5, ...withoutControl },
+    limits: { longestWait: 5 },
     restsOnSql: true,
   }),
   goal('200 events behind 500 that hang arrive within 60 s', {
@@ -64,12 +61,12 @@ export const goals: readonly Goal[] = [
     limits: { claimedPerAccepted: 1.5 },
     restsOnSql: true,
   }),
-  goal('events that are buried among 500s arrive once another is accepted', {
-    quick: '500/sandwich400/rate=0/backlog=1/seconds=6',
-    more: ['', '/size=10', '/size=10/partial', '/relays=3', '/host=drain'].map(
-      (shape) => `500/sandwich1000/rate=0/backlog=5/seconds=20${shape}`,
+  goal('events that are buried among failing ones arrive once another is accepted', {
+    quick: '503/sandwich400/rate=0/backlog=1/seconds=6',
+    more: ['', '/size=10', '/size=10/partial', '/relays=3', '/host=drain'].flatMap((shape) =>
+      ['500', 'refused'].map((trouble) => `${trouble}/sandwich1000/rate=0/backlog=5/seconds=20${shape}`),
     ),
-    limits: { longestWait: 10, left: 0, ...withoutControl },
+    limits: { longestWait: 10, left: 0 },
   }),
   goal('a rate limit refuses at most 500 requests for 2,000 events in batches of ten', {
     quick: '429/limit100/size=10/rate=0/seconds=30',
@@ -103,6 +100,6 @@ export const goals: readonly Goal[] = [
     more: ['500/burst500/seconds=60', '503/burst500/seconds=60', '429ra/steady1/seconds=60'].map(
       (name) => `${name}/relays=2/earlier=1`,
     ),
-    limits: { medianWait: 5, ...withoutControl },
+    limits: { medianWait: 5, longestDelay: Infinity },
   }),
 ]

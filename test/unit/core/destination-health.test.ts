@@ -131,14 +131,27 @@ describe('a run of misses', () => {
     expect(publisher.acceptedIds()).toEqual(['11', '13', '10', '9', '12'])
   })
 
-  it('does not interrupt the first tries at a recovering destination, unless that is unavailable', async () => {
-    const rigs = [rig(rejectsAll), rig(unavailable)]
-    for (const { dispatcher, claim } of rigs) {
-      dispatcher.recordSettlement('recovering')
-      claim(times(200))
-      await dispatcher.waitForRequests()
-    }
-    expect(rigs.map(({ publisher }) => publisher.requests.flat().length)).toEqual([200, 110])
+  it.each([
+    ['rejections', rejectsAll],
+    ['errors of availability', unavailable],
+  ])('does not interrupt the first tries at a recovering destination, for %s', async (_, script) => {
+    const { dispatcher, claim, publisher } = rig(script)
+    dispatcher.recordSettlement('recovering')
+    claim(times(200))
+    await dispatcher.waitForRequests()
+    expect(publisher.requests.flat()).toHaveLength(200)
+  })
+
+  it('turns the claims of a recovering destination all the same if the misses are slow', async () => {
+    const { dispatcher, claim, clock } = rig((events, request) => {
+      clock.advance(1000)
+      return rejectsAll(events, request)
+    }, webhook)
+    dispatcher.recordSettlement('recovering')
+    claim(times(20))
+    await dispatcher.waitForRequests()
+    dispatcher.flush()
+    expect(dispatcher.claimLimits.newestFirst).toBe(true)
   })
 })
 
@@ -179,7 +192,7 @@ describe('a retry', () => {
   })
 
   it('comes after seconds if other subscribers get a copy each time', async () => {
-    const nack = perEntry(() => ({ ...refusal, fault: 'busy', destinationUp: true, partlyDelivered: true }))
+    const nack = perEntry(() => ({ ...refusal, fault: 'busy', partlyDelivered: true }))
     expect(await outcomesOf(nack, 1)).toMatchObject([{ kind: 'retry', delayMs: 6000, charge: false }])
   })
 

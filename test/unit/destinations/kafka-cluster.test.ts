@@ -110,7 +110,7 @@ describe('a partition that fails', () => {
       () => Promise.resolve(new Map([[0, fault]])),
       (errorCode, index) => sparesOtherPartitions(errorCode, index, partitions),
     )
-    const expected = isOnlyItself ? { entries: [{ kind: 'refused', fault: 'busy', destinationUp: true }] } : fault
+    const expected = isOnlyItself ? { entries: [{ kind: 'refused', fault: 'busy' }] } : fault
     expect(answer).toMatchObject(expected)
   })
 

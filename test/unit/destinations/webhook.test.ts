@@ -101,7 +101,7 @@ describe('a webhook response', () => {
   it.each([
     [[301, 302, 307, 308, 403, 404, 500], { kind: 'destination-fault', fault: 'unclear' }],
     [[401, 407, 408, 410, 429, 502, 503, 504], { kind: 'destination-fault', fault: 'busy' }],
-    [[400, 409], { kind: 'refused', fault: 'unclear', destinationUp: true }],
+    [[400, 409], { kind: 'refused', fault: 'unclear' }],
     [[413, 422], { kind: 'refused', fault: 'event' }],
   ])('classifies the status %j, and quotes neither the response nor the path', async (statuses, expected) => {
     const { endpoint, publisher } = await open()

@@ -21,6 +21,7 @@ SELECT
     WHEN queued.due_at > statement_timestamp() THEN 'scheduled'
     WHEN queued.next_at > statement_timestamp() THEN 'backing off'
     WHEN queued.next_at IS NULL AND queued.destination <> '' THEN 'held by key'
+    -- The view cannot call destination_mode(), because its readers may have no privilege other than SELECT on it.
     WHEN target.configured IS NOT TRUE OR target.paused_until > statement_timestamp()
       THEN 'held by destination:' || queued.destination
     ELSE 'ready'

@@ -4,7 +4,8 @@
 -- all relays in a row, but only those of events that were not rejected before. A retry that fails delays other retries instead.
 --
 -- Sets p_mode to the mode of destination_mode(), or to 'recovering' in place of 'up': the destination has accepted an event after
--- a run of misses, and an older event has yet to be tried. Its rejections start no backoff, so each such event gets one try.
+-- a run of misses, and an older event has yet to be tried. Its misses start no backoff meanwhile, so each such event gets one
+-- try. That search ends early if it accepts an event that it has rejected before, which shows that the misses were an outage.
 --
 -- Call it under the destination lock. take.sql explains the hints.
 CREATE PROCEDURE outbox.record_health(
@@ -13,9 +14,10 @@ CREATE PROCEDURE outbox.record_health(
   p_lease_until DATETIME(3),
   p_leased INT,
   p_pause JSON,
-  -- These count the events that the report has removed from the lease. The last two were refused, and will be retried.
+  -- These count the events that the report has removed from the lease. Retries are events that were rejected before.
   p_settled INT,
   p_delivered INT,
+  p_delivered_retries INT,
   p_refused_in_line INT,
   p_refused_retries INT,
   OUT p_mode VARCHAR(20)
@@ -23,7 +25,7 @@ CREATE PROCEDURE outbox.record_health(
 MODIFIES SQL DATA
 BEGIN
   DECLARE c_never DATETIME(3) DEFAULT '1970-01-01';
-  -- A destination is down after a few misses, or after many if it has just accepted an event or says that it works.
+  -- A destination is down after a few misses, or after many if it has just accepted an event.
   DECLARE c_few_misses INT DEFAULT 3;
   DECLARE c_many_misses INT DEFAULT 20;
   DECLARE c_just_now_seconds INT DEFAULT 10;
@@ -32,8 +34,8 @@ BEGIN
   DECLARE c_longest_delay_seconds INT DEFAULT 10;
 
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
-  DECLARE v_has_pause, v_backs_off BOOLEAN DEFAULT JSON_CONTAINS_PATH(p_pause, 'one', '$.code') IS TRUE;
-  DECLARE v_is_rejecting BOOLEAN DEFAULT JSON_CONTAINS_PATH(p_pause, 'one', '$.rejecting') IS TRUE;
+  DECLARE v_backs_off BOOLEAN DEFAULT JSON_CONTAINS_PATH(p_pause, 'one', '$.code') IS TRUE;
+  DECLARE v_is_asked_for BOOLEAN DEFAULT v_backs_off AND NOT JSON_CONTAINS_PATH(p_pause, 'one', '$.missed', '$.rejecting');
   DECLARE v_misses INT DEFAULT JSON_EXTRACT(p_pause, '$.misses');
   DECLARE v_is_recovering BOOLEAN DEFAULT FALSE;
   DECLARE v_holds_probes, v_must_wait, v_seems_up BOOLEAN;
@@ -56,7 +58,11 @@ BEGIN
   -- Step 1: a delivery shows that the destination is up. Without one, other relays stop waiting once all probes are settled.
   IF p_delivered > 0 THEN
     SET v_accepted_at = GREATEST(COALESCE(v_accepted_at, p_lease_taken_at), p_lease_taken_at),
-        v_recovered_at = IF(v_rejections >= c_few_misses, v_now, v_recovered_at),
+        v_recovered_at = CASE
+          WHEN v_rejections >= c_few_misses THEN v_now
+          WHEN p_delivered_retries > 0 THEN c_never
+          ELSE v_recovered_at
+        END,
         v_rejections = 0,
         v_retries_paused_until = c_never,
         v_failures = IF(v_must_wait, v_failures, 0),
@@ -74,8 +80,8 @@ BEGIN
     END IF;
   END IF;
 
-  -- Step 2: a destination that is unavailable must be spared, so only rejections leave it recovering.
-  IF v_failures = 0 AND p_refused_in_line > 0 AND (NOT v_has_pause OR v_is_rejecting) THEN
+  -- Step 2: find out whether it is recovering. A backoff that it asks for is obeyed all the same.
+  IF v_failures = 0 AND p_refused_in_line > 0 AND NOT v_is_asked_for THEN
     SELECT COALESCE(v_recovered_at >= (
       SELECT /*+ NO_ICP(queued) */ queued.due_at
       FROM queue queued FORCE INDEX (queue_priority)
@@ -90,13 +96,10 @@ BEGIN
   END IF;
 
   -- Step 3: count the misses. A pause that comes with them starts only if there are enough.
-  IF v_is_recovering THEN
-    SET v_backs_off = FALSE;
-  ELSEIF v_misses IS NOT NULL THEN
+  IF v_misses IS NOT NULL THEN
     SET v_backs_off = v_failures = 0 AND p_refused_in_line > 0;
     SET v_rejections = v_rejections + IF(v_backs_off, LEAST(v_misses, p_refused_in_line), 0);
-    SET v_seems_up = v_accepted_at > v_now - INTERVAL c_just_now_seconds SECOND
-      OR JSON_CONTAINS_PATH(p_pause, 'one', '$.destinationUp');
+    SET v_seems_up = v_accepted_at > v_now - INTERVAL c_just_now_seconds SECOND;
     SET v_backs_off = v_backs_off AND v_rejections >= IF(v_seems_up, c_many_misses, c_few_misses);
   END IF;
 
@@ -110,11 +113,11 @@ BEGIN
   WHERE destination.name = p_destination;
 
   -- Step 4: back off. An outage that several relays report counts once. RetryAfter always counts, except in a repeated call.
-  IF v_backs_off THEN
+  IF v_backs_off AND NOT v_is_recovering THEN
     UPDATE JSON_TABLE(p_pause, '$' COLUMNS (
       failures INT PATH '$.failures',
       pause_ms BIGINT PATH '$.pauseMs',
-      missed INT EXISTS PATH '$.missed',
+      rejecting INT EXISTS PATH '$.rejecting',
       code VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.code',
       reason VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.reason'
     )) pause
@@ -125,8 +128,8 @@ BEGIN
         destination.paused_until =
           GREATEST(v_now + INTERVAL pause.pause_ms * 1000 MICROSECOND, IF(v_must_wait, v_paused_until, v_now)),
         -- A backoff without misses ends with a single probe.
-        destination.rejections = IF(pause.missed OR v_is_rejecting, c_few_misses, 0),
-        destination.unavailable = NOT v_is_rejecting,
+        destination.rejections = IF(v_is_asked_for, 0, c_few_misses),
+        destination.unavailable = NOT pause.rejecting,
         destination.error_code = pause.code,
         destination.error = pause.reason;
   END IF;

@@ -34,7 +34,7 @@ SELECT
   known.name AS destination,
   COALESCE(d.configured, FALSE) AS configured,
   d.target,
-  IF(d.mode <> 'up', GREATEST(0, TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), d.paused_until) DIV 1000), NULL) AS paused_ms,
+  d.paused_ms,
   IF(d.mode <> 'up', d.error_code, NULL) AS error_code,
   IF(d.mode <> 'up', d.error, NULL) AS error,
   TIMESTAMPDIFF(MICROSECOND, oldest_due.due_at, UTC_TIMESTAMP(3)) DIV 1000 AS oldest_due_ms,
@@ -63,7 +63,8 @@ FROM (
 ) known
 LEFT JOIN (
   SELECT
-    name, configured, target, paused_until, error_code, error,
+    name, configured, target, error_code, error,
+    outbox.backoff_left_ms(failures, paused_until, error_code) AS paused_ms,
     outbox.destination_mode(failures, paused_until, error_code) AS mode
   FROM outbox.destinations
 ) d ON d.name = known.name

@@ -8,8 +8,7 @@
 --   nothing else                                if it was not sent.
 -- "pause" is null, or {"failures", "pauseMs", "code", "reason"} for a backoff. "failures" comes from the claim. It may also have:
 --   "missed"          if the destination has accepted nothing, and has not asked for the backoff itself
---   "rejecting"       in addition, if it responds
---   "destinationUp"   in addition, if its response says that it works
+--   "rejecting"       in addition, if it responds, which only the status reports
 --   "misses"          the relay's misses in a row, if record_health() is to decide whether the backoff starts
 --
 -- Returns the events whose lease was lost, as a JSON array of {"destination", "id"}. Nothing is recorded for them.

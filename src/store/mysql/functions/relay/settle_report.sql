@@ -10,7 +10,7 @@ BEGIN
   DECLARE v_token CHAR(36) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_report, '$.lease'));
   DECLARE v_taken_at, v_lease_until DATETIME(3);
   DECLARE v_leased, v_outcomes, v_settled, v_refusals, v_keys JSON;
-  DECLARE v_delivered_count, v_keyed_count INT;
+  DECLARE v_delivered_count, v_delivered_retries, v_keyed_count INT;
   DECLARE v_refused_in_line, v_refused_retries INT DEFAULT 0;
   DECLARE v_mode VARCHAR(20);
 
@@ -31,8 +31,9 @@ BEGIN
     JSON_ARRAYAGG(queued.seq),
     JSON_ARRAYAGG(JSON_ARRAY(queued.seq, reported.message_id, queued.ordering_key)),
     COUNT(reported.message_id),
+    COUNT(IF(queued.priority < 0, reported.message_id, NULL)),
     COUNT(queued.ordering_key)
-  INTO v_settled, v_outcomes, v_delivered_count, v_keyed_count
+  INTO v_settled, v_outcomes, v_delivered_count, v_delivered_retries, v_keyed_count
   FROM JSON_TABLE(p_report, '$.outcomes[*]' COLUMNS (
     id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$.id',
     message_id VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$.messageId'
@@ -109,7 +110,7 @@ BEGIN
   -- This comes first, while the refused events are still in their places.
   CALL record_health(
     v_destination, v_taken_at, v_lease_until, JSON_LENGTH(v_leased), JSON_EXTRACT(p_report, '$.pause'),
-    COALESCE(JSON_LENGTH(v_settled), 0), v_delivered_count, v_refused_in_line, v_refused_retries, v_mode
+    COALESCE(JSON_LENGTH(v_settled), 0), v_delivered_count, v_delivered_retries, v_refused_in_line, v_refused_retries, v_mode
   );
   SET p_results = JSON_ARRAY_APPEND(p_results, '$', JSON_OBJECT('destination', v_destination, 'id', CONCAT('mode ', v_mode)));
 

@@ -81,8 +81,7 @@ AS $$
     COALESCE(d.name, q.destination),
     COALESCE(d.configured, false),
     d.target,
-    -- After a `send` or an inconclusive probe, paused_until is -infinity, which cannot be subtracted.
-    CASE WHEN health.mode <> 'up' THEN CAST(extract(epoch FROM greatest(d.paused_until, n.now) - n.now) * 1000 AS bigint) END,
+    backoff_left_ms(d, n.now),
     CASE WHEN health.mode <> 'up' THEN d.error_code END,
     CASE WHEN health.mode <> 'up' THEN d.error END,
     CAST(extract(epoch FROM n.now - q.oldest_due) * 1000 AS bigint),

@@ -8,8 +8,7 @@
 --   nothing else                                if it was not sent
 -- "pause" is null, or {"failures", "pauseMs", "code", "reason"} for a backoff. "failures" comes from the claim. It may also have:
 --   "missed"          if the destination has accepted nothing, and has not asked for the backoff itself
---   "rejecting"       in addition, if it responds
---   "destinationUp"   in addition, if its response says that it works
+--   "rejecting"       in addition, if it responds, which only the status reports
 --   "misses"          the relay's misses in a row, if record_health() is to decide whether the backoff starts
 -- The code RetryAfter means that the destination itself asked for the pause, so no other settlement may shorten it.
 --
@@ -30,23 +29,24 @@ SET jit = off
 AS $$
 #variable_conflict use_column
 DECLARE
-  c_max_error_chars CONSTANT integer := 2000;
-  v_report          record;
-  v_now             timestamptz;
-  v_state           destinations%ROWTYPE;
-  v_lease           leases%ROWTYPE;
+  c_max_error_chars   CONSTANT integer := 2000;
+  v_report            record;
+  v_now               timestamptz;
+  v_state             destinations%ROWTYPE;
+  v_lease             leases%ROWTYPE;
   -- This maps the ids of rejected events to outcomes. Unlike a join, a lookup in it cannot become quadratic.
-  v_outcomes        jsonb;
-  v_ids             uuid[];
-  v_delivered_ids   uuid[];
-  v_message_ids     text[];
-  v_rejected_ids    uuid[];
+  v_outcomes          jsonb;
+  v_ids               uuid[];
+  v_delivered_ids     uuid[];
+  v_message_ids       text[];
+  v_rejected_ids      uuid[];
   -- The events that leave an ordering key in this settlement have these keys and this seq.
-  v_keys            text[];
-  v_seqs            bigint[];
-  v_refused_in_line integer;
-  v_refused_retries integer;
-  v_mode            text;
+  v_keys              text[];
+  v_seqs              bigint[];
+  v_delivered_retries integer;
+  v_refused_in_line   integer;
+  v_refused_retries   integer;
+  v_mode              text;
 BEGIN
   PERFORM require_read_committed();
 
@@ -92,71 +92,12 @@ BEGIN
     WHERE token = v_report.lease
       AND (destination = v_report.destination) IS TRUE;
 
-    -- Step 2: record what the outcomes say about the destination, while their events are still in their places.
-    v_keys := '{}';
-    v_seqs := '{}';
-    v_refused_in_line := 0;
-    v_refused_retries := 0;
-
-    IF v_rejected_ids IS NOT NULL THEN
-      SELECT jsonb_object_agg(CAST(outcome ->> 'id' AS uuid), outcome)
-      INTO v_outcomes
-      FROM jsonb_array_elements(v_report.outcomes) AS outcome
-      WHERE outcome ->> 'errorCode' IS NOT NULL;
-
-      SELECT
-        array_agg(ordering_key) FILTER (WHERE skips),
-        array_agg(seq) FILTER (WHERE skips),
-        count(*) FILTER (WHERE v_outcomes -> CAST(event_id AS text) -> 'delayMs' IS NOT NULL AND priority >= 0),
-        count(*) FILTER (WHERE v_outcomes -> CAST(event_id AS text) -> 'delayMs' IS NOT NULL AND priority < 0)
-      INTO v_keys, v_seqs, v_refused_in_line, v_refused_retries
-      FROM queue
-      WHERE event_id = ANY (v_rejected_ids)
-        AND destination = v_report.destination;
-    END IF;
-
-    v_mode := record_health(
-      v_state, v_lease, v_report.pause,
-      COALESCE(cardinality(v_ids), 0), COALESCE(cardinality(v_delivered_ids), 0), v_refused_in_line, v_refused_retries
-    );
-
-    IF v_report."wantsMode" THEN
-      RETURN QUERY SELECT v_report.destination, 'mode ' || v_mode;
-    END IF;
-
-    -- Step 3: schedule the retry of each rejected event, or mark it as failed.
-    IF v_rejected_ids IS NOT NULL THEN
-      UPDATE queue
-      SET
-        tries = tries + 1,
-        tried_at = v_now,
-        crashes = 0,
-        (next_at, failed_at, priority, ordering_key, acknowledged, attempts, last_error_code, last_error) = (
-          SELECT
-            v_now + outcome."delayMs" * interval '1 millisecond',
-            CASE WHEN outcome."delayMs" IS NULL THEN v_now END,
-            -- An event keeps its place among the untried ones only after one failure that may not have been about it.
-            CASE WHEN outcome.rejected OR queue.tries > 0 THEN -1 ELSE 0 END,
-            -- If its route says so, a failed event leaves its key, which continues without it.
-            CASE WHEN outcome."delayMs" IS NULL AND queue.skips THEN NULL ELSE queue.ordering_key END,
-            -- A failure raises an alarm even if the delay was acknowledged.
-            queue.acknowledged AND outcome."delayMs" IS NOT NULL,
-            queue.attempts + CASE WHEN outcome.charge THEN 1 ELSE 0 END,
-            outcome."errorCode",
-            left(outcome.error, c_max_error_chars)
-          FROM jsonb_to_record(v_outcomes -> CAST(queue.event_id AS text))
-            AS outcome ("delayMs" bigint, charge boolean, rejected boolean, "errorCode" text, error text)
-        )
-      WHERE event_id = ANY (v_rejected_ids)
-        AND destination = v_report.destination;
-    END IF;
-
-    -- Step 4: replace each delivered event with a receipt.
+    -- Step 2: replace each delivered event with a receipt.
     WITH delivered AS (
       DELETE FROM queue
       WHERE event_id = ANY (v_delivered_ids)
         AND destination = v_report.destination
-      RETURNING event_id, destination, seq, tries, replay_id, last_error_code, last_error, event_type, ordering_key
+      RETURNING event_id, destination, seq, tries, replay_id, last_error_code, last_error, event_type, ordering_key, priority
     ),
     recorded AS (
       INSERT INTO receipts (
@@ -184,10 +125,69 @@ BEGIN
       WHERE num_nonnulls(delivered.seq) = 1
     )
     SELECT
-      v_keys || array_agg(ordering_key) FILTER (WHERE ordering_key IS NOT NULL),
-      v_seqs || array_agg(seq) FILTER (WHERE ordering_key IS NOT NULL)
-    INTO v_keys, v_seqs
+      array_agg(ordering_key) FILTER (WHERE ordering_key IS NOT NULL),
+      array_agg(seq) FILTER (WHERE ordering_key IS NOT NULL),
+      count(*) FILTER (WHERE priority < 0)
+    INTO v_keys, v_seqs, v_delivered_retries
     FROM delivered;
+
+    -- Step 3: record what the outcomes say about the destination, while the rejected events are still in their places.
+    v_refused_in_line := 0;
+    v_refused_retries := 0;
+
+    IF v_rejected_ids IS NOT NULL THEN
+      SELECT jsonb_object_agg(CAST(outcome ->> 'id' AS uuid), outcome)
+      INTO v_outcomes
+      FROM jsonb_array_elements(v_report.outcomes) AS outcome
+      WHERE outcome ->> 'errorCode' IS NOT NULL;
+
+      SELECT
+        v_keys || array_agg(ordering_key) FILTER (WHERE skips),
+        v_seqs || array_agg(seq) FILTER (WHERE skips),
+        count(*) FILTER (WHERE v_outcomes -> CAST(event_id AS text) -> 'delayMs' IS NOT NULL AND priority >= 0),
+        count(*) FILTER (WHERE v_outcomes -> CAST(event_id AS text) -> 'delayMs' IS NOT NULL AND priority < 0)
+      INTO v_keys, v_seqs, v_refused_in_line, v_refused_retries
+      FROM queue
+      WHERE event_id = ANY (v_rejected_ids)
+        AND destination = v_report.destination;
+    END IF;
+
+    v_mode := record_health(
+      v_state, v_lease, v_report.pause,
+      COALESCE(cardinality(v_ids), 0), COALESCE(cardinality(v_delivered_ids), 0),
+      v_delivered_retries, v_refused_in_line, v_refused_retries
+    );
+
+    IF v_report."wantsMode" THEN
+      RETURN QUERY SELECT v_report.destination, 'mode ' || v_mode;
+    END IF;
+
+    -- Step 4: schedule the retry of each rejected event, or mark it as failed.
+    IF v_rejected_ids IS NOT NULL THEN
+      UPDATE queue
+      SET
+        tries = tries + 1,
+        tried_at = v_now,
+        crashes = 0,
+        (next_at, failed_at, priority, ordering_key, acknowledged, attempts, last_error_code, last_error) = (
+          SELECT
+            v_now + outcome."delayMs" * interval '1 millisecond',
+            CASE WHEN outcome."delayMs" IS NULL THEN v_now END,
+            -- An event keeps its place among the untried ones only after one failure that may not have been about it.
+            CASE WHEN outcome.rejected OR queue.tries > 0 THEN -1 ELSE 0 END,
+            -- If its route says so, a failed event leaves its key, which continues without it.
+            CASE WHEN outcome."delayMs" IS NULL AND queue.skips THEN NULL ELSE queue.ordering_key END,
+            -- A failure raises an alarm even if the delay was acknowledged.
+            queue.acknowledged AND outcome."delayMs" IS NOT NULL,
+            queue.attempts + CASE WHEN outcome.charge THEN 1 ELSE 0 END,
+            outcome."errorCode",
+            left(outcome.error, c_max_error_chars)
+          FROM jsonb_to_record(v_outcomes -> CAST(queue.event_id AS text))
+            AS outcome ("delayMs" bigint, charge boolean, rejected boolean, "errorCode" text, error text)
+        )
+      WHERE event_id = ANY (v_rejected_ids)
+        AND destination = v_report.destination;
+    END IF;
 
     -- Step 5: let the next event of each key be claimed.
     IF v_keys <> '{}' THEN

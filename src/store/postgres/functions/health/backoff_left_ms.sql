@@ -1,0 +1,11 @@
+-- Returns how long claims still skip a destination at p_now. It is 0 while it is probing, and null while it is up.
+-- The caller provides the search path.
+CREATE OR REPLACE FUNCTION backoff_left_ms(p_state destinations, p_now timestamptz)
+RETURNS bigint
+LANGUAGE sql
+STABLE
+AS $$
+  -- After a `send` or an inconclusive probe, paused_until is -infinity, which cannot be subtracted.
+  SELECT CAST(extract(epoch FROM greatest(p_state.paused_until, p_now) - p_now) * 1000 AS bigint)
+  WHERE destination_mode(p_state, p_now) <> 'up'
+$$;
