@@ -3,7 +3,7 @@ import { countKeyed, findBlockedKeys, findUnqueuedEvents } from '../../src/compa
 import { deadlineAfter } from '../../src/core/model/deadline.js'
 import type { CleanupBatch, SqlDatabase, SqlExecutor } from '../../src/core/ports/index.js'
 import { systemClock } from '../../src/db/shared/system-clock.js'
-import { engines } from '../../src/store/engine.js'
+import { engineOf, engines } from '../../src/store/engine.js'
 import { findMissingState, migrationTarget } from '../../src/store/migrate/installed-schema.js'
 import { searchAuditLog } from '../../src/store/queries/audit-log.js'
 import { type Cause, readCauses, readCausesOfOldest } from '../../src/store/queries/causes.js'
@@ -11,6 +11,7 @@ import { readQueueHealth } from '../../src/store/queries/doctor.js'
 import type { PartOptions } from '../../src/store/queries/queue-parts.js'
 import { readGroups } from '../../src/store/queries/queued-groups.js'
 import { listRefusedRows } from '../../src/store/queries/refused-rows.js'
+import { sampleAccepted } from '../../src/store/queries/samples.js'
 import { readTraffic } from '../../src/store/queries/traffic.js'
 import { countQueued, previewAction } from '../../src/store/queue/actions.js'
 import { configure } from '../../src/store/queue/configure.js'
@@ -273,6 +274,24 @@ const addDeliveries = (destination: string, count: number, ageMs: string, seq = 
   query(`INSERT INTO outbox.receipts (event_id, destination, at, outcome, attempts, seq)
     SELECT ${uuid}, '${destination}', ${rig.nowPlusMs(`(0 - (${ageMs}))`)}, 'delivered', 1, ${seq}
     FROM ${series(count)}`)
+
+test('the advice for an outage does not read the deliveries of other destinations', async () => {
+  const { timestamp } = (await engineOf(session.executor)).dialect
+  // Three destinations take turns, until q goes down for the last 3,000 deliveries.
+  await query(`INSERT INTO outbox.receipts (event_id, destination, at, outcome, attempts)
+    SELECT
+      ${uuid},
+      CASE WHEN i % 3 = 0 AND i < 6000 THEN 'q' WHEN i % 2 = 0 THEN 'other' ELSE 'third' END,
+      ${timestamp('i')},
+      'delivered',
+      1
+    FROM ${series(9000)}`)
+  await rig.analyze()
+  const outage = { destination: 'q', fromMs: 6000, untilMs: 9000 }
+  const { result, entries } = await session.measure(() => sampleAccepted(session.executor, 'outbox', outage))
+  expect(result).toEqual([])
+  expect(entries).toBeLessThan(1000)
+})
 
 test('no batch of cleanup reads past all events that must stay, and none reads them again', async () => {
   await addDeliveries('q', 22_000, '9000000 + i')

@@ -61,17 +61,15 @@ export async function sampleAccepted(
   { destination, fromMs, untilMs }: { readonly destination: string; readonly fromMs: number; readonly untilMs: number },
 ): Promise<readonly AcceptedSample[]> {
   const { quoted, dialect } = await engineOf(executor)
-  // The condition on the attempts is always true, and lets PostgreSQL use the index receipts_delivered.
+  const { index, condition, columns } = dialect.receiptsWithOutcome('delivered', ':destination')
   const sql = `SELECT ${TRAITS}, ${dialect.milliseconds('s.at', 'accepted_ms')}
     FROM (
-      SELECT r.event_id, r.at
-      FROM ${quoted(schema)}.receipts r
-      WHERE r.destination = :destination
-        AND r.outcome = 'delivered'
-        AND r.attempts >= 0
-        AND r.at >= ${dialect.timestamp(':from_ms')}
-        AND r.at <= ${dialect.timestamp(':until_ms')}
-      ORDER BY r.at DESC
+      SELECT /*+ INDEX(s ${index}) */ s.event_id, s.at
+      FROM ${quoted(schema)}.receipts s
+      WHERE ${condition}
+        AND s.at >= ${dialect.timestamp(':from_ms')}
+        AND s.at <= ${dialect.timestamp(':until_ms')}
+      ORDER BY ${columns.map((column) => `${column} DESC`).join(', ')}
       LIMIT ${SAMPLE_SIZE}
     ) s
     ${joinEvent(quoted(schema))}`
