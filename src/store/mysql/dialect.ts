@@ -37,6 +37,7 @@ export const dialect: SqlDialect = {
   milliseconds: (column, name) => `TIMESTAMPDIFF(MICROSECOND, '1970-01-01', ${column}) DIV 1000 AS ${name}`,
   timestamp: (parameter) => `'1970-01-01' + INTERVAL ${parameter} * 1000 MICROSECOND`,
   notExists: (rows) => `(SELECT COUNT(*) FROM ${rows}) = 0`,
+  offset: (rows) => `OFFSET ${rows}`,
   destinationMode: (schema, row) =>
     `${routine(schema, 'destination_mode')}(${row}.failures, ${row}.paused_until, ${row}.error_code)`,
   rejectsAll: (schema, row) =>

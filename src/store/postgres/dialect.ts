@@ -48,6 +48,8 @@ export const dialect: SqlDialect = {
     `CASE WHEN isfinite(${column}) THEN CAST(extract(epoch FROM ${column}) * 1000 AS bigint) END AS ${name}`,
   timestamp: (parameter) => `to_timestamp(CAST(${parameter} AS double precision) / 1000)`,
   notExists: (rows) => `NOT EXISTS (SELECT 1 FROM ${rows} OFFSET 0)`,
+  // If it cannot see the number, the planner assumes that a tenth of the rows is read.
+  offset: (rows) => `OFFSET (SELECT ${rows})`,
   destinationMode: (schema, row) => `${quotedSchema(schema)}.destination_mode(${row}, now())`,
   rejectsAll: (schema, row) => `${quotedSchema(schema)}.rejects_all(${row}, now())`,
   auditedEvents: (outbox) =>

@@ -43,6 +43,8 @@ export interface SqlDialect {
   readonly timestamp: (parameter: string) => string
   /** Tests that a table with a WHERE clause has no row. It stays one lookup for each outer row, never an anti-join. */
   readonly notExists: (rows: string) => string
+  /** Skips rows in the order of an index. Even if the planner expects few rows, it does not read and sort them all. */
+  readonly offset: (rows: number) => string
   /** Returns the `DestinationMode` of a row of `destinations`. */
   readonly destinationMode: (schema: string, row: string) => string
   /** Tells whether that row's destination responds, but has rejected all recent requests. */

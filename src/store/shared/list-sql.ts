@@ -58,7 +58,7 @@ export function endOfPart(context: ListContext, range: IndexRange, after: RangeP
       FROM ${outbox}.${range.table} ${aliasOf(range)}
       WHERE ${inPart(context, range, { after }, parameters)}
       ${range.order === undefined ? '' : `ORDER BY ${orderOf(context, range)}`}
-      LIMIT 1 OFFSET ${rows - 1}
+      LIMIT 1 ${dialect.offset(rows - 1)}
     ) b`
   return { sql, parameters, repeatable: true }
 }
