@@ -5,16 +5,21 @@ import { entryPoints, root } from './build.mjs'
 
 const { config } = ts.readConfigFile(path.join(root, 'tsconfig.json'), ts.sys.readFile)
 
+/** The CDK's index names every service, and their types are 40 MB. `npm run types` ensures that we take only its core. */
+export const cdkCoreOnly = { 'aws-cdk-lib': [path.join(root, 'node_modules/aws-cdk-lib/core/index.d.ts')] }
+
 /** @type {ts.CompilerOptions} */
 export const compilerOptions = {
   ...ts.parseJsonConfigFileContent({ ...config, include: [], files: [] }, ts.sys, root).options,
   noEmit: false,
+  noCheck: true,
   incremental: false,
   tsBuildInfoFile: undefined,
   declaration: true,
   emitDeclarationOnly: true,
   rootDir: root,
   outDir: root,
+  paths: cdkCoreOnly,
 }
 
 /**
@@ -24,6 +29,8 @@ export const compilerOptions = {
  * @returns {Map<string, string>} text by source, e.g. `src/client/drivers/pg.ts`
  */
 export function emitDeclarations(host = ts.createCompilerHost(compilerOptions)) {
+  // Comments are copied as text, so there is no need to parse them.
+  host.jsDocParsingMode = ts.JSDocParsingMode.ParseNone
   const sources = Object.values(entryPoints)
   const program = ts.createProgram(
     sources.map((source) => path.join(root, source)),

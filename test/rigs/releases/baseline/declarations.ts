@@ -1,5 +1,6 @@
 import path from 'node:path'
 import ts from 'typescript'
+import { cdkCoreOnly } from '../../../../scripts/declarations.mjs'
 import { readFiles, readManifest } from './built-package.js'
 import { TypeComparison } from './type-comparison.js'
 
@@ -61,8 +62,9 @@ export function findBrokenExports(released: Declarations, current: Declarations)
 }
 
 function createProgram(rootNames: readonly string[], inMemory: ReadonlyMap<string, string>): ts.Program {
-  const options = { strict: true, module: ts.ModuleKind.NodeNext, lib: ['lib.es2023.d.ts'], types: ['node'] }
+  const options = { strict: true, module: ts.ModuleKind.NodeNext, lib: ['lib.es2023.d.ts'], types: ['node'], paths: cdkCoreOnly }
   const host = ts.createCompilerHost(options)
+  host.jsDocParsingMode = ts.JSDocParsingMode.ParseNone
   host.readFile = (file) => inMemory.get(file) ?? ts.sys.readFile(file)
   host.fileExists = (file) => inMemory.has(file) || ts.sys.fileExists(file)
   delete host.directoryExists
