@@ -77,7 +77,7 @@ const program = (more: readonly string[]): ServerProgram => ({
       // The default depends on how the server was compiled.
       ...['--character-set-server=utf8mb4', '--collation-server=utf8mb4_0900_ai_ci'],
       // a crash of the server alone loses no commit
-      ...(isTemporary ? ['--innodb-flush-method=nosync', '--innodb-doublewrite=OFF'] : []),
+      ...(isTemporary ? ['--innodb-flush-method=nosync'] : []),
       '--performance-schema=OFF',
       // Spinning and threads of its own for the log pay off only on a machine with many idle cores.
       ...['--innodb-log-writer-threads=OFF', '--innodb-sync-spin-loops=0', '--innodb-log-wait-for-flush-spin-hwm=0'],
