@@ -5,6 +5,8 @@ CALL takeover_lock('{{old}}.outbox_receipt', 'receipts', 'events', '{{old}}.outb
 CREATE FUNCTION {{old}}.outbox_takeover_copy_receipts(p_ids uuid[])
 RETURNS void
 LANGUAGE sql
+-- This and FILTER make each discard a lookup in audit_events. Any other plan reads the audit log for each of them.
+SET enable_seqscan = off
 SET search_path FROM CURRENT AS $$
   INSERT INTO receipts (
     event_id, destination, at, outcome, attempts, replay_id, broker_message_id, event_type, ordering_key, act_id
@@ -20,7 +22,7 @@ SET search_path FROM CURRENT AS $$
     event.event_type,
     event.ordering_key,
     CASE WHEN receipt.discarded THEN
-      (SELECT max(id) FROM audit WHERE action = 'discard' AND event_ids @> ARRAY[receipt.event_id])
+      (SELECT max(id) FILTER (WHERE action = 'discard') FROM audit WHERE event_ids @> ARRAY[receipt.event_id])
     END
   FROM {{old}}.outbox_receipt AS receipt
   -- OFFSET 0 keeps this an index lookup. A hash join would read all events for each batch.
