@@ -10,13 +10,15 @@ import { type Cause, readCauses, readCausesOfOldest } from '../../src/store/quer
 import { readQueueHealth } from '../../src/store/queries/doctor.js'
 import type { PartOptions } from '../../src/store/queries/queue-parts.js'
 import { readGroups } from '../../src/store/queries/queued-groups.js'
-import { listRefusedRows } from '../../src/store/queries/refused-rows.js'
+import { countUnsentRows, listRefusedRows } from '../../src/store/queries/refused-rows.js'
 import { sampleAccepted } from '../../src/store/queries/samples.js'
 import { readTraffic } from '../../src/store/queries/traffic.js'
 import { countQueued, previewAction } from '../../src/store/queue/actions.js'
 import { configure } from '../../src/store/queue/configure.js'
+import { previewErasure } from '../../src/store/queue/erasure.js'
 import { moveBacklog } from '../../src/store/queue/move-backlog.js'
 import type { ActionFilter, ActionName } from '../../src/store/shared/engine-port.js'
+import { mysqlRoutines } from '../../src/store/shared/generated.js'
 import { startPlanRig, type MeasuredSession } from '../support/database/plan-rig.js'
 import { retryAfter, delivered } from '../support/database/queue-rig.js'
 
@@ -267,6 +269,41 @@ test('the causes of a backlog that is too large to count cost the same at any si
   expect(entries).toBeLessThan(1500)
   expect(result.map(({ behind }) => behind)).toEqual([50, 0])
   expect(culprits(result)).toEqual(culprits(await readCauses(session.executor, 'outbox')))
+})
+
+async function emptyAdoptedRows(): Promise<void> {
+  for (const table of ['refused_rows', 'held_rows']) await query(`TRUNCATE outbox.${table}`)
+}
+
+test('an erasure and its dry run read only a part of a long key', async () => {
+  await emptyAdoptedRows()
+  await fill({ key: `'hot'`, failed: `CASE WHEN i = 1 THEN ${dialect.now} END` }, 3000)
+  const [head] = await query<{ id: string }>('SELECT event_id AS id FROM outbox.queue WHERE seq = 1')
+  await query(`INSERT INTO outbox.events (id, event_type, payload, destination) VALUES ('${head!.id}', 'A', '{}', 'other')`)
+  const position = `'{"by": "aggregateId", "value": "jane"}', ${rig.engine === 'mysql' ? '@positions' : `'{"1 q": 2900}'`}`
+  const search =
+    rig.engine === 'mysql'
+      ? `CALL outbox.${mysqlRoutines.find_last_blockers}('["${head!.id}"]', ${position}, @found)`
+      : `SELECT outbox.find_last_blockers('{${head!.id}}', ${position})`
+  for (const statistics of ['say that nothing is there', 'are true']) {
+    if (rig.engine === 'mysql') await query(`SET @positions = '{"1 q": 2900}'`)
+    expect((await session.measure(() => query(search))).entries, statistics).toBeLessThan(1000)
+    await rig.analyze()
+  }
+  const preview = await session.measure(() => previewErasure(session.executor, 'outbox', { ids: [head!.id] }, 100))
+  expect(preview.result).toMatchObject({ unblocked: 99, unblockedIsLowerBound: true })
+  expect(preview.entries).toBeLessThan(1000)
+})
+
+test('the monitor reads only the first held rows of each table', async () => {
+  await emptyAdoptedRows()
+  await query(`INSERT INTO outbox.held_rows (source, held_at)
+    SELECT CONCAT('shop.t', i % 2), CASE WHEN i <= 5 THEN ${dialect.now} - ${dialect.ms(1_000_000)} ELSE ${dialect.now} END
+    FROM ${series(3000)}`)
+  await query(rig.engine === 'mysql' ? 'ANALYZE TABLE outbox.held_rows' : 'VACUUM ANALYZE outbox.held_rows')
+  const { result, entries } = await session.measure(() => countUnsentRows(session.executor, 'outbox', { partRows: 100 }))
+  expect(result.held).toBe(5)
+  expect(entries).toBeLessThan(1000)
 })
 
 /** Adds deliveries to a destination. Their age in milliseconds and their `seq` are SQL that may use the number `i`. */

@@ -775,7 +775,8 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- erase_events_4f163b9f(p_ids json, p_selector json, OUT p_erased int, OUT p_undelivered int, OUT p_held int)
 --   Source: released/erase_events_4f163b9f.sql. Only earlier releases call it.
 --
--- erase_events_b5eb3af1(p_ids json, p_selector json, OUT p_erased int, OUT p_undelivered int, OUT p_held int)
+-- erase_events_ed94e275(p_ids json, p_selector json, p_last_blockers json, OUT p_erased int, OUT p_undelivered int, OUT p_held
+--     int)
 --   Source: functions/erasure/erase_events.sql.
 --
 -- erase_progress(p_request longtext) RETURNS longtext
@@ -784,7 +785,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- erase_rows_faec2443(p_selector json, INOUT p_after text, OUT p_rows int)
 --   Source: functions/erasure/erase_rows.sql.
 --
--- erase_step_0c17d968(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
+-- erase_step_2d36f53c(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
 --   Source: functions/erasure/erase_step.sql.
 --
 -- erase_step_4a8ac41d(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
@@ -836,7 +837,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- find_failed_f9c48bdc(p_retention_seconds bigint, p_max_rows int) RETURNS longtext
 --   Source: functions/cleanup/find_failed.sql. Granted to outbox_cleanup.
 --
--- find_last_blockers_15dc1bcb(p_ids json, p_selector json, OUT p_found json)
+-- find_last_blockers_7d5f31a0(p_ids json, p_selector json, INOUT p_positions json, OUT p_found json)
 --   Source: functions/erasure/find_last_blockers.sql.
 --
 -- find_lost_events_0323b96b(p_rows int) RETURNS json

@@ -694,7 +694,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- find_event_id(p_idempotency_key text) RETURNS uuid
 --   Source: functions/write/find_event_id.sql. Granted to outbox_writer.
 --
--- find_last_blockers(p_ids uuid[], p_selector jsonb) RETURNS text[]
+-- find_last_blockers(p_ids uuid[], p_selector jsonb, INOUT p_positions jsonb, OUT blockers text[]) RETURNS record
 --   Source: functions/erasure/find_last_blockers.sql.
 --
 -- find_lost_events(p_rows integer) RETURNS TABLE(lost bigint, start_id text, next_id text)

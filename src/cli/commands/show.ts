@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { Argument, Command } from 'commander'
+import { maxCountedEvents } from '../../core/model/backlog.js'
 import { handedToDebezium, statusLabel } from '../../core/model/debezium.js'
 import { displayName } from '../../operations/actions/catalogue.js'
 import { printable, printableJson } from '../../operations/format/escape.js'
@@ -115,8 +116,8 @@ function detailLines({ event, destinations, history }: EventDetails, nowMs: numb
     const since = sinceMs === null ? '' : ` (${relativeText(sinceMs, nowMs)})`
     const waits = waitsFor === null ? '' : `; waits for ${waitsFor}`
     const error = lastErrorCode === null ? '' : `; last error ${lastErrorCode}: ${lastError ?? ''}`
-    const others =
-      behind === 0 ? '' : `; ${countOf(behind, 'later event')} of its ordering key ${behind === 1 ? 'waits' : 'wait'} for it`
+    const later = `${behind >= maxCountedEvents ? 'at least ' : ''}${countOf(behind, 'later event')}`
+    const others = behind === 0 ? '' : `; ${later} of its ordering key ${behind === 1 ? 'waits' : 'wait'} for it`
     return [destination || '(no route)', `${status}${since}, ${countOf(attempts, 'attempt')}${waits}${others}${error}`] as const
   })
   const steps = [

@@ -1,3 +1,4 @@
+import { maxCountedEvents } from '../../core/model/backlog.js'
 import { failedAsInvalid } from '../../core/model/retry-policy.js'
 import type { EventDetails } from '../../store/queries/event-history.js'
 import type { EventStatus } from '../../store/queries/status.js'
@@ -82,6 +83,7 @@ function EventView({ details }: { readonly details: EventDetails }) {
           )}
           {at.behind > 0 && orderingKey !== null && (
             <p>
+              {at.behind >= maxCountedEvents && 'At least '}
               <a href={keyAddress(at.destination, orderingKey)}>{countText(at.behind, 'later event')} of its key</a>{' '}
               {at.behind === 1 ? 'waits' : 'wait'} behind it.
             </p>

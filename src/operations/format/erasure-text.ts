@@ -9,12 +9,13 @@ export function describeMatch({ field, value }: ErasurePreview['matches'][number
 }
 
 /** Returns what the list of a dry run's matches does not show. */
-export function previewNotes({ events, matches, unblocked }: ErasurePreview): readonly string[] {
+export function previewNotes({ events, matches, unblocked, unblockedIsLowerBound }: ErasurePreview): readonly string[] {
   const unlisted = events - matches.reduce((sum, match) => sum + match.events, 0)
+  const others = `${unblockedIsLowerBound ? 'at least ' : ''}${countOf(unblocked, 'other event')}`
   return [
     ...(unlisted > 0 ? [`this list leaves out ${countOf(unlisted, 'event')} with other matches`] : []),
-    ...(unblocked > 0
-      ? [`the erasure unblocks ${countOf(unblocked, 'other event')} of the same ordering keys, which relays will then send`]
+    ...(unblocked > 0 || unblockedIsLowerBound
+      ? [`the erasure unblocks ${others} of the same ordering keys, which relays will then send`]
       : []),
   ]
 }

@@ -104,25 +104,17 @@ export interface MatchedKey {
   readonly blockedEvents: number
 }
 
-/** spare_blockers.sql has the same definition of a blocker. */
+/** The counts of all keys together stop at `maxBlockedEvents`. spare_blockers.sql has the same definition of a blocker. */
 export async function readMatchedKeys(
   executor: SqlExecutor,
   schema: string,
   { ids }: ErasureBatch,
+  maxBlockedEvents: number,
 ): Promise<readonly MatchedKey[]> {
   if (ids === null) return []
   const { quoted, dialect } = await engineOf(executor)
-  const sql = `SELECT
-      k.destination,
-      k.ordering_key,
-      k.matches,
-      CASE WHEN k.blockers = 0 THEN 0 ELSE (
-        SELECT COUNT(*)
-        FROM ${quoted(schema)}.queue whole
-        WHERE whole.destination = k.destination
-          AND whole.ordering_key = k.ordering_key
-      ) END AS blocked_events
-    FROM (
+  // With IS NOT NULL in place of HAVING, or without the inner limit, PostgreSQL could read all of the index queue_key.
+  const sql = `WITH matched AS (
       SELECT
         q.destination,
         q.ordering_key,
@@ -130,9 +122,28 @@ export async function readMatchedKeys(
         COUNT(CASE WHEN q.failed_at IS NOT NULL OR q.tries > 0 OR q.crashes > 0 THEN 1 END) AS blockers
       FROM ${quoted(schema)}.queue q
       WHERE ${dialect.isListed('q.event_id', ':ids')}
-        AND q.ordering_key IS NOT NULL
       GROUP BY q.destination, q.ordering_key
-    ) k
+      HAVING COUNT(q.ordering_key) > 0
+    ),
+    blocked AS (
+      SELECT k.destination, k.ordering_key
+      FROM matched k
+      CROSS JOIN LATERAL (
+        SELECT /*+ INDEX(q queue_key) */ q.seq
+        FROM ${quoted(schema)}.queue q
+        WHERE q.destination = k.destination
+          AND q.ordering_key = k.ordering_key
+        ORDER BY q.destination, q.ordering_key, q.seq
+        LIMIT ${maxBlockedEvents}
+      ) whole
+      WHERE k.blockers > 0
+      LIMIT ${maxBlockedEvents}
+    )
+    SELECT k.destination, k.ordering_key, k.matches, COALESCE(b.events, 0) AS blocked_events
+    FROM matched k
+    LEFT JOIN (SELECT destination, ordering_key, COUNT(*) AS events FROM blocked GROUP BY destination, ordering_key) b
+      ON b.destination = k.destination
+      AND b.ordering_key = k.ordering_key
     ORDER BY k.destination, k.ordering_key`
   const statement = { sql, parameters: { ids: JSON.stringify(ids) }, repeatable: true }
   return (await readAllRows(executor, statement, ['destination', 'ordering_key'])).map((row) => ({

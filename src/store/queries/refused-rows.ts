@@ -1,5 +1,5 @@
 // Reads the rows of adopted tables that did not become events. Both engines share these statements.
-import type { SqlCallOptions, SqlExecutor, SqlParameter, SqlRow, UnsentRows } from '../../core/ports/index.js'
+import type { SqlExecutor, SqlParameter, SqlRow, UnsentRows } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import { eventFields } from '../shared/adoption-port.js'
 import { inPart, type TablePart } from '../shared/dialect.js'
@@ -64,28 +64,55 @@ const PART_ROWS = 50_000
 const MAX_GROUPS = 20
 
 /** Counts refused and overdue held rows, with the privileges of a monitor. */
-export async function countUnsentRows(executor: SqlExecutor, schema: string, options?: SqlCallOptions): Promise<UnsentRows> {
-  const { quoted, dialect } = await engineOf(executor, options)
-  const longAgo = dialect.secondsAgo(MAX_IDLE_MOVE_SECONDS)
+export async function countUnsentRows(executor: SqlExecutor, schema: string, options?: PartOptions): Promise<UnsentRows> {
+  const { quoted } = await engineOf(executor, options)
   const sql = `SELECT
       (
         SELECT COUNT(*)
         FROM (SELECT r.id FROM ${quoted(schema)}.refused_rows r LIMIT ${MAX_COUNTED_ROWS}) counted
       ) AS refused,
-      (
-        SELECT COUNT(*)
-        FROM (
-          SELECT h.held_at
-          FROM ${quoted(schema)}.held_rows h
-          WHERE NOT h.is_sent
-            AND h.held_at < ${longAgo}
-            AND h.source NOT IN (SELECT m.source FROM ${quoted(schema)}.adoption_moves m WHERE m.progressed_at >= ${longAgo})
-          LIMIT ${MAX_COUNTED_ROWS}
-        ) counted
-      ) AS held,
+      (SELECT MIN(h.source) FROM ${quoted(schema)}.held_rows h) AS first_source,
       (SELECT COUNT(*) FROM ${quoted(schema)}.adoptions a WHERE a.state <> 'undone') AS adopted`
   const row = single((await executor.execute({ sql, repeatable: true }, options)).rows)
-  return { refused: integer(row, 'refused'), held: integer(row, 'held'), tables: integer(row, 'adopted') }
+  const held = await countOverdueRows(executor, schema, textOrNull(row, 'first_source'), options)
+  return { refused: integer(row, 'refused'), held, tables: integer(row, 'adopted') }
+}
+
+/**
+ * Counts the overdue rows among the first held rows of each table. If it misses some behind many rows that were sent at once, the
+ * alarm still fires, because `findBrokenAdoptions` reports a move that has stopped.
+ */
+async function countOverdueRows(
+  executor: SqlExecutor,
+  schema: string,
+  firstSource: string | null,
+  options?: PartOptions,
+): Promise<number> {
+  const { quoted, dialect } = await engineOf(executor, options)
+  const outbox = quoted(schema)
+  const longAgo = dialect.secondsAgo(MAX_IDLE_MOVE_SECONDS)
+  // A monitor may not read the column position. A range of sources follows the primary key all the same.
+  const sql = `SELECT
+      COUNT(*) AS overdue,
+      (SELECT MIN(h.source) FROM ${outbox}.held_rows h WHERE h.source > :source) AS next_source
+    FROM (
+      SELECT h.source, h.is_sent, h.held_at
+      FROM ${outbox}.held_rows h
+      WHERE h.source >= :source
+      ORDER BY h.source
+      LIMIT ${options?.partRows ?? PART_ROWS}
+    ) oldest
+    WHERE oldest.source = :source
+      AND NOT oldest.is_sent
+      AND oldest.held_at < ${longAgo}
+      AND oldest.source NOT IN (SELECT m.source FROM ${outbox}.adoption_moves m WHERE m.progressed_at >= ${longAgo})`
+  let overdue = 0
+  for (let source = firstSource; source !== null && overdue < MAX_COUNTED_ROWS;) {
+    const row = single((await executor.execute({ sql, parameters: { source }, repeatable: true }, options)).rows)
+    overdue += integer(row, 'overdue')
+    source = textOrNull(row, 'next_source')
+  }
+  return Math.min(overdue, MAX_COUNTED_ROWS)
 }
 
 /** Groups the oldest refused rows, and returns the largest groups first. */

@@ -10,6 +10,8 @@ import type { Run } from '../shared/writing-port.js'
 
 const SAMPLE_EVENTS = 10
 const MAX_GROUPS = 100
+/** A dry run counts at most this many events of the keys that one batch blocks. */
+const MAX_BLOCKED_EVENTS = 100_000
 
 /** Describes the events that an erasure would remove. */
 export interface ErasurePreview {
@@ -24,6 +26,8 @@ export interface ErasurePreview {
   readonly matches: readonly MatchGroup[]
   /** Counts the other events that wait behind these, and that relays will send once these are gone. */
   readonly unblocked: number
+  /** True if those events were too many to count, so that `unblocked` is a lower bound. */
+  readonly unblockedIsLowerBound: boolean
 }
 
 /** Counts the events that match for the same reason, and names one of them. */
@@ -31,14 +35,20 @@ interface MatchGroup extends Match {
   readonly events: number
 }
 
-type Counts = Omit<ErasurePreview, 'matches' | 'unblocked'>
+type Counts = Omit<ErasurePreview, 'matches' | 'unblocked' | 'unblockedIsLowerBound'>
 
 /** Describes what an erasure would remove, in as many short statements as it takes. It changes nothing. */
-export async function previewErasure(executor: SqlExecutor, schema: string, selector: ErasureSelector): Promise<ErasurePreview> {
+export async function previewErasure(
+  executor: SqlExecutor,
+  schema: string,
+  selector: ErasureSelector,
+  maxBlockedEvents = MAX_BLOCKED_EVENTS,
+): Promise<ErasurePreview> {
   const { operations } = await engineOf(executor)
   let total: Counts = { events: 0, undelivered: 0, queued: 0, sample: [] }
   const groups = new Map<string, MatchGroup>()
   const keys = new Map<string, MatchedKey>()
+  let unblockedIsLowerBound = false
   let after: string | null = null
   do {
     const { rows } = await executor.execute(operations.previewErasure(schema, JSON.stringify(selector), after))
@@ -50,13 +60,16 @@ export async function previewErasure(executor: SqlExecutor, schema: string, sele
       sample: [...total.sample, ...batch.sample].slice(0, SAMPLE_EVENTS),
     }
     for (const match of await readMatches(executor, schema, selector, batch)) addMatch(groups, match)
-    for (const key of await readMatchedKeys(executor, schema, batch)) addKey(keys, key)
+    const keysOfBatch = await readMatchedKeys(executor, schema, batch, maxBlockedEvents)
+    for (const key of keysOfBatch) addKey(keys, key)
+    unblockedIsLowerBound ||= keysOfBatch.reduce((sum, key) => sum + key.blockedEvents, 0) >= maxBlockedEvents
     after = batch.after
   } while (after !== null)
   return {
     ...total,
     matches: [...groups.values()].sort((a, b) => b.events - a.events),
     unblocked: [...keys.values()].reduce((sum, key) => sum + Math.max(0, key.blockedEvents - key.matches), 0),
+    unblockedIsLowerBound,
   }
 }
 

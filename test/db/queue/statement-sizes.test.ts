@@ -3,10 +3,14 @@ import { randomUUID } from 'node:crypto'
 import { beforeEach, describe, expect, inject, onTestFinished, test, vi } from 'vitest'
 import { maxCountedEvents } from '../../../src/core/model/backlog.js'
 import type { SqlDatabase, SqlExecutor } from '../../../src/core/ports/index.js'
+import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
+import { previewNotes } from '../../../src/operations/format/erasure-text.js'
 import { readQueueHealth } from '../../../src/store/queries/doctor.js'
+import { readEventDetails } from '../../../src/store/queries/event-history.js'
 import { partsOf } from '../../../src/store/queue/action-parts.js'
 import { applyAction, countQueued, previewAction } from '../../../src/store/queue/actions.js'
 import { configure } from '../../../src/store/queue/configure.js'
+import { continueErasure, previewErasure } from '../../../src/store/queue/erasure.js'
 import { readSqlSources } from '../../../src/store/schema-files.js'
 import type { ActionFilter } from '../../../src/store/shared/engine-port.js'
 import { mysqlRoutines } from '../../../src/store/shared/generated.js'
@@ -86,6 +90,83 @@ test('with too many events to route, the horizon holds back every destination', 
   expect(await isHeldBack()).toBe(false)
   await rig.write('Unrouted', 'k')
   expect(await isHeldBack()).toBe(true)
+})
+
+describe('behind a failed event', () => {
+  /** Writes a failed event and its followers. */
+  async function block(key: string, followers: number): Promise<string[]> {
+    const head = await rig.write('Other', key, 1, { destination: 'a' })
+    await rig.settle('a', await rig.claim('a'), failed)
+    return [...head, ...(await rig.write('Other', key, followers, { destination: 'a' }))]
+  }
+  const change = (table: 'events' | 'queue', id: string | undefined, values: string) =>
+    rig.query(`UPDATE outbox.${table} SET ${values} WHERE ${table === 'events' ? 'id' : 'event_id'} = '${id}'`)
+  const rewriting = (from: string, to: string): SqlDatabase => ({
+    ...dataApi,
+    execute: (statement) => dataApi.execute({ ...statement, sql: statement.sql.replaceAll(from, to) }),
+  })
+
+  test('an erasure looks for its other events over several calls, and releases none of them', async () => {
+    const source = sourceOf('find_last_blockers')
+    const install = async (sql: string) => {
+      if (rig.engine === 'mysql') await rig.query(`DROP PROCEDURE outbox.${mysqlRoutines.find_last_blockers}`)
+      await rig.query(rig.engine === 'mysql' ? sql : `SET LOCAL search_path = outbox; ${sql}`)
+    }
+    await install(source.replace(/(c_page_events .*) 250;/, '$1 2;').replace(/\+ (interval '?1 second)/i, '- $1'))
+    onTestFinished(() => install(source))
+
+    const [long, short] = [await block('long', 9), await block('short', 1)]
+    for (const id of [long[0], long[1], short[0]]) await change('events', id, `aggregate_id = 'jane'`)
+    await change('queue', long[1], 'crashes = 1')
+    const erasure = { selector: { aggregateId: 'jane' }, actor: 'test', reason: 'test', request: randomUUID() }
+    const step = () => continueErasure(dataApi, 'outbox', erasure)
+    const until = async (holds: (progress: Awaited<ReturnType<typeof step>>) => boolean) => {
+      for (let calls = 1; calls < 30; calls++) {
+        const progress = await step()
+        if (holds(progress)) return { ...progress, calls }
+      }
+      throw new Error('the erasure does not get there')
+    }
+    expect(await step()).toEqual({ done: false, erased: 0, undelivered: 0, waiting: 0 })
+
+    // This match is not in the batch. The calls read the long key once for both of its blockers, and then the short one.
+    await change('events', long[8], `aggregate_id = 'jane'`)
+    const first = await until(({ erased }) => erased > 0)
+    expect(first).toMatchObject({ erased: 1, waiting: 2 })
+    expect(first.calls).toBeLessThanOrEqual(6)
+    expect(ids(await rig.claim('a'))).toEqual([short[1]])
+    expect(await until(({ done }) => done)).toMatchObject({ erased: 4, waiting: 0 })
+    expect(ids(await rig.claim('a'))).toEqual([...long.slice(2, 8), long[9]])
+  })
+
+  test("an erasure's dry run stops counting, and says so", async () => {
+    const selector = { ids: [(await block('k', 3))[0]!, (await block('l', 3))[0]!] }
+    const notes = async (limit: number) => previewNotes(await previewErasure(dataApi, 'outbox', selector, limit))
+    expect(await notes(9)).toEqual([expect.stringContaining('unblocks 6 other events')])
+    expect(await notes(6)).toEqual([expect.stringContaining('unblocks at least 4 other events')])
+  })
+
+  test('show stops counting', async () => {
+    const [head] = await block('k', 3)
+    const details = await readEventDetails(rewriting(`LIMIT ${maxCountedEvents}`, 'LIMIT 2'), 'outbox', head!)
+    expect(details).toMatchObject({ destinations: [{ behind: 2 }] })
+  })
+
+  test.each([
+    [maxCountedEvents - 2, 3],
+    [maxCountedEvents - 1, 2],
+  ])('status reads only the oldest events if the backlog is too large to count: %i due events', async (due, behind) => {
+    await block('k', 3)
+    const sampling = rewriting('LIMIT 50000', 'LIMIT 2')
+    const database: SqlDatabase = {
+      ...dataApi,
+      async execute(statement) {
+        const result = await sampling.execute(statement)
+        return { ...result, rows: result.rows.map((row) => (Number(row['due']) === 3 ? { ...row, due } : row)) }
+      },
+    }
+    expect((await readDeliveryState(database, 'outbox')).causes).toMatchObject([{ events: 1, behind }])
+  })
 })
 
 describe('an action on a queue in parts', () => {

@@ -36,6 +36,15 @@ export const mutantsOfErasure: readonly Mutant[] = [
     killers: [{ file: ERASURE, test: 'it finds an event that commits behind its search' }],
   },
   {
+    name: 'erase-looks-past-a-match',
+    breaks: 'an erasure releases one of its events that waits far behind a blocker',
+    file: postgresFunction('find_last_blockers'),
+    find: 'COALESCE(v_match - 1, v_page_end)',
+    replace: 'v_page_end',
+    mysql: { file: mysqlFunction('find_last_blockers'), find: 'COALESCE(v_match - 1, v_page_end)', replace: 'v_page_end' },
+    killers: [{ file: 'test/db/queue/statement-sizes.test.ts', test: 'an erasure looks for its other events' }],
+  },
+  {
     name: 'erase-keeps-the-reason',
     breaks: 'earlier audit entries keep the value',
     file: postgresFunction('redact_audit'),

@@ -80,7 +80,7 @@ export const mutantsOfTheModel: readonly Mutant[] = [
     file: postgresFunction('erase'),
     find: 'spare_blockers(lock_erasable(v_ids), v_ids, v_blockers)',
     replace: 'v_ids',
-    mysql: { file: mysqlFunction('erase_events'), find: 'CALL spare_blockers(v_ids, p_ids, v_blockers);', replace: '' },
+    mysql: { file: mysqlFunction('erase_events'), find: 'CALL spare_blockers(v_ids, p_ids, p_last_blockers);', replace: '' },
     killers: rule('an erasure never causes a request'),
   },
   again('erase-in-flight', 'an erasure removes all of its events and no other'),

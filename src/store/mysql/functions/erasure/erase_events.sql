@@ -3,17 +3,23 @@
 -- An event that is in flight, that a writer has locked, or that blocks a later event of the erasure, is left whole and counted as
 -- held. Removing an event cannot change the order of the others. STRAIGHT_JOIN and FORCE INDEX make each join one lookup for each
 -- event, because a scan would wait for writers.
-CREATE PROCEDURE outbox.erase_events(p_ids JSON, p_selector JSON, OUT p_erased INT, OUT p_undelivered INT, OUT p_held INT)
+CREATE PROCEDURE outbox.erase_events(
+  p_ids JSON,
+  p_selector JSON,
+  p_last_blockers JSON,
+  OUT p_erased INT,
+  OUT p_undelivered INT,
+  OUT p_held INT
+)
 MODIFIES SQL DATA
 BEGIN
   -- key_floor.sql has the same number.
   DECLARE c_floor_slots INT DEFAULT 16384;
 
-  DECLARE v_blockers, v_ids, v_locks, v_queued, v_floors, v_refusers JSON;
+  DECLARE v_ids, v_locks, v_queued, v_floors, v_refusers JSON;
 
-  CALL find_last_blockers(p_ids, p_selector, v_blockers);
   CALL lock_erasable(p_ids, p_selector, v_ids, v_locks);
-  CALL spare_blockers(v_ids, p_ids, v_blockers);
+  CALL spare_blockers(v_ids, p_ids, p_last_blockers);
   SET p_held = JSON_LENGTH(p_ids) - COALESCE(JSON_LENGTH(v_ids), 0);
 
   SELECT

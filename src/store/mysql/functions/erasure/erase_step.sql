@@ -13,7 +13,7 @@ BEGIN
   DECLARE c_wait_seconds DECIMAL(3, 2) DEFAULT 0.25;
 
   DECLARE v_request CHAR(36) DEFAULT LOWER(LEFT(p_request, 36));
-  DECLARE v_selector, v_state, v_ids JSON;
+  DECLARE v_selector, v_state, v_ids, v_positions, v_blockers JSON;
   DECLARE v_fingerprint, v_action, v_step VARCHAR(20);
   DECLARE v_after, v_reason TEXT;
   DECLARE v_is_swept BOOLEAN;
@@ -67,18 +67,23 @@ BEGIN
     SET v_step = COALESCE(JSON_VALUE(v_state, '$.next.step'), 'events');
     SET v_after = JSON_VALUE(v_state, '$.next.after');
     SET v_is_swept = COALESCE(JSON_VALUE(v_state, '$.next.swept' RETURNING SIGNED), FALSE);
-    SET v_waiting = IF(v_step = 'events' AND v_after IS NULL, 0, JSON_VALUE(v_state, '$.waiting' RETURNING SIGNED));
+    SET v_waiting = JSON_VALUE(v_state, '$.waiting' RETURNING SIGNED);
+    SET v_positions = JSON_EXTRACT(v_state, '$.next.positions');
 
-    CASE v_step
-    WHEN 'events' THEN
+    CASE
+    -- The search behind the blockers of the previous call's batch is unfinished.
+    WHEN v_positions IS NOT NULL THEN
+      SET v_ids = JSON_EXTRACT(v_state, '$.next.batch');
+    WHEN v_step = 'events' THEN
+      SET v_waiting = IF(v_after IS NULL, 0, v_waiting);
       CALL find_erasable(v_selector, v_after, v_ids);
-    WHEN 'errors' THEN
+    WHEN v_step = 'errors' THEN
       CALL redact_errors(v_selector, v_after, v_ids);
-    WHEN 'audit' THEN
+    WHEN v_step = 'audit' THEN
       CALL redact_audit(v_selector, v_after);
-    WHEN 'locks' THEN
+    WHEN v_step = 'locks' THEN
       CALL erase_writer_locks(v_selector, v_after, v_held);
-    WHEN 'others' THEN
+    WHEN v_step = 'others' THEN
       CALL erase_rows(v_selector, v_after, v_erased);
       SET v_undelivered = v_erased;
       IF v_after IS NULL THEN
@@ -87,12 +92,15 @@ BEGIN
     END CASE;
 
     IF v_ids IS NOT NULL THEN
-      CALL erase_events(v_ids, v_selector, v_erased, v_undelivered, v_held);
+      CALL find_last_blockers(v_ids, v_selector, v_positions, v_blockers);
+      IF v_positions IS NULL THEN
+        CALL erase_events(v_ids, v_selector, v_blockers, v_erased, v_undelivered, v_held);
+      END IF;
     END IF;
     SET v_is_swept = v_is_swept AND v_ids IS NULL AND v_held = 0;
     SET v_waiting = v_waiting + v_held;
 
-    IF v_after IS NULL THEN
+    IF v_after IS NULL AND v_positions IS NULL THEN
       SET v_step = CASE
         WHEN v_step = 'errors' THEN 'audit'
         WHEN v_step = 'audit' THEN 'locks'
@@ -111,11 +119,14 @@ BEGIN
       'undelivered', JSON_VALUE(v_state, '$.undelivered' RETURNING SIGNED) + v_undelivered,
       'waiting', v_waiting,
       'done', CAST(IF(v_step IS NULL, 'true', 'false') AS JSON),
-      'next', IF(
-        v_step IS NULL,
-        NULL,
-        JSON_OBJECT('step', v_step, 'after', v_after, 'swept', v_is_swept + 0, 'fingerprint', v_fingerprint)
-      )
+      'next', IF(v_step IS NULL, NULL, JSON_OBJECT(
+        'step', v_step,
+        'after', v_after,
+        'swept', v_is_swept + 0,
+        'fingerprint', v_fingerprint,
+        'positions', v_positions,
+        'batch', IF(v_positions IS NULL, NULL, v_ids)
+      ))
     ))
     WHERE request = v_request;
 

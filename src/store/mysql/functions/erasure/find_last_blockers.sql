@@ -1,44 +1,116 @@
 -- Finds the blockers among the JSON array p_ids behind which no event of another batch of the erasure waits. p_found becomes an
--- array with the seq and the destination of each, or NULL. spare_blockers.sql says what a blocker is. find_erasable.sql matches a
--- selector in the same way.
+-- array with the seq and the destination of each. spare_blockers.sql says what a blocker is. find_erasable.sql matches a selector
+-- in the same way.
 --
--- This may read every event behind a blocker, so erase_events() calls it before it takes the locks for which relays wait.
--- STRAIGHT_JOIN and FORCE INDEX make each join and subquery one lookup for each event, whatever the statistics say.
-CREATE PROCEDURE outbox.find_last_blockers(p_ids JSON, p_selector JSON, OUT p_found JSON)
+-- Any number of events may wait behind a blocker, so the search can take many calls with the same p_ids. p_positions holds the
+-- seq through which no such event waits, for each blocker. It is NULL at first, and NULL again when p_found is complete.
+-- erase_step() calls this before it takes the locks for which relays wait.
+--
+-- STRAIGHT_JOIN and FORCE INDEX make each join one lookup for each event, whatever the statistics say.
+CREATE PROCEDURE outbox.find_last_blockers(p_ids JSON, p_selector JSON, INOUT p_positions JSON, OUT p_found JSON)
 READS SQL DATA
 BEGIN
+  DECLARE c_page_events INT DEFAULT 250;
+  -- Pages are read until this time, which is far from the Data API's limit whatever the size of the payloads.
+  DECLARE c_until DATETIME(6) DEFAULT UTC_TIMESTAMP(6) + INTERVAL 1 SECOND;
+
   DECLARE v_by VARCHAR(20) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.by'));
   DECLARE v_value VARCHAR(255) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.value'));
   DECLARE v_spellings JSON DEFAULT spellings(v_value);
   DECLARE v_type VARCHAR(255) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.aggregateType'));
+  DECLARE v_destination, v_key VARCHAR(255);
+  DECLARE v_name TEXT;
+  DECLARE v_seq, v_position, v_page_end, v_match BIGINT;
+  DECLARE v_is_first BOOLEAN;
+  DECLARE blockers CURSOR FOR
+    SELECT blocker.destination, blocker.ordering_key, blocker.seq, ROW_NUMBER() OVER same_key = 1
+    FROM JSON_TABLE(p_ids, '$[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) item
+    STRAIGHT_JOIN queue blocker FORCE INDEX (queue_event)
+      ON blocker.event_id = item.id
+    WHERE blocker.ordering_key IS NOT NULL
+      AND (blocker.failed_at IS NOT NULL OR blocker.tries > 0 OR blocker.crashes > 0)
+    WINDOW same_key AS (PARTITION BY blocker.destination, blocker.ordering_key ORDER BY blocker.seq)
+    ORDER BY blocker.destination, blocker.ordering_key, blocker.seq;
 
-  SELECT JSON_ARRAYAGG(CONCAT(blocker.seq, ' ', blocker.destination))
-  INTO p_found
-  FROM JSON_TABLE(p_ids, '$[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) item
-  STRAIGHT_JOIN queue blocker FORCE INDEX (queue_event)
-    ON blocker.event_id = item.id
-  WHERE (blocker.failed_at IS NOT NULL OR blocker.tries > 0 OR blocker.crashes > 0)
-    AND (
-      SELECT 1
-      FROM queue follower FORCE INDEX (queue_key)
-      STRAIGHT_JOIN events event FORCE INDEX (PRIMARY)
-        ON event.id = follower.event_id
-      WHERE follower.destination = blocker.destination
-        AND follower.ordering_key = blocker.ordering_key
-        AND follower.seq > blocker.seq
-        AND CASE v_by
-          WHEN 'ids' THEN event.id MEMBER OF (JSON_EXTRACT(p_selector, '$.ids'))
-          WHEN 'aggregateId' THEN event.aggregate_id MEMBER OF (v_spellings) AND (v_type IS NULL OR event.aggregate_type = v_type)
-          WHEN 'orderingKey' THEN event.ordering_key MEMBER OF (v_spellings)
-          ELSE mentions(event.payload, v_value) OR mentions(
-            CONCAT_WS(
-              CHAR(10 USING utf8mb4),
-              event.headers, event.event_type, event.aggregate_type, event.aggregate_id, event.ordering_key, event.idempotency_key
-            ),
-            v_value
-          )
-        END
-        AND NOT event.id MEMBER OF (p_ids)
-      LIMIT 1
-    ) IS NULL;
+  SET p_found = JSON_ARRAY();
+
+  OPEN blockers;
+  each_blocker: LOOP
+    BEGIN
+      DECLARE CONTINUE HANDLER FOR NOT FOUND SET v_seq = NULL;
+
+      FETCH blockers INTO v_destination, v_key, v_seq, v_is_first;
+    END;
+    IF v_seq IS NULL THEN
+      SET p_positions = NULL;
+      LEAVE each_blocker;
+    END IF;
+
+    SET v_name = CONCAT(v_seq, ' ', v_destination);
+    -- What was read behind an earlier blocker of the same key is not read again.
+    SET v_position = GREATEST(
+      v_seq,
+      COALESCE(CAST(JSON_EXTRACT(p_positions, CONCAT('$.', JSON_QUOTE(v_name))) AS SIGNED), v_seq),
+      IF(v_is_first, v_seq, v_position)
+    );
+
+    LOOP
+      SELECT MAX(page.seq)
+      INTO v_page_end
+      FROM (
+        SELECT follower.seq
+        FROM queue follower FORCE INDEX (queue_key)
+        WHERE follower.destination = v_destination
+          AND follower.ordering_key = v_key
+          AND follower.seq > v_position
+        ORDER BY follower.seq
+        LIMIT c_page_events
+      ) page;
+
+      IF v_page_end IS NULL THEN
+        SET p_found = JSON_ARRAY_APPEND(p_found, '$', v_name);
+        ITERATE each_blocker;
+      END IF;
+
+      SELECT MIN(first_match.seq)
+      INTO v_match
+      FROM (
+        SELECT follower.seq
+        FROM queue follower FORCE INDEX (queue_key)
+        STRAIGHT_JOIN events event FORCE INDEX (PRIMARY)
+          ON event.id = follower.event_id
+        WHERE follower.destination = v_destination
+          AND follower.ordering_key = v_key
+          AND follower.seq > v_position
+          AND follower.seq <= v_page_end
+          AND CASE v_by
+            WHEN 'ids' THEN event.id MEMBER OF (JSON_EXTRACT(p_selector, '$.ids'))
+            WHEN 'aggregateId' THEN
+              event.aggregate_id MEMBER OF (v_spellings) AND (v_type IS NULL OR event.aggregate_type = v_type)
+            WHEN 'orderingKey' THEN event.ordering_key MEMBER OF (v_spellings)
+            ELSE mentions(event.payload, v_value) OR mentions(
+              CONCAT_WS(
+                CHAR(10 USING utf8mb4),
+                event.headers, event.event_type, event.aggregate_type, event.aggregate_id, event.ordering_key,
+                event.idempotency_key
+              ),
+              v_value
+            )
+          END
+          AND NOT event.id MEMBER OF (p_ids)
+        ORDER BY follower.seq
+        LIMIT 1
+      ) first_match;
+
+      -- The time is checked only after progress, so that the search ends however slow each call is.
+      IF v_match = v_position + 1 THEN
+        ITERATE each_blocker;
+      END IF;
+      SET v_position = COALESCE(v_match - 1, v_page_end);
+      SET p_positions = JSON_MERGE_PATCH(COALESCE(p_positions, '{}'), JSON_OBJECT(v_name, v_position));
+      IF UTC_TIMESTAMP(6) > c_until THEN
+        LEAVE each_blocker;
+      END IF;
+    END LOOP;
+  END LOOP;
 END

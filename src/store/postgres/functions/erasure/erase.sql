@@ -27,6 +27,7 @@ DECLARE
   v_is_swept     boolean;
   v_waiting      integer;
   v_ids          uuid[];
+  v_positions    jsonb;
   v_blockers     text[];
   v_free_ids     uuid[];
   v_erased       integer := 0;
@@ -75,20 +76,28 @@ BEGIN
   v_step := COALESCE(v_state #>> '{next,step}', 'events');
   v_after := v_state #>> '{next,after}';
   v_is_swept := COALESCE(CAST(v_state #>> '{next,swept}' AS boolean), false);
-  v_waiting := CASE WHEN v_step = 'events' AND v_after IS NULL THEN 0 ELSE CAST(v_state ->> 'waiting' AS integer) END;
+  v_waiting := CAST(v_state ->> 'waiting' AS integer);
+  v_positions := v_state #> '{next,positions}';
 
-  CASE v_step
-  WHEN 'events' THEN
+  CASE
+  -- The search behind the blockers of the previous call's batch is unfinished.
+  WHEN v_positions IS NOT NULL THEN
+    v_ids := ARRAY(SELECT CAST(jsonb_array_elements_text(v_state #> '{next,batch}') AS uuid));
+  WHEN v_step = 'events' THEN
+    IF v_after IS NULL THEN
+      v_waiting := 0;
+    END IF;
+
     SELECT page.ids, page.next_after
     INTO v_ids, v_after
     FROM find_erasable(v_selector, v_after) AS page;
-  WHEN 'errors' THEN
+  WHEN v_step = 'errors' THEN
     SELECT swept.orphans, swept.next_after
     INTO v_ids, v_after
     FROM redact_errors(v_selector, CAST(v_after AS uuid)) AS swept;
-  WHEN 'audit' THEN
+  WHEN v_step = 'audit' THEN
     v_after := redact_audit(v_selector, CAST(v_after AS bigint));
-  WHEN 'others' THEN
+  WHEN v_step = 'others' THEN
     SELECT batch.erased, batch.erased, batch.next_after
     INTO v_erased, v_undelivered, v_after
     FROM erase_rows(v_selector, v_after) AS batch;
@@ -100,18 +109,23 @@ BEGIN
   END CASE;
 
   IF cardinality(v_ids) > 0 THEN
-    v_blockers := find_last_blockers(v_ids, v_selector);
-    v_free_ids := spare_blockers(lock_erasable(v_ids), v_ids, v_blockers);
+    SELECT *
+    INTO v_positions, v_blockers
+    FROM find_last_blockers(v_ids, v_selector, v_positions);
 
-    SELECT batch.erased, batch.undelivered, batch.held + cardinality(v_ids) - cardinality(v_free_ids)
-    INTO v_erased, v_undelivered, v_held
-    FROM erase_events(v_free_ids) AS batch;
+    IF v_positions IS NULL THEN
+      v_free_ids := spare_blockers(lock_erasable(v_ids), v_ids, v_blockers);
+
+      SELECT batch.erased, batch.undelivered, batch.held + cardinality(v_ids) - cardinality(v_free_ids)
+      INTO v_erased, v_undelivered, v_held
+      FROM erase_events(v_free_ids) AS batch;
+    END IF;
 
     v_is_swept := false;
     v_waiting := v_waiting + v_held;
   END IF;
 
-  IF v_after IS NULL THEN
+  IF v_after IS NULL AND v_positions IS NULL THEN
     v_step := CASE
       WHEN v_step = 'errors' THEN 'audit'
       WHEN v_step = 'audit' THEN 'others'
@@ -128,9 +142,14 @@ BEGIN
     'undelivered', CAST(v_state ->> 'undelivered' AS bigint) + v_undelivered,
     'waiting', v_waiting,
     'done', v_step IS NULL,
-    'next', CASE WHEN v_step IS NOT NULL THEN
-      jsonb_build_object('step', v_step, 'after', v_after, 'swept', v_is_swept, 'fingerprint', v_fingerprint)
-    END
+    'next', CASE WHEN v_step IS NOT NULL THEN jsonb_build_object(
+      'step', v_step,
+      'after', v_after,
+      'swept', v_is_swept,
+      'fingerprint', v_fingerprint,
+      'positions', v_positions,
+      'batch', CASE WHEN v_positions IS NOT NULL THEN v_ids END
+    ) END
   ))
   WHERE id = v_entry.id;
 

@@ -1,9 +1,10 @@
 -- Finds the blockers among p_ids behind which no event of another batch of the erasure waits. Each is returned as its seq and its
 -- destination. spare_blockers.sql says what a blocker is. find_erasable.sql matches a selector in the same way.
 --
--- This may read every event behind a blocker, so erase() calls it before it takes the locks for which relays wait.
-CREATE OR REPLACE FUNCTION find_last_blockers(p_ids uuid[], p_selector jsonb)
-RETURNS text[]
+-- Any number of events may wait behind a blocker, so the search can take many calls with the same p_ids. p_positions holds the
+-- seq through which no such event waits, for each blocker. It is null at first, and null again when "blockers" is complete.
+-- erase() calls this before it takes the locks for which relays wait.
+CREATE OR REPLACE FUNCTION find_last_blockers(p_ids uuid[], p_selector jsonb, INOUT p_positions jsonb, OUT blockers text[])
 LANGUAGE plpgsql
 SET search_path FROM CURRENT
 -- It must use the indexes whatever the statistics say. See claim.sql.
@@ -14,39 +15,94 @@ SET enable_sort = off
 SET jit = off
 AS $$
 DECLARE
-  v_by        text := p_selector ->> 'by';
-  v_value     text := p_selector ->> 'value';
-  v_spellings text[] := spellings(v_value);
-  v_type      text := p_selector ->> 'aggregateType';
-  v_given_ids uuid[] := ARRAY(SELECT CAST(jsonb_array_elements_text(p_selector -> 'ids') AS uuid));
+  c_page_events CONSTANT integer := 250;
+  -- Pages are read until this time, which is far from the Data API's limit whatever the size of the payloads.
+  c_until       CONSTANT timestamptz := clock_timestamp() + interval '1 second';
+  v_by          text := p_selector ->> 'by';
+  v_value       text := p_selector ->> 'value';
+  v_spellings   text[] := spellings(v_value);
+  v_type        text := p_selector ->> 'aggregateType';
+  v_given_ids   uuid[] := ARRAY(SELECT CAST(jsonb_array_elements_text(p_selector -> 'ids') AS uuid));
+  v_blocker     record;
+  v_position    bigint;
+  v_page_end    bigint;
+  v_match       bigint;
 BEGIN
-  RETURN ARRAY(
-    SELECT concat(blocker.seq, ' ', blocker.destination)
-    FROM queue AS blocker
-    WHERE blocker.event_id = ANY (p_ids)
-      AND (blocker.failed_at IS NOT NULL OR blocker.tries > 0 OR blocker.crashes > 0)
-      AND NOT EXISTS (
-        SELECT
-        FROM queue AS follower
-        WHERE follower.destination = blocker.destination
-          AND follower.ordering_key = blocker.ordering_key
-          AND follower.seq > blocker.seq
-          AND follower.event_id NOT IN (SELECT unnest(p_ids))
-          -- A subquery with a value is one lookup for each follower, and never a join.
-          AND (
-            SELECT CASE v_by
-              WHEN 'ids' THEN id = ANY (v_given_ids)
-              WHEN 'aggregateId' THEN aggregate_id = ANY (v_spellings) AND (v_type IS NULL OR aggregate_type = v_type)
-              WHEN 'orderingKey' THEN ordering_key = ANY (v_spellings)
-              ELSE mentions(payload, v_value) OR mentions(
-                concat_ws(chr(10), headers, event_type, aggregate_type, aggregate_id, ordering_key, idempotency_key),
-                v_value
-              )
-            END
-            FROM events
-            WHERE id = follower.event_id
-          )
-        OFFSET 0
-      )
-  );
+  blockers := '{}';
+
+  FOR v_blocker IN
+    -- MATERIALIZED keeps the planner from reading all of queue_key.
+    WITH batch AS MATERIALIZED (
+      SELECT *
+      FROM queue
+      WHERE event_id = ANY (p_ids)
+    )
+    SELECT concat(seq, ' ', destination) AS name, destination, ordering_key, seq, row_number() OVER same_key = 1 AS is_first
+    FROM batch
+    WHERE ordering_key IS NOT NULL
+      AND (failed_at IS NOT NULL OR tries > 0 OR crashes > 0)
+    WINDOW same_key AS (PARTITION BY destination, ordering_key ORDER BY seq)
+    ORDER BY destination, ordering_key, seq
+  LOOP
+    -- What was read behind an earlier blocker of the same key is not read again.
+    v_position := greatest(
+      v_blocker.seq,
+      CAST(p_positions ->> v_blocker.name AS bigint),
+      CASE WHEN NOT v_blocker.is_first THEN v_position END
+    );
+
+    LOOP
+      SELECT max(page.seq)
+      INTO v_page_end
+      FROM (
+        SELECT seq
+        FROM queue
+        WHERE destination = v_blocker.destination
+          AND ordering_key = v_blocker.ordering_key
+          AND seq > v_position
+        ORDER BY seq
+        LIMIT c_page_events
+      ) AS page;
+
+      IF v_page_end IS NULL THEN
+        blockers := blockers || v_blocker.name;
+        EXIT;
+      END IF;
+
+      SELECT follower.seq
+      INTO v_match
+      FROM queue AS follower
+      WHERE follower.destination = v_blocker.destination
+        AND follower.ordering_key = v_blocker.ordering_key
+        AND follower.seq > v_position
+        AND follower.seq <= v_page_end
+        AND follower.event_id <> ALL (p_ids)
+        -- A subquery with a value is one lookup for each follower, and never a join.
+        AND (
+          SELECT CASE v_by
+            WHEN 'ids' THEN id = ANY (v_given_ids)
+            WHEN 'aggregateId' THEN aggregate_id = ANY (v_spellings) AND (v_type IS NULL OR aggregate_type = v_type)
+            WHEN 'orderingKey' THEN ordering_key = ANY (v_spellings)
+            ELSE mentions(payload, v_value) OR mentions(
+              concat_ws(chr(10), headers, event_type, aggregate_type, aggregate_id, ordering_key, idempotency_key),
+              v_value
+            )
+          END
+          FROM events
+          WHERE id = follower.event_id
+        )
+      ORDER BY follower.seq
+      LIMIT 1;
+
+      -- The time is checked only after progress, so that the search ends however slow each call is.
+      EXIT WHEN v_match = v_position + 1;
+      v_position := COALESCE(v_match - 1, v_page_end);
+      p_positions := COALESCE(p_positions, '{}') || jsonb_build_object(v_blocker.name, v_position);
+      IF clock_timestamp() > c_until THEN
+        RETURN;
+      END IF;
+    END LOOP;
+  END LOOP;
+
+  p_positions := NULL;
 END $$;
