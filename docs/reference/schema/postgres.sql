@@ -802,6 +802,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --     key_floor bigint)
 --   Source: functions/relay/place_in_key.sql.
 --
+-- predates_recovery(p_state destinations, p_due_at timestamp with time zone) RETURNS boolean
+--   Source: functions/health/predates_recovery.sql.
+--
 -- preview_erasure(p_selector text, p_after text) RETURNS text
 --   Source: functions/erasure/preview_erasure.sql. Granted to outbox_operator.
 --

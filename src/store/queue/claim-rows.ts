@@ -24,7 +24,8 @@ function claimedEvent(fields: ClaimFields, row: SqlRow, lease: Lease): ClaimedEv
     chargedAttempts: fields.chargedAttempts,
     attempts: fields.attempts,
     crashes: fields.crashes,
-    othersAccepted: fields.othersAccepted,
+    // On an untried event, this field is a mark for relays of earlier releases.
+    othersAccepted: fields.attempts > 0 && fields.othersAccepted,
     skips: fields.skips,
     replayId: fields.replayId,
     again: fields.again,

@@ -122,6 +122,10 @@ describe('a destination that accepts an event after a run of misses', () => {
     expect(await miss(await claim('a'), backoff)).toBe('backing_off')
   })
 
+  test('does not give evidence against the older events that are untried', async () => {
+    expect(new Set((await claim('a')).map(({ othersAccepted }) => othersAccepted))).toEqual(new Set([false]))
+  })
+
   test('gets a backoff if it throttles', async () => {
     expect(await miss(await claimRows(25), throttled())).toBe('backing_off')
   })

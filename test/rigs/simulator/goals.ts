@@ -102,4 +102,9 @@ export const goals: readonly Goal[] = [
     ),
     limits: { medianWait: 5, longestDelay: Infinity },
   }),
+  goal('a relay of the earlier release still finds buried events after a rollback', {
+    quick: '500/sandwich1000/rate=0/backlog=5/seconds=20/earlier=1',
+    more: [],
+    limits: { longestWait: 10, left: 0 },
+  }),
 ]

@@ -168,7 +168,7 @@ BEGIN
       FROM leases
       WHERE token = p_token
     )
-    SELECT lease.destination, lease.events, destinations.accepted_at, destinations.failures
+    SELECT lease.destination, lease.events, destinations.accepted_at, destinations.failures, destinations AS state
     FROM lease
     JOIN destinations ON destinations.name = lease.destination
     ORDER BY lease.destination
@@ -187,7 +187,11 @@ BEGIN
       queued.attempts,
       queued.tries,
       queued.crashes,
-      queued.tries > 0 AND COALESCE(v_lease.accepted_at > queued.tried_at, false),
+      CASE
+        WHEN queued.tries > 0 THEN COALESCE(v_lease.accepted_at > queued.tried_at, false)
+        -- Relays of 0.4.2 need this mark to try such events at full speed. Those that pass no limits would charge them for it.
+        ELSE v_has_limits AND predates_recovery(v_lease.state, COALESCE(queued.next_at, queued.due_at))
+      END,
       queued.skips,
       CAST(queued.replay_id AS text),
       queued.again,
