@@ -61,8 +61,6 @@ export async function startLocalStack(options: LocalStackOptions = {}): Promise<
     started.push(() => databaseServer.stop())
     const database = await prepareDatabase(databaseServer, config.schema)
     started.push(() => database.close())
-    // A database that is kept may hold any release or format 1, which only the migration can tell.
-    if (options.dataDirectory === undefined && options.mysqlUrl === undefined) await database.install()
     if (databaseServer.engine === 'postgres') await database.run(extendSearchPathSql)
     const secretsManager = createSecretsManager({
       log,
@@ -122,6 +120,8 @@ export async function startLocalStack(options: LocalStackOptions = {}): Promise<
       log,
     }))
     started.push(() => functions.stop())
+    // A database that is kept may hold any release or format 1, which only the migration can tell.
+    if (options.dataDirectory === undefined && options.mysqlUrl === undefined) await database.install()
     const migrated = await functions.byHandler.migrate.invoke()
     if (migrated.error !== null)
       throw new OutboxError('MigrationFailed', `the outbox was not installed: ${migrated.error.message}`)
