@@ -9,9 +9,30 @@ import type { ClientLibrary } from './released.js'
 const KEYS = 4
 /** Keeps the traffic from starving the migration on a small machine. */
 const THINK_MS = 160
+/** One call of a migration takes about this long on an idle machine. */
+const IDLE_CALL_MS = 10
+/** A migration that has made no call for this long has ended, or may be waiting for a writer. */
+const STALL_MS = 120
+
+/** Pauses for `ms`, and on a busy machine until a migration has got as far as it would have on an idle one. */
+async function thinkBeside(migrationCalls: () => number, ms: number): Promise<void> {
+  let calls = migrationCalls()
+  const enough = calls + ms / IDLE_CALL_MS
+  await sleep(ms)
+  while (migrationCalls() > calls && migrationCalls() < enough) {
+    calls = migrationCalls()
+    await sleep(STALL_MS)
+  }
+}
 
 /** Services that write and consumers that handle events, as the user `shop`, until they are stopped. */
-export async function startTraffic(engine: EngineName, stack: LocalStackDescription, first: ClientLibrary) {
+export async function startTraffic(
+  engine: EngineName,
+  stack: LocalStackDescription,
+  first: ClientLibrary,
+  migrationCalls = () => 0,
+) {
+  const think = (ms: number) => thinkBeside(migrationCalls, ms)
   const url = Object.assign(new URL(stack.databaseUrl), { username: 'shop', password: 'any' }).href
   const mysqlPool = engine === 'mysql' ? mysql.createPool(url) : undefined
   const pool = (mysqlPool ?? new pg.Pool({ connectionString: url })) as pg.Pool
@@ -31,7 +52,7 @@ export async function startTraffic(engine: EngineName, stack: LocalStackDescript
         await client.query('BEGIN')
         // The snapshot of this transaction may be older than a table that the upgrade creates.
         await client.query('SELECT COUNT(*) FROM effects')
-        await sleep(THINK_MS)
+        await think(THINK_MS)
         const events = keys.map((orderingKey) => ({
           eventType: 'Live',
           destination: 'fifo',
@@ -43,14 +64,14 @@ export async function startTraffic(engine: EngineName, stack: LocalStackDescript
         // On MySQL, rolling back the very first event of a key can deadlock those who wait for it, with or without an upgrade.
         const commits = turn % 7 !== 6
         if (commits) keys.forEach((key, index) => committed.set(key, [...(committed.get(key) ?? []), ids[index]!]))
-        await sleep(THINK_MS / 4)
+        await think(THINK_MS / 4)
         await client.query(commits ? 'COMMIT' : 'ROLLBACK')
         if (commits) state.written.push(...ids)
       } catch (error) {
         failed(error)
         await client.query('ROLLBACK')
       }
-      await sleep(THINK_MS)
+      await think(THINK_MS)
     }
     client.release()
   }

@@ -54,7 +54,7 @@ export function testTwoReleases(engine: EngineName) {
         new Set(['delivered', 'discarded', 'failed', 'pending', 'scheduled']),
       )
 
-      const traffic = await startTraffic(engine, stack.description, released.library[engine])
+      const traffic = await startTraffic(engine, stack.description, released.library[engine], site.calls)
       onTestFinished(traffic.stop)
       const deliveriesGoOn = async () => {
         const written = traffic.state.written.length
@@ -189,7 +189,10 @@ async function startSite(engine: EngineName, released: Release, start: typeof st
   const stack = await start({ engine, port: 0, relays: 0 })
   onTestFinished(() => stack.stop())
   const { endpoint, resourceArn, secretArn, queues } = stack.description
-  const database = createDataApiDatabase({ ...stack.description, client: createRdsDataClient(sdkOptions(endpoint)) })
+  const client = createRdsDataClient(sdkOptions(endpoint))
+  let calls = 0
+  client.middlewareStack.add((next) => (request) => next(request).finally(() => calls++))
+  const database = createDataApiDatabase({ ...stack.description, client })
   const query = async (sql: string) => (await database.execute({ sql, repeatable: false })).rows
   await query(
     engine === 'mysql'
@@ -236,7 +239,15 @@ async function startSite(engine: EngineName, released: Release, start: typeof st
       },
     }
   }
-  return { stack, database, query, oldCli: cli(released.cli), newCli: cli('dist/esm/bin/outbox.js'), startRelay }
+  return {
+    stack,
+    database,
+    query,
+    calls: () => calls,
+    oldCli: cli(released.cli),
+    newCli: cli('dist/esm/bin/outbox.js'),
+    startRelay,
+  }
 }
 
 async function claim(store: ReturnType<typeof createOutboxStore>, maxRows: number, releasedFields: object = {}) {
