@@ -772,24 +772,24 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- erase_adopted_rows_b19ce72e(p_selector json, OUT p_rows int)
 --   Source: released/erase_adopted_rows_b19ce72e.sql. Only earlier releases call it.
 --
--- erase_events_4f163b9f(p_ids json, p_selector json, OUT p_erased int, OUT p_undelivered int, OUT p_held int)
---   Source: released/erase_events_4f163b9f.sql. Only earlier releases call it.
---
--- erase_events_ed94e275(p_ids json, p_selector json, p_last_blockers json, OUT p_erased int, OUT p_undelivered int, OUT p_held
+-- erase_events_4708a4ce(p_ids json, p_selector json, p_last_blockers json, OUT p_erased int, OUT p_undelivered int, OUT p_held
 --     int)
 --   Source: functions/erasure/erase_events.sql.
+--
+-- erase_events_4f163b9f(p_ids json, p_selector json, OUT p_erased int, OUT p_undelivered int, OUT p_held int)
+--   Source: released/erase_events_4f163b9f.sql. Only earlier releases call it.
 --
 -- erase_progress(p_request longtext) RETURNS longtext
 --   Source: functions/erasure/erase_progress.sql. Granted to outbox_eraser, outbox_operator.
 --
--- erase_rows_faec2443(p_selector json, INOUT p_after text, OUT p_rows int)
+-- erase_rows_175ece18(p_selector json, INOUT p_after text, OUT p_rows int)
 --   Source: functions/erasure/erase_rows.sql.
---
--- erase_step_2d36f53c(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
---   Source: functions/erasure/erase_step.sql.
 --
 -- erase_step_4a8ac41d(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
 --   Source: released/erase_step_4a8ac41d.sql. Only earlier releases call it.
+--
+-- erase_step_727272c4(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
+--   Source: functions/erasure/erase_step.sql.
 --
 -- erase_step_cf673cf1(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
 --   Source: released/erase_step_cf673cf1.sql. Only earlier releases call it.
@@ -837,7 +837,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- find_failed_f9c48bdc(p_retention_seconds bigint, p_max_rows int) RETURNS longtext
 --   Source: functions/cleanup/find_failed.sql. Granted to outbox_cleanup.
 --
--- find_last_blockers_7d5f31a0(p_ids json, p_selector json, INOUT p_positions json, OUT p_found json)
+-- find_last_blockers_f6fe26b4(p_ids json, p_selector json, INOUT p_positions json, OUT p_found json)
 --   Source: functions/erasure/find_last_blockers.sql.
 --
 -- find_lost_events_0323b96b(p_rows int) RETURNS json
@@ -858,8 +858,11 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --     p_taken_bytes int)
 --   Source: functions/relay/fit_claim.sql.
 --
--- forget_audited_events_bedf5fc8(p_ids json)
+-- forget_audited_events_87d4000a(p_ids json)
 --   Source: functions/erasure/forget_audited_events.sql.
+--
+-- forget_audited_events_bedf5fc8(p_ids json)
+--   Source: released/forget_audited_events_bedf5fc8.sql. Only earlier releases call it.
 --
 -- forward_row_b4bb565b(p_revision varchar(64), p_source varchar(255), p_source_id longtext, p_event_type longtext,
 --     p_event_version longtext, p_aggregate_type longtext, p_aggregate_id longtext, p_ordering_key longtext, p_destination
@@ -1004,6 +1007,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: functions/erasure/redact.sql.
 --
 -- redact_audit_ae87fbef(p_selector json, INOUT p_after text)
+--   Source: released/redact_audit_ae87fbef.sql. Only earlier releases call it.
+--
+-- redact_audit_d584812b(p_selector json, INOUT p_after text)
 --   Source: functions/erasure/redact_audit.sql.
 --
 -- redact_destinations_4d42e8e3(p_selector json)
@@ -1016,6 +1022,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: functions/erasure/redact_errors.sql.
 --
 -- redact_filter_5a9fdb84(p_filter json, p_selector json, p_ids json) RETURNS json
+--   Source: released/redact_filter_5a9fdb84.sql. Only earlier releases call it.
+--
+-- redact_filter_96c6e475(p_filter json, p_selector json, p_ids json) RETURNS json
 --   Source: functions/erasure/redact_filter.sql.
 --
 -- refuse(p_reason text) RETURNS tinyint(1)

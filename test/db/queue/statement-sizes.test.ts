@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { beforeEach, describe, expect, inject, onTestFinished, test, vi } from 'vitest'
 import { maxCountedEvents } from '../../../src/core/model/backlog.js'
+import type { ErasureSelector } from '../../../src/core/model/erasure.js'
 import type { SqlDatabase, SqlExecutor } from '../../../src/core/ports/index.js'
 import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
 import { previewNotes } from '../../../src/operations/format/erasure-text.js'
@@ -106,7 +107,8 @@ describe('behind a failed event', () => {
     execute: (statement) => dataApi.execute({ ...statement, sql: statement.sql.replaceAll(from, to) }),
   })
 
-  test('an erasure looks for its other events over several calls, and releases none of them', async () => {
+  /** Each call of an erasure then reads two events behind a blocker. */
+  async function shortenCalls(): Promise<void> {
     const source = sourceOf('find_last_blockers')
     const install = async (sql: string) => {
       if (rig.engine === 'mysql') await rig.query(`DROP PROCEDURE outbox.${mysqlRoutines.find_last_blockers}`)
@@ -114,12 +116,18 @@ describe('behind a failed event', () => {
     }
     await install(source.replace(/(c_page_events .*) 250;/, '$1 2;').replace(/\+ (interval '?1 second)/i, '- $1'))
     onTestFinished(() => install(source))
+  }
+  const newErasure = (selector: ErasureSelector) => {
+    const erasure = { selector, actor: 'test', reason: 'test', request: randomUUID() }
+    return () => continueErasure(dataApi, 'outbox', erasure)
+  }
 
+  test('an erasure looks for its other events over several calls, and releases none of them', async () => {
+    await shortenCalls()
     const [long, short] = [await block('long', 9), await block('short', 1)]
     for (const id of [long[0], long[1], short[0]]) await change('events', id, `aggregate_id = 'jane'`)
     await change('queue', long[1], 'crashes = 1')
-    const erasure = { selector: { aggregateId: 'jane' }, actor: 'test', reason: 'test', request: randomUUID() }
-    const step = () => continueErasure(dataApi, 'outbox', erasure)
+    const step = newErasure({ aggregateId: 'jane' })
     const until = async (holds: (progress: Awaited<ReturnType<typeof step>>) => boolean) => {
       for (let calls = 1; calls < 30; calls++) {
         const progress = await step()
@@ -137,6 +145,21 @@ describe('behind a failed event', () => {
     expect(ids(await rig.claim('a'))).toEqual([short[1]])
     expect(await until(({ done }) => done)).toMatchObject({ erased: 4, waiting: 0 })
     expect(ids(await rig.claim('a'))).toEqual([...long.slice(2, 8), long[9]])
+  })
+
+  test('an erasure that was given up keeps no id of an event that another one erases', async () => {
+    await shortenCalls()
+    const [[jane], [john], [named]] = [await block('k', 3), await block('l', 3), await block('m', 3)]
+    await change('events', jane, `aggregate_id = 'jane'`)
+    await change('events', john, `aggregate_id = 'john'`)
+    for (const aggregateId of ['jane', 'john']) await newErasure({ aggregateId })()
+    // All given ids are in one batch, so there is nothing to look for.
+    expect.soft(await newErasure({ ids: [named!] })()).toMatchObject({ erased: 1 })
+
+    const step = newErasure({ aggregateId: 'jane' })
+    while (!(await step()).done);
+    const audit = JSON.stringify(await rig.query('SELECT filter FROM outbox.audit'))
+    expect([jane, john].filter((id) => audit.includes(id!))).toEqual([john])
   })
 
   test("an erasure's dry run stops counting, and says so", async () => {

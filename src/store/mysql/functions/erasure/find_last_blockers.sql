@@ -67,7 +67,8 @@ BEGIN
         LIMIT c_page_events
       ) page;
 
-      IF v_page_end IS NULL THEN
+      -- An erasure by ids has no other batch.
+      IF v_page_end IS NULL OR v_by = 'ids' THEN
         SET p_found = JSON_ARRAY_APPEND(p_found, '$', v_name);
         ITERATE each_blocker;
       END IF;
@@ -84,7 +85,6 @@ BEGIN
           AND follower.seq > v_position
           AND follower.seq <= v_page_end
           AND CASE v_by
-            WHEN 'ids' THEN event.id MEMBER OF (JSON_EXTRACT(p_selector, '$.ids'))
             WHEN 'aggregateId' THEN
               event.aggregate_id MEMBER OF (v_spellings) AND (v_type IS NULL OR event.aggregate_type = v_type)
             WHEN 'orderingKey' THEN event.ordering_key MEMBER OF (v_spellings)

@@ -2,7 +2,7 @@
 -- array p_ids. The nil UUID takes the place of each id, so that the list keeps its length.
 CREATE FUNCTION outbox.redact_filter(p_filter JSON, p_selector JSON, p_ids JSON)
 RETURNS JSON
-NO SQL
+READS SQL DATA
 BEGIN
   DECLARE c_nil_id CHAR(36) DEFAULT '00000000-0000-0000-0000-000000000000';
   DECLARE c_fields JSON DEFAULT JSON_ARRAY('aggregateId', 'orderingKey', 'eventType', 'after', 'sourceId');
@@ -26,6 +26,16 @@ BEGIN
     INTO v_ids
     FROM JSON_TABLE(p_filter, '$.ids[*]' COLUMNS (id VARCHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) listed;
     SET v_filter = JSON_REPLACE(v_filter, '$.ids', v_ids);
+  END IF;
+
+  -- An erasure that was given up may list the ids of a batch. One that still runs begins again without "next", so this waits
+  -- until the blockers of that batch are gone.
+  IF JSON_EXTRACT(v_filter, '$.next.batch') IS NOT NULL THEN
+    SELECT IF(COUNT(*) = 0, JSON_REMOVE(v_filter, '$.next'), v_filter)
+    INTO v_filter
+    FROM JSON_TABLE(p_filter, '$.next.batch[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) item
+    STRAIGHT_JOIN queue queued FORCE INDEX (queue_event)
+      ON queued.event_id = item.id;
   END IF;
 
   RETURN v_filter;

@@ -22,7 +22,6 @@ DECLARE
   v_value       text := p_selector ->> 'value';
   v_spellings   text[] := spellings(v_value);
   v_type        text := p_selector ->> 'aggregateType';
-  v_given_ids   uuid[] := ARRAY(SELECT CAST(jsonb_array_elements_text(p_selector -> 'ids') AS uuid));
   v_blocker     record;
   v_position    bigint;
   v_page_end    bigint;
@@ -64,7 +63,8 @@ BEGIN
         LIMIT c_page_events
       ) AS page;
 
-      IF v_page_end IS NULL THEN
+      -- An erasure by ids has no other batch.
+      IF v_page_end IS NULL OR v_by = 'ids' THEN
         blockers := blockers || v_blocker.name;
         EXIT;
       END IF;
@@ -80,7 +80,6 @@ BEGIN
         -- A subquery with a value is one lookup for each follower, and never a join.
         AND (
           SELECT CASE v_by
-            WHEN 'ids' THEN id = ANY (v_given_ids)
             WHEN 'aggregateId' THEN aggregate_id = ANY (v_spellings) AND (v_type IS NULL OR aggregate_type = v_type)
             WHEN 'orderingKey' THEN ordering_key = ANY (v_spellings)
             ELSE mentions(payload, v_value) OR mentions(

@@ -25,5 +25,17 @@ BEGIN
     FROM jsonb_array_elements_text(v_filter -> 'ids') WITH ORDINALITY AS listed (id, place);
   END IF;
 
+  -- An erasure that was given up may list the ids of a batch. One that still runs begins again without "next", so this waits
+  -- until the blockers of that batch are gone.
+  IF v_filter #> '{next,batch}' IS NOT NULL THEN
+    PERFORM
+    FROM queue
+    WHERE event_id = ANY (ARRAY(SELECT CAST(jsonb_array_elements_text(v_filter #> '{next,batch}') AS uuid)));
+
+    IF NOT FOUND THEN
+      v_filter := v_filter - 'next';
+    END IF;
+  END IF;
+
   RETURN v_filter;
 END $$;

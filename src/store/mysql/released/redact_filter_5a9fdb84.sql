@@ -1,0 +1,32 @@
+-- Returns the filter of an audit entry without the value of a selector from read_selector(), and without the ids in the JSON
+-- array p_ids. The nil UUID takes the place of each id, so that the list keeps its length.
+CREATE FUNCTION outbox.redact_filter_5a9fdb84(p_filter JSON, p_selector JSON, p_ids JSON)
+RETURNS JSON
+NO SQL
+BEGIN
+  DECLARE c_nil_id CHAR(36) DEFAULT '00000000-0000-0000-0000-000000000000';
+  DECLARE c_fields JSON DEFAULT JSON_ARRAY('aggregateId', 'orderingKey', 'eventType', 'after', 'sourceId');
+
+  DECLARE v_filter JSON DEFAULT p_filter;
+  DECLARE v_index INT DEFAULT 0;
+  DECLARE v_path, v_text TEXT;
+  DECLARE v_ids JSON;
+
+  WHILE v_index < JSON_LENGTH(c_fields) DO
+    SET v_path = CONCAT('$.', JSON_UNQUOTE(JSON_EXTRACT(c_fields, CONCAT('$[', v_index, ']'))));
+    SET v_text = JSON_UNQUOTE(JSON_EXTRACT(v_filter, v_path));
+    IF v_text IS NOT NULL AND redact_4bc441ff(v_text, p_selector) <> v_text THEN
+      SET v_filter = JSON_REPLACE(v_filter, v_path, '[erased]');
+    END IF;
+    SET v_index = v_index + 1;
+  END WHILE;
+
+  IF JSON_OVERLAPS(JSON_EXTRACT(v_filter, '$.ids'), p_ids) THEN
+    SELECT JSON_ARRAYAGG(IF(listed.id MEMBER OF (p_ids), c_nil_id, listed.id))
+    INTO v_ids
+    FROM JSON_TABLE(p_filter, '$.ids[*]' COLUMNS (id VARCHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) listed;
+    SET v_filter = JSON_REPLACE(v_filter, '$.ids', v_ids);
+  END IF;
+
+  RETURN v_filter;
+END
