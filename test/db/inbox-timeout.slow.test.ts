@@ -189,6 +189,28 @@ describe('the time limit', () => {
     await expect(other).resolves.toBeDefined()
   })
 
+  test.runIf(engine === 'postgres')('ends a statement of a user whose sessions assume another role', async () => {
+    const role = `${login.user}_role`
+    await database.query(`CREATE ROLE ${role} ROLE ${login.user};
+      GRANT USAGE ON SCHEMA outbox TO ${role};
+      GRANT SELECT, INSERT ON orders, outbox.inbox_events TO ${role}`)
+    const pool = new pg.Pool({ ...login, max: 1, options: `-c role=${role}` })
+    const blocked = 'INSERT INTO orders (id) VALUES (2)'
+    const release = await database.hold(blocked)
+    try {
+      const { context, expire } = invocation({ graceMs: 10_000 })
+      const handled = onPg.createInbox({ database: pool, ...options }).handle('role', (tx) => tx.query(blocked), { context })
+      const session = await sessionRunning(database, blocked)
+      expire()
+      await expect(handled).rejects.toMatchObject({ message: expect.not.stringContaining('may still') as unknown })
+      await expect.poll(() => database.query(`SELECT 1 FROM pg_stat_activity WHERE pid = ${String(session)}`)).toEqual([])
+    } finally {
+      await release()
+      await pool.end()
+      await database.query(`DROP OWNED BY ${role}; DROP ROLE ${role}`)
+    }
+  })
+
   test('lets a redelivery wait only once, although the transaction is retried', async () => {
     const release = await holdRecord('again')
     api.requests.length = 0

@@ -119,10 +119,11 @@ function endStatements(how: SessionEnd): readonly string[] {
   return [end, 'ROLLBACK AND CHAIN', end]
 }
 
+/** Only the user who logged in may signal its sessions, so this leaves a role that the session has assumed. */
 async function endOtherSession(run: Run, { id, how }: BusySession): Promise<void> {
   const sql = `
     SELECT ${how === 'terminate' ? 'pg_terminate_backend' : 'pg_cancel_backend'}(pid) AS ended
-    FROM pg_stat_activity
+    FROM pg_stat_activity, set_config('role', 'none', true)
     WHERE ${sessionId('pid', 'backend_xid')} = :id`
   await run({ sql, parameters: { id }, repeatable: true })
 }
