@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { sql as drizzleSql } from 'drizzle-orm'
 import { drizzle as drizzleOnDataApi } from 'drizzle-orm/aws-data-api/pg'
 import { drizzle as drizzleOnMysql } from 'drizzle-orm/mysql2'
@@ -7,7 +8,7 @@ import { Kysely, MysqlDialect, PostgresDialect, sql as kyselySql, type Dialect }
 import mysql from 'mysql2/promise'
 import pg from 'pg'
 import postgres from 'postgres'
-import { afterAll, afterEach, describe, expect, inject, test, vi } from 'vitest'
+import { afterAll, afterEach, describe, expect, inject, onTestFinished, test, vi } from 'vitest'
 import * as dataApi from '../../src/client/drivers/data-api.js'
 import * as onDrizzle from '../../src/client/drivers/drizzle.js'
 import * as onKysely from '../../src/client/drivers/kysely.js'
@@ -209,6 +210,26 @@ describe('the time limit', () => {
       await pool.end()
       await database.query(`DROP OWNED BY ${role}; DROP ROLE ${role}`)
     }
+  })
+
+  test('is left to Lambda on a connection outside a pool, which nothing would replace', async () => {
+    const connection =
+      engine === 'postgres' ? new pg.Client(login) : await mysql.createConnection({ ...login, allowPublicKeyRetrieval: true })
+    onTestFinished(() => connection.end())
+    if (connection instanceof pg.Client) await connection.connect()
+    const db: Drizzle = connection instanceof pg.Client ? drizzleOnPg(connection) : drizzleOnMysql(connection)
+    const inbox = onDrizzle.createInbox({ database: db, ...options })
+    const { context, expire } = invocation({ graceMs: 1 })
+    let hasReturned = false
+    const late = async (tx: onDrizzle.DrizzleTransaction) => {
+      expire()
+      await sleep(200)
+      hasReturned = true
+      await tx.execute(drizzleSql.raw('INSERT INTO orders (id) VALUES (3)'))
+    }
+    await expect(inbox.handle('single', late, { context, redelivered: false })).rejects.toMatchObject({ code: 'HandlerTimedOut' })
+    expect([hasReturned, await database.query('SELECT id FROM orders WHERE id = 3')]).toEqual([true, []])
+    expect(await inbox.handle('single', effect)).toMatchObject({ handled: true })
   })
 
   test('lets a redelivery wait only once, although the transaction is retried', async () => {

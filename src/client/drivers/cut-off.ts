@@ -49,6 +49,7 @@ export async function cutOffSession(_tx: unknown, endSession: EndSession): Promi
 
 /** For the transaction of any library, or for the client in one of Drizzle's. */
 export async function cutOffAny(tx: unknown, endSession: EndSession): Promise<boolean> {
+  if (isOutsidePool(tx)) return false
   const connection = await pooledConnectionOf(tx)
   if (typeof fieldsOf(connection)['end'] === 'function') return cutOffConnection(connection, endSession)
   // postgres.js refuses late statements since version 4, whose transactions also have `rollback`.
@@ -58,7 +59,14 @@ export async function cutOffAny(tx: unknown, endSession: EndSession): Promise<bo
   return false
 }
 
-/** A connection outside a pool is not returned, because nothing would replace it. */
+/** Nothing would replace such a connection of pg or mysql2 if it were closed, and it cannot serve as a second session. */
+function isOutsidePool(tx: unknown): boolean {
+  const { end, connection } = fieldsOf(tx)
+  // Each promise wrapper of mysql2 has `release`, whatever it wraps.
+  const { release } = fieldsOf(fieldsOf(connection)['handlePacket'] === undefined ? tx : connection)
+  return typeof end === 'function' && release === undefined
+}
+
 async function pooledConnectionOf(tx: unknown): Promise<unknown> {
   if (isKnexTransaction(tx)) {
     const connection = await tx.client.acquireConnection().catch(() => undefined)

@@ -12,6 +12,8 @@ export type EndSession = (options: EndOptions) => Promise<unknown>
  *
  * Returns true if `tx` will refuse statements even after the library has ended it. Otherwise the library must keep the connection
  * until the handler has returned, because a late statement would run outside the transaction, or in somebody else's.
+ *
+ * If it returns false without calling `endSession`, the attempt waits for the handler, or for Lambda to end the process.
  */
 export type CutOff<Tx> = (tx: Tx, endSession: EndSession) => Promise<boolean>
 
@@ -31,6 +33,7 @@ export class Attempt<Tx> {
   #reason: OutboxError | undefined
   #ending: Promise<unknown> | undefined
   #mayHoldLocks = false
+  #isUnstoppable = false
 
   constructor(transactions: Transactions<Tx>) {
     this.#transactions = transactions
@@ -46,7 +49,9 @@ export class Attempt<Tx> {
       await Promise.race([outcome, this.#abandoned])
       clearTimeout(timer)
       // Lambda freezes the process after its response, so the rollback must be awaited. A commit in flight may still succeed.
-      return await Promise.race([outcome, new Promise<never>((_, reject) => (timer = setTimeout(reject, limit.graceMs)))])
+      const graceEnds = new Promise((resolve) => (timer = setTimeout(resolve, limit.graceMs)))
+      const giveUp = (): Promise<Value> => (this.#isUnstoppable ? outcome : Promise.reject(timedOut()))
+      return await Promise.race([outcome, graceEnds.then(giveUp)])
     } catch (error) {
       if (this.#reason === undefined) throw error
       throw this.#mayHoldLocks ? withLocksHeld(this.#reason) : this.#reason
@@ -75,6 +80,7 @@ export class Attempt<Tx> {
       await Promise.race([running, this.#abandoned])
       if (this.#reason === undefined) return running
       const isCutOff = await this.#transactions.cutOff(tx, (options) => this.#endSession(session, options))
+      this.#isUnstoppable = !isCutOff && this.#ending === undefined
       if (!isCutOff) await Promise.allSettled([running])
       throw this.#reason
     })
