@@ -89,14 +89,14 @@ export default defineConfig({
         setupFiles: ['test/infra/remove-assemblies.ts'],
       }),
       project('e2e', ['test/e2e/*.test.ts', 'test/e2e/!(browser|chaos)/*.test.ts'], { ...postgres, ...sharedModules }),
-      project('upgrade', ['test/upgrade/!(mysql*).test.ts'], { ...postgres, ...long }),
+      project('upgrade', ['test/upgrade/!(mysql*).test.ts'], { ...postgres, ...sharedModules, ...long }),
       ...needing(
         {
           present: hasMysql,
           advice: "MySQL's tests are left out: there is no mysqld on the PATH (scripts/fetch-tool.sh gets one).",
         },
         project('mysql', [...onBothEngines, 'test/db/mysql/**/*.test.ts'], { ...mysql, ...sharedModules, ...serial }),
-        project('upgrade-mysql', ['test/upgrade/mysql*.test.ts'], { ...mysql, ...serial, ...long }),
+        project('upgrade-mysql', ['test/upgrade/mysql*.test.ts'], { ...mysql, ...sharedModules, ...serial, ...long }),
       ),
       ...needing(
         {
