@@ -169,57 +169,71 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
     expect(await converge(schema)).toMatchObject({ applied: [], restored: undefined })
   })
 
-  test('a first installation that is interrupted again and again delivers every event that a service commits meanwhile', async () => {
-    const schema = newSchema()
-    const committed: string[] = []
-    let refused = 0
-    const tryToWrite = async (): Promise<void> => {
-      const id = randomUUID()
-      // MySQL's IGNORE must not turn the refusal into a warning.
-      const insert = `INSERT ${isMysql && refused % 2 === 0 ? 'IGNORE' : ''} INTO ${schema}.events`
-      await query(
-        `${insert} (id, event_type, ordering_key, idempotency_key, payload) VALUES ('${id}', 'A', '${id}', '${id}', '{}')`,
-      ).then(
-        () => committed.push(id),
-        () => refused++,
-      )
-    }
-    const service = { isRunning: true }
-    const writing = (async () => {
-      while (service.isRunning) {
-        await tryToWrite()
-        await setTimeout(50)
+  // On PostgreSQL this release creates all tables at once, but resumes those of an earlier release one file at a time.
+  const beginners = isMysql
+    ? [{ by: 'this release', least: 10 }]
+    : [
+        { by: 'this release', least: 3 },
+        { by: '0.1.0', least: schemaVersion },
+      ]
+  test.each(beginners)(
+    'a first installation that is interrupted again and again delivers every event committed meanwhile, if $by began it',
+    async ({ by, least }) => {
+      const schema = newSchema()
+      if (by === '0.1.0') {
+        const begin = (through: SqlDatabase) => released.migrate(through, context(schema))
+        const giveUp = (step: string) => Promise.reject(new Error(step))
+        await expect(interruptAtEachStatement(database, begin, giveUp, /^COMMIT/)).rejects.toThrow('COMMIT of')
       }
-    })()
-    // These are the steps that can change what an INSERT does.
-    const steps = isMysql
-      ? /^(CREATE TRIGGER|CREATE TABLE IF NOT EXISTS \S+\.(events|queue) |ALTER TABLE \S+\.events |UPDATE)/
-      : /^COMMIT/
-    const migration = (through: SqlDatabase) => migrate(through, context(schema))
-    const interruptions = await interruptAtEachStatement(database, migration, tryToWrite, steps).finally(
-      () => (service.isRunning = false),
-    )
-    await writing
-    // PostgreSQL creates all tables in one transaction.
-    expect(interruptions).toBeGreaterThan(isMysql ? 10 : 3)
-    expect(refused).toBeGreaterThan(isMysql ? 10 : 0)
-    expect(committed).not.toEqual([])
+      const committed: string[] = []
+      let refused = 0
+      const tryToWrite = async (): Promise<void> => {
+        const id = randomUUID()
+        // MySQL's IGNORE must not turn the refusal into a warning.
+        const insert = `INSERT ${isMysql && refused % 2 === 0 ? 'IGNORE' : ''} INTO ${schema}.events`
+        await query(
+          `${insert} (id, event_type, ordering_key, idempotency_key, payload) VALUES ('${id}', 'A', '${id}', '${id}', '{}')`,
+        ).then(
+          () => committed.push(id),
+          () => refused++,
+        )
+      }
+      const service = { isRunning: true }
+      const writing = (async () => {
+        while (service.isRunning) {
+          await tryToWrite()
+          await setTimeout(50)
+        }
+      })()
+      // These are the steps that can change what an INSERT does.
+      const steps = isMysql
+        ? /^(CREATE TRIGGER|CREATE TABLE IF NOT EXISTS \S+\.(events|queue) |ALTER TABLE \S+\.events |UPDATE)/
+        : /^COMMIT/
+      const migration = (through: SqlDatabase) => migrate(through, context(schema))
+      const interruptions = await interruptAtEachStatement(database, migration, tryToWrite, steps).finally(
+        () => (service.isRunning = false),
+      )
+      await writing
+      expect(interruptions).toBeGreaterThan(least)
+      expect(refused).toBeGreaterThan(isMysql ? 10 : 0)
+      expect(committed).not.toEqual([])
 
-    await configure(database, schema, { destinations: ['queue'], routes: [{ eventType: '*', to: 'queue' }] })
-    const lease = { token: randomUUID(), sendBy: deadlineAfter(systemClock, 60_000) }
-    const request = {
-      lease,
-      leaseMs: 60_000,
-      relay: 'test',
-      limits: new Map([['queue', {}]]),
-      maxRows: 1000,
-      maxBytes: 700_000,
-      waitMs: 0,
-    }
-    const claims = await createOutboxStore(database, { schema }).claim({ ...request, suspects: 'none' })
-    expect(claims.flatMap(({ events }) => events.map(({ id }) => id)).toSorted()).toEqual(committed.toSorted())
-    expect(await doctor(schema)).toMatchObject({ ok: true })
-  })
+      await configure(database, schema, { destinations: ['queue'], routes: [{ eventType: '*', to: 'queue' }] })
+      const lease = { token: randomUUID(), sendBy: deadlineAfter(systemClock, 60_000) }
+      const request = {
+        lease,
+        leaseMs: 60_000,
+        relay: 'test',
+        limits: new Map([['queue', {}]]),
+        maxRows: 1000,
+        maxBytes: 700_000,
+        waitMs: 0,
+      }
+      const claims = await createOutboxStore(database, { schema }).claim({ ...request, suspects: 'none' })
+      expect(claims.flatMap(({ events }) => events.map(({ id }) => id)).toSorted()).toEqual(committed.toSorted())
+      expect(await doctor(schema)).toMatchObject({ ok: true })
+    },
+  )
 
   test('an outbox whose tables were all emptied says so, and works again after the migration', async () => {
     const schema = await install()

@@ -1,5 +1,8 @@
 import { execFile } from 'node:child_process'
 import { createHash, randomUUID } from 'node:crypto'
+import { chmod, mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
@@ -161,7 +164,7 @@ export function testTwoReleases(engine: EngineName) {
     'the relay, writer and command line of %s work on a new installation',
     async (commit) => {
       const released = await loadRelease(commit)
-      const site = await startSite(engine, released, startLocalStack)
+      const site = await startSite(engine, released, commit === '095ff58' ? startKeptStack : startLocalStack)
       const stored = await storeEventsInEveryState(site, released)
       expect(new Set((await stored.read()).status.map((row) => row['status'])).size).toBe(5)
 
@@ -182,6 +185,17 @@ function expectOrderedDelivery({ state, committed, arrived }: Awaited<ReturnType
   for (const [key, ids] of committed) {
     expect(arrived.filter(({ orderingKey }) => orderingKey === key).map(({ eventId }) => eventId)).toEqual(ids)
   }
+}
+
+/** A temporary stack gets its schema from the printed SQL, and one that keeps its data from the bundled migration. */
+const startKeptStack: typeof startLocalStack = async (options) => {
+  const folder = await mkdtemp(path.join(tmpdir(), 'outbox-kept-'))
+  onTestFinished(() => rm(folder, { recursive: true }))
+  await chmod(folder, 0o755)
+  const lines: string[] = []
+  const stack = await startLocalStack({ ...options, dataDirectory: path.join(folder, 'data'), log: (line) => lines.push(line) })
+  expect(lines.join()).toContain('0001-events.sql')
+  return stack
 }
 
 /** Starts a local stack without relays, on which the command line of `released` operates. */
