@@ -12,8 +12,13 @@ export async function loadMysql(): Promise<typeof mysql> {
   }
 }
 
-/** Turns a script for the `mysql` command into one query. The server itself finds the end of a routine's body. */
-export const asOneQuery = (script: string): string => script.replaceAll(/^DELIMITER .*$/gm, '').replaceAll(/^\/\/$/gm, ';')
+/** Splits a script for the `mysql` command. In one query, a trigger would keep its semicolon, and no dump could be restored. */
+export function statementsOf(script: string): readonly string[] {
+  return script
+    .replaceAll(/^DELIMITER .*$/gm, '')
+    .split(/^\/\/$/m)
+    .filter((statement) => statement.trim() !== '')
+}
 
 /** Opens connections to the database, and creates it if it is missing. `url` names any database of the same server. */
 export async function openMysql(url: (database: string) => string, database: string): Promise<PlainSql> {

@@ -7,7 +7,7 @@ import { newPassword } from '../../secrets/login.js'
 import type { UserSecrets } from '../../secrets/user-secrets.js'
 import { schemaSql } from '../../store/migrate/schema-sql.js'
 import { createOutboxStore } from '../../store/queue/outbox-store.js'
-import { asOneQuery } from '../mysql/client.js'
+import { statementsOf } from '../mysql/client.js'
 import { ACCOUNT, REGION } from '../protocol/service-call.js'
 import { secretArn, type SecretsManager } from '../secrets/secrets-manager.js'
 import type { DatabaseLogin, LocalDatabaseServer } from '../server/contract.js'
@@ -35,8 +35,8 @@ export function createSecrets(secrets: SecretsManager, { user, password }: Datab
 export interface OutboxDatabase {
   backlog(): Promise<readonly Backlog[]>
   run(sql: string): Promise<unknown>
-  /** Installs the schema in an empty database with one query, where the migration makes hundreds of calls. */
-  install(): Promise<unknown>
+  /** Installs the schema in an empty database from its script, which spares the migration hundreds of calls. */
+  install(): Promise<void>
   close(): Promise<void>
 }
 
@@ -56,9 +56,10 @@ export async function prepareDatabase(server: LocalDatabaseServer, schema: strin
   return {
     backlog: () => store.backlog(),
     run: (sql) => database.query(sql),
-    install() {
+    async install() {
       const script = schemaSql({ schema, engine: server.engine })
-      return database.query(server.engine === 'mysql' ? asOneQuery(script) : script)
+      // The pool has a single connection until now, so the statements share their session.
+      for (const sql of server.engine === 'mysql' ? statementsOf(script) : [script]) await database.query(sql)
     },
     close: () => database.close(),
   }

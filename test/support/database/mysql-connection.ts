@@ -1,7 +1,7 @@
 import mysql, { type RowDataPacket } from 'mysql2/promise'
 import { SqlError } from '../../../src/core/model/errors.js'
 import type { SqlExecutor } from '../../../src/core/ports/index.js'
-import { asOneQuery } from '../../../src/local/mysql/client.js'
+import { statementsOf } from '../../../src/local/mysql/client.js'
 import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
 import type { Connections, TestConnection } from './connection.js'
 
@@ -39,11 +39,11 @@ export function mysqlConnection(url: string): MysqlConnection & Connections {
   }
 }
 
-/** Installs the outbox with one query. Use `run` where the statements of the script are the subject. */
+/** Installs the outbox from its script. */
 export async function installOnMysql(url: string, schema: string): Promise<void> {
-  const connection = await mysql.createConnection({ uri: url, multipleStatements: true, allowPublicKeyRetrieval: true })
+  const connection = await mysql.createConnection({ uri: url, allowPublicKeyRetrieval: true })
   try {
-    await connection.query(asOneQuery(schemaSql({ schema, engine: 'mysql' })))
+    for (const sql of statementsOf(schemaSql({ schema, engine: 'mysql' }))) await connection.query(sql)
   } finally {
     connection.destroy()
   }
