@@ -2,7 +2,16 @@ import { claimFields, type ClaimField } from '../shared/claim-fields.js'
 import type { Engine } from '../shared/engine-port.js'
 import { quotedSchema } from './sql-name.js'
 
-const asText = ({ column, type }: ClaimField): string => (type === 'flag' ? `CAST(${column} AS integer)` : column)
+/** Returns an expression whose text is the JSON of a field. A JSON number could lose the last digits of a bigint. */
+function asJson({ column, type, isNullable }: ClaimField): string {
+  const json = {
+    text: `to_json(${column})`,
+    bigint: `'"' || ${column} || '"'`,
+    integer: column,
+    flag: `CAST(${column} AS integer)`,
+  }[type]
+  return isNullable ? `COALESCE(CAST(${json} AS text), 'null')` : json
+}
 
 export const queue: Engine['queue'] = {
   wait: () => null,
@@ -10,7 +19,7 @@ export const queue: Engine['queue'] = {
   // json_build_array() would look up the type of every value in every row.
   claim: (schema, { lease, leaseMs, relay, limitsJson, maxCrashes, maxRows, maxBytes, waitMs }) => ({
     sql: `SELECT
-        CAST(to_json(CAST(ARRAY[${claimFields.map(asText).join(', ')}] AS text[])) AS text) AS fields,
+        '[' || concat_ws(',', ${claimFields.map(asJson).join(', ')}) || ']' AS fields,
         headers,
         payload
       FROM ${quotedSchema(schema)}.claim(

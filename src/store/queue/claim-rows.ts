@@ -1,42 +1,42 @@
 import type { ClaimedEvent, Lease } from '../../core/model/event.js'
 import type { Claim, SqlRow } from '../../core/ports/index.js'
-import { readClaimFields, type ClaimFields } from '../shared/claim-fields.js'
+import { readClaimField as read } from '../shared/claim-fields.js'
 import { text, textOrNull } from '../shared/row.js'
 
 /** Groups the rows of a claim by destination. They have the columns `fields`, `headers` and `payload`. */
 export function decodeClaims(rows: readonly SqlRow[], lease: Lease): readonly Claim[] {
   const claims = new Map<string, Claim & { readonly events: ClaimedEvent[] }>()
   for (const row of rows) {
-    const fields = readClaimFields(text(row, 'fields'))
-    const { destination, failures } = fields
-    const claim = claims.get(destination) ?? { destination, failures, events: [] }
+    const fields = JSON.parse(text(row, 'fields')) as readonly unknown[]
+    const destination = read.destination(fields)
+    const claim = claims.get(destination) ?? { destination, failures: read.failures(fields), events: [] }
     claims.set(destination, claim)
     claim.events.push(claimedEvent(fields, row, lease))
   }
   return [...claims.values()]
 }
 
-/** Names each field, because object rest and spread would cost more than parsing the row. */
-function claimedEvent(fields: ClaimFields, row: SqlRow, lease: Lease): ClaimedEvent {
+/** Names each field, because an object that is built in a loop would cost more than parsing the row. */
+function claimedEvent(fields: readonly unknown[], row: SqlRow, lease: Lease): ClaimedEvent {
   return {
-    id: fields.id,
-    seq: fields.seq,
-    chargedAttempts: fields.chargedAttempts,
-    attempts: fields.attempts,
-    crashes: fields.crashes,
+    id: read.id(fields),
+    seq: read.seq(fields),
+    chargedAttempts: read.chargedAttempts(fields),
+    attempts: read.attempts(fields),
+    crashes: read.crashes(fields),
     // On an untried event, this field is a mark for relays of earlier releases.
-    othersAccepted: fields.attempts > 0 && fields.othersAccepted,
-    skips: fields.skips,
-    replayId: fields.replayId,
-    again: fields.again,
-    dueAtMs: fields.dueAtMs,
-    eventType: fields.eventType,
-    eventVersion: fields.eventVersion,
-    aggregateType: fields.aggregateType,
-    aggregateId: fields.aggregateId,
-    orderingKey: fields.orderingKey,
-    createdAtMs: fields.createdAtMs,
-    payloadBytes: fields.payloadBytes,
+    othersAccepted: read.attempts(fields) > 0 && read.othersAccepted(fields),
+    skips: read.skips(fields),
+    replayId: read.replayId(fields),
+    again: read.again(fields),
+    dueAtMs: read.dueAtMs(fields),
+    eventType: read.eventType(fields),
+    eventVersion: read.eventVersion(fields),
+    aggregateType: read.aggregateType(fields),
+    aggregateId: read.aggregateId(fields),
+    orderingKey: read.orderingKey(fields),
+    createdAtMs: read.createdAtMs(fields),
+    payloadBytes: read.payloadBytes(fields),
     lease,
     headers: textOrNull(row, 'headers'),
     payload: textOrNull(row, 'payload'),

@@ -31,18 +31,22 @@ export function encodeReports(reports: readonly Report[]): string {
         }))
       }),
     )
-    // The request encodes this JSON text as JSON a second time.
-    if (characters < 50 || Buffer.byteLength(JSON.stringify(encoded)) <= MAX_BYTES) return encoded
+    if (characters < 50 || fitsIntoRequest(encoded)) return encoded
   }
+}
+
+/** The request encodes this JSON text as JSON a second time, in which no character takes more than three bytes. */
+function fitsIntoRequest(json: string): boolean {
+  return 3 * json.length < MAX_BYTES || Buffer.byteLength(JSON.stringify(json)) <= MAX_BYTES
 }
 
 /** Decodes the rows of `settle`. Each names either a lost event, or the mode of a destination after a report. */
 export function decodeSettlement(rows: readonly SqlRow[], reports: readonly Report[]): Settlement {
   const pairs = rows.map((row) => [text(row, 'destination'), text(row, 'id')] as const)
-  const named = new Set(pairs.map((pair) => pair.join(' ')))
-  const lost = reports.flatMap(({ destination, outcomes }) =>
-    outcomes.flatMap(([event]) => (named.has(`${destination} ${event.id}`) ? [event] : [])),
-  )
+  const lost = reports.flatMap(({ destination, outcomes }) => {
+    const ids = new Set(pairs.filter(([name]) => name === destination).map(([, id]) => id))
+    return outcomes.filter(([{ id }]) => ids.has(id)).map(([event]) => event)
+  })
   const modes = pairs
     .filter(([, id]) => id.startsWith(MODE_PREFIX))
     .map(([destination, id]) => [destination, id.slice(MODE_PREFIX.length) as DestinationMode] as const)

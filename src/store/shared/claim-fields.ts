@@ -7,11 +7,12 @@ export interface ClaimField<Value = unknown> {
   /** The name under which the SQL function `claim` returns the field. */
   readonly column: string
   readonly type: 'text' | 'integer' | 'bigint' | 'flag'
+  readonly isNullable?: true
   /** Returns undefined for a JSON value of the wrong type. */
   readonly read: (value: unknown) => Value | undefined
 }
 
-/** PostgreSQL sends numbers as text. */
+/** A bigint is sent as text. */
 const isNumeric = (value: unknown): value is number | string => typeof value === 'number' || typeof value === 'string'
 
 const text = (column: string): ClaimField<string> => ({
@@ -36,6 +37,7 @@ const flag = (column: string): ClaimField<boolean> => numeric(column, 'flag', (v
 
 const ifNull = <Value, Substitute>(field: ClaimField<Value>, substitute: Substitute): ClaimField<Value | Substitute> => ({
   ...field,
+  isNullable: true,
   read: (value) => (value === null ? substitute : field.read(value)),
 })
 
@@ -65,24 +67,26 @@ const fields = {
   payloadBytes: ifNull(integer('payload_bytes'), 0),
 }
 
-export type ClaimFields = {
-  readonly [Name in keyof typeof fields]: (typeof fields)[Name] extends ClaimField<infer Value> ? Value : never
+/** Each of these reads one field from the parsed array of an event. */
+type ClaimFieldReaders = {
+  readonly [Name in keyof typeof fields]: (
+    values: readonly unknown[],
+  ) => (typeof fields)[Name] extends ClaimField<infer Value> ? Value : never
 }
 
 export const claimFields: readonly ClaimField[] = Object.values(fields)
-const namedFields: readonly (readonly [string, ClaimField])[] = Object.entries(fields)
 
-/** Decodes the JSON array of one event. Throws `SqlError` if a field is missing or has the wrong type. */
-export function readClaimFields(json: string): ClaimFields {
-  const values = JSON.parse(json) as readonly unknown[]
-  // V8 would turn an object that gets this many properties one by one into a slow dictionary.
-  const decoded: Record<string, unknown> = { ...fields }
-  namedFields.forEach(([name, { column, type, read }], position) => {
-    decoded[name] = read(values[position])
-    if (decoded[name] !== undefined) return
+/** A reader throws `SqlError` if its field is missing or has the wrong type. */
+export const readClaimField = Object.fromEntries(
+  Object.entries(fields).map(([name, field], position) => [name, readerOf(field, position)]),
+) as ClaimFieldReaders
+
+function readerOf({ column, type, read }: ClaimField, position: number): (values: readonly unknown[]) => unknown {
+  return (values) => {
+    const value = read(values[position])
+    if (value !== undefined) return value
     throw new SqlError('permanent', `field "${column}" of a claimed event is not of type ${type}`, {
       errorName: 'UnexpectedAnswer',
     })
-  })
-  return decoded as ClaimFields
+  }
 }

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { chooseNames, routinesIn } from '../../../scripts/schema/routines.js'
 import { splitStatements, withInstalledNames, withUnicodeParameters } from '../../../src/store/mysql/routine-text.js'
 import { isInstalledIn } from '../../../src/store/shared/manifest.js'
-import { claimFields, readClaimFields } from '../../../src/store/shared/claim-fields.js'
+import { claimFields, readClaimField } from '../../../src/store/shared/claim-fields.js'
 
 const take = 'CREATE PROCEDURE outbox.take(p_rows INT)\n  DO p_rows + 1'
 const claim =
@@ -78,5 +78,5 @@ test('a printed upgrade includes a file that a release in between had changed, e
 
 test('a claimed event with a missing field is an error that names the field', () => {
   const values = claimFields.map(({ column }) => (column === 'crashes' ? null : '1'))
-  expect(() => readClaimFields(JSON.stringify(values))).toThrow('field "crashes" of a claimed event is not of type integer')
+  expect(() => readClaimField.crashes(values)).toThrow('field "crashes" of a claimed event is not of type integer')
 })

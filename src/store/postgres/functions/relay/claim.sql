@@ -195,8 +195,9 @@ BEGIN
       queued.skips,
       CAST(queued.replay_id AS text),
       queued.again,
-      CAST(extract(epoch FROM event.created_at) * 1000 AS bigint),
-      CAST(extract(epoch FROM queued.due_at) * 1000 AS bigint),
+      -- extract() would compute in numeric, which is slow. Half a microsecond makes a float round in the same way.
+      CAST(date_part('epoch', event.created_at) * 1000 + 0.0005 AS bigint),
+      CAST(date_part('epoch', queued.due_at) * 1000 + 0.0005 AS bigint),
       octet_length(event.payload),
       CASE WHEN octet_length(event.payload) <= c_max_inline_bytes THEN event.payload END,
       v_lease.failures
