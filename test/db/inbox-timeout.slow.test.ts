@@ -67,30 +67,39 @@ function describeKysely(dialect: Dialect, larger: Dialect) {
 }
 
 /** The inbox cannot see the connection behind such a wrapper. */
-function wrapped(connect: () => Promise<onSql.AnyTransaction & { release(): void }>) {
+function wrapped(connect: () => Promise<onSql.AnyTransaction & { release?(): void }>) {
   const transaction = async <Value>(work: (tx: onSql.AnyTransaction) => Promise<Value>) => {
     const connection = await connect()
+    const tx = connection.release ? { query: connection.query.bind(connection) } : connection
     try {
-      await connection.query('BEGIN', [])
-      const value = await work({ query: (sql, values) => connection.query(sql, values) })
-      await connection.query('COMMIT', [])
+      await tx.query('BEGIN', [])
+      const value = await work(tx)
+      await tx.query('COMMIT', [])
       return value
     } catch (error) {
-      await connection.query('ROLLBACK', [])
+      await tx.query('ROLLBACK', [])
       throw error
     } finally {
-      connection.release()
+      connection.release?.()
     }
   }
-  return onSql.createInbox({ database: { transaction }, ...options })
+  return { transaction }
 }
 
-function describeWrapper(inbox: onSql.Inbox<onSql.AnyTransaction>, withSecondConnection: typeof inbox) {
+async function singleConnection() {
+  const connection =
+    engine === 'postgres' ? new pg.Client(login) : await mysql.createConnection({ ...login, allowPublicKeyRetrieval: true })
+  onTestFinished(() => connection.end())
+  if (connection instanceof pg.Client) await connection.connect()
+  return connection
+}
+
+function describeWrapper(connect: Parameters<typeof wrapped>[0]) {
   describeTimeout('a plain wrapper', database, {
-    inbox,
-    withSecondConnection,
+    inbox: onSql.createInbox({ database: wrapped(connect), ...options }),
     prepare: (tx, sql) => () => tx.query(sql, []),
     keepsConnection: true,
+    waitsForStatement: true,
   })
 }
 
@@ -112,10 +121,7 @@ if (engine === 'postgres') {
   const target = { resourceArn: api.resourceArn, secretArn: api.secretFor(login.user), database: api.database }
   describeDrizzle('the RDS Data API', drizzleOnDataApi(client, target))
   describeKysely(new PostgresDialect({ pool }), new PostgresDialect({ pool: larger }))
-  describeWrapper(
-    wrapped(() => pool.connect()),
-    wrapped(() => larger.connect()),
-  )
+  describeWrapper(() => pool.connect())
 } else {
   const [pool, larger] = [mysqlPool(1), mysqlPool(2)]
   describeTimeout('mysql2', database, {
@@ -124,10 +130,7 @@ if (engine === 'postgres') {
   })
   describeDrizzle('mysql2', drizzleOnMysql(pool))
   describeKysely(new MysqlDialect({ pool: pool.pool }), new MysqlDialect({ pool: larger.pool }))
-  describeWrapper(
-    wrapped(() => pool.getConnection()),
-    wrapped(() => larger.getConnection()),
-  )
+  describeWrapper(() => pool.getConnection())
 }
 
 describe('the time limit', () => {
@@ -213,10 +216,7 @@ describe('the time limit', () => {
   })
 
   test('is left to Lambda on a connection outside a pool, which nothing would replace', async () => {
-    const connection =
-      engine === 'postgres' ? new pg.Client(login) : await mysql.createConnection({ ...login, allowPublicKeyRetrieval: true })
-    onTestFinished(() => connection.end())
-    if (connection instanceof pg.Client) await connection.connect()
+    const connection = await singleConnection()
     const db: Drizzle = connection instanceof pg.Client ? drizzleOnPg(connection) : drizzleOnMysql(connection)
     const inbox = onDrizzle.createInbox({ database: db, ...options })
     const { context, expire } = invocation({ graceMs: 1 })
@@ -230,6 +230,33 @@ describe('the time limit', () => {
     await expect(inbox.handle('single', late, { context, redelivered: false })).rejects.toMatchObject({ code: 'HandlerTimedOut' })
     expect([hasReturned, await database.query('SELECT id FROM orders WHERE id = 3')]).toEqual([true, []])
     expect(await inbox.handle('single', effect)).toMatchObject({ handled: true })
+  })
+
+  test('spares a single connection behind a wrapper, and leaves the next call to Lambda until the handler has returned', async () => {
+    const connection: onSql.AnyTransaction = await singleConnection()
+    const tx = { query: connection.query.bind(connection) }
+    const shared = wrapped(() => Promise.resolve(tx))
+    const newInbox = () => onSql.createInbox({ database: shared, ...options })
+    const { context, expire } = invocation({ graceMs: 200 })
+    const place = (id: number, on = connection) => on.query(`INSERT INTO orders (id) VALUES (${id})`, [])
+    const resumed = gate()
+    const late = async () => {
+      await place(4, tx)
+      expire()
+      await resumed.opened
+      await place(5)
+    }
+    await expect(newInbox().handle('hidden', late, { context, redelivered: false })).rejects.toThrow('time ran out')
+
+    const next = newInbox().handle('hidden', effect, { context })
+    expire()
+    expect(await Promise.race([next.catch(() => 'failed'), sleep(400, 'waiting')])).toBe('waiting')
+    resumed.open()
+    await expect(next).rejects.toThrow('time ran out')
+    expect(await newInbox().handle('hidden', () => place(6, tx))).toMatchObject({ handled: true })
+    expect(await database.query('SELECT id FROM orders WHERE id IN (4, 5, 6)')).toEqual([
+      { id: expect.toBeOneOf([6, '6']) as unknown },
+    ])
   })
 
   test('lets a redelivery wait only once, although the transaction is retried', async () => {

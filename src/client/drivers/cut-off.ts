@@ -1,7 +1,7 @@
 // These functions stop a transaction whose handler has timed out: see `CutOff`. Some read members that a library does not document.
 // If a version lacks one, the transaction is aborted in the database, which is as safe but keeps the connection for longer.
 import { OutboxError } from '../../core/model/errors.js'
-import type { EndSession } from '../inbox/attempt.js'
+import type { CutOffResult, EndSession } from '../inbox/attempt.js'
 import { fieldsOf } from '../inbox/message-content.js'
 
 /** Closes a connection of pg or mysql2. The server rolls back, the connection refuses statements, and its pool drops it. */
@@ -18,13 +18,13 @@ export function refuseStatement(): never {
 }
 
 /** For a connection of pg or mysql2. */
-export async function cutOffConnection(connection: unknown, endSession: EndSession): Promise<true> {
+export async function cutOffConnection(connection: unknown, endSession: EndSession): Promise<CutOffResult> {
   const close = () => {
     closeConnection(connection)
     failPendingStatements(connection)
   }
   await endSession({ close })
-  return true
+  return 'refusing'
 }
 
 /** A closed connection of mysql2 never answers a statement that the server has killed, so the handler would wait forever. */
@@ -42,21 +42,48 @@ interface Mysql2Connection {
 }
 
 /** For a library that survives the end of its session, and whose transaction refuses statements once it has ended. */
-export async function cutOffSession(_tx: unknown, endSession: EndSession): Promise<true> {
+export async function cutOffSession(_tx: unknown, endSession: EndSession): Promise<CutOffResult> {
   await endSession({})
-  return true
+  return 'refusing'
 }
 
 /** For the transaction of any library, or for the client in one of Drizzle's. */
-export async function cutOffAny(tx: unknown, endSession: EndSession): Promise<boolean> {
-  if (isOutsidePool(tx)) return false
+export async function cutOffAny(tx: unknown, endSession: EndSession, handler: Promise<unknown>): Promise<CutOffResult> {
+  if (isOutsidePool(tx)) return 'running'
   const connection = await pooledConnectionOf(tx)
   if (typeof fieldsOf(connection)['end'] === 'function') return cutOffConnection(connection, endSession)
   // postgres.js refuses late statements since version 4, whose transactions also have `rollback`.
   if (typeof tx === 'function' && 'savepoint' in tx && 'unsafe' in tx && 'rollback' in tx) return cutOffSession(tx, endSession)
   if (isMikroOrmOnKysely(tx)) return cutOffMikroOrm(tx, endSession)
+  if (isPlainWrapper(tx)) return cutOffWrapper(tx, handler)
   await endSession({ how: 'abort' })
-  return false
+  return 'aborted'
+}
+
+interface PlainWrapper {
+  readonly query: (sql: string, parameters: unknown[]) => PromiseLike<unknown>
+}
+
+function isPlainWrapper(tx: unknown): tx is PlainWrapper {
+  const { query, queryRunner } = fieldsOf(tx)
+  return typeof query === 'function' && queryRunner === undefined
+}
+
+/**
+ * A wrapper may hide a single connection, which must survive and cannot serve as a second session. The chained transaction
+ * catches a statement that does not go through `tx.query`, and the wrapper rolls it back when the handler has returned.
+ */
+async function cutOffWrapper(tx: PlainWrapper, handler: Promise<unknown>): Promise<CutOffResult> {
+  const { query } = tx
+  Reflect.set(tx, 'query', () => Promise.reject(abandoned()))
+  // The wrapper may use the same object for its rollback, and for every transaction.
+  void handler.then(() => Reflect.set(tx, 'query', query))
+  try {
+    await query.call(tx, 'ROLLBACK AND CHAIN', [])
+    return 'rolled-back'
+  } catch {
+    return 'running'
+  }
 }
 
 /** Nothing would replace such a connection of pg or mysql2 if it were closed, and it cannot serve as a second session. */
@@ -92,7 +119,7 @@ function isMikroOrmOnKysely(tx: unknown): tx is MikroOrmManager {
   return fieldsOf((tx as Partial<MikroOrmManager> | undefined)?.getTransactionContext?.())['isRolledBack'] === false
 }
 
-async function cutOffMikroOrm(em: MikroOrmManager, endSession: EndSession): Promise<true> {
+async function cutOffMikroOrm(em: MikroOrmManager, endSession: EndSession): Promise<CutOffResult> {
   const trx = em.getTransactionContext()
   // Only the versions that have this method listen for the errors of a connection of pg.
   await endSession({ how: 'handlePoolErrors' in em.getConnection() ? 'terminate' : 'abort' })
@@ -100,7 +127,7 @@ async function cutOffMikroOrm(em: MikroOrmManager, endSession: EndSession): Prom
   await interceptUntilRollback(trx, async (send, isRollback) =>
     isRollback ? send().catch(() => ({ rows: [] })) : refuseStatement(),
   )
-  return true
+  return 'refusing'
 }
 
 interface KyselyConnection {

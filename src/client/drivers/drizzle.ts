@@ -1,6 +1,6 @@
 import { sql, type SQL } from 'drizzle-orm'
 import { guardRetries } from '../../db/data-api/retry-guard.js'
-import type { EndSession } from '../inbox/attempt.js'
+import type { CutOffResult, EndSession } from '../inbox/attempt.js'
 import { inboxOf, type InboxOptions, type PrunableInbox } from '../inbox/inbox.js'
 import { outboxOf, type Outbox, type OutboxOptions } from '../writer/outbox.js'
 import { refuseIdleConnection } from './connections.js'
@@ -78,10 +78,10 @@ function inTransaction<Tx, Value>(database: DrizzleDatabase<Tx>, work: (tx: Tx) 
   return onOwnConnection((guarded) => withOwnOutcome((run) => database.transaction(run), guarded), connectionOf, work)
 }
 
-async function cutOff(tx: DrizzleTransaction, endSession: EndSession): Promise<boolean> {
+async function cutOff(tx: DrizzleTransaction, endSession: EndSession, handler: Promise<unknown>): Promise<CutOffResult> {
   const { session = {} } = tx as { readonly session?: { readonly client?: unknown; readonly transactionId?: unknown } }
-  if (session.transactionId === undefined) return cutOffAny(session.client, endSession)
+  if (session.transactionId === undefined) return cutOffAny(session.client, endSession, handler)
   // The Data API has no connection to close, so the transaction's own session refuses the next statement.
   await endSession({ close: () => void Object.assign(session, { prepareQuery: refuseStatement }) })
-  return true
+  return 'refusing'
 }

@@ -1,5 +1,5 @@
 import { sql, type Kysely, type Transaction } from 'kysely'
-import type { EndSession } from '../inbox/attempt.js'
+import type { CutOffResult, EndSession } from '../inbox/attempt.js'
 import { inboxOf, type InboxOptions, type PrunableInbox } from '../inbox/inbox.js'
 import { outboxOf, type Outbox, type OutboxOptions } from '../writer/outbox.js'
 import { interceptUntilRollback, refuseStatement } from './cut-off.js'
@@ -58,12 +58,12 @@ export const createInbox = <Tables>(options: InboxOptions<Kysely<Tables>>): Prun
     (trx, endSession) => cutOff(options.database, trx, endSession),
   )
 
-async function cutOff<Tables>(database: Kysely<Tables>, trx: Transaction<Tables>, endSession: EndSession): Promise<boolean> {
+async function cutOff<Tables>(database: Kysely<Tables>, trx: Transaction<Tables>, endSession: EndSession): Promise<CutOffResult> {
   // Kysely does not listen for the errors of a connection of pg, so terminating its session would end the process.
   await endSession({ how: 'abort' })
   // The versions of Kysely that refuse late statements give a transaction an executor of its own class.
-  if (trx.getExecutor().constructor === database.getExecutor().constructor) return false
+  if (trx.getExecutor().constructor === database.getExecutor().constructor) return 'aborted'
   // Kysely closes a connection whose rollback fails.
   await interceptUntilRollback(trx, (send, isRollback) => (isRollback ? send().then(refuseStatement) : send()))
-  return true
+  return 'refusing'
 }

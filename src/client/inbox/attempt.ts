@@ -1,21 +1,25 @@
 import { OutboxError } from '../../core/model/errors.js'
 import type { Driver } from '../../store/shared/writing-port.js'
 import { endSession, type EndOptions } from './end-session.js'
+import type { KeptConnections } from './kept-connections.js'
 import { sessionOf, type InboxSession, type InNewSession } from './session.js'
 import { timedOut, type TimeLimit } from './time-limit.js'
 
 /** Rolls a transaction back in the database, even in the middle of a statement, and makes its session refuse further ones. */
 export type EndSession = (options: EndOptions) => Promise<unknown>
 
+/** Stops a transaction whose handler is still running, as far as its library allows. `handler` resolves when that has returned. */
+export type CutOff<Tx> = (tx: Tx, endSession: EndSession, handler: Promise<unknown>) => Promise<CutOffResult>
+
 /**
- * Stops a transaction whose handler is still running, by calling `endSession` as its library allows.
+ * `refusing` means that `tx` will refuse statements even after the library has ended it. Otherwise the library must keep the
+ * connection until the handler has returned, because a late statement would run outside the transaction, or in somebody else's:
  *
- * Returns true if `tx` will refuse statements even after the library has ended it. Otherwise the library must keep the connection
- * until the handler has returned, because a late statement would run outside the transaction, or in somebody else's.
- *
- * If it returns false without calling `endSession`, the attempt waits for the handler, or for Lambda to end the process.
+ * - `aborted`: The transaction is rolled back, and its connection belongs to a pool.
+ * - `rolled-back`: It is rolled back, but its connection may be the only one.
+ * - `running`: It could not be stopped, so the attempt waits for the handler, or for Lambda to end the process.
  */
-export type CutOff<Tx> = (tx: Tx, endSession: EndSession) => Promise<boolean>
+export type CutOffResult = 'refusing' | 'aborted' | 'rolled-back' | 'running'
 
 /** Says how a library begins and stops the inbox's own transactions. */
 export interface Transactions<Tx> {
@@ -23,6 +27,7 @@ export interface Transactions<Tx> {
   readonly inTransaction: <Value>(work: (tx: Tx) => Promise<Value>) => Promise<Value>
   readonly inNewSession: InNewSession
   readonly cutOff: CutOff<Tx>
+  readonly kept: KeptConnections
 }
 
 /** An attempt to handle one event. Once it is abandoned, none of its transactions begins to commit. */
@@ -33,7 +38,7 @@ export class Attempt<Tx> {
   #reason: OutboxError | undefined
   #ending: Promise<unknown> | undefined
   #mayHoldLocks = false
-  #isUnstoppable = false
+  #isLeftToLambda = false
 
   constructor(transactions: Transactions<Tx>) {
     this.#transactions = transactions
@@ -43,6 +48,8 @@ export class Attempt<Tx> {
   /** Returns the result of `work`. If the attempt is abandoned, it throws the reason, without waiting beyond the limit. */
   async run<Value>(limit: TimeLimit | undefined, work: () => Promise<Value>): Promise<Value> {
     if (limit === undefined) return work()
+    // If an earlier handler never returns, only a new process may be able to get a connection.
+    this.#isLeftToLambda = this.#transactions.kept.isAnyKept
     let timer = setTimeout(() => this.abandon(timedOut()), limit.workMs)
     try {
       const outcome = work().finally(() => this.#ending)
@@ -50,7 +57,7 @@ export class Attempt<Tx> {
       clearTimeout(timer)
       // Lambda freezes the process after its response, so the rollback must be awaited. A commit in flight may still succeed.
       const graceEnds = new Promise((resolve) => (timer = setTimeout(resolve, limit.graceMs)))
-      const giveUp = (): Promise<Value> => (this.#isUnstoppable ? outcome : Promise.reject(timedOut()))
+      const giveUp = (): Promise<Value> => (this.#isLeftToLambda ? outcome : Promise.reject(timedOut()))
       return await Promise.race([outcome, graceEnds.then(giveUp)])
     } catch (error) {
       if (this.#reason === undefined) throw error
@@ -72,22 +79,31 @@ export class Attempt<Tx> {
   /** Runs `work` in a new transaction, and commits it unless the attempt is abandoned before `work` returns. */
   async inTransaction<Value>(work: (tx: Tx, session: InboxSession) => Promise<Value>): Promise<Value> {
     this.throwIfAbandoned()
-    return this.#transactions.inTransaction(async (tx) => {
+    const { driver, inTransaction, cutOff, kept } = this.#transactions
+    const transaction: Promise<Value> = inTransaction(async (tx) => {
+      this.#isLeftToLambda = false
       // The library may have waited for a connection, or may be retrying.
       this.throwIfAbandoned()
-      const session = sessionOf(this.#transactions.driver, tx)
+      const session = sessionOf(driver, tx)
       const running = session.then((opened) => work(tx, opened))
       await Promise.race([running, this.#abandoned])
       if (this.#reason === undefined) return running
-      const isCutOff = await this.#transactions.cutOff(tx, (options) => this.#endSession(session, options))
-      this.#isUnstoppable = !isCutOff && this.#ending === undefined
-      if (!isCutOff) await Promise.allSettled([running])
+
+      const handler = Promise.allSettled([running])
+      this.#isLeftToLambda = true
+      const result = await cutOff(tx, (options) => this.#endSession(session, options), handler)
+      this.#isLeftToLambda = result === 'running'
+      if (result === 'refusing') throw this.#reason
+      kept.keepUntil(transaction, result !== 'aborted')
+      await handler
       throw this.#reason
     })
+    return transaction
   }
 
   #endSession(session: Promise<InboxSession>, options: EndOptions): Promise<unknown> {
     const { released, ended } = endSession(session, this.#transactions.inNewSession, options)
+    this.#isLeftToLambda = false
     this.#mayHoldLocks = true
     this.#ending = ended.then((isOver) => (this.#mayHoldLocks = !isOver))
     return released

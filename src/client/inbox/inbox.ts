@@ -3,6 +3,7 @@ import type { InboxCapabilities, InboxRecord, InboxScope } from '../../store/sha
 import { requireSchema } from '../../store/shared/schema-name.js'
 import type { Driver } from '../../store/shared/writing-port.js'
 import { Attempt, type CutOff, type Transactions } from './attempt.js'
+import { keptConnectionsOf } from './kept-connections.js'
 import { inProcessSpan } from './process-span.js'
 import { pruneInbox, type PruneOptions, type PruneResult } from './prune.js'
 import { waitLimitedByDatabase, waitLimitedByTimer, waitWithoutLimit, type RecordWait } from './record-wait.js'
@@ -103,8 +104,11 @@ export function inboxOf<Tx, Database>(
   const ownScope: InboxScope = { schema, consumer }
   const unnamedScope: InboxScope = { schema, consumer: undefined }
   const usesUnnamedInbox = consumer === undefined || ownsUnnamedInbox
-  const inNewSession: InNewSession = (work) => inTransaction(database, async (tx) => work(await sessionOf(driver, tx)))
-  const transactions: Transactions<Tx> = { driver, inTransaction: (work) => inTransaction(database, work), inNewSession, cutOff }
+  const kept = keptConnectionsOf(database)
+  const inNewTransaction: Transactions<Tx>['inTransaction'] = (work) =>
+    kept.onlyConnectionFree?.then(() => inTransaction(database, work)) ?? inTransaction(database, work)
+  const inNewSession: InNewSession = (work) => inNewTransaction(async (tx) => work(await sessionOf(driver, tx)))
+  const transactions: Transactions<Tx> = { driver, inTransaction: inNewTransaction, inNewSession, cutOff, kept }
   const detector = new SharedInboxDetector(inNewSession, schema)
   const capabilities: InboxCapabilities = {}
 

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { sqsHandler, type Inbox } from '../../../src/client/drivers/exports.js'
 import type { ConsumerDatabase } from '../../support/database/consumer-database.js'
@@ -11,6 +12,8 @@ export interface ConsumerUnderTest<Tx> {
   readonly withSecondConnection?: Inbox<Tx> | undefined
   /** True if the library keeps the connection until the handler returns. */
   readonly keepsConnection?: boolean
+  /** True if the inbox must not use a second session, and so cannot end a statement. */
+  readonly waitsForStatement?: boolean
 }
 
 const realSetTimeout = setTimeout
@@ -60,7 +63,7 @@ let lastOrder = 1_000_000
 
 /** What a consumer may expect when its function's time runs out, whatever its driver. */
 export function describeTimeout<Tx>(name: string, database: ConsumerDatabase, consumer: ConsumerUnderTest<Tx>): void {
-  const { withSecondConnection, keepsConnection = false } = consumer
+  const { withSecondConnection, keepsConnection = false, waitsForStatement = false } = consumer
   const isMysql = database.engine === 'mysql'
   const insert = (id: number) => `INSERT INTO orders (id) VALUES (${id})`
   const stored = async (...ids: number[]) =>
@@ -113,8 +116,8 @@ export function describeTimeout<Tx>(name: string, database: ConsumerDatabase, co
     const handled = (inbox ?? consumer.inbox).handle(String(slow), blocking, { context, redelivered: false })
     const session = await sessionRunning(database, insert(blocked))
     expire()
-    const error = await handled.catch((thrown: unknown) => thrown)
-    return { slow, error, session, release, nextStatement, committed: () => stored(slow, blocked, late) }
+    const failure = handled.catch((thrown: unknown) => thrown)
+    return { slow, failure, session, release, nextStatement, committed: () => stored(slow, blocked, late) }
   }
 
   describe(`a timeout with ${name}`, () => {
@@ -161,10 +164,13 @@ export function describeTimeout<Tx>(name: string, database: ConsumerDatabase, co
       await expectEnded(session)
     })
 
-    test('ends a statement that waits for a lock, and frees the locks of the handler', async () => {
-      const { slow, error, session, release, nextStatement, committed } = await timeOutInStatement(withSecondConnection, 10_000)
+    test.skipIf(waitsForStatement)('ends a statement that waits for a lock, and frees the locks of the handler', async () => {
+      const { slow, failure, session, release, nextStatement, committed } = await timeOutInStatement(withSecondConnection, 10_000)
       try {
-        expect(error).toMatchObject({ code: 'HandlerTimedOut', message: expect.not.stringContaining('may still') as unknown })
+        expect(await failure).toMatchObject({
+          code: 'HandlerTimedOut',
+          message: expect.not.stringContaining('may still') as unknown,
+        })
         await expectEnded(session)
         // The redelivery needs both the record and the row of the abandoned transaction.
         expect(await deliver([slow], place)).toEqual({})
@@ -175,12 +181,21 @@ export function describeTimeout<Tx>(name: string, database: ConsumerDatabase, co
     })
 
     test.runIf(withSecondConnection)('returns in time without a second connection, and commits nothing later', async () => {
-      const { slow, error, release, nextStatement, committed } = await timeOutInStatement(undefined, 200)
+      const { slow, failure, release, nextStatement, committed } = await timeOutInStatement(undefined, 200)
+      const error = await failure
       await release()
       expect(error).toMatchObject({ code: 'HandlerTimedOut', message: expect.stringContaining('may still') as unknown })
       expect(await nextStatement).toBe('refused')
       expect(await deliver([slow], place)).toEqual({})
       expect(await committed()).toEqual([slow])
+    })
+
+    test.runIf(waitsForStatement)('leaves a statement that it cannot end to Lambda, and commits nothing later', async () => {
+      const { failure, release, nextStatement, committed } = await timeOutInStatement(undefined, 1)
+      const early = await Promise.race([failure, sleep(150, 'waiting')])
+      await release()
+      expect([early, await failure]).toMatchObject(['waiting', { code: 'HandlerTimedOut' }])
+      expect([await nextStatement, await committed()]).toEqual(['refused', []])
     })
 
     test("fails a redelivery alone if its record is held, and leaves the handler's lock timeout as it was", async () => {
