@@ -788,7 +788,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- erase_step_4a8ac41d(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
 --   Source: released/erase_step_4a8ac41d.sql. Only earlier releases call it.
 --
--- erase_step_727272c4(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
+-- erase_step_a11365b1(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
 --   Source: functions/erasure/erase_step.sql.
 --
 -- erase_step_cf673cf1(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
@@ -837,7 +837,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- find_failed_f9c48bdc(p_retention_seconds bigint, p_max_rows int) RETURNS longtext
 --   Source: functions/cleanup/find_failed.sql. Granted to outbox_cleanup.
 --
--- find_last_blockers_f6fe26b4(p_ids json, p_selector json, INOUT p_positions json, OUT p_found json)
+-- find_last_blockers_7c8c3ce7(p_ids json, p_selector json, INOUT p_positions json, OUT p_found json)
 --   Source: functions/erasure/find_last_blockers.sql.
 --
 -- find_lost_events_0323b96b(p_rows int) RETURNS json

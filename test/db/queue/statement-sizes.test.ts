@@ -147,6 +147,26 @@ describe('behind a failed event', () => {
     expect(ids(await rig.claim('a'))).toEqual([...long.slice(2, 8), long[9]])
   })
 
+  const reroute = { action: 'reroute', filter: { destination: 'b', to: 'a' }, maxRows: 9, actor: 'test', reason: 'test' } as const
+  test.each([
+    ['a reroute', { destination: 'b' }, () => applyAction(dataApi, 'outbox', { ...reroute, request: randomUUID() })],
+    ['a new route', {}, () => configure(dataApi, 'outbox', { destinations: ['a'], routes: [{ eventType: '*', to: 'a' }] })],
+  ])('an erasure releases no event that %s has moved to where its search has been', async (_, origin, move) => {
+    await shortenCalls()
+    const [head] = await block('k', 2)
+    const [moved] = await rig.write('Other', 'k', 1, origin)
+    await rig.write('Other', 'k', 8, { destination: 'a' })
+    await change('events', head, `aggregate_id = 'jane'`)
+    const step = newErasure({ aggregateId: 'jane' })
+    await step()
+    // The match is not in the batch, and the next call passes its place.
+    await change('events', moved, `aggregate_id = 'jane'`)
+    await step()
+    await move()
+    do expect(ids(await rig.claim('a'))).not.toContain(moved)
+    while (!(await step()).done)
+  })
+
   test('an erasure that was given up keeps no id of an event that another one erases', async () => {
     await shortenCalls()
     const [[jane], [john], [named]] = [await block('k', 3), await block('l', 3), await block('m', 3)]

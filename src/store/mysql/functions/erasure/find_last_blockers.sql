@@ -4,6 +4,10 @@
 --
 -- Any number of events may wait behind a blocker, so the search can take many calls with the same p_ids. p_positions holds the
 -- seq through which no such event waits, for each blocker. It is NULL at first, and NULL again when p_found is complete.
+--
+-- An event that is moved into a queue keeps its seq, so it may arrive where the search has been. The search therefore includes
+-- the unrouted events of the key, and begins again after an operator has rerouted events.
+--
 -- erase_step() calls this before it takes the locks for which relays wait.
 --
 -- STRAIGHT_JOIN and FORCE INDEX make each join one lookup for each event, whatever the statistics say.
@@ -11,6 +15,7 @@ CREATE PROCEDURE outbox.find_last_blockers(p_ids JSON, p_selector JSON, INOUT p_
 READS SQL DATA
 BEGIN
   DECLARE c_page_events INT DEFAULT 250;
+  DECLARE c_unrouted VARCHAR(255) DEFAULT '';
   -- Pages are read until this time, which is far from the Data API's limit whatever the size of the payloads.
   DECLARE c_until DATETIME(6) DEFAULT UTC_TIMESTAMP(6) + INTERVAL 1 SECOND;
 
@@ -20,7 +25,8 @@ BEGIN
   DECLARE v_type VARCHAR(255) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_selector, '$.aggregateType'));
   DECLARE v_destination, v_key VARCHAR(255);
   DECLARE v_name TEXT;
-  DECLARE v_seq, v_position, v_page_end, v_match BIGINT;
+  DECLARE v_page JSON;
+  DECLARE v_reroutes, v_seq, v_position, v_page_end, v_match BIGINT;
   DECLARE v_is_first BOOLEAN;
   DECLARE blockers CURSOR FOR
     SELECT blocker.destination, blocker.ordering_key, blocker.seq, ROW_NUMBER() OVER same_key = 1
@@ -33,6 +39,21 @@ BEGIN
     ORDER BY blocker.destination, blocker.ordering_key, blocker.seq;
 
   SET p_found = JSON_ARRAY();
+
+  -- Entries can commit out of order, so the highest id alone would miss one.
+  SELECT SUM(recent.id)
+  INTO v_reroutes
+  FROM (
+    SELECT entry.id
+    FROM audit entry FORCE INDEX (audit_action)
+    WHERE entry.action = 'reroute'
+    ORDER BY entry.id DESC
+    LIMIT 100
+  ) recent;
+
+  IF NOT JSON_VALUE(p_positions, '$.reroutes' RETURNING SIGNED) <=> v_reroutes THEN
+    SET p_positions = NULL;
+  END IF;
 
   OPEN blockers;
   each_blocker: LOOP
@@ -55,15 +76,29 @@ BEGIN
     );
 
     LOOP
-      SELECT MAX(page.seq)
-      INTO v_page_end
+      SELECT JSON_ARRAYAGG(JSON_ARRAY(page.seq, page.event_id)), MAX(page.seq)
+      INTO v_page, v_page_end
       FROM (
-        SELECT follower.seq
-        FROM queue follower FORCE INDEX (queue_key)
-        WHERE follower.destination = v_destination
-          AND follower.ordering_key = v_key
-          AND follower.seq > v_position
-        ORDER BY follower.seq
+        (
+          SELECT follower.seq, follower.event_id
+          FROM queue follower FORCE INDEX (queue_key)
+          WHERE follower.destination = v_destination
+            AND follower.ordering_key = v_key
+            AND follower.seq > v_position
+          ORDER BY follower.seq
+          LIMIT c_page_events
+        )
+        UNION ALL
+        (
+          SELECT follower.seq, follower.event_id
+          FROM queue follower FORCE INDEX (queue_key)
+          WHERE follower.destination = c_unrouted
+            AND follower.ordering_key = v_key
+            AND follower.seq > v_position
+          ORDER BY follower.seq
+          LIMIT c_page_events
+        )
+        ORDER BY seq
         LIMIT c_page_events
       ) page;
 
@@ -77,13 +112,13 @@ BEGIN
       INTO v_match
       FROM (
         SELECT follower.seq
-        FROM queue follower FORCE INDEX (queue_key)
+        FROM JSON_TABLE(v_page, '$[*]' COLUMNS (
+          seq BIGINT PATH '$[0]',
+          event_id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$[1]'
+        )) follower
         STRAIGHT_JOIN events event FORCE INDEX (PRIMARY)
           ON event.id = follower.event_id
-        WHERE follower.destination = v_destination
-          AND follower.ordering_key = v_key
-          AND follower.seq > v_position
-          AND follower.seq <= v_page_end
+        WHERE NOT event.id MEMBER OF (p_ids)
           AND CASE v_by
             WHEN 'aggregateId' THEN
               event.aggregate_id MEMBER OF (v_spellings) AND (v_type IS NULL OR event.aggregate_type = v_type)
@@ -97,7 +132,6 @@ BEGIN
               v_value
             )
           END
-          AND NOT event.id MEMBER OF (p_ids)
         ORDER BY follower.seq
         LIMIT 1
       ) first_match;
@@ -107,7 +141,7 @@ BEGIN
         ITERATE each_blocker;
       END IF;
       SET v_position = COALESCE(v_match - 1, v_page_end);
-      SET p_positions = JSON_MERGE_PATCH(COALESCE(p_positions, '{}'), JSON_OBJECT(v_name, v_position));
+      SET p_positions = JSON_MERGE_PATCH(COALESCE(p_positions, '{}'), JSON_OBJECT(v_name, v_position, 'reroutes', v_reroutes));
       IF UTC_TIMESTAMP(6) > c_until THEN
         LEAVE each_blocker;
       END IF;

@@ -3,6 +3,10 @@
 --
 -- Any number of events may wait behind a blocker, so the search can take many calls with the same p_ids. p_positions holds the
 -- seq through which no such event waits, for each blocker. It is null at first, and null again when "blockers" is complete.
+--
+-- An event that is moved into a queue keeps its seq, so it may arrive where the search has been. The search therefore includes
+-- the unrouted events of the key, and begins again after an operator has rerouted events.
+--
 -- erase() calls this before it takes the locks for which relays wait.
 CREATE OR REPLACE FUNCTION find_last_blockers(p_ids uuid[], p_selector jsonb, INOUT p_positions jsonb, OUT blockers text[])
 LANGUAGE plpgsql
@@ -16,6 +20,7 @@ SET jit = off
 AS $$
 DECLARE
   c_page_events CONSTANT integer := 250;
+  c_unrouted    CONSTANT text := '';
   -- Pages are read until this time, which is far from the Data API's limit whatever the size of the payloads.
   c_until       CONSTANT timestamptz := clock_timestamp() + interval '1 second';
   v_by          text := p_selector ->> 'by';
@@ -23,11 +28,29 @@ DECLARE
   v_spellings   text[] := spellings(v_value);
   v_type        text := p_selector ->> 'aggregateType';
   v_blocker     record;
+  v_reroutes    bigint;
   v_position    bigint;
+  v_page_ids    uuid[];
+  v_page_seqs   bigint[];
   v_page_end    bigint;
   v_match       bigint;
 BEGIN
   blockers := '{}';
+
+  -- Entries can commit out of order, so the highest id alone would miss one. Only the index audit_action has this order.
+  SELECT sum(recent.id)
+  INTO v_reroutes
+  FROM (
+    SELECT id
+    FROM audit
+    WHERE action BETWEEN 'reroute' AND 'reroute'
+    ORDER BY action DESC, id DESC
+    LIMIT 100
+  ) AS recent;
+
+  IF CAST(p_positions ->> 'reroutes' AS bigint) IS DISTINCT FROM v_reroutes THEN
+    p_positions := NULL;
+  END IF;
 
   FOR v_blocker IN
     -- MATERIALIZED keeps the planner from reading all of queue_key.
@@ -51,15 +74,21 @@ BEGIN
     );
 
     LOOP
-      SELECT max(page.seq)
-      INTO v_page_end
+      SELECT array_agg(page.event_id), array_agg(page.seq), max(page.seq)
+      INTO v_page_ids, v_page_seqs, v_page_end
       FROM (
-        SELECT seq
-        FROM queue
-        WHERE destination = v_blocker.destination
-          AND ordering_key = v_blocker.ordering_key
-          AND seq > v_position
-        ORDER BY seq
+        SELECT follower.*
+        FROM unnest(ARRAY[v_blocker.destination, c_unrouted]) AS searched (name)
+        CROSS JOIN LATERAL (
+          SELECT event_id, seq
+          FROM queue
+          WHERE destination = searched.name
+            AND ordering_key = v_blocker.ordering_key
+            AND seq > v_position
+          ORDER BY seq
+          LIMIT c_page_events
+        ) AS follower
+        ORDER BY follower.seq
         LIMIT c_page_events
       ) AS page;
 
@@ -71,12 +100,8 @@ BEGIN
 
       SELECT follower.seq
       INTO v_match
-      FROM queue AS follower
-      WHERE follower.destination = v_blocker.destination
-        AND follower.ordering_key = v_blocker.ordering_key
-        AND follower.seq > v_position
-        AND follower.seq <= v_page_end
-        AND follower.event_id <> ALL (p_ids)
+      FROM unnest(v_page_ids, v_page_seqs) WITH ORDINALITY AS follower (event_id, seq, nth)
+      WHERE follower.event_id <> ALL (p_ids)
         -- A subquery with a value is one lookup for each follower, and never a join.
         AND (
           SELECT CASE v_by
@@ -90,13 +115,13 @@ BEGIN
           FROM events
           WHERE id = follower.event_id
         )
-      ORDER BY follower.seq
+      ORDER BY follower.nth
       LIMIT 1;
 
       -- The time is checked only after progress, so that the search ends however slow each call is.
       EXIT WHEN v_match = v_position + 1;
       v_position := COALESCE(v_match - 1, v_page_end);
-      p_positions := COALESCE(p_positions, '{}') || jsonb_build_object(v_blocker.name, v_position);
+      p_positions := COALESCE(p_positions, '{}') || jsonb_build_object(v_blocker.name, v_position, 'reroutes', v_reroutes);
       IF clock_timestamp() > c_until THEN
         RETURN;
       END IF;
