@@ -259,6 +259,22 @@ describe('the time limit', () => {
     ])
   })
 
+  test('begins no transaction before an abandoned one has begun and rolled back', async () => {
+    const [connection, begun, sent] = [(await singleConnection()) as onSql.AnyTransaction, gate(), [] as string[]]
+    const query = async (sql: string, values: unknown[]) => {
+      if (sent.push(sql) === 1) await begun.opened
+      return connection.query(sql, values)
+    }
+    const inbox = onSql.createInbox({ database: wrapped(() => Promise.resolve({ query })), ...options })
+    const { context, expire } = invocation({ graceMs: 1 })
+    const slow = inbox.handle('slow begin', effect, { context })
+    expire()
+    await expect(slow).rejects.toThrow('time ran out')
+    const next = inbox.handle('slow begin', effect)
+    setImmediate(begun.open)
+    expect([await next, sent.slice(0, 3)]).toMatchObject([{ handled: true }, ['BEGIN', 'ROLLBACK', 'BEGIN']])
+  })
+
   test('lets a redelivery wait only once, although the transaction is retried', async () => {
     const release = await holdRecord('again')
     api.requests.length = 0

@@ -74,12 +74,15 @@ function isPlainWrapper(tx: unknown): tx is PlainWrapper {
  * catches a statement that does not go through `tx.query`, and the wrapper rolls it back when the handler has returned.
  */
 async function cutOffWrapper(tx: PlainWrapper, handler: Promise<unknown>): Promise<CutOffResult> {
-  const { query } = tx
-  Reflect.set(tx, 'query', () => Promise.reject(abandoned()))
-  // The wrapper may use the same object for its rollback, and for every transaction.
-  void handler.then(() => Reflect.set(tx, 'query', query))
+  const query = tx.query.bind(tx)
+  // The wrapper may use the same object for its rollback, and for other transactions.
+  let hasReturned = false
+  void handler.then(() => (hasReturned = true))
+  const refusing: PlainWrapper['query'] = (sql, ...rest) =>
+    hasReturned || /^rollback( and chain)?$/i.test(sql) ? query(sql, ...rest) : Promise.reject(abandoned())
+  Reflect.set(tx, 'query', refusing)
   try {
-    await query.call(tx, 'ROLLBACK AND CHAIN', [])
+    await query('ROLLBACK AND CHAIN', [])
     return 'rolled-back'
   } catch {
     return 'running'

@@ -38,7 +38,8 @@ export class Attempt<Tx> {
   #reason: OutboxError | undefined
   #ending: Promise<unknown> | undefined
   #mayHoldLocks = false
-  #isLeftToLambda = false
+  /** This stays undefined if the attempt is abandoned while its transaction begins or commits. */
+  #cutOffResult: CutOffResult | undefined
 
   constructor(transactions: Transactions<Tx>) {
     this.#transactions = transactions
@@ -48,8 +49,7 @@ export class Attempt<Tx> {
   /** Returns the result of `work`. If the attempt is abandoned, it throws the reason, without waiting beyond the limit. */
   async run<Value>(limit: TimeLimit | undefined, work: () => Promise<Value>): Promise<Value> {
     if (limit === undefined) return work()
-    // If an earlier handler never returns, only a new process may be able to get a connection.
-    this.#isLeftToLambda = this.#transactions.kept.isAnyKept
+    const followsKeptConnection = this.#transactions.kept.isAnyKept
     let timer = setTimeout(() => this.abandon(timedOut()), limit.workMs)
     try {
       const outcome = work().finally(() => this.#ending)
@@ -57,8 +57,7 @@ export class Attempt<Tx> {
       clearTimeout(timer)
       // Lambda freezes the process after its response, so the rollback must be awaited. A commit in flight may still succeed.
       const graceEnds = new Promise((resolve) => (timer = setTimeout(resolve, limit.graceMs)))
-      const giveUp = (): Promise<Value> => (this.#isLeftToLambda ? outcome : Promise.reject(timedOut()))
-      return await Promise.race([outcome, graceEnds.then(giveUp)])
+      return await Promise.race([outcome, graceEnds.then(() => this.#giveUp(outcome, followsKeptConnection))])
     } catch (error) {
       if (this.#reason === undefined) throw error
       throw this.#mayHoldLocks ? withLocksHeld(this.#reason) : this.#reason
@@ -79,9 +78,8 @@ export class Attempt<Tx> {
   /** Runs `work` in a new transaction, and commits it unless the attempt is abandoned before `work` returns. */
   async inTransaction<Value>(work: (tx: Tx, session: InboxSession) => Promise<Value>): Promise<Value> {
     this.throwIfAbandoned()
-    const { driver, inTransaction, cutOff, kept } = this.#transactions
-    const transaction: Promise<Value> = inTransaction(async (tx) => {
-      this.#isLeftToLambda = false
+    const { driver, inTransaction, cutOff } = this.#transactions
+    return inTransaction(async (tx) => {
       // The library may have waited for a connection, or may be retrying.
       this.throwIfAbandoned()
       const session = sessionOf(driver, tx)
@@ -90,20 +88,25 @@ export class Attempt<Tx> {
       if (this.#reason === undefined) return running
 
       const handler = Promise.allSettled([running])
-      this.#isLeftToLambda = true
-      const result = await cutOff(tx, (options) => this.#endSession(session, options), handler)
-      this.#isLeftToLambda = result === 'running'
-      if (result === 'refusing') throw this.#reason
-      kept.keepUntil(transaction, result !== 'aborted')
-      await handler
+      this.#cutOffResult = 'running'
+      this.#cutOffResult = await cutOff(tx, (options) => this.#endSession(session, options), handler)
+      if (this.#cutOffResult !== 'refusing') await handler
       throw this.#reason
     })
-    return transaction
+  }
+
+  /** Throws so that the function can respond, unless only Lambda's timeout is sure to end the work. */
+  #giveUp<Value>(outcome: Promise<Value>, followsKeptConnection: boolean): Promise<Value> {
+    const result = this.#cutOffResult
+    // If an earlier handler never returns, only a new process may be able to get a connection.
+    if (result === 'running' || (result === undefined && followsKeptConnection)) return outcome
+    if (result !== 'refusing') this.#transactions.kept.keepUntil(outcome, { mayBeOnlyConnection: result !== 'aborted' })
+    throw timedOut()
   }
 
   #endSession(session: Promise<InboxSession>, options: EndOptions): Promise<unknown> {
     const { released, ended } = endSession(session, this.#transactions.inNewSession, options)
-    this.#isLeftToLambda = false
+    this.#cutOffResult = 'aborted'
     this.#mayHoldLocks = true
     this.#ending = ended.then((isOver) => (this.#mayHoldLocks = !isOver))
     return released

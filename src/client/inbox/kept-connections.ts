@@ -1,4 +1,4 @@
-/** Knows the connections of a database that abandoned handlers keep until they return. */
+/** Knows the connections of a database that abandoned attempts still keep. */
 export class KeptConnections {
   #count = 0
   #onlyConnectionFree: Promise<unknown> | undefined
@@ -12,7 +12,7 @@ export class KeptConnections {
     return this.#onlyConnectionFree
   }
 
-  keepUntil(transaction: Promise<unknown>, mayBeOnlyConnection: boolean): void {
+  keepUntil(transaction: Promise<unknown>, { mayBeOnlyConnection }: { readonly mayBeOnlyConnection: boolean }): void {
     this.#count += 1
     const freed = Promise.allSettled([transaction]).then(() => (this.#count -= 1))
     if (mayBeOnlyConnection) this.#onlyConnectionFree = Promise.resolve(this.#onlyConnectionFree).then(() => freed)
