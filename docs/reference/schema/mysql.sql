@@ -772,12 +772,12 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- erase_adopted_rows_b19ce72e(p_selector json, OUT p_rows int)
 --   Source: released/erase_adopted_rows_b19ce72e.sql. Only earlier releases call it.
 --
--- erase_events_4708a4ce(p_ids json, p_selector json, p_last_blockers json, OUT p_erased int, OUT p_undelivered int, OUT p_held
---     int)
---   Source: functions/erasure/erase_events.sql.
---
 -- erase_events_4f163b9f(p_ids json, p_selector json, OUT p_erased int, OUT p_undelivered int, OUT p_held int)
 --   Source: released/erase_events_4f163b9f.sql. Only earlier releases call it.
+--
+-- erase_events_e568801c(p_ids json, p_selector json, p_last_blockers json, OUT p_erased int, OUT p_undelivered int, OUT p_held
+--     int)
+--   Source: functions/erasure/erase_events.sql.
 --
 -- erase_progress(p_request longtext) RETURNS longtext
 --   Source: functions/erasure/erase_progress.sql. Granted to outbox_eraser, outbox_operator.
@@ -788,7 +788,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- erase_step_4a8ac41d(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
 --   Source: released/erase_step_4a8ac41d.sql. Only earlier releases call it.
 --
--- erase_step_a11365b1(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
+-- erase_step_68be1a2b(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
 --   Source: functions/erasure/erase_step.sql.
 --
 -- erase_step_cf673cf1(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
@@ -837,7 +837,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- find_failed_f9c48bdc(p_retention_seconds bigint, p_max_rows int) RETURNS longtext
 --   Source: functions/cleanup/find_failed.sql. Granted to outbox_cleanup.
 --
--- find_last_blockers_7c8c3ce7(p_ids json, p_selector json, INOUT p_positions json, OUT p_found json)
+-- find_last_blockers_0cb8849b(p_ids json, p_selector json, INOUT p_positions json, OUT p_found json)
 --   Source: functions/erasure/find_last_blockers.sql.
 --
 -- find_lost_events_0323b96b(p_rows int) RETURNS json
@@ -991,6 +991,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- read_selector_c09d0ab9(p_selector longtext) RETURNS json
 --   Source: functions/erasure/read_selector.sql.
+--
+-- recent_reroutes_6117c186(OUT p_mark bigint)
+--   Source: functions/erasure/recent_reroutes.sql.
 --
 -- record_health_cea5f9aa(p_destination varchar(255), p_lease_taken_at datetime(3), p_lease_until datetime(3), p_leased int,
 --     p_pause json, p_settled int, p_delivered int, p_delivered_retries int, p_refused_in_line int, p_refused_retries int, OUT
@@ -1149,7 +1152,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- show_binlog_filters_7e9a3c26()
 --   Source: functions/debezium/show_binlog_filters.sql. Granted to outbox_monitor, outbox_operator.
 --
--- spare_blockers_cec3dba5(INOUT p_free json, p_ids json, p_last_blockers json)
+-- spare_blockers_93b965a1(INOUT p_free json, p_ids json, p_last_blockers json)
 --   Source: functions/erasure/spare_blockers.sql.
 --
 -- spellings_502dbef5(p_value text) RETURNS json

@@ -825,6 +825,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- read_selector(p_selector text) RETURNS jsonb
 --   Source: functions/erasure/read_selector.sql.
 --
+-- recent_reroutes() RETURNS bigint
+--   Source: functions/erasure/recent_reroutes.sql.
+--
 -- record_health(p_state destinations, p_lease leases, p_pause jsonb, p_settled integer, p_delivered integer,
 --     p_delivered_retries integer, p_refused_in_line integer, p_refused_retries integer) RETURNS text
 --   Source: functions/health/record_health.sql.

@@ -167,6 +167,23 @@ describe('behind a failed event', () => {
     while (!(await step()).done)
   })
 
+  test('an erasure keeps a blocker if events were rerouted while it waited for its locks', async () => {
+    const [head] = await block('k', 1)
+    await change('events', head, `aggregate_id = 'jane'`)
+    const operator = await dataApi.begin()
+    await operator.execute({ sql: `UPDATE outbox.destinations SET error = NULL WHERE name = 'a'`, repeatable: true })
+    const step = newErasure({ aggregateId: 'jane' })()
+    const waiting =
+      rig.engine === 'mysql'
+        ? `SELECT 1 FROM information_schema.processlist WHERE info LIKE 'INSERT INTO destinations%'`
+        : `SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND datname = current_database()`
+    await expect.poll(() => rig.query(waiting)).toHaveLength(1)
+    await rig.query(`INSERT INTO outbox.audit (actor, action, reason, filter, request, ${rig.engine === 'mysql' ? 'events' : 'event_ids'})
+      VALUES ('test', 'reroute', 'test', '{}', '${randomUUID()}', ${rig.engine === 'mysql' ? 0 : `'{}'`})`)
+    await operator.commit()
+    expect(await step).toMatchObject({ erased: 0, waiting: 1 })
+  })
+
   test('an erasure that was given up keeps no id of an event that another one erases', async () => {
     await shortenCalls()
     const [[jane], [john], [named]] = [await block('k', 3), await block('l', 3), await block('m', 3)]

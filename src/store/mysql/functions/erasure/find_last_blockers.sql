@@ -1,6 +1,6 @@
 -- Finds the blockers among the JSON array p_ids behind which no event of another batch of the erasure waits. p_found becomes an
--- array with the seq and the destination of each. spare_blockers.sql says what a blocker is. find_erasable.sql matches a selector
--- in the same way.
+-- array with the seq, the destination and recent_reroutes() for each. spare_blockers.sql says what a blocker is.
+-- find_erasable.sql matches a selector in the same way.
 --
 -- Any number of events may wait behind a blocker, so the search can take many calls with the same p_ids. p_positions holds the
 -- seq through which no such event waits, for each blocker. It is NULL at first, and NULL again when p_found is complete.
@@ -40,17 +40,7 @@ BEGIN
 
   SET p_found = JSON_ARRAY();
 
-  -- Entries can commit out of order, so the highest id alone would miss one.
-  SELECT SUM(recent.id)
-  INTO v_reroutes
-  FROM (
-    SELECT entry.id
-    FROM audit entry FORCE INDEX (audit_action)
-    WHERE entry.action = 'reroute'
-    ORDER BY entry.id DESC
-    LIMIT 100
-  ) recent;
-
+  CALL recent_reroutes(v_reroutes);
   IF NOT JSON_VALUE(p_positions, '$.reroutes' RETURNING SIGNED) <=> v_reroutes THEN
     SET p_positions = NULL;
   END IF;
@@ -104,7 +94,7 @@ BEGIN
 
       -- An erasure by ids has no other batch.
       IF v_page_end IS NULL OR v_by = 'ids' THEN
-        SET p_found = JSON_ARRAY_APPEND(p_found, '$', v_name);
+        SET p_found = JSON_ARRAY_APPEND(p_found, '$', CONCAT_WS(' ', v_name, v_reroutes));
         ITERATE each_blocker;
       END IF;
 

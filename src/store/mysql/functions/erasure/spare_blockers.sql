@@ -3,13 +3,17 @@
 -- in flight to another destination, or in a later batch. p_free becomes NULL if nothing is left.
 --
 -- An event is a blocker in a queue in which it has an ordering key, and has failed, was refused or is a suspect. It may go only
--- if it is in p_last_blockers, from find_last_blockers(). The caller is erase_events(), which holds the destination locks.
+-- if it is in p_last_blockers, from find_last_blockers(), and no events have been rerouted since that search. The caller is
+-- erase_events(), which holds the destination locks.
 --
 -- STRAIGHT_JOIN and FORCE INDEX make each join one lookup for each event, whatever the statistics say.
 CREATE PROCEDURE outbox.spare_blockers(INOUT p_free JSON, p_ids JSON, p_last_blockers JSON)
 READS SQL DATA
 BEGIN
+  DECLARE v_reroutes BIGINT;
   DECLARE v_spared JSON;
+
+  CALL recent_reroutes(v_reroutes);
 
   -- An event that stays may itself be blocked in another queue, so the search repeats.
   REPEAT
@@ -32,7 +36,7 @@ BEGIN
     WHERE blocker.ordering_key IS NOT NULL
       AND (blocker.failed_at IS NOT NULL OR blocker.tries > 0 OR blocker.crashes > 0)
       AND (
-        (CONCAT(blocker.seq, ' ', blocker.destination) MEMBER OF (p_last_blockers)) IS NOT TRUE
+        (CONCAT_WS(' ', blocker.seq, blocker.destination, v_reroutes) MEMBER OF (p_last_blockers)) IS NOT TRUE
         OR staying.last_seq > blocker.seq
       );
 

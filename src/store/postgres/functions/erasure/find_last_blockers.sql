@@ -1,5 +1,6 @@
--- Finds the blockers among p_ids behind which no event of another batch of the erasure waits. Each is returned as its seq and its
--- destination. spare_blockers.sql says what a blocker is. find_erasable.sql matches a selector in the same way.
+-- Finds the blockers among p_ids behind which no event of another batch of the erasure waits. Each is returned as its seq, its
+-- destination and recent_reroutes(). spare_blockers.sql says what a blocker is. find_erasable.sql matches a selector in the same
+-- way.
 --
 -- Any number of events may wait behind a blocker, so the search can take many calls with the same p_ids. p_positions holds the
 -- seq through which no such event waits, for each blocker. It is null at first, and null again when "blockers" is complete.
@@ -28,7 +29,7 @@ DECLARE
   v_spellings   text[] := spellings(v_value);
   v_type        text := p_selector ->> 'aggregateType';
   v_blocker     record;
-  v_reroutes    bigint;
+  v_reroutes    bigint := recent_reroutes();
   v_position    bigint;
   v_page_ids    uuid[];
   v_page_seqs   bigint[];
@@ -36,17 +37,6 @@ DECLARE
   v_match       bigint;
 BEGIN
   blockers := '{}';
-
-  -- Entries can commit out of order, so the highest id alone would miss one. Only the index audit_action has this order.
-  SELECT sum(recent.id)
-  INTO v_reroutes
-  FROM (
-    SELECT id
-    FROM audit
-    WHERE action BETWEEN 'reroute' AND 'reroute'
-    ORDER BY action DESC, id DESC
-    LIMIT 100
-  ) AS recent;
 
   IF CAST(p_positions ->> 'reroutes' AS bigint) IS DISTINCT FROM v_reroutes THEN
     p_positions := NULL;
@@ -94,7 +84,7 @@ BEGIN
 
       -- An erasure by ids has no other batch.
       IF v_page_end IS NULL OR v_by = 'ids' THEN
-        blockers := blockers || v_blocker.name;
+        blockers := blockers || concat_ws(' ', v_blocker.name, v_reroutes);
         EXIT;
       END IF;
 

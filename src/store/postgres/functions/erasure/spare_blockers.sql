@@ -3,7 +3,8 @@
 -- destination, or in a later batch.
 --
 -- An event is a blocker in a queue in which it has an ordering key, and has failed, was refused or is a suspect. It may go only
--- if it is in p_last_blockers, from find_last_blockers(). The caller is erase(), which holds the destination locks.
+-- if it is in p_last_blockers, from find_last_blockers(), and no events have been rerouted since that search. The caller is
+-- erase(), which holds the destination locks.
 CREATE OR REPLACE FUNCTION spare_blockers(p_free uuid[], p_ids uuid[], p_last_blockers text[])
 RETURNS uuid[]
 LANGUAGE plpgsql
@@ -11,11 +12,13 @@ SET search_path FROM CURRENT
 -- Relays wait for this function, so it must use the indexes whatever the statistics say. See claim.sql.
 SET enable_indexscan = on
 SET enable_seqscan = off
+SET enable_sort = off
 SET jit = off
 AS $$
 DECLARE
-  v_free   uuid[] := p_free;
-  v_spared uuid[];
+  v_reroutes bigint := recent_reroutes();
+  v_free     uuid[] := p_free;
+  v_spared   uuid[];
 BEGIN
   -- An event that stays may itself be blocked in another queue, so the search repeats.
   LOOP
@@ -31,7 +34,7 @@ BEGIN
         AND blocker.ordering_key IS NOT NULL
         AND (blocker.failed_at IS NOT NULL OR blocker.tries > 0 OR blocker.crashes > 0)
         AND (
-          concat(blocker.seq, ' ', blocker.destination) <> ALL (p_last_blockers)
+          concat_ws(' ', blocker.seq, blocker.destination, v_reroutes) <> ALL (p_last_blockers)
           OR EXISTS (
             SELECT
             FROM batch AS follower
