@@ -277,6 +277,8 @@ async function emptyAdoptedRows(): Promise<void> {
 
 test('an erasure and its dry run read only a part of a long key', async () => {
   await emptyAdoptedRows()
+  // A search forgets its position after a reroute.
+  await query(`DELETE FROM outbox.audit WHERE action = 'reroute'`)
   await fill({ key: `'hot'`, failed: `CASE WHEN i = 1 THEN ${dialect.now} END` }, 3000)
   const [head] = await query<{ id: string }>('SELECT event_id AS id FROM outbox.queue WHERE seq = 1')
   await query(`INSERT INTO outbox.events (id, event_type, payload, destination) VALUES ('${head!.id}', 'A', '{}', 'other')`)
