@@ -8,7 +8,7 @@ import { queueLostEvents } from '../../../src/operations/actions/lost-events.js'
 import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
 import { readMetrics } from '../../../src/operations/diagnostics/metrics.js'
 import { checkDeliveries } from '../../../src/operations/format/checks.js'
-import { delivered, failed, startQueueRig } from '../../support/database/queue-rig.js'
+import { delivered, failed, ids, startQueueRig } from '../../support/database/queue-rig.js'
 
 const rig = await startQueueRig('lost_events')
 await rig.reset(['queue'], [{ eventType: 'Made', to: 'queue' }])
@@ -58,6 +58,14 @@ test('a lost event shows in the metric and in status until it is repaired', asyn
   expect(await repair()).toBe(1)
   expect(await monitor()).toBe(0)
   expect(await statusLines()).toEqual([])
+})
+
+test('a repair queues the events of a key in their order, whatever the plan', async () => {
+  const written = await rig.write('Made', 'k', 20)
+  await rig.query('DELETE FROM outbox.queue')
+  const withHashJoins = rig.engine === 'mysql' ? '' : 'SET LOCAL enable_nestloop = off; SET LOCAL enable_mergejoin = off;'
+  await rig.query(`${withHashJoins} SELECT outbox.repair(NULL, 100, 'test', 'test', '${randomUUID()}')`)
+  expect(ids(await rig.query(`SELECT event_id AS id FROM outbox.queue WHERE ordering_key = 'k' ORDER BY seq`))).toEqual(written)
 })
 
 test('in a large table, each run examines one page, and stays at a lost event while newer ones arrive', async () => {

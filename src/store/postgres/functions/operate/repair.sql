@@ -29,8 +29,11 @@ BEGIN
   v_lost := ARRAY(
     SELECT candidate
     FROM unnest(v_page) AS candidate
-    WHERE NOT EXISTS (SELECT 1 FROM queue WHERE event_id = candidate)
-      AND NOT EXISTS (SELECT 1 FROM receipts WHERE event_id = candidate)
+    -- OFFSET 0 forces one lookup for each event instead of a join.
+    WHERE NOT EXISTS (SELECT FROM queue WHERE event_id = candidate OFFSET 0)
+      AND NOT EXISTS (SELECT FROM receipts WHERE event_id = candidate OFFSET 0)
+    -- The events are queued in this order.
+    ORDER BY candidate
   );
 
   next_after := CASE WHEN cardinality(v_page) = p_scan THEN CAST(v_page[p_scan] AS text) END;
