@@ -218,6 +218,7 @@ export class PlayedStack {
       hostPath: builtFile('local', 'lambda-host.mjs'),
       modulePath: fileURLToPath(new URL('function-host.mjs', import.meta.url)),
       timeoutSeconds,
+      isShortLived: true,
       environment: lambdaEnvironment(name, endpoint),
     }
     if (!hosts.has(name)) hosts.set(name, new LocalFunction(definition, () => undefined))

@@ -1,11 +1,12 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
-import { describe, expect, inject, test } from 'vitest'
+import { afterAll, describe, expect, inject, test } from 'vitest'
 import { createOutbox } from '../../../src/client/drivers/data-api.js'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import type { SqlDatabase } from '../../../src/core/ports/index.js'
 import { createRdsDataClient } from '../../../src/db/data-api/client.js'
 import { createDataApiDatabase } from '../../../src/db/data-api/database.js'
+import { openDatabase } from '../../../src/db/open-database.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { diagnoseSchema } from '../../../src/operations/diagnostics/schema.js'
 import { schemaVersion } from '../../../src/store/shared/check-schema.js'
@@ -33,9 +34,13 @@ export function convergenceRig(
   schemas: string[] = [],
 ) {
   const client = createRdsDataClient(api.clientConfig)
-  const database = createDataApiDatabase({ client, ...api })
-  const query = async (sql: string, as = database) => (await as.execute({ sql, repeatable: false })).rows
-  const context = (schema: string, as = database) => ({
+  const dataApi = createDataApiDatabase({ client, ...api })
+  // A migration makes hundreds of calls, each of which costs several times as much through the Data API.
+  const url = new URL(inject(engine === 'mysql' ? 'mysqlUrl' : 'postgresUrl'))
+  const database = openDatabase({ kind: 'direct', url: Object.assign(url, { pathname: api.database }).href })
+  afterAll(() => database.close())
+  const query = async (sql: string, as: SqlDatabase = dataApi) => (await as.execute({ sql, repeatable: false })).rows
+  const context = (schema: string, as: SqlDatabase = database) => ({
     database: as,
     schema,
     clock: systemClock,
@@ -45,6 +50,7 @@ export function convergenceRig(
   return {
     engine,
     database,
+    dataApi,
     query,
     context,
     runScript,
@@ -54,9 +60,9 @@ export function convergenceRig(
       await (engine === 'mysql' ? installOnMysql(inject('mysqlUrl'), schema) : runScript(schemaSql({ schema })))
       return schema
     },
-    converge: (schema: string) => migrate(database, context(schema)),
-    doctor: async (schema: string, as = database) => diagnoseSchema(context(schema, as), await readMeta(as, schema)),
-    write: (schema: string, as = database) =>
+    converge: (schema: string, through: SqlDatabase = database) => migrate(through, context(schema)),
+    doctor: async (schema: string, as: SqlDatabase = dataApi) => diagnoseSchema(context(schema, as), await readMeta(as, schema)),
+    write: (schema: string, as: SqlDatabase = dataApi) =>
       query(`INSERT INTO ${schema}.events (event_type, ordering_key, payload) VALUES ('A', 'k', '{}')`, as),
     memberOf: async (role: string) => {
       const user = `member_${randomUUID().slice(0, 8)}`
@@ -90,7 +96,7 @@ export function convergenceRig(
 
 /** What the migrator promises on both engines. */
 export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
-  const { engine, database, query, context, runScript, newSchema, install, converge, doctor, write, memberOf } = rig
+  const { engine, database, dataApi, query, context, runScript, newSchema, install, converge, doctor, write, memberOf } = rig
   const isMysql = engine === 'mysql'
   const emptyAllTables = async (schema: string) => {
     const tables = await query(
@@ -110,7 +116,7 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
     const schema = newSchema()
     expect(await migrateTo8(database, context(schema))).toMatchObject({ schemaVersion: 8 })
     await write(schema)
-    expect(await converge(schema)).toMatchObject({ schemaVersion })
+    expect(await converge(schema, dataApi)).toMatchObject({ schemaVersion })
     expect((await migrateTo8(database, context(schema))).applied).toEqual([])
     await write(schema)
     expect(await query(`SELECT status FROM ${schema}.status`)).toEqual([{ status: 'pending' }, { status: 'pending' }])
@@ -129,7 +135,7 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
 
   test('a printed upgrade that changes no table or trigger does not wait for an open writer', async () => {
     const schema = await install()
-    const open = await database.begin()
+    const open = await dataApi.begin()
     try {
       await createOutbox({ schema }).write(open, [{ eventType: 'A', orderingKey: 'k', idempotencyKey: 'i', payload: {} }])
       await expect(runScript(schemaSql({ schema, engine, from: schemaVersion }))).resolves.not.toThrow()
@@ -162,7 +168,7 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
     ])
     expect(await doctor(schema, operator)).toMatchObject({ ok: false, help: expect.stringContaining('outbox migrate') as string })
 
-    expect(await converge(schema)).toMatchObject({ restored: ['index events_key'] })
+    expect(await converge(schema, dataApi)).toMatchObject({ restored: ['index events_key'] })
     await write(schema, await memberOf('outbox_writer'))
     expect(await query(`SELECT status FROM ${schema}.status`, operator)).toEqual([{ status: 'pending' }])
     expect(await doctor(schema)).toMatchObject({ ok: true })
@@ -295,7 +301,7 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
 
     test('the master and an operator may operate, and a monitor may not', async () => {
       const schema = await install()
-      const logins = [database, await memberOf((await readRoleNames(context(schema))).operator), await memberOf('outbox_monitor')]
+      const logins = [dataApi, await memberOf((await readRoleNames(context(schema))).operator), await memberOf('outbox_monitor')]
       expect(await Promise.all(logins.map(async (as) => (await readLogin(as, schema)).mayOperate))).toEqual([true, true, false])
     })
   })
