@@ -47,7 +47,8 @@ async function prepare(engine: EngineName, pending: number, context: SuiteContex
   return () =>
     ratePerSecond(count, async () => {
       for (let left = count; left > 0;) {
-        const deleted = await store.cleanup(60, Math.min(left, cleanupSettings.cleanupRows.default ?? left))
+        const maxRows = Math.min(left, cleanupSettings.cleanupRows.default ?? left)
+        const { deleted } = await store.cleanupBatch({ retentionSeconds: 60, maxRows, from: null })
         if (deleted === 0) throw new Error(`cleanup left ${left} events`)
         left -= deleted
       }

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { expect, it } from 'vitest'
-import { retryAfter, delivered, startQueueRig } from '../support/database/queue-rig.js'
+import { cleanUpOnce, retryAfter, delivered, startQueueRig } from '../support/database/queue-rig.js'
 
 // Promise 13, while everybody else is at work.
 
@@ -54,7 +54,7 @@ it(`cleanup deletes exactly the finished ones of ${events} events, in bounded tr
   const others = Promise.all([
     ...['a', 'a', 'b'].map(relay),
     ...[1, 2].map(() =>
-      repeat(async () => expect(await rig.store.cleanup(retentionSeconds, cleanupRows)).toBeLessThanOrEqual(cleanupRows)),
+      repeat(async () => expect(await cleanUpOnce(rig.store, retentionSeconds, cleanupRows)).toBeLessThanOrEqual(cleanupRows)),
     ),
     repeat(() => act('discard', { eventType: 'Unwanted' })),
     repeat(async () => {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { writeEvents } from '../support/database/mysql-writers.js'
 import { planTables, startPlanRig } from '../support/database/plan-rig.js'
-import { retryAfter, delivered, failed, ids } from '../support/database/queue-rig.js'
+import { cleanUpOnce, retryAfter, delivered, failed, ids } from '../support/database/queue-rig.js'
 
 // The work of a call depends on its batch, and not on the size of the tables, whatever the planner believes about them.
 
@@ -77,7 +77,7 @@ test.each(Object.entries(histories))('no hot statement scans a table when the st
   expect(await bounded('settle a lost lease', () => settle('q', expiring, delivered))).toHaveLength(expiring.length)
 
   await bounded('read a payload', () => store.readPayload(events[0]!.id))
-  expect(await bounded('cleanup', () => store.cleanup(0, BATCH))).toBe(51)
+  expect(await bounded('cleanup', () => cleanUpOnce(store, 0, BATCH))).toBe(51)
   expect(await bounded('redrive by id', () => act('redrive', { ids: ids(events.slice(51, 61)) }))).toBe(10)
 
   await query(`UPDATE outbox.queue SET destination = '' WHERE ordering_key = 'new'`)
@@ -112,7 +112,7 @@ async function measureLifecycle(): Promise<Map<string, number>> {
   const day = dialect.ms(86_400_000)
   await query(`UPDATE outbox.events SET created_at = created_at - ${day} WHERE idempotency_key IS NOT NULL`)
   await query(`UPDATE outbox.receipts SET at = at - ${day} WHERE destination = 'q'`)
-  expect(await measure('cleanup', () => session.store.cleanup(3600, 1000))).toBe(40)
+  expect(await measure('cleanup', () => cleanUpOnce(session.store, 3600, 1000))).toBe(40)
   return reads
 }
 

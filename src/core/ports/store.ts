@@ -174,8 +174,6 @@ export interface OutboxStore extends DebeziumStore {
   backlog(options?: SqlCallOptions): Promise<readonly Backlog[]>
   /** Deletes at most `maxRows` events past retention. Its cost is limited, however many older events must stay. */
   cleanupBatch(batch: CleanupBatch, options?: SqlCallOptions): Promise<CleanupProgress>
-  /** Runs only the first batch of a cleanup, and returns how many events it deleted. */
-  cleanup(retentionSeconds: number, maxRows: number, options?: SqlCallOptions): Promise<number>
   /** Discards at most `maxRows` events that failed longer ago than this, with an entry in the audit log. Returns their number. */
   discardFailed(retentionSeconds: number, maxRows: number, options?: SqlCallOptions): Promise<number>
   recordPass(pass: Pass, options?: SqlCallOptions): Promise<void>

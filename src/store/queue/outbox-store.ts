@@ -30,13 +30,6 @@ export function createOutboxStore(executor: SqlExecutor, { schema }: { readonly 
   const call = async (statement: (queue: Engine['queue']) => SqlStatement, options?: SqlCallOptions) =>
     (await executor.execute(statement((await engineOf(executor, options)).queue), options)).rows
 
-  const cleanupBatch: OutboxStore['cleanupBatch'] = async (batch, options) => {
-    const { queue } = await engineOf(executor, options)
-    if (queue.pruneLocks) await executor.execute(queue.pruneLocks(schema, batch), options)
-    const row = single((await executor.execute(queue.cleanup(schema, batch), options)).rows)
-    return { deleted: integer(row, 'deleted'), next: textOrNull(row, 'next_at') }
-  }
-
   return {
     ...createDebeziumStore(executor, schema),
 
@@ -64,10 +57,12 @@ export function createOutboxStore(executor: SqlExecutor, { schema }: { readonly 
       return (await readAllRows(executor, queue.backlog(schema), ['destination'], options)).map(backlog)
     },
 
-    cleanupBatch,
-
-    cleanup: async (retentionSeconds, maxRows, options) =>
-      (await cleanupBatch({ retentionSeconds, maxRows, from: null }, options)).deleted,
+    async cleanupBatch(batch, options) {
+      const { queue } = await engineOf(executor, options)
+      if (queue.pruneLocks) await executor.execute(queue.pruneLocks(schema, batch), options)
+      const row = single((await executor.execute(queue.cleanup(schema, batch), options)).rows)
+      return { deleted: integer(row, 'deleted'), next: textOrNull(row, 'next_at') }
+    },
 
     async discardFailed(retentionSeconds, maxRows, options) {
       const { queue } = await engineOf(executor, options)

@@ -10,7 +10,7 @@ import { renewDebeziumTrigger } from '../../../src/store/queue/configure-debeziu
 import { createDebeziumStore } from '../../../src/store/queue/debezium-store.js'
 import type { DebeziumRig } from '../../support/database/debezium-rig.js'
 import { fakeTerminal } from '../../support/commands/fake-terminal.js'
-import { delivered, ids } from '../../support/database/queue-rig.js'
+import { cleanUpOnce, delivered, ids } from '../../support/database/queue-rig.js'
 import { startTcpProxy } from '../../support/network/tcp-proxy.js'
 import { prepareAll, publisherContract } from '../../e2e/publishers/publisher-contract.js'
 
@@ -64,9 +64,9 @@ export async function handOverContract(rig: DebeziumRig): Promise<void> {
       expect(await fed()).toEqual(made)
       expect(await rig.claim('cdc')).toEqual([])
       expect(await rig.query('SELECT id FROM outbox.debezium_feed')).toEqual([])
-      expect(await rig.store.cleanup(0, 100)).toBe(0)
+      expect(await cleanUpOnce(rig.store, 0, 100)).toBe(0)
       await rig.settle('queue', await rig.claim('queue'), delivered)
-      await expect.poll(() => rig.store.cleanup(0, 100).then(() => rig.query('SELECT id FROM outbox.events'))).toEqual([])
+      await expect.poll(() => cleanUpOnce(rig.store, 0, 100).then(() => rig.query('SELECT id FROM outbox.events'))).toEqual([])
     })
 
     it.each([

@@ -4,6 +4,7 @@ import type { ClaimedEvent } from '../../../src/core/model/event.js'
 import type { Outcome } from '../../../src/core/model/outcome.js'
 import type { ClaimRequest, OutboxStore, Pause } from '../../../src/core/ports/index.js'
 import type { NewEventRow } from '../../../src/store/shared/writing-port.js'
+import { cleanUpOnce } from '../../support/database/queue-rig.js'
 
 /** An implementation of `OutboxStore`, and the world around it. Its events go to the destinations `queue` and `bus`. */
 export interface StoreUnderTest {
@@ -213,9 +214,9 @@ export function describeOutboxStore(name: string, { store, write, letTimePass, e
         [a!, delivered],
         [b!, failed],
       ])
-      expect(await store.cleanup(3600, 100)).toBe(0)
-      expect(await store.cleanup(0, 100)).toBe(1)
-      expect(await store.cleanup(0, 100)).toBe(0)
+      expect(await cleanUpOnce(store, 3600, 100)).toBe(0)
+      expect(await cleanUpOnce(store, 0, 100)).toBe(1)
+      expect(await cleanUpOnce(store, 0, 100)).toBe(0)
       expect(await backlog()).toMatchObject({ due: 1, failed: 1 })
     })
   })

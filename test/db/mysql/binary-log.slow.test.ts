@@ -11,7 +11,7 @@ import { serveDataApi } from '../../support/database/data-api.js'
 import { startDebeziumRig } from '../../support/database/debezium-rig.js'
 import { install, migrationContext } from '../../support/database/migrator-rig.js'
 import { MYSQL_FOR_DEBEZIUM } from '../../support/destinations/kafka-connect.js'
-import { delivered, ids } from '../../support/database/queue-rig.js'
+import { cleanUpOnce, delivered, ids } from '../../support/database/queue-rig.js'
 
 // The server of the project `mysql` has neither a binary log nor the Performance Schema.
 const server = await startMysql({ settings: [...MYSQL_FOR_DEBEZIUM, '--binlog-ignore-db=other', '--binlog-ignore-db=ignored'] })
@@ -138,7 +138,7 @@ describe('a replica', () => {
       () => rig.settle('queue', claimed, delivered),
       () => rig.store.takeSlot({ kind: 'helper', holder: 'relay', slots: 1, holdMs: 1000 }),
       () => rig.store.handOver('orders', [{ value: '{}' }]),
-      () => rig.store.cleanup(0, 100),
+      () => cleanUpOnce(rig.store, 0, 100),
       () => rig.act('discard', { ids: waiting }),
     ]
     // A connection treats this error as a failover, and looks for the writer.

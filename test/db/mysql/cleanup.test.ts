@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { mysqlRoutines } from '../../../src/store/shared/generated.js'
 import { drain, sqlStateOf } from '../races/sessions.js'
 import { emptyOutbox, unrelatedEvents, writeEvents } from '../../support/database/mysql-writers.js'
-import { startQueueRig } from '../../support/database/queue-rig.js'
+import { cleanUpOnce, startQueueRig } from '../../support/database/queue-rig.js'
 
 const rig = await startQueueRig('cleanup')
 await rig.reset(['a'], [{ eventType: '*', to: 'a' }])
@@ -13,7 +13,7 @@ const lockRows = async (): Promise<string[]> =>
   (await rig.query<{ lock_key: string }>('SELECT DISTINCT lock_key FROM outbox.writer_locks ORDER BY 1')).map(
     (row) => row.lock_key,
   )
-const cleanUp = (): Promise<number> => cleaner.store.cleanup(60, 100)
+const cleanUp = (): Promise<number> => cleanUpOnce(cleaner.store, 60, 100)
 
 beforeEach(async () => {
   await emptyOutbox(rig)

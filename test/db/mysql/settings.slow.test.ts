@@ -15,7 +15,7 @@ import { createOutboxStore } from '../../../src/store/queue/outbox-store.js'
 import { claimRequest } from '../contracts/store-contract.js'
 import { emptyOutbox, writeEvents } from '../../support/database/mysql-writers.js'
 import { startMysqlDataApi } from '../../support/database/mysql.js'
-import { startQueueRig } from '../../support/database/queue-rig.js'
+import { cleanUpOnce, startQueueRig } from '../../support/database/queue-rig.js'
 
 const api = await startMysqlDataApi(['configured'])
 const rig = await startQueueRig('settings')
@@ -113,7 +113,7 @@ test.each<Defaults>([
     { broker_message_id: awkwardText },
   ])
   expect(await store.backlog()).toMatchObject([{ destination: 'queue', due: 0, scheduled: 1 }])
-  expect(await store.cleanup(0, 10)).toBe(1)
+  expect(await cleanUpOnce(store, 0, 10)).toBe(1)
 })
 
 test.each([
@@ -132,7 +132,7 @@ test.each([
   await expect(store.recordPass({ id: 'pass', kind: 'relay', totals: null })).rejects.toThrow(refusal)
   expect((await diagnoseSchema(context, await store.meta())).text).toMatch(refusal)
   await expect(store.claim(claimRequest())).rejects.toThrow(refusal)
-  await expect(store.cleanup(60, 10)).rejects.toThrow(new RegExp(setting, 'i'))
+  await expect(cleanUpOnce(store, 60, 10)).rejects.toThrow(new RegExp(setting, 'i'))
   expect((await admin.query('SELECT token FROM outbox.leases'))[0]).toEqual([])
 })
 

@@ -11,6 +11,7 @@ import type { NewEventRow } from '../../../src/store/shared/writing-port.js'
 import { writingOn } from '../../../src/store/writing.js'
 import { claimRequest, describeOutboxStore, newEvent } from '../contracts/store-contract.js'
 import { startMysqlDataApi } from '../../support/database/mysql.js'
+import { cleanUpOnce } from '../../support/database/queue-rig.js'
 
 const schema = `billing_${randomUUID().slice(0, 8)}`
 const api = await startMysqlDataApi([schema])
@@ -77,6 +78,6 @@ test('the cleanup role may prune lock rows', async () => {
   await empty()
   await write([{ ...newEvent(), orderingKey: 'k', idempotencyKey: 'i' }])
   await api.query(`DELETE FROM ${schema}.events`)
-  await createOutboxStore(await login('outbox_cleanup'), { schema }).cleanup(60, 1000)
+  await cleanUpOnce(createOutboxStore(await login('outbox_cleanup'), { schema }), 60, 1000)
   expect(await api.query(`SELECT lock_key FROM ${schema}.writer_locks`)).toEqual([])
 })

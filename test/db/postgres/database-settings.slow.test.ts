@@ -15,7 +15,7 @@ import type { MigrationContext } from '../../../src/store/schema/port.js'
 import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
 import { serveDataApi, type ServedDataApi } from '../../support/database/data-api.js'
 import { add, connect, count, type Session } from '../../support/database/outbox-sql.js'
-import { retryAfter, delivered, ids, queueCalls } from '../../support/database/queue-rig.js'
+import { cleanUpOnce, retryAfter, delivered, ids, queueCalls } from '../../support/database/queue-rig.js'
 import { format1, format2 } from '../../upgrade/format1-rig.js'
 import type { SqlDatabase } from '../../../src/core/ports/index.js'
 
@@ -134,7 +134,7 @@ test.each(
   expect(events[0]?.dueAtMs).toBeLessThanOrEqual(afterMs + 1)
   await settle('q', events, delivered)
   expect(await store.backlog()).toMatchObject([{ due: 0, scheduled: 1 }])
-  expect(await store.cleanup(0, 10)).toBe(3)
+  expect(await cleanUpOnce(store, 0, 10)).toBe(3)
 })
 
 test.each(['repeatable read', 'serializable'])('with the default isolation level %s', async (level) => {

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { eventually } from '../../support/database/outbox-sql.js'
 import {
+  cleanUpOnce,
   retryAfter,
   delivered,
   ids,
@@ -245,7 +246,7 @@ test('cleanup deletes the floors of the events that it deletes, and no others', 
   await claim()
   const keys = (): Promise<unknown> => rig.query('SELECT ordering_key FROM outbox.key_floors ORDER BY 1')
   expect(await keys()).toEqual([{ ordering_key: 'gone' }, { ordering_key: 'kept' }])
-  await rig.store.cleanup(0, 100)
+  await cleanUpOnce(rig.store, 0, 100)
   expect(await keys()).toEqual([{ ordering_key: 'kept' }])
 })
 

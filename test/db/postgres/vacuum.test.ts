@@ -1,7 +1,7 @@
 import { afterAll, expect, it } from 'vitest'
 import { startPostgres } from '../../../src/local/postgres/server.js'
 import { eventually } from '../../support/database/outbox-sql.js'
-import { delivered, queueRig } from '../../support/database/queue-rig.js'
+import { cleanUpOnce, delivered, queueRig } from '../../support/database/queue-rig.js'
 
 // Promise 12: what went through the queue must not make it larger.
 
@@ -40,7 +40,7 @@ it(`the queue does not grow: ${waves} times ${waveEvents} events beside ${schedu
     for (let left = waveEvents; left > 0; left -= 500) {
       await write('Made', null, 500)
       await settle('a', await claim('a'), delivered)
-      while ((await store.cleanup(0, 1000)) > 0);
+      while ((await cleanUpOnce(store, 0, 1000)) > 0);
     }
     await eventually(async () => (await look()).vacuums > vacuums, 30_000)
     sizes.push((await look()).pages)

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { beforeEach, expect, test } from 'vitest'
 import type { ActionFilter } from '../../../src/store/shared/engine-port.js'
-import { retryAfter, delivered, failed, ids, startQueueRig, unsent } from '../../support/database/queue-rig.js'
+import { cleanUpOnce, retryAfter, delivered, failed, ids, startQueueRig, unsent } from '../../support/database/queue-rig.js'
 
 // Promise 14: people can act on every event.
 
@@ -135,7 +135,7 @@ test('cleanup deletes only events that have left all their queues', async () => 
   await settle('a', await claim('a'), delivered)
   const [done] = await write('A1')
   await settle('a', await claim('a'), delivered)
-  expect(await rig.store.cleanup(0, 3)).toBe(1)
+  expect(await cleanUpOnce(rig.store, 0, 3)).toBe(1)
   expect(await query('SELECT 1 FROM outbox.events WHERE id = $1', [done])).toEqual([])
   expect(await query('SELECT 1 FROM outbox.events')).toHaveLength(5)
 })

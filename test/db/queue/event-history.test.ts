@@ -5,7 +5,7 @@ import { listEvents } from '../../../src/store/queries/events.js'
 import { searchAuditLog, type AuditSearch } from '../../../src/store/queries/audit-log.js'
 import type { EventSearch } from '../../../src/store/shared/engine-port.js'
 import { openPayload } from '../../../src/store/queries/read-payload.js'
-import { retryAfter, delivered, failed, startQueueRig, unsent } from '../../support/database/queue-rig.js'
+import { cleanUpOnce, retryAfter, delivered, failed, startQueueRig, unsent } from '../../support/database/queue-rig.js'
 
 // What people find when they look for an event, or for what somebody did.
 
@@ -43,7 +43,7 @@ describe('the history of an event', () => {
         { what: 'redrive', destination: 'a', actor: 'test', reason: 'test' },
       ],
     })
-    expect(await rig.store.cleanup(0, 10)).toBe(0)
+    expect(await cleanUpOnce(rig.store, 0, 10)).toBe(0)
     await act('reroute', { to: 'b' })
     expect(await list({})).toEqual([{ id, destination: 'b', status: 'pending' }])
     await settle('b', await claim('b'), delivered)

@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from 'vitest'
-import { delivered, failed, ids, startQueueRig, type QueueCalls } from '../../support/database/queue-rig.js'
+import { cleanUpOnce, delivered, failed, ids, startQueueRig, type QueueCalls } from '../../support/database/queue-rig.js'
 
 // A claim waits in the database while nothing is due.
 
@@ -69,7 +69,7 @@ test('a waiting claim blocks no settlement, action, cleanup, deployment or vacuu
   await settle('a', held.slice(0, 2), delivered)
   await settle('a', held.slice(2), failed)
   expect(await act('discard', {})).toBe(1)
-  expect(await rig.store.cleanup(0, 10)).toBe(3)
+  expect(await cleanUpOnce(rig.store, 0, 10)).toBe(3)
   await configure(['a', 'b'], routes)
   await query(rig.engine === 'postgres' ? 'VACUUM outbox.queue' : 'ANALYZE TABLE outbox.queue')
   const [event] = await write('B')

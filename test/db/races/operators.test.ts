@@ -3,7 +3,7 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import type { Outcome } from '../../../src/core/model/outcome.js'
 import { repairPage } from '../../../src/store/queries/doctor.js'
 import { setPaused } from '../../../src/store/queue/pause.js'
-import { retryAfter, delivered, failed, ids, startQueueRig, type Session } from '../../support/database/queue-rig.js'
+import { cleanUpOnce, retryAfter, delivered, failed, ids, startQueueRig, type Session } from '../../support/database/queue-rig.js'
 import { drain, sqlStateOf, waitsForLock } from './sessions.js'
 
 const rig = await startQueueRig('operators')
@@ -198,7 +198,7 @@ describe('replay and cleanup', () => {
     await deliveredBefore()
     await b.query('BEGIN')
     expect(await replay(b, {})).toBe(30)
-    const cleaning = a.store.cleanup(60, 100)
+    const cleaning = cleanUpOnce(a.store, 60, 100)
     // PostgreSQL passes them over, and MySQL waits for the replay
     await (rig.engine === 'postgres' ? cleaning : waitsForLock(rig, a))
     await b.query('COMMIT')
@@ -209,7 +209,7 @@ describe('replay and cleanup', () => {
   test('a replay takes nothing that an open cleanup deletes', async () => {
     await deliveredBefore()
     await b.query('BEGIN')
-    expect(await b.store.cleanup(60, 100)).toBe(30)
+    expect(await cleanUpOnce(b.store, 60, 100)).toBe(30)
     const replaying = replay(a, {})
     await waitsForLock(rig, a)
     await b.query('COMMIT')
@@ -234,7 +234,7 @@ describe('replay and cleanup', () => {
   test('replays with different filters do not deadlock beside a cleanup', async () => {
     for (let round = 0; round < 5; round++) {
       const all = await deliveredBefore()
-      const calls = [replay(a, { ids: [...all].reverse() }), replay(b, { orderingKey: 'k' }), c.store.cleanup(864_000, 10)]
+      const calls = [replay(a, { ids: [...all].reverse() }), replay(b, { orderingKey: 'k' }), cleanUpOnce(c.store, 864_000, 10)]
       expect(await Promise.all(calls.map(sqlStateOf))).toEqual(['ok', 'ok', 'ok'])
       await drain(rig)
     }

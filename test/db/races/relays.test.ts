@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { retryAfter, delivered, failed, ids, startQueueRig, unsent } from '../../support/database/queue-rig.js'
+import { cleanUpOnce, retryAfter, delivered, failed, ids, startQueueRig, unsent } from '../../support/database/queue-rig.js'
 import { drain, sqlStateOf, waitsForLock } from './sessions.js'
 
 // Forced interleavings: a session keeps its transaction open, so that two calls meet in a chosen order.
@@ -73,7 +73,7 @@ test.runIf(rig.engine === 'postgres')(
       () => a.claim('a'),
       () => a.settle('a', taken[1], delivered),
       () => a.act('discard', {}),
-      () => a.store.cleanup(60, 1),
+      () => cleanUpOnce(a.store, 60, 1),
     ]) {
       await a.query('BEGIN ISOLATION LEVEL REPEATABLE READ')
       expect(await sqlStateOf(call())).toBe('0A000')

@@ -46,6 +46,10 @@ export interface WriteOptions {
   readonly inMs?: number
 }
 
+/** Runs the first batch of a cleanup, and returns how many events it deleted. */
+export const cleanUpOnce = async (store: OutboxStore, retentionSeconds: number, maxRows: number): Promise<number> =>
+  (await store.cleanupBatch({ retentionSeconds, maxRows, from: null })).deleted
+
 /** What services, relays and operators call. */
 export interface QueueCalls extends TestConnection {
   readonly store: OutboxStore

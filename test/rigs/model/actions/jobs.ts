@@ -23,7 +23,8 @@ export const cleanUp = action(2, { discardsFailed: oneOf(false, true) }, async (
     await untilNothingIsLeft(() => store.discardFailed(RETENTION_SECONDS, CLEANUP_BATCH_EVENTS))
     world.observe('discardedByRetention', { retentionMs, discarded: await world.readDequeued(model.entries) })
   }
-  await untilNothingIsLeft(() => store.cleanup(RETENTION_SECONDS, CLEANUP_BATCH_EVENTS))
+  const batch = { retentionSeconds: RETENTION_SECONDS, maxRows: CLEANUP_BATCH_EVENTS, from: null }
+  await untilNothingIsLeft(async () => (await store.cleanupBatch(batch)).deleted)
   world.observe('cleanedUp', { retentionMs, deleted: await readDeleted(world, STORED) })
 })
 
