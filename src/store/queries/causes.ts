@@ -60,14 +60,15 @@ export async function readCausesOfOldest(
   const outbox = quoted(schema)
   const columns = `q.event_id, q.destination, q.seq, q.ordering_key, q.event_type, q.due_at, q.failed_at, q.acknowledged,
     q.crashes, q.last_error_code, q.last_error`
+  // With UNION instead of UNION ALL, MySQL 8.0.31 shifts the columns of `examined` when a query reads it more than once.
   const sql = `WITH oldest AS (
       ${oldestQueued(outbox, columns, options?.partRows ?? OLDEST_EVENTS, dialect)}
     ),
     examined AS (
       SELECT * FROM oldest
-      UNION
+      UNION ALL
       SELECT head.*
-      FROM (SELECT DISTINCT destination, ordering_key FROM oldest) k
+      FROM (SELECT destination, ordering_key, MIN(seq) AS seq FROM oldest GROUP BY destination, ordering_key) k
       CROSS JOIN LATERAL (
         SELECT /*+ INDEX(q queue_key) */ ${columns}
         FROM ${outbox}.queue q
@@ -76,6 +77,7 @@ export async function readCausesOfOldest(
         ORDER BY q.destination, q.ordering_key, q.seq
         LIMIT 1
       ) head
+      WHERE head.seq < k.seq
     ),
     ${causesSql(outbox, 'examined', dialect)}`
   const causes: Cause[] = []
