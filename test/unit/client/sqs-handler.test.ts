@@ -94,6 +94,8 @@ describe("a function's time", () => {
     await vi.advanceTimersByTimeAsync(timeoutMs)
     expect(await delivery).toMatchObject({ handled: ['a'], failed: ['b', 'c'] })
     expect(await returned).toBe(leftMs)
+    // The abandoned handler must end too, because the next test's transaction waits for it.
+    await vi.runAllTimersAsync()
   })
 
   test('leaves no timer behind', async () => {
