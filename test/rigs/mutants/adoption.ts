@@ -13,7 +13,7 @@ export const mutantsOfAdoption: readonly Mutant[] = [
     file: postgresFunction('forward_row'),
     find: 'IF v_mapped.is_moving AND v_row.ordering_key IS NOT NULL THEN',
     replace: 'IF false THEN',
-    killers: inMove('sends new rows after the pending ones'),
+    killers: inMove('can be interrupted at any statement'),
     mysql: { file: mysqlFunction('forward_row'), find: 'IF p_ordering_key IS NOT NULL THEN', replace: 'IF FALSE THEN' },
   },
   {
