@@ -41,8 +41,8 @@ it(
     const tries = a.requests.length
     expect(a.accepted).toEqual([])
     expect(await count('outbox.queue WHERE attempts > 0 OR failed_at IS NOT NULL')).toBe(0)
-    // only what was sent, and what sleeps behind it
-    expect(await count('updated')).toBeLessThanOrEqual((a.requests.flat().length * events) / keys)
+    // Each try updates its event. The events behind the head of a key are parked once, however long the outage lasts.
+    expect(await count('updated')).toBeLessThanOrEqual(a.requests.flat().length + events - keys)
 
     a.script = acceptAll
     const drainedFromMs = performance.now()
