@@ -101,8 +101,7 @@ describe('a relay process that is frozen', () => {
       if (doubles === 'late') await expect.poll(() => clients.waiting('queue'), { timeout: 60_000 }).toBeGreaterThan(arrived)
       stack.signalRelay(relay!.pid, 'SIGCONT')
       const { logs } = await zombie
-      // A relay that was waiting for its claim learns of the lease only if it reads the response before that call times out.
-      if (doubles !== 'none') expect(logs.some((line) => line.includes('lease-lost'))).toBe(true)
+      expect(logs.some((line) => line.includes('lease-lost'))).toBe(true)
       // each is counted once, whatever was sent twice
       expect(emitted(logs) + delivered).toBe(events)
       expect(await rows()).toEqual(before)
