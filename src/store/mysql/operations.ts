@@ -246,7 +246,9 @@ function replayed(schema: string, filter: ActionFilter, parameters: Record<strin
     WHERE later.event_id = s.event_id
       AND later.destination = s.destination
       AND later.at > s.at`)
-  const hasOutcome = parameters['outcome'] === 'delivered' ? 's.outcome = :outcome' : `s.outcome = :outcome AND ${isLastReceipt}`
+  const isNotQueuedAgain = dialect.notExists(`${outbox}.queue q WHERE q.event_id = s.event_id AND q.destination = s.destination`)
+  const isStillDiscarded = `s.outcome = :outcome AND ${isLastReceipt} AND ${isNotQueuedAgain}`
+  const hasOutcome = parameters['outcome'] === 'delivered' ? 's.outcome = :outcome' : isStillDiscarded
   // An event can have several receipts. Only its first counts, so that the limit counts events. The primary key is forced
   // because receipts_at would read all older receipts for each row.
   const isFirstMatch = dialect.notExists(`${outbox}.receipts s FORCE INDEX (PRIMARY)

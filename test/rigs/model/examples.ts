@@ -8,7 +8,8 @@ const claim = (from: string): Step => ['claim', { from: [from], maxRows: 1, susp
 const deliver = (from: string): Step => ['relay', { from: [from], trouble: 'none', troubled: 0 }]
 const fail = (from: string): Step => ['relay', { from: [from], trouble: 'failed', troubled: 0 }]
 const settle: Step = ['settle', { lease: 0, trouble: 'none', troubled: 0, backsOff: false, losesResponse: false }]
-const replay: Step = ['replay', { aim: 0, maxRows: 100, target: null, again: true, besideRelay: false }]
+const replayTo = (target: 'b' | null): Step => ['replay', { aim: 0, maxRows: 100, target, again: true, besideRelay: false }]
+const replay = replayTo(null)
 const wait: Step = ['wait', { seconds: 70 }]
 const writePlain: Step = ['write', { ...event, type: 'Plain' }]
 const writeToBoth: Step = ['write', { ...event, type: 'Both' }]
@@ -31,6 +32,8 @@ export const examples: readonly Plan[] = [
   [writePlain, writePlain, claim('a'), ['reroute', wholeQueue]],
   // An event fails at one destination, and ends at another.
   [writePlain, fail('a'), ['redrive', wholeQueue], ['reroute', wholeQueue]],
+  // A discard that has been taken back is replayed to another destination.
+  [writePlain, ['discard', wholeQueue], replay, replayTo('b')],
   // A replayed event gets its first route.
   [['write', { ...event, type: 'Late' }], ['discard', wholeQueue], replay, ['deploy', { routing: 'extended' }]],
   // An event is past its retention at only one of its destinations.

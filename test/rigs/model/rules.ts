@@ -199,6 +199,7 @@ function toReplay({ destination, status, to, replay }: Facts['replayed'], model:
     // Only the last thing that happened to an event can be taken back, and the events of a key are discarded in any order.
     exits = exits
       .filter((exit) => model.exitsOf(exit.entry.event, destination).at(-1) === exit)
+      .filter(({ entry }) => model.entryOf(entry.event, destination) === undefined)
       .sort((first, second) => first.entry.position - second.entry.position)
   }
   return [...new Set(exits.map(({ entry }) => entry.event))]

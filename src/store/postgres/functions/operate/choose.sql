@@ -63,12 +63,18 @@ BEGIN
           OR f."errorCode" = 'TooLarge' AND r.error_code LIKE '%TooLarge%')
         AND (f."fromMs" IS NULL OR r.at >= to_timestamp(COALESCE(f."periodFromMs", f."fromMs") / 1000))
         AND (f."untilMs" IS NULL OR r.at < to_timestamp(f."untilMs" / 1000))
+        -- A discard can be taken back only while it is the last thing that happened to the event at its destination.
         AND (r.outcome = 'delivered' OR NOT EXISTS (
           SELECT 1
           FROM receipts later
           WHERE later.event_id = r.event_id
             AND later.destination = r.destination
             AND later.at > r.at
+          UNION ALL
+          SELECT 1
+          FROM queue requeued
+          WHERE requeued.event_id = r.event_id
+            AND requeued.destination = r.destination
         ))
     )
     SELECT m.event_id, m.target, m.ordering_key, false, m.at, CAST(NULL AS timestamptz)
