@@ -8,7 +8,7 @@ import { builtFile, handlerBundle } from '../../src/local/lambda/package-root.js
 import { startLocalStack } from '../../src/local/stack.js'
 import { type LoginName, loginSecretArn, RESOURCE_ARN } from '../../src/local/setup/database.js'
 import { sdkOptions } from '../support/local-stack/local-services.js'
-import { readQueue } from '../support/destinations/queue-reader.js'
+import { type Delivery, readQueue } from '../support/destinations/queue-reader.js'
 import { manyDestinations, manyRoutes, names, resolveResources, variablesOf } from './large-config.js'
 import { exampleStack, resource } from './synthesis.js'
 
@@ -74,10 +74,11 @@ it(
 
     /** Sends an event along each of the last 100 routes, and expects each in the queue that is `shift` places further. */
     async function expectDelivery(relay: LocalFunction, shift: number): Promise<void> {
-      await database.query(
+      const { rows } = await database.query(
         `INSERT INTO outbox.events (event_type, payload)
        SELECT replace(pattern, '*', 'v1'), to_json(position - 1)
-       FROM unnest($1::text[]) WITH ORDINALITY AS route (pattern, position)`,
+       FROM unnest($1::text[]) WITH ORDINALITY AS route (pattern, position)
+       RETURNING id`,
         [
           manyRoutes()
             .slice(900)
@@ -85,8 +86,12 @@ it(
         ],
       )
       expect((await relay.invoke()).error).toBeNull()
-      for (const index of names.keys())
-        expect(await readQueue(endpoint, queueUrl(index + shift), ({ length }) => length > 0)).toMatchObject([{ data: index }])
+      // A request that times out is repeated, so a queue may also have duplicates, even of an earlier call's events.
+      const isNew = ({ eventId }: Delivery): boolean => rows.some(({ id }) => id === eventId)
+      for (const index of names.keys()) {
+        const deliveries = await readQueue(endpoint, queueUrl(index + shift), (read) => read.some(isNew))
+        expect(new Set(deliveries.filter(isNew).map(({ data }) => data))).toEqual(new Set([index]))
+      }
     }
 
     const [first, second] = [synthesise(0), synthesise(1)]
