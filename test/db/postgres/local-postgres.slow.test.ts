@@ -46,7 +46,8 @@ async function othersMayRead(folder: string): Promise<boolean> {
   return dirname(folder) === folder || othersMayRead(dirname(folder))
 }
 
-const readableByOthers = await othersMayRead(process.cwd())
+// A Node.js that root has installed with npx or nvm lies in root's home directory.
+const readableByOthers = (await othersMayRead(process.cwd())) && (await othersMayRead(dirname(process.execPath)))
 
 const exists = (path: string) =>
   stat(path).then(
