@@ -109,6 +109,7 @@ function hints(
   { more, dryRun, limit }: { readonly more: boolean; readonly dryRun: boolean; readonly limit: number },
 ): string[] {
   const { nowMs, queued, held, heldUntilMs, skipped } = queues
+  const status = filter.status ?? among
   const waits = queued.length === 0 ? 'all queues are empty' : `in the queues: ${describeQueues(queued, nowMs)}`
   const others = except === undefined ? '' : ` (${action} skips ${except})`
   const isOnlyHeld = isUnfinished && held > 0 && !hasLeftovers
@@ -117,16 +118,16 @@ function hints(
   if (result.events === 0 && filter.replayId !== undefined)
     return [`replay ${filter.replayId} is complete: nothing is left of it`]
   return [
-    result.events === 0 && !isUnfinished ? `no ${describeFilter(filter, among)} to ${action}; ${waits}${others}` : '',
+    result.events === 0 && !isUnfinished ? `no ${describeFilter(filter, status)} to ${action}; ${waits}${others}` : '',
     action === 'replay' && filter.to !== undefined && filter.destination === undefined && result.events > 0
-      ? `these were delivered at any destination; --destination chooses those of one`
+      ? `these were ${status} at any destination; --destination chooses those of one`
       : '',
     heldUntilMs === null
       ? ''
       : `skipped because ${inFlight} in flight until ${formatTimestamp(heldUntilMs)} at the latest: ${countOf(held, 'event')}. Try again then`,
     result.events > 0 && skipped > 0 ? `skipped ${countOf(skipped, 'matching event')}${others}` : '',
     result.events > 0 && unmatchedIds > 0
-      ? `skipped at least ${unmatchedIds} of the ids, for which no ${among} event matches`
+      ? `skipped at least ${unmatchedIds} of the ids, for which no ${status} event matches`
       : '',
     result.overtaking !== undefined && result.events > 0
       ? `${result.mayHaveMoreOvertaking ? 'at least ' : ''}${countOf(result.overtaking, 'later event')} would overtake ${result.events === 1 ? 'it' : 'them'}`
@@ -134,7 +135,7 @@ function hints(
     action === 'release' && result.events > 0 && !dryRun
       ? 'the ordering keys are unblocked; the failed events stay until you retry, reroute, discard or acknowledge them'
       : '',
-    action === 'replay' && result.events > 0 && filter.to === undefined && filter.again !== true
+    action === 'replay' && status === 'delivered' && result.events > 0 && filter.to === undefined && filter.again !== true
       ? 'consumers that use the inbox have handled these and ignore them; with --again they take effect once more'
       : '',
     more && dryRun ? `one command takes ${limit} of them (--limit), the oldest first` : '',

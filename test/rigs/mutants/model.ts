@@ -62,6 +62,15 @@ export const mutantsOfTheModel: readonly Mutant[] = [
     killers: DRY_RUN,
   },
   again('replay-without-an-order', 'a replay takes each event once'),
+  {
+    name: 'replay-a-discard-twice',
+    breaks: 'a replay to another destination takes an event whose discard was taken back',
+    file: postgresFunction('choose'),
+    find: 'WHERE requeued.event_id = r.event_id',
+    replace: 'WHERE false',
+    mysql: { file: MYSQL_OPERATIONS, find: '${isNotQueuedAgain}', replace: 'TRUE' },
+    killers: rule('a replay takes each event once'),
+  },
   again('route-a-replay-without-its-mark', 'a replayed event keeps its mark'),
   {
     name: 'acknowledged-events-are-due',
