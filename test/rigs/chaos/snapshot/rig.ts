@@ -44,6 +44,8 @@ interface Delay extends Interval {
   readonly names: ReadonlySet<string>
 }
 
+const nameOf = ({ id, kind }: ExpectedEvent): string => (kind === 'replay' ? `${id} (replay)` : id)
+
 /** Runs the scenario `snapshot`: whatever can put an event below a floor happens while an old snapshot keeps dead rows. */
 export async function runSnapshot(options: Options, tools: BenchTools): Promise<Verdict> {
   const { seed, seconds, relays, engine, runtime } = options
@@ -132,7 +134,8 @@ class SnapshotRun {
 
   async judge(whole: Interval, stalls: readonly Interval[]): Promise<Verdict> {
     const events = this.#services.flatMap(({ expected }) => expected)
-    const entries = events.map((event) => this.#entryOf(event))
+    const rejectionsMs = this.#rejectionsByKey(events)
+    const entries = events.map((event) => this.#entryOf(event, rejectionsMs.get(event.key ?? nameOf(event)) ?? []))
     const ledger = judgeLedger(entries, { uncounted: stalls, untilMs: whole.toMs })
     const { longestWaitMs: withStallsMs } = judgeLedger(entries, { untilMs: whole.toMs }).waits
     const count = (kind: ExpectedEvent['kind']): number => events.filter((event) => event.kind === kind).length
@@ -209,11 +212,25 @@ class SnapshotRun {
     this.#routedMs.set(type, Date.now())
   }
 
-  #entryOf({ id, key, type, kind, committedMs }: ExpectedEvent): LedgerEntry {
-    const name = kind === 'replay' ? `${id} (replay)` : id
+  /**
+   * A rejected event holds up its whole key, whereas the ledger knows only the order within one type, and none for a replay.
+   * The rejections of an event without a key stand under its name.
+   */
+  #rejectionsByKey(events: readonly ExpectedEvent[]): Map<string, number[]> {
+    const byKey = new Map<string, number[]>()
+    for (const event of events) {
+      const key = event.key ?? nameOf(event)
+      byKey.set(key, [...(byKey.get(key) ?? []), ...(this.#rejectionsMs.get(nameOf(event)) ?? [])])
+    }
+    return byKey
+  }
+
+  #entryOf(event: ExpectedEvent, rejectionsMs: readonly number[]): LedgerEntry {
+    const { id, key, type, kind, committedMs } = event
+    const name = nameOf(event)
     const excuses = [
       ...this.#delays.filter(({ names }) => names.has(id) || (key !== null && names.has(key))),
-      ...(this.#rejectionsMs.get(name) ?? []).map((atMs) => ({ fromMs: atMs, toMs: atMs + relay.retryCapMs })),
+      ...rejectionsMs.map((atMs) => ({ fromMs: atMs, toMs: atMs + relay.retryCapMs })),
     ]
     // An event without a route is due when it gets one. It keeps its order only against events of its own type.
     const dueMs = Math.max(committedMs, this.#routedMs.get(type) ?? 0)
