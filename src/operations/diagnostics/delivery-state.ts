@@ -66,7 +66,7 @@ export async function readDeliveryState(database: SqlDatabase, schema: string): 
   const isAnythingWrong = destinations.some(
     (one) => one.paused !== null || one.due + one.failed + one.suspected + one.blockedKeys > 0,
   )
-  const isAnyPaused = destinations.some(({ paused }) => paused?.errorCode === pausedByOperator)
+  const pauses = pausesIn(destinations)
   const replicationSlot = destinations.some(usesDebezium) ? await store.replicationSlot().catch(nullIfUnreadable) : null
   const isCurrent = await isSchemaCurrent(store)
   const logProblems = isCurrent && destinations.some(usesDebezium) ? await store.logProblems().catch(nullIfUnreadable) : null
@@ -84,13 +84,13 @@ export async function readDeliveryState(database: SqlDatabase, schema: string): 
     ...(unsent && unsent.held > 0 && { heldRows: unsent.held }),
     ...(brokenAdoptions && brokenAdoptions.length > 0 && { brokenAdoptions }),
     ...(replicationSlot && { replicationSlot }),
-    pauses: isAnyPaused ? await readOperatorPauses(database, schema) : [],
+    pauses: isCurrent && pauses.length > 0 ? await readOperatorPauses(database, schema) : pauses,
     causes,
     ...(contrasts !== null && contrasts.length > 0 && { contrasts }),
     ...(backlogged.length > 0 && { loads: await readLoads(database, schema, backlogged) }),
     traffic: await readTraffic(database, schema),
     alarmAgeSeconds: await readAlarmAge(database, schema).catch(nullIfUnreadable),
-    paces: (await readPaces(database, schema).catch(nullIfUnreadable)) ?? [],
+    paces: (isCurrent ? await readPaces(database, schema).catch(nullIfUnreadable) : null) ?? [],
     unroutedTypes: destinations.some(({ destination }) => destination === '') ? await readTypes(database, schema, '') : [],
     scaling: await readSlotUse(database, schema).catch(nullIfUnreadable),
     horizonHolders: await store.horizonHolders(reportedHorizonAge).catch(nullIfUnreadable),
@@ -98,6 +98,13 @@ export async function readDeliveryState(database: SqlDatabase, schema: string): 
     ...((await isServerReadOnly(database)) && { readOnly: true }),
     nowMs: await databaseNowMs(database),
   }
+}
+
+/** Every schema's backlog names these pauses, but not who began them. */
+function pausesIn(backlogs: readonly Backlog[]): readonly OperatorPause[] {
+  return backlogs.flatMap(({ destination, paused }) =>
+    paused?.errorCode === pausedByOperator ? [{ destination, reason: paused.error, actor: null, atMs: null }] : [],
+  )
 }
 
 function findCauses(database: SqlDatabase, schema: string, backlogs: readonly Backlog[]): Promise<readonly Cause[]> {

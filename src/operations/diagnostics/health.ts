@@ -6,6 +6,7 @@ import { readRoleNames } from '../../store/migrate/users.js'
 import { databaseNowMs, readLogin, readQueueHealth } from '../../store/queries/doctor.js'
 import { readMeta } from '../../store/queries/meta.js'
 import { explainMissingRoles } from '../../store/queries/privilege-advice.js'
+import { schemaVersion } from '../../store/shared/check-schema.js'
 import { countLostEvents } from '../actions/lost-events.js'
 import { type DeliveryState, readDeliveryState } from './delivery-state.js'
 import { diagnoseSchema, type SchemaDiagnosis } from './schema.js'
@@ -29,7 +30,8 @@ export type HealthResult = { readonly ok: boolean } & (
   | { readonly name: 'trigger'; readonly fix: string }
   | { readonly name: 'orphans'; readonly events: number }
   | { readonly name: 'vacuum'; readonly oldestTransactionSeconds: number; readonly deadRows: number }
-  | { readonly name: 'lost'; readonly events: number; readonly repaired: number }
+  /** `events` is null if the schema is too old to count them. */
+  | { readonly name: 'lost'; readonly events: number | null; readonly repaired: number }
 )
 
 /** Holds the completed checks, and either the state of deliveries or the error that stopped the remaining checks. */
@@ -81,6 +83,7 @@ async function* runChecks(database: SqlDatabase, request: HealthRequest): AsyncG
   yield { name: 'orphans', ok: orphans === 0, events: orphans }
   yield { name: 'vacuum', ok: oldestTransactionSeconds <= maxTransactionSeconds, oldestTransactionSeconds, deadRows }
 
+  if (meta.schemaVersion < schemaVersion) return yield { name: 'lost', ok: true, events: null, repaired: 0 }
   const repaired = (await request.repair?.()) ?? 0
   const lost = await countLostEvents(database, schema)
   yield { name: 'lost', ok: lost === 0, events: lost, repaired }

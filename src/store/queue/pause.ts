@@ -4,7 +4,7 @@ import type { PauseChange } from '../shared/engine-port.js'
 import { executeReadCommitted } from '../postgres/read-committed.js'
 import { boolean, integerOrNull, single, text, textOrNull } from '../shared/row.js'
 
-/** A destination that an operator or a deployment has paused. Actor and time are null if the entry was deleted from the audit log. */
+/** A destination that an operator or a deployment has paused. Actor and time are null if its audit entry is unavailable. */
 export interface OperatorPause {
   readonly destination: string
   readonly reason: string
