@@ -86,6 +86,11 @@ export class DestinationHealth {
     return MODES[this.mode]
   }
 
+  /** True from a claim of probes until the destination accepts one, also while the mode is `reporting`. */
+  get isProbing(): boolean {
+    return this.#failures > 0
+  }
+
   /** True if claims should begin with the newest events, because the oldest ones keep missing. */
   get isNewestFirst(): boolean {
     return this.context.clock.nowMs() < this.#newestFirstUntilMs

@@ -140,8 +140,9 @@ export class Dispatcher {
 
   enqueue({ events, failures }: Claim): void {
     this.#health.recordClaim(failures)
-    this.#probeIntervalMs = failures > 0 ? 1000 / (this.publisher.pace?.maxPerSecond ?? Infinity) : 0
-    const ordered = failures > 0 ? inProbeOrder(events) : this.#health.isNewestFirst ? newestFirst(events) : events
+    const { isProbing, isNewestFirst } = this.#health
+    this.#probeIntervalMs = isProbing ? 1000 / (this.publisher.pace?.maxPerSecond ?? Infinity) : 0
+    const ordered = isProbing ? inProbeOrder(events) : isNewestFirst ? newestFirst(events) : events
     for (const event of ordered) {
       this.#held.add(event)
       this.#leases.add(event.lease)
