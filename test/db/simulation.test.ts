@@ -19,7 +19,7 @@ const lab = await (mysqlUrl === undefined
   : openLab('mysql', mysqlUrl))
 afterAll(() => lab.database.close())
 
-// A scenario with an earlier relay builds that release, which only the upgrade tests can afford.
+// A scenario with an earlier relay builds that release, so only `npm run simulate -- goals` runs it.
 const goalsOfCi = goals.filter(({ quick, restsOnSql }) => !quick.includes('earlier') && (mysqlUrl === undefined || restsOnSql))
 
 for (const { title, quick, limits } of goalsOfCi) {

@@ -27,7 +27,7 @@ const relay = {
   retryCapMs: 500,
 } as const
 const config = { relay, destinations: { [DESTINATION]: { type: 'sqs', queueArn: queueArn(DESTINATION) } } } as const
-/** A floor may delay an event by five seconds, and its delivery takes less than one. */
+/** A floor delays an event by up to three seconds. The rest is for its delivery, and a margin. */
 const ALLOWED_MS = 6000
 /** The step is much longer than any wait that is allowed, so a floor that lasts for it is noticed. */
 const CLOCK_STEP_SECONDS = 15
