@@ -125,7 +125,7 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     file: TAKE,
     find: 'v_scan_rows + c_max_sleepers',
     replace: '1000000',
-    killers: [{ file: 'test/db/plans.test.ts', test: 'a claim behind one in flight reads no more' }],
+    killers: [{ file: 'test/db/query-plans.test.ts', test: 'a claim behind one in flight reads no more' }],
     mysql: { file: mysqlFunction('park_followers'), find: 'p_scan_rows + c_max_parked_rows', replace: '1000000' },
   },
   {

@@ -21,7 +21,7 @@ export const mutantsOfSilentFaults: readonly Mutant[] = [
     file: findLostEvents,
     find: '<= c_newest_id\n    ORDER BY id DESC\n    LIMIT p_rows',
     replace: '<= c_newest_id\n    ORDER BY id DESC',
-    killers: killedBy('db/plans.test.ts', 'the scan for lost events'),
+    killers: killedBy('db/query-plans.test.ts', 'the scan for lost events'),
     mysql: {
       file: mysqlFunction('find_lost_events'),
       find: '<= c_newest_id\n    ORDER BY id DESC\n    LIMIT p_rows',

@@ -111,10 +111,6 @@ export class PlayedStack {
     return [...this.#live.values()].filter((one) => handlerOf(one) === handler).map((one) => this.#environmentOf(one))
   }
 
-  refsOf(type: string): readonly string[] {
-    return [...this.#live.values()].filter((one) => one.type === type).map(({ ref }) => ref)
-  }
-
   /** Invokes each deployed function that runs this handler. */
   invoke(handler: Handler, event: unknown = {}): Promise<readonly InvocationResult[]> {
     const functions = [...this.#live.values()].filter((one) => handlerOf(one) === handler)
