@@ -107,7 +107,7 @@ const firstSchemaWithPause = 5
  * @throws OutboxError with the code `Unresolved` if no reply arrived before the timeout
  */
 export async function executeAction(executor: SqlExecutor, schema: string, action: OperatorAction): Promise<number> {
-  if ((await nameOfEngine(executor)) === 'mysql') await requireVersion(executor, schema, action.action, currentVersion)
+  await requireRoutines(executor, schema, action.action)
   return explainLostReply(action.request, applyAction(executor, schema, action))
 }
 
@@ -125,6 +125,11 @@ export async function executePause(executor: SqlExecutor, schema: string, change
 }
 
 /** MySQL's routines get new names when they change, and the call of a missing one would be retried until its deadline. */
+export async function requireRoutines(executor: SqlExecutor, schema: string, action: string): Promise<void> {
+  if ((await nameOfEngine(executor)) === 'mysql') await requireVersion(executor, schema, action, currentVersion)
+}
+
+/** @throws SchemaError if the schema's version is below the one that the action needs */
 export async function requireVersion(executor: SqlExecutor, schema: string, action: string, needed: number): Promise<void> {
   const { schemaVersion } = await readMeta(executor, schema)
   if (schemaVersion >= needed) return

@@ -83,7 +83,10 @@ async function* runChecks(database: SqlDatabase, request: HealthRequest): AsyncG
   yield { name: 'orphans', ok: orphans === 0, events: orphans }
   yield { name: 'vacuum', ok: oldestTransactionSeconds <= maxTransactionSeconds, oldestTransactionSeconds, deadRows }
 
-  if (meta.schemaVersion < schemaVersion) return yield { name: 'lost', ok: true, events: null, repaired: 0 }
+  if (meta.schemaVersion < schemaVersion) {
+    yield { name: 'lost', ok: true, events: null, repaired: 0 }
+    return
+  }
   const repaired = (await request.repair?.()) ?? 0
   const lost = await countLostEvents(database, schema)
   yield { name: 'lost', ok: lost === 0, events: lost, repaired }

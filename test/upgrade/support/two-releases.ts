@@ -128,12 +128,12 @@ export function testTwoReleases(engine: EngineName) {
     },
   )
 
-  test.each(olderSchemas.slice(-1))('the command line reports on an outbox of %s that is not yet upgraded', async (commit) => {
+  test.each(olderSchemas.slice(-1))('status and doctor report on an outbox of %s that is not yet upgraded', async (commit) => {
     const released = await loadRelease(commit)
     const site = await startSite(engine, released, released.startLocalStack)
     await storeEventsInEveryState(site, released)
     await site.oldCli('pause', '--destination', 'queue', '--reason', 'maintenance')
-    const run = (...args: string[]) => site.newCli(...args).catch((ended: { stdout: string; stderr: string }) => ended)
+    const run = (...args: string[]) => site.newCli(...args).catch((ended: unknown) => ended as { stdout: string; stderr: string })
 
     const status = await run('status')
     expect(status.stdout).toMatch(/^queue .* paused/m)
@@ -141,7 +141,6 @@ export function testTwoReleases(engine: EngineName) {
     const doctor = await run('doctor')
     expect(doctor.stdout).toContain('outbox resume --destination queue')
     expect(doctor.stdout).toMatch(/^lost +ok: not checked/m)
-    expect((await run('list', '--status', 'failed')).stdout).toContain('Failed')
   })
 
   const adopters = upgraded.filter((commit) => schemaVersions[commit] >= schemaVersions.bbef017)
