@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks'
 import { displayName } from '../../operations/actions/catalogue.js'
 import type { AuditEntry } from '../../store/queries/audit-log.js'
 import { eventAddress, eventsAddress } from './shared/address.js'
-import { Clock, Loading, ErrorBanner } from './shared/components.js'
+import { Clock, Loading, ErrorBanner, TextField } from './shared/components.js'
 import { useQuery } from './shared/use-query.js'
 import { capitalized, numberText, destinationLabel, utcText } from './shared/format.js'
 
@@ -16,7 +16,7 @@ export function AuditLogPage({ query }: { readonly query: URLSearchParams }) {
       <div class="title">
         <h1>Audit log</h1>
         <form onSubmit={(event) => event.preventDefault()}>
-          <input
+          <TextField
             type="search"
             aria-label="Search by actor, action, reason or filter"
             placeholder="Actor, action or reason"

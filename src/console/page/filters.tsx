@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks'
 import { printable } from '../../operations/format/escape.js'
 import { choices, readStatusTab, type PartName } from './shared/address.js'
+import { TextField } from './shared/components.js'
 import { useOutbox } from './shared/outbox.js'
 import { destinationLabel } from './shared/format.js'
 
@@ -66,7 +67,7 @@ export function Filters({ query }: { readonly query: URLSearchParams }) {
         {fields.map(([name, label, placeholder = 'Any']) => (
           <label key={name}>
             {label}
-            <input
+            <TextField
               value={printable(query.get(name) ?? '')}
               placeholder={placeholder}
               spellcheck={false}

@@ -140,6 +140,24 @@ describe("the console's refresh", () => {
     await expectVisible(page, 'This data is stale.')
   })
 
+  test.each([
+    ['#/events', 'Aggregate id', 'aggregate'],
+    ['#/acts', 'Search by actor', 'search'],
+  ])('a refresh keeps the text that is being typed at %s', async (hash, label, parameter) => {
+    const page = await open(hash)
+    await page.waitForLoadState('networkidle')
+    const field = page.locator('main').getByLabel(label)
+    await field.fill('order-')
+    const before = await page.locator('footer').innerText()
+    await Promise.all([page.waitForResponse(/api\/now/), page.evaluate(`document.dispatchEvent(new Event('visibilitychange'))`)])
+    await expect.poll(() => page.locator('footer').innerText()).not.toBe(before)
+    await field.pressSequentially('17')
+    await field.press('Enter')
+    await expect.poll(() => new URL(page.url()).hash).toBe(`${hash}?${parameter}=order-17`)
+    await page.goBack()
+    await expect.poll(() => field.inputValue()).toBe('')
+  })
+
   test('the page polls while it is in use, and stops after 15 minutes', async () => {
     const context = await browser.newContext()
     const page = await context.newPage()

@@ -1,5 +1,5 @@
-import type { ComponentChildren, JSX } from 'preact'
-import { useState } from 'preact/hooks'
+import type { ComponentChildren, InputHTMLAttributes, JSX } from 'preact'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { statusLabel } from '../../../core/model/debezium.js'
 import { printable } from '../../../operations/format/escape.js'
 import type { EventStatus } from '../../../store/queries/status.js'
@@ -16,6 +16,18 @@ export function ErrorBanner({ error, isStale }: { readonly error: string | null;
       {error}
     </p>
   )
+}
+
+/** A field that takes effect on Enter or blur. With a `value` attribute, each refresh of the page would erase what is being typed. */
+export function TextField({
+  value,
+  ...attributes
+}: InputHTMLAttributes<HTMLInputElement> & { readonly value: string }): JSX.Element {
+  const input = useRef<HTMLInputElement>(null)
+  useLayoutEffect(() => {
+    if (input.current !== null) input.current.value = value
+  }, [value])
+  return <input ref={input} {...attributes} />
 }
 
 export const Loading = () => <p class="loading">Loading…</p>
