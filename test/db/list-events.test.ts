@@ -261,13 +261,10 @@ describe('every combination of filters', () => {
     )
   })
 
-  test.runIf(rig.engine === 'mysql')('finds the oversized events before the migration has indexed the errors', async () => {
-    const setSchema = async (versionChange: string, visibility: string) => {
-      await query(`UPDATE outbox.meta SET schema_version = schema_version ${versionChange}`)
-      await query(`ALTER TABLE outbox.receipts ALTER INDEX receipts_error ${visibility}`)
-    }
-    await setSchema('- 1', 'INVISIBLE')
-    onTestFinished(() => setSchema('+ 1', 'VISIBLE'))
+  // On MySQL, a list needs the migration for its routines.
+  test.runIf(rig.engine === 'postgres')('finds the oversized events before the migration has indexed the errors', async () => {
+    await query('UPDATE outbox.meta SET schema_version = schema_version - 1')
+    onTestFinished(async () => void (await query('UPDATE outbox.meta SET schema_version = schema_version + 1')))
     const filter = { status: 'delivered', errorCode: 'TooLarge' } as const
     const listed = await listEvents(executor, 'outbox', { ...filter, limit: 500 }, { partRows: 500 })
     expect(listed.map(nameOf).toSorted()).toEqual(select(filter).map(nameOf).toSorted())

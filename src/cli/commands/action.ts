@@ -2,7 +2,7 @@ import { Command, Option } from 'commander'
 import { ConfigurationError } from '../../core/model/errors.js'
 import type { ActionDescription } from '../../operations/actions/catalogue.js'
 import { runRetry } from '../../operations/actions/retry.js'
-import { type ActionReport, executeOrPreview, requireRoutines } from '../../operations/actions/execute.js'
+import { type ActionReport, executeOrPreview } from '../../operations/actions/execute.js'
 import { resolveFilter } from '../../operations/input/event-ids.js'
 import type { QueuedEvents } from '../../store/queue/actions.js'
 import type { OperatorAction, ActionFilter } from '../../store/shared/engine-port.js'
@@ -72,7 +72,6 @@ export function actionCommand(definition: ActionCommand, { terminal, finish }: C
       const reason = options.dryRun === true ? null : readReason(options.reason)
       const report = await withProgress(terminal, action, () =>
         withDatabase(connection, async (database) => {
-          await requireRoutines(database, connection.schema, action)
           const execution =
             reason === null ? null : { reason, actor: await readActor(connection, database), maxRows: options.limit }
           const resolved = await resolveFilter(database, connection.schema, filter, '--id')

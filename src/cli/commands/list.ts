@@ -1,7 +1,6 @@
 import { Command, Option } from 'commander'
 import { statusLabel } from '../../core/model/debezium.js'
 import { requireKnown } from '../../operations/actions/destination-name.js'
-import { requireRoutines } from '../../operations/actions/execute.js'
 import { resolveFilter } from '../../operations/input/event-ids.js'
 import { databaseNowMs } from '../../store/queries/doctor.js'
 import { listEvents } from '../../store/queries/events.js'
@@ -48,7 +47,6 @@ export function listCommand({ terminal }: CommandContext): Command {
       const order = options.oldest === true ? 'oldest' : 'newest'
       const { nowMs, found } = await withProgress(terminal, 'reading events', () =>
         withDatabase(connection, async (database) => {
-          await requireRoutines(database, connection.schema, 'outbox list')
           const resolved = await resolveFilter(database, connection.schema, filter, '--id')
           // One extra row shows whether there are more.
           const events = await listEvents(database, connection.schema, { ...resolved, order, limit: options.limit + 1 })

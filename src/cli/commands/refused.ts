@@ -1,7 +1,6 @@
 import { Argument, Command, InvalidArgumentError, Option } from 'commander'
 import { ConfigurationError } from '../../core/model/errors.js'
 import type { SqlDatabase } from '../../core/ports/index.js'
-import { requireVersion } from '../../operations/actions/execute.js'
 import {
   type Audit,
   type Correction,
@@ -12,7 +11,7 @@ import {
 import { printableJson } from '../../operations/format/escape.js'
 import { databaseNowMs } from '../../store/queries/doctor.js'
 import { listRefusedRows, readRefusedValues, type RefusedRow, type RefusedRowFilter } from '../../store/queries/refused-rows.js'
-import { schemaVersion } from '../../store/shared/check-schema.js'
+import { requireVersion } from '../../store/queries/schema-version.js'
 import { addConnectionOptions, type Connection, type ConnectionOptions, readConnection } from '../options/connection.js'
 import { addCorrectionOptions, correctionFlags, type CorrectionOptions, readCorrection } from '../options/correction.js'
 import { integerBetween, readReason, reasonOption } from '../options/option.js'
@@ -99,7 +98,7 @@ export function refusedCommand(context: CommandContext): Command {
       const reason = isChange && options.dryRun !== true ? readReason(options.reason) : null
       const limit = options.limit ?? (isChange ? 1000 : 20)
       await withDatabase(connection, async (database) => {
-        await requireVersion(database, connection.schema, 'outbox refused', schemaVersion)
+        await requireVersion(database, connection.schema, 'outbox refused')
         // One extra row shows whether there are more.
         const found = await listRefusedRows(database, connection.schema, filter, limit + 1)
         const rows = found.slice(0, limit)

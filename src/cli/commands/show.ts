@@ -3,7 +3,6 @@ import { Argument, Command } from 'commander'
 import { maxCountedEvents } from '../../core/model/backlog.js'
 import { handedToDebezium, statusLabel } from '../../core/model/debezium.js'
 import { displayName } from '../../operations/actions/catalogue.js'
-import { requireRoutines } from '../../operations/actions/execute.js'
 import { printable, printableJson } from '../../operations/format/escape.js'
 import { resolveEventId } from '../../operations/input/event-ids.js'
 import { databaseNowMs } from '../../store/queries/doctor.js'
@@ -53,7 +52,6 @@ export function showCommand({ terminal, finish }: CommandContext): Command {
         finish(exitCode.nothing)
       }
       await withDatabase(connection, async (database) => {
-        await requireRoutines(database, schema, 'outbox show')
         const { details, nowMs } = await withProgress(terminal, 'reading the event', async () => ({
           details: await readEventDetails(database, schema, await resolveEventId(database, schema, typedId, 'the id')),
           nowMs: await databaseNowMs(database),

@@ -2,9 +2,9 @@ import { checkSelector, type ErasureSelector, type SelectorNames } from '../../c
 import { ConfigurationError, SqlError } from '../../core/model/errors.js'
 import type { SqlExecutor } from '../../core/ports/index.js'
 import { readAdoptedTables } from '../../store/queries/adopted-tables.js'
-import { isPermissionDenied, schemaVersion } from '../../store/shared/check-schema.js'
+import { requireVersion } from '../../store/queries/schema-version.js'
+import { isPermissionDenied } from '../../store/shared/check-schema.js'
 import { resolveEventIds } from '../input/event-ids.js'
-import { requireVersion } from './execute.js'
 
 /**
  * Checks a selector, and returns it with the ids as the database stores them. Resolve it once for all steps of an erasure,
@@ -20,7 +20,7 @@ export async function resolveSelector(
   names?: SelectorNames,
 ): Promise<ErasureSelector> {
   checkSelector(selector, names)
-  await requireVersion(executor, schema, 'erase', schemaVersion)
+  await requireVersion(executor, schema, 'erase')
   if (selector.ids === undefined) return selector
   const field = names?.ids ?? 'ids'
   try {

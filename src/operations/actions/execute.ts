@@ -1,12 +1,10 @@
 import { randomUUID } from 'node:crypto'
-import { OutboxError, SchemaError, SqlError } from '../../core/model/errors.js'
+import { OutboxError, SqlError } from '../../core/model/errors.js'
 import type { SqlDatabase, SqlExecutor } from '../../core/ports/index.js'
 import { databaseNowMs } from '../../store/queries/doctor.js'
-import { readMeta } from '../../store/queries/meta.js'
+import { requireRoutines, requireVersion } from '../../store/queries/schema-version.js'
 import { type ActionPreview, countQueued, previewAction, type QueuedEvents, applyAction } from '../../store/queue/actions.js'
 import { setPaused } from '../../store/queue/pause.js'
-import { schemaVersion as currentVersion } from '../../store/shared/check-schema.js'
-import { nameOfEngine } from '../../store/shared/engine-name.js'
 import type { ActionName, OperatorAction, PauseChange } from '../../store/shared/engine-port.js'
 import type { EventIntent } from './catalogue.js'
 import { requireKnown, requireTarget, requireDestination } from './destination-name.js'
@@ -106,8 +104,7 @@ const firstSchemaWithPause = 5
  * @throws SchemaError if a MySQL outbox lacks this release's routines
  * @throws OutboxError with the code `Unresolved` if no reply arrived before the timeout
  */
-export async function executeAction(executor: SqlExecutor, schema: string, action: OperatorAction): Promise<number> {
-  await requireRoutines(executor, schema, action.action)
+export function executeAction(executor: SqlExecutor, schema: string, action: OperatorAction): Promise<number> {
   return explainLostReply(action.request, applyAction(executor, schema, action))
 }
 
@@ -118,22 +115,10 @@ export async function executeAction(executor: SqlExecutor, schema: string, actio
  * @throws SchemaError if the outbox has not been migrated to a version that can pause
  */
 export async function executePause(executor: SqlExecutor, schema: string, change: PauseChange): Promise<boolean> {
-  const isMysql = (await nameOfEngine(executor)) === 'mysql'
-  await requireVersion(executor, schema, change.action, isMysql ? currentVersion : firstSchemaWithPause)
+  await requireRoutines(executor, schema, change.action)
+  await requireVersion(executor, schema, change.action, firstSchemaWithPause)
   await requireDestination(executor, schema, change.destination)
   return explainLostReply(change.request, setPaused(executor, schema, change))
-}
-
-/** MySQL's routines get new names when they change, and the call of a missing one would be retried until its deadline. */
-export async function requireRoutines(executor: SqlExecutor, schema: string, action: string): Promise<void> {
-  if ((await nameOfEngine(executor)) === 'mysql') await requireVersion(executor, schema, action, currentVersion)
-}
-
-/** @throws SchemaError if the schema's version is below the one that the action needs */
-export async function requireVersion(executor: SqlExecutor, schema: string, action: string, needed: number): Promise<void> {
-  const { schemaVersion } = await readMeta(executor, schema)
-  if (schemaVersion >= needed) return
-  throw new SchemaError(`${action} needs schema version ${needed}, and "${schema}" has ${schemaVersion}: run "outbox migrate"`)
 }
 
 /** Turns the error of a call whose reply never arrived into one that says how to find out what happened. */

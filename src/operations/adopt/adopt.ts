@@ -24,10 +24,11 @@ import {
   type InstalledTrigger,
   type TableName,
 } from '../../store/shared/adoption-port.js'
+import { requireVersion } from '../../store/queries/schema-version.js'
 import { decideChange, staleTriggers, type Change } from './change.js'
 import { movePendingRows, type MoveTotals, type OnProgress } from './move.js'
 import { undoCommandLine } from './options.js'
-import { checkPendingRows, findTable, requireCurrentSchema, tableNamesOf } from './plan.js'
+import { checkPendingRows, findTable, tableNamesOf } from './plan.js'
 import { releaseHeldRows } from './release.js'
 
 export interface AdoptResult {
@@ -174,7 +175,7 @@ export interface Undoing {
 /** The table may have been dropped or renamed, so it is also looked for in the records. */
 export async function planUndo(context: AdoptionContext, given: string): Promise<Undoing | undefined> {
   const { engine, database, schema } = context
-  await requireCurrentSchema(context)
+  await requireVersion(database, schema, 'outbox adopt')
   const [records, installed] = [await readRecords(context), await engine.readTriggers(database)]
   const table = await findTable(context, given)
   const candidates = records.filter(({ definition: { table: adopted } }) =>

@@ -6,7 +6,7 @@ import { adoptionEngineOf, type AdoptionContext } from '../../store/adoption/con
 import { pendingSql, tableSql } from '../../store/adoption/move-sql.js'
 import { readRecords, type AdoptionRecord, type StoredDefinition } from '../../store/adoption/records.js'
 import { findBrokenAdoptions, findFault } from '../../store/queries/adopted-tables.js'
-import { readMeta } from '../../store/queries/meta.js'
+import { isSchemaBehind } from '../../store/queries/schema-version.js'
 import {
   eventFields,
   sourceOf,
@@ -16,7 +16,7 @@ import {
   type RunSql,
   type SourceTable,
 } from '../../store/shared/adoption-port.js'
-import { isPermissionDenied, schemaVersion } from '../../store/shared/check-schema.js'
+import { isPermissionDenied } from '../../store/shared/check-schema.js'
 import { integer, single } from '../../store/shared/row.js'
 import { adviseOnAdoption, adviseOnPrivileges } from '../format/adoption-text.js'
 import type { Check } from '../format/checks.js'
@@ -37,7 +37,7 @@ type Connection = Pick<AdoptionContext, 'database' | 'engine' | 'schema'>
 
 /** Returns one check for each table that is adopted. It adds to the monitor's checks those that need more privileges. */
 export async function checkAdoptions(database: SqlDatabase, schema: string): Promise<readonly Check[]> {
-  if ((await readMeta(database, schema)).schemaVersion < schemaVersion) return []
+  if (await isSchemaBehind(database, schema)) return []
   const connection = { database, engine: await adoptionEngineOf(database), schema }
   const broken = await findBrokenAdoptions(database, schema)
   const checks: Check[] = []

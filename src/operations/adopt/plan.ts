@@ -1,9 +1,9 @@
 // Reads the table, and has the database check every option before anything is installed.
-import { ConfigurationError, SchemaError } from '../../core/model/errors.js'
+import { ConfigurationError } from '../../core/model/errors.js'
 import { runAll, type AdoptionContext } from '../../store/adoption/context.js'
 import { fieldSql, pendingSql, tableSql } from '../../store/adoption/move-sql.js'
 import { readRecords, recordOf } from '../../store/adoption/records.js'
-import { readMeta } from '../../store/queries/meta.js'
+import { requireVersion } from '../../store/queries/schema-version.js'
 import {
   sourceOf,
   type Adoption,
@@ -13,7 +13,6 @@ import {
   type SourceColumn,
   type SourceTable,
 } from '../../store/shared/adoption-port.js'
-import { schemaVersion } from '../../store/shared/check-schema.js'
 import { integer, single } from '../../store/shared/row.js'
 import { countOf } from '../format/text.js'
 import { isSameMark } from './change.js'
@@ -40,14 +39,6 @@ const ownTables: readonly string[] = ['events', 'queue', 'held_rows', 'refused_r
 /** These rows are locked until the trial of the mark is rolled back. */
 const MARK_SAMPLE_ROWS = 1000
 
-export async function requireCurrentSchema({ database, schema }: AdoptionContext): Promise<void> {
-  const installed = (await readMeta(database, schema)).schemaVersion
-  if (installed >= schemaVersion) return
-  throw new SchemaError(
-    `schema "${schema}" has version ${installed}, and this release needs ${schemaVersion}: run outbox migrate`,
-  )
-}
-
 /** Returns what `given` may mean, the likeliest first. A name may have a period in it, as CAP's `cap.published` has on MySQL. */
 export function tableNamesOf(given: string): readonly { readonly schema: string | undefined; readonly name: string }[] {
   const quoted = '"(?:[^"]|"")+"|`(?:[^`]|``)+`'
@@ -70,7 +61,7 @@ export async function findTable({ engine, database }: AdoptionContext, given: st
 
 export async function planAdoption(context: AdoptionContext, request: AdoptRequest): Promise<Adoption> {
   const { engine, schema } = context
-  await requireCurrentSchema(context)
+  await requireVersion(context.database, context.schema, 'outbox adopt')
   const table = await findTable(context, request.table)
   if (table === undefined) {
     const advice = "Check its case, give it as schema.name, and check this user's privileges on it"

@@ -19,10 +19,10 @@ import { readRefusedGroups, type RefusedGroup } from '../../store/queries/refuse
 import { isServerReadOnly } from '../../store/queries/server.js'
 import { readTraffic, type Traffic } from '../../store/queries/traffic.js'
 import { readAlarmAge } from '../../store/queries/recorded-routing.js'
+import { isSchemaBehind } from '../../store/queries/schema-version.js'
 import { createOutboxStore } from '../../store/queue/outbox-store.js'
 import { type OperatorPause, readOperatorPauses } from '../../store/queue/pause.js'
 import { type Contrast, readContrasts } from './contrast.js'
-import { isSchemaCurrent } from './schema-version.js'
 
 /** Holds everything that the delivery diagnostics read from the database. */
 export interface DeliveryState {
@@ -68,7 +68,7 @@ export async function readDeliveryState(database: SqlDatabase, schema: string): 
   )
   const pauses = pausesIn(destinations)
   const replicationSlot = destinations.some(usesDebezium) ? await store.replicationSlot().catch(nullIfUnreadable) : null
-  const isCurrent = await isSchemaCurrent(store)
+  const isCurrent = !(await isSchemaBehind(database, schema))
   const logProblems = isCurrent && destinations.some(usesDebezium) ? await store.logProblems().catch(nullIfUnreadable) : null
   const lost = isCurrent ? await store.findLostEvents().catch(nullIfUnreadable) : null
   const unsent = isCurrent ? await store.countUnsentRows().catch(nullIfUnreadable) : null

@@ -6,7 +6,8 @@ import { readRoleNames } from '../../store/migrate/users.js'
 import { databaseNowMs, readLogin, readQueueHealth } from '../../store/queries/doctor.js'
 import { readMeta } from '../../store/queries/meta.js'
 import { explainMissingRoles } from '../../store/queries/privilege-advice.js'
-import { schemaVersion } from '../../store/shared/check-schema.js'
+import { isSchemaBehind } from '../../store/queries/schema-version.js'
+import { nameOfEngine } from '../../store/shared/engine-name.js'
 import { countLostEvents } from '../actions/lost-events.js'
 import { type DeliveryState, readDeliveryState } from './delivery-state.js'
 import { diagnoseSchema, type SchemaDiagnosis } from './schema.js'
@@ -30,7 +31,7 @@ export type HealthResult = { readonly ok: boolean } & (
   | { readonly name: 'trigger'; readonly fix: string }
   | { readonly name: 'orphans'; readonly events: number }
   | { readonly name: 'vacuum'; readonly oldestTransactionSeconds: number; readonly deadRows: number }
-  /** `events` is null if the schema is too old to count them. */
+  /** `events` is null if a MySQL outbox lacks this release's routine that counts and queues them. */
   | { readonly name: 'lost'; readonly events: number | null; readonly repaired: number }
 )
 
@@ -83,8 +84,8 @@ async function* runChecks(database: SqlDatabase, request: HealthRequest): AsyncG
   yield { name: 'orphans', ok: orphans === 0, events: orphans }
   yield { name: 'vacuum', ok: oldestTransactionSeconds <= maxTransactionSeconds, oldestTransactionSeconds, deadRows }
 
-  if (meta.schemaVersion < schemaVersion) {
-    yield { name: 'lost', ok: true, events: null, repaired: 0 }
+  if ((await nameOfEngine(database)) === 'mysql' && (await isSchemaBehind(database, schema))) {
+    yield { name: 'lost', ok: request.repair === undefined, events: null, repaired: 0 }
     return
   }
   const repaired = (await request.repair?.()) ?? 0

@@ -8,10 +8,10 @@ import {
 } from '../../core/relay/monitor-checks.js'
 import type { SqlDatabase } from '../../core/ports/index.js'
 import { systemClock } from '../../db/shared/system-clock.js'
+import { isSchemaBehind } from '../../store/queries/schema-version.js'
 import { createOutboxStore } from '../../store/queue/outbox-store.js'
 import { readHeartbeats } from '../../store/queries/heartbeats.js'
 import { type Sample, prometheusText, withZeros } from '../../telemetry/prometheus.js'
-import { isSchemaCurrent } from './schema-version.js'
 import { nullIfUnreadable } from './delivery-state.js'
 
 /** A paused cluster takes 30 s to resume. */
@@ -29,7 +29,7 @@ export async function readMetrics(database: SqlDatabase, schema: string, install
   const deadline = deadlineAfter(systemClock, limitMs)
   const backlogs = await measureBacklog({ store, telemetry, deadline })
   let areRefusedRowsCounted = false
-  if (await isSchemaCurrent(store)) {
+  if (!(await isSchemaBehind(database, schema))) {
     await checkDebeziumLog({ store, backlogs, telemetry, deadline })
     // Moving the scan is left to the monitor, so that a scrape changes nothing.
     telemetry.metric('LostEvents', (await store.findLostEvents({ deadline })).events)

@@ -69,7 +69,8 @@ function describeResult(result: HealthResult, schema: string): Pick<Check, 'text
       }
     }
     case 'lost': {
-      if (result.events === null) return { text: 'not checked, for lack of a migration' }
+      if (result.events === null)
+        return { text: `not ${result.ok ? 'checked' : 'repaired'}, because the schema needs a migration` }
       const repaired = result.repaired === 0 ? '' : `${countOf(result.repaired, 'event')} queued now; `
       return {
         text: `${repaired}${countOf(result.events, 'event')} in no queue`,

@@ -3,7 +3,7 @@ import { engineOf } from '../engine.js'
 import type { Repair } from '../shared/engine-port.js'
 import { executeReadCommitted } from '../postgres/read-committed.js'
 import { boolean, integer, integerOrNull, single, text, textOrNull } from '../shared/row.js'
-import { isSchemaBehind } from './meta.js'
+import { isSchemaBehind } from './schema-version.js'
 import { countInParts, type PartOptions } from './queue-parts.js'
 
 /** Describes the health of the queue's tables. */

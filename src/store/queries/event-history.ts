@@ -2,6 +2,7 @@ import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import { readAllRows } from '../shared/large-results.js'
 import { integer, integerOrNull, text, textOrNull } from '../shared/row.js'
+import { requireRoutines } from './schema-version.js'
 import { eventStatus, type EventStatus } from './status.js'
 
 /** Describes an event as it was written, without its payload. */
@@ -56,6 +57,7 @@ export async function readEventDetails(
   id: string,
   options?: SqlCallOptions,
 ): Promise<EventDetails | null> {
+  await requireRoutines(executor, schema, 'showing an event', options)
   const { reports } = await engineOf(executor, options)
   const [event] = (await executor.execute(reports.event(schema, id), options)).rows
   if (event === undefined) return null

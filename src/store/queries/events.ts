@@ -6,8 +6,8 @@ import { listedTablesOf } from '../shared/list-searches.js'
 import { directionOf, matchesAtOnce } from '../shared/list-sql.js'
 import { integerOrNull, text } from '../shared/row.js'
 import { type PartReader, searchInParts } from './list-parts.js'
-import { isSchemaBehind } from './meta.js'
 import type { PartOptions } from './queue-parts.js'
+import { isSchemaBehind, requireRoutines } from './schema-version.js'
 import { eventStatus, type EventStatus } from './status.js'
 
 /**
@@ -22,6 +22,7 @@ export async function listEvents(
   search: EventSearch,
   options?: PartOptions,
 ): Promise<readonly EventStatus[]> {
+  await requireRoutines(executor, schema, 'listing events', options)
   const { reports, quoted, dialect } = await engineOf(executor, options)
   const direction = directionOf(search)
   const reader: PartReader = {

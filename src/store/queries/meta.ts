@@ -1,7 +1,6 @@
 import { SchemaError } from '../../core/model/errors.js'
 import type { OutboxMeta, SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
-import { schemaVersion } from '../shared/check-schema.js'
 import { integer, text, textOrNull } from '../shared/row.js'
 
 /** Reads the schema's version and the installation that delivers from it. */
@@ -20,9 +19,4 @@ export async function readMeta(executor: SqlExecutor, schema: string, options?: 
     minRelayVersion: text(row, 'min_relay_version'),
     installation: textOrNull(row, 'installation'),
   }
-}
-
-/** Tells whether the schema is that of an earlier release, which may lack this one's routines. */
-export async function isSchemaBehind(executor: SqlExecutor, schema: string, options?: SqlCallOptions): Promise<boolean> {
-  return (await readMeta(executor, schema, options)).schemaVersion < schemaVersion
 }

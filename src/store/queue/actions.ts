@@ -1,6 +1,7 @@
 import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { requireConfigured } from '../queries/destinations.js'
 import { type PartOptions, QUEUE_PART_ROWS } from '../queries/queue-parts.js'
+import { requireRoutines } from '../queries/schema-version.js'
 import { engineOf } from '../engine.js'
 import type { OperatorAction, ActionFilter, PlannedAction } from '../shared/engine-port.js'
 import { readAllRows } from '../shared/large-results.js'
@@ -60,6 +61,7 @@ export async function previewAction(
   planned: PlannedAction,
   options?: PartOptions,
 ): Promise<ActionPreview> {
+  await requireRoutines(executor, schema, 'an action on events', options)
   await requireConfigured(executor, schema, planned, options)
   const first = { ...planned, maxRows: Math.min(10, planned.maxRows ?? 10) }
   const [counts, sample] = await Promise.all([
@@ -283,6 +285,7 @@ export async function applyAction(
   planned: OperatorAction,
   options?: PartOptions,
 ): Promise<number> {
+  await requireRoutines(executor, schema, 'an action on events', options)
   await requireConfigured(executor, schema, planned, options)
   const filter = await filterOfBatch(executor, schema, planned, options)
   return (await engineOf(executor, options)).operations.apply(executor, schema, { ...planned, filter }, options)

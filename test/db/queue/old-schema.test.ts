@@ -25,19 +25,14 @@ await rig.query(
 
 const ADVICE = `needs schema version ${schemaVersion}, and "${SCHEMA}" has 17: run "outbox migrate"`
 
-// On PostgreSQL, these work with the routines of an earlier release.
-const onMysql = ['list', 'show 0197f3a2-5b1c-7d3e-8f00-000000000001', 'retry --all --dry-run', 'discard --all --dry-run']
-
-test.each([
-  'erase --key jane --dry-run',
-  'erase --key jane --reason asked',
-  'refused',
-  ...(rig.engine === 'mysql' ? onMysql : []),
-])('outbox %s says to migrate an old schema', async (command) => {
-  const terminal = fakeTerminal({ environment: { OUTBOX_DATABASE_URL: url } })
-  expect(await runCli([...command.split(' '), '--schema', SCHEMA, '--timeout', '2'], terminal)).toBe(4)
-  expect(terminal.errText()).toContain(ADVICE)
-})
+test.each(['erase --key jane --dry-run', 'erase --key jane --reason asked', 'refused', 'adopt --table orders --undo'])(
+  'outbox %s says to migrate an old schema',
+  async (command) => {
+    const terminal = fakeTerminal({ environment: { OUTBOX_DATABASE_URL: url } })
+    expect(await runCli([...command.split(' '), '--schema', SCHEMA, '--timeout', '2'], terminal)).toBe(4)
+    expect(terminal.errText()).toContain(ADVICE)
+  },
+)
 
 test("the console's preview of an erasure says to migrate an old schema", async () => {
   const outbox = { databaseName: 'shop', schema: SCHEMA, actor: 'test', mayWrite: true }

@@ -4,7 +4,9 @@ import { chmod, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { runCli } from '../../../src/cli/main.js'
+import { handleCall } from '../../../src/console/handlers.js'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import type { SqlDatabase } from '../../../src/core/ports/index.js'
 import { createRdsDataClient } from '../../../src/db/data-api/client.js'
@@ -18,6 +20,7 @@ import type { EngineName } from '../../../src/store/shared/engine-name.js'
 import { inspectSchema } from '../../../src/store/migrate/inspect.js'
 import { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'
 import { createOutboxStore } from '../../../src/store/queue/outbox-store.js'
+import { fakeTerminal } from '../../support/commands/fake-terminal.js'
 import { handlerProcess, repeat } from '../../support/local-stack/handler-process.js'
 import { sdkOptions } from '../../support/local-stack/local-services.js'
 import { retryAfter, delivered, failed } from '../../support/database/queue-rig.js'
@@ -128,20 +131,58 @@ export function testTwoReleases(engine: EngineName) {
     },
   )
 
-  test.each(olderSchemas.slice(-1))('status and doctor report on an outbox of %s that is not yet upgraded', async (commit) => {
-    const released = await loadRelease(commit)
-    const site = await startSite(engine, released, released.startLocalStack)
-    await storeEventsInEveryState(site, released)
-    await site.oldCli('pause', '--destination', 'queue', '--reason', 'maintenance')
-    const run = (...args: string[]) => site.newCli(...args).catch((ended: unknown) => ended as { stdout: string; stderr: string })
+  test.each(olderSchemas.slice(-1))(
+    'an outbox of %s that is not yet upgraded gets a report or advice, and no wait',
+    async (commit) => {
+      const released = await loadRelease(commit)
+      const site = await startSite(engine, released, released.startLocalStack)
+      await storeEventsInEveryState(site, released)
+      await site.oldCli('pause', '--destination', 'queue', '--reason', 'maintenance')
+      for (const [name, value] of Object.entries(site.environment)) vi.stubEnv(name, value)
+      onTestFinished(() => void vi.unstubAllEnvs())
+      const run = async (command: string) => {
+        const terminal = fakeTerminal({ environment: site.environment })
+        const code = await runCli([...command.split(' '), '--timeout', '10'], terminal)
+        return { code, text: terminal.outText() + terminal.errText() }
+      }
+      const reports = (code: number, pattern: RegExp) => ({ code, text: expect.stringMatching(pattern) as string })
+      const isMysql = engine === 'mysql'
 
-    const status = await run('status')
-    expect(status.stdout).toMatch(/^queue .* paused/m)
-    expect(status.stderr).toContain(`version ${released.schemaVersion}`)
-    const doctor = await run('doctor')
-    expect(doctor.stdout).toContain('outbox resume --destination queue')
-    expect(doctor.stdout).toMatch(/^lost +ok: not checked/m)
-  })
+      expect(await run('status')).toEqual(reports(4, new RegExp(`^queue .* paused[^]*version ${released.schemaVersion}`, 'm')))
+      expect(await run('doctor')).toEqual(reports(1, /outbox resume --destination queue/))
+      expect(await run('doctor')).toEqual(reports(1, isMysql ? /^lost +ok: not checked/m : /^lost +ok: 0 events/m))
+      expect(await run('doctor --repair --reason test')).toEqual(
+        reports(1, isMysql ? /^lost +problem: not repaired/m : /^lost +ok: 0 events/m),
+      )
+
+      // PostgreSQL's routines keep their names, so these commands work there.
+      const advice = new RegExp(
+        `needs schema version ${schemaVersion}, and "outbox" has ${released.schemaVersion}: run "outbox migrate"`,
+      )
+      const [{ id } = {}] = await site.query(`SELECT CONCAT(id, '') AS id FROM outbox.events WHERE event_type = 'Failed'`)
+      for (const command of [
+        'list --status failed',
+        `show ${String(id)}`,
+        'retry --all --dry-run',
+        'discard --status failed --dry-run',
+        'retry --all --reason test',
+        'resume --destination queue --reason test',
+      ]) {
+        expect(await run(command), command).toEqual(isMysql ? reports(4, advice) : reports(0, /./))
+      }
+      const outbox = { database: site.database, databaseName: 'shop', schema: 'outbox', actor: 'test', mayWrite: true }
+      for (const [call, request] of [
+        ['now', {}],
+        ['groups', { filter: {} }],
+        ['events', { filter: {}, order: 'oldest', limit: 10 }],
+        ['event', { id }],
+        ['preview', { action: 'send', filter: {} }],
+      ] as const) {
+        const outcome = await handleCall(outbox, call, request).then(() => 'answered', String)
+        expect(outcome, call).toMatch(isMysql && call !== 'now' && call !== 'groups' ? advice : 'answered')
+      }
+    },
+  )
 
   const adopters = upgraded.filter((commit) => schemaVersions[commit] >= schemaVersions.bbef017)
   test.each(adopters)('a table that %s has adopted is forwarded after an upgrade, and can be adopted again', async (commit) => {
@@ -235,20 +276,18 @@ async function startSite(engine: EngineName, released: Release, start: typeof st
   await query('CREATE TABLE effects (id VARCHAR(36))')
   for (const table of ['effects', 'outbox.inbox']) await query(`GRANT SELECT, INSERT ON ${table} TO shop`)
 
+  const environment = {
+    AWS_ENDPOINT_URL: endpoint,
+    AWS_ACCESS_KEY_ID: 'local',
+    AWS_SECRET_ACCESS_KEY: 'local',
+    OUTBOX_CLUSTER_ARN: resourceArn,
+    OUTBOX_SECRET_ARN: secretArn,
+    OUTBOX_DATABASE: stack.description.database,
+  }
   const cli =
     (file: string) =>
     (...args: string[]) =>
-      promisify(execFile)(process.execPath, [file, ...args], {
-        env: {
-          ...process.env,
-          AWS_ENDPOINT_URL: endpoint,
-          AWS_ACCESS_KEY_ID: 'local',
-          AWS_SECRET_ACCESS_KEY: 'local',
-          OUTBOX_CLUSTER_ARN: resourceArn,
-          OUTBOX_SECRET_ARN: secretArn,
-          OUTBOX_DATABASE: stack.description.database,
-        },
-      })
+      promisify(execFile)(process.execPath, [file, ...args], { env: { ...process.env, ...environment } })
   const startRelay = (modulePath?: string) => {
     const destinations = { fifo: { type: 'sqs', queueUrl: queues['fifo']! } } as const
     const relay = handlerProcess({
@@ -272,6 +311,7 @@ async function startSite(engine: EngineName, released: Release, start: typeof st
     stack,
     database,
     query,
+    environment,
     calls: () => calls,
     oldCli: cli(released.cli),
     newCli: cli('dist/esm/bin/outbox.js'),
