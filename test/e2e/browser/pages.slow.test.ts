@@ -122,6 +122,15 @@ describe("the console's pages", () => {
     expect(await page.getByRole('button', { name: 'Discard' }).count()).toBe(0)
   })
 
+  test('a filter shows only what is applied, also after a tap on a tab', async () => {
+    const page = await open('#/events', { hasTouch: true })
+    const field = page.getByLabel('Type', { exact: true })
+    await field.fill('Order')
+    await page.getByRole('navigation', { name: 'State' }).getByRole('link', { name: 'Failed', exact: true }).tap()
+    await page.locator('[aria-current]', { hasText: /^Failed/ }).waitFor()
+    expect(await field.inputValue()).toBe(new URLSearchParams(page.url().split('?')[1]).get('type') ?? '')
+  })
+
   test('HTML in a value is shown as text', async () => {
     const page = await open('#/events?type=VoucherIssued')
     await expectVisible(page, hostileKey)

@@ -24,9 +24,12 @@ export function TextField({
   ...attributes
 }: InputHTMLAttributes<HTMLInputElement> & { readonly value: string }): JSX.Element {
   const input = useRef<HTMLInputElement>(null)
+  const applied = useRef('')
   useLayoutEffect(() => {
-    if (input.current !== null) input.current.value = value
-  }, [value])
+    const isBeingEdited = input.current === document.activeElement && value === applied.current
+    if (input.current !== null && !isBeingEdited) input.current.value = value
+    applied.current = value
+  })
   return <input ref={input} {...attributes} />
 }
 
