@@ -48,6 +48,8 @@ export async function executeOrPreview(
   { action, filter }: EventIntent,
   execution: Execution | null,
 ): Promise<ActionReport> {
+  // The count comes first, and could take long on a schema that the action would then refuse.
+  await requireRoutines(database, schema, 'an action on events')
   await requireTarget(database, schema, filter.to)
   const nowMs = await databaseNowMs(database)
   const queued = await countQueued(database, schema, filter)

@@ -69,8 +69,10 @@ function describeResult(result: HealthResult, schema: string): Pick<Check, 'text
       }
     }
     case 'lost': {
-      if (result.events === null)
-        return { text: `not ${result.ok ? 'checked' : 'repaired'}, because the schema needs a migration` }
+      if (result.events === null) {
+        const text = `not ${result.ok ? 'checked' : 'repaired'}, because the schema needs a migration`
+        return { text, help: 'run outbox migrate, and then repeat this command' }
+      }
       const repaired = result.repaired === 0 ? '' : `${countOf(result.repaired, 'event')} queued now; `
       return {
         text: `${repaired}${countOf(result.events, 'event')} in no queue`,

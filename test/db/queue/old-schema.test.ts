@@ -34,6 +34,12 @@ test.each(['erase --key jane --dry-run', 'erase --key jane --reason asked', 'ref
   },
 )
 
+test.runIf(rig.engine === 'mysql')('an action says to migrate an old schema before it counts the queue', async () => {
+  const terminal = fakeTerminal({ environment: { OUTBOX_DATABASE_URL: url } })
+  expect(await runCli(['retry', '--all', '--dry-run', '--schema', SCHEMA], terminal)).toBe(4)
+  expect(terminal.errText()).toContain(ADVICE)
+})
+
 test("the console's preview of an erasure says to migrate an old schema", async () => {
   const outbox = { databaseName: 'shop', schema: SCHEMA, actor: 'test', mayWrite: true }
   const request = { selector: { orderingKey: 'jane' } }
