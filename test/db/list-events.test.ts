@@ -264,7 +264,9 @@ describe('every combination of filters', () => {
   // On MySQL, a list needs the migration for its routines.
   test.runIf(rig.engine === 'postgres')('finds the oversized events before the migration has indexed the errors', async () => {
     await query('UPDATE outbox.meta SET schema_version = schema_version - 1')
-    onTestFinished(async () => void (await query('UPDATE outbox.meta SET schema_version = schema_version + 1')))
+    onTestFinished(async () => {
+      await query('UPDATE outbox.meta SET schema_version = schema_version + 1')
+    })
     const filter = { status: 'delivered', errorCode: 'TooLarge' } as const
     const listed = await listEvents(executor, 'outbox', { ...filter, limit: 500 }, { partRows: 500 })
     expect(listed.map(nameOf).toSorted()).toEqual(select(filter).map(nameOf).toSorted())

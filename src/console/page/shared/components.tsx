@@ -19,10 +19,7 @@ export function ErrorBanner({ error, isStale }: { readonly error: string | null;
 }
 
 /** A field that takes effect on Enter or blur. With a `value` attribute, each refresh of the page would erase what is being typed. */
-export function TextField({
-  value,
-  ...attributes
-}: InputHTMLAttributes<HTMLInputElement> & { readonly value: string }): JSX.Element {
+export function TextField({ value, ...attributes }: InputHTMLAttributes & { readonly value: string }): JSX.Element {
   const input = useRef<HTMLInputElement>(null)
   const applied = useRef('')
   useLayoutEffect(() => {
