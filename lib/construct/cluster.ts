@@ -96,7 +96,8 @@ export function dataApiProblems({ cluster, connection }: OutboxRelayBaseProps): 
 export function minCapacityOf({ cluster }: OutboxRelayBaseProps): number | undefined {
   if (!isConstruct(cluster)) return undefined
   const scaling = Stack.of(cluster).resolve(resourceOf(cluster)?.serverlessV2ScalingConfiguration) as
-    CfnDBCluster.ServerlessV2ScalingConfigurationProperty | undefined
+    | CfnDBCluster.ServerlessV2ScalingConfigurationProperty
+    | undefined
   return scaling?.minCapacity
 }
 

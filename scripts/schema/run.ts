@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
-import { format, resolveConfig } from 'prettier'
+import { format, type FormatConfig } from 'oxfmt'
 import semver from 'semver'
 import type { RoutineNames } from '../../src/store/mysql/routine-text.js'
 import { readManifest, readSqlSources, type SqlSources } from '../../src/store/schema-files.js'
@@ -41,8 +41,11 @@ function write(file: string, text: string): void {
   })
 }
 
-const writeFormatted = async (file: string, text: string): Promise<void> =>
-  write(file, await format(text, { ...(await resolveConfig(file)), filepath: file }))
+async function writeFormatted(file: string, text: string): Promise<void> {
+  const { code, errors } = await format(file, text, JSON.parse(readFileSync('.oxfmtrc.json', 'utf8')) as FormatConfig)
+  if (errors.length > 0) throw new Error(`The text for ${file} cannot be formatted: ${JSON.stringify(errors)}`)
+  write(file, code)
+}
 
 const readSources = (names: RoutineNames): AllSources => ({
   postgres: readSqlSources('postgres', names),

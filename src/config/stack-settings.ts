@@ -13,7 +13,16 @@ export interface StackSetting {
   readonly fileKey?: string
   /** How the construct takes the value (see lib/construct/setting-props.ts). By default it takes the same values as the file. */
   readonly propType?:
-    'seconds' | 'minutes' | 'days' | 'mebibytes' | 'logRetention' | 'tracing' | 'key' | 'topic' | 'number' | 'text'
+    | 'seconds'
+    | 'minutes'
+    | 'days'
+    | 'mebibytes'
+    | 'logRetention'
+    | 'tracing'
+    | 'key'
+    | 'topic'
+    | 'number'
+    | 'text'
   /** Validates the value in the file. */
   readonly schema: z.ZodType
   /** The default, in the file's unit. */

@@ -40,7 +40,11 @@ export interface MikroOrmTransaction {
 
 /** A transaction of any library that `/sql` supports. */
 export type SqlLibraryTransaction =
-  AnyTransaction | PostgresJsTransaction | KnexTransaction | SequelizeTransaction | MikroOrmTransaction
+  | AnyTransaction
+  | PostgresJsTransaction
+  | KnexTransaction
+  | SequelizeTransaction
+  | MikroOrmTransaction
 
 /** The members that the libraries have at run time, of which their types show only some. */
 interface Members extends AnyTransaction, PostgresJsTransaction, KnexTransaction, SequelizeTransaction, MikroOrmTransaction {

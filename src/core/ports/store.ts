@@ -132,7 +132,12 @@ export interface BrokenAdoption {
   /** Its name, with its schema. */
   readonly table: string
   readonly fault:
-    'table-missing' | 'table-hidden' | 'trigger-missing' | 'child-without-trigger' | 'columns-changed' | 'move-stopped'
+    | 'table-missing'
+    | 'table-hidden'
+    | 'trigger-missing'
+    | 'child-without-trigger'
+    | 'columns-changed'
+    | 'move-stopped'
   /** Completes a sentence that begins with the table's name. */
   readonly problem: string
   /** Whether every row that was sent was marked, so that the missed ones can be told from them. */

@@ -37,7 +37,8 @@ export type HealthResult = { readonly ok: boolean } & (
 
 /** Holds the completed checks, and either the state of deliveries or the error that stopped the remaining checks. */
 export type HealthReport = { readonly results: readonly HealthResult[] } & (
-  { readonly deliveries: DeliveryState } | { readonly stoppedAt: HealthResult['name'] | 'deliveries'; readonly error: unknown }
+  | { readonly deliveries: DeliveryState }
+  | { readonly stoppedAt: HealthResult['name'] | 'deliveries'; readonly error: unknown }
 )
 
 const maxTransactionSeconds = 600
