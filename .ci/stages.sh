@@ -1,5 +1,6 @@
 # The stages of .ci/run. Each names the tools that it needs, and uses nothing that another stage has made.
 # $scratch is an empty folder for the stage. Seeds are fixed here, and random in full-stages.sh.
+# The functions run on Node.js 24 in an account, and Kafka's client needs it. A stage without node-24 uses the machine's version.
 
 # After the first, the longest stages come first.
 STAGES=(quick slow mysql upgrade upgrade-mysql mysql-only deploy templates static terraform chaos clients)
@@ -18,8 +19,6 @@ LONG_TESTS=(
 )
 
 vitest() { OUTBOX_SEED="${OUTBOX_SEED-1}" npx vitest run "$@" "${LONG_TESTS[@]/#/--exclude=}"; }
-# The functions run on Node.js 24 in an account, and Kafka's client needs it.
-vitest_on_node_24() { OUTBOX_SEED="${OUTBOX_SEED-1}" npx -y node@24 node_modules/vitest/vitest.mjs run "$@"; }
 # W3005: the CDK names dependencies that a reference already implies.
 cfn_lint() { "$tools/python/bin/cfn-lint" --ignore-checks W3005 -- "$@"; }
 
@@ -39,35 +38,37 @@ stage_static() {
 stage_slow() {
   need postgres-18 chromium
   # The stage "templates" runs local-stack, and the stage "package" runs the other two.
-  check vitest .slow.test.ts --project postgres --project e2e --project browser --maxWorkers 2 \
+  check vitest .slow.test.ts --project e2e --project browser --maxWorkers 2 \
     --exclude 'test/e2e/{local-stack,package,public-types}.slow.test.ts'
   check vitest --project example
   check npm run --silent demo
+  need node-24
+  check vitest .slow.test.ts --project postgres --maxWorkers 2
 }
 
 stage_mysql() {
-  need mysql-8.4
+  need node-24 mysql-8.4
   check vitest --project mysql --exclude 'test/db/mysql/**'
 }
 
 stage_mysql_only() {
-  need mysql-8.4 php
+  need node-24 mysql-8.4 php
   check vitest --project mysql test/db/mysql/
   check npm run --silent demo -- --engine mysql
 }
 
 stage_upgrade() {
-  need postgres-18
+  need node-24 postgres-18
   check vitest .slow.test.ts --project upgrade --maxWorkers 2
 }
 
 stage_upgrade_mysql() {
-  need mysql-8.4
+  need node-24 mysql-8.4
   check vitest --project upgrade-mysql
 }
 
 stage_templates() {
-  need python promtool amtool kubernetes-validate
+  need node-24 python promtool amtool kubernetes-validate
   check vitest --project external test/external/{kubernetes,paging}.test.ts
   check vitest .slow.test.ts --project infra
 
@@ -76,11 +77,11 @@ stage_templates() {
   check npm run --silent synth -- -c config="$scratch/config.json" --output "$scratch/assembly"
   check cfn_lint "$scratch"/assembly/*.template.json
   check node scripts/handlers-from-cdk-out.mjs "$scratch/assembly" "$scratch/handlers"
-  OUTBOX_HANDLERS="$scratch/handlers" check vitest_on_node_24 --project e2e test/e2e/{local-stack.slow,sdk-clients,sns}.test.ts
+  OUTBOX_HANDLERS="$scratch/handlers" check vitest --project e2e test/e2e/{local-stack.slow,sdk-clients,sns}.test.ts
 }
 
 stage_deploy() {
-  need ministack
+  need node-24 ministack
   check npm run --silent deploy-check -- --only deploy
 }
 
@@ -92,15 +93,15 @@ stage_terraform() {
 }
 
 stage_chaos() {
-  need mysql-8.4
+  need node-24 mysql-8.4
   local size=(--seconds 6 --relays 3 --writers 8 --json)
   check npm run --silent chaos -- --seed 1 --scenario mixed --engine postgres --runtime both "${size[@]}"
   check npm run --silent chaos -- --seed 3 --scenario mixed --engine mysql --runtime both "${size[@]}"
 }
 
 stage_clients() {
-  need mysql-8.4 kafka rabbitmq
-  check vitest_on_node_24 --project brokers
+  need node-24 mysql-8.4 kafka rabbitmq
+  check vitest --project brokers
   # This is a project of its own, because Prisma is larger than all other dependencies together.
   check npm install --prefix test/external/orm --no-package-lock --ignore-scripts --no-audit --no-fund
   check npm test --prefix test/external/orm

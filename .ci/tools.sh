@@ -2,13 +2,14 @@
 tools="${TMPDIR:-/tmp}/outbox-tools"
 
 # The tools of the stages in stages.sh.
-TOOLS=(mysql-8.4 postgres-18 actionlint rabbitmq kafka php chromium python ministack opentofu promtool amtool kubernetes-validate)
+TOOLS=(node-24 mysql-8.4 postgres-18 actionlint rabbitmq kafka php chromium python ministack opentofu promtool amtool kubernetes-validate)
 
 # Installs each tool unless it is there, and makes it available to the current stage. The stage ends if that fails.
 need() {
   mkdir -p "$tools" && chmod 755 "$tools"
   for tool in "$@"; do
     case $tool in
+      node-24) bin=$(flock "$tools/node.lock" npx -y node@24 -p 'path.dirname(process.execPath)') && export PATH="$bin:$PATH" ;;
       php) debian_packages php-cli php-mysql php-illuminate-database ;;
       php-clients) debian_packages php-pgsql php-amqplib ;;
       chromium | pgbouncer | golang) debian_packages "$tool" ;;
