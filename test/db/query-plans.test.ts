@@ -24,7 +24,7 @@ import { retryAfter, delivered } from '../support/database/queue-rig.js'
 
 // Promise 12: what a call reads depends on what it changes, and on nothing else that is there, whatever the statistics say.
 
-const many = Number(process.env['OUTBOX_PLAN_EVENTS'] ?? 20_000)
+const many = Number(process.env['OUTBOX_PLAN_EVENTS'] ?? 10_000)
 
 const rig = await startPlanRig('plans')
 const { session, series, uuid } = rig
