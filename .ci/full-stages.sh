@@ -2,7 +2,6 @@
 FULL_STAGES=(long-tests adoption versions old-releases package deploy-more deploy-terraform external examples simulation mutants long-chaos soak benchmarks)
 
 random_seed() { echo $((RANDOM << 15 | RANDOM)); }
-node_24() { npx -y node@24 --import tsx "$@"; }
 
 stage_long_tests() {
   need mysql-8.4 postgres-18 python
@@ -57,16 +56,16 @@ stage_deploy_terraform() {
 }
 
 stage_external() {
-  need mysql-8.4 postgres-18 kafka rabbitmq php php-clients pgbouncer amtool kubernetes-validate golang otel-collector
-  check npx -y node@24 node_modules/vitest/vitest.mjs run --project external
+  need node-24 mysql-8.4 postgres-18 kafka rabbitmq php php-clients pgbouncer amtool kubernetes-validate golang otel-collector
+  check npx vitest run --project external
   check npm install --prefix test/external/orm --no-package-lock --ignore-scripts --no-audit --no-fund
   check npm run types --prefix test/external/orm
   check npm run test:others --prefix test/external/orm
 }
 
 stage_examples() {
-  need mysql-8.4 postgres-18 kafka rabbitmq php php-clients golang
-  check node_24 test/rigs/examples/run.ts
+  need node-24 mysql-8.4 postgres-18 kafka rabbitmq php php-clients golang
+  check npx tsx test/rigs/examples/run.ts
 }
 
 stage_simulation() {
@@ -95,7 +94,8 @@ stage_long_chaos() {
       chaos --engine "$engine" --scenario erasure --relays 2 --writers 4 --runtime "$runtime"
     done
   done
-  check node_24 test/rigs/chaos/fan-out/run.ts
+  need node-24
+  check npm run --silent chaos:fan-out
 }
 
 stage_soak() {
@@ -107,6 +107,6 @@ stage_soak() {
 }
 
 stage_benchmarks() {
-  need kafka rabbitmq mysql-8.4
-  check node_24 bench/run.ts kafka-hot-key import rejected pace erasure tracing history
+  need node-24 kafka rabbitmq mysql-8.4
+  check npx tsx bench/run.ts kafka-hot-key import rejected pace erasure tracing history
 }
