@@ -10,6 +10,7 @@ export const schemaVersions = {
   bbef017: 19,
   b8deb88: 20,
   '16d2283': 20,
+  '12c022e5': 22,
 } as const
 
 export type ReleasedCommit = keyof typeof schemaVersions
