@@ -1,7 +1,7 @@
 // Measures how fast cleanup deletes delivered events, with an empty queue and beside a large backlog.
 import { openDatabase } from '../../src/db/open-database.js'
 import { cleanupSettings } from '../../src/config/settings.js'
-import { createOutboxStore } from '../../src/store/queue/outbox-store.js'
+import { createOutboxStore } from '../../src/store/relay/outbox-store.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'
 import { DESTINATION, engineTitles, numbers, startOutboxes } from '../support/outboxes.js'
 import { formatNumber } from '../support/report.js'

@@ -4,8 +4,8 @@ import { relayVersion } from '../core/model/version.js'
 import type { OutboxStore, Telemetry } from '../core/ports/index.js'
 import { openDatabase, type DatabaseOptions } from '../db/open-database.js'
 import type { DatabaseHandle } from '../db/shared/handle.js'
-import { checkPlacement } from '../store/queries/server.js'
-import { createOutboxStore } from '../store/queue/outbox-store.js'
+import { checkPlacement } from '../store/meta/server.js'
+import { createOutboxStore } from '../store/relay/outbox-store.js'
 import { readSchemaCheck } from '../store/shared/check-schema.js'
 
 export interface OutboxHandle {

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import type { SqlExecutor } from '../../src/core/ports/index.js'
 import { engineOf } from '../../src/store/engine.js'
-import { listEvents } from '../../src/store/queries/events.js'
+import { listEvents } from '../../src/store/list/events.js'
 import type { EventFilter, StatusName } from '../../src/store/shared/engine-port.js'
 import { startPlanRig } from '../support/database/plan-rig.js'
 

@@ -1,5 +1,5 @@
 import { afterAll, expect, inject, test } from 'vitest'
-import { setPaused } from '../../src/store/queue/pause.js'
+import { setPaused } from '../../src/store/actions/pause.js'
 import { sampleOfCrossing } from '../rigs/simulator/crossing.js'
 import { defaultSettings, DESTINATION } from '../rigs/simulator/fleet.js'
 import { goals } from '../rigs/simulator/goals.js'

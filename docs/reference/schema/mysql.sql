@@ -613,7 +613,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: functions/write/enqueue.sql.
 --
 -- guard_audit BEFORE INSERT ON audit FOR EACH ROW
---   Source: functions/operate/guard_audit.sql.
+--   Source: functions/actions/guard_audit.sql.
 --
 -- keep_pause BEFORE UPDATE ON destinations FOR EACH ROW
 --   Source: functions/health/keep_pause.sql.
@@ -629,7 +629,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- act_55c2a98a(p_action varchar(20), p_events longtext, p_target varchar(255), p_filter longtext, p_actor varchar(255),
 --     p_reason longtext, p_request char(36)) RETURNS int
---   Source: functions/operate/act.sql. Granted to outbox_operator.
+--   Source: functions/actions/act.sql. Granted to outbox_operator.
 --
 -- act_f77acaa9(p_action varchar(20), p_events longtext, p_target varchar(255), p_filter longtext, p_actor varchar(255),
 --     p_reason longtext, p_request char(36)) RETURNS int
@@ -646,7 +646,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: functions/adoption/adoption_state.sql.
 --
 -- apply_action_10c6bfa4(p_action varchar(20), p_destination varchar(255), p_seqs json, p_target varchar(255), p_audit_id bigint)
---   Source: functions/operate/apply_action.sql.
+--   Source: functions/actions/apply_action.sql.
 --
 -- apply_action_95789d02(p_action varchar(20), p_destination varchar(255), p_seqs json, p_target varchar(255), p_audit_id bigint)
 --   Source: released/apply_action_95789d02.sql. Only earlier releases call it.
@@ -658,7 +658,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: functions/debezium/check_key_idle.sql.
 --
 -- choose_again_0e3b9aaa(p_action varchar(20), p_filter json, p_chosen json, OUT p_events json)
---   Source: functions/operate/choose_again.sql.
+--   Source: functions/actions/choose_again.sql.
 --
 -- choose_again_bc5467ea(p_action varchar(20), p_filter json, p_chosen json, OUT p_events json)
 --   Source: released/choose_again_bc5467ea.sql. Only earlier releases call it.
@@ -758,7 +758,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: released/doctor.sql. Only earlier releases call it. Granted to outbox_operator.
 --
 -- done_before_cedf0da4(p_request char(36)) RETURNS int
---   Source: functions/operate/done_before.sql.
+--   Source: functions/actions/done_before.sql.
 --
 -- doors(p_names json)
 --   Source: released/doors.sql. Only earlier releases call it.
@@ -928,7 +928,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: functions/erasure/lock_erasable.sql.
 --
 -- lock_history_40ccb089()
---   Source: functions/operate/lock_history.sql.
+--   Source: functions/actions/lock_history.sql.
 --
 -- lock_moved_key_cc3be683(p_key longtext) RETURNS tinyint(1)
 --   Source: functions/adoption/lock_moved_key.sql.
@@ -959,14 +959,14 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: functions/health/needs_claim.sql.
 --
 -- open_payload(p_id char(36), p_actor varchar(255), p_request char(36)) RETURNS tinyint(1)
---   Source: functions/operate/open_payload.sql. Granted to outbox_operator.
+--   Source: functions/actions/open_payload.sql. Granted to outbox_operator.
 --
 -- park_followers_c6cf5980(p_destination varchar(255), p_max_crashes int, p_from datetime(3), p_scan_rows int, p_blocked_keys
 --     json, p_epoch varchar(100))
 --   Source: functions/relay/park_followers.sql.
 --
 -- parse_time_83a25080(p_text longtext) RETURNS datetime(3)
---   Source: functions/operate/parse_time.sql.
+--   Source: functions/actions/parse_time.sql.
 --
 -- preview_erasure_23bdb9e7(p_selector longtext, p_after text) RETURNS longtext
 --   Source: released/preview_erasure_23bdb9e7.sql. Only earlier releases call it. Granted to outbox_operator.
@@ -1053,7 +1053,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: released/repair_3b938765.sql. Only earlier releases call it. Granted to outbox_operator.
 --
 -- repair_79efad88(p_after char(36), p_scan int, p_actor varchar(255), p_reason longtext, p_request char(36)) RETURNS json
---   Source: functions/operate/repair.sql. Granted to outbox_operator.
+--   Source: functions/actions/repair.sql. Granted to outbox_operator.
 --
 -- replace_errors_54b84172(p_destinations json, p_text varchar(2000))
 --   Source: functions/health/replace_errors.sql.
@@ -1064,7 +1064,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- replay_8c7855c0(p_events longtext, p_replay_id char(36), p_again tinyint(1), p_filter longtext, p_actor varchar(255),
 --     p_reason longtext, p_request char(36)) RETURNS int
---   Source: functions/operate/replay.sql. Granted to outbox_operator.
+--   Source: functions/actions/replay.sql. Granted to outbox_operator.
 --
 -- replay_e51a06fe(p_events longtext, p_replay_id char(36), p_again tinyint(1), p_filter longtext, p_actor varchar(255),
 --     p_reason longtext, p_request char(36)) RETURNS int
@@ -1074,7 +1074,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: released/requeue.sql. Only earlier releases call it.
 --
 -- requeue_104c748d(p_events json, p_replay_id char(36), p_again tinyint(1), OUT p_queued_rows int)
---   Source: functions/operate/requeue.sql.
+--   Source: functions/actions/requeue.sql.
 --
 -- requeue_94f514d6(p_events json, p_replay_id char(36), p_again tinyint(1), OUT p_queued_rows int)
 --   Source: released/requeue_94f514d6.sql. Only earlier releases call it.

@@ -580,7 +580,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- Routines
 --
 -- act(p_action text, p_filter text, p_max_rows integer, p_actor text, p_reason text, p_request uuid) RETURNS bigint
---   Source: functions/operate/act.sql. Granted to outbox_operator.
+--   Source: functions/actions/act.sql. Granted to outbox_operator.
 --
 -- adopted_event_id(p_source text, p_source_id text, p_event_type text, p_payload text) RETURNS uuid
 --   Source: functions/adoption/adopted_event_id.sql.
@@ -592,7 +592,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: functions/relay/answer_bytes.sql.
 --
 -- apply_action(p_action text, p_destination text, p_ids uuid[], p_target text, p_audit_id bigint) RETURNS void
---   Source: functions/operate/apply_action.sql.
+--   Source: functions/actions/apply_action.sql.
 --
 -- backlog() RETURNS TABLE(destination text, configured boolean, target text, paused_ms bigint, error_code text, error text,
 --     oldest_due_ms bigint, due bigint, scheduled bigint, retrying bigint, suspected bigint, acknowledged bigint, failed
@@ -604,7 +604,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- choose(p_action text, p_filter text, p_max_rows integer) RETURNS TABLE(event_id uuid, destination text, ordering_key text,
 --     failed boolean, since timestamp with time zone, held_until timestamp with time zone)
---   Source: functions/operate/choose.sql. Granted to outbox_operator.
+--   Source: functions/actions/choose.sql. Granted to outbox_operator.
 --
 -- choose_heads(p_state destinations, p_priority integer, p_count integer, p_window integer, p_leased uuid[]) RETURNS uuid[]
 --   Source: functions/relay/choose_heads.sql.
@@ -649,7 +649,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: functions/retired/doctor.sql. Granted to outbox_operator.
 --
 -- done_before(p_request uuid) RETURNS bigint
---   Source: functions/operate/done_before.sql.
+--   Source: functions/actions/done_before.sql.
 --
 -- enqueue() RETURNS trigger
 --   Source: functions/write/enqueue.sql.
@@ -792,7 +792,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: functions/health/needs_claim.sql.
 --
 -- open_payload(p_id uuid, p_actor text, p_request uuid) RETURNS void
---   Source: functions/operate/open_payload.sql. Granted to outbox_operator.
+--   Source: functions/actions/open_payload.sql. Granted to outbox_operator.
 --
 -- payload_chunks(p_id uuid, p_first integer, p_count integer, p_chars integer) RETURNS TABLE(chunk integer, chunks integer,
 --     part text)
@@ -863,17 +863,17 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --   Source: functions/floors/renew_floors.sql.
 --
 -- repair(p_after uuid, p_scan integer, p_actor text, p_reason text, p_request uuid) RETURNS TABLE(next_after text, lost bigint)
---   Source: functions/operate/repair.sql. Granted to outbox_operator.
+--   Source: functions/actions/repair.sql. Granted to outbox_operator.
 --
 -- replace_errors(p_destinations text[], p_text text) RETURNS void
 --   Source: functions/health/replace_errors.sql.
 --
 -- replay(p_filter text, p_max_rows integer, p_replay_id uuid, p_again boolean, p_actor text, p_reason text, p_request uuid, OUT
 --     events bigint) RETURNS bigint
---   Source: functions/operate/replay.sql. Granted to outbox_operator.
+--   Source: functions/actions/replay.sql. Granted to outbox_operator.
 --
 -- requeue(p_ids uuid[], p_destinations text[], p_replay_id uuid, p_again boolean) RETURNS integer
---   Source: functions/operate/requeue.sql.
+--   Source: functions/actions/requeue.sql.
 --
 -- require_read_committed() RETURNS void
 --   Source: functions/relay/require_read_committed.sql.

@@ -1,6 +1,6 @@
 import { OutboxError } from '../../core/model/errors.js'
 import type { SqlExecutor } from '../../core/ports/index.js'
-import { readSessionUser } from '../../store/queries/server.js'
+import { readSessionUser } from '../../store/meta/server.js'
 import { regionOf, type Connection } from '../options/connection.js'
 
 /** Returns whom the audit log names: the AWS caller through the Data API, and the database user on a direct connection. */

@@ -1,6 +1,6 @@
 import type { SqlDatabase } from '../../core/ports/index.js'
 import { usingDatabase } from '../../db/open-database.js'
-import { explainMissingRoles } from '../../store/queries/privilege-advice.js'
+import { explainMissingRoles } from '../../store/meta/privilege-advice.js'
 import type { Connection } from '../options/connection.js'
 import type { Terminal } from '../output/terminal.js'
 import { requireListener } from './listener.js'

@@ -9,9 +9,9 @@ import {
   sendRefusedRows,
 } from '../../operations/actions/refused-rows.js'
 import { printableJson } from '../../operations/format/escape.js'
-import { databaseNowMs } from '../../store/queries/doctor.js'
-import { listRefusedRows, readRefusedValues, type RefusedRow, type RefusedRowFilter } from '../../store/queries/refused-rows.js'
-import { requireVersion } from '../../store/queries/schema-version.js'
+import { databaseNowMs } from '../../store/monitor/doctor.js'
+import { listRefusedRows, readRefusedValues, type RefusedRow, type RefusedRowFilter } from '../../store/adoption/refused-rows.js'
+import { requireVersion } from '../../store/meta/schema-version.js'
 import { addConnectionOptions, type Connection, type ConnectionOptions, readConnection } from '../options/connection.js'
 import { addCorrectionOptions, correctionFlags, type CorrectionOptions, readCorrection } from '../options/correction.js'
 import { integerBetween, readReason, reasonOption } from '../options/option.js'

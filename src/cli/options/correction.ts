@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { ConfigurationError } from '../../core/model/errors.js'
 import type { Correction } from '../../operations/actions/refused-rows.js'
-import { type ValueColumn, valueColumns } from '../../store/queries/refused-rows.js'
+import { type ValueColumn, valueColumns } from '../../store/adoption/refused-rows.js'
 
 type Assignment = readonly [column: ValueColumn, value: string | null]
 

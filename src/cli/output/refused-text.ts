@@ -1,6 +1,6 @@
 import type { Correction } from '../../operations/actions/refused-rows.js'
 import { printable } from '../../operations/format/escape.js'
-import type { RefusedRow, RefusedValues } from '../../store/queries/refused-rows.js'
+import type { RefusedRow, RefusedValues } from '../../store/adoption/refused-rows.js'
 import { countOf, fieldLines, formatTimestamp, relativeText, shortened, tableLines } from './text.js'
 
 const SAMPLE_ROWS = 10

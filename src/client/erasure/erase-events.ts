@@ -1,7 +1,7 @@
 import { checkSelector, type ErasureProgress, type ErasureSelector } from '../../core/model/erasure.js'
 import { ConfigurationError, SchemaError } from '../../core/model/errors.js'
 import type { EngineName } from '../../store/shared/engine-name.js'
-import { runErasureStep } from '../../store/shared/erasure-sql.js'
+import { runErasureStep } from '../../store/erasure/erasure-sql.js'
 import type { Run } from '../../store/shared/writing-port.js'
 
 /** Says which events to erase, and what the audit log records about it. */

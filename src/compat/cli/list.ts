@@ -3,7 +3,7 @@ import { filterFlags, readFilter, type FilterOptions } from '../../cli/options/f
 import { writeJson, type Terminal } from '../../cli/output/terminal.js'
 import { shortened, tableLines, type Column } from '../../cli/output/text.js'
 import { ConfigurationError } from '../../core/model/errors.js'
-import { databaseNowMs } from '../../store/queries/doctor.js'
+import { databaseNowMs } from '../../store/monitor/doctor.js'
 import type { EventFilter } from '../../store/shared/engine-port.js'
 import { addAlias, addHiddenFlag, addValues } from './flags.js'
 import { findBlockedKeys, findUnqueuedEvents, type BlockedKey, type EventKey, type Source } from './queries.js'

@@ -2,11 +2,11 @@
 import type { SqlExecutor, SqlParameter } from '../../core/ports/index.js'
 import { dialect } from '../../store/postgres/dialect.js'
 import { quotedSchema } from '../../store/postgres/sql-name.js'
-import { type PartOptions, queueParts, tableParts } from '../../store/queries/queue-parts.js'
-import { partsOf } from '../../store/queue/action-parts.js'
+import { type PartOptions, queueParts, tableParts } from '../../store/paging/queue-parts.js'
+import { partsOf } from '../../store/actions/action-parts.js'
 import { inPart, type TablePart } from '../../store/shared/dialect.js'
 import type { EventFilter, PlannedAction } from '../../store/shared/engine-port.js'
-import { readAllRows } from '../../store/shared/large-results.js'
+import { readAllRows } from '../../store/paging/large-results.js'
 import { text } from '../../store/shared/row.js'
 
 /** An outbox on PostgreSQL. */

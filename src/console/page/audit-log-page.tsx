@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import { displayName } from '../../operations/actions/catalogue.js'
-import type { AuditEntry } from '../../store/queries/audit-log.js'
+import type { AuditEntry } from '../../store/actions/audit-log.js'
 import { eventAddress, eventsAddress } from './shared/address.js'
 import { Clock, Loading, ErrorBanner, TextField } from './shared/components.js'
 import { useQuery } from './shared/use-query.js'

@@ -1,4 +1,4 @@
-import type { EventStatus } from '../../store/queries/status.js'
+import type { EventStatus } from '../../store/list/status.js'
 import { eventAddress, keyAddress } from './shared/address.js'
 import { Ago, State, WaitsFor } from './shared/components.js'
 import { destinationLabel } from './shared/format.js'

@@ -1,5 +1,5 @@
 import type { EventFilter } from '../../store/shared/engine-port.js'
-import type { QueuedGroup } from '../../store/queries/queued-groups.js'
+import type { QueuedGroup } from '../../store/list/queued-groups.js'
 import { eventsAddress } from './shared/address.js'
 import { Ago, State } from './shared/components.js'
 import { numberText, destinationLabel } from './shared/format.js'

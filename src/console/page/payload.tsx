@@ -1,7 +1,7 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { indentJson } from '../../operations/format/indent-json.js'
-import type { WrittenEvent } from '../../store/queries/event-history.js'
+import type { WrittenEvent } from '../../store/list/event-history.js'
 import { CommandLine, ErrorBanner } from './shared/components.js'
 import { call, messageOf } from './shared/call.js'
 import { useSchemaFlag } from './shared/outbox.js'

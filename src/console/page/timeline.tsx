@@ -1,6 +1,6 @@
 import { handedToDebezium, statusLabel } from '../../core/model/debezium.js'
-import type { EventDetails, Step } from '../../store/queries/event-history.js'
-import type { EventStatus } from '../../store/queries/status.js'
+import type { EventDetails, Step } from '../../store/list/event-history.js'
+import type { EventStatus } from '../../store/list/status.js'
 import { displayName, eventActions, retryAction } from '../../operations/actions/catalogue.js'
 import { useNowMs } from './shared/outbox.js'
 import { Clock } from './shared/components.js'

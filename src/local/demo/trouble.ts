@@ -1,5 +1,5 @@
 import { systemClock } from '../../db/shared/system-clock.js'
-import { countQueued } from '../../store/queue/actions.js'
+import { countQueued } from '../../store/actions/actions.js'
 import { withDataApi } from '../setup/database.js'
 import type { LocalStack } from '../stack.js'
 

@@ -1,8 +1,8 @@
 import { nearest } from '../../config/nearest.js'
 import { ConfigurationError } from '../../core/model/errors.js'
 import type { SqlExecutor } from '../../core/ports/index.js'
-import { readDestinations } from '../../store/queries/destinations.js'
-import { countQueued } from '../../store/queue/actions.js'
+import { readDestinations } from '../../store/meta/destinations.js'
+import { countQueued } from '../../store/actions/actions.js'
 
 /**
  * Checks the target of a reroute or replay.

@@ -1,8 +1,8 @@
 import { checkSelector, type ErasureSelector, type SelectorNames } from '../../core/model/erasure.js'
 import { ConfigurationError, SqlError } from '../../core/model/errors.js'
 import type { SqlExecutor } from '../../core/ports/index.js'
-import { readAdoptedTables } from '../../store/queries/adopted-tables.js'
-import { requireVersion } from '../../store/queries/schema-version.js'
+import { readAdoptedTables } from '../../store/adoption/adopted-tables.js'
+import { requireVersion } from '../../store/meta/schema-version.js'
 import { isPermissionDenied } from '../../store/shared/check-schema.js'
 import { resolveEventIds } from '../input/event-ids.js'
 

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import type { SqlDatabase } from '../../core/ports/index.js'
-import { repairPage } from '../../store/queries/doctor.js'
+import { repairPage } from '../../store/monitor/doctor.js'
 import type { Repair } from '../../store/shared/engine-port.js'
 
 const rowsPerPage = 10_000

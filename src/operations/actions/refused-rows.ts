@@ -2,14 +2,14 @@
 import { randomUUID } from 'node:crypto'
 import type { SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../../store/engine.js'
-import { executeReadCommitted } from '../../store/postgres/read-committed.js'
+import { executeReadCommitted } from '../../store/shared/read-committed.js'
 import {
   readRefusedText,
   type RefusedRow,
   type RefusedRowFilter,
   type ValueColumn,
   valueColumns,
-} from '../../store/queries/refused-rows.js'
+} from '../../store/adoption/refused-rows.js'
 import { ALSO_FAILED } from '../../store/shared/adoption-port.js'
 import { integer, single, text } from '../../store/shared/row.js'
 import { explainLostReply } from './execute.js'

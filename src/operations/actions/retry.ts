@@ -1,5 +1,5 @@
 import type { SqlDatabase } from '../../core/ports/index.js'
-import { addPreviews } from '../../store/queue/actions.js'
+import { addPreviews } from '../../store/actions/actions.js'
 import type { EventFilter } from '../../store/shared/engine-port.js'
 import { type ActionReport, type Execution, executeOrPreview } from './execute.js'
 

@@ -1,4 +1,4 @@
-import type { QueuedEvents } from '../../store/queue/actions.js'
+import type { QueuedEvents } from '../../store/actions/actions.js'
 import { eventActions, type EventIntent } from './catalogue.js'
 
 /** Returns the queues in which an action must leave events alone, because they are in flight. */

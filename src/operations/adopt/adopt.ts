@@ -24,7 +24,7 @@ import {
   type InstalledTrigger,
   type TableName,
 } from '../../store/shared/adoption-port.js'
-import { requireVersion } from '../../store/queries/schema-version.js'
+import { requireVersion } from '../../store/meta/schema-version.js'
 import { decideChange, staleTriggers, type Change } from './change.js'
 import { movePendingRows, type MoveTotals, type OnProgress } from './move.js'
 import { undoCommandLine } from './options.js'

@@ -5,8 +5,8 @@ import type { BrokenAdoption, SqlDatabase } from '../../core/ports/index.js'
 import { adoptionEngineOf, type AdoptionContext } from '../../store/adoption/context.js'
 import { pendingSql, tableSql } from '../../store/adoption/move-sql.js'
 import { readRecords, type AdoptionRecord, type StoredDefinition } from '../../store/adoption/records.js'
-import { findBrokenAdoptions, findFault } from '../../store/queries/adopted-tables.js'
-import { isSchemaBehind } from '../../store/queries/schema-version.js'
+import { findBrokenAdoptions, findFault } from '../../store/adoption/adopted-tables.js'
+import { isSchemaBehind } from '../../store/meta/schema-version.js'
 import {
   eventFields,
   sourceOf,

@@ -3,7 +3,7 @@ import { ConfigurationError } from '../../core/model/errors.js'
 import { runAll, type AdoptionContext } from '../../store/adoption/context.js'
 import { fieldSql, pendingSql, tableSql } from '../../store/adoption/move-sql.js'
 import { readRecords, recordOf } from '../../store/adoption/records.js'
-import { requireVersion } from '../../store/queries/schema-version.js'
+import { requireVersion } from '../../store/meta/schema-version.js'
 import {
   sourceOf,
   type Adoption,

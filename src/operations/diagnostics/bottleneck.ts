@@ -1,5 +1,5 @@
 import { LOAD_WINDOW_SECONDS, type RequestLoad } from '../../core/relay/request-load.js'
-import type { Cause } from '../../store/queries/causes.js'
+import type { Cause } from '../../store/monitor/causes.js'
 import type { DeliveryState } from './delivery-state.js'
 import type { Throughput } from './throughput.js'
 

@@ -1,6 +1,6 @@
 import type { SqlExecutor } from '../../core/ports/index.js'
-import type { Cause } from '../../store/queries/causes.js'
-import { type EventTraits, sampleAccepted, sampleRejected } from '../../store/queries/samples.js'
+import type { Cause } from '../../store/monitor/causes.js'
+import { type EventTraits, sampleAccepted, sampleRejected } from '../../store/monitor/samples.js'
 import { sharedTraitsOf, type SharedTraits } from './shared-traits.js'
 
 /** A property that all rejected events have. */

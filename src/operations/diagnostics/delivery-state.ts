@@ -3,9 +3,9 @@ import { type ReplicationSlot, usesDebezium } from '../../core/model/debezium.js
 import { SqlError } from '../../core/model/errors.js'
 import { type HorizonHolder, reportedHorizonAge } from '../../core/model/horizon.js'
 import type { BrokenAdoption, Pass, SqlDatabase } from '../../core/ports/index.js'
-import { type Cause, readCauses, readCausesOfOldest } from '../../store/queries/causes.js'
-import { type DestinationPace, readPaces } from '../../store/queries/destinations.js'
-import { databaseNowMs } from '../../store/queries/doctor.js'
+import { type Cause, readCauses, readCausesOfOldest } from '../../store/monitor/causes.js'
+import { type DestinationPace, readPaces } from '../../store/meta/destinations.js'
+import { databaseNowMs } from '../../store/monitor/doctor.js'
 import {
   type Heartbeats,
   type MeasuredLoad,
@@ -13,15 +13,15 @@ import {
   readLoads,
   readSlotUse,
   type SlotUse,
-} from '../../store/queries/heartbeats.js'
-import { readGroups } from '../../store/queries/queued-groups.js'
-import { readRefusedGroups, type RefusedGroup } from '../../store/queries/refused-rows.js'
-import { isServerReadOnly } from '../../store/queries/server.js'
-import { readTraffic, type Traffic } from '../../store/queries/traffic.js'
-import { readAlarmAge } from '../../store/queries/recorded-routing.js'
-import { isSchemaBehind } from '../../store/queries/schema-version.js'
-import { createOutboxStore } from '../../store/queue/outbox-store.js'
-import { type OperatorPause, readOperatorPauses } from '../../store/queue/pause.js'
+} from '../../store/monitor/heartbeats.js'
+import { readGroups } from '../../store/list/queued-groups.js'
+import { readRefusedGroups, type RefusedGroup } from '../../store/adoption/refused-rows.js'
+import { isServerReadOnly } from '../../store/meta/server.js'
+import { readTraffic, type Traffic } from '../../store/monitor/traffic.js'
+import { readAlarmAge } from '../../store/routing/recorded-routing.js'
+import { isSchemaBehind } from '../../store/meta/schema-version.js'
+import { createOutboxStore } from '../../store/relay/outbox-store.js'
+import { type OperatorPause, readOperatorPauses } from '../../store/actions/pause.js'
 import { type Contrast, readContrasts } from './contrast.js'
 
 /** Holds everything that the delivery diagnostics read from the database. */

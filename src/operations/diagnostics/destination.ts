@@ -1,7 +1,7 @@
 import { nearest } from '../../config/nearest.js'
 import type { Backlog } from '../../core/model/backlog.js'
 import { parseRecordedTarget } from '../../core/model/former-name.js'
-import type { Cause } from '../../store/queries/causes.js'
+import type { Cause } from '../../store/monitor/causes.js'
 import { doMostRequestsFail, findBottleneck } from './bottleneck.js'
 import type { Contrast } from './contrast.js'
 import type { DeliveryState } from './delivery-state.js'

@@ -8,9 +8,9 @@ import {
 } from '../../core/relay/monitor-checks.js'
 import type { SqlDatabase } from '../../core/ports/index.js'
 import { systemClock } from '../../db/shared/system-clock.js'
-import { isSchemaBehind } from '../../store/queries/schema-version.js'
-import { createOutboxStore } from '../../store/queue/outbox-store.js'
-import { readHeartbeats } from '../../store/queries/heartbeats.js'
+import { isSchemaBehind } from '../../store/meta/schema-version.js'
+import { createOutboxStore } from '../../store/relay/outbox-store.js'
+import { readHeartbeats } from '../../store/monitor/heartbeats.js'
 import { type Sample, prometheusText, withZeros } from '../../telemetry/prometheus.js'
 import { nullIfUnreadable } from './delivery-state.js'
 

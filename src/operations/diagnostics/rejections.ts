@@ -1,7 +1,7 @@
 import { failedAsInvalid, gaveUp } from '../../core/model/retry-policy.js'
 import { adviseOnError } from '../../destinations/kinds.js'
 import { isAccessDenied, isConfiguration, isMissing, isThrottling, plainCode } from '../../destinations/shared/fault-codes.js'
-import type { Cause } from '../../store/queries/causes.js'
+import type { Cause } from '../../store/monitor/causes.js'
 import type { ActionName, EventFilter } from '../../store/shared/engine-port.js'
 import type { ActionIntent } from '../actions/catalogue.js'
 import type { Contrast } from './contrast.js'

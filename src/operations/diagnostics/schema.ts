@@ -3,7 +3,7 @@ import type { OutboxMeta } from '../../core/ports/index.js'
 import { schemaVersion } from '../../store/shared/check-schema.js'
 import { engineOf } from '../../store/engine.js'
 import { inspectSchema } from '../../store/migrate/inspect.js'
-import { checkPlacement } from '../../store/queries/server.js'
+import { checkPlacement } from '../../store/meta/server.js'
 import type { MigrationContext } from '../../store/schema/port.js'
 import { findVersionProblem } from './schema-version.js'
 

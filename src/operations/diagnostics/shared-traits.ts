@@ -1,4 +1,4 @@
-import type { Cause } from '../../store/queries/causes.js'
+import type { Cause } from '../../store/monitor/causes.js'
 
 /** What all rejected events of a problem have in common. A field is null if they differ in it. */
 export interface SharedTraits {

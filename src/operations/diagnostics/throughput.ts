@@ -1,5 +1,5 @@
 import type { Backlog } from '../../core/model/backlog.js'
-import type { DestinationTraffic } from '../../store/queries/traffic.js'
+import type { DestinationTraffic } from '../../store/monitor/traffic.js'
 import type { DeliveryState } from './delivery-state.js'
 
 /** The events a minute that are written for a destination and delivered to it. */

@@ -1,7 +1,7 @@
 import { deploymentActor } from '../../core/model/backlog.js'
 import type { ReplicationSlot } from '../../core/model/debezium.js'
 import type { HorizonHolder } from '../../core/model/horizon.js'
-import type { Heartbeats } from '../../store/queries/heartbeats.js'
+import type { Heartbeats } from '../../store/monitor/heartbeats.js'
 import type { Diagnostic } from '../diagnostics/diagnostic.js'
 import type { Throughput } from '../diagnostics/throughput.js'
 import { adviseOnAdoption } from './adoption-text.js'

@@ -1,5 +1,5 @@
 import type { ErasureSelector } from '../../core/model/erasure.js'
-import type { ErasurePreview } from '../../store/queue/erasure.js'
+import type { ErasurePreview } from '../../store/erasure/erasure.js'
 import { countOf, quotedUnlessPlain } from './text.js'
 
 /** Says why a group of events matches, such as `customerId: c-10421`. */

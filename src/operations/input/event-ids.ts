@@ -1,6 +1,6 @@
 import { ConfigurationError } from '../../core/model/errors.js'
 import type { SqlExecutor } from '../../core/ports/index.js'
-import { findEventIds } from '../../store/queries/events.js'
+import { findEventIds } from '../../store/list/events.js'
 import { engineOf } from '../../store/engine.js'
 import type { EventFilter } from '../../store/shared/engine-port.js'
 import { isEventId, parseUuid } from './uuid.js'

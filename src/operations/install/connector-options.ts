@@ -1,7 +1,7 @@
 import type { SqlExecutor } from '../../core/ports/index.js'
 import type { ConnectorOptions } from '../../destinations/debezium/connector.js'
-import { readMeta } from '../../store/queries/meta.js'
-import { createDebeziumStore } from '../../store/queue/debezium-store.js'
+import { readMeta } from '../../store/meta/meta.js'
+import { createDebeziumStore } from '../../store/debezium/debezium-store.js'
 
 /** Reads the names that an outbox's Debezium connector must use. */
 export async function readConnectorOptions(

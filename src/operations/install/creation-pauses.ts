@@ -2,10 +2,10 @@
 // the pauses that it has begun itself, when it is deleted.
 import { deadlineAfter } from '../../core/model/deadline.js'
 import type { Routing } from '../../core/model/route.js'
-import { readSettingDigests } from '../../store/queries/recorded-routing.js'
-import { recordSettingDigests } from '../../store/queue/configure.js'
-import type { BacklogContext } from '../../store/queue/move-backlog.js'
-import { readOperatorPauses, wasRequested } from '../../store/queue/pause.js'
+import { readSettingDigests } from '../../store/routing/recorded-routing.js'
+import { recordSettingDigests } from '../../store/routing/configure.js'
+import type { BacklogContext } from '../../store/routing/move-backlog.js'
+import { readOperatorPauses, wasRequested } from '../../store/actions/pause.js'
 import { changeDestinations, lift } from './change-destinations.js'
 import { replacedTargetOf, requestOfPause } from './destination-pauses.js'
 

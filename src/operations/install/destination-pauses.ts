@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import type { OperatorPause } from '../../store/queue/pause.js'
+import type { OperatorPause } from '../../store/actions/pause.js'
 import { type DestinationChange, findReplacedTarget, type Rename, type WantedDestination } from './destination-renames.js'
 
 // A migration recognizes the pauses of earlier ones by their reasons, so a later release must still recognize these two texts.

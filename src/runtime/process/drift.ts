@@ -4,7 +4,7 @@ import { digestSettings, findDifferentDigests, type SettingDigests } from '../..
 import type { Backlog } from '../../core/model/backlog.js'
 import { destinationsOf, type Route } from '../../core/model/route.js'
 import { type Destinations, targetOf } from '../../destinations/kinds.js'
-import type { RecordedRouting } from '../../store/queries/recorded-routing.js'
+import type { RecordedRouting } from '../../store/routing/recorded-routing.js'
 
 const MIGRATE = 'If this file is current, run "outbox migrate --config" with it'
 

@@ -1,6 +1,6 @@
 import type { Engine } from '../shared/engine-port.js'
 import { integer, single } from '../shared/row.js'
-import { executeReadCommitted } from './read-committed.js'
+import { executeReadCommitted } from '../shared/read-committed.js'
 import { quotedSchema } from './sql-name.js'
 import { dialect } from './dialect.js'
 

@@ -4,7 +4,7 @@ import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import { openDatabase } from '../../../src/db/open-database.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { createMonitor } from '../../../src/runtime/monitor.js'
-import { createOutboxStore } from '../../../src/store/queue/outbox-store.js'
+import { createOutboxStore } from '../../../src/store/relay/outbox-store.js'
 import { mysqlRoutines } from '../../../src/store/shared/generated.js'
 import { like, startAdoptionRig } from '../../support/database/adoption-rig.js'
 

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { expect, it, onTestFinished } from 'vitest'
 import type { FeedRecord } from '../../../src/core/model/debezium.js'
 import { openDatabase } from '../../../src/db/open-database.js'
-import { createDebeziumStore } from '../../../src/store/queue/debezium-store.js'
+import { createDebeziumStore } from '../../../src/store/debezium/debezium-store.js'
 import type { DebeziumRig } from '../../support/database/debezium-rig.js'
 
 /** Tests to which topics the relay's role can write, through the routine that every release calls. */

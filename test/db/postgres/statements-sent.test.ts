@@ -3,7 +3,7 @@ import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { newPassword } from '../../../src/secrets/login.js'
 import { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'
-import { configure } from '../../../src/store/queue/configure.js'
+import { configure } from '../../../src/store/routing/configure.js'
 import { checkUser, makeUsers } from '../../../src/store/migrate/users.js'
 import { startTestDataApi } from '../../support/database/data-api.js'
 

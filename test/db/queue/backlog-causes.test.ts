@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { loadTotals } from '../../../src/core/relay/request-load.js'
 import { readContrasts } from '../../../src/operations/diagnostics/contrast.js'
-import { readCauses } from '../../../src/store/queries/causes.js'
-import { readLoads } from '../../../src/store/queries/heartbeats.js'
+import { readCauses } from '../../../src/store/monitor/causes.js'
+import { readLoads } from '../../../src/store/monitor/heartbeats.js'
 import { delivered, retryAfter, failed, startQueueRig, unsent } from '../../support/database/queue-rig.js'
 
 const rig = await startQueueRig('causes')

@@ -6,7 +6,7 @@ import type { SqlExecutor } from '../../../src/core/ports/index.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { changeDestinations } from '../../../src/operations/install/change-destinations.js'
 import { endPausesOfCreation, recordCreation } from '../../../src/operations/install/creation-pauses.js'
-import { readOperatorPauses, setPaused } from '../../../src/store/queue/pause.js'
+import { readOperatorPauses, setPaused } from '../../../src/store/actions/pause.js'
 import { delivered, failed, ids, retryAfter, startQueueRig } from '../../support/database/queue-rig.js'
 
 const rig = await startQueueRig('change_of_destinations')

@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { readEventDetails } from '../../../src/store/queries/event-history.js'
-import { listEvents } from '../../../src/store/queries/events.js'
-import { searchAuditLog, type AuditSearch } from '../../../src/store/queries/audit-log.js'
+import { readEventDetails } from '../../../src/store/list/event-history.js'
+import { listEvents } from '../../../src/store/list/events.js'
+import { searchAuditLog, type AuditSearch } from '../../../src/store/actions/audit-log.js'
 import type { EventSearch } from '../../../src/store/shared/engine-port.js'
-import { openPayload } from '../../../src/store/queries/read-payload.js'
+import { openPayload } from '../../../src/store/list/read-payload.js'
 import { cleanUpOnce, retryAfter, delivered, failed, startQueueRig, unsent } from '../../support/database/queue-rig.js'
 
 // What people find when they look for an event, or for what somebody did.

@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { listEvents } from '../../../src/store/queries/events.js'
-import { previewAction } from '../../../src/store/queue/actions.js'
-import { searchAuditLog, readAuditedEventIds } from '../../../src/store/queries/audit-log.js'
-import { readOperatorPauses, setPaused } from '../../../src/store/queue/pause.js'
-import { openPayload, streamPayload } from '../../../src/store/queries/read-payload.js'
-import { readTraffic } from '../../../src/store/queries/traffic.js'
+import { listEvents } from '../../../src/store/list/events.js'
+import { previewAction } from '../../../src/store/actions/actions.js'
+import { searchAuditLog, readAuditedEventIds } from '../../../src/store/actions/audit-log.js'
+import { readOperatorPauses, setPaused } from '../../../src/store/actions/pause.js'
+import { openPayload, streamPayload } from '../../../src/store/list/read-payload.js'
+import { readTraffic } from '../../../src/store/monitor/traffic.js'
 import { retryAfter, delivered, failed, ids, startQueueRig } from '../../support/database/queue-rig.js'
 
 const rig = await startQueueRig('operator_actions')

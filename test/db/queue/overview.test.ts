@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { configure } from '../../../src/store/queue/configure.js'
-import { previewAction, readActionProgress } from '../../../src/store/queue/actions.js'
-import { readGroups } from '../../../src/store/queries/queued-groups.js'
+import { configure } from '../../../src/store/routing/configure.js'
+import { previewAction, readActionProgress } from '../../../src/store/actions/actions.js'
+import { readGroups } from '../../../src/store/list/queued-groups.js'
 import { throughputOf } from '../../../src/operations/diagnostics/throughput.js'
-import { readPaces } from '../../../src/store/queries/destinations.js'
-import { readTraffic } from '../../../src/store/queries/traffic.js'
+import { readPaces } from '../../../src/store/meta/destinations.js'
+import { readTraffic } from '../../../src/store/monitor/traffic.js'
 import { retryAfter, delivered, failed, startQueueRig, unsent } from '../../support/database/queue-rig.js'
 
 // What people see of many events at once, and what an act of theirs would do, and did.

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { Outcome } from '../../../src/core/model/outcome.js'
-import { repairPage } from '../../../src/store/queries/doctor.js'
-import { setPaused } from '../../../src/store/queue/pause.js'
+import { repairPage } from '../../../src/store/monitor/doctor.js'
+import { setPaused } from '../../../src/store/actions/pause.js'
 import { cleanUpOnce, retryAfter, delivered, failed, ids, startQueueRig, type Session } from '../../support/database/queue-rig.js'
 import { drain, sqlStateOf, waitsForLock } from './sessions.js'
 

@@ -8,7 +8,7 @@ import type { EntryAnswer, PublishAnswer } from '../../../src/core/model/outcome
 import type { Message, OutboxStore, Publisher, SqlExecutor } from '../../../src/core/ports/index.js'
 import { relayPass, type RelayPassSettings } from '../../../src/core/relay/relay-pass.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
-import { createOutboxStore } from '../../../src/store/queue/outbox-store.js'
+import { createOutboxStore } from '../../../src/store/relay/outbox-store.js'
 import { entryName } from '../../rigs/ledger/ledger.js'
 import { DESTINATIONS } from './race-ledger.js'
 import type { Race } from './race.js'

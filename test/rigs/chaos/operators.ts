@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { SqlError } from '../../../src/core/model/errors.js'
 import type { SqlExecutor } from '../../../src/core/ports/index.js'
-import { applyAction } from '../../../src/store/queue/actions.js'
+import { applyAction } from '../../../src/store/actions/actions.js'
 import type { OperatorAction } from '../../../src/store/shared/engine-port.js'
 import type { ActionResult } from './evidence.js'
 import type { OperatorCall } from './schedule.js'

@@ -1,7 +1,7 @@
 import { fail } from 'node:assert'
 import type { ClaimedEvent } from '../../../src/core/model/event.js'
 import type { OutboxStore, SqlExecutor, SqlRow } from '../../../src/core/ports/index.js'
-import { createOutboxStore } from '../../../src/store/queue/outbox-store.js'
+import { createOutboxStore } from '../../../src/store/relay/outbox-store.js'
 import type { EngineName } from '../../../src/store/shared/engine-name.js'
 import { integer, text } from '../../../src/store/shared/row.js'
 import type { SimulatedClock } from '../simulator/clock.js'

@@ -23,7 +23,7 @@ export const mutantsOfDebezium: readonly Mutant[] = [
   {
     name: 'hand-over-shaped-records',
     breaks: 'a tombstone reaches Kafka as the text null, and a record lacks its mapped headers',
-    file: 'src/store/queue/configure-debezium.ts',
+    file: 'src/store/debezium/configure-debezium.ts',
     find: '.filter(({ isShaped }) => isShaped !== true)',
     replace: '',
     killers: onPostgres('leaves all events of a destination with'),

@@ -56,7 +56,7 @@ export const mutantsOfTheModel: readonly Mutant[] = [
   {
     name: 'dry-run-without-its-limit',
     breaks: 'a dry run announces more events than the action changes',
-    file: 'src/store/queue/actions.ts',
+    file: 'src/store/actions/actions.ts',
     find: 'planned.maxRows && planned.maxRows - total.events',
     replace: 'undefined',
     killers: DRY_RUN,

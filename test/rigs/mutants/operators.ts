@@ -117,7 +117,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
   {
     name: 'key-by-the-clock',
     breaks: 'the events of a key are listed by when their transactions began, not as they are delivered',
-    file: 'src/store/queries/events.ts',
+    file: 'src/store/list/events.ts',
     find: "orderingKey === undefined ? 'created_at_us' : 'seq'",
     replace: "'created_at_us'",
     killers: [{ file: HISTORY, test: 'is in delivery order for an ordering key' }],
@@ -125,7 +125,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
   {
     name: 'gap-between-the-parts-of-a-list',
     breaks: 'a list leaves out the events at the end of each part that it reads',
-    file: 'src/store/shared/list-sql.ts',
+    file: 'src/store/list/list-sql.ts',
     find: "['>', '<='] : ['<', '>=']",
     replace: "['>', '<'] : ['<', '>']",
     killers: [{ file: 'test/db/list-events.test.ts', test: 'loses and repeats no row between two parts' }],
@@ -133,7 +133,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
   {
     name: 'payload-without-a-trace',
     breaks: 'a person reads payloads, and nobody can tell',
-    file: 'src/store/queries/read-payload.ts',
+    file: 'src/store/list/read-payload.ts',
     find: '  await executor.execute(operations.openPayload(schema, { id, actor, request }), options)\n',
     replace: '',
     killers: [{ file: HISTORY, test: 'each read of a payload is recorded in the audit log' }],
@@ -141,7 +141,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
   {
     name: 'count-what-was-acknowledged',
     breaks: 'a trouble that somebody has acknowledged hides the next one',
-    file: 'src/store/queries/causes.ts',
+    file: 'src/store/monitor/causes.ts',
     find: 'COUNT(CASE WHEN NOT q.acknowledged THEN 1 END) AS events',
     replace: 'COUNT(*) AS events',
     killers: [{ file: 'test/db/queue/backlog-causes.test.ts', test: 'an acknowledged event is not counted' }],
@@ -149,7 +149,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
   {
     name: 'count-a-blocked-event-twice',
     breaks: 'an event that waits for an earlier one counts as a trouble of its own, so the culprit is lost among its victims',
-    file: 'src/store/queries/causes.ts',
+    file: 'src/store/monitor/causes.ts',
     find: ' AND (q.ordering_key IS NULL OR k.first IS NOT NULL OR q.failed_at IS NOT NULL)',
     replace: '',
     killers: [{ file: 'test/db/queue/backlog-causes.test.ts', test: 'each due event is counted once' }],
@@ -193,7 +193,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
   {
     name: 'reroute-in-parts-skips-an-event',
     breaks: 'a reroute of a large queue moves events past an earlier one of their key',
-    file: 'src/store/queue/action-parts.ts',
+    file: 'src/store/actions/action-parts.ts',
     find: "action === 'reroute' && ids.length > 0",
     replace: 'false',
     killers: [{ file: 'test/db/queue/statement-sizes.test.ts', test: 'reroutes no event past an earlier one of its key' }],

@@ -164,7 +164,7 @@ export const mutantsOfRelays: readonly Mutant[] = [
   {
     name: 'send-a-payload-without-its-last-chunks',
     breaks: 'a payload of many chunks is sent after the first call for chunks',
-    file: 'src/store/queries/read-payload.ts',
+    file: 'src/store/list/read-payload.ts',
     find: "if (parts.length >= integer(first, 'chunks')) return",
     replace: 'return',
     killers: [{ file: 'test/db/postgres/store.test.ts', test: 'is left out of the claim, and read separately' }],

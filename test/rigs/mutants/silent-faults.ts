@@ -55,7 +55,7 @@ export const mutantsOfSilentFaults: readonly Mutant[] = [
   {
     name: 'accept-debezium-without-its-log',
     breaks: 'a deployment succeeds although Debezium cannot read its records',
-    file: 'src/store/queue/configure-debezium.ts',
+    file: 'src/store/debezium/configure-debezium.ts',
     find: 'problems.length > 0 &&',
     replace: 'false &&',
     killers: killedBy('db/postgres/wal-level.slow.test.ts', 'before anything is created'),

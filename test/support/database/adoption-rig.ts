@@ -14,7 +14,7 @@ import { planAdoption, type AdoptRequest } from '../../../src/operations/adopt/p
 import type { Check } from '../../../src/operations/format/checks.js'
 import { adoptionEngineOf, type AdoptionContext } from '../../../src/store/adoption/context.js'
 import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
-import { configure } from '../../../src/store/queue/configure.js'
+import { configure } from '../../../src/store/routing/configure.js'
 import { startTestDataApi } from './data-api.js'
 import { fakeTerminal } from '../commands/fake-terminal.js'
 import { installOnMysql, mysqlCalls } from './mysql-connection.js'

@@ -6,8 +6,8 @@ import type { SqlDatabase } from '../../../src/core/ports/index.js'
 import { openDatabase } from '../../../src/db/open-database.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import type { Destinations } from '../../../src/destinations/kinds.js'
-import { configureDebezium } from '../../../src/store/queue/configure-debezium.js'
-import { configure } from '../../../src/store/queue/configure.js'
+import { configureDebezium } from '../../../src/store/debezium/configure-debezium.js'
+import { configure } from '../../../src/store/routing/configure.js'
 import { mysqlQueueRig, queueRig, type QueueRig } from './queue-rig.js'
 
 interface FeedRow {

@@ -6,7 +6,7 @@ import type { DeliveryState } from '../../../src/operations/diagnostics/delivery
 import { slowestOf, throughputsOf } from '../../../src/operations/diagnostics/throughput.js'
 import { checkDeliveries } from '../../../src/operations/format/checks.js'
 import { timeLeft } from '../../../src/operations/format/text.js'
-import type { Cause } from '../../../src/store/queries/causes.js'
+import type { Cause } from '../../../src/store/monitor/causes.js'
 
 const nowMs = Date.parse('2026-12-16T10:00:00Z')
 const hour = 3_600_000

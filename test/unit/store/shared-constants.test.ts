@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { maxHeadersBytes } from '../../../src/client/writer/validate-event.js'
 import { maxCountedEvents, pausedByOperator } from '../../../src/core/model/backlog.js'
 import { RETRY_AFTER } from '../../../src/core/model/outcome.js'
-import { TEXT_CHARACTERS } from '../../../src/store/queue/settlement.js'
+import { TEXT_CHARACTERS } from '../../../src/store/relay/settlement.js'
 import { allFiles, readSchemaDefinition } from '../../../src/store/schema-files.js'
 import { MAX_INLINE_PAYLOAD_BYTES } from '../../../src/store/shared/claim-fields.js'
 

@@ -4,7 +4,7 @@ import { buildRelease } from '../../rigs/releases/build-release.js'
 import type { createInbox, createOutbox } from '../../../src/client/drivers/pg.js'
 import type { startLocalStack } from '../../../src/local/stack.js'
 import type { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'
-import type { createOutboxStore } from '../../../src/store/queue/outbox-store.js'
+import type { createOutboxStore } from '../../../src/store/relay/outbox-store.js'
 import type { inboxSql, schemaSql } from '../../../src/store/migrate/schema-sql.js'
 import { schemaVersions, type ReleasedCommit } from './releases.js'
 

@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks'
 import { describeAction, type EventIntent } from '../../../operations/actions/catalogue.js'
-import type { ActionProgress } from '../../../store/queue/actions.js'
+import type { ActionProgress } from '../../../store/actions/actions.js'
 import { call, messageOf } from '../shared/call.js'
 import { ErrorBanner } from '../shared/components.js'
 import { numberText } from '../shared/format.js'

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { configure } from '../../../../src/store/queue/configure.js'
+import { configure } from '../../../../src/store/routing/configure.js'
 import type { BenchTools } from '../../../../bench/support/run.js'
 import { startBenchStack, type BenchStack } from '../../../../bench/support/stack.js'
 import { Arrivals, judgeLedger, type LedgerFigures } from '../../ledger/ledger.js'

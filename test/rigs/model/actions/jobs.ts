@@ -1,6 +1,6 @@
 // What the monitor, cleanup and a service's erasure do.
 import type { ErasureProgress, ErasureSelector } from '../../../../src/core/model/erasure.js'
-import { continueErasure } from '../../../../src/store/queue/erasure.js'
+import { continueErasure } from '../../../../src/store/erasure/erasure.js'
 import { text } from '../../../../src/store/shared/row.js'
 import type { Event } from '../model.js'
 import { SCHEMA, type World } from '../world.js'

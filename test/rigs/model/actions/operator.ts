@@ -1,6 +1,6 @@
 // What operators do.
-import { applyAction, previewAction } from '../../../../src/store/queue/actions.js'
-import { setPaused } from '../../../../src/store/queue/pause.js'
+import { applyAction, previewAction } from '../../../../src/store/actions/actions.js'
+import { setPaused } from '../../../../src/store/actions/pause.js'
 import { engines } from '../../../../src/store/engine.js'
 import type { OperatorAction } from '../../../../src/store/shared/engine-port.js'
 import { text } from '../../../../src/store/shared/row.js'

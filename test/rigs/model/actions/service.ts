@@ -1,6 +1,6 @@
 // What services and their deployments do.
 import type { Route } from '../../../../src/core/model/route.js'
-import { configure } from '../../../../src/store/queue/configure.js'
+import { configure } from '../../../../src/store/routing/configure.js'
 import { DESTINATIONS, SCHEMA } from '../world.js'
 import { action, oneOf } from './action.js'
 

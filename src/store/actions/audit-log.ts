@@ -2,10 +2,10 @@ import type { ErasureProgress } from '../../core/model/erasure.js'
 import type { SqlExecutor, SqlParameter, SqlRow } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import type { ActionFilter } from '../shared/engine-port.js'
-import { readAllRows, readLongText } from '../shared/large-results.js'
+import { readAllRows, readLongText } from '../paging/large-results.js'
 import { integer, integerOrNull, single, text, textOrNull } from '../shared/row.js'
-import type { PartOptions } from './queue-parts.js'
-import type { RefusedRowFilter } from './refused-rows.js'
+import type { PartOptions } from '../paging/queue-parts.js'
+import type { RefusedRowFilter } from '../adoption/refused-rows.js'
 
 /** Describes one entry of the audit log. */
 export interface AuditEntry {

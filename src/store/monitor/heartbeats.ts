@@ -2,7 +2,7 @@ import { loadOf, type RequestLoad } from '../../core/relay/request-load.js'
 import type { Pass, SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import type { SqlDialect } from '../shared/dialect.js'
-import { readAllRows } from '../shared/large-results.js'
+import { readAllRows } from '../paging/large-results.js'
 import { integer, integerOrNull, text, textOrNull, single } from '../shared/row.js'
 
 /** Summarises the last week's passes of the relay or of cleanup. */

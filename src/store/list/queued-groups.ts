@@ -2,10 +2,10 @@ import type { SqlExecutor, SqlParameter } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import { inPart } from '../shared/dialect.js'
 import type { ActionFilter, EventFilter, StatusName } from '../shared/engine-port.js'
-import { readAllRows } from '../shared/large-results.js'
+import { readAllRows } from '../paging/large-results.js'
 import { boolean, integer, integerOrNull, text, textOrNull } from '../shared/row.js'
 import { conditionsFor } from '../shared/search.js'
-import { namesFewEvents, type PartOptions, queueParts } from './queue-parts.js'
+import { namesFewEvents, type PartOptions, queueParts } from '../paging/queue-parts.js'
 
 /** Describes queued events that share a destination, status, type and error code. */
 export interface QueuedGroup {

@@ -1,13 +1,13 @@
 import type { SqlExecutor, SqlParameter, SqlRow } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import type { EventSearch } from '../shared/engine-port.js'
-import { readAllRows } from '../shared/large-results.js'
-import { listedTablesOf } from '../shared/list-searches.js'
-import { directionOf, matchesAtOnce } from '../shared/list-sql.js'
+import { readAllRows } from '../paging/large-results.js'
+import { listedTablesOf } from './list-searches.js'
+import { directionOf, matchesAtOnce } from './list-sql.js'
 import { integerOrNull, text } from '../shared/row.js'
 import { type PartReader, searchInParts } from './list-parts.js'
-import type { PartOptions } from './queue-parts.js'
-import { isSchemaBehind, requireRoutines } from './schema-version.js'
+import type { PartOptions } from '../paging/queue-parts.js'
+import { isSchemaBehind, requireRoutines } from '../meta/schema-version.js'
 import { eventStatus, type EventStatus } from './status.js'
 
 /**

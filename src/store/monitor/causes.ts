@@ -1,10 +1,10 @@
 import type { SqlCallOptions, SqlExecutor, SqlRow } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
-import { readAllRows } from '../shared/large-results.js'
+import { readAllRows } from '../paging/large-results.js'
 import { boolean, integer, text, textOrNull } from '../shared/row.js'
 import type { SqlDialect } from '../shared/dialect.js'
 import { oldestQueued } from '../shared/search.js'
-import type { PartOptions } from './queue-parts.js'
+import type { PartOptions } from '../paging/queue-parts.js'
 
 /**
  * Describes why a group of events is waiting. They share a destination, a state and an error code. Each due event counts

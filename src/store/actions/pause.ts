@@ -1,7 +1,7 @@
 import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import type { PauseChange } from '../shared/engine-port.js'
-import { executeReadCommitted } from '../postgres/read-committed.js'
+import { executeReadCommitted } from '../shared/read-committed.js'
 import { boolean, integerOrNull, single, text, textOrNull } from '../shared/row.js'
 
 /** A destination that an operator or a deployment has paused. Actor and time are null if its audit entry is unavailable. */

@@ -1,8 +1,8 @@
 import type { SqlCallOptions, SqlDatabase, SqlExecutor } from '../../core/ports/index.js'
 import { destinationsOf, type Routing } from '../../core/model/route.js'
 import { engineOf } from '../engine.js'
-import { executeAllReadCommitted, executeReadCommitted } from '../postgres/read-committed.js'
-import { countInParts, type PartOptions, queueParts } from '../queries/queue-parts.js'
+import { executeAllReadCommitted, executeReadCommitted } from '../shared/read-committed.js'
+import { countInParts, type PartOptions, queueParts } from '../paging/queue-parts.js'
 import type { TablePart } from '../shared/dialect.js'
 
 const WAKE_BATCH_EVENTS = 50_000

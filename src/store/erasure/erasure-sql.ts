@@ -1,9 +1,9 @@
 // Services import this file, so it loads neither engine. The routines that it calls keep their names in every release.
 import type { ErasureProgress, ErasureSelector } from '../../core/model/erasure.js'
-import type { EngineName } from './engine-name.js'
-import { single, text } from './row.js'
-import { requireSchema } from './schema-name.js'
-import type { Run } from './writing-port.js'
+import type { EngineName } from '../shared/engine-name.js'
+import { single, text } from '../shared/row.js'
+import { requireSchema } from '../shared/schema-name.js'
+import type { Run } from '../shared/writing-port.js'
 
 /** Describes one erasure. Its steps share the `request`, a new UUID, and any of them is safe to retry. */
 export interface Erasure {

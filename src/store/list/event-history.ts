@@ -1,8 +1,8 @@
 import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
-import { readAllRows } from '../shared/large-results.js'
+import { readAllRows } from '../paging/large-results.js'
 import { integer, integerOrNull, text, textOrNull } from '../shared/row.js'
-import { requireRoutines } from './schema-version.js'
+import { requireRoutines } from '../meta/schema-version.js'
 import { eventStatus, type EventStatus } from './status.js'
 
 /** Describes an event as it was written, without its payload. */

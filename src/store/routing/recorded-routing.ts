@@ -1,7 +1,7 @@
 import type { Route } from '../../core/model/route.js'
 import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
-import { readAllRows } from '../shared/large-results.js'
+import { readAllRows } from '../paging/large-results.js'
 import { boolean, integer, integerOrNull, text, textOrNull } from '../shared/row.js'
 
 /** The settings with which writers hand events to Debezium. */

@@ -1,6 +1,6 @@
 // Compares the adopted tables in the catalogue with what `outbox adopt` recorded. A monitor's privileges are enough for that.
 import type { BrokenAdoption, SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
-import type { StoredDefinition } from '../adoption/records.js'
+import type { StoredDefinition } from './records.js'
 import { engineOf } from '../engine.js'
 import { sourceOf } from '../shared/adoption-port.js'
 import { boolean, single, text, textOrNull } from '../shared/row.js'

@@ -3,7 +3,7 @@ import type { SqlCallOptions, SqlExecutor, SqlParameter } from '../../core/ports
 import { engineOf } from '../engine.js'
 import { inPart, type PartOrder, type TablePart } from '../shared/dialect.js'
 import type { EventFilter } from '../shared/engine-port.js'
-import { readAllRows } from '../shared/large-results.js'
+import { readAllRows } from './large-results.js'
 import { integer, single, text, textOrNull } from '../shared/row.js'
 
 export interface PartOptions extends SqlCallOptions {

@@ -1,7 +1,7 @@
 // Reads results that may exceed the Data API's limits of 1 MiB for a response and 64 KB for a row.
 import { SqlError } from '../../core/model/errors.js'
 import type { SqlCallOptions, SqlExecutor, SqlRow, SqlStatement } from '../../core/ports/index.js'
-import { textOrNull } from './row.js'
+import { textOrNull } from '../shared/row.js'
 
 const FIRST_PAGE_ROWS = 1000
 /** At up to 4 bytes a character, this fits into a row. */

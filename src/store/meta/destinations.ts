@@ -2,7 +2,7 @@ import { ConfigurationError } from '../../core/model/errors.js'
 import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import type { PlannedAction } from '../shared/engine-port.js'
-import { readAllRows } from '../shared/large-results.js'
+import { readAllRows } from '../paging/large-results.js'
 import { boolean, integerOrNull, text, textOrNull } from '../shared/row.js'
 
 export interface KnownDestination {

@@ -2,7 +2,7 @@
 import type { SqlCallOptions, SqlExecutor, SqlRow } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import type { SqlDialect } from '../shared/dialect.js'
-import { readAllRows } from '../shared/large-results.js'
+import { readAllRows } from '../paging/large-results.js'
 import { boolean, integer, integerOrNull, text } from '../shared/row.js'
 
 /** The deliveries to a destination in one minute. Minute 0 is the last one. */

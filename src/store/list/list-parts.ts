@@ -1,15 +1,8 @@
 // Searches along several indexes in turns, and stops as soon as one of them has the whole answer. A list therefore costs a small
 // multiple of what its best index costs, and no statement reads more than one part of an index.
 import type { SqlParameter, SqlRow } from '../../core/ports/index.js'
-import {
-  type AccessPath,
-  accessPathsTo,
-  type IndexRange,
-  isTimed,
-  type ListContext,
-  type ListedTable,
-} from '../shared/list-searches.js'
-import { endOfPart, matchesInPart, type RangePart } from '../shared/list-sql.js'
+import { type AccessPath, accessPathsTo, type IndexRange, isTimed, type ListContext, type ListedTable } from './list-searches.js'
+import { endOfPart, matchesInPart, type RangePart } from './list-sql.js'
 import { integer, integerOrNull, text } from '../shared/row.js'
 
 /** The first part has at least this many entries, and each further one is `GROWTH` times as large, up to the maximum. */

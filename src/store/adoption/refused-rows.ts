@@ -3,10 +3,10 @@ import type { SqlExecutor, SqlParameter, SqlRow, UnsentRows } from '../../core/p
 import { engineOf } from '../engine.js'
 import { eventFields } from '../shared/adoption-port.js'
 import { inPart, type TablePart } from '../shared/dialect.js'
-import { readLongText } from '../shared/large-results.js'
+import { readLongText } from '../paging/large-results.js'
 import { boolean, integer, integerOrNull, single, text, textOrNull } from '../shared/row.js'
 import { MAX_IDLE_MOVE_SECONDS } from './adopted-tables.js'
-import { type PartOptions, tableParts } from './queue-parts.js'
+import { type PartOptions, tableParts } from '../paging/queue-parts.js'
 
 /** A broken service may write millions of such rows, so counts stop here. */
 export const MAX_COUNTED_ROWS = 10_000

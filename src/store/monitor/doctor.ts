@@ -1,10 +1,10 @@
 import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import type { Repair } from '../shared/engine-port.js'
-import { executeReadCommitted } from '../postgres/read-committed.js'
+import { executeReadCommitted } from '../shared/read-committed.js'
 import { boolean, integer, integerOrNull, single, text, textOrNull } from '../shared/row.js'
-import { isSchemaBehind } from './schema-version.js'
-import { countInParts, type PartOptions } from './queue-parts.js'
+import { isSchemaBehind } from '../meta/schema-version.js'
+import { countInParts, type PartOptions } from '../paging/queue-parts.js'
 
 /** Describes the health of the queue's tables. */
 export interface QueueHealth {

@@ -1,8 +1,8 @@
 // Splits an action into parts, so that no statement reads more than one part of the queue or of the receipts.
 import type { SqlCallOptions, SqlExecutor, SqlParameter } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
-import { isSchemaBehind } from '../queries/schema-version.js'
-import { namesFewEvents, type PartOptions, queueParts } from '../queries/queue-parts.js'
+import { isSchemaBehind } from '../meta/schema-version.js'
+import { namesFewEvents, type PartOptions, queueParts } from '../paging/queue-parts.js'
 import { inPart } from '../shared/dialect.js'
 import type { ActionFilter, OperatorAction, PlannedAction } from '../shared/engine-port.js'
 import { integer, text } from '../shared/row.js'

@@ -1,8 +1,8 @@
 // Chooses the indexes that a list of events can follow.
 import type { SqlRow, SqlStatement } from '../../core/ports/index.js'
-import type { ReceiptRange, SqlDialect } from './dialect.js'
-import type { EventFilter, EventSearch } from './engine-port.js'
-import { text } from './row.js'
+import type { ReceiptRange, SqlDialect } from '../shared/dialect.js'
+import type { EventFilter, EventSearch } from '../shared/engine-port.js'
+import { text } from '../shared/row.js'
 
 /** The index of the error codes holds this many characters of each. */
 const INDEXED_CODE_LENGTH = 100

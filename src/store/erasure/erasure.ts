@@ -1,10 +1,10 @@
 import type { ErasureProgress, ErasureSelector } from '../../core/model/erasure.js'
 import type { SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
-import { executeReadCommitted } from '../postgres/read-committed.js'
-import { type ErasureBatch, type Match, type MatchedKey, readMatchedKeys, readMatches } from '../queries/erasure-matches.js'
+import { executeReadCommitted } from '../shared/read-committed.js'
+import { type ErasureBatch, type Match, type MatchedKey, readMatchedKeys, readMatches } from './erasure-matches.js'
 import { nameOfEngine } from '../shared/engine-name.js'
-import { type Erasure, runErasureStep } from '../shared/erasure-sql.js'
+import { type Erasure, runErasureStep } from './erasure-sql.js'
 import { single, text } from '../shared/row.js'
 import type { Run } from '../shared/writing-port.js'
 

@@ -4,11 +4,11 @@ import { deadlineAfter } from '../../core/model/deadline.js'
 import { SqlError } from '../../core/model/errors.js'
 import type { SqlExecutor, SqlParameter } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
-import { type PartOptions, queueParts } from '../queries/queue-parts.js'
+import { type PartOptions, queueParts } from '../paging/queue-parts.js'
 import type { MigrationContext } from '../schema/port.js'
 import { inPart, type TablePart } from '../shared/dialect.js'
 import { text } from '../shared/row.js'
-import { applyAction } from './actions.js'
+import { applyAction } from '../actions/actions.js'
 
 export interface BacklogContext extends Omit<MigrationContext, 'database'>, Pick<PartOptions, 'partRows'> {
   readonly database: SqlExecutor

@@ -2,7 +2,7 @@
 import type { ErasureSelector } from '../../core/model/erasure.js'
 import type { SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
-import { readAllRows } from '../shared/large-results.js'
+import { readAllRows } from '../paging/large-results.js'
 import { integer, text, textOrNull } from '../shared/row.js'
 
 /** The events, refused rows and held rows of a batch, as preview_erasure.sql lists them. */

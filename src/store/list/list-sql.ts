@@ -1,8 +1,8 @@
 // Builds the queries that choose the rows of a list. Each selects `id` and `destination`, where null stands for all destinations.
 import type { SqlParameter, SqlStatement } from '../../core/ports/index.js'
-import type { EventSearch } from './engine-port.js'
+import type { EventSearch } from '../shared/engine-port.js'
 import { type IndexRange, type ListContext, outcomesOf, type ListedTable, listedTablesOf } from './list-searches.js'
-import { conditionsFor } from './search.js'
+import { conditionsFor } from '../shared/search.js'
 
 type Parameters = Record<string, SqlParameter>
 
