@@ -34,7 +34,7 @@ async function writeCommonJs() {
   )
   await replaceFile('dist/cjs/package.json', '{ "type": "commonjs" }\n')
   await removeOthers('dist/cjs', '.js', written)
-  await copySql('src', 'dist/cjs/src')
+  await copySql('dist/cjs/src/store')
 }
 
 /** Records the digest of the sources from which the types were last emitted, and their files. */

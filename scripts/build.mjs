@@ -46,7 +46,7 @@ export async function build() {
   await rm(path.join(root, stampFile), { force: true })
   const [bundles, ...copies] = await Promise.all([
     Promise.all([bundleHandlers(), bundleLocal(), bundlePage()]),
-    copySql('src/store', 'dist/lambdas/migrate'),
+    copySql('dist/lambdas/migrate'),
     transpileTree(),
   ])
   const built = bundles.flat()
@@ -62,7 +62,7 @@ export async function build() {
 }
 
 export async function digestOfSources() {
-  const sources = await Promise.all(['bin', 'lambdas', 'lib', 'src'].map((folder) => filesIn(folder, '')))
+  const sources = await Promise.all(['bin', 'generated', 'lambdas', 'lib', 'src'].map((folder) => filesIn(folder, '')))
   const scripts = ['build', 'build-module', 'build-package', 'declarations'].map((name) => `scripts/${name}.mjs`)
   const others = [...scripts, 'package.json', 'package-lock.json', 'node_modules/.package-lock.json', 'tsconfig.json']
   const hash = createHash('sha256')
@@ -231,7 +231,7 @@ async function transpileTree() {
     }),
   )
   written.push(...(await bundleCommand()))
-  const copied = await copySql('src', 'dist/esm/src')
+  const copied = await copySql('dist/esm/src/store')
   await removeOthers('dist/esm', '.js', written)
   return [...written, ...copied]
 }
@@ -324,14 +324,12 @@ export async function reachedFrom(sources) {
   return Object.keys(metafile.inputs).sort()
 }
 
-const isSchemaFile = (file) => file.endsWith('.sql') || path.basename(file) === 'manifest.json'
-
-/** A migration that was renamed must not be applied under its old name too: what is not in the source goes. */
-export async function copySql(from, to) {
-  const sources = (await filesIn(from, '')).filter(isSchemaFile)
+/** Copies the store's SQL and its manifest. Other SQL files go, or a renamed migration would run under its old name too. */
+export async function copySql(to) {
+  const sources = [...(await filesIn('src/store', '.sql')), 'generated/manifest.json']
   const copied = await Promise.all(
     sources.map(async (source) => {
-      const file = path.join(to, path.relative(from, source))
+      const file = path.join(to, path.relative(source.endsWith('.sql') ? 'src/store' : 'generated', source))
       await replaceFile(file, await readFile(path.join(root, source)))
       return file
     }),

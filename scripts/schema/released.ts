@@ -31,9 +31,9 @@ export function readReleased(commit: string): Released {
       .filter((file) => file.endsWith('.sql'))
       .map(read)
 
-  // The sources of 0.2.0 have their installed names, and no manifest.
-  const [manifest = ''] = list('src/store/manifest.json')
-  const names = manifest === '' ? {} : (JSON.parse(read(manifest)) as Manifest).mysqlRoutines
+  // Up to 0.5.0, the manifest was in the store's folder.
+  const manifest = list('generated/manifest.json')[0] === '' ? 'src/store/manifest.json' : 'generated/manifest.json'
+  const names = (JSON.parse(read(manifest)) as Manifest).mysqlRoutines
   return {
     version: (JSON.parse(read('package.json')) as { version: string }).version,
     routines: routinesIn([...readFolder('functions').map((text) => withInstalledNames(text, names)), ...readFolder('released')]),

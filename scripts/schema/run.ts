@@ -119,7 +119,7 @@ async function main(): Promise<void> {
   const releases = version === null ? earlier : [...earlier, describeRelease(version, earlier, sources, files)]
   const manifest: Manifest = { releases, mysqlRoutines, files }
 
-  await writeFormatted('src/store/manifest.json', JSON.stringify(manifest))
+  await writeFormatted('generated/manifest.json', JSON.stringify(manifest))
   await writeFormatted(
     'src/store/shared/generated.ts',
     `// ${GENERATED}

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { basename, sep } from 'node:path'
 import { SchemaError } from '../core/model/errors.js'
 import type { EngineName } from './shared/engine-name.js'
@@ -24,7 +24,11 @@ export type SqlSources = Readonly<Record<'migrations' | 'functions' | 'grants' |
 // Paths are relative to this module, because the bundled handler has copies of these files beside it.
 const locate = (path: string): URL => new URL(`./${path}`, import.meta.url)
 
-export const readManifest = (): Manifest => JSON.parse(readFileSync(locate('manifest.json'), 'utf8')) as Manifest
+/** A build has its copy of the manifest beside this module, and the sources have the original in `generated/`. */
+export function readManifest(): Manifest {
+  const copy = locate('manifest.json')
+  return JSON.parse(readFileSync(existsSync(copy) ? copy : locate('../../generated/manifest.json'), 'utf8')) as Manifest
+}
 
 /** Reads a step of the takeover of format 1, which exists only on PostgreSQL. */
 export const readTakeoverSql = (name: string): string => readFileSync(locate(`postgres/takeover/${name}.sql`), 'utf8')
