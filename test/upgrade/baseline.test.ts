@@ -10,9 +10,12 @@ import {
 } from '../rigs/releases/baseline/ledger.js'
 import { schemaVersions } from './support/releases.js'
 
-it.each(['sql', 'commands', 'configuration', 'telemetry'] as const)('the build keeps the released %s', async (section) => {
-  expect(findBrokenEntries(readLedger(), section, await sections[section](process.cwd()))).toEqual([])
-})
+it.each(['sql', 'storedTexts', 'commands', 'configuration', 'telemetry'] as const)(
+  'the build keeps the released %s',
+  async (section) => {
+    expect(findBrokenEntries(readLedger(), section, await sections[section](process.cwd()))).toEqual([])
+  },
+)
 
 describe('comparing with a baseline', () => {
   const released = { 'list --json': true, 'metric Age': 'Seconds', 'relays (minimum)': 1, 'relays (maximum)': 8 }

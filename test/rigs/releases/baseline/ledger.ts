@@ -7,12 +7,14 @@ import { findBrokenFacts, type Facts } from './facts.js'
 import { readCommands, readConfiguration, readTelemetry } from './names.js'
 import { synthesizeResources } from './resources.js'
 import { readFrozenSql } from './sql.js'
+import { readStoredTexts } from './stored-texts.js'
 
 const ledgerFile = fileURLToPath(new URL('../../../upgrade/ledger.json', import.meta.url))
 
 /** Each section's reader takes the folder of a built checkout. The same reader records a release and checks later code. */
 export const sections = {
   sql: readFrozenSql,
+  storedTexts: readStoredTexts,
   commands: readCommands,
   configuration: readConfiguration,
   telemetry: readTelemetry,
