@@ -47,7 +47,7 @@ test('an event that is always rejected fails while others are accepted, and star
   const settings = { ...defaultSettings, policy: { ...defaultSettings.policy, maxAttempts: 3 } }
   const run = await simulate(lab, parseScenario('500/ahead1/rate=1/seconds=6'), { seed, settings })
   const outcomes = run.fleet.reports.flatMap((report) => report.outcomes)
-  expect(outcomes.filter(([, { kind }]) => kind === 'failed')).toMatchObject([[{ chargedAttempts: 2 }, { charge: true }]])
+  expect(outcomes.filter(([, { kind }]) => kind === 'failed')).toMatchObject([[{ countedAttempts: 2 }, { charge: true }]])
   expect(measure(run)).toMatchObject({ backoffs: 0, charged: 0, left: 0 })
 })
 

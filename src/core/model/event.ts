@@ -23,8 +23,8 @@ export interface ClaimedEvent {
   readonly orderingKey: string | null
   /** Holds the verbatim text of a JSON object, or null if there are no headers. */
   readonly headers: string | null
-  /** Counts the attempts that were charged against `maxAttempts`. It is the column `queue.attempts`. */
-  readonly chargedAttempts: number
+  /** The number of attempts that count towards `maxAttempts`. It is the column `queue.attempts`. */
+  readonly countedAttempts: number
   /** Counts all attempts, including those during outages. It is the column `queue.tries`. */
   readonly attempts: number
   /** Counts the consecutive relays that crashed while they held this event. */

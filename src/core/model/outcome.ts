@@ -1,7 +1,8 @@
 /**
  * Says why a destination rejected a message.
  * - `event`: The event is malformed, too large or has forbidden characters. It can never be sent unchanged.
- * - `busy`: The destination is unavailable: it throttles, does not respond, or says that it is down. No event is charged.
+ * - `busy`: The destination is unavailable: it throttles, does not respond, or says that it is down. The attempt never counts
+ *   towards `maxAttempts`.
  * - `unclear`: Any other error, such as an internal error, a missing permission or a missing queue, may affect all events or
  *   only this one.
  */
@@ -27,7 +28,7 @@ export type EntryAnswer =
     }
   | { readonly kind: 'missing' }
 
-/** The message was not written, for example because an earlier one of its ordering key was refused. */
+/** The message was not written, for example because an earlier one of its ordering key was rejected. */
 export interface Unsent {
   readonly kind: 'unsent'
 }
@@ -62,8 +63,9 @@ export type Outcome =
   | {
       readonly kind: 'retry'
       readonly delayMs: number
+      /** True if the attempt counts towards `maxAttempts`. */
       readonly charge: boolean
-      /** Set if this very event has failed, and not a request that it shared. Untried events then take precedence over it. */
+      /** Set if this very event has failed, and not a request that it shared. First attempts then take precedence over it. */
       readonly rejected?: true
       readonly throttled?: true
       readonly errorCode: string

@@ -3,11 +3,11 @@ import type { ClaimedEvent } from './event.js'
 import type { DestinationFault, EntryAnswer, Outcome } from './outcome.js'
 import { pauseMs, retryDelayMs, type RetryDelays } from './retry-delays.js'
 
-/** The backoff of an event that was partly delivered skips this many doublings, and has no short delays. */
+/** Each retry of a partly delivered event sends duplicates, so its backoff starts as if it had doubled this often already. */
 const SKIPPED_DOUBLINGS = 4
 
 export interface RetryPolicy extends RetryDelays {
-  /** An event fails after this many charged attempts. */
+  /** An event fails after this many attempts that count. `decide` says which ones do. */
   readonly maxAttempts: number
 }
 
@@ -42,7 +42,7 @@ export function isUnclear(answer: Answer): boolean {
 }
 
 /** Returns the error code and reason of a result that is not a success. */
-export function refusalOf(answer: Failure): Refusal {
+export function rejectionOf(answer: Failure): Refusal {
   if (answer.kind !== 'missing') return answer
   const reason = 'the answer names this entry neither among the accepted nor among the refused; it may have arrived'
   return { code: 'UnknownEntry', reason }
@@ -53,9 +53,9 @@ export function refusalOf(answer: Failure): Refusal {
  *
  * - An accepted event is delivered.
  * - An invalid event fails immediately.
- * - If the destination is busy, the event is retried without being charged an attempt.
- * - After an unclear error the event is retried, and charged only if `othersAccepted`. An outage therefore costs no attempts,
- *   while an event that is always rejected eventually fails.
+ * - If the destination is busy, the event is retried, and the attempt does not count towards `maxAttempts`.
+ * - After an unclear error the event is retried, and the attempt counts only if `othersAccepted`. An outage therefore uses up no
+ *   attempts, while an event that is always rejected eventually fails.
  *
  * @param othersAccepted - whether the destination has accepted another event since this event's last attempt
  *
@@ -64,28 +64,28 @@ export function refusalOf(answer: Failure): Refusal {
  */
 export function decide(
   answer: Answer,
-  event: Pick<ClaimedEvent, 'chargedAttempts' | 'attempts'>,
+  event: Pick<ClaimedEvent, 'countedAttempts' | 'attempts'>,
   othersAccepted: boolean,
   policy: RetryPolicy,
   random: Pick<Random, 'next'>,
 ): Exclude<Outcome, { readonly kind: 'unsent' }> {
   if (answer.kind === 'accepted') return { kind: 'delivered', messageId: answer.messageId }
-  const refusal = refusalOf(answer)
-  if (answer.kind === 'refused' && answer.fault === 'event') return fail(refusal, true)
+  const rejection = rejectionOf(answer)
+  if (answer.kind === 'refused' && answer.fault === 'event') return fail(rejection, true)
   const charge = othersAccepted && isUnclear(answer)
-  const chargedAttempts = event.chargedAttempts + 1
-  if (charge && chargedAttempts >= policy.maxAttempts) {
-    const charged = `${chargedAttempts} charged attempts (allowed: ${policy.maxAttempts})`
-    const uncharged = event.attempts - event.chargedAttempts
+  const countedAttempts = event.countedAttempts + 1
+  if (charge && countedAttempts >= policy.maxAttempts) {
+    const charged = `${countedAttempts} charged attempts (allowed: ${policy.maxAttempts})`
+    const uncharged = event.attempts - event.countedAttempts
     const others = uncharged > 0 ? ` and ${uncharged} uncharged, ${event.attempts + 1} in all` : ''
-    const reason = `gave up after ${charged}${others}; the last one: ${refusal.reason}`
-    return fail({ code: refusal.code, reason }, true)
+    const reason = `gave up after ${charged}${others}; the last one: ${rejection.reason}`
+    return fail({ code: rejection.code, reason }, true)
   }
   const delayMs =
     answer.kind === 'refused' && answer.partlyDelivered === true
       ? pauseMs(event.attempts + SKIPPED_DOUBLINGS, policy, random)
       : retryDelayMs(event.attempts + 1, policy, random)
-  return { kind: 'retry', delayMs, charge, errorCode: refusal.code, error: refusal.reason }
+  return { kind: 'retry', delayMs, charge, errorCode: rejection.code, error: rejection.reason }
 }
 
 /** Tells by its stored error whether a failed event has used up its attempts. */
@@ -93,12 +93,12 @@ export function gaveUp(error: string): boolean {
   return error.startsWith('gave up after ')
 }
 
-/** Tells whether it has failed at once instead, as invalid. An error that an erasure has replaced shows neither. */
+/** Tells by its stored error whether an event has failed at once, as invalid. It is false after an erasure of the error. */
 export function failedAsInvalid(error: string | null): boolean {
   return !gaveUp(error ?? '') && error !== '[erased]'
 }
 
-/** Fails an event that can never be sent, without charging an attempt. */
+/** Fails an event that can never be sent, without counting an attempt. */
 export function decideUnsendable(refusal: Refusal): Outcome {
   return fail(refusal, false)
 }

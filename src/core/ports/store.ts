@@ -47,24 +47,24 @@ export interface ClaimRequest {
 /** Holds the claimed events of one destination. */
 export interface Claim {
   readonly destination: string
-  /** Counts the destination's consecutive backoffs. It is 0 while it is healthy; otherwise the events are probes. */
+  /** Counts how often in a row the circuit has opened. It is 0 while the circuit is closed; otherwise the events are probes. */
   readonly failures: number
   /** There is at least one event, and they are sorted by `seq`. */
   readonly events: readonly ClaimedEvent[]
 }
 
-/** Makes all relays back off from a destination for `pauseMs`. */
+/** Opens a destination's circuit for `pauseMs`, so that all relays back off. Its fields are the JSON that `settle` takes. */
 export interface Pause extends Refusal {
   /** Repeats `failures` of the last claim. */
   readonly failures: number
   readonly pauseMs: number
-  /** Set if misses are the cause, and not the destination's own request. The backoff then ends with ten probes instead of one. */
+  /** Set if consecutive failures are the cause, and not throttling. The backoff then ends with ten probes instead of one. */
   readonly missed?: true
   /** Set in addition if the destination responds. That decides only whether the status calls it rejecting or down. */
   readonly rejecting?: true
 }
 
-/** `destination_mode.sql` defines these modes, and `record_health.sql` adds `recovering`. */
+/** The released names of the circuit's states. `destination_mode.sql` has them, and `update_circuit.sql` adds `recovering`. */
 export type DestinationMode = 'up' | 'recovering' | 'probing' | 'backing_off' | 'retry_after' | 'paused'
 
 /** Holds the outcomes to settle for one destination. */
@@ -72,8 +72,8 @@ export interface Report {
   readonly destination: string
   readonly outcomes: readonly (readonly [ClaimedEvent, Outcome])[]
   readonly pause: Pause | null
-  /** The relay's misses in a row, and the backoff that starts if the misses of all relays together mean an outage. */
-  readonly misses?: { readonly count: number; readonly pause: Pause }
+  /** The relay's count, and the backoff that starts if the failures of all relays together open the circuit. */
+  readonly consecutiveFailures?: { readonly count: number; readonly pause: Pause }
 }
 
 export interface Settlement {
@@ -201,7 +201,7 @@ export interface OutboxStore extends DebeziumStore {
 export interface DebeziumStore {
   /** Writes records to the database's log in the given order, all or none. */
   handOver(topic: string, records: readonly FeedRecord[], options?: SqlCallOptions): Promise<void>
-  /** Describes each setting of the server that keeps records out of the log, with its cure. */
+  /** Describes each setting of the server that keeps records out of the log, with its fix. */
   logProblems(options?: SqlCallOptions): Promise<readonly string[]>
   /** Returns null on MySQL, which has no replication slots. */
   replicationSlot(options?: SqlCallOptions): Promise<ReplicationSlot | null>

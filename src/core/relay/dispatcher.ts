@@ -18,7 +18,7 @@ import { isOutcome, prepare } from './prepare.js'
 import { decide, isThrottled, isUnclear, type Answer, type RetryPolicy } from '../model/retry-policy.js'
 import type { Signal } from '../model/concurrency.js'
 import { inProbeOrder, newestFirst } from './claim-order.js'
-import { DestinationHealth, type AnsweredRequest } from './destination-health.js'
+import { CircuitBreaker, type AnsweredRequest } from './circuit-breaker.js'
 import { HeldEvents } from './held-events.js'
 import { KeyedBuffer } from './keyed-buffer.js'
 import { LoadMeter, type RequestLoad } from './request-load.js'
@@ -54,7 +54,7 @@ export class Dispatcher {
   readonly #maxInFlight: number
   readonly #buffer = new KeyedBuffer()
   readonly #held: HeldEvents
-  readonly #health: DestinationHealth
+  readonly #breaker: CircuitBreaker
   readonly #meter: LoadMeter
   /** These leases may still have events in the buffer. The oldest comes first. */
   readonly #leases = new Set<Lease>()
@@ -76,18 +76,18 @@ export class Dispatcher {
     this.#maxInFlight = publisher.pace?.requestsInFlight ?? settings.requestsInFlight
     this.#meter = new LoadMeter(this.#maxInFlight)
     this.#held = new HeldEvents(clock, settings)
-    this.#health = new DestinationHealth(destination, context)
+    this.#breaker = new CircuitBreaker(destination, context)
   }
 
   /** True if the next claim may bring events for this destination. */
   get hasCapacity(): boolean {
     // Claims enforce `maxPerSecond`, so events that waited here would go out in a burst later.
     const wouldBunch = this.#isRateLimited && (this.#buffer.hasReady || this.requests.size >= this.#maxInFlight)
-    const maySend = this.#health.rules.requests !== 'none' && this.sendUntil.remainingMs() > 0
+    const maySend = this.#breaker.rules.requests !== 'none' && this.sendUntil.remainingMs() > 0
     return maySend && this.#held.hasRoom && !wouldBunch
   }
 
-  /** True if enough events wait here. A claim for other destinations may still bring suspects, which must not starve. */
+  /** True if enough events wait here. Claims then take only suspected poison events for it, which must not starve. */
   get hasEnough(): boolean {
     return this.#buffer.hasReady && this.#held.pending >= this.#claimRows + this.#maxInFlight
   }
@@ -96,7 +96,7 @@ export class Dispatcher {
     const { pace, keepsKeyOrder = false } = this.publisher
     return {
       maxRows: this.hasEnough ? 0 : this.#claimRows,
-      newestFirst: this.#health.isNewestFirst,
+      newestFirst: this.#breaker.isNewestFirst,
       maxRetries: this.#held.roomForRetries(this.#maxInFlight),
       // If a suspect crashes the relay again, only one group of each destination has been in two crashes.
       noSuspects: this.#held.hasPendingSuspects,
@@ -130,19 +130,19 @@ export class Dispatcher {
 
   /**
    * A claim brings what the destination takes in about a second, because more would wait here until it had to be released.
-   * After failures, claims start with one round of requests, and grow with what has been sent since.
+   * After failures, claims start with just enough to fill the concurrent requests once, and grow with what has been sent since.
    */
   get #claimRows(): number {
     const round = this.#maxInFlight * this.publisher.limits.maxEntries
-    const ahead = Math.min(Math.ceil(round * this.requests.perSecond), this.#health.sentSinceRelease)
+    const ahead = Math.min(Math.ceil(round * this.requests.perSecond), this.#breaker.sentSinceRelease)
     return Math.min(this.context.settings.claimRows, Math.max(round, ahead))
   }
 
   enqueue({ events, failures }: Claim): void {
-    this.#health.recordClaim(failures)
-    const { isProbing, isNewestFirst } = this.#health
-    this.#probeIntervalMs = isProbing ? 1000 / (this.publisher.pace?.maxPerSecond ?? Infinity) : 0
-    const ordered = isProbing ? inProbeOrder(events) : isNewestFirst ? newestFirst(events) : events
+    this.#breaker.recordClaim(failures)
+    const { isHalfOpen, isNewestFirst } = this.#breaker
+    this.#probeIntervalMs = isHalfOpen ? 1000 / (this.publisher.pace?.maxPerSecond ?? Infinity) : 0
+    const ordered = isHalfOpen ? inProbeOrder(events) : isNewestFirst ? newestFirst(events) : events
     for (const event of ordered) {
       this.#held.add(event)
       this.#leases.add(event.lease)
@@ -188,12 +188,12 @@ export class Dispatcher {
     if (!this.#held.hasOutcomes) return null
     const outcomes = this.#held.flush()
     this.context.observer?.onOutcomes(this.destination, outcomes)
-    return { destination: this.destination, outcomes, ...this.#health.takeReport() }
+    return { destination: this.destination, outcomes, ...this.#breaker.takeReport() }
   }
 
-  /** A settlement is how a relay learns of an operator's pause, or of a backoff that another relay has started. */
+  /** A settlement is how a relay learns of an operator's pause, or that another relay has opened the circuit. */
   recordSettlement(mode: DestinationMode): void {
-    if (!this.#health.recordSettlement(mode)) this.releaseUnsent()
+    if (!this.#breaker.recordSettlement(mode)) this.releaseUnsent()
   }
 
   #release(events: readonly ClaimedEvent[]): void {
@@ -204,7 +204,7 @@ export class Dispatcher {
   /** Starts requests up to the concurrency limit, and runs again whenever one completes. */
   #send(): void {
     const { clock } = this.context
-    const maxInFlight = { all: this.#maxInFlight, one: 1, none: 0 }[this.#health.rules.requests]
+    const maxInFlight = { all: this.#maxInFlight, one: 1, none: 0 }[this.#breaker.rules.requests]
     if (maxInFlight === 0) this.releaseUnsent()
     while (this.#buffer.hasReady && this.requests.size < maxInFlight && clock.nowMs() >= this.#nextRequestAtMs) {
       this.#nextRequestAtMs = clock.nowMs() + this.#probeIntervalMs
@@ -233,11 +233,11 @@ export class Dispatcher {
     const unknown = answers.filter(({ kind }) => kind === 'missing').length
     if (unknown > 0) telemetry.log('unknown-entry', { destination: this.destination, entries: unknown })
     this.#meter.record(request, clock.nowMs())
-    const modeBefore = this.#health.mode
-    this.#health.recordRequest(request)
+    const wasHalfOpen = this.#breaker.state === 'half_open'
+    this.#breaker.recordRequest(request)
     this.#applyAnswers(request)
-    // The probes behind an accepted one may all hang, so they are released, unless their claim has used up a rate limit.
-    if (modeBefore === 'probing' && this.#health.mode !== 'probing' && !this.#isRateLimited) this.releaseUnsent()
+    // The remaining probes could all hang, so they are released. Under a rate limit they are sent, as they have used up the rate.
+    if (wasHalfOpen && this.#breaker.state !== 'half_open' && !this.#isRateLimited) this.releaseUnsent()
     this.#resolveUnclear()
     this.#send()
     answered.raise()
@@ -270,7 +270,7 @@ export class Dispatcher {
   /** Takes the events of the next request from the buffer and encodes them. */
   async #prepareRequest(): Promise<Batch> {
     const { publisher, destination, context } = this
-    const maxEntries = this.#health.rules.isBatching && this.#probeIntervalMs === 0 ? publisher.limits.maxEntries : 1
+    const maxEntries = this.#breaker.rules.isBatching && this.#probeIntervalMs === 0 ? publisher.limits.maxEntries : 1
     const batch = new Batch({ maxEntries, maxBytes: publisher.limits.maxBytes })
     const heads = this.#buffer.next(maxEntries)
     let taken = 0
@@ -303,27 +303,27 @@ export class Dispatcher {
   }
 
   /**
-   * Decides the outcome of events that were rejected for an unclear reason. An event is charged an attempt if the destination
-   * has accepted another event since its last attempt. The decision waits for that evidence until there is nothing left to send
-   * or the lease runs out, if the destination's mode allows that.
+   * Decides the outcome of events that were rejected for an unclear reason. The attempt counts towards `maxAttempts` if the
+   * destination has accepted another event since the previous attempt. If the circuit's state allows it, the decision waits for
+   * such an acceptance until there is nothing left to send or the lease runs out.
    */
   #resolveUnclear(): void {
     const isLast = this.requests.size === 0 && !this.#buffer.hasReady
     const unclear = this.#unclear
     this.#unclear = []
     for (const [event, answer, request] of unclear) {
-      const othersAccepted = event.othersAccepted || this.#health.hasAcceptedSince(request.startedMs)
-      const isOver = isLast || !this.#health.rules.waitsForEvidence || event.lease.sendBy.remainingMs() <= 0
-      if (othersAccepted || isOver) this.#complete(event, this.#decide(event, answer, request, othersAccepted))
+      const othersAccepted = event.othersAccepted || this.#breaker.hasAcceptedSince(request.startedMs)
+      const mustDecide = isLast || !this.#breaker.rules.awaitsAcceptance || event.lease.sendBy.remainingMs() <= 0
+      if (othersAccepted || mustDecide) this.#complete(event, this.#decide(event, answer, request, othersAccepted))
       else this.#unclear.push([event, answer, request])
     }
-    if (isLast) this.#health.recordIdle()
+    if (isLast) this.#breaker.recordIdle()
   }
 
   #decide(event: ClaimedEvent, answer: Answer, { events }: AnsweredRequest, othersAccepted: boolean): Outcome {
     const { settings, random } = this.context
-    const attempts = this.#health.mode === 'probing' ? Math.min(event.attempts, MAX_PROBE_ATTEMPTS) : event.attempts
-    const outcome = decide(answer, { chargedAttempts: event.chargedAttempts, attempts }, othersAccepted, settings.policy, random)
+    const attempts = this.#breaker.state === 'half_open' ? Math.min(event.attempts, MAX_PROBE_ATTEMPTS) : event.attempts
+    const outcome = decide(answer, { countedAttempts: event.countedAttempts, attempts }, othersAccepted, settings.policy, random)
     if (outcome.kind !== 'retry') return outcome
     if (isThrottled(answer)) return { ...outcome, throttled: true }
     // If a whole request fails, any one of its events may be the cause.

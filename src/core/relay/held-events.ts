@@ -5,7 +5,7 @@ import type { Report } from '../ports/index.js'
 
 /** An outcome waits this long for others, so that they are settled in one batch. */
 const FLUSH_AFTER_MS = 200
-/** A relay holds at most this many retries for each concurrent request, so a first try never waits behind more. */
+/** A relay holds at most this many retries for each concurrent request, so a first attempt never waits behind more. */
 const RETRIES_PER_REQUEST = 2
 
 /** Accounts for the events that a relay holds for one destination, from their claim until their outcomes are flushed. */
@@ -66,7 +66,7 @@ export class HeldEvents {
     this.#count(event, -1)
     if (event.attempts > 0 && outcome.kind !== 'unsent') this.#retriesSucceed = outcome.kind === 'delivered'
     if (this.#outcomes.length === 0) this.#flushAtMs = this.clock.nowMs() + FLUSH_AFTER_MS
-    // A group of suspects is cleared in the database before the next one is claimed.
+    // These suspects are settled at once, so that a crash during the next group does not count against them.
     if (event.crashes > 0 && !this.hasPendingSuspects) this.#flushAtMs = -Infinity
     this.#outcomes.push([event, outcome])
   }

@@ -27,6 +27,6 @@ export interface RelayPassOptions {
   readonly deadline: Deadline
   /** Nothing can be settled after this deadline. */
   readonly hardDeadline: Deadline
-  /** Ends the pass early. Requests in flight are completed and settled, and all other events are released uncharged. */
+  /** Ends the pass early. Requests in flight are completed and settled, and all other events are released unsent. */
   readonly stop?: AbortSignal | undefined
 }

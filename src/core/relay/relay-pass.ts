@@ -23,7 +23,7 @@ const FLUSH_CHECK_MS = 100
  * every minute, so the next relay is already running if this one crashes too.
  */
 const LATE_MS = 15_000
-/** Before the trial of such an event, the relay waits at most this long for the requests to other destinations. */
+/** A trial sends a suspected poison event alone. The relay first waits at most this long for requests to other destinations. */
 const TRIAL_WAIT_MS = 1000
 /** A pass that drains waits for the end of a backoff that is at most this long, because the next tick may be far away. */
 const BRIEF_MS = 5000
@@ -96,26 +96,28 @@ class RelayPass {
         continue
       }
 
-      const open = this.#dispatchers.filter((dispatcher) => dispatcher.hasCapacity && dispatcher !== awaited)
-      const untilClaimMs = open.every(({ hasEnough }) => hasEnough) ? CLAIM_WAIT_MS : this.#schedule.nextClaimAtMs - clock.nowMs()
+      const withCapacity = this.#dispatchers.filter((dispatcher) => dispatcher.hasCapacity && dispatcher !== awaited)
+      const untilClaimMs = withCapacity.every(({ hasEnough }) => hasEnough)
+        ? CLAIM_WAIT_MS
+        : this.#schedule.nextClaimAtMs - clock.nowMs()
       if (untilClaimMs > 0) {
         await this.#answered.wait(Math.min(untilClaimMs, isBusy ? FLUSH_CHECK_MS : deadline.remainingMs()))
         continue
       }
 
-      const mayReturn = clock.nowMs() >= Math.max(this.#stayUntilMs, this.#activeAtMs + longestRateIntervalMs(open))
-      const { eventCount, isExhaustive } = await this.#claimAndDispatch(open, isBusy)
+      const mayReturn = clock.nowMs() >= Math.max(this.#stayUntilMs, this.#activeAtMs + longestRateIntervalMs(withCapacity))
+      const { eventCount, isExhaustive } = await this.#claimAndDispatch(withCapacity, isBusy)
       this.#isIdle = eventCount === 0 && !isBusy
       if (!this.#isIdle) this.#activeAtMs = clock.nowMs()
       if (this.#isIdle && isExhaustive && settings.profile === 'drain' && mayReturn) return
     }
   }
 
-  async #claimAndDispatch(open: readonly Dispatcher[], isBusy: boolean): Promise<ClaimResult> {
+  async #claimAndDispatch(dispatchers: readonly Dispatcher[], isBusy: boolean): Promise<ClaimResult> {
     const { settings, clock, deadline } = this.options
     const remainingMs = Math.max(0, deadline.remainingMs())
     const waitMs = isBusy || settings.profile === 'drain' ? 0 : Math.floor(Math.min(CLAIM_WAIT_MS, remainingMs))
-    const limits = new Map(open.map(({ destination, claimLimits }) => [destination, claimLimits]))
+    const limits = new Map(dispatchers.map(({ destination, claimLimits }) => [destination, claimLimits]))
     const startedMs = clock.nowMs()
     const claiming = this.#claimer.claim(limits, this.#admittedSuspects(remainingMs), waitMs)
     await this.#settleWhileClaiming(claiming)

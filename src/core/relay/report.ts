@@ -4,9 +4,9 @@ import type { Pause, Report, Settlement, Telemetry } from '../ports/index.js'
 /** Counts the work of a relay pass. `delivered`, `retried` and `failed` include only what the database confirmed. */
 export type RelayPassTotals = Record<'claims' | 'claimed' | 'delivered' | 'retried' | 'failed' | 'leaseLost', number>
 
-/** Returns the backoff that a report has asked for, or that its misses have led to. */
-export function backoffOf({ destination, pause, misses }: Report, { modes }: Settlement): Pause | null {
-  return pause ?? (modes.get(destination) === 'backing_off' ? (misses?.pause ?? null) : null)
+/** Returns the backoff that a report has asked for, or that its consecutive failures have led to. */
+export function backoffOf({ destination, pause, consecutiveFailures }: Report, { modes }: Settlement): Pause | null {
+  return pause ?? (modes.get(destination) === 'backing_off' ? (consecutiveFailures?.pause ?? null) : null)
 }
 
 /** Emits the metrics and logs of a settlement. */

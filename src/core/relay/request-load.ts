@@ -1,6 +1,6 @@
 import { isThrottled } from '../model/retry-policy.js'
 import type { Pass } from '../ports/index.js'
-import type { AnsweredRequest } from './destination-health.js'
+import type { AnsweredRequest } from './circuit-breaker.js'
 
 /** The figures describe the requests that began in this time, up to the last one. An older calm would hide a new backlog. */
 export const LOAD_WINDOW_SECONDS = 10

@@ -21,7 +21,7 @@ function claimedEvent(fields: readonly unknown[], row: SqlRow, lease: Lease): Cl
   return {
     id: read.id(fields),
     seq: read.seq(fields),
-    chargedAttempts: read.chargedAttempts(fields),
+    countedAttempts: read.countedAttempts(fields),
     attempts: read.attempts(fields),
     crashes: read.crashes(fields),
     // On an untried event, this field is a mark for relays of earlier releases.

@@ -17,14 +17,14 @@ export function encodeReports(reports: readonly Report[]): string {
     // A broker's text may contain U+0000 or a lone surrogate, for which the database would reject the whole settlement.
     const clean = (value: string) => value.slice(0, characters).replace(/[\0\p{Surrogate}]/gu, '')
     const encoded = JSON.stringify(
-      reports.flatMap(({ destination, outcomes, misses, pause: certainPause }) => {
-        const pause = certainPause ?? misses?.pause ?? null
+      reports.flatMap(({ destination, outcomes, consecutiveFailures, pause: certainPause }) => {
+        const pause = certainPause ?? consecutiveFailures?.pause ?? null
         const leases = [...new Set(outcomes.map(([{ lease }]) => lease))]
         return leases.map((lease) => ({
           destination,
           lease: lease.token,
           wantsMode: true,
-          pause: pause && { ...pause, misses: misses?.count, code: clean(pause.code), reason: clean(pause.reason) },
+          pause: pause && { ...pause, misses: consecutiveFailures?.count, code: clean(pause.code), reason: clean(pause.reason) },
           outcomes: outcomes
             .filter(([event]) => event.lease === lease)
             .map(([{ id }, outcome]) => encodeOutcome(id, outcome, clean)),

@@ -49,7 +49,7 @@ const fields = {
   id: text('id'),
   destination: text('destination'),
   seq: bigint('seq'),
-  chargedAttempts: integer('attempts'),
+  countedAttempts: integer('attempts'),
   attempts: integer('tries'),
   crashes: integer('crashes'),
   othersAccepted: flag('others_accepted'),

@@ -78,7 +78,7 @@ export function describeOutboxStore(name: string, { store, write, letTimePass, e
               aggregateId: 'order-42',
               orderingKey: 'customer-7',
               headers: whole.headers,
-              chargedAttempts: 0,
+              countedAttempts: 0,
               attempts: 0,
               crashes: 0,
               othersAccepted: false,
@@ -163,7 +163,7 @@ export function describeOutboxStore(name: string, { store, write, letTimePass, e
       await write([newEvent()])
       await settle([[(await claim())[0]!, retried(0)]])
       const [again] = await claim()
-      expect(again).toMatchObject({ chargedAttempts: 1, attempts: 1 })
+      expect(again).toMatchObject({ countedAttempts: 1, attempts: 1 })
       await settle([[again!, retried(60_000)]])
       expect(await claim()).toEqual([])
     })

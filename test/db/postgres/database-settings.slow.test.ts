@@ -129,7 +129,7 @@ test.each(
   await settle('q', await claim('q'), retryAfter(0))
   const events = await claim('q')
   expect(ids(events)).toEqual(written)
-  expect(events[0]).toMatchObject({ orderingKey: key, chargedAttempts: 1 })
+  expect(events[0]).toMatchObject({ orderingKey: key, countedAttempts: 1 })
   expect(events[0]?.createdAtMs).toBeGreaterThanOrEqual(beforeMs)
   expect(events[0]?.dueAtMs).toBeLessThanOrEqual(afterMs + 1)
   await settle('q', events, delivered)

@@ -23,31 +23,31 @@ async function pause(report: Pause): Promise<void> {
   await settle('a', await claim('a', { maxRows: 1 }), unsent, report)
 }
 
-/** Reports that a request for each of these events has missed. Returns the destination's mode. */
-async function miss(events: readonly ClaimedEvent[], backoff = rejecting()) {
+/** Reports that a request for each of these events has failed. Returns the destination's mode. */
+async function fail(events: readonly ClaimedEvent[], backoff = rejecting()) {
   const outcomes = events.map((event) => [event, rejected(60_000)] as const)
-  const misses = { count: events.length, pause: { ...backoff, pauseMs: 60_000 } }
-  return (await rig.store.settle([{ destination: 'a', outcomes, pause: null, misses }])).modes.get('a')
+  const consecutiveFailures = { count: events.length, pause: { ...backoff, pauseMs: 60_000 } }
+  return (await rig.store.settle([{ destination: 'a', outcomes, pause: null, consecutiveFailures }])).modes.get('a')
 }
 const claimRows = (maxRows: number) => claim('a', { limits: { maxRows } })
 
-describe('the misses of all relays together', () => {
+describe('the consecutive failures of all relays together', () => {
   test.each([
     ['has been idle', false, unavailable(), 3],
     ['has just accepted an event', true, unavailable(), 20],
     ['has been idle, and responds', false, rejecting(), 3],
-  ])('start a backoff at a destination that %s', async (_, hasAccepted, backoff, misses) => {
+  ])('open the circuit of a destination that %s', async (_, hasAccepted, backoff, threshold) => {
     await write('Bad', null, 30)
     if (hasAccepted) await settle('a', await claimRows(1), delivered)
-    const first = await claimRows(misses - 1)
-    expect([await miss(first, backoff), await miss(first, backoff)]).toEqual(['up', 'up'])
-    expect(await miss(await claimRows(1), backoff)).toBe('backing_off')
+    const first = await claimRows(threshold - 1)
+    expect([await fail(first, backoff), await fail(first, backoff)]).toEqual(['up', 'up'])
+    expect(await fail(await claimRows(1), backoff)).toBe('backing_off')
   })
 
   test('do not include those of events that were rejected before', async () => {
     await write('Bad', null, 5)
     await settle('a', await claim('a'), rejected())
-    expect(await miss(await claim('a'))).toBe('up')
+    expect(await fail(await claim('a'))).toBe('up')
   })
 })
 
@@ -104,7 +104,7 @@ describe('the probes of a destination that accepts nothing', () => {
   })
 })
 
-describe('a destination that accepts an event after a run of misses', () => {
+describe('a destination that accepts an event after consecutive failures', () => {
   beforeEach(async () => {
     await write('Bad', null, 60)
     await pause(rejecting())
@@ -115,11 +115,11 @@ describe('a destination that accepts an event after a run of misses', () => {
     ['responds', rejecting()],
     ['is unavailable', unavailable()],
   ])('may reject each older event once without a backoff, but no younger ones, if it %s', async (_, backoff) => {
-    const modes = [await miss(await claimRows(25), backoff), await miss(await claim('a'), backoff)]
+    const modes = [await fail(await claimRows(25), backoff), await fail(await claim('a'), backoff)]
     expect(modes).toEqual(['recovering', 'recovering'])
     await query(`UPDATE outbox.destinations SET recovered_at = recovered_at - ${dialect.ms(1000)} WHERE name = 'a'`)
     await write('Bad', null, 20)
-    expect(await miss(await claim('a'), backoff)).toBe('backing_off')
+    expect(await fail(await claim('a'), backoff)).toBe('backing_off')
   })
 
   test('does not give evidence against the older events that are untried', async () => {
@@ -127,26 +127,26 @@ describe('a destination that accepts an event after a run of misses', () => {
   })
 
   test('gets a backoff if it throttles', async () => {
-    expect(await miss(await claimRows(25), throttled())).toBe('backing_off')
+    expect(await fail(await claimRows(25), throttled())).toBe('backing_off')
   })
 
   test.each([
-    ['ends the tries of older events', 0, 'backing_off'],
-    ['goes on with those tries, if more misses came before', 3, 'recovering'],
-  ])('and then an event that it has rejected %s', async (_, misses, mode) => {
+    ['ends the first attempts of older events', 0, 'backing_off'],
+    ['goes on with those attempts, if more failures came before', 3, 'recovering'],
+  ])('and then an event that it has rejected %s', async (_, count, mode) => {
     await settle('a', await claimRows(1), rejected())
-    const taken = await claimRows(1 + misses)
+    const taken = await claimRows(1 + count)
     const [retried, untried] = [taken.filter(({ attempts }) => attempts > 0), taken.filter(({ attempts }) => attempts === 0)]
-    if (misses > 0) await miss(untried)
+    if (count > 0) await fail(untried)
     await settle('a', retried, delivered)
-    expect(await miss(await claimRows(25))).toBe(mode)
+    expect(await fail(await claimRows(25))).toBe(mode)
   })
 })
 
-test('a delivery without misses before it does not send the backlog into an outage', async () => {
+test('a delivery without failures before it does not send the backlog into an outage', async () => {
   await write('Bad', null, 60)
   await settle('a', await claimRows(1), delivered)
-  expect(await miss(await claimRows(25))).toBe('backing_off')
+  expect(await fail(await claimRows(25))).toBe('backing_off')
 })
 
 describe('the retries of rejected events', () => {

@@ -71,7 +71,7 @@ test('unsent events can be claimed again at once, without counting an attempt', 
   await settle('a', await claim('a'), unsent)
   const taken = await claim('a')
   expect(ids(taken)).toEqual(all)
-  expect(taken.map(({ attempts, chargedAttempts, crashes }) => attempts + chargedAttempts + crashes)).toEqual([0, 0])
+  expect(taken.map(({ attempts, countedAttempts, crashes }) => attempts + countedAttempts + crashes)).toEqual([0, 0])
 })
 
 test('after a relay crash, its events are claimed in groups of twenty, then alone with a growing delay, and others continue', async () => {

@@ -113,7 +113,7 @@ export function publisherContract(
       for (const format of ['raw', 'cloudevents'] as const) {
         const publisher = subject.publisher(format)
         for (const repeat of [0, 1]) {
-          await publisher.publish(prepareAll(publisher, [outboundEvent({ id: 'event-1', chargedAttempts: repeat })]))
+          await publisher.publish(prepareAll(publisher, [outboundEvent({ id: 'event-1', countedAttempts: repeat })]))
           expect(await subject.arrived()).toMatchObject([{ eventId: 'event-1' }])
         }
       }

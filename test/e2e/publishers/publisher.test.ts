@@ -142,7 +142,7 @@ describe.each(['SQS', 'SNS'] as const)(`the publisher for %s FIFO, served by ${p
     }
     const event = { id: 'event-1', orderingKey: 'customer-8' }
     expect(await publish(event)).toBe('accepted')
-    expect(await publish({ ...event, chargedAttempts: 1 })).toBe('accepted')
+    expect(await publish({ ...event, countedAttempts: 1 })).toBe('accepted')
     expect(await publish({ ...event, replayId: '5d3c5b0e-0000-4000-8000-000000000001' })).toBe('accepted')
     const arrived = (await takeAll(services, queueUrl)).map(({ MessageAttributes }) => MessageAttributes!.eventId!.StringValue!)
     expect(arrived.filter((id) => id === 'event-1')).toHaveLength(2)

@@ -68,7 +68,7 @@ export const effects: ByFact<void> = {
 function recordOutcome(entry: Entry, outcome: Outcome, model: Model): void {
   if (outcome.kind === 'unsent') return
   entry.attempts += 1
-  if (outcome.kind !== 'delivered' && outcome.charge) entry.chargedAttempts += 1
+  if (outcome.kind !== 'delivered' && outcome.charge) entry.countedAttempts += 1
 
   if (outcome.kind === 'delivered') {
     model.remove(entry, 'delivered')

@@ -30,7 +30,7 @@ export interface Entry {
   retryMs: number
   failedMs: number | null
   attempts: number
-  chargedAttempts: number
+  countedAttempts: number
   isAcknowledged: boolean
   /** An erasure that includes this event has left it, but has removed the event that blocked it. */
   isUnblockedByErasure: boolean
@@ -136,7 +136,7 @@ export class Model {
   }
 }
 
-export const UNTRIED = { retryMs: 0, failedMs: null, attempts: 0, chargedAttempts: 0, isAcknowledged: false } as const
+export const UNTRIED = { retryMs: 0, failedMs: null, attempts: 0, countedAttempts: 0, isAcknowledged: false } as const
 
 /** Returns a name for messages, such as `3@a` for the third event at the destination `a`. */
 export const nameOf = ({ event, destination }: Pick<Entry, 'event' | 'destination'>): string => `${event.number}@${destination}`

@@ -54,8 +54,8 @@ export const rules: readonly Rule[] = [
   rule('an attempt is charged only if the relay says so', {
     claimed: ({ lease, claimed }) =>
       deepStrictEqual(
-        claimed.map(({ chargedAttempts }) => chargedAttempts),
-        lease.entries.map(({ chargedAttempts }) => chargedAttempts),
+        claimed.map(({ countedAttempts }) => countedAttempts),
+        lease.entries.map(({ countedAttempts }) => countedAttempts),
       ),
   }),
 

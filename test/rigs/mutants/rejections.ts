@@ -133,7 +133,7 @@ export const mutantsOfRejections: readonly Mutant[] = [
     mysql: { file: mysqlFunction('choose_runs'), find: 'JSON_LENGTH(p_out_of_turn) > 0', replace: 'FALSE' },
   },
   {
-    name: 'one-probe-after-misses',
+    name: 'one-probe-after-an-outage',
     breaks: 'a destination that accepts nothing gets a single probe',
     file: postgresFunction('record_health'),
     find: 'WHEN v_is_asked_for',
@@ -160,12 +160,12 @@ export const mutantsOfRejections: readonly Mutant[] = [
     mysql: { file: mysqlFunction('record_health'), find: 'LEAST(v_misses, p_refused_in_line)', replace: '0' },
   },
   {
-    name: 'down-after-few-misses',
-    breaks: 'every three misses stop a destination that accepts other events',
+    name: 'open-after-few-failures',
+    breaks: 'every three failures stop a destination that accepts other events',
     file: postgresFunction('record_health'),
     find: 'WHEN v_seems_up',
     replace: 'WHEN false',
-    killers: [{ file: HEALTH, test: 'start a backoff at a destination that' }],
+    killers: [{ file: HEALTH, test: 'open the circuit of a destination that' }],
     mysql: { file: mysqlFunction('record_health'), find: 'IF(v_seems_up', replace: 'IF(FALSE' },
   },
   {
@@ -187,7 +187,7 @@ export const mutantsOfRejections: readonly Mutant[] = [
     mysql: { file: mysqlFunction('record_health'), find: 'WHEN v_rejections >= c_few_misses', replace: 'WHEN FALSE' },
   },
   {
-    name: 'recover-without-misses',
+    name: 'recover-without-failures',
     breaks: 'a delivery from before an outage sends the whole backlog into it',
     file: postgresFunction('record_health'),
     find: 'p_state.rejections >= c_few_misses',

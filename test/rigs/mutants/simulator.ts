@@ -49,7 +49,7 @@ export const mutantsOfTheSimulator: readonly Mutant[] = [
   {
     name: 'simulate-no-recovery',
     breaks: 'events that are buried among failing ones wait for probes',
-    file: 'src/core/relay/destination-health.ts',
+    file: 'src/core/relay/circuit-breaker.ts',
     find: ', missed: true } as const',
     replace: ' } as const',
     killers: killedBy('events that are buried among failing ones'),

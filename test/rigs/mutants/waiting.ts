@@ -1,11 +1,11 @@
 import type { Mutant } from './mutant.js'
 
-const HEALTH = 'src/core/relay/destination-health.ts'
+const BREAKER = 'src/core/relay/circuit-breaker.ts'
 const BUFFER = 'src/core/relay/keyed-buffer.ts'
 const DISPATCHER = 'src/core/relay/dispatcher.ts'
 const PASS = 'src/core/relay/relay-pass.ts'
 const SLOW_DESTINATION = 'test/unit/core/slow-destination.test.ts'
-const HEALTH_TESTS = 'test/unit/core/destination-health.test.ts'
+const BREAKER_TESTS = 'test/unit/core/circuit-breaker.test.ts'
 const SIMULATION = 'test/db/simulation.test.ts'
 
 /** These make a relay hold up a healthy event, lose its lease, or exceed a destination's pace. */
@@ -13,18 +13,18 @@ export const mutantsOfWaiting: readonly Mutant[] = [
   {
     name: 'never-pause-after-probes',
     breaks: 'rejected probes are followed by the next ones at once',
-    file: HEALTH,
-    find: 'this.#backOff(this.#lastMiss)',
+    file: BREAKER,
+    find: 'this.#open(this.#lastFailure)',
     replace: 'return',
-    killers: [{ file: HEALTH_TESTS, test: 'are each sent alone, and start a backoff of at most 9 s if all are rejected' }],
+    killers: [{ file: BREAKER_TESTS, test: 'are each sent alone, and start a backoff of at most 9 s if all are rejected' }],
   },
   {
     name: 'long-pause-for-rejections',
     breaks: 'a new event waits up to a minute at a destination that only rejects others',
     file: 'src/core/model/retry-delays.ts',
-    find: 'Math.min(delays.capMs, LONGEST_MISSED_PAUSE_MS)',
+    find: 'Math.min(delays.capMs, LONGEST_OUTAGE_PAUSE_MS)',
     replace: 'delays.capMs',
-    killers: [{ file: HEALTH_TESTS, test: 'are each sent alone, and start a backoff of at most 9 s if all are rejected' }],
+    killers: [{ file: BREAKER_TESTS, test: 'are each sent alone, and start a backoff of at most 9 s if all are rejected' }],
   },
   {
     name: 'blame-a-whole-batch',
@@ -32,7 +32,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: DISPATCHER,
     find: 'events.length > 1 ? outcome',
     replace: 'false ? outcome',
-    killers: [{ file: HEALTH_TESTS, test: 'says whether the event itself was rejected' }],
+    killers: [{ file: BREAKER_TESTS, test: 'says whether the event itself was rejected' }],
   },
   {
     name: 'retry-a-nack-at-once',
@@ -40,15 +40,15 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: 'src/core/model/retry-policy.ts',
     find: 'answer.partlyDelivered === true',
     replace: 'false',
-    killers: [{ file: HEALTH_TESTS, test: 'comes after seconds if other subscribers get a copy' }],
+    killers: [{ file: BREAKER_TESTS, test: 'comes after seconds if other subscribers get a copy' }],
   },
   {
     name: 'retries-fill-all-requests',
-    breaks: 'retries that fail slowly leave no request to first tries',
+    breaks: 'retries that fail slowly leave no request to first attempts',
     file: 'src/core/relay/held-events.ts',
     find: 'this.#retriesSucceed ?',
     replace: 'true ?',
-    killers: [{ file: HEALTH_TESTS, test: 'leaves three quarters of the requests to first attempts until one succeeds' }],
+    killers: [{ file: BREAKER_TESTS, test: 'leaves three quarters of the requests to first attempts until one succeeds' }],
   },
   {
     name: 'drain-leaves-the-probes',
@@ -136,7 +136,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: DISPATCHER,
     find: ' && !wouldBunch',
     replace: '',
-    killers: [{ file: HEALTH_TESTS, test: 'claims nothing that would wait for a request' }],
+    killers: [{ file: BREAKER_TESTS, test: 'claims nothing that would wait for a request' }],
   },
   {
     name: 'probes-in-a-burst',
@@ -144,7 +144,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: DISPATCHER,
     find: 'clock.nowMs() + this.#probeIntervalMs',
     replace: 'clock.nowMs()',
-    killers: [{ file: HEALTH_TESTS, test: 'are spaced out by maxPerSecond' }],
+    killers: [{ file: BREAKER_TESTS, test: 'are spaced out by maxPerSecond' }],
   },
   {
     name: 'helpers-for-a-rate-limit',
@@ -158,7 +158,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     name: 'drain-stops-at-the-rate',
     breaks: 'a pass that drains returns when the rate is used up',
     file: PASS,
-    find: ' + longestRateIntervalMs(open)',
+    find: ' + longestRateIntervalMs(withCapacity)',
     replace: '',
     killers: [
       {
@@ -173,7 +173,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: DISPATCHER,
     find: 'inProbeOrder(events)',
     replace: 'events',
-    killers: [{ file: HEALTH_TESTS, test: 'begin with the newest of each type' }],
+    killers: [{ file: BREAKER_TESTS, test: 'begin with the newest of each type' }],
   },
   {
     name: 'reverse-a-key-among-probes',
@@ -182,15 +182,15 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     find: 'event.orderingKey ?? event, []',
     replace: 'event, []',
     also: { find: 'runs.get(event.orderingKey ?? event)', replace: 'runs.get(event)' },
-    killers: [{ file: HEALTH_TESTS, test: 'keep the order of each key' }],
+    killers: [{ file: BREAKER_TESTS, test: 'keep the order of each key' }],
   },
   {
     name: 'send-the-other-probes',
     breaks: 'the probes behind an accepted one take every request, and hang',
     file: DISPATCHER,
-    find: "modeBefore === 'probing'",
-    replace: 'false',
-    killers: [{ file: HEALTH_TESTS, test: 'end without a backoff if probe' }],
+    find: 'if (wasHalfOpen &&',
+    replace: 'if (false &&',
+    killers: [{ file: BREAKER_TESTS, test: 'end without a backoff if probe' }],
   },
   {
     name: 'batch-the-probes',
@@ -198,39 +198,39 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: DISPATCHER,
     find: ' && this.#probeIntervalMs === 0',
     replace: '',
-    killers: [{ file: HEALTH_TESTS, test: 'stay single events under maxPerSecond' }],
+    killers: [{ file: BREAKER_TESTS, test: 'stay single events under maxPerSecond' }],
   },
   {
-    name: 'never-turn',
+    name: 'never-reverse',
     breaks: 'healthy events wait behind all that hang',
-    file: HEALTH,
-    find: 'MISSES_THAT_TURN = 8',
-    replace: 'MISSES_THAT_TURN = Infinity',
-    killers: [{ file: HEALTH_TESTS, test: 'turns the claims to the other end' }],
+    file: BREAKER,
+    find: 'FAILURES_TO_REVERSE = 8',
+    replace: 'FAILURES_TO_REVERSE = Infinity',
+    killers: [{ file: BREAKER_TESTS, test: 'reverses the order of the claims' }],
   },
   {
     name: 'newest-first-for-ever',
     breaks: 'the oldest events starve under a backlog',
-    file: HEALTH,
+    file: BREAKER,
     find: 'NEWEST_FIRST_MS = 10_000',
     replace: 'NEWEST_FIRST_MS = Infinity',
-    killers: [{ file: HEALTH_TESTS, test: 'turns the claims to the other end' }],
+    killers: [{ file: BREAKER_TESTS, test: 'reverses the order of the claims' }],
   },
   {
-    name: 'turn-while-recovering',
-    breaks: 'the first tries after a recovery go a few at a time',
-    file: HEALTH,
-    find: 'this.#isRecovering ?',
+    name: 'reverse-while-recovering',
+    breaks: 'the first attempts after a recovery go a few at a time',
+    file: BREAKER,
+    find: "this.#sharedState === 'closed_recovering' ?",
     replace: 'false ?',
-    killers: [{ file: HEALTH_TESTS, test: 'does not interrupt the first tries' }],
+    killers: [{ file: BREAKER_TESTS, test: 'does not interrupt the first attempts' }],
   },
   {
-    name: 'never-turn-while-recovering',
+    name: 'never-reverse-while-recovering',
     breaks: 'new events wait while each older event that hangs is tried',
-    file: HEALTH,
+    file: BREAKER,
     find: 'Math.floor(seconds)',
     replace: '0',
-    killers: [{ file: HEALTH_TESTS, test: 'if the misses are slow' }],
+    killers: [{ file: BREAKER_TESTS, test: 'if the failures are slow' }],
   },
   {
     name: 'ignore-throttling',
@@ -244,8 +244,8 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     name: 'send-during-a-pause',
     breaks: "a relay sends all that it holds after an operator's pause",
     file: DISPATCHER,
-    find: 'if (!this.#health.recordSettlement(mode)) this.releaseUnsent()',
-    replace: 'this.#health.recordSettlement(mode)',
+    find: 'if (!this.#breaker.recordSettlement(mode)) this.releaseUnsent()',
+    replace: 'this.#breaker.recordSettlement(mode)',
     killers: [{ file: SIMULATION, test: "after an operator's pause" }],
   },
   {
@@ -254,7 +254,7 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     file: DISPATCHER,
     find: 'MAX_PROBE_ATTEMPTS = 4',
     replace: 'MAX_PROBE_ATTEMPTS = 40',
-    killers: [{ file: HEALTH_TESTS, test: 'are due again within seconds' }],
+    killers: [{ file: BREAKER_TESTS, test: 'are due again within seconds' }],
   },
   {
     name: 'throttling-ends-a-drain',

@@ -13,7 +13,7 @@ export function outboundEvent(changes: Partial<OutboundEvent> = {}): OutboundEve
     aggregateId: null,
     orderingKey: null,
     headers: null,
-    chargedAttempts: 0,
+    countedAttempts: 0,
     attempts: 0,
     crashes: 0,
     othersAccepted: false,

@@ -42,7 +42,7 @@ describe('an event with an ambiguous rejection (promise 6)', () => {
 
   it('is not charged while no other event is accepted, however often it is attempted', async () => {
     const { dispatcher, claim, reported } = rig(refuses('1'))
-    claim([{ attempts: 99, chargedAttempts: 2 }])
+    claim([{ attempts: 99, countedAttempts: 2 }])
     await dispatcher.waitForRequests()
     expect(reported().outcomes).toEqual(['1 retry'])
   })
@@ -53,7 +53,7 @@ describe('an event with an ambiguous rejection (promise 6)', () => {
         id === '3' ? undefined : { kind: 'refused', fault: id === '1' ? 'unclear' : 'busy', code: 'X', reason: 'x' },
       ),
     )
-    claim([{ chargedAttempts: 2 }, { chargedAttempts: 2 }, {}])
+    claim([{ countedAttempts: 2 }, { countedAttempts: 2 }, {}])
     await dispatcher.waitForRequests()
     expect(reported().outcomes).toEqual(['1 failed charged', '2 retry', '3 delivered'])
   })
@@ -77,15 +77,15 @@ describe('an event with an ambiguous rejection (promise 6)', () => {
 })
 
 describe('a destination that accepts nothing', () => {
-  it('gets single events after the first miss and none after the eighth, and the rest is released', async () => {
+  it('gets single events after the first failure and none after the eighth, and the rest is released', async () => {
     const { dispatcher, claim, publisher, reported, telemetry } = rig(() => fault())
     claim(Array.from({ length: 100 }, () => ({})))
     await dispatcher.waitForRequests()
     expect(publisher.requests.map(({ length }) => length)).toEqual([10, 10, 10, 10, 1, 1, 1, 1, 1, 1, 1])
     expect(dispatcher.hasCapacity).toBe(false)
-    const { outcomes, pause, misses } = reported()
+    const { outcomes, pause, consecutiveFailures } = reported()
     expect([outcomes.length, outcomes.filter((one) => one.endsWith('unsent')).length]).toEqual([100, 53])
-    expect([pause, misses]).toMatchObject([null, { count: 11, pause: { failures: 0, code: 'ServiceUnavailable' } }])
+    expect([pause, consecutiveFailures]).toMatchObject([null, { count: 11, pause: { failures: 0, code: 'ServiceUnavailable' } }])
     expect(telemetry.logged('destination-fault')).toHaveLength(1)
   })
 
@@ -96,7 +96,7 @@ describe('a destination that accepts nothing', () => {
     expect(reported().pause).toMatchObject({ failures: 4 })
   })
 
-  it('has no miss for an event that it refuses as invalid', async () => {
+  it('counts no failure for an event that it refuses as invalid', async () => {
     const { dispatcher, claim, reported } = rig(perEntry(() => ({ kind: 'refused', fault: 'event', code: 'X', reason: 'x' })))
     claim([{}])
     await dispatcher.waitForRequests()

@@ -142,7 +142,7 @@ it('a relay pass that ends on a failed settlement releases the events of a claim
   expect(settled).toEqual(['event 2'])
 })
 
-it('a pass that drains waits for the first probes after misses, and not for later ones', async () => {
+it('a pass that drains waits for the first probes after an outage, and not for later ones', async () => {
   const [clock, publisher] = [new SteadyClock(), new ScriptedPublisher({ maxEntries: 1 })]
   publisher.script = () => fault('Internal')
   const state = { failures: 0, pausedUntilMs: 0 }
@@ -154,7 +154,7 @@ it('a pass that drains waits for the first probes after misses, and not for late
       return Promise.resolve([{ destination: 'q', failures: state.failures, events }])
     },
     settle: ([report]) => {
-      const pause = report?.pause ?? report?.misses?.pause
+      const pause = report?.pause ?? report?.consecutiveFailures?.pause
       if (pause) Object.assign(state, { failures: state.failures + 1, pausedUntilMs: clock.nowMs() + pause.pauseMs })
       return Promise.resolve({ lost: new Set(), modes: new Map([['q', 'backing_off']]) })
     },

@@ -14,7 +14,7 @@ const unclear: readonly Answer[] = [refused('unclear'), { kind: 'missing' }, dow
 
 /** The outcome for an event after so many attempts, all of them charged. */
 const after = (attempts: number, answer: Answer, othersAccepted: boolean) =>
-  decide(answer, { chargedAttempts: attempts, attempts }, othersAccepted, policy, longest)
+  decide(answer, { countedAttempts: attempts, attempts }, othersAccepted, policy, longest)
 
 describe('the retry backoff (promise 7)', () => {
   it('doubles its window with each attempt up to the cap, with full jitter', () => {
@@ -24,7 +24,7 @@ describe('the retry backoff (promise 7)', () => {
   })
 
   it('also counts uncharged attempts', () => {
-    expect(decide(down, { chargedAttempts: 0, attempts: 3 }, false, policy, longest)).toMatchObject({ delayMs: 4000 })
+    expect(decide(down, { countedAttempts: 0, attempts: 3 }, false, policy, longest)).toMatchObject({ delayMs: 4000 })
   })
 })
 
@@ -69,7 +69,7 @@ describe('the outcome of an attempt (promise 6)', () => {
       errorCode: 'Code',
       error: 'gave up after 3 charged attempts (allowed: 3); the last one: why',
     })
-    expect(decide(refused('unclear'), { chargedAttempts: 2, attempts: 6 }, true, policy, longest)).toMatchObject({
+    expect(decide(refused('unclear'), { countedAttempts: 2, attempts: 6 }, true, policy, longest)).toMatchObject({
       error: 'gave up after 3 charged attempts (allowed: 3) and 4 uncharged, 7 in all; the last one: why',
     })
   })

@@ -10,7 +10,7 @@ const answers: fc.Arbitrary<Answer> = fc.oneof(
   fc.record({ kind: fc.constant('accepted' as const), messageId: fc.string() }),
   fc.constant({ kind: 'missing' as const }),
 )
-const events = fc.record({ chargedAttempts: fc.nat(200), attempts: fc.nat(5000) })
+const events = fc.record({ countedAttempts: fc.nat(200), attempts: fc.nat(5000) })
 const policies = fc.record({
   maxAttempts: fc.integer({ min: 1, max: 100 }),
   baseMs: fc.integer({ min: 10, max: 60_000 }),
@@ -29,7 +29,7 @@ describe("the retry policy's decisions", () => {
         const isCharged = fault === 'event' || (fault === 'unclear' && othersAccepted)
         expect(outcome.charge).toBe(isCharged)
         expect(outcome.kind === 'failed').toBe(
-          fault === 'event' || (isCharged && event.chargedAttempts + 1 >= policy.maxAttempts),
+          fault === 'event' || (isCharged && event.countedAttempts + 1 >= policy.maxAttempts),
         )
       }),
     )

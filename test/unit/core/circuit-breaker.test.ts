@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { OutboundEvent } from '../../../src/core/model/event.js'
-import { missedPauseMs } from '../../../src/core/model/retry-delays.js'
+import { outagePauseMs } from '../../../src/core/model/retry-delays.js'
 import { dispatcherRig as rig } from '../../support/relay/dispatcher-rig.js'
 import { acceptAll, fault, gate, perEntry, type Script } from '../../support/relay/scripted-publisher.js'
 
@@ -53,7 +53,7 @@ describe('the probes of a claim', () => {
     })
   })
 
-  it('are due again within seconds, however often they have missed', async () => {
+  it('are due again within seconds, however often they have failed', async () => {
     const { dispatcher, claim } = rig(unavailable)
     claim(times(1, { attempts: 30 }), { failures: 30 })
     await dispatcher.waitForRequests()
@@ -93,7 +93,7 @@ describe('the probes of a claim', () => {
   it('stay below 200 requests in the first minute, even with the shortest default backoff', () => {
     let rounds = 0
     for (let atMs = 0; ; rounds++) {
-      atMs += missedPauseMs(rounds, { baseMs: 500, capMs: 60_000 }, { next: () => 0 })
+      atMs += outagePauseMs(rounds, { baseMs: 500, capMs: 60_000 }, { next: () => 0 })
       if (atMs > 60_000) break
     }
     const [beforeThePause, retries] = [20 + 8, 20]
@@ -101,11 +101,11 @@ describe('the probes of a claim', () => {
   })
 })
 
-describe('a run of misses', () => {
+describe('a run of consecutive failures', () => {
   it.each([
     ['rejections', rejectsAll],
     ['errors of availability', unavailable],
-  ])('turns the claims to the other end of the queue and back, for %s', async (_, script) => {
+  ])('reverses the order of the claims, and then restores it, for %s', async (_, script) => {
     const { dispatcher, claim, clock } = rig(script, webhook)
     const ends: unknown[] = []
     for (let run = 0; run < 3; run++) {
@@ -134,7 +134,7 @@ describe('a run of misses', () => {
   it.each([
     ['rejections', rejectsAll],
     ['errors of availability', unavailable],
-  ])('does not interrupt the first tries at a recovering destination, for %s', async (_, script) => {
+  ])('does not interrupt the first attempts at a recovering destination, for %s', async (_, script) => {
     const { dispatcher, claim, publisher } = rig(script)
     dispatcher.recordSettlement('recovering')
     claim(times(200))
@@ -142,7 +142,7 @@ describe('a run of misses', () => {
     expect(publisher.requests.flat()).toHaveLength(200)
   })
 
-  it('turns the claims of a recovering destination all the same if the misses are slow', async () => {
+  it('reverses the claims of a recovering destination all the same if the failures are slow', async () => {
     const { dispatcher, claim, clock } = rig((events, request) => {
       clock.advance(1000)
       return rejectsAll(events, request)
