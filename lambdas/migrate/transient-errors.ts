@@ -45,7 +45,7 @@ function retryWindowMs(error: unknown): number {
   if (!(error instanceof Error)) return 0
   const { name, state } =
     error instanceof SqlError ? { name: error.errorName, state: error.sqlState } : { name: error.name, state: undefined }
-  if (name === 'InvalidSecretException' || state === '28P01') return PASSWORD_CACHE_MS
+  if (name === 'InvalidSecretException' || state === '28P01' || state === '28000') return PASSWORD_CACHE_MS
   // Only the message says that the caller has no permission to read the secret.
   if (propagationErrors.has(name) || /is not authorized to perform/.test(error.message)) return PROPAGATION_MS
   return retryWindowMs(error.cause)

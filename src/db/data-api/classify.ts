@@ -10,7 +10,7 @@ const byName: Readonly<Record<string, Classification>> = {
   DatabaseUnavailableException: ['ambiguous', 'backoff'],
   InternalServerErrorException: ['ambiguous', 'backoff'],
   ServiceUnavailableError: ['ambiguous', 'backoff'],
-  // The statement is cancelled after 45 s, but it may commit before the cancellation arrives.
+  // Unless the server says that it has cancelled the statement, that may still commit.
   StatementTimeoutException: ['ambiguous', 'backoff'],
   RequestTimeout: ['ambiguous', 'backoff'],
   RequestTimeoutException: ['ambiguous', 'backoff'],
@@ -64,10 +64,7 @@ const genericNames = new Set([
   'ValidationException',
 ])
 const byText: readonly (readonly [RegExp, Classification])[] = [
-  [
-    /response size limit|exceeded size limit|packet for query is too large|size was too large|response size/i,
-    ['oversize', 'never'],
-  ],
+  [/exceed(ed|s the) size limit|packet for query is too large|size was too large|response size/i, ['oversize', 'never']],
   [/transaction \S+ is not found/i, ['transaction-lost', 'never']],
   // An earlier call, whose response was lost, is still running. This one never started.
   [/transaction is still running a query/i, ['not-executed', 'backoff']],
@@ -85,7 +82,7 @@ export function classifyFailure(thrown: unknown, target: Target): Failure {
   if (thrown instanceof SqlError) return { error: thrown, pace: 'never' }
   if (thrown instanceof ConfigurationError) throw thrown
   const details = detailsOf(thrown)
-  const codes = codesIn(details.message)
+  const codes = codesIn(details)
   const [kind, pace] = classify(details, codes)
   const message = failureMessage(details.name, codes.sqlState, details.message, adviceFor(details.name, codes, target))
   const error = new SqlError(kind, message, {
@@ -98,7 +95,11 @@ export function classifyFailure(thrown: unknown, target: Target): Failure {
 }
 
 /** The Data API reports the server's codes only inside the message text. */
-function codesIn(message: string): ServerErrorCodes {
+function codesIn({ name, message }: ErrorDetails): ServerErrorCodes {
+  // It omits the SQLSTATE of PostgreSQL's statement_timeout, whether that is its own or the caller's.
+  if (name === 'StatementTimeoutException' && message.includes('canceling statement due to statement timeout')) {
+    return { sqlState: '57014', errorNumber: undefined }
+  }
   const errorNumber = /Error code:\s*(\d+)/i.exec(message)?.[1]
   return {
     sqlState: /SQLState:\s*([A-Z0-9]{5})/i.exec(message)?.[1]?.toUpperCase(),
@@ -146,6 +147,7 @@ function classify(details: ErrorDetails, codes: ServerErrorCodes): Classificatio
   if (genericNames.has(details.name)) {
     return byText.find(([pattern]) => pattern.test(details.message))?.[1] ?? classifyServerError(codes)
   }
+  if (details.name === 'StatementTimeoutException' && codes.sqlState === '57014') return classifyServerError(codes)
   const named = byName[details.name]
   if (named !== undefined) return named
 

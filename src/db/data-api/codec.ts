@@ -15,15 +15,15 @@ function encodeParameter(value: SqlParameter): Field {
   return { longValue: value as number }
 }
 
-/** Names as the JDBC driver behind the service reports them: a column with a sequence is called by its pseudo type. */
-const bigintTypes = new Set(['int8', 'bigserial', 'bigint', 'bigint unsigned'])
+/** These are the service's names. A column with a sequence is called by its pseudo type. */
+const bigintTypes = new Set(['int8', 'bigserial', 'bigint'])
 const numberTypes = new Set(['int2', 'int4', 'smallserial', 'serial', 'int', 'integer', 'mediumint', 'smallint', 'tinyint'])
 
 /** Decodes an answer that was asked for with its metadata and `longReturnType: 'STRING'`. */
 export function decodeRows(answer: Pick<ExecuteStatementCommandOutput, 'records' | 'columnMetadata'>): SqlRow[] {
   const columns = (answer.columnMetadata ?? []).map((column) => ({
     name: column.label ?? column.name ?? '',
-    type: (column.typeName ?? '').toLowerCase(),
+    type: (column.typeName ?? '').toLowerCase().replace(/ unsigned$/, ''),
   }))
   return (answer.records ?? []).map((record) =>
     Object.fromEntries(

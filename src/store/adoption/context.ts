@@ -27,17 +27,22 @@ export async function adoptionEngineOf(executor: SqlExecutor): Promise<AdoptionE
 }
 
 const UNSUPPORTED_PREPARED_STATEMENT = 1295
+/** The Data API reports our limit of a lock wait as it does its own 45 s, so only a statement's duration tells them apart. */
+const LONG_STATEMENT_MS = 30_000
 
 /** Runs `work` in one transaction. With `rollback`, nothing of it is kept. */
 export async function inTransaction<Result>(
-  { database, engine }: AdoptionContext,
+  { database, engine, clock }: AdoptionContext,
   searchPath: readonly string[],
   work: (run: RunSql) => Promise<Result>,
   ending: 'commit' | 'rollback' = 'commit',
 ): Promise<Result> {
   const transaction = await database.begin()
-  const run: RunSql = async (sql) =>
-    (await transaction.execute({ sql, repeatable: false, longRunning: true, resetBy: engine.resetSettings })).rows
+  let sentAtMs = 0
+  const run: RunSql = async (sql) => {
+    sentAtMs = clock.nowMs()
+    return (await transaction.execute({ sql, repeatable: false, longRunning: true, resetBy: engine.resetSettings })).rows
+  }
   try {
     await runAll(run, engine.opening(searchPath))
     const result = await work(run)
@@ -45,9 +50,12 @@ export async function inTransaction<Result>(
     await transaction[ending]()
     return result
   } catch (error) {
+    const wasLong = clock.nowMs() - sentAtMs >= LONG_STATEMENT_MS
     await transaction.rollback()
     if (!(error instanceof SqlError)) throw error
-    if (error.errorName === 'StatementTimeoutException') throw directConnectionRequired(tableIsTooLarge, error)
+    if (error.errorName === 'StatementTimeoutException' && (wasLong || error.kind !== 'rolled-back')) {
+      throw directConnectionRequired(tableIsTooLarge, error)
+    }
     if (error.errorNumber !== UNSUPPORTED_PREPARED_STATEMENT) throw error
     const problem = `the Data API cannot run the statements of outbox adopt (MySQL error ${UNSUPPORTED_PREPARED_STATEMENT})`
     throw directConnectionRequired(problem, error)

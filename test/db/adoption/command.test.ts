@@ -286,6 +286,22 @@ it('asks for a direct connection, before it changes anything, if a table is too 
   expect(() => requireTimeToList({}, 1_000_001, 16_000)).not.toThrow()
 })
 
+it.runIf(!rig.isMysql)("takes PostgreSQL's statement timeout for a large table only if the statement ran for long", async () => {
+  await rig.createTable()
+  const context = await rig.contextOf({ through: 'data-api' })
+  const adoption = await planAdoption(context, { table: 'box' })
+  const message = 'canceling statement due to statement timeout'
+  const fault = { kind: 'error', name: 'StatementTimeoutException', message } as const
+  const adoptIfEachStatementTakes = (ms: number) => {
+    const clock = { ...context.clock, nowMs: () => rig.api.requests.length * ms, sleep: () => Promise.resolve() }
+    rig.api.inject({ match: 'LOCK TABLE', fault })
+    return adoptTable({ ...context, clock }, adoption, () => undefined)
+  }
+  await expect(adoptIfEachStatementTakes(45_000)).rejects.toThrow('the table is too large')
+  await adoptIfEachStatementTakes(1_300)
+  expect(await admin.query('SELECT 1 FROM outbox.adoptions')).toHaveLength(1)
+})
+
 it.runIf(rig.isMysql)('resets the session of a failed step, which the Data API may reuse', async () => {
   await rig.createTable()
   const message = 'denied; Error code: 1142; SQLState: 42000'

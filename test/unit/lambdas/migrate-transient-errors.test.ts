@@ -41,6 +41,7 @@ it('a denial is reported after a minute, or earlier at the deadline', async () =
 
 it.each([
   new SqlError('permanent', 'no', { errorName: 'InvalidSecretException' }),
+  new SqlError('permanent', 'no', { errorName: 'DatabaseErrorException', sqlState: '28000', errorNumber: 1045 }),
   new SchemaError('0001.sql', {
     cause: new SqlError('permanent', 'no', { errorName: 'DatabaseErrorException', sqlState: '28P01' }),
   }),
