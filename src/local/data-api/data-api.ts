@@ -20,11 +20,6 @@ export interface DataApiOptions {
   readonly readSecret: (secretArn: string) => Promise<string | undefined>
   /** The limits default to those of AWS. */
   readonly limits?: Partial<DataApiLimits> | undefined
-  /**
-   * What becomes of a statement outside of a transaction whose answer is too large: AWS does not say. Default `commit`,
-   * the outcome that a client must be prepared for.
-   */
-  readonly oversizeAutocommit?: 'commit' | 'rollback' | undefined
 }
 
 export interface DataApi extends LocalService {
@@ -32,26 +27,22 @@ export interface DataApi extends LocalService {
 }
 
 /**
- * Emulates the RDS Data API in front of a database server, as strictly as the real one: it has its typed parameters, its limits,
- * its ways to lose a transaction, and the names and texts of its errors. It requires a signature but does not check it.
+ * Emulates the RDS Data API in front of a database server, with the answers that were recorded on AWS. Those are in
+ * `test/rigs/data-api/facts.json`. It requires a signature but does not check it.
  *
  * @example
  * const dataApi = createDataApi({ server, resourceArn, readSecret: (arn) => Promise.resolve(secrets[arn]) })
  */
 export function createDataApi(options: DataApiOptions): DataApi {
   const limits = { ...DATA_API_LIMITS, ...options.limits }
-  const transactions = createTransactions(limits.transactionIdleMs)
+  const transactions = createTransactions(limits.transactionIdleMs, options.server.engine)
   const backend: Backend = (options.server.engine === 'mysql' ? createMysqlBackend : createPostgresBackend)(options.server)
 
-  const loginOf = async ({
-    resourceArn,
-    secretArn,
-  }: {
-    readonly resourceArn: string
-    readonly secretArn: string
-  }): Promise<DatabaseLogin> => {
+  const loginOf = async ({ resourceArn, secretArn }: Request<'/BeginTransaction'>): Promise<DatabaseLogin> => {
+    if (!resourceArn.startsWith('arn:')) throw new DataApiFault('ValidationException', `Invalid cluster arn: ${resourceArn}`)
+    if (!secretArn.startsWith('arn:')) throw new DataApiFault('ValidationException', `Invalid secret arn: ${secretArn}`)
     if (resourceArn !== options.resourceArn) {
-      throw new DataApiFault('HttpEndpointNotEnabledException', `HttpEndpoint is not enabled for resource ${resourceArn}`)
+      throw new DataApiFault('HttpEndpointNotEnabledException', `HttpEndpoint is not enabled for resource ${resourceArn}.`)
     }
     const text = await options.readSecret(secretArn).catch((error: unknown) => {
       throw new DataApiFault('SecretsErrorException', `The secret ${secretArn} can't be read: ${(error as Error).message}`)
@@ -59,7 +50,7 @@ export function createDataApi(options: DataApiOptions): DataApi {
     if (text === undefined) throw new DataApiFault('SecretsErrorException', `The secret ${secretArn} wasn't found.`)
     const login = parseLogin(text)
     if (login !== undefined) return { user: login.username, password: login.password }
-    throw new DataApiFault('InvalidSecretException', `The secret ${secretArn} isn't JSON with username and password.`)
+    throw new DataApiFault('InvalidSecretException', "The secret retrieved isn't valid JSON.")
   }
 
   const timeoutFor = (login: DatabaseLogin, database: string, then: StatementTimeout['then']): StatementTimeout => ({
@@ -74,8 +65,8 @@ export function createDataApi(options: DataApiOptions): DataApi {
     start: (connection: Connection, login: DatabaseLogin, database: string) => Running<T>,
   ): Promise<T> => {
     const login = await loginOf(request)
-    const { transactionId, secretArn } = request
-    if (transactionId !== undefined) {
+    const { transactionId = '', secretArn } = request
+    if (transactionId !== '') {
       return transactions.run({ transactionId, secretArn, database: request.database }, (connection, database) =>
         start(connection, login, database),
       )
@@ -83,7 +74,7 @@ export function createDataApi(options: DataApiOptions): DataApi {
     const database = request.database ?? login.user
     const connection = await backend.open(login, database)
     const { answer, done } =
-      options.oversizeAutocommit === 'rollback'
+      'parameterSets' in request
         ? atomic(connection, () => start(connection, login, database))
         : start(connection, login, database)
     void done.then(() => connection.release())
@@ -106,10 +97,11 @@ export function createDataApi(options: DataApiOptions): DataApi {
     if (backend.endsWithSemicolon(request.sql)) {
       throw new DataApiFault('ValidationException', 'The SQL statement of a batch must not end with a semicolon.')
     }
-    const sets = request.parameterSets.map((parameters) => backend.bind(request.sql, parameters))
+    const parameterSets = request.parameterSets.length === 0 ? [[]] : request.parameterSets
+    const sets = parameterSets.map((parameters) => backend.bind(request.sql, parameters))
     return call(request, (connection, login, database) =>
       startBatch(sets, limits.statementTimeoutMs, (bound, ms) =>
-        startStatement(connection, bound, { ...timeoutFor(login, database, 'cancel'), ms }, () => undefined),
+        startStatement(connection, bound, { ...timeoutFor(login, database, 'cancel'), ms }, generatedFields),
       ),
     )
   }
@@ -124,7 +116,7 @@ export function createDataApi(options: DataApiOptions): DataApi {
   const finish = async (request: Request<'/CommitTransaction'>, how: 'COMMIT' | 'ROLLBACK'): Promise<string> => {
     await loginOf(request)
     await transactions.finish({ ...request, database: undefined }, how)
-    return JSON.stringify({ transactionStatus: how === 'COMMIT' ? 'Transaction Committed' : 'Rollback Complete' })
+    return JSON.stringify({ transactionStatus: how === 'COMMIT' ? 'Transaction Committed' : 'Rollback complete' })
   }
 
   const operations: { readonly [P in Path]: (body: unknown) => Promise<string> } = {
@@ -169,12 +161,13 @@ function checkRequest({ method, path, headers, body }: ServiceRequest, limits: D
 }
 
 function checkSql(sql: string, { maxSqlCharacters }: DataApiLimits): void {
+  if (sql === '') throw new DataApiFault('ValidationException', 'SQL is empty')
   if (sql.length <= maxSqlCharacters) return
-  throw new DataApiFault(
-    'ValidationException',
-    `1 validation error detected: Value at 'sql' failed to satisfy constraint: Member must have length less than or equal to ${maxSqlCharacters}`,
-  )
+  throw new DataApiFault('ValidationException', `Number of characters in SQLStatement is longer than ${maxSqlCharacters}`)
 }
+
+const generatedFields = ({ generatedId }: StatementResult): string =>
+  `"generatedFields":[${generatedId === undefined ? '' : `{"longValue":${generatedId}}`}]`
 
 async function encode(
   connection: Connection,
@@ -182,44 +175,40 @@ async function encode(
   result: StatementResult,
   limits: DataApiLimits,
 ): Promise<string> {
-  checkResult(result.columns, result.rows, limits)
-  const generated = result.generatedId === undefined ? '' : `{"longValue":${result.generatedId}}`
-  const members = [`"generatedFields":[${generated}]`, `"numberOfRecordsUpdated":${result.updatedRows}`]
-  if (result.columns.length > 0) {
-    if (request.formatRecordsAs === 'JSON' && result.isSelect) {
-      members.push(`"formattedRecords":${JSON.stringify(formatRecords(result.columns, result.rows, request.resultSetOptions))}`)
-    } else {
-      members.push(`"records":${encodeRecords(result.columns, result.rows, request.resultSetOptions)}`)
-      if (request.includeResultMetadata) members.push(`"columnMetadata":${JSON.stringify(await connection.metadata(result))}`)
-    }
+  const { columns, rows, updatedRows } = result
+  if (columns.length === 0) return `{${generatedFields(result)},"numberOfRecordsUpdated":${updatedRows}}`
+  checkResult(columns, rows, limits)
+  // A statement that returns rows has no count, even if it is an INSERT with RETURNING.
+  const members = ['"numberOfRecordsUpdated":0']
+  if (request.formatRecordsAs === 'JSON') {
+    members.push(`"formattedRecords":${JSON.stringify(formatRecords(columns, rows, request.resultSetOptions))}`)
+  } else {
+    members.push(`"records":${encodeRecords(columns, rows, request.resultSetOptions)}`)
+    if (request.includeResultMetadata) members.push(`"columnMetadata":${JSON.stringify(await connection.metadata(result))}`)
   }
   return `{${members.join(',')}}`
 }
 
-/** One set after the other, each in its own transaction unless the call has one. The service reports no counts here. */
+/** Runs one set after the other. The service reports no counts here. */
 function startBatch(
   sets: readonly BoundStatement[],
   ms: number,
-  start: (bound: BoundStatement, ms: number) => Running<undefined>,
+  start: (bound: BoundStatement, ms: number) => Running<string>,
 ): Running<string> {
   const endsAt = performance.now() + ms
   const runAll = async () => {
-    for (const bound of sets) {
-      const { answer, done } = start(bound, endsAt - performance.now())
-      const [outcome] = await Promise.allSettled([answer, done])
-      if (outcome.status === 'rejected') throw outcome.reason
-    }
-    return JSON.stringify({ updateResults: sets.map(() => ({ generatedFields: [] })) })
+    const results: string[] = []
+    for (const bound of sets) results.push(`{${await start(bound, endsAt - performance.now()).answer}}`)
+    return `{"updateResults":[${results.join(',')}]}`
   }
   return running(runAll())
 }
 
-/** Rolls an autocommit call back if anything goes wrong, also after the statement itself has succeeded. */
+/** Runs a batch that names no transaction in one of its own. */
 function atomic<T>(connection: Connection, start: () => Running<T>): Running<T> {
   const runAll = async () => {
     await connection.control('BEGIN')
-    const { answer, done } = start()
-    const [outcome] = await Promise.allSettled([answer, done])
+    const [outcome] = await Promise.allSettled([start().answer])
     await connection.control(outcome.status === 'fulfilled' ? 'COMMIT' : 'ROLLBACK')
     if (outcome.status === 'rejected') throw outcome.reason
     return outcome.value

@@ -22,8 +22,7 @@ export function startStatement<T>(
   timeout: StatementTimeout,
   finish: (result: StatementResult) => T | Promise<T>,
 ): Running<T> {
-  const timedOut = () =>
-    new DataApiFault('StatementTimeoutException', 'The execution of the SQL statement timed out.', connection.id)
+  const timedOut = (message = 'Request timed out') => new DataApiFault('StatementTimeoutException', message, connection.id)
   let hasTimedOut = false
   let cancelled: Promise<void> | undefined
   let timer: NodeJS.Timeout | undefined
@@ -38,7 +37,9 @@ export function startStatement<T>(
     try {
       return await connection.run(statement)
     } catch (error) {
-      throw hasTimedOut ? timedOut() : error
+      if (!hasTimedOut) throw error
+      // The service lets PostgreSQL end the statement, and passes its words on.
+      throw String(error).endsWith('SQLState: 57014') ? timedOut('canceling statement due to statement timeout') : timedOut()
     } finally {
       clearTimeout(timer)
     }

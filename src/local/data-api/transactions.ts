@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import type { Connection } from './shared/backend.js'
+import type { Connection, DatabaseServer } from './shared/backend.js'
 import { DataApiFault } from './shared/fault.js'
 import type { Running } from './statement.js'
 
@@ -12,7 +12,7 @@ export interface OpenTransaction {
 
 export interface Transactions {
   begin(connection: Connection, secretArn: string, database: string): Promise<string>
-  /** Refused while another call is in flight; any failure of the statement ends the transaction. */
+  /** Refused while another call is in flight. After an SQL error, the transaction is as the database has left it. */
   run<T>(call: TransactionCall, start: (connection: Connection, database: string) => Running<T>): Promise<T>
   finish(call: TransactionCall, how: 'COMMIT' | 'ROLLBACK'): Promise<void>
   list(): readonly OpenTransaction[]
@@ -33,26 +33,20 @@ interface Open {
   idleTimer: NodeJS.Timeout | undefined
 }
 
-/** Why a transaction is not there any more, in the service's words. */
-const ENDINGS = {
-  expired: 'Transaction may be expired.',
-  terminated: 'One previous call resulted in a termination of your transaction.',
-  aborted: 'Transaction has been aborted due to an error from a previous call.',
-} as const
+const notFound = (reason: string): DataApiFault =>
+  new DataApiFault('TransactionNotFoundException', `INVALID_ARGUMENT: Transaction error: ${reason}`)
 
-type Ending = keyof typeof ENDINGS
-
-/** The number of ended transactions that are remembered. An older one "may be expired". */
+/** The number of lost transactions whose own error is remembered. */
 const REMEMBERED = 1_000
 
-export function createTransactions(idleMs: number): Transactions {
+export function createTransactions(idleMs: number, engine: DatabaseServer['engine']): Transactions {
   const open = new Map<string, Open>()
-  const endings = new Map<string, Ending>()
+  const endings = new Map<string, DataApiFault>()
 
-  const lose = (transaction: Open, ending: Ending) => {
+  const lose = (transaction: Open, ending?: DataApiFault) => {
     if (!open.delete(transaction.id)) return
     clearTimeout(transaction.idleTimer)
-    endings.set(transaction.id, ending)
+    if (ending !== undefined) endings.set(transaction.id, ending)
     const [oldest] = endings.keys()
     if (endings.size > REMEMBERED && oldest !== undefined) endings.delete(oldest)
     // closing the connection rolls back at once, whatever state it is in
@@ -61,18 +55,19 @@ export function createTransactions(idleMs: number): Transactions {
 
   const rest = (transaction: Open) => {
     transaction.busy = false
-    transaction.idleTimer = setTimeout(() => lose(transaction, 'expired'), idleMs)
+    transaction.idleTimer = setTimeout(
+      () => lose(transaction, notFound('transaction has been terminated due to an idleness')),
+      idleMs,
+    )
     transaction.idleTimer.unref()
   }
 
   const find = ({ transactionId, secretArn, database }: TransactionCall): Open => {
+    if (!ID.test(transactionId)) throw new DataApiFault('ValidationException', 'Invalid transaction ID')
     const transaction = open.get(transactionId)
-    if (transaction?.connection.isBroken() === true) lose(transaction, 'terminated')
+    if (transaction?.connection.isBroken() === true) lose(transaction)
     if (transaction === undefined || transaction.connection.isBroken() || transaction.secretArn !== secretArn) {
-      throw new DataApiFault(
-        'TransactionNotFoundException',
-        `Transaction ${transactionId} is not found. ${ENDINGS[endings.get(transactionId) ?? 'expired']}`,
-      )
+      throw endings.get(transactionId) ?? notFound('one previous call resulted in a termination of your transaction')
     }
     if (database !== undefined && database !== transaction.database) {
       throw new DataApiFault('ValidationException', 'Database name is not the same as that of the transaction.')
@@ -100,8 +95,11 @@ export function createTransactions(idleMs: number): Transactions {
       const transaction = find(call)
       const { answer, done } = start(transaction.connection, transaction.database)
       void done.then((error) => {
-        if (error === undefined) rest(transaction)
-        else lose(transaction, endingOf(error))
+        if (error === undefined || isSurvived(error)) rest(transaction)
+        // On MySQL, the service cannot even roll back after a result that was too large.
+        else if (engine === 'mysql' && String(error).includes('size limit')) {
+          lose(transaction, new DataApiFault('InternalServerErrorException', ''))
+        } else lose(transaction)
       })
       // after a timeout that lets the statement continue, the transaction stays busy with it
       return answer
@@ -111,7 +109,7 @@ export function createTransactions(idleMs: number): Transactions {
       try {
         await transaction.connection.control(how)
       } catch (error) {
-        lose(transaction, 'aborted')
+        lose(transaction)
         throw error
       }
       open.delete(transaction.id)
@@ -121,11 +119,13 @@ export function createTransactions(idleMs: number): Transactions {
   }
 }
 
-function endingOf(error: unknown): Ending {
-  if (!(error instanceof DataApiFault)) return 'aborted'
-  // 57P01: the server closed the connection; 08: it broke
-  return error.fault === 'UnsupportedResultException' || /SQLState: (57P01|08)/.test(error.message) ? 'terminated' : 'aborted'
-}
+/** With 57P01 the server has closed the connection, and with class 08 it has broken. */
+const isSurvived = (error: unknown): boolean =>
+  error instanceof DataApiFault &&
+  (error.fault === 'DatabaseErrorException' || error.fault === 'StatementTimeoutException') &&
+  !/SQLState: (57P01|08\w+)$/.test(error.message)
+
+const ID = /^[\w+/]{126}==$/
 
 /** Generates an id that is as long as the service's, and contains `+`, `/` and `=` as often. */
 function newId(): string {

@@ -7,8 +7,7 @@ import { sleepingSessions } from '../../support/database/postgres.js'
 
 const MIB = 1_048_576
 const api = await startTestDataApi()
-const { execute, value, batch, begin, commit } = dataApiClient(api)
-const cautious = await startTestDataApi({ oversizeAutocommit: 'rollback' })
+const { execute, value, batch, begin, commit, rollback } = dataApiClient(api)
 const quick = await startTestDataApi({ limits: { statementTimeoutMs: 300 } })
 const quickClient = dataApiClient(quick)
 
@@ -18,7 +17,7 @@ const TOO_LARGE_ROW = {
   status: 400,
   message: 'Database returned more than the allowed response size limit',
 }
-const TOO_LARGE_ANSWER = { name: 'UnsupportedResultException', status: 400, message: 'Database response exceeded size limit' }
+const TOO_LARGE_ANSWER = { name: 'UnsupportedResultException', status: 400, message: 'The result exceeds the size limit 1 MB.' }
 
 describe("the local Data API's size limits", () => {
   it('a row of 64 KB is returned, and one more byte is rejected', async () => {
@@ -45,7 +44,7 @@ describe("the local Data API's size limits", () => {
     expect(await failure(execute(`SELECT ${text(65_537)}`, { transactionId }))).toMatchObject(TOO_LARGE_ROW)
     expect(await failure(commit(transactionId))).toMatchObject({
       name: 'TransactionNotFoundException',
-      message: `Transaction ${transactionId} is not found. One previous call resulted in a termination of your transaction.`,
+      message: expect.stringContaining('termination of your transaction') as string,
     })
     expect(await value('SELECT count(*) FROM effects')).toEqual({ longValue: 0 })
   })
@@ -53,14 +52,6 @@ describe("the local Data API's size limits", () => {
   it('outside a transaction, a statement with an oversized response stays committed', async () => {
     expect(await failure(execute(`INSERT INTO effects VALUES (2) RETURNING ${text(65_537)}`))).toMatchObject(TOO_LARGE_ROW)
     expect(await api.db.query('SELECT n FROM effects')).toEqual([{ n: 2 }])
-  })
-
-  it('a statement with an oversized response is rolled back if the server is configured so', async () => {
-    const { execute } = dataApiClient(cautious)
-    await execute('CREATE TABLE effects (n int)')
-    expect(await failure(execute(`INSERT INTO effects VALUES (2) RETURNING ${text(65_537)}`))).toMatchObject(TOO_LARGE_ROW)
-    await execute('INSERT INTO effects VALUES (3)')
-    expect(await cautious.db.query('SELECT n FROM effects')).toEqual([{ n: 3 }])
   })
 
   it('a request of nearly 4 MiB is accepted, and a larger one is rejected without effect', async () => {
@@ -113,7 +104,7 @@ describe("the local Data API's statement timeout", () => {
   })
 
   it('cancels the statement, and names its connection', async () => {
-    expect(await timeOut(execute(SLOW))).toMatchObject(TIMEOUT)
+    expect(await timeOut(execute(SLOW))).toMatchObject({ ...TIMEOUT, message: 'canceling statement due to statement timeout' })
     await expect.poll(running).toEqual([])
   })
 
@@ -124,7 +115,10 @@ describe("the local Data API's statement timeout", () => {
 
   it('lets the statement continue with continueAfterTimeout, and still fails the call', async () => {
     const sql = insertWhenReleased(2)
-    expect(await timeOut(execute(sql, { continueAfterTimeout: true }))).toMatchObject(TIMEOUT)
+    expect(await timeOut(execute(sql, { continueAfterTimeout: true }))).toMatchObject({
+      ...TIMEOUT,
+      message: 'Request timed out',
+    })
     expect(await api.db.query('SELECT n FROM slow')).toEqual([])
     await release(2)
     await expect.poll(() => api.db.query('SELECT n FROM slow')).toEqual([{ n: 2 }])
@@ -136,13 +130,11 @@ describe("the local Data API's statement timeout", () => {
     expect(await failure(quickClient.batch('SELECT pg_sleep(:s)', { parameterSets }))).toMatchObject(TIMEOUT)
   })
 
-  it('ends the transaction of a cancelled statement', async () => {
+  it('fails the transaction of a cancelled statement', async () => {
     const transactionId = await begin()
     expect(await timeOut(execute(SLOW, { transactionId }))).toMatchObject(TIMEOUT)
-    expect(await failure(execute('SELECT 1', { transactionId }))).toMatchObject({
-      name: 'TransactionNotFoundException',
-      message: expect.stringContaining('aborted due to an error from a previous call') as string,
-    })
+    expect((await failure(execute('SELECT 1', { transactionId }))).message).toMatch(/SQLState: 25P02$/)
+    await rollback(transactionId)
   })
 
   it('keeps the transaction busy while the statement continues, and usable afterwards', async () => {

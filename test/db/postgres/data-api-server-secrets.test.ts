@@ -31,7 +31,7 @@ afterAll(async () => {
 async function select(secretArn: string, from = dataApi, inDatabase = database) {
   const body = Buffer.from(JSON.stringify({ resourceArn, secretArn, database: inDatabase, sql: 'SELECT current_user::text' }))
   const answer = await from.handle({ method: 'POST', path: '/Execute', headers: { authorization: 'any' }, body })
-  return { fault: answer.headers['x-amzn-errortype'], ...(JSON.parse(answer.body.toString()) as object) }
+  return { fault: answer.headers['x-amzn-errortype']?.split(':')[0], ...(JSON.parse(answer.body.toString()) as object) }
 }
 
 describe('the Data API with the secrets of another Secrets Manager', () => {

@@ -10,13 +10,11 @@ const hastyClient = dataApiClient(hasty)
 
 await execute('CREATE TABLE entries (n int PRIMARY KEY)')
 const entries = async () => (await api.db.query<{ n: number }>('SELECT n FROM entries ORDER BY n')).map(({ n }) => n)
-const notFound = (id: string, why: string) => ({
+const notFound = (why: string) => ({
   name: 'TransactionNotFoundException',
   status: 404,
-  message: `Transaction ${id} is not found. ${why}`,
+  message: `INVALID_ARGUMENT: Transaction error: ${why}`,
 })
-const ABORTED = 'Transaction has been aborted due to an error from a previous call.'
-const EXPIRED = 'Transaction may be expired.'
 
 describe('a transaction of the local Data API', () => {
   it('is visible to other sessions only after its commit', async () => {
@@ -31,7 +29,7 @@ describe('a transaction of the local Data API', () => {
   it('leaves nothing when it is rolled back', async () => {
     const transactionId = await begin()
     await execute('INSERT INTO entries VALUES (2)', { transactionId })
-    expect(await rollback(transactionId)).toBe('Rollback Complete')
+    expect(await rollback(transactionId)).toBe('Rollback complete')
     expect(await entries()).toEqual([1])
   })
 
@@ -48,26 +46,6 @@ describe('a transaction of the local Data API', () => {
     expect(await value('SHOW work_mem', { transactionId })).toEqual({ stringValue: '5MB' })
     await commit(transactionId)
     for (let call = 0; call < 5; call++) expect(await value('SHOW work_mem')).toEqual({ stringValue: '4MB' })
-  })
-
-  it('cannot be used after its commit', async () => {
-    const transactionId = await begin()
-    await commit(transactionId)
-    expect(await failure(commit(transactionId))).toMatchObject(notFound(transactionId, EXPIRED))
-    expect(await failure(execute('SELECT 1', { transactionId }))).toMatchObject(notFound(transactionId, EXPIRED))
-  })
-
-  it('ends with any SQL error', async () => {
-    const transactionId = await begin()
-    await execute('INSERT INTO entries VALUES (3)', { transactionId })
-    const duplicate = await failure(execute('INSERT INTO entries VALUES (1)', { transactionId }))
-    expect(duplicate.message).toBe(
-      `ERROR: duplicate key value violates unique constraint "entries_pkey"\n  Detail: Key (n)=(1) already exists.; SQLState: 23505`,
-    )
-    expect(await failure(execute('SELECT 1', { transactionId }))).toMatchObject(notFound(transactionId, ABORTED))
-    expect(await failure(commit(transactionId))).toMatchObject(notFound(transactionId, ABORTED))
-    expect(await failure(rollback(transactionId))).toMatchObject(notFound(transactionId, ABORTED))
-    expect(await entries()).toEqual([1])
   })
 
   it('survives a call that never reached the database', async () => {
@@ -93,12 +71,10 @@ describe('a transaction of the local Data API', () => {
     expect(await entries()).toEqual([1, 4])
   })
 
-  it('makes a batch atomic', async () => {
+  it('takes its batch with it when it is rolled back', async () => {
     const transactionId = await begin()
-    const parameterSets = [5, 1].map((n) => [parameter('n', { longValue: n })])
-    const call = batch('INSERT INTO entries VALUES (:n)', { transactionId, parameterSets })
-    expect((await failure(call)).message).toMatch(/SQLState: 23505$/)
-    expect(await failure(commit(transactionId))).toMatchObject(notFound(transactionId, ABORTED))
+    await batch('INSERT INTO entries VALUES (:n)', { transactionId, parameterSets: [[parameter('n', { longValue: 5 })]] })
+    await rollback(transactionId)
     expect(await entries()).toEqual([1, 4])
   })
 
@@ -131,7 +107,7 @@ describe('a transaction of the local Data API', () => {
     await api.db.query('SELECT pg_terminate_backend($1)', [pid])
     await expect
       .poll(async () => (await failure(execute('SELECT 1', { transactionId }))).message)
-      .toBe(notFound(transactionId, 'One previous call resulted in a termination of your transaction.').message)
+      .toBe(notFound('one previous call resulted in a termination of your transaction').message)
   })
 })
 
@@ -144,7 +120,9 @@ describe('an idle transaction', () => {
     await hastyClient.execute('INSERT INTO entries VALUES (1)', { transactionId })
     idleTimers.expire()
     expect(hasty.dataApi.openTransactions()).toEqual([])
-    expect(await failure(hastyClient.commit(transactionId))).toMatchObject(notFound(transactionId, EXPIRED))
+    expect(await failure(hastyClient.commit(transactionId))).toMatchObject(
+      notFound('transaction has been terminated due to an idleness'),
+    )
     await hastyClient.execute('TRUNCATE entries')
     expect(await hastyClient.value('SELECT count(*) FROM entries')).toEqual({ longValue: 0 })
   })

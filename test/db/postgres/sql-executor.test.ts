@@ -110,8 +110,8 @@ describe('a statement', () => {
     })
   })
 
-  test('is ambiguous after a timeout, and is retried only if it is repeatable', async () => {
-    const slow = database.execute({ sql: 'SELECT CAST(pg_sleep(60) AS text)', repeatable: false })
+  test('is ambiguous after a timeout that lets it continue, and is retried only if it is repeatable', async () => {
+    const slow = database.execute({ sql: 'SELECT CAST(pg_sleep(60) AS text)', repeatable: false, continueAfterTimeout: true })
     await expect.poll(() => sleepingSessions(server.db)).toHaveLength(1)
     statementTimers.expire()
     await expect(slow).rejects.toMatchObject({
@@ -119,6 +119,9 @@ describe('a statement', () => {
       errorName: 'StatementTimeoutException',
     })
     expect(server.requests).toHaveLength(1)
+    await server.db.query(
+      `SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'PgSleep'`,
+    )
   })
 
   test('is rolled back after a lock timeout, and runs once the lock is free', async () => {

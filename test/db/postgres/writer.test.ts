@@ -208,7 +208,9 @@ describe("a transaction of the caller's own client", () => {
   })
 
   test('is reported as lost if it no longer exists', async () => {
-    await expect(outbox.write(service.database.joinTransaction('gone'), [created(1)])).rejects.toMatchObject({
+    const ended = await service.database.begin()
+    await ended.rollback()
+    await expect(outbox.write(service.database.joinTransaction(ended.transactionId), [created(1)])).rejects.toMatchObject({
       kind: 'transaction-lost',
     })
   })

@@ -67,8 +67,8 @@ export interface ServedDataApi {
   }
   /** Every request that came in, oldest first; faulty ones too. Empty it with `requests.length = 0`. */
   readonly requests: RecordedRequest[]
-  /** The ARN of a secret that logs in as this role, which the test has made (`CREATE ROLE ... LOGIN`). */
-  secretFor(user: string): string
+  /** The ARN of a secret that logs in as this role, which the test has made (`CREATE ROLE ... LOGIN`), or that holds `text`. */
+  secretFor(user: string, text?: string): string
   /** Returns the product's client of this Data API, logged in as that role or else as the superuser. */
   databaseAs(user?: string): DataApiDatabase
   /** The first rule that applies to a request is used up by it. */
@@ -85,7 +85,7 @@ export interface ServedDataApi {
 export async function startTestDataApi({
   postgresUrl,
   ...options
-}: Pick<DataApiOptions, 'limits' | 'oversizeAutocommit'> & { readonly postgresUrl?: string } = {}): Promise<TestDataApi> {
+}: Pick<DataApiOptions, 'limits'> & { readonly postgresUrl?: string } = {}): Promise<TestDataApi> {
   const db = await freshDatabase('data_api', postgresUrl)
   const { hostname, port } = new URL(db.url())
   const server = { host: hostname, port: Number(port) }
@@ -99,7 +99,7 @@ export async function serveDataApi({
   database,
   onStop,
   ...options
-}: Pick<DataApiOptions, 'server' | 'limits' | 'oversizeAutocommit'> & {
+}: Pick<DataApiOptions, 'server' | 'limits'> & {
   readonly superuser: string
   readonly database: string
   readonly onStop: () => Promise<void>
@@ -193,9 +193,9 @@ export async function serveDataApi({
     dataApi,
     clientConfig: { endpoint, region: 'us-east-1', credentials: { accessKeyId: 'test', secretAccessKey: 'test' } },
     requests,
-    secretFor: (user) => {
+    secretFor: (user, text = secretOf(user)) => {
       const arn = `arn:aws:secretsmanager:us-east-1:000000000000:secret:${user}-AbCdEf`
-      secrets[arn] = secretOf(user)
+      secrets[arn] = text
       return arn
     },
     databaseAs: (user) =>

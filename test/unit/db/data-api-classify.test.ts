@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { SqlError } from '../../../src/core/model/errors.js'
 import { classifyFailure } from '../../../src/db/data-api/classify.js'
+import { facts } from '../../rigs/data-api/facts.js'
 
 const target = { resourceArn: 'arn:cluster', secretArn: 'arn:secret', database: 'orders' }
 
@@ -175,6 +176,36 @@ describe('classification by the message text', () => {
     ['ValidationException', "Multistatements aren't supported.", 'permanent, never'],
   ])('%s with the message "%s" is classified', (name, message, expected) => {
     expect(judged(thrown(name, message))).toBe(expected)
+  })
+})
+
+test('every error that was seen on Aurora is classified, and only these are not simply permanent', () => {
+  const classified = facts.flatMap(({ id, steps, answer }) =>
+    (steps?.map((step) => step.expect) ?? [answer]).flatMap((seen) =>
+      seen?.error === undefined
+        ? []
+        : [[id, judged(thrown(seen.error, seen.message ?? seen.messagePattern, seen.status ?? 500))]],
+    ),
+  )
+  expect(Object.fromEntries(classified.filter(([, verdict]) => verdict !== 'permanent, never'))).toEqual({
+    'unknown-secret': 'not-executed, briefly',
+    'wrong-password': 'permanent, briefly',
+    'infinite-timestamp': 'ambiguous, backoff',
+    'result-too-large': 'oversize, never',
+    'result-too-large-mysql': 'oversize, never',
+    'commit-twice': 'transaction-lost, never',
+    'statement-after-commit': 'transaction-lost, never',
+    'commit-after-rollback': 'transaction-lost, never',
+    'rollback-after-commit': 'transaction-lost, never',
+    'statement-after-error': 'transaction-lost, never',
+    'mysql-rollback-after-large-result': 'ambiguous, backoff',
+    'transaction-idle': 'transaction-lost, never',
+    'transaction-busy': 'not-executed, backoff',
+    timeout: 'rolled-back, backoff',
+    'timeout-continued': 'ambiguous, backoff',
+    'timeout-of-own-setting': 'rolled-back, backoff',
+    resuming: 'not-executed, resuming',
+    'throttled-while-resuming': 'not-executed, backoff',
   })
 })
 

@@ -11,6 +11,7 @@ import { resultType } from './result-types.js'
 /** One pool for each login and database. */
 const POOL_SIZE = 100
 const CONNECT_TIMEOUT_MS = 10_000
+const NOT_NULL_FLAG = 1
 
 /** MySQL behind the Data API. @throws ConfigurationError, at the first call, if the package `mysql2` is not installed. */
 export function createMysqlBackend(server: DatabaseServer): Backend {
@@ -91,10 +92,10 @@ function wrap(client: PoolConnection, onEnd: () => void): Connection {
     },
     metadata: ({ columns }) =>
       Promise.resolve(
-        columns.map(({ name, type }) => ({
+        columns.map(({ name, type, isNullable }) => ({
           ...{ arrayBaseColumnType: 0, isAutoIncrement: false, isCaseSensitive: false, isCurrency: false },
-          ...{ isSigned: type.kind !== 'string', label: name, name, nullable: 2, precision: type.precision, scale: 0 },
-          ...{ schemaName: '', tableName: '', type: type.jdbcType, typeName: type.name },
+          ...{ isSigned: type.kind !== 'string', label: name, name, precision: type.precision, scale: 0 },
+          ...{ nullable: Number(isNullable), schemaName: '', tableName: '', type: type.jdbcType, typeName: type.name },
         })),
       ),
     release: () => end(() => (broken ? client.destroy() : client.release())),
@@ -114,19 +115,17 @@ function run(client: Client, sql: string): Promise<StatementResult> {
 function describe(answer: ResultSetHeader | (Buffer | null)[][], fields: readonly FieldPacket[] | undefined): StatementResult {
   if (!Array.isArray(answer)) {
     const { affectedRows, insertId } = answer
-    return {
-      isSelect: false,
-      updatedRows: affectedRows,
-      columns: [],
-      rows: [],
-      generatedId: insertId === 0 ? undefined : String(insertId),
-    }
+    return { updatedRows: affectedRows, columns: [], rows: [], generatedId: insertId === 0 ? undefined : String(insertId) }
   }
   // A procedure returns its rows, and then its status.
   if (Array.isArray(fields?.[0])) return describe(answer[0] as unknown as (Buffer | null)[][], fields[0])
-  const columns = (fields ?? []).map((field) => ({ name: field.name, type: resultType(field) }))
+  const columns = (fields ?? []).map((field) => ({
+    name: field.name,
+    type: resultType(field),
+    isNullable: (Number(field.flags) & NOT_NULL_FLAG) === 0,
+  }))
   const rows = answer.map((row): TextRow => row.map((value, index) => asText(value, columns[index]?.type.kind)))
-  return { isSelect: true, updatedRows: 0, columns, rows }
+  return { updatedRows: 0, columns, rows }
 }
 
 function asText(value: Buffer | null, kind: ResultType['kind']): string | null {

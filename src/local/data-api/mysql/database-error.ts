@@ -7,10 +7,9 @@ interface ServerError extends Error {
   readonly sqlMessage?: string
 }
 
-/** Converts a failure to connect, before anything was sent. 1044 and 1045 mean access denied, and 1049 an unknown database. */
+/** Converts a failure to connect, before anything was sent. 1040 means too many connections. */
 export function connectFault(error: unknown): DataApiFault {
   const { errno = 0, sqlMessage, message } = error as ServerError
-  if (errno === 1045) return new DataApiFault('InvalidSecretException', inWords(error as ServerError))
   if (sqlMessage !== undefined && errno !== 1040) return new DataApiFault('DatabaseErrorException', inWords(error as ServerError))
   return new DataApiFault('DatabaseUnavailableException', message)
 }

@@ -35,11 +35,13 @@ const TYPES: ReadonlyMap<number, ResultType> = new Map([
 ])
 
 const BINARY = 63
-const ONE_BIT = type('BIT', 'boolean', -7, 1)
+const UNSIGNED_FLAG = 32
 
 /** A TINYINT(1) is a boolean to the driver, and text in the character set `binary` bytes. */
-export function resultType({ columnType = 253, columnLength, characterSet }: FieldPacket): ResultType {
-  if ((columnType === 1 || columnType === 16) && columnLength === 1) return ONE_BIT
+export function resultType({ columnType = 253, columnLength, characterSet, flags }: FieldPacket): ResultType {
+  if ((columnType === 1 || columnType === 16) && columnLength === 1)
+    return type(columnType === 1 ? 'BOOLEAN' : 'BIT', 'boolean', -7, 1)
   if (columnType >= 249 && characterSet === BINARY) return type('BLOB', 'blob', -4)
-  return TYPES.get(columnType) ?? type('UNKNOWN', undefined, 1111)
+  const found = TYPES.get(columnType) ?? type('UNKNOWN', undefined, 1111)
+  return found.kind === 'long' && (Number(flags) & UNSIGNED_FLAG) !== 0 ? { ...found, name: `${found.name} UNSIGNED` } : found
 }

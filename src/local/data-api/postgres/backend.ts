@@ -149,12 +149,12 @@ function wrap(client: PoolClient, onEnd: () => void): Connection {
         fields.set(result, answer.fields)
         return result
       } catch (error) {
-        throw statementFault(error, values.length > 0)
+        throw statementFault(error)
       }
     },
     control: async (sql) => {
       await client.query(sql).catch((error: unknown) => {
-        throw statementFault(error, false)
+        throw statementFault(error)
       })
     },
     metadata: (result) => columnMetadata(client, result.columns, fields.get(result) ?? []),
@@ -175,7 +175,6 @@ async function describe(client: PoolClient, result: QueryResult<(string | null)[
     for (const [oid, name, isEnum] of found.rows) types.set(Number(oid), userType(name ?? '', isEnum === 'true'))
   }
   return {
-    isSelect: command === 'SELECT',
     updatedRows: CHANGES_ROWS.has(command) ? (result.rowCount ?? 0) : 0,
     columns: fields.map(({ name, dataTypeID }) => ({
       name,

@@ -2,6 +2,9 @@ import type { FieldDef, PoolClient } from 'pg'
 import type { ResultColumn } from '../shared/result.js'
 import { run } from './run.js'
 
+/** The service calls a column with a sequence by its pseudo type. */
+const SERIAL_TYPES: Readonly<Record<string, string>> = { int2: 'smallserial', int4: 'serial', int8: 'bigserial' }
+
 /** The `columnMetadata` of an answer: what the driver below the service reports of each column. */
 export async function columnMetadata(
   client: PoolClient,
@@ -9,35 +12,41 @@ export async function columnMetadata(
   fields: readonly FieldDef[],
 ): Promise<readonly unknown[]> {
   const tables = [...new Set(fields.map(({ tableID }) => tableID))].filter((id) => id !== 0)
-  const origin = new Map<string, { readonly table: string; readonly notNull: boolean }>()
+  const origin = new Map<string, { readonly table: string; readonly notNull: boolean; readonly isSerial: boolean }>()
   if (tables.length > 0) {
-    const sql = `SELECT a.attrelid::text, a.attnum::text, c.relname, a.attnotnull::text
-      FROM pg_attribute a JOIN pg_class c ON c.oid = a.attrelid WHERE a.attrelid = ANY ($1::oid[]) AND a.attnum > 0`
+    const sql = `SELECT a.attrelid::text, a.attnum::text, c.relname, a.attnotnull::text, pg_get_expr(d.adbin, 0)
+      FROM pg_attribute a JOIN pg_class c ON c.oid = a.attrelid
+      LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum AND a.attgenerated = ''
+      WHERE a.attrelid = ANY ($1::oid[]) AND a.attnum > 0`
     const found = await run(client, sql, [`{${tables.join(',')}}`])
-    for (const [table, column, name, notNull] of found.rows) {
-      origin.set(`${table ?? ''}.${column ?? ''}`, { table: name ?? '', notNull: notNull === 'true' })
+    for (const [table, column, name, notNull, byDefault] of found.rows) {
+      const isSerial = byDefault?.startsWith('nextval(') === true
+      origin.set(`${table ?? ''}.${column ?? ''}`, { table: name ?? '', notNull: notNull === 'true', isSerial })
     }
   }
   return columns.map(({ name, type }, index) => {
     const field = fields[index]
     const from = origin.get(`${field?.tableID ?? 0}.${field?.columnID ?? 0}`)
     const isNumber = type.kind === 'long' || type.kind === 'double' || type.kind === 'decimal'
+    const serialType = from?.isSerial === true ? SERIAL_TYPES[type.name] : undefined
+    // The modifier of numeric(p, s) is 4 more than p in the upper and s in the lower 16 bits.
+    const digits = type.kind === 'decimal' ? Math.max((field?.dataTypeModifier ?? 0) - 4, 0) : undefined
     return {
       arrayBaseColumnType: 0,
-      isAutoIncrement: false,
-      isCaseSensitive: type.kind === 'string' && type.jdbcType !== 93,
+      isAutoIncrement: serialType !== undefined,
+      isCaseSensitive: type.kind === 'json' || (type.kind === 'string' && type.name !== 'date'),
       isCurrency: false,
       isSigned: isNumber,
       label: name,
       name,
       // java.sql.ResultSetMetaData: 0 never null, 1 nullable, 2 unknown
       nullable: from === undefined ? 2 : from.notNull ? 0 : 1,
-      precision: type.precision,
-      scale: 0,
+      precision: digits === undefined ? type.precision : digits >> 16,
+      scale: digits === undefined ? (type.scale ?? 0) : digits & 0xffff,
       schemaName: '',
       tableName: from?.table ?? '',
       type: type.jdbcType,
-      typeName: type.name,
+      typeName: serialType ?? type.name,
     }
   })
 }

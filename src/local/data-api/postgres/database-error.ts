@@ -4,10 +4,8 @@ import { DataApiFault } from '../shared/fault.js'
 interface ServerError extends Error {
   readonly severity?: string
   readonly code?: string
-  readonly detail?: string
   readonly hint?: string
   readonly position?: string
-  readonly where?: string
 }
 
 /** Converts a failure to connect, before anything was sent. */
@@ -20,12 +18,9 @@ export function connectFault(error: unknown): DataApiFault {
   return new DataApiFault('DatabaseUnavailableException', message)
 }
 
-/**
- * A statement failed. The text is laid out as AWS's PostgreSQL driver does it: the only place where clients find the
- * SQLSTATE. `hasParameters`: our casts have moved the error's position, so it is left out.
- */
-export function statementFault(error: unknown, hasParameters: boolean): DataApiFault {
-  const { severity, code, message, detail, hint, position, where } = error as ServerError
+/** A statement failed. Clients find the SQLSTATE only in the text, which has no Detail. */
+export function statementFault(error: unknown): DataApiFault {
+  const { severity, code, message, hint, position } = error as ServerError
   if (severity === undefined || code?.length !== 5) {
     // the connection broke while the statement ran: nobody knows what became of it
     return new DataApiFault('DatabaseErrorException', `An I/O error occurred while sending to the backend.; SQLState: 08006`)
@@ -33,12 +28,9 @@ export function statementFault(error: unknown, hasParameters: boolean): DataApiF
   if (code === '42601' && message.includes('multiple commands')) {
     return new DataApiFault('ValidationException', "Multistatements aren't supported.")
   }
-  const lines = [
-    `${severity}: ${message}`,
-    ...(detail === undefined ? [] : [`  Detail: ${detail}`]),
-    ...(hint === undefined ? [] : [`  Hint: ${hint}`]),
-    ...(position === undefined || hasParameters ? [] : [`  Position: ${position}`]),
-    ...(where === undefined ? [] : [`  Where: ${where}`]),
-  ]
-  return new DataApiFault('DatabaseErrorException', `${lines.join('\n')}; SQLState: ${code}`)
+  // The service cannot tell the caller's statement_timeout from its own.
+  if (code === '57014' && message.endsWith('statement timeout')) return new DataApiFault('StatementTimeoutException', message)
+  const parts = Object.entries({ [severity]: message, Hint: hint, Position: position, SQLState: code })
+  const text = parts.flatMap(([name, value]) => (value === undefined ? [] : [`${name}: ${value}`])).join('; ')
+  return new DataApiFault('DatabaseErrorException', text)
 }

@@ -1,10 +1,11 @@
 import type { FieldKind, ResultType } from '../shared/result.js'
 
-const type = (name: string, kind: FieldKind | undefined, jdbcType: number, precision: number): ResultType => ({
+const type = (name: string, kind: FieldKind | undefined, jdbcType: number, precision: number, scale = 0): ResultType => ({
   name,
   kind,
   jdbcType,
   precision,
+  scale,
 })
 
 const array = (name: string, element: NonNullable<ResultType['element']>): ResultType => ({
@@ -27,18 +28,18 @@ export const RESULT_TYPES: ReadonlyMap<number, ResultType> = new Map([
   [23, type('int4', 'long', 4, 10)],
   [25, type('text', 'string', 12, ENDLESS)],
   [26, type('oid', 'long', -5, 10)],
-  [114, type('json', 'string', 1111, ENDLESS)],
-  [700, type('float4', 'double', 7, 8)],
-  [701, type('float8', 'double', 8, 17)],
+  [114, type('json', 'json', 1111, ENDLESS)],
+  [700, type('float4', 'double', 7, 8, 8)],
+  [701, type('float8', 'double', 8, 17, 17)],
   [1042, type('bpchar', 'string', 1, ENDLESS)],
   [1043, type('varchar', 'string', 12, ENDLESS)],
   [1082, type('date', 'string', 91, 13)],
-  [1083, type('time', 'string', 92, 15)],
-  [1114, type('timestamp', 'string', 93, 29)],
-  [1184, type('timestamptz', 'utc', 93, 35)],
+  [1083, type('time', 'time', 92, 15, 6)],
+  [1114, type('timestamp', 'time', 93, 29, 6)],
+  [1184, type('timestamptz', 'time', 1111, 35, 6)],
   [1700, type('numeric', 'decimal', 2, 0)],
   [2950, type('uuid', 'string', 1111, ENDLESS)],
-  [3802, type('jsonb', 'string', 1111, ENDLESS)],
+  [3802, type('jsonb', 'json', 1111, ENDLESS)],
   [1000, array('_bool', 'boolean')],
   [1005, array('_int2', 'long')],
   [1007, array('_int4', 'long')],
@@ -47,6 +48,11 @@ export const RESULT_TYPES: ReadonlyMap<number, ResultType> = new Map([
   [1015, array('_varchar', 'string')],
   [1021, array('_float4', 'double')],
   [1022, array('_float8', 'double')],
+  [1231, array('_numeric', 'string')],
+  // The service refuses these under names of its own.
+  [18, type('"CHAR"', undefined, 1111, 0)],
+  [790, type('MONEY', undefined, 1111, 0)],
+  [1186, type('INTERVAL', undefined, 1111, 0)],
 ])
 
 /** A type that is not in the table: users' enums travel as strings, nothing else does. */

@@ -16,7 +16,6 @@ export interface BoundStatement {
 }
 
 export interface StatementResult {
-  readonly isSelect: boolean
   readonly updatedRows: number
   /** This is empty if the statement returns no rows. */
   readonly columns: readonly ResultColumn[]

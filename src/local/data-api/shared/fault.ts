@@ -3,10 +3,10 @@ import type { ServiceResponse } from '../../shared/service.js'
 
 /** Names that the SDK knows, and those the service answers without having modelled them; with their HTTP status. */
 const STATUS = {
-  BadRequestException: 400,
   DatabaseErrorException: 400,
   DatabaseUnavailableException: 504,
   HttpEndpointNotEnabledException: 400,
+  InternalFailure: 500,
   InternalServerErrorException: 500,
   InvalidSecretException: 400,
   MissingAuthenticationTokenException: 403,
@@ -41,7 +41,8 @@ export function answer(body: string): ServiceResponse {
 export function answerFault(fault: DataApiFault): ServiceResponse {
   const status = STATUS[fault.fault]
   const body = status >= 500 ? {} : { message: fault.message, dbConnectionId: fault.dbConnectionId }
-  return { status, headers: { ...headers(), 'x-amzn-errortype': fault.fault }, body: JSON.stringify(body) }
+  const type = `${fault.fault}:http://internal.amazon.com/coral/com.amazon.rdsdataservice/`
+  return { status, headers: { ...headers(), 'x-amzn-errortype': type }, body: JSON.stringify(body) }
 }
 
 function headers(): Record<string, string> {

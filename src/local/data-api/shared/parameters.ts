@@ -20,6 +20,27 @@ export const parameterSchema = z.object({
 
 export type Parameter = z.infer<typeof parameterSchema>
 
+const invalid = (message: string): DataApiFault => new DataApiFault('ValidationException', message)
+
+/** Returns the parameter for each of a statement's placeholders. */
+export function parametersFor(names: readonly string[], parameters: readonly Parameter[]): Parameter[] {
+  const byName = new Map<string, Parameter>()
+  for (const parameter of parameters) {
+    const { name, value } = parameter
+    if (name.startsWith(':')) throw invalid(`Named parameter syntax is invalid, input: ${name}`)
+    if (byName.has(name)) throw invalid(`Duplicate parameter ${name}`)
+    if (value.arrayValue !== undefined) throw invalid('Array parameters are not supported.')
+    byName.set(name, parameter)
+  }
+  return names.map((name) => {
+    const parameter = byName.get(name)
+    if (parameter === undefined) throw invalid(`Cannot find parameter: ${name}`)
+    const { value } = parameter
+    if (Object.keys(value).length !== 1 || value.isNull === false) throw invalid(`Parameter ${name} must have exactly one value.`)
+    return parameter
+  })
+}
+
 /** Reads a request. JSON numbers of `longValue` become text on the way; in a string its quotes would be escaped. */
 export function parseBody(body: Buffer): unknown {
   try {

@@ -2,23 +2,26 @@ import { DataApiFault } from './fault.js'
 import type { DataApiLimits } from './limits.js'
 
 /** The encoding of a column's values in a response. */
-export type FieldKind = 'boolean' | 'long' | 'double' | 'decimal' | 'string' | 'utc' | 'blob' | 'array'
+export type FieldKind = 'boolean' | 'long' | 'double' | 'decimal' | 'string' | 'json' | 'time' | 'blob' | 'array'
 
 export interface ResultType {
   /** The database's name of the type. */
   readonly name: string
-  /** This is undefined if the Data API does not return such values. `utc` is a timestamp whose zone is omitted. */
+  /** This is undefined if the Data API does not return such values. */
   readonly kind: FieldKind | undefined
   /** The number in java.sql.Types; 1111 is OTHER. */
   readonly jdbcType: number
   readonly precision: number
+  readonly scale?: number
   /** The encoding of the elements, if the type is an array. */
-  readonly element?: Exclude<FieldKind, 'array' | 'blob' | 'decimal' | 'utc'>
+  readonly element?: keyof typeof ARRAYS
 }
 
 export interface ResultColumn {
   readonly name: string
   readonly type: ResultType
+  /** Only MySQL says this with the result. */
+  readonly isNullable?: boolean
 }
 
 export interface ResultOptions {
@@ -29,23 +32,20 @@ export interface ResultOptions {
 /** A row's values as text: booleans are `t` and `f`, bytes are `\\x` followed by hex, and arrays look like `{1,2}`. */
 export type TextRow = readonly (string | null)[]
 
+const unsupported = (message: string): DataApiFault => new DataApiFault('UnsupportedResultException', message)
+
 /** Refuses what the Data API does not return: types it does not know, rows or answers that are too large. */
 export function checkResult(columns: readonly ResultColumn[], rows: readonly TextRow[], limits: DataApiLimits): void {
   for (const { type } of columns) {
-    if (type.kind === undefined) {
-      throw new DataApiFault('UnsupportedResultException', `The result contains the unsupported data type ${type.name}.`)
-    }
+    if (type.kind === undefined) throw unsupported(`The result contains the unsupported data type ${type.name}.`)
   }
-  let bytes = 0
-  for (const row of rows) {
-    const rowBytes = row.reduce((sum, text, index) => sum + valueBytes(text, columns[index]?.type.kind), 0)
-    bytes += rowBytes
-    if (rowBytes > limits.maxRowBytes) {
-      throw new DataApiFault('UnsupportedResultException', 'Database returned more than the allowed response size limit')
-    }
-    if (bytes > limits.maxResponseBytes) {
-      throw new DataApiFault('UnsupportedResultException', 'Database response exceeded size limit')
-    }
+  const sizes = rows.map((row) => row.reduce((sum, text, index) => sum + valueBytes(text, columns[index]?.type.kind), 0))
+  if (sizes.reduce((sum, bytes) => sum + bytes, 0) > limits.maxResponseBytes) {
+    throw unsupported('The result exceeds the size limit 1 MB.')
+  }
+  // AWS documents this limit, although larger rows have been returned.
+  if (sizes.some((bytes) => bytes > limits.maxRowBytes)) {
+    throw unsupported('Database returned more than the allowed response size limit')
   }
 }
 
@@ -60,6 +60,9 @@ export function encodeRecords(columns: readonly ResultColumn[], rows: readonly T
 export function formatRecords(columns: readonly ResultColumn[], rows: readonly TextRow[], options: ResultOptions): string {
   const encoders = columns.map((column) => valueEncoder(column, options))
   const names = columns.map(({ name }) => JSON.stringify(name))
+  if (new Set(names).size < names.length) {
+    throw unsupported("The result can't be converted to JSON because it has a duplicate column.")
+  }
   const record = (row: TextRow) =>
     row.map((text, index) => `${names[index] ?? ''}:${text === null ? 'null' : (encoders[index]?.encode(text) ?? '')}`).join(',')
   return `[${rows.map((row) => `{${record(row)}}`).join(',')}]`
@@ -78,7 +81,13 @@ function field(text: string | null, encode: Encode | undefined): string {
 
 function fieldEncoder(column: ResultColumn, options: ResultOptions): Encode {
   const { member, encode } = valueEncoder(column, options)
-  if (column.type.kind !== 'array') return (text) => `{"${member}":${encode(text)}}`
+  if (column.type.kind !== 'array') {
+    return (text) => {
+      if (member === 'doubleValue' && !Number.isFinite(Number(text)))
+        throw unsupported('NaN and Infinity values are not supported')
+      return `{"${member}":${encode(text)}}`
+    }
+  }
   const { member: elements } = ARRAYS[column.type.element ?? 'string']
   return (text) => `{"${member}":{"${elements}":${encode(text)}}}`
 }
@@ -101,8 +110,10 @@ function valueEncoder(
       return { member: 'blobValue', encode: (text) => `"${Buffer.from(text.slice(2), 'hex').toString('base64')}"` }
     case 'array':
       return { member: 'arrayValue', encode: (text) => encodeArray(text, type.element ?? 'string') }
-    case 'utc':
-      return { member: 'stringValue', encode: encodeUtc }
+    case 'json':
+      return { member: 'stringValue', encode: encodeJson }
+    case 'time':
+      return { member: 'stringValue', encode: encodeTime }
     case 'string':
     case undefined:
       return STRING
@@ -115,8 +126,16 @@ const encodeBoolean: Encode = (text) => (text === 't' ? 'true' : 'false')
 
 const encodeDouble: Encode = (text) => (Number.isFinite(Number(text)) ? String(Number(text)) : `"${text}"`)
 
-/** The session is in UTC, and the service leaves out the zone: `2024-03-10 11:49:00+00` becomes `2024-03-10 11:49:00`. */
-const encodeUtc: Encode = (text) => JSON.stringify(text.replace(/\+00$/, ''))
+/** Removes the spaces outside of strings. */
+const encodeJson: Encode = (text) => JSON.stringify(text.replaceAll(/("(?:[^"\\]|\\.)*")|\s+/g, '$1'))
+
+/** The session is in UTC. The service leaves out the zone, and gives a fraction three or six digits. */
+function encodeTime(text: string): string {
+  if (text.endsWith('infinity')) throw new DataApiFault('InternalFailure', '')
+  return JSON.stringify(
+    text.replace(/\+00$/, '').replace(/(?<=\.)\d+/, (digits) => digits.padEnd(digits.length > 3 ? 6 : 3, '0')),
+  )
+}
 
 const ARRAYS = {
   boolean: { member: 'booleanValues', encode: encodeBoolean },
@@ -130,12 +149,8 @@ function encodeArray(text: string, element: keyof typeof ARRAYS): string {
   const { encode } = ARRAYS[element]
   const elements = [...text.matchAll(/[{,](?:"((?:[^"\\]|\\[^])*)"|([^{},"]+))/g)].map(([, quoted, plain]) => {
     if (quoted !== undefined) return encode(quoted.replaceAll(/\\([^])/g, '$1'))
-    if (plain === undefined || plain === 'NULL') {
-      throw new DataApiFault('UnsupportedResultException', 'The result contains an array with a null.')
-    }
-    return encode(plain)
+    return plain === undefined || plain === 'NULL' ? 'null' : encode(plain)
   })
-  if (/^(\[|\{\{)/.test(text))
-    throw new DataApiFault('UnsupportedResultException', 'The result contains a multidimensional array.')
+  if (/^(\[|\{\{)/.test(text)) throw unsupported('The result contains a multidimensional array.')
   return `[${elements.join(',')}]`
 }

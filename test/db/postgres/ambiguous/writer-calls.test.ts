@@ -130,7 +130,7 @@ describe('a call that arrives late', () => {
       const arrives = heldBack(point)
       const ids = await placeOrder()
       const { status, headers } = await arrives()
-      expect([status, headers['x-amzn-errortype']]).toEqual([404, 'TransactionNotFoundException'])
+      expect([status, headers['x-amzn-errortype']?.split(':')[0]]).toEqual([404, 'TransactionNotFoundException'])
       await expectOnce(ids)
     },
   )

@@ -1,0 +1,25 @@
+import { expect, inject, test } from 'vitest'
+import { replayableOn } from '../rigs/data-api/facts.js'
+import { replay } from '../rigs/data-api/replay.js'
+import { startTestDataApi } from '../support/database/data-api.js'
+import { startMysqlDataApi } from '../support/database/mysql.js'
+
+const engine = (inject('mysqlUrl') as string | undefined) === undefined ? 'postgres' : 'mysql'
+const api = await (engine === 'mysql' ? startMysqlDataApi() : startTestDataApi())
+const secrets = { secretWithoutJson: api.secretFor('plain', 'plain'), secretWithWrongLogin: api.secretFor('nobody') }
+const target = { ...api, secrets, schema: engine === 'mysql' ? api.database : 'public' }
+const facts = replayableOn(engine)
+
+test.each(facts.filter((fact) => fact.localDifference === undefined))(
+  'the local Data API answers as Aurora does: $id',
+  async (fact) => {
+    expect(await replay(fact, target)).toBeUndefined()
+  },
+)
+
+test.each(facts.filter((fact) => fact.localDifference !== undefined))(
+  'the local Data API differs on purpose: $id',
+  async (fact) => {
+    expect(await replay(fact, target)).toContain('but got')
+  },
+)

@@ -1,0 +1,44 @@
+import { readFileSync } from 'node:fs'
+
+export interface ExpectedAnswer {
+  readonly status?: number
+  readonly error?: string
+  readonly errorHeaderPattern?: string
+  readonly message?: string
+  readonly messagePattern?: string
+  /** The whole body. An integer beyond 2^53 is written as a string. */
+  readonly body?: object
+  /** A part of the body. */
+  readonly has?: object
+}
+
+/** The other members are those of the request. `{t}` stands for a new table's name, and `{tx}` for the latest transaction. */
+export interface Step {
+  /** The default is `Execute`. */
+  readonly call?: 'Execute' | 'BatchExecute' | 'BeginTransaction' | 'CommitTransaction' | 'RollbackTransaction'
+  readonly sql?: string
+  readonly transactionId?: string
+  readonly expect?: ExpectedAnswer
+}
+
+export interface Fact {
+  readonly id: string
+  /** The engine on which it was seen. */
+  readonly engine: 'postgres' | 'mysql' | 'any'
+  /** The answer should not depend on the engine. */
+  readonly triedOnBoth?: boolean
+  readonly situation: string
+  /** The file explains each strength of evidence. */
+  readonly evidence: string
+  readonly source: string
+  /** What the local Data API does instead, on purpose. docs/reference/local.md lists it too. */
+  readonly localDifference?: string
+  readonly steps?: readonly Step[]
+  /** A fact has this instead of steps if it needs minutes, or a cluster in a special state. */
+  readonly answer?: ExpectedAnswer
+}
+
+export const { facts } = JSON.parse(readFileSync(new URL('facts.json', import.meta.url), 'utf8')) as { facts: readonly Fact[] }
+
+export const replayableOn = (engine: Fact['engine']): Fact[] =>
+  facts.filter((fact) => fact.steps !== undefined && (fact.triedOnBoth === true || [engine, 'any'].includes(fact.engine)))

@@ -1,0 +1,58 @@
+// `npm run data-api-check` replays facts.json against a cluster, in a new schema that it removes afterwards.
+// It prints each answer that differs, and then exits with 1. It exits with 2 if it could not finish.
+import { randomBytes } from 'node:crypto'
+import { parseArgs } from 'node:util'
+import { openDataApi } from '../../../src/db/data-api/database.js'
+import { nameOfEngine } from '../../../src/store/shared/engine-name.js'
+import { replayableOn } from './facts.js'
+import { needsOtherSecret, replay } from './replay.js'
+
+function readTarget() {
+  const option = { type: 'string' } as const
+  const { values } = parseArgs({ options: { 'cluster-arn': option, 'secret-arn': option, database: option } })
+  const required = (flag: keyof typeof values): string => {
+    const variable = `OUTBOX_${flag.toUpperCase().replace('-', '_')}`
+    const value = values[flag] ?? process.env[variable] ?? ''
+    if (value === '') throw new Error(`give --${flag}, or set ${variable}`)
+    return value
+  }
+  const resourceArn = required('cluster-arn')
+  const region = /^arn:[\w-]+:rds:([\w-]+):\d+:cluster:/.exec(resourceArn)?.[1]
+  if (region === undefined) throw new Error(`--cluster-arn is "${resourceArn}"; allowed: the ARN of a cluster`)
+  return { resourceArn, secretArn: required('secret-arn'), database: required('database'), clientConfig: { region } }
+}
+
+async function check(): Promise<number> {
+  const target = { ...readTarget(), schema: `outbox_facts_${randomBytes(4).toString('hex')}` }
+  const database = openDataApi({ ...target, kind: 'data-api', clientOptions: target.clientConfig })
+  const run = (sql: string) => database.execute({ sql, repeatable: true })
+  // This also waits for a paused cluster to resume.
+  const engine = await nameOfEngine(database)
+  const interruption = new AbortController()
+  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => interruption.abort(new Error('interrupted')))
+
+  console.log(`${await database.serverVersion()}\nWorking in the schema ${target.schema}`)
+  const chosen = replayableOn(engine).filter((fact) => !needsOtherSecret(fact))
+  let different = 0
+  await run(`CREATE SCHEMA IF NOT EXISTS ${target.schema}`)
+  try {
+    for (const fact of chosen) {
+      interruption.signal.throwIfAborted()
+      const difference = await replay(fact, target)
+      if (difference === undefined) continue
+      different++
+      console.log(`${fact.id} (${fact.evidence}): ${fact.situation}\n  ${difference}`)
+    }
+  } finally {
+    await run(`DROP SCHEMA IF EXISTS ${target.schema}${engine === 'postgres' ? ' CASCADE' : ''}`)
+    console.log(`Removed the schema ${target.schema}`)
+    await database.close()
+  }
+  console.log(`${chosen.length - different} as expected, ${different} different`)
+  return different === 0 ? 0 : 1
+}
+
+process.exitCode = await check().catch((error: unknown) => {
+  console.error(`data-api-check: ${(error as Error).message}`)
+  return 2
+})
