@@ -4,6 +4,7 @@ import { addDeprecatedMembers, upgradeOptions } from '../compat/local.js'
 import type { Backlog } from '../core/model/backlog.js'
 import * as stack from './stack.js'
 
+export { startLocalConsumer, type LocalConsumer, type LocalConsumerOptions } from './consumer/consumer.js'
 export type * from './stack.js'
 
 /** The options of `startLocalStack`. All have defaults. */

@@ -116,6 +116,7 @@ describe("the package's imports", () => {
   const local = [...direct, 'fastest-levenshtein', 'semver', 'zod']
   const brokers = ['@platformatic/kafka', 'amqplib', 'aws-msk-iam-sasl-signer-js']
   const clients = [...brokers, ...['eventbridge', 'eventbridgev2', 'sns', 'sqs'].map((name) => `@aws-sdk/client-${name}`)]
+  const consumed = ['eventbridge', 'sns', 'sqs'].map((name) => `@aws-sdk/client-${name}`)
   const entries: readonly (readonly [file: string, packages: readonly string[]])[] = [
     ...['esm', 'cjs'].flatMap((kind) => [
       ...['client/drivers/data-api', 'compat/writer', 'compat/inbox'].map(
@@ -126,7 +127,8 @@ describe("the package's imports", () => {
       [`${kind}/src/client/drivers/kysely.js`, ['kysely']] as const,
       [`${kind}/src/client/doorbell/doorbell.js`, ['@aws-sdk/client-lambda']] as const,
       [`${kind}/lib/index.js`, ['aws-cdk-lib', 'constructs', 'fastest-levenshtein', 'semver', 'zod']] as const,
-      [`${kind}/src/local/index.js`, [dataApi, secrets, ...local]] as const,
+      [`${kind}/src/local/index.js`, [dataApi, secrets, ...local, ...consumed]] as const,
+      [`${kind}/src/local/testing.js`, []] as const,
       [`${kind}/src/runtime/process/index.js`, [dataApi, secrets, ...local, ...clients]] as const,
     ]),
     ['local/fauxqs.cjs', []],

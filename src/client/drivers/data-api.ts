@@ -14,7 +14,8 @@ import { noTransaction } from './no-transaction.js'
 export { SqlError, type SqlFailureKind } from '../../core/model/errors.js'
 export type { SqlParameter, SqlResult, SqlRow, SqlStatement, SqlValue } from '../../core/ports/index.js'
 export { createRdsDataClient, type RdsDataClientOptions } from '../../db/data-api/client.js'
-export { createDataApiDatabase, type DataApiDatabase, type DataApiDatabaseOptions } from '../../db/data-api/database.js'
+export type { DataApiDatabase, DataApiDatabaseOptions } from '../../db/data-api/database.js'
+export { createDataApiDatabase } from '../../db/data-api/from-environment.js'
 export type { DataApiTransaction } from '../../db/data-api/transaction.js'
 export * from './exports.js'
 export type { ErasureProgress, ErasureSelector } from '../../core/model/erasure.js'
@@ -49,7 +50,7 @@ const driver: Driver<DataApiTransaction> = {
  * Creates an outbox writer for the RDS Data API. Throws `ConfigurationError` for an invalid schema name.
  *
  * @example
- * const database = createDataApiDatabase({ resourceArn, secretArn, database: 'orders' })
+ * const database = createDataApiDatabase()
  * const outbox = createOutbox()
  * await database.transaction(async (tx) => {
  *   await tx.execute('INSERT INTO orders (id) VALUES (:id)', { id: 42 })
@@ -62,7 +63,7 @@ export const createOutbox = (options?: OutboxOptions): Outbox<DataApiTransaction
  * Creates a consumer's record of the events that it has handled. `outbox migrate --inbox` creates its tables.
  *
  * @example
- * const inbox = createInbox({ consumer: 'stock', database: createDataApiDatabase({ resourceArn, secretArn, database: 'stock' }) })
+ * const inbox = createInbox({ consumer: 'stock', database: createDataApiDatabase(), retentionDays: 30 })
  * await inbox.handle(event, (tx) => tx.execute('UPDATE stock SET reserved = reserved + 1 WHERE sku = :sku', { sku }))
  */
 export const createInbox = (options: InboxOptions<DataApiDatabase>): PrunableInbox<DataApiTransaction> =>

@@ -5,7 +5,7 @@ import type { Driver } from '../../store/shared/writing-port.js'
 import { Attempt, type CutOff, type Transactions } from './attempt.js'
 import { keptConnectionsOf } from './kept-connections.js'
 import { inProcessSpan } from './process-span.js'
-import { pruneInbox, type PruneOptions, type PruneResult } from './prune.js'
+import { pruneInbox, selfPruning, type PruneOptions, type PruneResult } from './prune.js'
 import { waitLimitedByDatabase, waitLimitedByTimer, waitWithoutLimit, type RecordWait } from './record-wait.js'
 import { recordOf, type HandledEvent } from './record.js'
 import { explainMissingTable, sessionOf, type InboxSession, type InNewSession } from './session.js'
@@ -37,6 +37,11 @@ export interface InboxOptions<Database> {
   readonly ownsUnnamedInbox?: boolean | undefined
   /** The schema of the inbox's tables. Default `outbox`. */
   readonly schema?: string | undefined
+  /**
+   * Makes `handle` delete records of this age now and then, so that you need not schedule `prune`: an integer from 1 to 36,500.
+   * It must exceed the time for which a copy of an event can arrive. Default: records are kept.
+   */
+  readonly retentionDays?: number | undefined
 }
 
 /** The options of `Inbox.handle`. */
@@ -89,7 +94,7 @@ export interface PrunableInbox<Tx> extends Inbox<Tx> {
 
 export function inboxOf<Tx, Database>(
   driver: Driver<Tx>,
-  { database, consumer, ownsUnnamedInbox = false, schema = 'outbox' }: Partial<InboxOptions<Database>> = {},
+  { database, consumer, ownsUnnamedInbox = false, schema = 'outbox', retentionDays }: Partial<InboxOptions<Database>> = {},
   inTransaction: <Value>(database: Database, work: (tx: Tx) => Promise<Value>) => Promise<Value>,
   cutOff: CutOff<Tx>,
 ): PrunableInbox<Tx> {
@@ -111,6 +116,8 @@ export function inboxOf<Tx, Database>(
   const transactions: Transactions<Tx> = { driver, inTransaction: inNewTransaction, inNewSession, cutOff, kept }
   const detector = new SharedInboxDetector(inNewSession, schema)
   const capabilities: InboxCapabilities = {}
+  const scopes = ownsUnnamedInbox ? [unnamedScope, ownScope] : [ownScope]
+  const pruneIfDue = retentionDays === undefined ? undefined : selfPruning(transactions, scopes, retentionDays)
 
   /** Records an event, and returns the record that decides whether it is new. */
   async function recordEvent(
@@ -196,9 +203,13 @@ export function inboxOf<Tx, Database>(
       inProcessSpan({ event, consumer, queueArn: undefined }, async () =>
         runOnce(tx, await sessionOf(driver, tx), event, effect, { ownsTransaction: false, wait: waitWithoutLimit }),
       ),
-    handle: (event, effect, options = {}) =>
-      inProcessSpan({ event, consumer, queueArn: options.queueArn }, () => runInNewTransaction(event, effect, options)),
-    prune: (options) => pruneInbox(inNewSession, ownsUnnamedInbox ? [unnamedScope, ownScope] : [ownScope], options),
+    async handle(event, effect, options = {}) {
+      const { queueArn, context } = options
+      const result = await inProcessSpan({ event, consumer, queueArn }, () => runInNewTransaction(event, effect, options))
+      if (result.handled) await pruneIfDue?.(contextIn(context))
+      return result
+    },
+    prune: (options) => pruneInbox(inNewSession, scopes, options),
   }
 }
 

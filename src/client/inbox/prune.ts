@@ -1,10 +1,17 @@
-import { ConfigurationError } from '../../core/model/errors.js'
+import { ConfigurationError, OutboxError } from '../../core/model/errors.js'
 import type { InboxScope } from '../../store/shared/inbox-port.js'
+import { Attempt, type Transactions } from './attempt.js'
 import { explainMissingTable, type InNewSession } from './session.js'
+import type { LambdaContext, TimeLimit } from './time-limit.js'
 
 /** Maximum number of records deleted in one transaction. That many keys of any length fit into one Data API response. */
 const BATCH_SIZE = 500
 const MAX_AGE_DAYS = 36_500
+/** With one batch for this many events, records can be deleted five times as fast as they are written. */
+const EVENTS_PER_BATCH = BATCH_SIZE / 5
+/** These bound the time that such a batch is given, including its rollback. */
+const MIN_BATCH_MS = 750
+const MAX_BATCH_MS = 2_500
 
 /** Says which of the inbox's records to delete. */
 export interface PruneOptions {
@@ -32,10 +39,7 @@ export async function pruneInbox(
   scopes: readonly InboxScope[],
   { olderThanDays, signal }: Partial<PruneOptions> = {},
 ): Promise<PruneResult> {
-  if (olderThanDays === undefined || !Number.isInteger(olderThanDays) || olderThanDays < 1 || olderThanDays > MAX_AGE_DAYS) {
-    const seen = typeof olderThanDays === 'number' ? olderThanDays : JSON.stringify(olderThanDays)
-    throw new ConfigurationError('olderThanDays', `olderThanDays must be an integer from 1 to ${MAX_AGE_DAYS}, not ${seen}`)
-  }
+  requireDays('olderThanDays', olderThanDays)
   let deleted = 0
   for (const scope of scopes) {
     let deletedInBatch: number
@@ -48,4 +52,46 @@ export async function pruneInbox(
     } while (deletedInBatch === BATCH_SIZE)
   }
   return { deleted, more: false }
+}
+
+/**
+ * Returns a function to call after each commit. Its first call, and every hundredth after it, deletes one batch of old records in a
+ * transaction of its own. It never throws, because the event has taken effect.
+ */
+export function selfPruning<Tx>(
+  transactions: Transactions<Tx>,
+  scopes: readonly InboxScope[],
+  olderThanDays: number,
+): (context: LambdaContext | undefined) => Promise<void> {
+  requireDays('retentionDays', olderThanDays)
+  let eventsUntilDue = 0
+  return async (context) => {
+    if (--eventsUntilDue > 0) return
+    const limit = limitWithin(context)
+    if (limit === undefined) return
+    eventsUntilDue = EVENTS_PER_BATCH
+    const attempt = new Attempt(transactions)
+    // Some libraries cannot interrupt a statement, so a wait for a lock could keep the only connection from the next message.
+    const batch = { olderThanDays, limit: BATCH_SIZE, skipsLocked: true }
+    const pruneOnce = () =>
+      attempt.inTransaction(async (_, { store, run }) => {
+        for (const scope of scopes) await store.prune(run, scope, batch).catch(explainMissingTable(scope, 'SELECT and DELETE'))
+      })
+    await attempt.run(limit, pruneOnce).catch((error: unknown) => {
+      const isSlow = error instanceof OutboxError && error.code === 'HandlerTimedOut'
+      process.emitWarning(`the inbox was not pruned: ${isSlow ? 'it took too long' : String(error)}`, 'InboxPruneWarning')
+    })
+  }
+}
+
+/** A batch takes at most half of the remaining time, so a function with Lambda's default timeout of 3 s prunes too. */
+function limitWithin(context: LambdaContext | undefined): TimeLimit | undefined {
+  const totalMs = Math.min(MAX_BATCH_MS, (context?.getRemainingTimeInMillis() ?? Infinity) / 2)
+  return totalMs >= MIN_BATCH_MS ? { workMs: totalMs * 0.8, graceMs: totalMs * 0.2 } : undefined
+}
+
+function requireDays(option: string, days: number | undefined): asserts days is number {
+  if (days !== undefined && Number.isInteger(days) && days >= 1 && days <= MAX_AGE_DAYS) return
+  const seen = typeof days === 'number' ? days : JSON.stringify(days)
+  throw new ConfigurationError(option, `${option} must be an integer from 1 to ${MAX_AGE_DAYS}, not ${seen}`)
 }

@@ -1,4 +1,4 @@
-import type { Driver } from '../../store/shared/writing-port.js'
+import type { Driver, NewEventRow } from '../../store/shared/writing-port.js'
 import { writingOn } from '../../store/writing.js'
 import { requireSchema } from '../../store/shared/schema-name.js'
 import { nextEventId } from './event-id.js'
@@ -32,12 +32,21 @@ export interface Outbox<Tx> {
   write(tx: Tx, events: readonly NewEvent[]): Promise<readonly string[]>
 }
 
+/** Takes the place of the database for a stub that `recordTransaction` has registered, and returns the events' ids. */
+export type Recorder = (rows: readonly NewEventRow[]) => Promise<readonly string[]>
+
+/** The recorders are global, because a test and its service may load different copies of this module. */
+export const RECORDERS = Symbol.for('aurora-outbox-relay.recorders')
+export const globals = globalThis as { [RECORDERS]?: WeakMap<object, Recorder> }
+
 export function outboxOf<Tx>(driver: Driver<Tx>, { schema = 'outbox' }: OutboxOptions = {}): Outbox<Tx> {
   requireSchema(schema)
   return {
     write: async (tx, events) => {
       requireEvents(events)
       const rows = withActiveTrace(events.map((event) => rowOf(event, nextEventId())))
+      const record = globals[RECORDERS]?.get(tx as object)
+      if (record !== undefined) return record(rows)
       const writing = writingOn[await driver.engineOf(tx)]
       const single = rows.length === 1 ? rows[0] : undefined
       const insert = single && driver.plainInsert?.(single, writing.quotedSchema(schema))

@@ -45,15 +45,7 @@ export interface DataApiDatabase extends SqlDatabase {
   transaction<Value>(work: (tx: DataApiTransaction) => Promise<Value>, options?: UnitOfWorkOptions): Promise<Value>
 }
 
-/**
- * Connects to a database through the RDS Data API. Calls that are safe to retry (see `SqlFailureKind`) are retried until their
- * deadline, with exponential backoff and jitter. Other failures throw `SqlError`. A client that has the SDK's retries enabled
- * causes a `ConfigurationError`.
- *
- * @example
- * const database = createDataApiDatabase({ resourceArn, secretArn, database: 'orders' })
- * const { rows } = await database.execute({ sql: 'SELECT count(*) AS orders FROM orders', repeatable: true })
- */
+/** Connects to the database that the options name. Services get the variant in `from-environment.ts`. */
 export function createDataApiDatabase(options: DataApiDatabaseOptions): DataApiDatabase {
   const { resourceArn, secretArn, database } = options
   const client = options.client ?? createRdsDataClient()

@@ -3,6 +3,7 @@ import type { StackConfig } from '../../config/file/parse.js'
 import { refuse } from '../../config/problem.js'
 import { type Destination, type Destinations, kindOf } from '../../destinations/kinds.js'
 import type { LocalResources } from '../../destinations/shared/kind.js'
+import { queueDefaults } from '../../destinations/sqs/kind.js'
 import { ACCOUNT, REGION, nameOf } from '../protocol/service-call.js'
 import { variableSuffix, withLocalSecret } from './credentials.js'
 
@@ -12,6 +13,8 @@ export interface ResourcePlan {
   readonly destinations: Destinations
   /** The queues of `sqs` destinations, plus `<destination>-target` for each bus and `<destination>-subscriber` for each topic. */
   readonly queues: Readonly<Record<string, string>>
+  /** The attributes of the queues that a deployment would create, by the queue's name. Each has a dead-letter queue. */
+  readonly created: ReadonlyMap<string, Readonly<Record<string, string>>>
   readonly topics: Readonly<Record<string, string>>
   readonly buses: Readonly<Record<string, string>>
   /** The queue, topic or bus behind one of these names; any other name as it is. */
@@ -25,6 +28,7 @@ export interface ResourcePlan {
 export function planResources(destinations: StackConfig['destinations'], endpointUrl: string): ResourcePlan {
   const own: Record<string, string> = {}
   const watching: Record<string, string> = {}
+  const created = new Map<string, Record<string, string>>()
   const topics: Record<string, string> = {}
   const buses: Record<string, string> = {}
   const resourcesFor = (name: string): LocalResources => ({
@@ -54,6 +58,13 @@ export function planResources(destinations: StackConfig['destinations'], endpoin
     const settings = kind.toLocalSettings?.(config, resourcesFor(name)) ?? kind.toSettings(config)
     if (settings === undefined)
       refuse(`destinations.${name}`, `has type "${config.type}", which the local stack cannot create. Name an existing one`)
+    if (config.type === 'sqs' && config.create !== undefined) {
+      const queue = localName(name, undefined, config.create.order)
+      created.set(queue, {
+        RedrivePolicy: redrivePolicy(queue, config.create.maxReceiveCount ?? queueDefaults.maxReceiveCount),
+        VisibilityTimeout: String(config.create.visibilityTimeoutSeconds ?? queueDefaults.visibilityTimeoutSeconds),
+      })
+    }
     return [name, withLocalSecret(name, settings)]
   })
   refuseSharedVariables('QUEUE_URL_', Object.keys({ ...own, ...watching }))
@@ -66,14 +77,17 @@ export function planResources(destinations: StackConfig['destinations'], endpoin
   return {
     destinations: Object.fromEntries(local),
     queues: { ...own, ...watching },
+    created,
     topics,
     buses,
     resourceOf: (name) => (Object.hasOwn(resources, name) ? (resources[name] ?? name) : name),
   }
 }
 
-/** Returns the queue in which a destination's messages arrive. `name` may also be that of one of the plan's queues. */
-export function queueOf({ queues, buses, topics }: ResourcePlan, name: string): string {
+/** Returns the queue in which a destination's messages arrive. `name` may also be that of a queue or a dead-letter queue. */
+export function queueOf({ queues, created, buses, topics }: ResourcePlan, name: string): string {
+  const [, source] = Object.entries(queues).find(([one, queue]) => `${one}-dead-letters` === name && created.has(queue)) ?? []
+  if (source !== undefined && !Object.hasOwn(queues, name)) return deadLettersOf(source)
   const suffix = Object.hasOwn(buses, name) ? '-target' : Object.hasOwn(topics, name) ? '-subscriber' : ''
   const queue = Object.hasOwn(queues, name + suffix) ? queues[name + suffix] : undefined
   const allowed = Object.keys({ ...buses, ...topics, ...queues }).join(', ')
@@ -112,3 +126,8 @@ export function localQueueUrl(endpointUrl: string, queueName: string): string {
 export function queueArn(queueName: string): string {
   return `arn:aws:sqs:${REGION}:${ACCOUNT}:${queueName}`
 }
+
+export const deadLettersOf = (queueName: string): string => queueName.replace(/(\.fifo)?$/, '-dead-letters$1')
+
+export const redrivePolicy = (queueName: string, maxReceiveCount: number): string =>
+  JSON.stringify({ deadLetterTargetArn: queueArn(deadLettersOf(queueName)), maxReceiveCount })

@@ -1,6 +1,6 @@
 import { canaryPattern } from '../../core/relay/canary.js'
 import type { Destinations } from '../../destinations/kinds.js'
-import { localQueueUrl, queueArn, type ResourcePlan } from '../config/resources.js'
+import { deadLettersOf, localQueueUrl, queueArn, type ResourcePlan } from '../config/resources.js'
 import { ACCOUNT, REGION } from '../protocol/service-call.js'
 import type { LocalStackDescription } from './contract.js'
 import { INSTALLATION, loginSecretArn } from './database.js'
@@ -10,7 +10,8 @@ import type { Services } from './services.js'
 export const RELAY_FUNCTION = 'relay'
 
 export async function createResources({ sqs, sns, eventBridge }: Services, plan: ResourcePlan): Promise<void> {
-  for (const queue of Object.values(plan.queues)) await sqs.createQueue(queue)
+  for (const queue of Object.values(plan.queues)) await sqs.createQueue(queue, plan.created.get(queue))
+  for (const queue of plan.created.keys()) await sqs.createQueue(deadLettersOf(queue))
   for (const [name, topic] of Object.entries(plan.topics)) {
     await sns.subscribe(await sns.createTopic(topic), queueArn(plan.resourceOf(`${name}-subscriber`)))
   }

@@ -44,7 +44,7 @@ export async function receiveAsEvent(sqs: Sqs, queueName: string): Promise<SqsEv
   }
 }
 
-function recordOf(message: ReceivedMessage, queueName: string): SqsEventRecord {
+export function recordOf(message: ReceivedMessage, queueName: string): SqsEventRecord {
   const messageAttributes = Object.entries(message.MessageAttributes ?? {}).map(
     ([name, { DataType, StringValue, BinaryValue }]) => {
       const value = BinaryValue === undefined ? { stringValue: StringValue } : { binaryValue: BinaryValue }

@@ -86,16 +86,19 @@ async function canStoreQueue(run: Run, schema: string): Promise<boolean> {
  * Finds the rows without locks, then deletes them by primary key. Under REPEATABLE READ, a DELETE by age would also lock the
  * gaps into which consumers insert. The keys travel as hexadecimal text, which no connection character set can change.
  */
-async function prune(run: Run, scope: InboxScope, { olderThanDays, limit }: PruneBatch): Promise<number> {
+async function prune(run: Run, scope: InboxScope, { olderThanDays, limit, skipsLocked }: PruneBatch): Promise<number> {
   const table = tableOf(scope)
   const parameters = scopeColumns(scope)
   const isExpired = `${matchesAll(parameters)} AND handled_at < UTC_TIMESTAMP(3) - INTERVAL ${olderThanDays} DAY`
+  const key = [...Object.keys(parameters), 'event_id', 'replay_id'].join(', ')
+  // A locking clause does not reach into a derived table.
+  const lockByKey = `STRAIGHT_JOIN ${table} AS stored_row FORCE INDEX (PRIMARY) USING (${key})`
   const selectExpired = `
     SELECT HEX(event_id) AS event, HEX(replay_id) AS replay
-    FROM ${table}
-    WHERE ${isExpired}
-    ORDER BY handled_at
-    LIMIT ${limit}`
+    FROM (SELECT ${key} FROM ${table} WHERE ${isExpired} ORDER BY handled_at LIMIT ${limit}) AS expired
+    ${skipsLocked === true ? lockByKey : ''}
+    LIMIT ${limit}
+    ${skipsLocked === true ? 'FOR UPDATE OF stored_row SKIP LOCKED' : ''}`
   const rows = await run({ sql: selectExpired, parameters, repeatable: true })
   const expired = rows.map((row) => ({ event: hexIn(row, 'event'), replay: hexIn(row, 'replay') }))
   if (expired.length === 0) return 0

@@ -162,7 +162,13 @@ async function canStoreQueue(run: Run, schema: string): Promise<boolean> {
   return countIn(await run({ sql, parameters: { schema }, repeatable: true }), 'present') > 0
 }
 
-async function prune(run: Run, scope: InboxScope, { olderThanDays, limit }: PruneBatch): Promise<number> {
+/**
+ * Says that whoever last locked a row has ended. `SKIP LOCKED` would need the UPDATE permission, and a lock timeout makes RDS Proxy
+ * pin the session.
+ */
+const IS_UNLOCKED = 'age(xmax) > age(CAST(pg_snapshot_xmin(pg_current_snapshot()) AS xid))'
+
+async function prune(run: Run, scope: InboxScope, { olderThanDays, limit, skipsLocked }: PruneBatch): Promise<number> {
   const parameters = scopeColumns(scope)
   // An array of row addresses is fetched directly, whereas a join might scan the table.
   const sql = `
@@ -173,6 +179,7 @@ async function prune(run: Run, scope: InboxScope, { olderThanDays, limit }: Prun
         FROM ${tableOf(scope)}
         WHERE ${matchesAll(parameters)}
           AND handled_at < now() - interval '${olderThanDays} days'
+          ${skipsLocked === true ? `AND ${IS_UNLOCKED}` : ''}
         ORDER BY handled_at
         LIMIT ${limit}
       ))

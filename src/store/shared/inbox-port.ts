@@ -50,6 +50,8 @@ export interface PruneBatch {
   readonly olderThanDays: number
   /** Maximum number of records to delete. */
   readonly limit: number
+  /** Leaves the records that another transaction has locked, instead of waiting for it. */
+  readonly skipsLocked?: boolean
 }
 
 /** The inbox's SQL for one database engine. Each `run` executes in the consumer's open transaction. */

@@ -176,6 +176,25 @@ export function describeDriver<Tx>(
       expect(await deliver()).toEqual([true, false])
     })
 
+    test('an inbox with retentionDays prunes after its first event, and waits for no record that is locked', async () => {
+      const earlier = driver.createInbox({ consumer: 'stock' })
+      for (const id of ['locked', 'old', 'recent']) await earlier.handle(id, () => Promise.resolve())
+      await database.query("UPDATE outbox.inbox_events SET handled_at = '2020-01-01' WHERE event_id <> 'recent'")
+      const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+      onTestFinished(() => warn.mockRestore())
+      const pruning = driver.createInbox({ consumer: 'stock', retentionDays: 30 })
+      await driver.transaction(async (tx) => {
+        await driver.run(
+          tx,
+          "DELETE FROM outbox.inbox_events WHERE consumer = 'stock' AND event_id = 'locked' AND replay_id = ''",
+        )
+        expect(await pruning.handle('new', () => Promise.resolve())).toMatchObject({ handled: true })
+        const left = await database.query('SELECT event_id AS id FROM outbox.inbox_events ORDER BY event_id')
+        expect(left).toEqual(['locked', 'new', 'recent'].map((id) => ({ id })))
+      })
+      expect(warn.mock.calls.filter(([, type]) => String(type) === 'InboxPruneWarning')).toEqual([])
+    })
+
     test('the unnamed inbox warns when two queues share it', async () => {
       const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
       onTestFinished(() => warn.mockRestore())

@@ -1,0 +1,134 @@
+import type { LambdaContext } from '../../client/inbox/time-limit.js'
+import { refuse, show } from '../../config/problem.js'
+import { systemClock } from '../../db/shared/system-clock.js'
+import { ACCOUNT, nameOf, REGION } from '../protocol/service-call.js'
+import { recordOf, type SqsEvent, type SqsEventRecord } from '../sqs/lambda-event.js'
+import type { ReceivedMessage } from '../sqs/sqs.js'
+import { subscribe, type ConsumerQueue, type Subscription } from './subscribe.js'
+
+/** The options of `startLocalConsumer`, which follow those of `ConsumerQueue`. */
+export interface LocalConsumerOptions extends Subscription {
+  /** The Lambda handler, such as the result of `sqsHandler`. It fails messages by returning `batchItemFailures`, or by throwing. */
+  handler(event: SqsEvent, context: LambdaContext): Promise<unknown>
+}
+
+/** A consumer that polls until you stop it. */
+export interface LocalConsumer {
+  /** This queue holds the messages that have failed `maxReceiveCount` times. */
+  readonly deadLetterQueueUrl: string
+  /** Stops polling, and waits for the current batch. */
+  stop(): Promise<void>
+}
+
+const TIMEOUT_MS = 30_000
+/** A long poll would outlive a process that is reloaded, and take a message that nobody handles. */
+const POLL_MS = 200
+/** The handler's messages stay hidden only while its process renews this, so they return soon after a crash. */
+const VISIBILITY_SECONDS = 3
+
+const running = new Set<LocalConsumer>()
+
+/**
+ * Runs a Lambda handler in this process, behind a queue of its own in the local stack that `AWS_ENDPOINT_URL` names. A message that
+ * fails returns after one second, until it becomes a dead letter.
+ *
+ * @throws ConfigurationError if an option is wrong, or the variable names no local stack.
+ * @example
+ * // outbox local -- tsx watch dev.ts
+ * await startLocalConsumer({ name: 'stock', from: 'bus', events: [orderPlaced], handler })
+ */
+export async function startLocalConsumer(options: LocalConsumerOptions): Promise<LocalConsumer> {
+  const endpoint = process.env['AWS_ENDPOINT_URL']
+  if (endpoint === undefined || !/^http:\/\/(127\.0\.0\.1|localhost):\d+\/?$/.test(endpoint))
+    refuse('AWS_ENDPOINT_URL', `is ${show(endpoint)}, but must name a local stack. Run: outbox local -- <your command>`)
+  if (typeof options.handler !== 'function') refuse('handler', `is of type ${typeof options.handler}, but must be a function`)
+  const queue = await subscribe(endpoint, options)
+
+  const stopped = new AbortController()
+  const poll = async (): Promise<void> => {
+    let lastProblem = ''
+    while (!stopped.signal.aborted) {
+      try {
+        if ((await handleBatch(queue, options)) > 0) continue
+        lastProblem = ''
+      } catch (error) {
+        if (String(error) !== lastProblem) report(options, `its queue cannot be reached: ${(lastProblem = String(error))}`)
+      }
+      await systemClock.sleep(POLL_MS, stopped.signal)
+    }
+  }
+  const polling = poll()
+  const consumer: LocalConsumer = {
+    deadLetterQueueUrl: queue.deadLetterQueueUrl,
+    async stop() {
+      stopped.abort()
+      await polling
+      if (running.delete(consumer) && running.size === 0) process.off('SIGTERM', finishBatches)
+    },
+  }
+  if (running.size === 0) process.prependListener('SIGTERM', finishBatches)
+  running.add(consumer)
+  return consumer
+}
+
+/** A watcher reloads with SIGTERM. If that interrupted a handler, the Data API would keep its transaction for three minutes. */
+function finishBatches(): void {
+  const endsProcess = process.listenerCount('SIGTERM') === 1
+  void Promise.all([...running].map((consumer) => consumer.stop())).then(
+    () => endsProcess && process.kill(process.pid, 'SIGTERM'),
+  )
+}
+
+/** Returns the number of messages. */
+async function handleBatch(queue: ConsumerQueue, options: LocalConsumerOptions): Promise<number> {
+  const { sqs, url: QueueUrl } = queue
+  const { Messages = [] } = await sqs.receiveMessage({
+    QueueUrl,
+    MaxNumberOfMessages: 10,
+    VisibilityTimeout: VISIBILITY_SECONDS,
+    MessageSystemAttributeNames: ['All'],
+    MessageAttributeNames: ['All'],
+  })
+  if (Messages.length === 0) return 0
+  const records = Messages.map((message) => recordOf(message as ReceivedMessage, nameOf(QueueUrl)))
+  const hide = ({ receiptHandle: ReceiptHandle }: SqsEventRecord, VisibilityTimeout: number) =>
+    sqs.changeMessageVisibility({ QueueUrl, ReceiptHandle, VisibilityTimeout })
+  const renewal = setInterval(() => void Promise.allSettled(records.map((record) => hide(record, VISIBILITY_SECONDS))), 1_000)
+  const failed = await invoke(options, records)
+  clearInterval(renewal)
+  for (const record of records) {
+    if (!failed.includes(record.messageId)) await sqs.deleteMessage({ QueueUrl, ReceiptHandle: record.receiptHandle })
+    else {
+      await hide(record, 1)
+      if (Number(record.attributes.ApproximateReceiveCount) >= queue.maxReceiveCount)
+        report(options, `message ${record.messageId} moves to ${queue.deadLetterQueueUrl}`)
+    }
+  }
+  return records.length
+}
+
+/** Returns the ids of the messages that failed. As in Lambda, an error or an unknown id in the response fails them all. */
+async function invoke(options: LocalConsumerOptions, records: readonly SqsEventRecord[]): Promise<readonly unknown[]> {
+  const all = records.map(({ messageId }) => messageId)
+  const endMs = Date.now() + TIMEOUT_MS
+  const context = {
+    functionName: options.name,
+    invokedFunctionArn: `arn:aws:lambda:${REGION}:${ACCOUNT}:function:${options.name}`,
+    awsRequestId: crypto.randomUUID(),
+    getRemainingTimeInMillis: () => endMs - Date.now(),
+  }
+  try {
+    const response = (await options.handler({ Records: structuredClone([...records]) }, context)) as BatchResponse
+    const failed = (response?.batchItemFailures ?? []).map(({ itemIdentifier }) => itemIdentifier)
+    return failed.every((id) => all.includes(id)) ? failed : all
+  } catch (error) {
+    report(options, (error instanceof Error ? error.stack : undefined) ?? String(error))
+    return all
+  }
+}
+
+type BatchResponse = { readonly batchItemFailures?: readonly { readonly itemIdentifier: string }[] } | undefined
+
+function report({ name }: Subscription, line: string): void {
+  process.stderr.write(`${name}: ${line}\n`)
+}

@@ -1,0 +1,88 @@
+import type { SQS } from '@aws-sdk/client-sqs'
+import { refuse, show } from '../../config/problem.js'
+import { deadLettersOf, queueArn, redrivePolicy } from '../config/resources.js'
+import { nameOf, REGION } from '../protocol/service-call.js'
+
+/** Says which events a local consumer receives. */
+export interface Subscription {
+  /** Names the consumer's queue: 1 to 50 letters, digits, `-` or `_`. */
+  readonly name: string
+  /** The name of a bus or topic of the local stack. The name of a queue makes the consumer read that queue itself. */
+  readonly from: string
+  /** The event types to receive from a bus or topic, as names or as the results of `defineEvent`. */
+  readonly events?:
+    | readonly (
+        | string
+        | {
+            /** The event type. */
+            readonly type: string
+          }
+      )[]
+    | undefined
+  /** The number of attempts after which a message becomes a dead letter. The default is 5, or what a queue of the stack has. */
+  readonly maxReceiveCount?: number | undefined
+}
+
+export interface ConsumerQueue {
+  readonly sqs: SQS
+  readonly url: string
+  readonly deadLetterQueueUrl: string
+  readonly maxReceiveCount: number
+}
+
+/** Creates a consumer's queues and its rule or subscription. After a reload it updates them, and their messages stay. */
+export async function subscribe(endpoint: string, subscription: Subscription): Promise<ConsumerQueue> {
+  const { name, from, maxReceiveCount: wanted } = subscription
+  if (typeof name !== 'string' || !/^[\w-]{1,50}$/.test(name))
+    refuse('name', `is ${show(name)}, but must have 1 to 50 letters, digits, - or _`)
+  if (wanted !== undefined && !(Number.isInteger(wanted) && wanted >= 1 && wanted <= 1_000))
+    refuse('maxReceiveCount', `is ${show(wanted)}, but must be an integer from 1 to 1000`)
+
+  // A stack without a consumer does not pay for loading these.
+  const [{ SQS }, { SNS }, { EventBridge }] = await Promise.all([
+    import('@aws-sdk/client-sqs'),
+    import('@aws-sdk/client-sns'),
+    import('@aws-sdk/client-eventbridge'),
+  ])
+  const local = { endpoint, region: REGION, credentials: { accessKeyId: 'local', secretAccessKey: 'local' } }
+  const [sqs, sns, eventBridge] = [new SQS(local), new SNS(local), new EventBridge(local)]
+  const buses = ((await eventBridge.listEventBuses({})).EventBuses ?? []).map(({ Name = '' }) => Name)
+  const topics = ((await sns.listTopics({})).Topics ?? []).map(({ TopicArn = '' }) => TopicArn)
+  const queues = (await sqs.listQueues({})).QueueUrls ?? []
+  const source = [...buses, ...topics, ...queues].find((one) => [from, `${from}.fifo`].includes(nameOf(one)))
+  if (source === undefined) {
+    const allowed = [...buses, ...topics, ...queues].map(nameOf).filter((one) => !/-(consumer|dead-letters)\b/.test(one))
+    refuse('from', `is ${show(from)}, but must be a bus, topic or queue of the local stack: ${allowed.join(', ')}`)
+  }
+  const isQueue = queues.includes(source)
+  const types = (subscription.events ?? []).map((one) => (typeof one === 'string' ? one : one.type))
+  if (isQueue && types.length > 0) refuse('events', `must be left out, because the queue ${from} has no filter`)
+  if (!isQueue && (types.length === 0 || types.some((type) => typeof type !== 'string' || type.includes('*'))))
+    refuse('events', `is ${show(types)}, but must name at least one event type, without wildcards`)
+
+  // The suffix keeps the queue apart from that of a destination with the consumer's name.
+  const queue = isQueue ? nameOf(source) : `${name}-consumer${source.endsWith('.fifo') ? '.fifo' : ''}`
+  const { QueueUrl: deadLetterQueueUrl = '' } = await sqs.createQueue({ QueueName: deadLettersOf(queue) })
+  const { QueueUrl = '' } = await sqs.createQueue({ QueueName: queue })
+  const { Attributes } = await sqs.getQueueAttributes({ QueueUrl, AttributeNames: ['RedrivePolicy'] })
+  const configured = JSON.parse((isQueue ? Attributes?.RedrivePolicy : undefined) ?? '{}') as Pick<
+    Subscription,
+    'maxReceiveCount'
+  >
+  const maxReceiveCount = wanted ?? configured.maxReceiveCount ?? 5
+  await sqs.setQueueAttributes({ QueueUrl, Attributes: { RedrivePolicy: redrivePolicy(queue, maxReceiveCount) } })
+
+  const Endpoint = queueArn(queue)
+  if (buses.includes(source)) {
+    await eventBridge.putRule({ EventBusName: source, Name: queue, EventPattern: JSON.stringify({ 'detail-type': types }) })
+    await eventBridge.putTargets({ EventBusName: source, Rule: queue, Targets: [{ Id: 'queue', Arn: Endpoint }] })
+  } else if (!isQueue) {
+    const filter = { AttributeName: 'FilterPolicy', AttributeValue: JSON.stringify({ eventType: types }) }
+    const { Subscriptions = [] } = await sns.listSubscriptionsByTopic({ TopicArn: source })
+    const earlier = Subscriptions.find((one) => one.Endpoint === Endpoint)
+    const first = { RawMessageDelivery: 'true', FilterPolicy: filter.AttributeValue }
+    if (earlier === undefined) await sns.subscribe({ TopicArn: source, Protocol: 'sqs', Endpoint, Attributes: first })
+    else await sns.setSubscriptionAttributes({ SubscriptionArn: earlier.SubscriptionArn, ...filter })
+  }
+  return { sqs, url: QueueUrl, deadLetterQueueUrl, maxReceiveCount }
+}

@@ -1,0 +1,160 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { SQS } from '@aws-sdk/client-sqs'
+import { afterAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
+import { createDataApiDatabase, createInbox, createOutbox, fromSqs, sqsHandler } from '../../src/client/drivers/data-api.js'
+import type { EventHandlers, DataApiTransaction, NewEvent } from '../../src/client/drivers/data-api.js'
+import { startLocalConsumer, type LocalConsumerOptions } from '../../src/local/consumer/consumer.js'
+import { receivedEvent, sqsEvent } from '../../src/local/testing.js'
+import { longTimeouts } from '../support/commands/relay-process.js'
+import { sdkOptions } from '../support/local-stack/local-services.js'
+import { startTestStack } from '../support/local-stack/test-stack.js'
+
+// As in a service's module, this runs before the variables are set.
+const database = createDataApiDatabase()
+
+const destinations = {
+  bus: { type: 'eventbridge', create: {} },
+  ordered: { type: 'sns', create: { order: 'fifo' } },
+  billing: { type: 'sqs', create: { maxReceiveCount: 2, visibilityTimeoutSeconds: 0 } },
+} as const
+const config = { destinations, routes: [{ eventType: '*', to: 'bus' }], relay: longTimeouts }
+const { stack, clients } = await startTestStack({ relays: 0, config })
+const sqs = new SQS(sdkOptions(stack.description.endpoint))
+beforeEach(() => {
+  for (const [name, value] of Object.entries(stack.environment)) vi.stubEnv(name, value)
+})
+afterAll(() => void vi.unstubAllEnvs())
+
+async function publish(...events: NewEvent[]) {
+  await database.transaction((tx) => createOutbox().write(tx, events))
+  expect((await stack.invoke('relay')).error).toBeNull()
+}
+
+async function consume(options: Omit<LocalConsumerOptions, 'handler'>, handlers: EventHandlers<DataApiTransaction>) {
+  const handler = sqsHandler(createInbox({ consumer: options.name, database }), handlers, () => undefined)
+  const consumer = await startLocalConsumer({ ...options, handler })
+  onTestFinished(() => consumer.stop())
+  return consumer
+}
+
+test('a database takes all of its target from the variables, or none of it', async () => {
+  const statement = { sql: 'SELECT 1 AS one', repeatable: true }
+  const [early, partial] = [createDataApiDatabase(), createDataApiDatabase({ database: 'other' } as never)]
+  vi.stubEnv('OUTBOX_SECRET_ARN', '')
+  expect((await early.execute(statement)).rows).toEqual([{ one: 1 }])
+  await expect(partial.execute(statement)).rejects.toBeInstanceOf(Error)
+  await expect(createDataApiDatabase().execute(statement)).rejects.toThrow('OUTBOX_SECRET_ARN is not set: attach a DataApiUser')
+})
+
+test('each consumer of a bus gets its own types, as receivedEvent returns them', async () => {
+  const seen: Record<string, unknown[]> = { stock: [], mail: [] }
+  for (const [name, events] of Object.entries({ stock: ['Placed'], mail: ['Placed', { type: 'Sent' }] }))
+    await consume({ name, from: 'bus', events }, { '*': (event) => Promise.resolve(seen[name]!.push(event)) })
+  const headers = { 'Tenant-Id': 't', id: 'own' }
+  const placed = {
+    eventType: 'Placed',
+    payload: { at: new Date(0) },
+    eventVersion: 2,
+    aggregateId: 'a',
+    orderingKey: 'k',
+    headers,
+  }
+  const sent = { eventType: 'Sent', payload: new Uint8Array([1, 2]) }
+  await publish(placed, sent)
+  const text = expect.any(String) as string
+  const [first, second] = [placed, sent].map((event) => ({ ...receivedEvent(event), id: text, time: text, source: text }))
+  await expect.poll(() => seen).toEqual({ stock: [first], mail: expect.arrayContaining([first, second]) as unknown })
+})
+
+test('a FIFO group waits until its failing message is a dead letter, and a restart changes the filter', async () => {
+  const report = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+  onTestFinished(() => report.mockRestore())
+  const seen: unknown[] = []
+  const options = { name: 'ledger', from: 'ordered', maxReceiveCount: 2 }
+  await (await consume({ ...options, events: ['Other'] }, {})).stop()
+  const { deadLetterQueueUrl: QueueUrl } = await consume(
+    { ...options, events: ['Step'] },
+    { '*': ({ data }) => (seen.push(data), data === 1 ? Promise.reject(new Error('no')) : Promise.resolve()) },
+  )
+  const step = { eventType: 'Step', orderingKey: 'k', destination: 'ordered' }
+  await publish({ ...step, eventType: 'Other', payload: 0 }, { ...step, payload: 1 }, { ...step, payload: 2 })
+  await expect.poll(() => seen).toEqual([1, 1, 2])
+  expect((await sqs.receiveMessage({ QueueUrl })).Messages?.map((message) => fromSqs(message).data as unknown)).toEqual([1])
+  expect(report).toHaveBeenCalledWith(expect.stringContaining(`moves to ${QueueUrl}`))
+})
+
+test('a created queue has its dead-letter queue and visibility timeout, and a consumer can read it', async () => {
+  await publish({ eventType: 'Bill', payload: 1, destination: 'billing' })
+  const receive = async () => (await sqs.receiveMessage({ QueueUrl: stack.description.queues['billing'] })).Messages?.length ?? 0
+  expect([await receive(), await receive(), await receive()]).toEqual([1, 1, 0])
+  expect((await stack.receive('billing-dead-letters')).Records).toHaveLength(1)
+
+  const handle = vi.fn(() => Promise.resolve())
+  await consume({ name: 'billing', from: 'billing' }, { Bill: handle })
+  await publish({ eventType: 'Bill', payload: 2, destination: 'billing' })
+  await expect.poll(() => handle).toHaveBeenCalledOnce()
+})
+
+test('a consumer that is reloaded first finishes its batch', async () => {
+  const program = `
+    import { startLocalConsumer } from './dist/esm/src/local/index.js'
+    const handler = () => new Promise((resolve) => process.once('message', resolve).send('handling'))
+    await startLocalConsumer({ name: 'reloaded', from: 'bus', events: ['Reload'], handler })
+    process.send('ready')`
+  const child = spawn(process.execPath, ['--input-type=module', '-e', program], { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] })
+  onTestFinished(() => void child.kill('SIGKILL'))
+  await once(child, 'message')
+  await Promise.all([once(child, 'message'), publish({ eventType: 'Reload', payload: {} })])
+  child.kill('SIGTERM')
+  child.send('finish', () => undefined)
+  expect(await once(child, 'exit')).toEqual([null, 'SIGTERM'])
+  const { QueueUrl } = await sqs.getQueueUrl({ QueueName: 'reloaded-consumer' })
+  const { Attributes } = await sqs.getQueueAttributes({ QueueUrl, AttributeNames: ['All'] })
+  expect(Attributes).toMatchObject({ ApproximateNumberOfMessages: '0', ApproximateNumberOfMessagesNotVisible: '0' })
+})
+
+test.for([
+  [{ from: 'buss' }, 'from is "buss", but must be a bus, topic or queue of the local stack: default, bus, ordered.fifo, billing'],
+  [{ name: 'a.b' }, 'name is "a.b"'],
+  [{ events: ['Order*'] }, 'without wildcards'],
+  [{ events: undefined }, 'at least one event type'],
+  [{ from: 'billing' }, 'events must be left out'],
+  [{ maxReceiveCount: 0 }, 'maxReceiveCount is 0'],
+] as const)('a consumer with %j is refused', async ([wrong, message]) => {
+  const options = { name: 'a', from: 'bus', events: ['A'], handler: () => Promise.resolve() }
+  await expect(startLocalConsumer({ ...options, ...wrong })).rejects.toThrow(message)
+})
+
+test('retentionDays costs three calls for each hundredth event, and a prune that is refused or slow fails no message', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+  onTestFinished(() => warn.mockRestore())
+  const handlerWith = (retentionDays?: number) =>
+    sqsHandler(createInbox({ consumer: 'pruned', database, retentionDays }), { A: () => Promise.resolve() })
+  const callsOf = async (handler: ReturnType<typeof handlerWith>, events: number, remainingMs = 60_000) => {
+    const total = async () => Object.values((await stack.state()).calls).reduce((sum, calls) => sum + calls)
+    const before = await total()
+    const batch = sqsEvent(Array.from({ length: events }, () => ({ eventType: 'A', payload: {} })))
+    expect(await handler(batch, { getRemainingTimeInMillis: () => remainingMs })).toEqual({ batchItemFailures: [] })
+    return (await total()) - before
+  }
+  const [plain, pruning] = [handlerWith(), handlerWith(30)]
+  expect(await callsOf(pruning, 1)).toBe((await callsOf(plain, 1)) + 3)
+  expect(await callsOf(pruning, 100)).toBe((await callsOf(plain, 1)) * 100 + 3)
+  expect(() => handlerWith(0)).toThrow('retentionDays must be an integer from 1 to 36500, not 0')
+
+  for (const body of [
+    "RAISE insufficient_privilege USING MESSAGE = 'permission denied for table inbox_events'",
+    'PERFORM pg_sleep(2)',
+  ]) {
+    await clients.execute(
+      `CREATE OR REPLACE FUNCTION hinder() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN ${body}; RETURN NULL; END $$`,
+    )
+    await clients.execute('CREATE OR REPLACE TRIGGER hinder BEFORE DELETE ON outbox.inbox_events EXECUTE FUNCTION hinder()')
+    await callsOf(handlerWith(30), 2, 2_000)
+  }
+  expect(warn.mock.calls).toEqual([
+    [expect.stringContaining('DELETE'), 'InboxPruneWarning'],
+    ['the inbox was not pruned: it took too long', 'InboxPruneWarning'],
+  ])
+})

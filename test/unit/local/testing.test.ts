@@ -1,0 +1,47 @@
+import { expect, onTestFinished, test, vi } from 'vitest'
+import * as z from 'zod'
+import { createOutbox, defineEvent, sqsHandler, type Inbox } from '../../../src/client/drivers/sql.js'
+import { receivedEvent, recordTransaction, sqsEvent } from '../../../src/local/testing.js'
+
+const orderPlaced = defineEvent('OrderPlaced', { schema: z.object({ sku: z.string() }) })
+const order = { sku: 'book' }
+const stub = () => ({ query: vi.fn() })
+const outbox = createOutbox()
+
+test('records what a commit would publish, also with fake timers and another copy of the writer', async () => {
+  vi.resetModules()
+  const copy = (await import('../../../src/client/drivers/sql.js')).createOutbox()
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const tx = stub()
+  const keyed = orderPlaced(order, { idempotencyKey: 'k' })
+  const dated = { eventType: 'Due', payload: { at: new Date(0) }, headers: { a: 'b' }, availableAt: new Date(5) }
+  const { value: ids, events } = await recordTransaction(tx, () => copy.write(tx, [keyed, dated, keyed]))
+  expect(events).toStrictEqual([
+    { id: ids[0], eventType: 'OrderPlaced', payload: order, idempotencyKey: 'k' },
+    { id: ids[1], ...dated, payload: { at: '1970-01-01T00:00:00.000Z' } },
+  ])
+  expect([ids[2], receivedEvent(events[0]!).id]).toEqual([ids[0], ids[0]])
+  expect(tx.query).not.toHaveBeenCalled()
+})
+
+test('fails for an invalid event, a write that is not awaited, and a write after the end', async () => {
+  const tx = Object.freeze({}) as ReturnType<typeof stub>
+  await expect(recordTransaction(tx, () => outbox.write(tx, [{ eventType: '', payload: {} }]))).rejects.toThrow('eventType')
+  const unawaited = () => Promise.resolve(void outbox.write(tx, [orderPlaced(order)]))
+  await expect(recordTransaction(tx, unawaited)).rejects.toThrow('await it')
+  await expect(outbox.write(tx, [orderPlaced(order)])).rejects.toThrow('not an open transaction')
+  expect(() => receivedEvent({ eventType: 'A', payload: new Map() })).toThrow('Map')
+})
+
+test.for([
+  ['standard', [0, 1]],
+  ['fifo', [0]],
+] as const)('a %s batch reaches the handler as that kind of queue', async ([kind, expected]) => {
+  const seen: unknown[] = []
+  const inbox = { handle: (_, effect) => effect(undefined) } as Inbox<undefined>
+  const failing = { A: ({ data }: { data: unknown }) => Promise.reject(new Error(String(seen.push(data)))) }
+  const events = [0, 1].map((payload) => ({ eventType: 'A', payload, orderingKey: 'k' }))
+  await sqsHandler(inbox, failing, () => undefined)(sqsEvent(events, { order: kind }))
+  expect(seen).toEqual(expected)
+})
