@@ -26,6 +26,7 @@ export interface HandlerContext<S extends Settings> extends JobContext<JobSettin
 export interface Invocation extends JobRun {
   readonly functionArn: string
   readonly event: unknown
+  readonly startedAtMs: number
 }
 
 export interface HandlerDefinition<S extends Settings, Result> {
@@ -75,6 +76,7 @@ export function createHandler<S extends Settings & typeof databaseSettings, Resu
   let wiring: Wiring<Result> | undefined
 
   return async (event, context) => {
+    const startedAtMs = systemClock.epochMs()
     const deadline = deadlineAfter(systemClock, context.getRemainingTimeInMillis() - MARGIN_MS)
     try {
       const environment = await loadEnvironment(deadline)
@@ -85,7 +87,7 @@ export function createHandler<S extends Settings & typeof databaseSettings, Resu
       }
       const { outbox, run } = wiring
       if (definition.requiresSchema) await outbox.requireSchema(deadline)
-      return await run({ id: context.awsRequestId, functionArn: context.invokedFunctionArn, event, deadline })
+      return await run({ id: context.awsRequestId, functionArn: context.invokedFunctionArn, event, deadline, startedAtMs })
     } catch (error) {
       if (!(error instanceof OutboxError)) throw error
       if (handler !== 'migrate' && wiring !== undefined) {

@@ -27,7 +27,7 @@ export interface DestinationsReport {
  * @throws ConfigurationError before it changes anything, if destinations exchange their names.
  */
 export async function changeDestinations(context: BacklogContext, routing: Routing): Promise<DestinationsReport> {
-  const { database, schema } = context
+  const { database, schema, fenced = database } = context
   const change = await readChange(context, routing)
   const renames = findRenames(change)
   const moves = [...renames, ...findUnfinishedRenames(change, renames)]
@@ -39,7 +39,7 @@ export async function changeDestinations(context: BacklogContext, routing: Routi
     const reason = lasting ?? (moves.some(({ to }) => to.name === name) ? MOVING : null)
     const current = pauses.find(({ destination }) => destination === name)?.reason
     if (reason === null || reason === current) continue
-    if (!named(change.recorded, name)) await addDestinationRow(database, schema, name, context)
+    if (!named(change.recorded, name)) await addDestinationRow(fenced, schema, name, context)
     if (current !== undefined) await lift(context, name)
     // A renamed destination may only have taken an earlier deployment's pause along.
     const creation = pauses.some((one) => one.reason === reason) ? undefined : routing.creation
@@ -50,11 +50,11 @@ export async function changeDestinations(context: BacklogContext, routing: Routi
 
   const unfinished: Rename[] = []
   if (moves.length > 0) {
-    await configure(database, schema, withFormerNames(routing, change, moves), context)
+    await configure(fenced, schema, withFormerNames(routing, change, moves), context)
     await waitForOpenTransactions(context)
     for (const move of moves) if (!(await moveBacklog(context, move.from.name, move.to.name))) unfinished.push(move)
   }
-  const stranded = await configure(database, schema, withFormerNames(routing, change, unfinished), context)
+  const stranded = await configure(fenced, schema, withFormerNames(routing, change, unfinished), context)
   for (const { name, lasting } of plans) {
     const isPaused = pauses.some(({ destination }) => destination === name) || moves.some(({ to }) => to.name === name)
     if (isPaused && lasting === null && !unfinished.some(({ to }) => to.name === name)) await lift(context, name)
@@ -115,15 +115,15 @@ async function pause(
   request: string = randomUUID(),
 ): Promise<void> {
   const change = { action: 'pause', destination, actor: deploymentActor, reason, request } as const
-  await setPaused(context.database, context.schema, change, context)
+  await setPaused(context.fenced ?? context.database, context.schema, change, context)
 }
 
 /** Ends a migration's pause. It reads the pause again, because an operator may have replaced it during a long move. */
 export async function lift(context: BacklogContext, destination: string): Promise<void> {
-  const { database, schema } = context
+  const { database, schema, fenced = database } = context
   const pauses = await readOperatorPauses(database, schema, context)
   if (!pauses.some((one) => one.destination === destination && mayLift(one.reason))) return
   const reason = 'The reason for the pause no longer applies'
   const change = { action: 'resume', destination, actor: deploymentActor, reason, request: randomUUID() } as const
-  await setPaused(database, schema, change, context)
+  await setPaused(fenced, schema, change, context)
 }

@@ -17,8 +17,8 @@ const READ_MS = 35_000
 
 /** Records that a construct's first migration is the latest one. Any later migration replaces the digests, and so this record. */
 export async function recordCreation(context: BacklogContext, creation: string): Promise<void> {
-  const { database, schema } = context
-  await recordSettingDigests(database, schema, { ...(await readSettingDigests(database, schema, context)), creation }, context)
+  const { database, schema, fenced = database } = context
+  await recordSettingDigests(fenced, schema, { ...(await readSettingDigests(database, schema, context)), creation }, context)
 }
 
 /**
@@ -28,8 +28,12 @@ export async function recordCreation(context: BacklogContext, creation: string):
  * @param routing is the construct's own. `creation` identifies its first migration.
  */
 export async function endPausesOfCreation(context: BacklogContext, routing: Routing, creation: string): Promise<void> {
+  const { database, schema, clock, fenced = database } = context
+  if ((await readSettingDigests(database, schema, { deadline: deadlineAfter(clock, READ_MS) }))['creation'] !== creation) return
+  // The first migration may have been cancelled and still be running. Any statement through the fence stops it.
+  await readSettingDigests(fenced, schema, context)
   if ((await findEarlierTargets(context, creation)).length === 0) return
-  await context.clock.sleep(DELETED_RELAY_MS)
+  await clock.sleep(DELETED_RELAY_MS)
   const earlier = await findEarlierTargets(context, creation)
   if (earlier.length === 0) return
   const targets = { ...routing.targets, ...Object.fromEntries(earlier) }
@@ -38,10 +42,10 @@ export async function endPausesOfCreation(context: BacklogContext, routing: Rout
 }
 
 async function findEarlierTargets(
-  { database, schema, clock }: BacklogContext,
+  { database, schema, deadline }: BacklogContext,
   creation: string,
 ): Promise<readonly (readonly [destination: string, target: string])[]> {
-  const options = { deadline: deadlineAfter(clock, READ_MS) }
+  const options = { deadline }
   if ((await readSettingDigests(database, schema, options))['creation'] !== creation) return []
   const found: [string, string][] = []
   for (const { destination, reason } of await readOperatorPauses(database, schema, options)) {

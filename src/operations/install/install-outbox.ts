@@ -39,7 +39,7 @@ export interface InstallReport extends MigrationReport {
  * It is safe to repeat after a failure at any point.
  */
 export async function installOutbox(context: MigrationContext, request: InstallRequest): Promise<InstallReport> {
-  const { database, schema } = context
+  const { database, schema, fenced = database } = context
   const { installation, takeOverFrom, routing } = request
   const logWarnings = (routing?.debezium ?? []).length === 0 ? [] : await requireDebeziumLog(context)
   const userWarnings = await checkUserClaims(context, request, await request.readUsers())
@@ -49,11 +49,11 @@ export async function installOutbox(context: MigrationContext, request: InstallR
   const users = await (request.makeUsers?.() ?? makeUsersAsRead(context, request))
   if (routing === undefined) await renewDebeziumTrigger(context)
   else await configureDebezium(context, routing.debezium ?? [], report.installation)
-  if (routing !== undefined) await recordAlarmAge(database, schema, request.backlogAgeSeconds ?? null, context)
+  if (routing !== undefined) await recordAlarmAge(fenced, schema, request.backlogAgeSeconds ?? null, context)
   if (routing?.creation !== undefined) await recordCreation(context, routing.creation)
   const { stranded, paused } = routing === undefined ? { stranded: [], paused: [] } : await changeDestinations(context, routing)
   const digests = { ...request.settingDigests, ...(routing?.creation !== undefined && { creation: routing.creation }) }
-  if (routing !== undefined) await recordSettingDigests(database, schema, digests, context)
+  if (routing !== undefined) await recordSettingDigests(fenced, schema, digests, context)
   return {
     ...report,
     stranded,

@@ -36,7 +36,7 @@ export async function installWithTakeover(
   context: MigrationContext,
   request: TakeoverRequest,
 ): Promise<InstallReport & TakeoverReport> {
-  const { database, schema } = context
+  const { database, schema, fenced = database } = context
   const tables = await listFormat1(database, context)
   const outboxes = tables.filter(({ table }) => table === 'outbox')
   const outbox = await chooseOutbox(context, request, outboxes)
@@ -72,7 +72,7 @@ export async function installWithTakeover(
 
   const { installation } = await readMeta(database, schema, context)
   // Recording the routes again finds moved events whose destination is not configured.
-  const stranded = request.routing === undefined ? [] : await configure(database, schema, request.routing, context)
+  const stranded = request.routing === undefined ? [] : await configure(fenced, schema, request.routing, context)
   const problems = [...(report.problems ?? []), ...(await buildSearchIndexes(context))]
   return {
     ...report,

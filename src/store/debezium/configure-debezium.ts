@@ -59,13 +59,13 @@ interface SettingsRow {
 }
 
 async function installTrigger(context: MigrationContext, rows: readonly SettingsRow[]): Promise<void> {
-  const { database, schema } = context
+  const { database, schema, fenced = database } = context
   const { debezium, migration, quoted } = await engineOf(database, context)
   const table = `${quoted(schema)}.debezium_destinations`
   const [trigger] = (await database.execute(debezium.trigger(schema), context)).rows
   if (trigger === undefined && rows.length === 0) {
     // An upgrade on MySQL drops the trigger. From its old settings, a later migration would create it again.
-    await database.execute({ sql: `DELETE FROM ${table}`, repeatable: true }, context)
+    await fenced.execute({ sql: `DELETE FROM ${table}`, repeatable: true }, context)
     return
   }
 
@@ -77,9 +77,9 @@ async function installTrigger(context: MigrationContext, rows: readonly Settings
 
   const generation = `${checksum}-${randomBytes(8).toString('hex')}`
   const statements = [debezium.dropTrigger(schema), ...(rows.length > 0 ? [debezium.createTrigger(schema, generation)] : [])]
-  await database.execute({ sql: `DELETE FROM ${table}`, repeatable: true }, context)
+  await fenced.execute({ sql: `DELETE FROM ${table}`, repeatable: true }, context)
   await migration.run(context, 'the trigger hand_over', () => Promise.resolve(statements))
-  await database.execute(debezium.insertSettings(schema, generation, settings), context)
+  await fenced.execute(debezium.insertSettings(schema, generation, settings), context)
 }
 
 /**

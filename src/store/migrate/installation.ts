@@ -46,7 +46,8 @@ export async function recordInstallation(context: MigrationContext, claim: Insta
   const sql = `UPDATE ${quoted(context.schema)}.meta
     SET installation = :installation
     WHERE one = TRUE AND (installation IS NULL OR installation = :take_over_from)`
-  await context.database.execute({ sql, parameters: { installation, take_over_from: takeOverFrom }, repeatable: true }, context)
+  const parameters = { installation, take_over_from: takeOverFrom }
+  await (context.fenced ?? context.database).execute({ sql, parameters, repeatable: true }, context)
 }
 
 /** Tells whether the schema holds an outbox. */

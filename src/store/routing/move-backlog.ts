@@ -8,7 +8,6 @@ import { type PartOptions, queueParts } from '../paging/queue-parts.js'
 import type { MigrationContext } from '../schema/port.js'
 import { inPart, type TablePart } from '../shared/dialect.js'
 import { text } from '../shared/row.js'
-import { applyAction } from '../actions/actions.js'
 
 export interface BacklogContext extends Omit<MigrationContext, 'database'>, Pick<PartOptions, 'partRows'> {
   readonly database: SqlExecutor
@@ -62,8 +61,8 @@ export async function moveBacklog(context: BacklogContext, from: string, to: str
 }
 
 async function movePart(context: BacklogContext, part: TablePart | undefined, from: string, to: string): Promise<boolean> {
-  const { database, schema, clock, deadline } = context
-  const { quoted, dialect } = await engineOf(database, context)
+  const { database, schema, clock, deadline, fenced = database } = context
+  const { quoted, dialect, operations } = await engineOf(database, context)
   const parameters: Record<string, SqlParameter> = { destination: from }
   const sql = `SELECT ${dialect.asText('q.event_id')} AS id
     FROM ${quoted(schema)}.queue q
@@ -76,7 +75,7 @@ async function movePart(context: BacklogContext, part: TablePart | undefined, fr
     const { rows } = await database.execute({ sql, parameters, repeatable: true }, context)
     if (rows.length === 0) return true
     const filter = { destination: from, to, ids: rows.map((row) => text(row, 'id')) }
-    const moved = await applyAction(database, schema, { ...action, filter, request: randomUUID() }, context)
+    const moved = await operations.apply(fenced, schema, { ...action, filter, request: randomUUID() }, context)
     // Services that name the old destination in their rows may go on writing, so the queue need never be empty.
     if (moved === rows.length && moved < BATCH_EVENTS) return true
     if (moved === 0) await clock.sleep(POLL_MS)

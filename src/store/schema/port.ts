@@ -28,6 +28,8 @@ export interface SchemaDefinition {
 
 export interface MigrationContext {
   readonly database: SqlDatabase
+  /** Changes of the installation, routes and destinations go through this, if a later migration must be able to stop them. */
+  readonly fenced?: SqlDatabase | undefined
   readonly schema: string
   readonly clock: Clock
   readonly deadline: Deadline

@@ -6,7 +6,7 @@ const WRONG_ISOLATION = '0A000'
 
 const MAX_ATTEMPTS = 3
 
-const OPENING_STATEMENTS = [
+export const OPENING_STATEMENTS: readonly string[] = [
   'SET TRANSACTION ISOLATION LEVEL READ COMMITTED',
   // Relays wait for the destination locks of this transaction, so it must end soon if the caller dies.
   "SET LOCAL idle_in_transaction_session_timeout = '5s'",

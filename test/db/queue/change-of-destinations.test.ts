@@ -1,15 +1,21 @@
 import { randomUUID } from 'node:crypto'
-import { beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, inject, test } from 'vitest'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import type { Route, Routing } from '../../../src/core/model/route.js'
-import type { SqlExecutor } from '../../../src/core/ports/index.js'
+import type { SqlDatabase, SqlExecutor } from '../../../src/core/ports/index.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { changeDestinations } from '../../../src/operations/install/change-destinations.js'
 import { endPausesOfCreation, recordCreation } from '../../../src/operations/install/creation-pauses.js'
+import { installOutbox } from '../../../src/operations/install/install-outbox.js'
 import { readOperatorPauses, setPaused } from '../../../src/store/actions/pause.js'
-import { delivered, failed, ids, retryAfter, startQueueRig } from '../../support/database/queue-rig.js'
+import { fence, SupersededError } from '../../../src/store/routing/fence.js'
+import { migrationContext } from '../../support/database/migrator-rig.js'
+import { freshDatabase } from '../../support/database/postgres.js'
+import { delivered, failed, ids, mysqlQueueRig, queueRig, retryAfter } from '../../support/database/queue-rig.js'
 
-const rig = await startQueueRig('change_of_destinations')
+const mysqlUrl = inject('mysqlUrl') as string | undefined
+const url = mysqlUrl ?? (await freshDatabase('change_of_destinations')).url()
+const rig = mysqlUrl === undefined ? queueRig(url) : mysqlQueueRig(url)
 const writer = await rig.openSession()
 const { write, claim, settle, act, executor } = rig
 
@@ -331,4 +337,84 @@ test.each([
     await operate('resume', name)
     expect(await drain(name)).toEqual([...backlog, ...later])
   }
+})
+
+describe('a migration that CloudFormation has cancelled', () => {
+  let nowMs = Date.now() - 3_600_000
+  const invocation = (startedAtMs = ++nowMs) => ({ id: randomUUID(), startedAtMs })
+  /** `before` runs before each statement, also within a transaction. */
+  function invoke(own = invocation(), before: (sql: string) => unknown = () => undefined) {
+    const { database: real, ...rest } = migrationContext(url, 'outbox')
+    const watched = (one: SqlExecutor): SqlExecutor => ({
+      serverVersion: (options) => one.serverVersion(options),
+      execute: async (statement, options) => {
+        await before(statement.sql)
+        return one.execute(statement, options)
+      },
+    })
+    const database: SqlDatabase = {
+      ...watched(real),
+      begin: async (options) => {
+        const transaction = await real.begin(options)
+        return { ...watched(transaction), commit: () => transaction.commit(), rollback: () => transaction.rollback() }
+      },
+    }
+    return { ...rest, database, fenced: fence({ ...rest, database }, own) }
+  }
+  const takeTurn = (context: ReturnType<typeof invoke>) => context.fenced.execute({ sql: 'SELECT 1 AS one', repeatable: true })
+  const CHANGE = /^\s*(INSERT|UPDATE|DELETE)|\.`?(configure|set_paused|act)\w*`?\(/
+  const CHECK = /meta FOR UPDATE/
+
+  test('leaves the backlog to the rollback, whichever of its changes the rollback begins in', async () => {
+    let at = 1
+    for (; ; at++) {
+      await rig.clear([], [])
+      await deploy('a q1 X')
+      const backlog = await write('X', 'k', 2)
+      let [left, rollback] = [at, undefined as Promise<unknown> | undefined]
+      const cancelled = invoke(invocation(), async (sql) => {
+        if (!CHANGE.test(sql) || sql.includes('setting_digests') || --left !== 0) return
+        const later = invoke()
+        rollback = takeTurn(later).then(() => changeDestinations(later, { ...routingOf('a q1 X'), isInEffect: true }))
+        // The change has passed its check, so the rollback has to wait for it.
+        expect(await Promise.race([rollback, systemClock.sleep(150)])).toBeUndefined()
+      })
+      await changeDestinations(cancelled, routingOf('b q1 X')).catch((error: unknown) => {
+        if (!(error instanceof SupersededError)) throw error
+      })
+      if (rollback === undefined) break
+      await rollback
+      const later = await write('X', 'k')
+      expect(await drain('a'), `change ${at}`).toEqual([...backlog, ...later])
+    }
+    expect(at).toBeGreaterThan(7)
+  })
+
+  test('changes nothing if it reaches the database after the rollback, and checks each change of an installation', async () => {
+    const install = (context: ReturnType<typeof invoke>, description: string, installation: string, takeOverFrom?: string) =>
+      installOutbox(context, { routing: routingOf(description), installation, takeOverFrom, readUsers: async () => [] })
+    const [cancelled, statements] = [invoke(), [] as string[]]
+    await install(
+      invoke(invocation(), (sql) => statements.push(sql)),
+      'a q1 X',
+      'shop',
+    )
+    await expect(install(cancelled, 'b q1 X', 'store', 'shop')).rejects.toThrow(/a later one began at 2\d{3}-/)
+    expect(await rig.query('SELECT installation FROM outbox.meta')).toEqual([{ installation: 'shop' }])
+    expect(await rig.query(`SELECT name FROM outbox.destinations WHERE name <> ''`)).toEqual([{ name: 'a' }])
+    const changes = statements.slice(statements.findIndex((sql) => sql.includes('SET installation')) - 2)
+    const isRecord = (sql: string) => sql.includes('SET setting_digests')
+    const unchecked = changes
+      .filter((sql) => !isRecord(sql))
+      .filter((sql, i, all) => CHANGE.test(sql) && !CHECK.test(all[i - 1] ?? ''))
+    expect(unchecked).toEqual([])
+  })
+
+  test('is stopped neither by a second delivery of its request, nor by a record from a wrong clock', async () => {
+    const first = invocation()
+    await takeTurn(invoke({ ...first, startedAtMs: ++nowMs }))
+    await expect(takeTurn(invoke(first))).resolves.toBeDefined()
+    await takeTurn(invoke(invocation(Date.now() + 86_400_000)))
+    await expect(takeTurn(invoke())).resolves.toBeDefined()
+  })
 })

@@ -224,6 +224,14 @@ export const mutantsOfOperators: readonly Mutant[] = [
     killers: [{ file: CHANGES, test: 'waits for a transaction that has written' }],
   },
   {
+    name: 'migrate-beside-the-rollback',
+    breaks: 'a cancelled migration changes the routes after its rollback has restored them',
+    file: 'src/store/routing/fence.ts',
+    find: 'latestMs > own.startedAtMs',
+    replace: 'false',
+    killers: [{ file: CHANGES, test: 'changes nothing if it reaches the database after the rollback' }],
+  },
+  {
     name: 'deliver-to-a-bus-without-subscribers',
     breaks: 'the backlog goes to a new bus that has no rules',
     file: CHANGE_DESTINATIONS,
