@@ -41,6 +41,22 @@ module.exports = {
       'the store runs SQL through a port',
     ),
     {
+      name: 'store-is-engine-neutral',
+      severity: 'error',
+      comment: 'only the files that choose the engine import one; all others go through its port',
+      from: {
+        path: '^src/store/',
+        pathNot: '^src/store/((postgres|mysql)/|(engine|inbox-stores|writing|adoption/context)\\.ts$)',
+      },
+      to: { path: '^src/store/(postgres|mysql)/' },
+    },
+    {
+      name: 'engines-are-independent',
+      severity: 'error',
+      from: { path: '^src/store/(postgres|mysql)/' },
+      to: { path: '^src/store/(postgres|mysql)/', pathNot: '^src/store/$1/' },
+    },
+    {
       name: 'implementations-are-independent',
       severity: 'error',
       comment: 'a kind of destination, or a way to reach the database, imports no other',

@@ -5,6 +5,7 @@ import { startMysql } from '../../src/local/mysql/server.js'
 import { startPostgres } from '../../src/local/postgres/server.js'
 import { schemaSql } from '../../src/store/migrate/schema-sql.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'
+import { mysqlRoutines } from '../../src/store/shared/generated.js'
 import { mysqlCalls } from '../../test/support/database/mysql-connection.js'
 import { buildRelease } from '../../test/rigs/releases/build-release.js'
 import type { BenchTools } from './run.js'
@@ -52,7 +53,8 @@ export async function install(engine: EngineName, url: string, schema: Schema): 
     schema === 'outbox' ? { schemaSql } : await importReleased<{ schemaSql: typeof schemaSql }>('src/store/schema-sql.ts')
   const script = source.schemaSql({ schema, engine })
   const routes = JSON.stringify([{ eventType: '%', to: [DESTINATION], skips: false }])
-  const configure = `${schema}.configure('[{"name": "${DESTINATION}"}]', '${routes}')`
+  const name = engine === 'mysql' && schema === 'outbox' ? mysqlRoutines.configure : 'configure'
+  const configure = `${schema}.${name}('[{"name": "${DESTINATION}"}]', '${routes}')`
   if (engine === 'mysql') {
     const connection = await createConnection(url)
     await mysqlCalls(connection).run(script)

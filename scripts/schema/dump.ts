@@ -70,7 +70,6 @@ function renderObject({ kind, name, signature }: OtherObject, sources: SqlSource
   const roles = snapshot.grants.filter(({ object }) => object === name).map(({ role }) => role)
   const notes = [
     ...(file === undefined ? [] : [`Source: ${file}.`]),
-    ...(source?.startsWith('released/') === true ? ['Only earlier releases call it.'] : []),
     ...(roles.length === 0 ? [] : [`Granted to ${roles.join(', ')}.`]),
   ]
   const declaration = wrap(`${name}${kind === 'routine' ? '' : ' '}${signature}`, '-- ', '--     ')

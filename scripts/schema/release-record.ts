@@ -1,22 +1,25 @@
 // Keeps the record of what each release changed in the schema.
 import { triggerName } from '../../src/store/mysql/catalogue.js'
 import { checksumOf, type SqlSource, type SqlSources } from '../../src/store/schema-files.js'
-import { isInstalledIn, shortChecksum, type Manifest, type Release } from '../../src/store/shared/manifest.js'
+import { mysqlGrantsOf, shortChecksum, type Manifest, type Release } from '../../src/store/shared/manifest.js'
 import type { EngineName } from '../../src/store/shared/engine-name.js'
-import { routinesIn, shortHashOf } from './routines.js'
 
 export type AllSources = Readonly<Record<EngineName, SqlSources>>
 
 export const shortChecksumOf = ({ text }: SqlSource): string => shortChecksum({ checksum: checksumOf(text) })
 
-/** Returns the checksums of the function files and grants that differ from those of the latest of `releases`. */
+/**
+ * Returns the checksums of the function files and grants that differ from those of the latest of `releases`. A deleted file is
+ * recorded too, so that a printed upgrade has it if it ever comes back.
+ */
 export function changedFiles(releases: readonly Release[], sources: AllSources): Release['files'] {
-  const changed = (engine: EngineName): Record<string, string> =>
-    Object.fromEntries(
-      [...sources[engine].functions, ...sources[engine].grants]
-        .filter(({ path, text }) => !isInstalledIn(releases, Infinity, engine, { name: path, checksum: checksumOf(text) }))
-        .map((source) => [source.path, shortChecksumOf(source)]),
-    )
+  const changed = (engine: EngineName): Record<string, string | null> => {
+    const before = Object.fromEntries(releases.flatMap(({ files }) => Object.entries(files[engine])))
+    const { functions, grants } = sources[engine]
+    const now = Object.fromEntries([...functions, ...grants].map((source) => [source.path, shortChecksumOf(source)]))
+    const paths = Object.keys({ ...now, ...before }).filter((path) => (now[path] ?? null) !== before[path])
+    return Object.fromEntries(paths.map((path) => [path, now[path] ?? null]))
+  }
   return { postgres: changed('postgres'), mysql: changed('mysql') }
 }
 
@@ -28,7 +31,13 @@ export function describeRelease(
   files: Manifest['files'],
 ): Release {
   const { functions, migrations } = sources.mysql
-  const routines = routinesIn(functions.map(({ text }) => text))
+  const roles: Record<string, string[]> = {}
+  for (const { effects } of Object.values(files.mysql)) {
+    for (const { privilege, kind, object, role } of effects.flatMap(({ grants = [] }) => grants)) {
+      if (privilege === 'EXECUTE') (roles[`${kind} ${object}`] ??= []).push(role)
+    }
+  }
+  const earlierRoles = mysqlGrantsOf(earlier)
   const triggers = [...migrations, ...functions].flatMap(({ path, text }) =>
     (files.mysql[path]?.effects ?? [])
       .filter(({ kind }) => kind === 'trigger')
@@ -38,11 +47,7 @@ export function describeRelease(
     version,
     schemaVersion: migrations.length,
     files: changedFiles(earlier, sources),
-    mysqlRoutines: Object.fromEntries(
-      routines
-        .filter(({ name }) => !earlier.some(({ mysqlRoutines }) => Object.hasOwn(mysqlRoutines, name)))
-        .map((routine) => [routine.name, shortHashOf(routine)]),
-    ),
+    mysqlGrants: Object.fromEntries(Object.entries(roles).filter(([name, list]) => list.join() !== earlierRoles[name]?.join())),
     mysqlTriggers: triggers.filter((name) => !earlier.some(({ mysqlTriggers }) => mysqlTriggers.includes(name))),
   }
 }

@@ -1,4 +1,4 @@
-// Reads from git what has been released, which the next release must keep.
+// Reads from git and from the ledger what has been released, which the next release must keep.
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { withInstalledNames } from '../../src/store/mysql/routine-text.js'
@@ -26,16 +26,21 @@ export function findReleasedCommit(): string {
 export function readReleased(commit: string): Released {
   const read = (file: string): string => git('show', `${commit}:${file}`)
   const list = (path: string): readonly string[] => git('ls-tree', '-r', '--name-only', commit, path).split('\n')
-  const readFolder = (folder: string): readonly string[] =>
-    list(`src/store/mysql/${folder}`)
-      .filter((file) => file.endsWith('.sql'))
-      .map(read)
+  const functions = list('src/store/mysql/functions')
+    .filter((file) => file.endsWith('.sql'))
+    .map(read)
 
   // Up to 0.5.0, the manifest was in the store's folder.
   const manifest = list('generated/manifest.json')[0] === '' ? 'src/store/manifest.json' : 'generated/manifest.json'
   const names = (JSON.parse(read(manifest)) as Manifest).mysqlRoutines
   return {
     version: (JSON.parse(read('package.json')) as { version: string }).version,
-    routines: routinesIn([...readFolder('functions').map((text) => withInstalledNames(text, names)), ...readFolder('released')]),
+    routines: routinesIn(functions.map((text) => withInstalledNames(text, names))),
   }
+}
+
+/** Returns the public routines of all releases, as the ledger has recorded them. */
+export function readPublicRoutines(): readonly string[] {
+  const ledger = JSON.parse(readFileSync('test/upgrade/ledger.json', 'utf8')) as readonly { readonly publicSql?: object }[]
+  return ledger.flatMap(({ publicSql = {} }) => Object.keys(publicSql))
 }

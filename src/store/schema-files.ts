@@ -4,8 +4,7 @@ import { basename, sep } from 'node:path'
 import { SchemaError } from '../core/model/errors.js'
 import type { EngineName } from './shared/engine-name.js'
 import { engines } from './engine.js'
-import { withInstalledNames, type RoutineNames } from './mysql/routine-text.js'
-import type { Manifest } from './shared/manifest.js'
+import { earlierMysqlGrants, type Manifest } from './shared/manifest.js'
 import type { SchemaDefinition, SchemaFile } from './schema/port.js'
 import type { StatementEffect } from './schema/statements.js'
 
@@ -43,17 +42,18 @@ const listFolder = (engine: EngineName, folder: string): readonly string[] =>
 /** Lists the files of an engine's functions, such as `functions/relay/claim.sql`. */
 export const listFunctionFiles = (engine: EngineName): readonly string[] => listFolder(engine, 'functions')
 
-export function readSqlSources(engine: EngineName, routineNames: RoutineNames): SqlSources {
+export function readSqlSources(engine: EngineName, routineNames: Manifest['mysqlRoutines']): SqlSources {
+  const { withInstalledNames } = engines[engine].migration
   const read = (file: string): SqlSource => {
     // A checkout with CRLF line endings gives the same checksum.
     const text = readFileSync(locate(`${engine}/${file}`), 'utf8').replaceAll('\r\n', '\n')
     if (!file.startsWith('functions/')) return { path: file, file, text }
-    return { path: `functions/${basename(file)}`, file, text: engine === 'mysql' ? withInstalledNames(text, routineNames) : text }
+    return { path: `functions/${basename(file)}`, file, text: withInstalledNames?.(text, routineNames) ?? text }
   }
   const readFolder = (folder: string): readonly SqlSource[] => listFolder(engine, folder).map(read)
   return {
     migrations: readFolder('migrations'),
-    functions: [...readFolder('functions'), ...(engine === 'mysql' ? readFolder('released') : [])],
+    functions: readFolder('functions'),
     grants: [read('rights.sql')],
     inbox: [read('inbox.sql'), ...readFolder('inbox-migrations')],
   }
@@ -67,11 +67,16 @@ const readers: Partial<Record<EngineName, FileReader>> = {}
 const readFiles = (engine: EngineName): FileReader => (readers[engine] ??= createReader(engine))
 
 function createReader(engine: EngineName): FileReader {
-  const { files, mysqlRoutines } = readManifest()
-  const sources = readSqlSources(engine, mysqlRoutines)
+  const manifest = readManifest()
+  const sources = readSqlSources(engine, manifest.mysqlRoutines)
   const groups: Partial<Record<keyof SqlSources, readonly SchemaFile[]>> = {}
   return (group) =>
-    (groups[group] ??= sources[group].map(({ path, text }) => schemaFile(engine, path, text, files[engine][path]?.effects)))
+    (groups[group] ??= sources[group].map(({ path, text }) => {
+      const file = schemaFile(engine, path, text, manifest.files[engine][path]?.effects)
+      return engine === 'mysql' && group === 'grants'
+        ? { ...file, grants: [...file.grants, ...earlierMysqlGrants(manifest)] }
+        : file
+    }))
 }
 
 export function readSchemaDefinition(engine: EngineName = 'postgres'): SchemaDefinition {

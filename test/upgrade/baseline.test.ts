@@ -10,7 +10,7 @@ import {
 } from '../rigs/releases/baseline/ledger.js'
 import { schemaVersions } from './support/releases.js'
 
-it.each(['sql', 'storedTexts', 'commands', 'configuration', 'telemetry'] as const)(
+it.each(['sql', 'publicSql', 'storedTexts', 'commands', 'configuration', 'telemetry'] as const)(
   'the build keeps the released %s',
   async (section) => {
     expect(findBrokenEntries(readLedger(), section, await sections[section](process.cwd()))).toEqual([])
@@ -51,6 +51,14 @@ describe('the ledger', () => {
     expect(findBrokenEntries(ledger, 'commands', {})).toEqual([
       'list: removed (released in v1)',
       'pause: removed (released in v2)',
+    ])
+  })
+
+  it('lets a routine go, but not change under its name', () => {
+    const behavior = { 'function gone()': 'void', 'function take(p_rows integer)': 'void', 'column queue.seq': 'int8' }
+    expect(findBrokenEntries([{ release: 'v1', behavior }], 'behavior', { 'function take(p_max integer)': 'void' })).toEqual([
+      'function take(p_rows integer): removed (released in v1)',
+      'column queue.seq: removed (released in v1)',
     ])
   })
 

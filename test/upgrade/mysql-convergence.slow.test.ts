@@ -1,9 +1,11 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { expect, inject, test } from 'vitest'
+import type { SqlDatabase } from '../../src/core/ports/index.js'
 import { migrate } from '../../src/store/migrate/migrator.js'
 import { readInboxMigrations, readMigrations } from '../../src/store/schema-files.js'
 import { schemaSql } from '../../src/store/migrate/schema-sql.js'
 import { schemaVersion } from '../../src/store/shared/check-schema.js'
+import { mysqlRoutines } from '../../src/store/shared/generated.js'
 import { mysqlCalls } from '../support/database/mysql-connection.js'
 import { startMysqlDataApi } from '../support/database/mysql.js'
 import { convergenceRig, testConvergence } from './support/convergence.js'
@@ -93,6 +95,45 @@ test('a later release that adds a column and edits a routine and the trigger can
   ])
 })
 
+test('on a schema that a later release has installed, the migrator adds its own routines and changes nothing else', async () => {
+  const schema = await install()
+  const { table_health: granted, list_routines: lister, lock_history: inner } = mysqlRoutines
+  for (const routine of [`FUNCTION %.${granted}`, `FUNCTION %.${lister}`, `PROCEDURE %.${inner}`])
+    await query(`DROP ${routine.replace('%', schema)}`)
+  await query(`DROP VIEW ${schema}.backlog`)
+  await query(`UPDATE ${schema}.meta SET schema_version = schema_version + 1, shared_roles = FALSE`)
+  await query(`UPDATE ${schema}.migrations SET checksum = 'later' WHERE version IS NULL`)
+  expect(await doctor(schema)).toMatchObject({ ok: false, help: expect.stringContaining('outbox migrate') as string })
+
+  const migration = (through: SqlDatabase) => migrate(through, context(schema))
+  expect(await interruptAtEachStatement(database, migration, () => Promise.resolve(), /^(CREATE [FP]|GRANT)/)).toBeGreaterThan(3)
+  const [own, shared] = [await memberOf(`outbox_operator.${schema}`), await memberOf('outbox_operator')]
+  expect(await query(`SELECT ${schema}.${granted}()`, own)).toHaveLength(1)
+  await expect(query(`SELECT ${schema}.${granted}()`, shared)).rejects.toThrow(/denied/)
+  expect(await doctor(schema, own)).toMatchObject({ ok: true })
+  expect(await converge(schema)).toMatchObject({ applied: [], schemaVersion: schemaVersion + 1 })
+  expect(await query(`SELECT DISTINCT checksum FROM ${schema}.migrations WHERE version IS NULL`)).toEqual([{ checksum: 'later' }])
+  await expect(query(`SELECT 1 FROM ${schema}.backlog`)).rejects.toThrow("doesn't exist")
+})
+
+test("an upgrade keeps an earlier release's routines, and their privileges follow the shared roles' switch", async () => {
+  const schema = rig.newSchema()
+  await rig.runScript(released.schemaSql({ schema, engine: 'mysql' }))
+  const script = schemaSql({ schema, engine: 'mysql', from: released.schemaVersion })
+  const own = `outbox_relay.${schema}`
+  for (const upgrade of [() => rig.runScript(script), () => converge(schema)]) {
+    for (const isShared of [true, false]) {
+      await upgrade()
+      const roles = await query(
+        `SELECT CONCAT(user) AS role FROM mysql.procs_priv WHERE db = '${schema}' AND routine_name = 'claim' AND user LIKE 'outbox%' ORDER BY 1`,
+      )
+      expect(roles.map(({ role }) => role)).toEqual(isShared ? ['outbox_relay', own] : [own])
+      await query(`UPDATE ${schema}.meta SET shared_roles = ${!isShared}`)
+    }
+  }
+  expect(await query(`SELECT min_relay_version FROM ${schema}.meta`)).toEqual([{ min_relay_version: '0.1.0' }])
+})
+
 test('routines use utf8mb4 beside a latin1 database, and those of 0.1.0 that do not are reported with a fix', async () => {
   const [service, schema] = [rig.newSchema(), rig.newSchema()]
   await api.query(`CREATE DATABASE ${service} CHARACTER SET latin1`)
@@ -102,7 +143,7 @@ test('routines use utf8mb4 beside a latin1 database, and those of 0.1.0 that do 
   for (const drop of problems![0]!.cure.split('; ')) await query(drop)
   await latin1.run(schemaSql({ schema, engine: 'mysql', from: released.schemaVersion }))
   expect(await doctor(schema)).toMatchObject({ ok: true })
-  await latin1.query(`CALL ${schema}.configure('[]', '[{"eventType": "🚀", "to": ["a"], "skips": false}]')`)
+  await latin1.query(`CALL ${schema}.${mysqlRoutines.configure}('[]', '[{"eventType": "🚀", "to": ["a"], "skips": false}]')`)
   expect(await latin1.query(`SELECT event_type FROM ${schema}.routes`)).toEqual([{ event_type: '🚀' }])
 })
 

@@ -2,7 +2,7 @@ import { SchemaError } from '../../core/model/errors.js'
 import type { OutboxMeta } from '../../core/ports/index.js'
 import { schemaVersion } from '../../store/shared/check-schema.js'
 import { engineOf } from '../../store/engine.js'
-import { inspectSchema } from '../../store/migrate/inspect.js'
+import { inspectSchema, lacksOwnRoutines } from '../../store/migrate/inspect.js'
 import { checkPlacement } from '../../store/meta/server.js'
 import type { MigrationContext } from '../../store/schema/port.js'
 import { findVersionProblem } from './schema-version.js'
@@ -22,6 +22,10 @@ export async function diagnoseSchema(context: MigrationContext, meta: OutboxMeta
   const versionProblem = findVersionProblem(meta, context.schema)
   if (versionProblem !== null) return { ok: false, heals: false, text: versionProblem }
   if (meta.schemaVersion > schemaVersion) {
+    if (await lacksOwnRoutines(context)) {
+      const help = `as the owner of the outbox, run outbox migrate --schema ${context.schema} with this release, or use the newer one`
+      return { ok: false, heals: false, text: `version ${meta.schemaVersion} lacks the routines of this earlier release`, help }
+    }
     return { ok: true, text: `version ${meta.schemaVersion}, which only the newer release can check in detail` }
   }
 

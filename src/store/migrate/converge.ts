@@ -10,7 +10,7 @@ import {
   type MigrationTarget,
   type RecordedFile,
 } from './installed-schema.js'
-import { missingIndexes, orderFunctions, planFile } from '../schema/plan.js'
+import { isMissing, missingIndexes, orderFunctions, planFile } from '../schema/plan.js'
 import type { Catalogue, PlanFile, PlanStatements, RequiredState, SchemaDefinition, SchemaFile } from '../schema/port.js'
 
 export interface Convergence {
@@ -97,6 +97,45 @@ export async function converge(
     restored: [...state, ...lastState, ...indexes.restored],
     problems: [...findAlteredTables(engine, context.schema, target.statements, catalogue), ...indexes.problems],
   }
+}
+
+/** Returns the files of the routines that this release lacks on a later schema. Where routines keep their names, it lacks none. */
+export function findMissingRoutines(
+  { engine: { migration } }: MigrationTarget,
+  definition: SchemaDefinition,
+  catalogue: Catalogue,
+): readonly SchemaFile[] {
+  if (migration.withInstalledNames === undefined) return []
+  return definition.functions
+    .map((file) => ({ ...file, statements: file.statements.filter(({ kind }) => kind === 'routine') }))
+    .filter(({ statements }) => statements.some((statement) => isMissing(statement, catalogue)))
+}
+
+/**
+ * Adds this release's routines, with their grants, to a schema that a later release has installed or upgraded. Everything else is
+ * the later release's, including the records in `migrations`. Returns the files whose routines were missing.
+ */
+export async function addOwnRoutines(
+  target: MigrationTarget,
+  definition: SchemaDefinition,
+  catalogue: Catalogue,
+): Promise<readonly string[]> {
+  const { context, engine } = target
+  const { migration } = engine
+  if (migration.withInstalledNames === undefined) return []
+  const files = findMissingRoutines(target, definition, catalogue)
+  const missing = files.flatMap((file) => migration.describe(file))
+  if (missing.length > 0) {
+    await migration.requirePreconditions?.(context, missing)
+    await migration.run(context, 'new functions', async (executor) =>
+      planFile(missing, await readCatalogue(target, executor), false),
+    )
+  }
+  // An interrupted run may have created the routines without their grants.
+  const own = target.grants.filter(({ object }) => target.routines.includes(object))
+  const grants = await planGrants({ ...target, grants: own }, catalogue)
+  if (grants.status !== 'right') await migration.run(context, definition.grants.name, () => Promise.resolve(grants.statements))
+  return files.map(({ name }) => name)
 }
 
 /** Without their indexes, the new functions would read the whole backlog in each claim. So the upgrade ends if a build fails. */

@@ -4,9 +4,17 @@ import { nameOfEngine } from '../shared/engine-name.js'
 import { engines } from '../engine.js'
 import { allFiles, readSchemaDefinition } from '../schema-files.js'
 import { findAlteredTables, type SchemaProblem } from './altered-tables.js'
-import { describeWrongGrants, findMissingState, migrationTarget, readCatalogue, readInstalledMeta } from './installed-schema.js'
+import { findMissingRoutines } from './converge.js'
+import {
+  describeWrongGrants,
+  findMissingState,
+  migrationTarget,
+  readCatalogue,
+  readInstalledMeta,
+  type MigrationTarget,
+} from './installed-schema.js'
 import { isMissing, missingIndexes } from '../schema/plan.js'
-import type { MigrationContext } from '../schema/port.js'
+import type { Catalogue, MigrationContext } from '../schema/port.js'
 import { catalogueKey } from '../schema/statements.js'
 
 export interface SchemaInspection {
@@ -21,8 +29,7 @@ export async function inspectSchema(context: MigrationContext): Promise<SchemaIn
   const engineName = await nameOfEngine(context.database, context)
   const engine = engines[engineName]
   const target = migrationTarget(context, engine, allFiles(readSchemaDefinition(engineName)))
-  const catalogue = new Map(await readCatalogue(target))
-  for (const key of (await engine.migration.readHiddenObjects?.(context, catalogue)) ?? []) catalogue.set(key, '')
+  const catalogue = await readAsOperator(target)
   const problems = findAlteredTables(engine, context.schema, target.statements, catalogue)
   const objects = new Set([
     ...target.statements
@@ -41,4 +48,18 @@ export async function inspectSchema(context: MigrationContext): Promise<SchemaIn
     throw error
   })
   return { repairable: [...grants, ...state.map(({ name }) => `${name} must be restored`)], problems }
+}
+
+/** Tells whether a later release's schema lacks routines of this one, which the migration of this one adds. */
+export async function lacksOwnRoutines(context: MigrationContext): Promise<boolean> {
+  const engineName = await nameOfEngine(context.database, context)
+  const definition = readSchemaDefinition(engineName)
+  const target = migrationTarget(context, engines[engineName], allFiles(definition))
+  return findMissingRoutines(target, definition, await readAsOperator(target)).length > 0
+}
+
+async function readAsOperator(target: MigrationTarget): Promise<Catalogue> {
+  const catalogue = new Map(await readCatalogue(target))
+  for (const key of (await target.engine.migration.readHiddenObjects?.(target.context, catalogue)) ?? []) catalogue.set(key, '')
+  return catalogue
 }

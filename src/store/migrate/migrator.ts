@@ -9,7 +9,7 @@ import { engines } from '../engine.js'
 import { readMeta } from '../meta/meta.js'
 import { checkPlacement } from '../meta/server.js'
 import { findAlteredTables, type SchemaProblem } from './altered-tables.js'
-import { buildIndexes, converge, type Convergence } from './converge.js'
+import { addOwnRoutines, buildIndexes, converge, type Convergence } from './converge.js'
 import { type InstallationClaim, recordInstallation, refuseOtherInstallation } from './installation.js'
 import {
   migrationTarget,
@@ -58,6 +58,7 @@ export interface MigrationReport extends InboxMigrationReport {
  *
  * It goes by the database's catalogue as well as by the record in `migrations`. So a run that was interrupted anywhere is simply
  * repeated, and two runs at once share the work. A schema of a newer release is left as it is, so that code can be rolled back.
+ * On MySQL, it only gets those of this release's routines that it lacks.
  *
  * Throws `SchemaError` if the schema holds foreign tables, a migration was edited after it was applied, the schema is too new,
  * another installation or database has the outbox, or a statement failed. Throws `SqlError` if the database cannot be reached.
@@ -85,6 +86,7 @@ export async function migrate(database: SqlDatabase, options: MigrateOptions): P
   const installedVersion = Math.max(meta?.schemaVersion ?? 0, ...recorded.map(({ version }) => version ?? 0))
   if (installedVersion > definition.migrations.length) {
     refuseTooNew(meta, schema)
+    result = { ...result, applied: await addOwnRoutines(target, definition, catalogue) }
   } else {
     const missing = target.statements.filter((statement) => isMissing(statement, catalogue))
     await migration.requirePreconditions?.(target.context, missing)

@@ -36,7 +36,10 @@ export function schemaSql({ schema, engine: engineName = 'postgres', from }: Scr
   const functions = definition.functions.filter((file) => from === undefined || !isInstalledIn(releases, from, engineName, file))
   const { additions, replacements } = orderFunctions(migration, functions, new Map())
   const files = [...migrationsAfter(definition.migrations, from, OLDEST_OUTBOX_VERSION), ...additions, ...replacements]
-  const grants = migration.grantStatements(schema, describeFiles(engine, allFiles(definition)))
+  const wanted = describeFiles(engine, allFiles(definition))
+  // A new outbox has no routines of earlier releases.
+  const applicable = wanted.grants.filter(({ ifExists }) => ifExists !== true || from !== undefined)
+  const grants = migration.grantStatements(schema, { ...wanted, grants: applicable })
   const steps: readonly ScriptStep[] = [
     ...(from === undefined
       ? [{ name: 'migrations', statements: migration.bootstrap(schema, new Map()).map(plainStatement) }]

@@ -31,7 +31,9 @@ export const readPermissions: MigrationEngine['readPermissions'] = async ({ data
     from('columns_priv', 'p.column_priv', 'p.table_name', 'p.column_name'),
     from('procs_priv', 'p.proc_priv', 'p.routine_name'),
   ].join(' UNION ALL ')
-  const roles = { scope: roleScope(schema), hasOwnRoles: true }
+  const routinesSql = 'SELECT r.routine_name AS name FROM information_schema.routines r WHERE r.routine_schema = :schema'
+  const routines = await database.execute({ sql: routinesSql, parameters: { schema }, repeatable: true }, { deadline })
+  const known = { scope: roleScope(schema), hasOwnRoles: true, routines: routines.rows.map((row) => text(row, 'name')) }
   try {
     const { rows } = await database.execute({ sql, parameters: { schema }, repeatable: true }, { deadline })
     const held = rows.flatMap((row) => {
@@ -40,9 +42,9 @@ export const readPermissions: MigrationEngine['readPermissions'] = async ({ data
         .split(',')
         .map((privilege) => grantKey({ ...on, privilege }))
     })
-    return { ...roles, held: new Set(held) }
+    return { ...known, held: new Set(held) }
   } catch (error) {
-    if (error instanceof SqlError && isPermissionDenied(error)) return { ...roles, held: null }
+    if (error instanceof SqlError && isPermissionDenied(error)) return { ...known, held: null }
     throw error
   }
 }
@@ -57,10 +59,21 @@ export const grantStatements: MigrationEngine['grantStatements'] = (schema, { gr
     const { missing, surplus } = compareGrants(grants, current.permissions, current.sharedRoles)
     return [createRoles, ...grant(missing), ...revoke(surplus)]
   }
-  const own = grants.map((one) => ({ ...one, role: ownRole(one.role, roleScope(schema)) }))
+  const own = (list: readonly Grant[]): readonly Grant[] =>
+    list.map((one) => ({ ...one, role: ownRole(one.role, roleScope(schema)) }))
   const isShared = `(SELECT shared_roles FROM ${quotedSchema(schema)}.meta) IS NOT FALSE`
-  const revocations = revoke(grants)
-  return [createRoles, ...grant(own), ...grant(grants).flatMap((sql, index) => runIf(isShared, sql, revocations[index]))]
+  const grantOrRevoke = (list: readonly Grant[], condition: string): readonly string[] => {
+    const revocations = revoke(list)
+    return grant(list).flatMap((sql, index) => runIf(condition, sql, revocations[index]))
+  }
+  const certain = grants.filter(({ ifExists }) => ifExists !== true)
+  const earlier = grants.filter(({ ifExists }) => ifExists === true)
+  const ifExists = [...new Set(earlier.map(({ object }) => object))].flatMap((name) => {
+    const list = earlier.filter(({ object }) => object === name)
+    const exists = `EXISTS (SELECT 1 FROM information_schema.routines WHERE routine_schema = '${schema}' AND routine_name = '${name}')`
+    return [...grantOrRevoke(own(list), exists), ...grantOrRevoke(list, `${exists}\n  AND ${isShared}`)]
+  })
+  return [createRoles, ...grant(own(certain)), ...grantOrRevoke(certain, isShared), ...ifExists]
 }
 
 /** Groups grants into pairs of `<privilege> ON <object>` and a list of roles. */

@@ -10,6 +10,9 @@ import { quotedSchema } from './sql-name.js'
 
 const COLUMN = 'being_installed'
 
+/** Earlier releases cannot install their routines on a later schema, so they must refuse a new outbox. Never raise this. */
+const MIN_RELAY_VERSION = '0.6.0'
+
 /** The function refuses this text, and repeats it in its error. */
 const FAILING_DEFAULT = "UUID_TO_BIN('the outbox is being installed, so try again when its migration has ended')"
 
@@ -36,7 +39,9 @@ export const mayOpenGate = (schema: string): string => `EXISTS (
 export function openGate(schema: string): readonly string[] {
   return [
     // Only a first installation has this version here. The table is also created again if it was dropped.
-    `UPDATE ${quotedSchema(schema)}.meta SET refuses_other_databases = TRUE WHERE one = TRUE AND schema_version = 1`,
+    `UPDATE ${quotedSchema(schema)}.meta
+      SET refuses_other_databases = TRUE, min_relay_version = '${MIN_RELAY_VERSION}'
+      WHERE one = TRUE AND schema_version = 1`,
     `ALTER TABLE ${quotedSchema(schema)}.events DROP COLUMN ${COLUMN}, ALGORITHM=COPY`,
   ]
 }

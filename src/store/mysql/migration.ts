@@ -10,7 +10,7 @@ import { grantRole, grantStatements, login, readMemberships, readPermissions } f
 import { planOpenGate } from './installation-gate.js'
 import { HOW_TO_TRUST_CREATORS, requirePreconditions, UNTRUSTED_CREATORS } from './preconditions.js'
 import { indexStatements, requiredState, restoreColumn } from './repairs.js'
-import { splitStatements } from './routine-text.js'
+import { splitStatements, withInstalledNames } from './routine-text.js'
 import { inSchema, openSession, recordFiles, resetSession, script } from './script.js'
 import { requireSettings } from './settings.js'
 import { quotedSchema } from './sql-name.js'
@@ -29,6 +29,7 @@ const FILES_PER_LOCK = 50
 export const migration: MigrationEngine = {
   hasTransactionalDdl: false,
   split: splitStatements,
+  withInstalledNames,
   describe,
   requireSettings,
   requirePreconditions,

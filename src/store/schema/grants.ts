@@ -26,6 +26,8 @@ export interface Grant {
   /** The name of the object, or `*` for the schema. */
   readonly object: string
   readonly column?: string | undefined
+  /** The object is a routine of an earlier release, so the grant applies only where that release has installed it. */
+  readonly ifExists?: boolean
 }
 
 /** The privileges that the outbox's roles hold in the database. */
@@ -38,6 +40,8 @@ export interface Permissions {
   readonly absentRoles?: readonly string[]
   /** The shared roles whose counterpart among the outbox's own is missing, if the current user may not create it. */
   readonly absentOwnRoles?: readonly string[]
+  /** The names of the schema's routines, on an engine that has grants with `ifExists`. */
+  readonly routines?: readonly string[]
   /** One `grantKey` for each privilege. It is null if the current user may not read the grant tables. */
   readonly held: ReadonlySet<string> | null
 }
@@ -52,8 +56,9 @@ export interface GrantChanges {
 }
 
 /** Compares the wanted grants with those that are held. If these are unknown, every change is assumed to be needed. */
-export function compareGrants(grants: readonly Grant[], permissions: Permissions, sharedRoles: boolean): GrantChanges {
-  const { scope, hasOwnRoles, absentRoles = [], absentOwnRoles = [], held } = permissions
+export function compareGrants(wanted: readonly Grant[], permissions: Permissions, sharedRoles: boolean): GrantChanges {
+  const { scope, hasOwnRoles, absentRoles = [], absentOwnRoles = [], routines = [], held } = permissions
+  const grants = wanted.filter(({ ifExists = false, object }) => !ifExists || routines.includes(object))
   const grantable = hasOwnRoles ? grants.filter(({ role }) => role !== optionalRole || !absentOwnRoles.includes(role)) : []
   const own = grantable.map((grant) => ({ ...grant, role: ownRole(grant.role, scope) }))
   const shared = sharedRoles ? grants.filter(({ role }) => !absentRoles.includes(role)) : []

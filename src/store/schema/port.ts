@@ -62,6 +62,11 @@ export type PlanFile = (executor: SqlExecutor, file: SchemaFile, isRecorded: boo
 /** The part of installing and upgrading that differs between the databases. */
 export interface MigrationEngine {
   split(sql: string): readonly string[]
+  /**
+   * Replaces the plain names of routines in a file, on an engine that installs each version of a routine under a name of its own.
+   * There a release needs its own routines, even on a later schema.
+   */
+  readonly withInstalledNames?: (sql: string, names: Readonly<Record<string, string>>) => string
   /** Returns the statements of a file in the form in which this engine runs and recognises them. */
   describe(file: SchemaFile): readonly SchemaStatement[]
   /** Throws `SchemaError` if the server's version or settings do not fit. */

@@ -1,5 +1,6 @@
 // The types of `manifest.json`, which `npm run schema` generates from the catalogues of real servers.
 import type { EngineName } from './engine-name.js'
+import type { Grant } from '../schema/grants.js'
 import type { SchemaFile } from '../schema/port.js'
 import type { StatementEffect } from '../schema/statements.js'
 
@@ -23,10 +24,10 @@ export interface FileRecord {
 export interface Release {
   readonly version: string
   readonly schemaVersion: number
-  /** The `shortChecksum` of each function file that it added or changed. */
-  readonly files: Readonly<Record<EngineName, Readonly<Record<string, string>>>>
-  /** The hash of each MySQL routine that it added, by installed name. Every later release installs these unchanged. */
-  readonly mysqlRoutines: Readonly<Record<string, string>>
+  /** The `shortChecksum` of each function file that it added or changed, and null for each that it deleted. */
+  readonly files: Readonly<Record<EngineName, Readonly<Record<string, string | null>>>>
+  /** The roles that may run each MySQL routine that it added or granted anew, under a key such as `FUNCTION claim_v2`. */
+  readonly mysqlGrants: Readonly<Record<string, readonly string[]>>
   /** The installed names of the MySQL triggers that it added. */
   readonly mysqlTriggers: readonly string[]
 }
@@ -42,4 +43,17 @@ export function isInstalledIn(
 ): boolean {
   const latest = releases.findLast(({ files }) => Object.hasOwn(files[engine], file.name))
   return latest !== undefined && latest.schemaVersion <= schemaVersion && latest.files[engine][file.name] === shortChecksum(file)
+}
+
+/** Returns the latest roles of every MySQL routine that any of `releases` has granted. */
+export const mysqlGrantsOf = (releases: readonly Release[]): Release['mysqlGrants'] =>
+  Object.fromEntries(releases.flatMap(({ mysqlGrants }) => Object.entries(mysqlGrants)))
+
+/** Returns the grants on the MySQL routines that only earlier releases install. An upgraded outbox still has some of those. */
+export function earlierMysqlGrants({ releases, mysqlRoutines }: Manifest): readonly Grant[] {
+  return Object.entries(mysqlGrantsOf(releases)).flatMap(([routine, roles]) => {
+    const [kind = '', object = ''] = routine.split(' ')
+    if (Object.values(mysqlRoutines).includes(object)) return []
+    return roles.map((role) => ({ role, privilege: 'EXECUTE', kind, object, ifExists: true }))
+  })
 }

@@ -8,6 +8,7 @@ import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { connect } from '../../../src/destinations/debezium/connect.js'
 import { renewDebeziumTrigger } from '../../../src/store/debezium/configure-debezium.js'
 import { createDebeziumStore } from '../../../src/store/debezium/debezium-store.js'
+import { mysqlRoutines } from '../../../src/store/shared/generated.js'
 import type { DebeziumRig } from '../../support/database/debezium-rig.js'
 import { fakeTerminal } from '../../support/commands/fake-terminal.js'
 import { cleanUpOnce, delivered, ids } from '../../support/database/queue-rig.js'
@@ -192,7 +193,8 @@ export async function handOverContract(rig: DebeziumRig): Promise<void> {
     })
 
     it.each(['[]', '[{"name": "cdc", "target": "queue"}]'])('stops when release 0.1.0 deploys %s', async (destinations) => {
-      await rig.query(`${rig.engine === 'mysql' ? 'CALL' : 'SELECT'} outbox.configure($1, '[]')`, [destinations])
+      const configure = rig.engine === 'mysql' ? `CALL outbox.${mysqlRoutines.configure}` : 'SELECT outbox.configure'
+      await rig.query(`${configure}($1, '[]')`, [destinations])
       await rig.write('Made', null, 1, { destination: 'cdc' })
       expect(await fed()).toEqual([])
     })

@@ -3,6 +3,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import type { FeedRecord } from '../../../src/core/model/debezium.js'
 import { openDatabase } from '../../../src/db/open-database.js'
 import { createDebeziumStore } from '../../../src/store/debezium/debezium-store.js'
+import { mysqlRoutines } from '../../../src/store/shared/generated.js'
 import type { DebeziumRig } from '../../support/database/debezium-rig.js'
 
 /** Tests to which topics the relay's role can write, through the routine that every release calls. */
@@ -17,9 +18,10 @@ export function topicContract(rig: DebeziumRig): void {
     const url = Object.assign(new URL(rig.url), { username, password: 'any' }, rig.engine === 'mysql' && { pathname: '/' })
     const relay = openDatabase({ kind: 'direct', url: url.href })
     onTestFinished(() => relay.close())
+    const name = rig.engine === 'mysql' ? mysqlRoutines.hand_over_records : 'hand_over_records'
     const handOver = (topic: string, record: FeedRecord) =>
       relay.execute({
-        sql: 'SELECT outbox.hand_over_records(:topic, :records) AS done',
+        sql: `SELECT outbox.${name}(:topic, :records) AS done`,
         parameters: { topic, records: JSON.stringify([record]) },
         repeatable: false,
       })

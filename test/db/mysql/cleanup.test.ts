@@ -58,7 +58,9 @@ test('pruning locks no gap, even where a row is missing', async () => {
 
 test('lock rows that the cleanup of an older release left are deleted', async () => {
   await writeEvents(service, [{ orderingKey: 'kept', idempotencyKey: 'kept too' }])
-  await rig.query('SELECT outbox.cleanup(60, 100)')
+  // The cleanup of 0.1.0 knows only these two tables.
+  await rig.query('DELETE FROM outbox.events WHERE id IN (SELECT event_id FROM outbox.receipts)')
+  await rig.query('DELETE FROM outbox.receipts')
   expect(await lockRows()).toHaveLength(8)
   expect(await cleanUp()).toBe(0)
   expect(await lockRows()).toEqual(['kept', 'kept too'])

@@ -5,6 +5,7 @@ import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { migrate } from '../../../src/store/migrate/migrator.js'
 import { createOutboxStore } from '../../../src/store/relay/outbox-store.js'
 import { checkUser, makeUsers } from '../../../src/store/migrate/users.js'
+import { mysqlRoutines } from '../../../src/store/shared/generated.js'
 import { documentSql } from '../../support/database/outbox-sql.js'
 import { startMysqlDataApi } from '../../support/database/mysql.js'
 
@@ -33,5 +34,7 @@ it("a user with the documented privileges can migrate, and create and check the 
   expect(await createOutboxStore(asRelay, { schema }).meta()).toMatchObject({ installation: null })
   await expect(asRelay.execute({ sql: 'SELECT * FROM orders', repeatable: true })).rejects.toThrow('denied')
   // reads what only its owner may see
-  expect((await outbox.execute({ sql: `SELECT ${schema}.doctor() AS health`, repeatable: true })).rows).toHaveLength(1)
+  expect(
+    (await outbox.execute({ sql: `SELECT ${schema}.${mysqlRoutines.table_health}() AS health`, repeatable: true })).rows,
+  ).toHaveLength(1)
 })

@@ -60,8 +60,8 @@ test('an event whose row was deleted manually is claimed without a type, so that
 })
 
 test('a handler checks at startup whether it may run on this outbox', async () => {
-  const expectation = { relayVersion: '0.1.0-dev', installation: 'orders', schema }
-  expect(await store.meta()).toEqual({ schemaVersion, minRelayVersion: '0.1.0', installation: null })
+  const expectation = { relayVersion: '0.6.0-dev', installation: 'orders', schema }
+  expect(await store.meta()).toEqual({ schemaVersion, minRelayVersion: '0.6.0', installation: null })
   expect(await readSchemaCheck(store, expectation)).toEqual({ ok: true })
   const elsewhere = { ...expectation, schema: 'nowhere' }
   expect(await readSchemaCheck(createOutboxStore(database, { schema: 'nowhere' }), elsewhere)).toEqual(

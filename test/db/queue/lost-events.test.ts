@@ -8,6 +8,7 @@ import { queueLostEvents } from '../../../src/operations/actions/lost-events.js'
 import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
 import { readMetrics } from '../../../src/operations/diagnostics/metrics.js'
 import { checkDeliveries } from '../../../src/operations/format/checks.js'
+import { mysqlRoutines } from '../../../src/store/shared/generated.js'
 import { delivered, failed, ids, startQueueRig } from '../../support/database/queue-rig.js'
 
 const rig = await startQueueRig('lost_events')
@@ -64,7 +65,8 @@ test('a repair queues the events of a key in their order, whatever the plan', as
   const written = await rig.write('Made', 'k', 20)
   await rig.query('DELETE FROM outbox.queue')
   const withHashJoins = rig.engine === 'mysql' ? '' : 'SET LOCAL enable_nestloop = off; SET LOCAL enable_mergejoin = off;'
-  await rig.query(`${withHashJoins} SELECT outbox.repair(NULL, 100, 'test', 'test', '${randomUUID()}')`)
+  const name = rig.engine === 'mysql' ? mysqlRoutines.repair : 'repair'
+  await rig.query(`${withHashJoins} SELECT outbox.${name}(NULL, 100, 'test', 'test', '${randomUUID()}')`)
   expect(ids(await rig.query(`SELECT event_id AS id FROM outbox.queue WHERE ordering_key = 'k' ORDER BY seq`))).toEqual(written)
 })
 

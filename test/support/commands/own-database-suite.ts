@@ -197,7 +197,7 @@ export async function describeOwnDatabase(engine: EngineName): Promise<void> {
       await plain.query('CREATE DATABASE closed')
       if (engine === 'postgres') await plain.query('REVOKE CONNECT ON DATABASE closed FROM PUBLIC')
       const closed = openForTest(changeUrl(operatorUrl, { pathname: 'closed' }))
-      const expectation = { relayVersion: '0.2.0', installation: 'shop', schema: 'outbox' }
+      const expectation = { relayVersion: '0.6.0', installation: 'shop', schema: 'outbox' }
       await expect(readSchemaCheck(createOutboxStore(closed, expectation), expectation)).rejects.toThrow('may connect to it')
     })
 

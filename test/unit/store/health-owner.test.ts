@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 
 const HEALTH_COLUMN = /\b(paused_until|retries_paused_until|recovered_at)\b|\.(unavailable|rejections)\b/
 /** Released SQL is frozen, and the view of format 1 says why it cannot call a routine. */
-const EXEMPT = /\/(health|migrations|released|retired)\/|takeover\/status-view\.sql$/
+const EXEMPT = /\/(health|migrations|retired)\/|takeover\/status-view\.sql$/
 
 test.each(['postgres', 'mysql'])("on %s, only the routines of health/ interpret a destination's health", (engine) => {
   const routines = readdirSync(`src/store/${engine}/functions/health`).map((file) => basename(file, '.sql'))

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
+import { listPublicRoutines, requirePublicRoutines } from '../../../scripts/schema/public-sql.js'
 import { chooseNames, routinesIn } from '../../../scripts/schema/routines.js'
-import { splitStatements, withInstalledNames, withUnicodeParameters } from '../../../src/store/mysql/routine-text.js'
+import { withInstalledNames, withUnicodeParameters } from '../../../src/store/mysql/routine-text.js'
 import { isInstalledIn } from '../../../src/store/shared/manifest.js'
 import { claimFields, readClaimField } from '../../../src/store/shared/claim-fields.js'
 
@@ -49,12 +50,25 @@ describe('the installed name of a MySQL routine', () => {
   })
 })
 
-test('a released routine is kept with its own grants', () => {
-  expect(released.map(({ file }) => splitStatements(file).slice(1))).toEqual([
-    [],
-    ['GRANT EXECUTE ON FUNCTION outbox.claim_v2 TO a'],
-    [],
-  ])
+describe('a public MySQL routine', () => {
+  const send = 'CREATE PROCEDURE outbox.send_row() CALL helper()'
+  const helper = 'CREATE PROCEDURE outbox.helper() DO 1'
+  const names = chooseNames(routinesIn([send, helper]), [])
+  const installed = [send, helper].map((text) => withInstalledNames(text, names))
+  const check = (...texts: string[]) => {
+    const now = Object.values(chooseNames(routinesIn(texts), routinesIn(installed)))
+    const effects = now.map((name) => ({ kind: 'routine', name }) as const)
+    const files = { postgres: {}, mysql: { 'all.sql': { checksum: '', effects } } }
+    requirePublicRoutines([`mysql ${names['send_row']}`], listPublicRoutines({ files }))
+  }
+
+  test('is not lost in silence when a routine that it calls changes', () => {
+    expect(() => check(send, helper.replace('1', '2'))).toThrow(`would be lost: mysql ${names['send_row']}.`)
+  })
+
+  test('may change if its released version is kept', () => {
+    expect(() => check(send, helper.replace('1', '2'), ...installed)).not.toThrow()
+  })
 })
 
 test("a routine's parameters and result take utf8mb4, unless they name a character set", () => {
@@ -69,7 +83,7 @@ test('a printed upgrade includes a file that a release in between had changed, e
     version: `0.${index}.0`,
     schemaVersion: index + 1,
     files: { postgres: { 'take.sql': checksum }, mysql: {} },
-    mysqlRoutines: {},
+    mysqlGrants: {},
     mysqlTriggers: [],
   }))
   const file = { name: 'take.sql', checksum: 'a'.repeat(64) }

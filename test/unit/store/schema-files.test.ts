@@ -1,7 +1,7 @@
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
+import { listPublicRoutines } from '../../../scripts/schema/public-sql.js'
 import { shortChecksumOf } from '../../../scripts/schema/release-record.js'
-import { routinesIn, shortHashOf } from '../../../scripts/schema/routines.js'
 import { relayVersion } from '../../../src/core/model/version.js'
 import { mysqlRoutines, schemaVersion } from '../../../src/store/shared/generated.js'
 import { splitStatements } from '../../../src/store/postgres/split-statements.js'
@@ -40,6 +40,27 @@ describe.each(['postgres', 'mysql'] as const)('the SQL files of %s', (engine) =>
     }
   })
 
+  test('have no private routine that nothing calls', () => {
+    const sources = Object.values(readSqlSources(engine, {})).flat()
+    const code = readdirSync(`src/store/${engine}`, { recursive: true, encoding: 'utf8' })
+      .filter((file) => /\.ts$|^takeover.*\.sql$/.test(file))
+      .map((file) => readFileSync(`src/store/${engine}/${file}`, 'utf8'))
+    const neutral = ['adoption', 'monitor'].flatMap((folder) =>
+      readdirSync(`src/store/${folder}`).map((file) => readFileSync(`src/store/${folder}/${file}`, 'utf8')),
+    )
+    const isPublic = (name: string) =>
+      listPublicRoutines(manifest).includes(`${engine} ${engine === 'mysql' ? manifest.mysqlRoutines[name] : name}`)
+    const isCalled = (name: string) =>
+      [...code, ...neutral].some((text) => new RegExp(`[.']${name}\\b`).test(text)) ||
+      sources.some(({ text }) =>
+        new RegExp(`(?<!(CREATE|REPLACE|ON) \\w+ (outbox.)?)\\b${name}\\(`).test(text.replaceAll(/--.*/g, '')),
+      )
+    const routines = readFunctions(engine)
+      .filter(({ statements }) => statements.every(({ kind }) => kind === 'routine'))
+      .flatMap(({ name }) => /^functions\/(\w+)/.exec(name)?.[1] ?? [])
+    expect(routines.filter((name) => !isPublic(name) && !isCalled(name))).toEqual([])
+  })
+
   test('are all recorded by a release', () => {
     const unrecorded = readFunctions(engine).filter((file) => !isInstalledIn(manifest.releases, schemaVersion, engine, file))
     expect(unrecorded.map(({ name }) => name)).toEqual([])
@@ -68,13 +89,6 @@ describe('each release that changes SQL', () => {
     expect(versions.size).toBe(1)
     expect(Math.max(...versions)).toBeGreaterThan(manifest.releases[changed - 1]!.schemaVersion)
     expect(Math.max(...versions)).toBeLessThanOrEqual(manifest.releases[changed]!.schemaVersion)
-  })
-
-  test('keeps its MySQL routines in every later release', () => {
-    const installed = routinesIn(readFunctions('mysql').map(({ text }) => text))
-    expect(installed.map((routine) => `${routine.name} ${shortHashOf(routine)}`).sort()).toEqual(
-      manifest.releases.flatMap((release) => Object.entries(release.mysqlRoutines).map((entry) => entry.join(' '))).sort(),
-    )
   })
 })
 

@@ -9,7 +9,6 @@ import { MAX_INLINE_PAYLOAD_BYTES } from '../../../src/store/shared/claim-fields
 
 const sqlOf = (engine: 'postgres' | 'mysql') =>
   allFiles(readSchemaDefinition(engine))
-    .filter(({ name }) => !name.startsWith('released/'))
     .flatMap(({ statements }) => statements.map(({ sql }) => sql))
     .join('\n')
 const sql = { postgres: sqlOf('postgres'), mysql: sqlOf('mysql') }

@@ -107,6 +107,8 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
 
   test('a release that changes SQL has a new numbered migration, so an older migrator leaves its functions alone', async () => {
     const schema = await install()
+    // A new outbox on MySQL refuses that release, and an upgraded one does not.
+    await query(`UPDATE ${schema}.meta SET min_relay_version = '0.1.0'`)
     expect((await released.migrate(database, context(schema))).applied).toEqual([])
     expect(await doctor(schema)).toMatchObject({ ok: true })
   })
@@ -155,13 +157,13 @@ export function testConvergence(rig: ReturnType<typeof convergenceRig>) {
     const triggerName = String(trigger?.['name'])
     await query(isMysql ? `DROP TRIGGER ${schema}.${triggerName}` : `DROP TRIGGER enqueue ON ${schema}.events`)
     await query(isMysql ? `DROP INDEX events_key ON ${schema}.events` : `DROP INDEX ${schema}.events_key`)
-    for (const object of ['FUNCTION %.claim', 'VIEW %.status', 'TABLE %.passes'])
+    for (const object of ['FUNCTION %.erase_progress', 'VIEW %.status', 'TABLE %.passes'])
       await query(`DROP ${object.replace('%', schema)}`)
     await query(`REVOKE INSERT ON ${schema}.events FROM outbox_writer`)
 
     expect((await inspectSchema(context(schema, operator))).repairable.toSorted()).toEqual([
       'index events_key is missing or invalid',
-      'routine claim is missing',
+      'routine erase_progress is missing',
       'table passes is missing',
       `trigger ${triggerName} is missing`,
       'view status is missing',

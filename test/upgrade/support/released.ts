@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module'
 import path from 'node:path'
 import { buildRelease } from '../../rigs/releases/build-release.js'
-import type { createInbox, createOutbox } from '../../../src/client/drivers/pg.js'
+import type { createInbox, createOutbox, eraseEvents } from '../../../src/client/drivers/pg.js'
 import type { startLocalStack } from '../../../src/local/stack.js'
 import type { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'
 import type { createOutboxStore } from '../../../src/store/relay/outbox-store.js'
@@ -11,6 +11,8 @@ import { schemaVersions, type ReleasedCommit } from './releases.js'
 export interface ClientLibrary {
   readonly createOutbox: typeof createOutbox
   readonly createInbox: typeof createInbox
+  /** Releases before 0.4.0 lack it. */
+  readonly eraseEvents: typeof eraseEvents
 }
 
 export type Release = Awaited<ReturnType<typeof loadRelease>>

@@ -4,6 +4,8 @@ import { chmod, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
+import mysql from 'mysql2/promise'
+import pg from 'pg'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { runCli } from '../../../src/cli/main.js'
 import { handleCall } from '../../../src/console/handlers.js'
@@ -23,6 +25,7 @@ import { createOutboxStore } from '../../../src/store/relay/outbox-store.js'
 import { fakeTerminal } from '../../support/commands/fake-terminal.js'
 import { handlerProcess, repeat } from '../../support/local-stack/handler-process.js'
 import { sdkOptions } from '../../support/local-stack/local-services.js'
+import { mysqlCalls } from '../../support/database/mysql-connection.js'
 import { retryAfter, delivered, failed } from '../../support/database/queue-rig.js'
 import { interruptAtEachStatement } from './interruptions.js'
 import { loadRelease, type ClientLibrary, type Release } from './released.js'
@@ -34,7 +37,7 @@ const within = () => ({ schema: 'outbox', clock: systemClock, deadline: deadline
 /** Each interruption costs two migrations, so of the steps that are all alike only about one in 16 gets one. */
 const alikeSteps: Readonly<Record<EngineName, RegExp>> = {
   // These create, grant or record a routine that nothing calls yet.
-  mysql: /^(CREATE (FUNCTION|PROCEDURE)|GRANT EXECUTE|(COMMIT of )?INSERT INTO \S+migrations[^]*'(functions|released)\/)/,
+  mysql: /^(CREATE (FUNCTION|PROCEDURE)|GRANT EXECUTE|(COMMIT of )?INSERT INTO \S+migrations[^]*'functions\/)/,
   // These are rolled back, which leaves the state of the commit before them. Every commit gets an interruption.
   postgres: /^(CREATE OR REPLACE FUNCTION|INSERT INTO \S+migrations[^]*'functions\/)/,
 }
@@ -216,22 +219,72 @@ export function testTwoReleases(engine: EngineName) {
     expect(await query('SELECT id FROM box WHERE NOT sent')).toEqual([{ id: 5 }])
   })
 
+  test.each(adopters)('the printed adoption, its triggers and the erasure of %s work on a new installation', async (commit) => {
+    const released = await loadRelease(commit)
+    const { stack, database, query, oldCli } = await startSite(engine, released, released.startLocalStack)
+    await query('CREATE TABLE box (id int PRIMARY KEY, event_type text, ordering_key text, payload text, sent boolean)')
+    const insert = (id: number, payload = '{}') =>
+      query(`INSERT INTO box VALUES (${id}, 'Type${id}', 'k${id}', '${payload}', false)`)
+    await insert(1)
+    // A team keeps this script among its migrations, and so runs it on every new database.
+    const { stdout: script } = await oldCli(
+      'adopt',
+      '--table',
+      'box',
+      '--pending',
+      'NOT sent',
+      '--mark',
+      'sent = true',
+      '--print',
+    )
+    await query(`DROP SCHEMA outbox ${engine === 'mysql' ? '' : 'CASCADE'}`)
+    await migrate(database, within())
+
+    const url = stack.description.databaseUrl
+    const connection = engine === 'mysql' ? await mysql.createConnection(url) : undefined
+    const pool = (engine === 'mysql' ? mysql.createPool(url) : new pg.Pool({ connectionString: url })) as pg.Pool
+    try {
+      await (connection === undefined ? pool.query(script) : mysqlCalls(connection).run(script))
+      await insert(2)
+      await insert(3)
+      await insert(4, 'not JSON')
+      await released.library[engine].eraseEvents(pool, { orderingKey: 'k3', actor: 'test', reason: 'test' })
+    } finally {
+      await Promise.all([connection?.end(), pool.end()])
+    }
+    const queued = await query('SELECT event_type FROM outbox.queue ORDER BY seq')
+    expect(queued).toEqual([{ event_type: 'Type1' }, { event_type: 'Type2' }])
+    expect(await query('SELECT event_type FROM outbox.refused_rows')).toEqual([{ event_type: 'Type4' }])
+    expect(await query('SELECT id FROM box WHERE NOT sent')).toEqual([])
+  })
+
   test.each(releasesToTest(['506ee93', '095ff58']))(
-    'the relay, writer and command line of %s work on a new installation',
+    `the writer and inbox of %s work on a new installation, and its relay and command line ${engine === 'mysql' ? 'refuse it' : 'do too'}`,
     async (commit) => {
       const released = await loadRelease(commit)
       const site = await startSite(engine, released, commit === '095ff58' ? startKeptStack : startLocalStack)
-      const stored = await storeEventsInEveryState(site, released)
-      expect(new Set((await stored.read()).status.map((row) => row['status'])).size).toBe(5)
+      const isRefused = engine === 'mysql'
+      const refusal = /needs (relay )?0\.6\.0 or later/
+      const outcomes = isRefused
+        ? [
+            await released.migrate(site.database, within()).catch(String),
+            await site.oldCli('discard', '--all', '--reason', 'test').catch(String),
+            JSON.stringify(await site.relayProcess(released.relayBundle).invoke()),
+          ].map((text) => refusal.exec(text as string)?.[0].replace('relay ', '') ?? text)
+        : (await (await storeEventsInEveryState(site, released)).read()).status.map((row) => row['status'])
+      expect(new Set(outcomes)).toEqual(
+        new Set(isRefused ? ['needs 0.6.0 or later'] : ['delivered', 'discarded', 'failed', 'pending', 'scheduled']),
+      )
 
       const traffic = await startTraffic(engine, site.stack.description, released.library[engine])
       onTestFinished(traffic.stop)
-      site.startRelay(released.relayBundle)
+      site.startRelay(isRefused ? undefined : released.relayBundle)
       await expect.poll(() => traffic.arrived.length + traffic.state.errors.length, { timeout: 60_000 }).toBeGreaterThan(30)
       await traffic.stopWriting()
       await expect.poll(() => traffic.arrived.length, { timeout: 60_000 }).toBe(traffic.state.written.length)
       await traffic.stop()
       expectOrderedDelivery(traffic)
+      expect((await site.query('SELECT id FROM effects')).map(({ id }) => id).sort()).toEqual(traffic.state.written.toSorted())
     },
   )
 }
@@ -288,7 +341,7 @@ async function startSite(engine: EngineName, released: Release, start: typeof st
     (file: string) =>
     (...args: string[]) =>
       promisify(execFile)(process.execPath, [file, ...args], { env: { ...process.env, ...environment } })
-  const startRelay = (modulePath?: string) => {
+  const relayProcess = (modulePath?: string) => {
     const destinations = { fifo: { type: 'sqs', queueUrl: queues['fifo']! } } as const
     const relay = handlerProcess({
       handler: 'relay',
@@ -299,7 +352,10 @@ async function startSite(engine: EngineName, released: Release, start: typeof st
       settings: { passSeconds: 5 },
     })
     onTestFinished(() => relay.stop())
-    const passes = repeat(relay)
+    return relay
+  }
+  const startRelay = (modulePath?: string) => {
+    const passes = repeat(relayProcess(modulePath))
     return {
       async stop() {
         await passes.finish()
@@ -315,6 +371,7 @@ async function startSite(engine: EngineName, released: Release, start: typeof st
     calls: () => calls,
     oldCli: cli(released.cli),
     newCli: cli('dist/esm/bin/outbox.js'),
+    relayProcess,
     startRelay,
   }
 }

@@ -1,6 +1,6 @@
 import { SchemaError, SqlError } from '../../../core/model/errors.js'
 import type { MigrationContext } from '../../schema/port.js'
-import { quotedSchema } from '../../postgres/sql-name.js'
+import { engines } from '../../engine.js'
 import { textOrNull } from '../../shared/row.js'
 import type { MigrateOptions } from '../migrator.js'
 import { pickByName, type Format1Table } from './find.js'
@@ -53,7 +53,7 @@ export async function chooseOutbox(
 /** Returns null if no installation is recorded, and undefined if the table cannot be read. */
 async function readInstallation(context: MigrationContext, schema: string, table: string): Promise<string | null | undefined> {
   try {
-    const sql = `SELECT installation FROM ${quotedSchema(schema)}.${table}`
+    const sql = `SELECT installation FROM ${engines.postgres.quoted(schema)}.${table}`
     const [row] = (await context.database.execute({ sql, repeatable: true }, context)).rows
     return row === undefined ? null : textOrNull(row, 'installation')
   } catch (error) {

@@ -1,5 +1,5 @@
 import type { MigrationContext } from '../../schema/port.js'
-import { quotedSchema } from '../../postgres/sql-name.js'
+import { engines } from '../../engine.js'
 import { integer, single } from '../../shared/row.js'
 import type { Format1Table } from './find.js'
 import { runSteps } from './steps.js'
@@ -42,8 +42,8 @@ export async function linkInbox(context: MigrationContext, inbox: Format1Table):
 async function servesTwoConsumers(context: MigrationContext, inbox: Format1Table): Promise<boolean> {
   const sql = `
     SELECT count(*) AS in_both
-    FROM (SELECT * FROM ${quotedSchema(inbox.schema)}.outbox_inbox ORDER BY event_id DESC LIMIT ${SAMPLE_ROWS}) AS sample
-    JOIN ${quotedSchema(context.schema)}.inbox USING (event_id)
+    FROM (SELECT * FROM ${engines.postgres.quoted(inbox.schema)}.outbox_inbox ORDER BY event_id DESC LIMIT ${SAMPLE_ROWS}) AS sample
+    JOIN ${engines.postgres.quoted(context.schema)}.inbox USING (event_id)
     WHERE inbox.replay_id = ''
       AND inbox.handled_at <> sample.handled_at`
   const { rows } = await context.database.execute({ sql, repeatable: true }, context)

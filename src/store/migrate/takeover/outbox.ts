@@ -5,12 +5,12 @@ import type { SchemaProblem } from '../altered-tables.js'
 import { buildIndexes } from '../converge.js'
 import { migrationTarget, readCatalogue, type MigrationTarget } from '../installed-schema.js'
 import type { MigrationContext } from '../../schema/port.js'
-import { migration } from '../../postgres/migration.js'
-import { quotedSchema } from '../../postgres/sql-name.js'
 import { text } from '../../shared/row.js'
 import { readMigrations } from '../../schema-files.js'
 import { executeFile, renderStatements, runBlock, type Takeover } from './sql-files.js'
 import { runSteps } from './steps.js'
+
+const { migration } = engines.postgres
 
 const LEASE_POLL_MS = 200
 
@@ -39,7 +39,7 @@ export async function refuseObstacles(takeover: Takeover, undecidedBuses: readon
  */
 export async function refuseUndecidedBuses({ context, oldSchema }: Takeover, undecidedBuses: readonly string[]): Promise<void> {
   if (undecidedBuses.length === 0) return
-  const sql = `SELECT name FROM ${quotedSchema(context.schema)}.destinations WHERE configured LIMIT 1`
+  const sql = `SELECT name FROM ${engines.postgres.quoted(context.schema)}.destinations WHERE configured LIMIT 1`
   const { rows } = await context.database.execute({ sql, repeatable: true }, context)
   if (rows.length > 0) return
   const decisions = undecidedBuses.map(describeUndecidedBus).join('; ')

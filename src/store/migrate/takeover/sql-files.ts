@@ -1,8 +1,8 @@
 import type { MigrationContext } from '../../schema/port.js'
-import { migration } from '../../postgres/migration.js'
+import { engines } from '../../engine.js'
 import { readTakeoverSql } from '../../schema-files.js'
-import { splitStatements } from '../../postgres/split-statements.js'
-import { quotedSchema } from '../../postgres/sql-name.js'
+
+const { migration } = engines.postgres
 
 /** A table of format 1, and the schema that takes it over. */
 export interface Takeover {
@@ -12,19 +12,19 @@ export interface Takeover {
 }
 
 /** Returns the table that says how far a takeover is. It exists only until the takeover is finished. */
-export const progressTable = ({ oldSchema, table }: Takeover): string => `${quotedSchema(oldSchema)}.${table}_takeover`
+export const progressTable = ({ oldSchema, table }: Takeover): string => `${engines.postgres.quoted(oldSchema)}.${table}_takeover`
 
 /** Reads the statements of a file in `postgres/takeover/`. */
 export function readStatements(file: string): readonly string[] {
-  return splitStatements(readTakeoverSql(file))
+  return migration.split(readTakeoverSql(file))
 }
 
 /** Reads the statements of a file, and fills in their placeholders. */
 export function renderStatements(takeover: Takeover, file: string): readonly string[] {
   return readStatements(file).map((sql) =>
     sql
-      .replaceAll('{{old}}', quotedSchema(takeover.oldSchema))
-      .replaceAll('{{new}}', quotedSchema(takeover.context.schema))
+      .replaceAll('{{old}}', engines.postgres.quoted(takeover.oldSchema))
+      .replaceAll('{{new}}', engines.postgres.quoted(takeover.context.schema))
       .replaceAll('{{progress}}', progressTable(takeover))
       .replaceAll('{{parked}}', "timestamptz '9999-01-01 UTC'"),
   )

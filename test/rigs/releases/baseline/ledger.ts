@@ -6,7 +6,7 @@ import type { Declarations } from './declarations.js'
 import { findBrokenFacts, type Facts } from './facts.js'
 import { readCommands, readConfiguration, readTelemetry } from './names.js'
 import { synthesizeResources } from './resources.js'
-import { readFrozenSql } from './sql.js'
+import { readFrozenSql, readPublicSql } from './sql.js'
 import { readStoredTexts } from './stored-texts.js'
 
 const ledgerFile = fileURLToPath(new URL('../../../upgrade/ledger.json', import.meta.url))
@@ -14,6 +14,7 @@ const ledgerFile = fileURLToPath(new URL('../../../upgrade/ledger.json', import.
 /** Each section's reader takes the folder of a built checkout. The same reader records a release and checks later code. */
 export const sections = {
   sql: readFrozenSql,
+  publicSql: readPublicSql,
   storedTexts: readStoredTexts,
   commands: readCommands,
   configuration: readConfiguration,
@@ -54,12 +55,19 @@ export function withRelease(ledger: Ledger, release: string, baseline: Baseline)
   return [...ledger, { release, ...Object.fromEntries(parts) }]
 }
 
+/** Returns the routine whose statements or signature a fact records, if it is such a fact. */
+const routineOf = (fact: string): string | undefined => /^(?:mysql routine|function) (\w+)/.exec(fact)?.[1]
+
 /** Describes each fact of any release that no longer holds, together with the release that introduced it. */
 export function findBrokenEntries(ledger: Ledger, section: keyof typeof sections, current: Facts): string[] {
   if (!ledger.some((changes) => section in changes)) throw new Error(`The ledger has no entry in the section "${section}".`)
-  return ledger.flatMap((changes) =>
-    findBrokenFacts(withoutRemoved(changes[section]), current).map((problem) => `${problem} (released in ${changes.release})`),
-  )
+  // A routine may go unless `publicSql` has it. While its name is in use, it must be the one that upgraded databases have.
+  const installed = new Set(Object.keys(current).map(routineOf))
+  const applies = ([name]: readonly [string, unknown]): boolean => routineOf(name) === undefined || installed.has(routineOf(name))
+  return ledger.flatMap((changes) => {
+    const released = Object.fromEntries(Object.entries(withoutRemoved(changes[section])).filter(applies))
+    return findBrokenFacts(released, current).map((problem) => `${problem} (released in ${changes.release})`)
+  })
 }
 
 /** Returns all declarations of a release, because a file's types depend on the other files of the same release. */

@@ -1,8 +1,10 @@
+import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import type pg from 'pg'
 import { withInstalledNames } from '../../../../src/store/mysql/routine-text.js'
 import { checksumOf } from '../../../../src/store/schema-files.js'
 import type { Manifest } from '../../../../src/store/shared/manifest.js'
+import { listPublicRoutines } from '../../../../scripts/schema/public-sql.js'
 import { hashOf, routinesIn } from '../../../../scripts/schema/routines.js'
 import { readFiles } from './built-package.js'
 import type { Facts } from './facts.js'
@@ -23,6 +25,12 @@ export function readFrozenSql(folder: string): Facts {
     for (const routine of routinesIn([installed])) facts[`mysql routine ${routine.name}`] = hashOf(routine)
   }
   return facts
+}
+
+/** Returns the routines that every later release must install. */
+export function readPublicSql(folder: string): Facts {
+  const manifest = JSON.parse(readFileSync(path.join(folder, 'dist/lambdas/migrate/manifest.json'), 'utf8')) as Manifest
+  return Object.fromEntries(listPublicRoutines(manifest).map((routine) => [routine, true]))
 }
 
 const CATALOG_QUERY = `
