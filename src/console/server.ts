@@ -1,6 +1,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { ConfigurationError } from '../core/model/errors.js'
+import { readBody } from '../runtime/process/http-server.js'
 import type { ConsoleContext } from './handlers.js'
 import { createSignIn, type SignIn } from './sign-in.js'
 import { serveConsole } from './router.js'
@@ -37,8 +38,8 @@ export async function startConsole(outbox: ConsoleContext, port: number): Promis
   const actual = (server.address() as AddressInfo).port
   const signIn = createSignIn(actual)
   server.on('request', (incoming: IncomingMessage, outgoing: ServerResponse) => {
-    // The browser has disconnected, or its request is too large.
-    void serve(outbox, signIn, incoming, outgoing).catch(() => incoming.socket.destroy())
+    // The browser has disconnected.
+    void serve(outbox, signIn, incoming, outgoing).catch(() => outgoing.destroy())
   })
   return {
     address: `http://127.0.0.1:${actual}/${signIn.query}`,
@@ -51,19 +52,19 @@ export async function startConsole(outbox: ConsoleContext, port: number): Promis
 }
 
 async function serve(outbox: ConsoleContext, signIn: SignIn, incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
-  const chunks: Buffer[] = []
-  let bytes = 0
-  for await (const chunk of incoming as AsyncIterable<Buffer>) {
-    bytes += chunk.length
-    if (bytes > maxBodyBytes) throw new Error('too large')
-    chunks.push(chunk)
+  const body = await readBody(incoming, maxBodyBytes)
+  if (body === undefined) {
+    const error = `the request has more than ${maxBodyBytes} bytes`
+    outgoing.writeHead(413, { 'content-type': 'application/json' }).end(JSON.stringify({ error }))
+    return
   }
   const { method = '', url: path = '/', headers } = incoming
   const { host, origin, cookie } = headers
-  const request = { method, path, body: Buffer.concat(chunks) }
   const site = headers['sec-fetch-site']
   const answer = await serveConsole(outbox, signIn, {
-    ...request,
+    method,
+    path,
+    body,
     headers: { host, origin, cookie, 'sec-fetch-site': typeof site === 'string' ? site : undefined },
   })
   outgoing.writeHead(answer.status, answer.headers).end(answer.body)

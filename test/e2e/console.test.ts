@@ -92,6 +92,12 @@ describe('outbox console', () => {
 })
 
 describe("the console's server", () => {
+  test('refuses a request of more than 1 MiB, and keeps serving', async () => {
+    const address = await startConsole()
+    expect((await send('POST', new URL('api/now', address).href, {}, ' '.repeat(3 * 2 ** 20))).status).toBe(413)
+    expect((await send('GET', address)).status).toBe(303)
+  })
+
   test('rejects requests without the session cookie', async () => {
     const address = await startConsole()
     const error = 'open the address that "outbox console" printed; if it was used, start the command again'

@@ -1,6 +1,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { ConfigurationError } from '../../core/model/errors.js'
+import { readBody } from '../../runtime/process/http-server.js'
 import { isConsole } from '../console/place.js'
 import type { Reply } from './gateway.js'
 import type { ServiceRequest } from '../shared/service.js'
@@ -62,7 +63,7 @@ async function serve(
       answer(outgoing, 403, { message: 'requests of web pages (with an Origin header) are refused' })
       return
     }
-    const body = await read(incoming)
+    const body = await readBody(incoming, MAX_BODY_BYTES)
     if (body === undefined) {
       answer(outgoing, 413, { message: `the request has more than ${MAX_BODY_BYTES} bytes` })
       return
@@ -79,20 +80,10 @@ async function serve(
     outgoing.end(reply.body)
   } catch (error) {
     // A caller that disconnects during a request is not our error.
-    if (incoming.socket.destroyed) return
-    answer(outgoing, 500, { message: `the local endpoint failed: ${error instanceof Error ? error.message : String(error)}` })
+    if (outgoing.destroyed || outgoing.headersSent) outgoing.destroy()
+    else
+      answer(outgoing, 500, { message: `the local endpoint failed: ${error instanceof Error ? error.message : String(error)}` })
   }
-}
-
-async function read(incoming: IncomingMessage): Promise<Buffer | undefined> {
-  const chunks: Buffer[] = []
-  let bytes = 0
-  for await (const chunk of incoming as AsyncIterable<Buffer>) {
-    bytes += chunk.length
-    if (bytes > MAX_BODY_BYTES) return undefined
-    chunks.push(chunk)
-  }
-  return Buffer.concat(chunks)
 }
 
 function answer(outgoing: ServerResponse, status: number, body: unknown): void {

@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { createServer } from 'node:http'
+import { createServer, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { ConfigurationError } from '../../core/model/errors.js'
 
@@ -53,4 +53,18 @@ export async function serveHttp(
         server.closeAllConnections()
       }),
   }
+}
+
+/**
+ * Reads a request's body, or returns undefined if it has more than `maxBytes`. The excess is read and dropped, because a client
+ * whose connection closes while it is sending never sees the response.
+ */
+export async function readBody(incoming: IncomingMessage, maxBytes: number): Promise<Buffer | undefined> {
+  const chunks: Buffer[] = []
+  let bytes = 0
+  for await (const chunk of incoming as AsyncIterable<Buffer>) {
+    bytes += chunk.length
+    if (bytes <= maxBytes) chunks.push(chunk)
+  }
+  return bytes > maxBytes ? undefined : Buffer.concat(chunks)
 }

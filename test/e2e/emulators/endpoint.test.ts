@@ -45,10 +45,8 @@ describe('the local AWS endpoint', () => {
   })
 
   it('rejects a body above 8 MiB', async () => {
-    const answer = await fetch(services.endpoint.url, { method: 'POST', body: Buffer.alloc(8 * 1024 * 1024 + 1) }).catch(
-      () => undefined,
-    )
-    expect(answer?.status ?? 413).toBe(413)
+    const answer = await fetch(services.endpoint.url, { method: 'POST', body: Buffer.alloc(24 * 1024 * 1024) })
+    expect(answer.status).toBe(413)
   })
 
   it('reports a port that is in use with a one-line error', async () => {
