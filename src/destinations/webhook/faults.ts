@@ -13,6 +13,8 @@ const REFUSED_REQUEST = new Set([400, 409])
 /** These say nothing about the event, so they are never charged to it. */
 const NOT_THE_EVENT = new Set([401, 407, 408, 425, 502, 503, 504])
 
+const DAY_MS = 86_400_000
+
 export const GONE = 'Webhook410'
 
 /** Standard Webhooks asks for no more requests after a 410. The longest backoff comes close, and loses no event. */
@@ -54,14 +56,21 @@ export function classifyFailure(error: unknown, timeoutMs: number): DestinationF
 
 /** Reads seconds or a date. A date is compared with the endpoint's own `Date`, so that the two clocks need not agree. */
 function parseRetryAfter({ retryAfter = '', date = '' }: Reply, nowMs: number): number | undefined {
-  const sentMs = parseHttpDate(date)
-  const delayMs = /^\d+(\.\d+)?$/.test(retryAfter)
-    ? Number(retryAfter) * 1000
-    : parseHttpDate(retryAfter) - (Number.isNaN(sentMs) ? nowMs : sentMs)
+  const sentMs = parseHttpDate(date) || nowMs
+  const delayMs = /^\d+(\.\d+)?$/.test(retryAfter) ? readDelayMs(Number(retryAfter), sentMs) : parseHttpDate(retryAfter) - sentMs
   return delayMs > 0 ? Math.min(Math.ceil(delayMs), MAX_RETRY_AFTER_MS) : undefined
 }
 
-/** Every form of an HTTP date is in GMT, although the oldest does not say so. Returns NaN for other text. */
+/** Some endpoints send a Unix time, in seconds or milliseconds, where a number of seconds belongs. */
+function readDelayMs(value: number, sentMs: number): number {
+  return [value * 1000 - sentMs, value - sentMs].find((delayMs) => Math.abs(delayMs) < DAY_MS) ?? value * 1000
+}
+
+/**
+ * An HTTP date is in GMT, although its oldest form does not say so. An offset such as +0100 is obeyed. Returns NaN for other text,
+ * which includes the name of another zone, because CST or IST can mean several.
+ */
 function parseHttpDate(text: string): number {
-  return /^[A-Z].* \d\d:\d\d:\d\d /.test(text) ? Date.parse(`${text.replace(/ GMT$/, '')} GMT`) : NaN
+  if (/^[A-Z].* \d\d:\d\d:\d\d \d{4}$/.test(text)) return Date.parse(`${text} GMT`)
+  return /^[A-Z].* \d\d:\d\d:\d\d (?:GMT|UT|Z|[+-]\d)/.test(text) ? Date.parse(text) : NaN
 }
