@@ -51,7 +51,15 @@ test('ids and statuses are accepted in any case, and a dry run of release says w
   await settle('queue', await claim('queue'), failed)
   await write('OrderPaid', 'k', 2)
   const { err } = await run('release', '--id', ` ${id.toUpperCase()}\n`, '--status', 'FAILED', '--from', '1H', '--dry-run')
-  expect(err).toBe('outbox: 2 later events would overtake it\n')
+  expect(err).toMatch(/^outbox: this covers the events since \S+Z\noutbox: 2 later events would overtake it\n$/)
+})
+
+test('list shows a whole UUID with its prefix, because the filters need all of it', async () => {
+  const key = `customer-${randomUUID()}`
+  await query(
+    `INSERT INTO outbox.events (event_type, aggregate_id, ordering_key, payload) VALUES ('A', '${key}', '${key}', '{}')`,
+  )
+  expect((await run('list')).out).toContain(`${key}  ${key}`)
 })
 
 test('a pipe gets every byte of a payload, and a terminal its escaped beginning', async () => {

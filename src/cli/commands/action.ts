@@ -15,6 +15,7 @@ import {
   filterFlags,
   describeFilter,
   describeDestination,
+  periodHints,
   readFilter,
   type FilterOptions,
 } from '../options/filter.js'
@@ -119,6 +120,7 @@ function hints(
     return [`replay ${filter.replayId} is complete: nothing is left of it`]
   return [
     result.events === 0 && !isUnfinished ? `no ${describeFilter(filter, status)} to ${action}; ${waits}${others}` : '',
+    ...(result.events > 0 ? periodHints(filter) : []),
     action === 'replay' && filter.to !== undefined && filter.destination === undefined && result.events > 0
       ? `these were ${status} at any destination; --destination chooses those of one`
       : '',

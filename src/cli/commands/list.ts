@@ -8,7 +8,7 @@ import { type EventStatus } from '../../store/list/status.js'
 import { type EventFilter, statusNames } from '../../store/shared/engine-port.js'
 import { examples, jsonFlag, type CommandContext, withDatabase } from './command.js'
 import { addConnectionOptions, readConnection, type ConnectionOptions } from '../options/connection.js'
-import { addFilterOptions, describeFilter, readFilter, type FilterOptions } from '../options/filter.js'
+import { addFilterOptions, describeFilter, periodHints, readFilter, type FilterOptions } from '../options/filter.js'
 import { integerBetween } from '../options/option.js'
 import { withProgress } from '../output/progress.js'
 import { writeJson } from '../output/terminal.js'
@@ -61,7 +61,7 @@ export function listCommand({ terminal }: CommandContext): Command {
         return
       }
       terminal.out(`${events.length === 0 ? `no ${describeFilter(filter)}` : eventLines(events, nowMs).join('\n')}\n`)
-      for (const hint of events.length === 0 ? hintsFor(filter) : []) terminal.err(`outbox: ${hint}\n`)
+      for (const hint of events.length === 0 ? hintsFor(filter) : periodHints(filter)) terminal.err(`outbox: ${hint}\n`)
       if (more) terminal.err(`outbox: there are more; the ${order} ${options.limit} are shown (--limit)\n`)
     })
 }
@@ -82,14 +82,17 @@ function hintsFor({ aggregateId, orderingKey, eventType, errorCode, ids, status 
   ].filter((hint) => hint !== '')
 }
 
+/** --aggregate and --key need the whole value, so this has room for two UUIDs with prefixes. */
+const MAX_ID_CHARS = 100
+
 /** Formats a table with one row for each event and destination. */
 export function eventLines(events: readonly EventStatus[], nowMs: number): string[] {
   return tableLines<EventStatus>(
     [
       { title: 'ID', value: (event) => event.id },
       { title: 'TYPE', value: (event) => shortened(event.eventType, 40) },
-      { title: 'AGGREGATE', value: (event) => shortened(event.aggregateId ?? '-', 30) },
-      { title: 'KEY', value: (event) => shortened(event.orderingKey ?? '-', 30) },
+      { title: 'AGGREGATE', value: (event) => shortened(event.aggregateId ?? '-', MAX_ID_CHARS) },
+      { title: 'KEY', value: (event) => shortened(event.orderingKey ?? '-', MAX_ID_CHARS) },
       { title: 'DESTINATION', value: (event) => (event.destination === '' ? '(no route)' : shortened(event.destination, 30)) },
       { title: 'STATUS', value: (event) => statusLabel(event.status, event.brokerMessageId) },
       { title: 'SINCE', value: (event) => (event.sinceMs === null ? 'never' : relativeText(event.sinceMs, nowMs)) },

@@ -1,7 +1,7 @@
 import { Option, type Command, InvalidArgumentError } from 'commander'
 import { ConfigurationError } from '../../core/model/errors.js'
 import { printable } from '../../operations/format/escape.js'
-import { allowedTimes, parseTime } from '../../operations/input/time.js'
+import { explainRefusedTime, parseTime } from '../../operations/input/time.js'
 import type { EventFilter, StatusName } from '../../store/shared/engine-port.js'
 import { choiceOption, eventId } from './option.js'
 
@@ -67,8 +67,7 @@ export function readFilter(options: FilterOptions): EventFilter {
 
 /** Describes a filter, such as `failed events at "queue" of type OrderPaid`. */
 export function describeFilter(filter: EventFilter, status: string | undefined = filter.status): string {
-  const { ids, aggregateId, orderingKey, eventType, destination, errorCode, fromMs, untilMs } = filter
-  const time = (epochMs: number) => new Date(epochMs).toISOString()
+  const { ids, aggregateId, orderingKey, eventType, destination, errorCode } = filter
   const parts = [
     status,
     'events',
@@ -78,10 +77,21 @@ export function describeFilter(filter: EventFilter, status: string | undefined =
     orderingKey && `of ordering key ${orderingKey}`,
     errorCode && `with error ${errorCode}`,
     ids && `with ${ids.length === 1 ? `id ${ids[0]}` : `one of ${ids.length} ids`}`,
-    fromMs && `since ${time(fromMs)}`,
-    untilMs && `before ${time(untilMs)}`,
+    describePeriod(filter),
   ]
   return printable(parts.filter((part) => part).join(' '))
+}
+
+function describePeriod({ fromMs, untilMs }: EventFilter): string {
+  const bound = (word: string, epochMs: number | undefined): string[] =>
+    epochMs === undefined ? [] : [`${word} ${new Date(epochMs).toISOString()}`]
+  return [...bound('since', fromMs), ...bound('before', untilMs)].join(' and ')
+}
+
+/** Says how --from and --until were understood, if either was given. */
+export function periodHints(filter: EventFilter): string[] {
+  const period = describePeriod(filter)
+  return period === '' ? [] : [`this covers the events ${period}`]
 }
 
 /** Returns `at "queue"`, or `without a route` for the empty name. */
@@ -95,6 +105,6 @@ function addId(given: string, before: readonly string[] = []): readonly string[]
 /** Reads an option that must be a time, and returns milliseconds since 1970. */
 export function parseTimeOption(text: string): number {
   const epochMs = parseTime(text, Date.now())
-  if (epochMs === null) throw new InvalidArgumentError(allowedTimes)
+  if (epochMs === null) throw new InvalidArgumentError(explainRefusedTime(text))
   return epochMs
 }

@@ -1,5 +1,4 @@
-/** Says what `parseTime` accepts, for error messages. */
-export const allowedTimes =
+const allowedTimes =
   'It must be a time in UTC, e.g. 2026-11-29 or 2026-11-29T10:00; one with its zone, e.g. 2026-11-29 10:00:00+01; ' +
   'now, today or yesterday; a time ago, e.g. 30m, 1h30m, 2d or 1w; or milliseconds since 1970.'
 
@@ -9,11 +8,24 @@ const unitMs: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_
 const duration = /^(?:\d{1,5} ?[smhdw] ?){1,5}(?:ago)?$/
 const timestamp = /^(\d{4}-\d\d-\d\d)(?:[t ](\d\d:\d\d(?::\d\d(?:\.\d{1,9})?)?) ?(?:z|utc|([+-]\d\d)(?::?(\d\d))?)?)?$/
 
+/** Grafana, Elasticsearch and ISO 8601 write months as `M`. After a larger unit, or before seconds, it can only mean minutes. */
+const monthsOrMinutes = /^(\d+) ?M(?! ?\d+ ?[sS])/
+
+/** The ways to write a date and time as 12 or 14 digits, each with the replacement that gives a timestamp. */
+const compactTimestamps: readonly (readonly [RegExp, string])[] = [
+  [/^(20\d\d)(\d\d)(\d\d)(\d\d)(\d\d)$/, '$1-$2-$3t$4:$5'],
+  [/^(20\d\d)(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)$/, '$1-$2-$3t$4:$5:$6'],
+  [/^(\d\d)(\d\d)(20\d\d)(\d\d)(\d\d)(?:\d\d)?$/, '$3-$2-$1t$4:$5'],
+  [/^(\d\d)(\d\d)(20\d\d)(\d\d)(\d\d)(?:\d\d)?$/, '$3-$1-$2t$4:$5'],
+  [/^(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)$/, '20$1-$2-$3t$4:$5:$6'],
+]
+
 /**
- * Reads a time as people type or paste it, and returns milliseconds since 1970, or null if the text is none. Case and surrounding
- * space do not matter. A time without a zone is in UTC, a day means its beginning, and a duration means that long before `nowMs`.
+ * Reads a time as people type or paste it, and returns milliseconds since 1970, or null if the text is no time or has two
+ * readings. A time without a zone is in UTC, a day means its beginning, and a duration means that long before `nowMs`.
  */
 export function parseTime(typed: string, nowMs: number): number | null {
+  if (findAmbiguity(typed.trim()) !== undefined) return null
   const text = typed.trim().toLowerCase()
   const midnightMs = nowMs - (nowMs % dayMs)
   if (text === 'now') return nowMs
@@ -21,6 +33,23 @@ export function parseTime(typed: string, nowMs: number): number | null {
   if (text === 'yesterday') return midnightMs - dayMs
   if (/^\d{12,14}$/.test(text)) return Number(text)
   return duration.test(text) ? Math.max(0, nowMs - durationMs(text)) : parseTimestamp(text)
+}
+
+/** Says why `parseTime` has refused a text, and what to write instead. */
+export const explainRefusedTime = (typed: string): string => findAmbiguity(typed.trim()) ?? allowedTimes
+
+function findAmbiguity(text: string): string | undefined {
+  const [, count] = monthsOrMinutes.exec(text) ?? []
+  if (count !== undefined && duration.test(text.toLowerCase()))
+    return `M can mean months or minutes. Write ${Number(count) * 30}d for months, or ${count}m for minutes.`
+
+  for (const [digits, replacement] of compactTimestamps) {
+    const asTimestamp = text.replace(digits, replacement)
+    if (!digits.test(text) || parseTimestamp(asTimestamp) === null) continue
+    const asEpoch = new Date(Number(text)).toISOString()
+    return `It can mean ${asTimestamp.toUpperCase()} or, as milliseconds since 1970, ${asEpoch}. Write the one that you mean.`
+  }
+  return undefined
 }
 
 function durationMs(text: string): number {

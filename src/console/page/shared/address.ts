@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
-import { allowedTimes, parseTime } from '../../../operations/input/time.js'
+import { explainRefusedTime, parseTime } from '../../../operations/input/time.js'
 import type { EventFilter, StatusName } from '../../../store/shared/engine-port.js'
 
 export interface Address {
@@ -61,8 +61,8 @@ export function filterError(query: URLSearchParams): string | null {
     return `status is "${status}". It must be one of ${choices.map(([name]) => name).join(', ')}.`
   }
   for (const name of ['from', 'until']) {
-    if (query.get(name) && readTime(query, name, Date.now()) === undefined)
-      return `${name} is "${query.get(name)}". ${allowedTimes}`
+    const typed = query.get(name)
+    if (typed && readTime(query, name, Date.now()) === undefined) return `${name} is "${typed}". ${explainRefusedTime(typed)}`
   }
   return null
 }
