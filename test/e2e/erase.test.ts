@@ -17,7 +17,11 @@ test('a dry run counts, an erasure removes, and only the dry run repeats the val
   expect(erasure).toEqual({ code: 0, out: '3 events erased, 2 of them never delivered. Nothing is left\n', err: '' })
   expect(await query('SELECT actor, reason FROM outbox.audit')).toEqual([{ actor: ann, reason: '[erased] asked' }])
   expect((await run('erase', '--key', MARKER, '--dry-run')).code).toBe(3)
-  expect((await run('erase', '--key', MARKER, '--reason', 'again')).err).toContain('no event matches. An aggregate id or')
+  expect(await run('erase', '--key', MARKER, '--reason', 'again')).toEqual({
+    code: 0,
+    out: '0 events erased, 0 of them never delivered. No event matched\n',
+    err: expect.stringContaining('no event matches. An aggregate id or') as unknown,
+  })
   expect(await json('erase', '--key', MARKER, '--reason', 'again')).toMatchObject({ done: true, events: 0 })
 })
 

@@ -1,9 +1,15 @@
 import { randomUUID } from 'node:crypto'
 import { Command, Option } from 'commander'
-import { checkSelector, type ErasureProgress, type ErasureSelector, type SelectorNames } from '../../core/model/erasure.js'
+import {
+  checkSelector,
+  refuseUnmatchedPadding,
+  type ErasureProgress,
+  type ErasureSelector,
+  type SelectorNames,
+} from '../../core/model/erasure.js'
 import type { SqlExecutor } from '../../core/ports/index.js'
-import { findAdoptedTables, resolveSelector } from '../../operations/actions/erase.js'
-import { adoptionNotes, describeMatch, describeNoMatch, previewNotes } from '../../operations/format/erasure-text.js'
+import { findAdoptedTables, resolveSelector, unlessDenied } from '../../operations/actions/erase.js'
+import { describeEnd, describeMatch, describeNoMatch, erasureNotes, previewNotes } from '../../operations/format/erasure-text.js'
 import { printable } from '../../operations/format/escape.js'
 import { continueErasure, type ErasurePreview, previewErasure } from '../../store/erasure/erasure.js'
 import type { Erasure } from '../../store/erasure/erasure-sql.js'
@@ -87,12 +93,12 @@ async function preview(
   else if (found.events === 0)
     terminal.err(`outbox: ${describeNoMatch(selector)}. An erasure would still redact the audit log and stored errors\n`)
   else terminal.out(describePreview(found))
-  if (json !== true) warnOfAdoptedTables(found.adoptedTables, terminal)
+  if (json !== true) warn(selector, found.adoptedTables, terminal)
   if (found.events === 0) finish(exitCode.nothing)
 }
 
-function warnOfAdoptedTables(tables: readonly string[], terminal: Terminal): void {
-  for (const note of adoptionNotes(tables)) terminal.err(`outbox: ${printable(note)}\n`)
+function warn(selector: ErasureSelector, adoptedTables: readonly string[], terminal: Terminal): void {
+  for (const note of erasureNotes(selector, adoptedTables, flags)) terminal.err(`outbox: ${printable(note)}\n`)
 }
 
 function describePreview(found: ErasurePreview): string {
@@ -126,21 +132,26 @@ async function erase(
   const { schema } = connection
   const reason = readReason(options.reason)
   const request = randomUUID()
+  const work = async (database: SqlExecutor): Promise<ErasureProgress & { readonly adoptedTables: readonly string[] }> => {
+    const resolved = await unlessDenied(resolveSelector(database, schema, typed, flags))
+    const actor = await readActor(connection, database)
+    const adoptedTables = await findAdoptedTables(database, schema)
+    const progress = await runSteps(database, schema, { selector: resolved ?? typed, actor, reason, request }, options.maxSeconds)
+    if (resolved === undefined) refuseUnmatchedPadding(typed, progress, flags)
+    return { ...progress, adoptedTables }
+  }
   const { done, erased, undelivered, waiting, adoptedTables } = await withProgress(terminal, 'erasing', () =>
-    withDatabase(connection, async (database) => {
-      const selector = await resolveSelector(database, schema, typed, flags)
-      const actor = await readActor(connection, database)
-      const adoptedTables = await findAdoptedTables(database, schema)
-      return { adoptedTables, ...(await runSteps(database, schema, { selector, actor, reason, request }, options.maxSeconds)) }
-    }),
+    withDatabase(connection, work, ['outbox_eraser']),
   )
   if (!done) finish(exitCode.failed)
   if (options.json === true) {
     writeJson(terminal, { action: 'erase', dryRun: false, done, events: erased, undelivered, waiting, request, adoptedTables })
     return
   }
-  terminal.out(`${countOf(erased, 'event')} erased, ${undelivered} of them never delivered${done ? '. Nothing is left' : ''}\n`)
-  warnOfAdoptedTables(adoptedTables, terminal)
+  terminal.out(
+    `${countOf(erased, 'event')} erased, ${undelivered} of them never delivered${done ? `. ${describeEnd(erased)}` : ''}\n`,
+  )
+  warn(typed, adoptedTables, terminal)
   if (done && erased === 0) terminal.err(`outbox: ${describeNoMatch(typed)}\n`)
   if (done) return
   const cause =

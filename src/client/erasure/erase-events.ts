@@ -1,4 +1,4 @@
-import { checkSelector, type ErasureProgress, type ErasureSelector } from '../../core/model/erasure.js'
+import { checkSelector, refuseUnmatchedPadding, type ErasureProgress, type ErasureSelector } from '../../core/model/erasure.js'
 import { ConfigurationError, SchemaError } from '../../core/model/errors.js'
 import type { EngineName } from '../../store/shared/engine-name.js'
 import { runErasureStep } from '../../store/erasure/erasure-sql.js'
@@ -32,6 +32,7 @@ export async function eraseWith(run: Run, engine: EngineName, options: EraseOpti
   const erasure = { selector, actor, reason, request: crypto.randomUUID() }
   for (;;) {
     const progress = await runErasureStep(run, engine, schema, erasure).catch(explainMissingRoutine(schema))
+    refuseUnmatchedPadding(selector, progress)
     if (progress.done || signal?.aborted === true) return progress
   }
 }
@@ -39,13 +40,13 @@ export async function eraseWith(run: Run, engine: EngineName, options: EraseOpti
 /** The codes for a missing routine or schema. MySQL answers 1370 instead if the user could not call such a routine anyway. */
 const missingRoutineCodes: readonly unknown[] = ['42883', '3F000', 1305, 1370]
 
-/** Returns a rejection handler that adds the cure. An eraser may not read the schema's version, so nothing can check that first. */
+/** Returns a rejection handler that adds the fix. An eraser may not read the schema's version, so nothing can check that first. */
 function explainMissingRoutine(schema: string): (error: unknown) => never {
   return (error) => {
     // pg, mysql2 and SqlError each have their own name for the code.
     const { code, errno, errorNumber, sqlState } = (error ?? {}) as Readonly<Record<string, unknown>>
     if (!missingRoutineCodes.includes(errno ?? errorNumber ?? sqlState ?? code)) throw error
-    const cure = 'run "outbox migrate", and grant the user outbox_eraser'
-    throw new SchemaError(`schema "${schema}" has no routine erase that this user may call: ${cure}`, { cause: error })
+    const fix = 'run "outbox migrate", and grant the user outbox_eraser'
+    throw new SchemaError(`schema "${schema}" has no routine erase that this user may call: ${fix}`, { cause: error })
   }
 }

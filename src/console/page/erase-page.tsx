@@ -2,7 +2,7 @@ import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import type { ErasureProgress, ErasureSelector } from '../../core/model/erasure.js'
 import { eraseCommandLine } from '../../operations/format/command-line.js'
-import { adoptionNotes, describeMatch, describeNoMatch, previewNotes } from '../../operations/format/erasure-text.js'
+import { describeEnd, describeMatch, describeNoMatch, erasureNotes, previewNotes } from '../../operations/format/erasure-text.js'
 import { printable } from '../../operations/format/escape.js'
 import type { Calls } from '../contract.js'
 import { ReasonField } from './action/reason.js'
@@ -128,12 +128,14 @@ function Confirmation({ preview, isBusy, setBusy, setError }: ConfirmationProps)
     setBusy(false)
   }
 
-  const adoptions = adoptionNotes(preview.adoptedTables).map((note) => <p key={note}>{capitalized(note)}.</p>)
+  const notes = erasureNotes(selector, preview.adoptedTables).map((note) => <p key={note}>{capitalized(note)}.</p>)
   if (progress?.done === true) {
     return (
       <>
-        <p role="status">{progressText(progress)} Nothing is left.</p>
-        {adoptions}
+        <p role="status">
+          {progressText(progress)} {describeEnd(progress.erased)}.
+        </p>
+        {notes}
       </>
     )
   }
@@ -144,7 +146,7 @@ function Confirmation({ preview, isBusy, setBusy, setError }: ConfirmationProps)
         queued for a destination
       </p>
       <Matches preview={preview} />
-      {adoptions}
+      {notes}
       <ReasonField reason={reason} setReason={setReason} />
       {mayWrite && events > 1 && (
         <label>

@@ -83,3 +83,45 @@ export function checkSelector(selector: ErasureSelector, names: SelectorNames = 
       `must have at least ${MIN_TEXT_CHARS} characters, or it would match other events too. Seen: ${characters.length}`,
     )
 }
+
+/** Describes the white space or invisible characters around a selector's value, such as a list with CRLF leaves there. */
+export interface Padding {
+  readonly field: string
+  /** A clause that names the field and the first such character, but not the value. */
+  readonly problem: string
+  readonly trimmed: ErasureSelector
+}
+
+const PADDING = /^[\s\p{Cf}]+|[\s\p{Cf}]+$/gu
+
+/** Finds padding in a selector that `checkSelector` has accepted. An erasure takes it as part of the value. */
+export function findPadding(selector: ErasureSelector, names: SelectorNames = fieldNames): Padding | undefined {
+  const trim = (value: string | undefined): string | undefined => value?.replace(PADDING, '')
+  for (const [key, field] of Object.entries(names)) {
+    const values = [selector[key as keyof ErasureSelector] ?? []].flat()
+    const code = values.flatMap((value) => String(value).match(PADDING) ?? [])[0]?.codePointAt(0)
+    if (code === undefined) continue
+    const character = `U+${code.toString(16).toUpperCase().padStart(4, '0')}`
+    const trimmed = {
+      ids: selector.ids?.map((id) => id.replace(PADDING, '')),
+      aggregateId: trim(selector.aggregateId),
+      aggregateType: trim(selector.aggregateType),
+      orderingKey: trim(selector.orderingKey),
+      containing: trim(selector.containing),
+    }
+    return { field, problem: `${field} begins or ends with white space or an invisible character (${character})`, trimmed }
+  }
+  return undefined
+}
+
+/** Refuses a padded value that has matched nothing, for a user who may not look whether it would match without the padding. */
+export function refuseUnmatchedPadding(
+  selector: ErasureSelector,
+  { done, erased }: ErasureProgress,
+  names?: SelectorNames,
+): void {
+  const padding = findPadding(selector, names)
+  if (padding === undefined || !done || erased >= (selector.ids?.length ?? 1)) return
+  const readings = 'No event matched with it, but some may match without it, so erase the trimmed value'
+  throw new ConfigurationError(padding.field, `${padding.problem}. ${readings}`)
+}

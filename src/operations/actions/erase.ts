@@ -1,9 +1,11 @@
-import { checkSelector, type ErasureSelector, type SelectorNames } from '../../core/model/erasure.js'
+import { checkSelector, findPadding, type ErasureSelector, type SelectorNames } from '../../core/model/erasure.js'
 import { ConfigurationError, SqlError } from '../../core/model/errors.js'
 import type { SqlExecutor } from '../../core/ports/index.js'
 import { readAdoptedTables } from '../../store/adoption/adopted-tables.js'
+import { previewErasure } from '../../store/erasure/erasure.js'
 import { requireVersion } from '../../store/meta/schema-version.js'
 import { isPermissionDenied } from '../../store/shared/check-schema.js'
+import { countOf } from '../format/text.js'
 import { resolveEventIds } from '../input/event-ids.js'
 
 /**
@@ -21,7 +23,10 @@ export async function resolveSelector(
 ): Promise<ErasureSelector> {
   checkSelector(selector, names)
   await requireVersion(executor, schema, 'erase')
-  if (selector.ids === undefined) return selector
+  if (selector.ids === undefined) {
+    await refuseMisleadingPadding(executor, schema, selector, names)
+    return selector
+  }
   const field = names?.ids ?? 'ids'
   try {
     return { ids: await resolveEventIds(executor, schema, selector.ids, field) }
@@ -31,12 +36,33 @@ export async function resolveSelector(
   }
 }
 
-/** Names the tables that keep rows of their own after an erasure. A user who may only erase cannot see them, and gets none. */
+/** A stored value may itself be padded, so this refuses only a value that matches nothing until it is trimmed. */
+async function refuseMisleadingPadding(
+  executor: SqlExecutor,
+  schema: string,
+  selector: ErasureSelector,
+  names?: SelectorNames,
+): Promise<void> {
+  const padding = findPadding(selector, names)
+  if (padding === undefined || (await previewErasure(executor, schema, selector)).events > 0) return
+  checkSelector(padding.trimmed, names)
+  const { events } = await previewErasure(executor, schema, padding.trimmed)
+  if (events === 0) return
+  const readings = `It matches no event as it is, and ${countOf(events, 'event')} when it is trimmed, so remove that`
+  throw new ConfigurationError(padding.field, `${padding.problem}. ${readings}`)
+}
+
+/** Names the tables that keep rows of their own after an erasure. */
 export async function findAdoptedTables(executor: SqlExecutor, schema: string): Promise<readonly string[]> {
+  return (await unlessDenied(readAdoptedTables(executor, schema))) ?? []
+}
+
+/** Returns undefined to a user who may only erase, and can read no table. */
+export async function unlessDenied<Result>(reading: Promise<Result>): Promise<Result | undefined> {
   try {
-    return await readAdoptedTables(executor, schema)
+    return await reading
   } catch (error) {
-    if (error instanceof SqlError && isPermissionDenied(error)) return []
+    if (error instanceof SqlError && isPermissionDenied(error)) return undefined
     throw error
   }
 }

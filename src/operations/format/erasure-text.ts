@@ -1,4 +1,4 @@
-import type { ErasureSelector } from '../../core/model/erasure.js'
+import { findPadding, type ErasureSelector, type SelectorNames } from '../../core/model/erasure.js'
 import type { ErasurePreview } from '../../store/erasure/erasure.js'
 import { countOf, quotedUnlessPlain } from './text.js'
 
@@ -20,13 +20,24 @@ export function previewNotes({ events, matches, unblocked, unblockedIsLowerBound
   ]
 }
 
-/** Warns of the rows that an erasure cannot reach. */
-export function adoptionNotes(adoptedTables: readonly string[]): readonly string[] {
-  return adoptedTables.map(
-    (table) =>
-      `an erasure does not change the adopted table ${quotedUnlessPlain(table)}, so delete the matching rows there yourself`,
-  )
+/** Warns of what an erasure does not reach. */
+export function erasureNotes(
+  selector: ErasureSelector,
+  adoptedTables: readonly string[],
+  names?: SelectorNames,
+): readonly string[] {
+  const padding = findPadding(selector, names)
+  return [
+    ...(padding === undefined ? [] : [`the value of ${padding.problem}, so events without that character do not match`]),
+    ...adoptedTables.map(
+      (table) =>
+        `an erasure does not change the adopted table ${quotedUnlessPlain(table)}, so delete the matching rows there yourself`,
+    ),
+  ]
 }
+
+/** Concludes a finished erasure. */
+export const describeEnd = (erased: number): string => (erased === 0 ? 'No event matched' : 'Nothing is left')
 
 /** Says that a selector has found no event, and what to try instead. */
 export function describeNoMatch({ aggregateId, orderingKey }: ErasureSelector): string {

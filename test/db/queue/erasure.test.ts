@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto'
 import mysql from 'mysql2/promise'
 import pg from 'pg'
 import { beforeEach, describe, expect, inject, onTestFinished, test } from 'vitest'
+import { runCli } from '../../../src/cli/main.js'
 import * as mysqlDriver from '../../../src/client/drivers/mysql2.js'
 import * as pgDriver from '../../../src/client/drivers/pg.js'
 import { nextEventId } from '../../../src/client/writer/event-id.js'
@@ -10,6 +11,7 @@ import type { Outcome } from '../../../src/core/model/outcome.js'
 import { searchAuditLog } from '../../../src/store/actions/audit-log.js'
 import { continueErasure, previewErasure } from '../../../src/store/erasure/erasure.js'
 import { engines } from '../../../src/store/engine.js'
+import { fakeTerminal } from '../../support/commands/fake-terminal.js'
 import type { TestConnection } from '../../support/database/connection.js'
 import { freshDatabase } from '../../support/database/postgres.js'
 import { delivered, failed, ids, mysqlQueueRig, queueRig, retryAfter } from '../../support/database/queue-rig.js'
@@ -53,6 +55,12 @@ async function until(
     if (progress.done || holds(progress)) return progress
   }
   throw new Error('the erasure does not end')
+}
+
+async function eraseCommand(login: string, ...selector: string[]): Promise<readonly [code: number, text: string]> {
+  const terminal = fakeTerminal({ environment: { OUTBOX_DATABASE_URL: login } })
+  const code = await runCli(['erase', ...selector, '--reason', 'request 88'], terminal)
+  return [code, terminal.outText() + terminal.errText()]
 }
 
 const finish = (step: () => Promise<ErasureProgress>): Promise<ErasureProgress> => until(step, () => false)
@@ -509,9 +517,35 @@ describe('the function for services', () => {
     for (const statement of ['SELECT payload FROM outbox.events', 'SELECT reason FROM outbox.audit', preview])
       await expect((pool as pg.Pool).query(statement)).rejects.toThrow(/denied/)
 
-    const options = { containing: MARKER, actor: 'job', reason: "Jane's request" }
-    const erasing = pool instanceof pg.Pool ? pgDriver.eraseEvents(pool, options) : mysqlDriver.eraseEvents(pool, options)
-    expect(await erasing).toEqual({ done: true, erased: 1, undelivered: 1, waiting: 0 })
+    const eraseEvents = (containing: string) => {
+      const options = { containing, actor: 'job', reason: "Jane's request" }
+      return pool instanceof pg.Pool ? pgDriver.eraseEvents(pool, options) : mysqlDriver.eraseEvents(pool, options)
+    }
+    await expect(eraseEvents(`${MARKER} `)).rejects.toThrow(/^containing begins or ends with .*U\+0020.*erase the trimmed value$/)
+    expect(await eraseCommand(login, '--containing', `${MARKER} `)).toEqual([
+      2,
+      expect.stringContaining('erase the trimmed value'),
+    ])
+    expect(await eraseEvents(MARKER)).toEqual({ done: true, erased: 1, undelivered: 1, waiting: 0 })
     expect(await tablesWith(MARKER)).toEqual([])
+    expect(await eraseCommand(login, '--id', await insert({}))).toEqual([0, expect.stringMatching(/^1 event erased/)])
+  })
+
+  test('a padded value is refused only if it matches nothing until it is trimmed', async () => {
+    const kept = await insert({ aggregate_type: 'customer', aggregate_id: MARKER, ordering_key: MARKER })
+    for (const selector of [
+      ['--aggregate', `${MARKER}\r`],
+      ['--aggregate', MARKER, '--aggregate-type', 'customer '],
+      ['--key', `\u200b${MARKER}\u00a0`],
+      ['--containing', `\ufeff${MARKER}`],
+    ]) {
+      const [code, text] = await eraseCommand(url, ...selector)
+      expect([code, text]).toEqual([2, expect.stringContaining('no event as it is, and 1 event when it is trimmed')])
+      expect(text).not.toContain(MARKER)
+    }
+    await insert({ aggregate_id: `${MARKER} ` })
+    expect(await eraseCommand(url, '--aggregate', `${MARKER} `)).toEqual([0, expect.stringMatching(/^1 event erased[^]*U\+0020/)])
+    expect(await eraseCommand(url, '--aggregate', 'nobody\r')).toEqual([0, expect.stringContaining('No event matched')])
+    expect(await storedIds()).toEqual([kept])
   })
 })
