@@ -1,4 +1,5 @@
-import { describe, expect, test, vi } from 'vitest'
+import { randomUUID } from 'node:crypto'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { withDatabase } from '../../src/cli/commands/command.js'
 import { checkHealth } from '../../src/operations/diagnostics/health.js'
 import type { Check } from '../../src/operations/format/checks.js'
@@ -200,6 +201,17 @@ test.each([
   } finally {
     Date.now = now
   }
+})
+
+test('doctor warns of a user with privileges on all tables, until its advice is followed', async () => {
+  const user = `app_${randomUUID().slice(0, 8)}`
+  const schemaText = async () => (await diagnose()).checks.find(({ name }) => name === 'schema')?.text ?? ''
+  await query(`CREATE ROLE ${user}; GRANT SELECT, DELETE ON ALL TABLES IN SCHEMA outbox TO ${user}`)
+  onTestFinished(async () => void (await query(`DROP OWNED BY ${user}; DROP ROLE ${user}`)))
+  const text = await schemaText()
+  expect(text).toContain(`${user} has privileges on the outbox's private tables`)
+  await query(text.slice(text.indexOf('REVOKE')))
+  expect(await schemaText()).toMatch(/^version \d+$/)
 })
 
 test('doctor does not mistake the wait for a resuming cluster for clock skew', async () => {

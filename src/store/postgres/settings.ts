@@ -60,5 +60,32 @@ export async function diagnoseSettings(context: MigrationContext): Promise<Setti
   if (readOnlyRemedy !== null) {
     warnings.push(`transaction_read_only is on, so this user cannot run actions. To allow them, run ${readOnlyRemedy}`)
   }
-  return { errors: [], warnings }
+  return { errors: [], warnings: [...warnings, ...(await findStrayGrants(context))] }
+}
+
+/** Nobody is granted `routes` on purpose, so a privilege on it was given for all tables. Consumers and Debezium need theirs. */
+const STRAY_GRANTS_SQL = `WITH grants AS (
+    SELECT DISTINCT r.rolname, n.nspname, c.relname
+    FROM pg_namespace n
+    JOIN pg_class c ON c.relnamespace = n.oid AND c.relkind IN ('r', 'p', 'v')
+    CROSS JOIN aclexplode(NULLIF(c.relacl, '{}')) g
+    JOIN pg_roles r ON r.oid = g.grantee AND r.oid <> c.relowner
+    WHERE n.nspname = :schema
+      AND NOT starts_with(r.rolname, 'outbox_')
+      AND c.relname !~ '^(inbox|debezium_feed)'
+  )
+  SELECT quote_ident(rolname) AS grantee, string_agg(quote_ident(nspname) || '.' || relname, ', ' ORDER BY relname) AS tables
+  FROM grants
+  GROUP BY rolname
+  HAVING bool_or(relname = 'routes')
+  ORDER BY rolname`
+
+async function findStrayGrants({ database, schema, deadline }: MigrationContext): Promise<readonly string[]> {
+  const { rows } = await database.execute({ sql: STRAY_GRANTS_SQL, parameters: { schema }, repeatable: true }, { deadline })
+  return rows.map(
+    (row) =>
+      `${text(row, 'grantee')} has privileges on the outbox's private tables, as ALTER DEFAULT PRIVILEGES without IN SCHEMA gives ` +
+      'them, and may be able to read payloads or change routes. Unless you intend that, grant it the roles of the outbox that it ' +
+      `needs, and then run REVOKE ALL ON ${text(row, 'tables')} FROM ${text(row, 'grantee')}`,
+  )
 }

@@ -1,11 +1,14 @@
+import { ConfigurationError } from '../../core/model/errors.js'
 import type { SqlCallOptions, SqlDatabase, SqlExecutor } from '../../core/ports/index.js'
 import { destinationsOf, type Routing } from '../../core/model/route.js'
 import { engineOf } from '../engine.js'
 import { executeAllReadCommitted, executeReadCommitted } from '../shared/read-committed.js'
 import { countInParts, type PartOptions, queueParts } from '../paging/queue-parts.js'
+import { nameOfEngine } from '../shared/engine-name.js'
 import type { TablePart } from '../shared/dialect.js'
 
 const WAKE_BATCH_EVENTS = 50_000
+const MAX_MYSQL_PATTERN_CHARS = 255
 
 /** Counts the events at a destination that is not configured. No relay delivers them. */
 export interface StrandedEvents {
@@ -30,12 +33,23 @@ export async function configure(
     to: destinationsOf(route),
     skips: route.onFailure === 'skip',
   }))
+  if ((await nameOfEngine(executor, options)) === 'mysql') refuseLongPatterns(rows)
   const { quoted } = await engineOf(executor, options)
   const named = destinations.map((name) => ({ name, target: targets[name] }))
   await storeAndWake(executor, schema, JSON.stringify(named), JSON.stringify(rows), options)
   const configured = `SELECT d.name FROM ${quoted(schema)}.destinations d WHERE d.configured`
   const stranded = await countInParts(executor, schema, `q.destination <> '' AND q.destination NOT IN (${configured})`, options)
   return [...stranded].map(([destination, events]) => ({ destination, events }))
+}
+
+function refuseLongPatterns(routes: readonly { readonly eventType: string }[]): void {
+  for (const [index, { eventType }] of routes.entries()) {
+    const chars = Array.from(eventType).length
+    if (chars <= MAX_MYSQL_PATTERN_CHARS) continue
+    const field = `routes[${index}].eventType`
+    const allowed = `at most ${MAX_MYSQL_PATTERN_CHARS} characters on MySQL, where _, % and \\ count twice`
+    throw new ConfigurationError(field, `${field} must have ${allowed}. Seen: ${chars}`)
+  }
 }
 
 /** Stores the routes, and wakes the events that had none. No statement wakes more than one batch. */

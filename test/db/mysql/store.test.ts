@@ -81,3 +81,10 @@ test('the cleanup role may prune lock rows', async () => {
   await cleanUpOnce(createOutboxStore(await login('outbox_cleanup'), { schema }), 60, 1000)
   expect(await api.query(`SELECT lock_key FROM ${schema}.writer_locks`)).toEqual([])
 })
+
+test('a pattern that is too long for the table of routes is refused by its name', async () => {
+  const routes = [{ eventType: '_'.repeat(128), to: 'queue' }]
+  await expect(configure(database, schema, { destinations: ['queue'], routes })).rejects.toThrow(
+    /^routes\[0\].eventType .* Seen: 256$/,
+  )
+})
