@@ -680,7 +680,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- delete_unused_locks_ac7c3ab2(p_taken json)
 --   Source: functions/cleanup/delete_unused_locks.sql.
 --
--- describe_adopted_table_ce35e85c(p_schema varchar(64), p_table varchar(64)) RETURNS longtext
+-- describe_adopted_table_1d6475ce(p_schema varchar(64), p_table varchar(64)) RETURNS longtext
 --   Source: functions/adoption/describe_adopted_table.sql. Granted to outbox_monitor, outbox_operator.
 --
 -- destination_mode_d674999e(p_failures int, p_paused_until datetime(3), p_error_code text) RETURNS varchar(20)

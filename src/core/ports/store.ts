@@ -137,6 +137,7 @@ export interface BrokenAdoption {
     | 'trigger-missing'
     | 'child-without-trigger'
     | 'columns-changed'
+    | 'default-broken'
     | 'move-stopped'
   /** Completes a sentence that begins with the table's name. */
   readonly problem: string

@@ -24,6 +24,7 @@ import { countOf } from '../format/text.js'
 import { describeConstraint, readMarking, touchedConstraints } from './mark.js'
 import { adoptCommandLine, undoCommandLine } from './options.js'
 import { columnsIn } from './sql-text.js'
+import { findLateValues } from './where.js'
 
 interface Problem {
   readonly text: string
@@ -87,7 +88,9 @@ async function checkAdoption(connection: Connection, record: AdoptionRecord, bro
     const command = inSchema(adoptCommandLine(engine, definition, columns), schema)
     return failed(problem.text, `${problem.help}; the command in use: ${command}`)
   }
-  return { name: 'adoption', ok: true, text: `${source} is forwarded${problem === undefined ? '' : `; ${problem}`}` }
+  const forwarded = `${source} is forwarded${problem === undefined ? '' : `; ${problem}`}`
+  const warnings = table === undefined ? [] : await findLateValues(connection, table, definition.where)
+  return { name: 'adoption', ok: true, text: [forwarded, ...warnings].join('. Warning: ') }
 }
 
 /** Compares the table as this user sees it. */
@@ -95,7 +98,7 @@ function isIntact(definition: StoredDefinition, table: SourceTable | undefined, 
   if (table === undefined) return false
   const columns = Object.fromEntries(table.columns.map(({ name, type }) => [name, type]))
   const triggers = installed.filter((one) => sourceOf(one.table) === sourceOf(table)).map(({ name }) => name)
-  return findFault(definition, { columns, triggers }) === undefined
+  return findFault(definition, { columns, defaults: table.defaults ?? null, triggers }) === undefined
 }
 
 function findUnfinishedMove({ state }: AdoptionRecord): Problem | undefined {

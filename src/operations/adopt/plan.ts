@@ -13,6 +13,7 @@ import {
   type SourceColumn,
   type SourceTable,
 } from '../../store/shared/adoption-port.js'
+import { findDependentDefaults } from '../../store/shared/dependent-defaults.js'
 import { integer, single } from '../../store/shared/row.js'
 import { countOf } from '../format/text.js'
 import { isSameMark } from './change.js'
@@ -21,7 +22,7 @@ import { mapFields, parseMap, parseMark, suggestColumn } from './mapping.js'
 import { planMark, readMarking } from './mark.js'
 import { findRowFlaw, probe } from './probe.js'
 import { findColumn, splitSql, unquoted } from './sql-text.js'
-import { planWhere, tryWhere } from './where.js'
+import { findLateValues, planWhere, tryWhere } from './where.js'
 
 /** The options of `outbox adopt`, as the user wrote them. */
 export interface AdoptRequest {
@@ -75,6 +76,7 @@ export async function planAdoption(context: AdoptionContext, request: AdoptReque
   const named: MappedField[] = []
   for (const mapped of mapFields(engine, table, given)) named.push(await withKind(context, table, mapped))
   const where = await planWhere(context, table, request.where, earlier)
+  if (where !== undefined || request.mark !== undefined) refuseDependentDefaults(table, where ? '--where' : '--mark')
   const bare: Adoption = {
     schema,
     table,
@@ -90,7 +92,8 @@ export async function planAdoption(context: AdoptionContext, request: AdoptReque
   // Other rows are better evidence than none. A condition such as `sent_at IS NULL` leaves out all rows of a healthy table.
   const evidence = await weighEvidence(context, { ...bare, where: chosenRow === undefined ? undefined : where }, given, earlier)
   const { fields } = evidence
-  const warnings = [...(warning === undefined ? [] : [warning]), ...evidence.warnings]
+  const lateValues = (await findLateValues(context, table, where?.sql)).map((late) => `${late}.`)
+  const warnings = [...(warning === undefined ? [] : [warning]), ...lateValues, ...evidence.warnings]
   const mark = request.mark === undefined ? [] : parseMark(engine, table, fields, request.mark)
   const pending = planPending(context, { ...bare, fields }, request)
   const adoption: Adoption = { ...bare, fields, warnings, mark, pending }
@@ -109,6 +112,21 @@ export async function planAdoption(context: AdoptionContext, request: AdoptReque
   const runApart: RunSql = (sql) => probe(context, table, '--mark', (run) => run(sql))
   const marked = mark.map(({ target }) => target.name)
   return { ...adoption, ...(await planMark(await readMarking(engine, runApart, table, marked), runApart, mark)) }
+}
+
+/** --where and --mark need a BEFORE INSERT trigger, which would change what the service stores in these columns. */
+function refuseDependentDefaults({ defaults = {}, columns }: SourceTable, flag: string): void {
+  const spoiled = findDependentDefaults(
+    defaults,
+    columns.map(({ name }) => name),
+  )
+  if (spoiled.length === 0) return
+  const cause = 'MySQL miscomputes a default that reads another column if the table has a BEFORE INSERT trigger'
+  const advice = 'Let the service write that column itself and drop its default, or adopt with neither --where nor --mark'
+  throw new ConfigurationError(
+    flag,
+    `${flag} would give new rows wrong values in ${spoiled.join(' and ')}, because ${cause}. ${advice}`,
+  )
 }
 
 const hadThisMark = async (context: AdoptionContext, adoption: Adoption): Promise<boolean> =>

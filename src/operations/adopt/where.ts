@@ -45,6 +45,30 @@ export async function planWhere(
   return where
 }
 
+/**
+ * Warns of each trigger of the service that may fill a column after --where has read it. Only running a trigger would show what
+ * it sets, so this looks in its code for the column's name, or for an assignment to the whole row.
+ */
+export async function findLateValues(
+  { database, engine, schema }: Pick<AdoptionContext, 'database' | 'engine' | 'schema'>,
+  table: SourceTable,
+  where: string | undefined,
+): Promise<readonly string[]> {
+  if (where === undefined) return []
+  const columns = columnsIn(engine.name, table.columns, where)
+  const words = (code: string): string =>
+    ` ${code
+      .toLowerCase()
+      .replaceAll(/[^\p{L}\p{N}_]+/gu, ' ')
+      .trim()} `
+  return (await engine.readLaterTriggers(database, schema, table)).flatMap(({ name, source, fix }) => {
+    const filled = columns.filter((column) => words(source).includes(words(column)) || /\bnew\s*:?=/i.test(source))
+    if (filled.length === 0) return []
+    const problem = `--where reads ${filled.join(' and ')} before the trigger ${name} fires, so it can miss new rows`
+    return [`${problem}. If that trigger sets the value, ${fix}`]
+  })
+}
+
 interface WhereTrial {
   /** A condition whose first row is one that --where chooses. It is absent if the sample shows no such row. */
   readonly chosenRow?: string

@@ -1,4 +1,4 @@
-// Says what cures a broken adoption, for `status`, the console and `doctor`.
+// Says how to fix a broken adoption, for `status`, the console and `doctor`.
 import type { BrokenAdoption } from '../../core/ports/index.js'
 
 export function adviseOnAdoption({ fault, wasAlwaysMarked, seenBy }: BrokenAdoption): string {
@@ -15,6 +15,8 @@ export function adviseOnAdoption({ fault, wasAlwaysMarked, seenBy }: BrokenAdopt
       return 'adopt each child table, or detach it with NO INHERIT'
     case 'columns-changed':
       return 'run outbox adopt again, with every option, corrected for the change'
+    case 'default-broken':
+      return 'let the service write that column itself, drop its default, and correct the rows that were written since the adoption'
     case 'move-stopped':
       return 'run outbox adopt again with the same options. Until then, new rows with an ordering key wait too'
   }

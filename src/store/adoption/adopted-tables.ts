@@ -3,6 +3,7 @@ import type { BrokenAdoption, SqlCallOptions, SqlExecutor } from '../../core/por
 import type { StoredDefinition } from './records.js'
 import { engineOf } from '../engine.js'
 import { sourceOf } from '../shared/adoption-port.js'
+import { findDependentDefaults } from '../shared/dependent-defaults.js'
 import { boolean, single, text, textOrNull } from '../shared/row.js'
 
 /** A move that has sent no row for this long counts as interrupted. */
@@ -14,6 +15,8 @@ export interface TableState {
   readonly name?: string | null
   /** The type of each column. */
   readonly columns?: Readonly<Record<string, string>> | null
+  /** On MySQL, the default of each column that has an expression as its default. */
+  readonly defaults?: Readonly<Record<string, string>> | null
   /** The triggers that fire for a service's INSERT. */
   readonly triggers?: readonly string[] | null
   /** On PostgreSQL, a table that inherits from this one and is not adopted. */
@@ -68,7 +71,10 @@ export async function findBrokenAdoptions(
   return broken
 }
 
-export function findFault(definition: StoredDefinition, { name, columns, triggers, child }: TableState): Fault | undefined {
+export function findFault(
+  definition: StoredDefinition,
+  { name, columns, defaults, triggers, child }: TableState,
+): Fault | undefined {
   if (name && !columns) return { fault: 'table-hidden', problem: 'is hidden from the monitor' }
   if (!columns) return { fault: 'table-missing', problem: 'was dropped or renamed' }
 
@@ -84,6 +90,13 @@ export function findFault(definition: StoredDefinition, { name, columns, trigger
     return withoutSchema(type) === withoutSchema(was) ? [] : [`the column ${column} was ${was} and is ${type}`]
   })
   if (changes.length > 0) return { fault: 'columns-changed', problem: `has changed: ${changes.join(', ')}` }
+
+  const hasBeforeTrigger = definition.where !== undefined || Object.keys(definition.mark).length > 0
+  const spoiled = hasBeforeTrigger ? findDependentDefaults(defaults ?? {}, Object.keys(columns)) : []
+  if (spoiled.length > 0) {
+    const cause = 'MySQL miscomputes a default that reads another column while the table is adopted with --where or --mark'
+    return { fault: 'default-broken', problem: `gets wrong values in ${spoiled.join(' and ')}, because ${cause}` }
+  }
 
   return child ? { fault: 'child-without-trigger', problem: `has the child table ${child}, whose rows are not sent` } : undefined
 }

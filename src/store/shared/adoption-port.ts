@@ -52,6 +52,8 @@ export interface SourceTable extends TableName {
   readonly columns: readonly SourceColumn[]
   /** The primary key, or else a unique key without nulls. It is empty if there is neither. */
   readonly key: readonly string[]
+  /** On MySQL, the default of each column that has an expression as its default. */
+  readonly defaults?: Readonly<Record<string, string>>
   /** Why the table cannot be adopted, or null. */
   readonly obstacle: string | null
   /** On PostgreSQL, the owner of a partitioned table, who must be able to add partitions. */
@@ -147,6 +149,15 @@ export interface InstalledTrigger {
   readonly missingDefiner?: string | undefined
 }
 
+/** A service's own BEFORE INSERT trigger that fires after the one for --where. */
+export interface LaterTrigger {
+  readonly name: string
+  /** Its code, and on PostgreSQL its arguments. */
+  readonly source: string
+  /** Says how to make it fire first. */
+  readonly fix: string
+}
+
 export interface TriggerVersion {
   readonly revision: string
   readonly isMoving: boolean
@@ -191,6 +202,7 @@ export interface AdoptionEngine {
   readonly readKind: (run: RunSql, schema: string, table: TableName, sql: string) => Promise<ValueKind>
   readonly readRules: (run: RunSql, table: TableName) => Promise<TableRules>
   readonly readTriggers: (executor: SqlExecutor) => Promise<readonly InstalledTrigger[]>
+  readonly readLaterTriggers: (executor: SqlExecutor, schema: string, table: TableName) => Promise<readonly LaterTrigger[]>
   /** Returns the privileges that the user lacks. Where an engine cannot tell in advance, its errors name them. */
   readonly findMissingPrivileges: (executor: SqlExecutor, schema: string, table: TableName) => Promise<readonly string[]>
   /** Fails if a constant of the mark does not fit its column, where `markSomeRows` would need a row to show that. */

@@ -22,7 +22,7 @@ export const mysqlRoutines = {
   configure: 'configure_16c28921',
   corrected_value: 'corrected_value_aed58e79',
   delete_unused_locks: 'delete_unused_locks_ac7c3ab2',
-  describe_adopted_table: 'describe_adopted_table_ce35e85c',
+  describe_adopted_table: 'describe_adopted_table_1d6475ce',
   destination_mode: 'destination_mode_d674999e',
   discard_failed: 'discard_failed_30c13c66',
   discard_refused_rows: 'discard_refused_rows_8f7080b7',

@@ -314,3 +314,41 @@ it.runIf(rig.isMysql)('resets the session of a failed step, which the Data API m
     'RollbackTransaction',
   ])
 })
+
+it.runIf(rig.isMysql)('refuses --where and --mark if their trigger would change what a default stores', async () => {
+  const harmless = `a text DEFAULT ('it''s \`k\`'), day date DEFAULT (CURRENT_DATE + INTERVAL 1 DAY), b varchar(9) DEFAULT 'k'`
+  await rig.createTable(`event_type text, k text, payload text, sent boolean, ${harmless}`)
+  expect((await adopt('--where', "k = 'k'", '--mark', 'sent = true', '--dry-run')).code).toBe(0)
+
+  await admin.query("ALTER TABLE box ADD `größe` int, ADD one text DEFAULT (CONCAT('\\\\', `größe`))")
+  await admin.query('SET sql_quote_show_create = 0')
+  await admin.query('CREATE TABLE bare (event_type text, payload text, sent boolean, two text DEFAULT (LOWER(payload)))')
+  await admin.query('SET sql_quote_show_create = 1')
+  onTestFinished(() => admin.query('DROP TABLE bare').then(() => undefined))
+  expect(await adopt('--where', "k = 'k'")).toMatchObject({
+    code: 2,
+    err: like('--where would give new rows wrong values in one,'),
+  })
+  await expect(rig.adopt({ table: 'bare', mark: 'sent = true' })).rejects.toThrow(
+    '--mark would give new rows wrong values in two,',
+  )
+  expect((await adopt()).code).toBe(0)
+  expect(await adoptionCheck()).toMatchObject({ ok: true })
+})
+
+it("warns of the service's trigger that fills a column after --where has read it", async () => {
+  await rig.createTable()
+  const fill = async (name: string, column: string) => {
+    const body = `BEGIN NEW.${column} := 'x'; RETURN NEW; END`
+    if (!rig.isMysql) await admin.query(`CREATE OR REPLACE FUNCTION ${name}() RETURNS trigger LANGUAGE plpgsql AS $$ ${body} $$`)
+    const action = on(`EXECUTE FUNCTION ${name}()`, `SET NEW.${column} = 'x'`)
+    await admin.query(`CREATE TRIGGER ${name} BEFORE INSERT ON box FOR EACH ROW ${action}`)
+  }
+  await fill('early', 'k')
+  expect((await adopt('--where', "k = 'k'")).out).not.toContain('Warning')
+  await fill('set_k', 'k')
+  await fill('set_type', 'event_type')
+  const warning = /^[^]*Warning: --where reads k before the trigger set_k fires(?![^]*set_type)/
+  expect((await adopt('--where', "k = 'k'")).out).toMatch(warning)
+  expect(await adoptionCheck()).toMatchObject({ ok: true, text: like(warning) })
+})

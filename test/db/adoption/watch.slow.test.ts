@@ -72,6 +72,7 @@ const changes: readonly (readonly [name: string, sql: string | null, problem: st
     on('ALTER TABLE box ALTER k TYPE char(3)', 'ALTER TABLE box MODIFY k char(3)'),
     'k was text',
   ],
+  ['a default reads another column', on(null, 'ALTER TABLE box ADD COLUMN note text DEFAULT (k)'), 'wrong values in note'],
   ['the table is rebuilt in place', on('VACUUM FULL box', 'ALTER TABLE box PARTITION BY HASH (id) PARTITIONS 2'), null],
   ['a column is added', 'ALTER TABLE box ADD COLUMN note text', null],
 ]

@@ -6,7 +6,7 @@ import { quotedSchema, routine } from '../sql-name.js'
 import { asColumn, columnDefinition, decodeKey, encodeKey } from './columns.js'
 import { readRules } from './constraints.js'
 import { lockKeys } from './key-locks.js'
-import { readKind, readTable, readTriggers } from './table.js'
+import { readKind, readLaterTriggers, readTable, readTriggers } from './table.js'
 import { createTriggers, dropTrigger, triggerNames } from './triggers.js'
 import { asText, quotedTable, quoteName, quoteText } from './values.js'
 
@@ -50,6 +50,7 @@ export const mysqlAdoption: AdoptionEngine = {
   readKind,
   readRules,
   readTriggers,
+  readLaterTriggers,
   findMissingPrivileges: () => Promise.resolve([]),
 
   // The copy of the columns shows a value that does not fit, also when the table is empty. A server may require a key.

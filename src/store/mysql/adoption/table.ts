@@ -1,7 +1,7 @@
 // Reads a service's table and its triggers from the catalogue.
 import { SqlError } from '../../../core/model/errors.js'
 import type { SqlExecutor } from '../../../core/ports/index.js'
-import type { AdoptionEngine, SourceColumn } from '../../shared/adoption-port.js'
+import { triggerPrefix, type AdoptionEngine, type SourceColumn } from '../../shared/adoption-port.js'
 import { isPermissionDenied } from '../../shared/check-schema.js'
 import { boolean, single, text, textOrNull } from '../../shared/row.js'
 import { quotedSchema } from '../sql-name.js'
@@ -15,7 +15,8 @@ const tableSql = `SELECT CONVERT(t.table_schema USING utf8mb4) AS schema_name, C
 /** MySQL shows a unique key without nulls as PRI if the table has no primary key. */
 const columnsSql = `SELECT CONVERT(c.column_name USING utf8mb4) AS name, CONVERT(c.column_type USING utf8mb4) AS type,
     c.is_nullable = 'YES' AS is_nullable, c.extra LIKE '%auto_increment%' AS is_serial, c.column_key = 'PRI' AS is_key,
-    CONVERT(c.collation_name USING utf8mb4) AS collation, CONVERT(c.column_default USING utf8mb4) AS default_sql
+    CONVERT(c.collation_name USING utf8mb4) AS collation, CONVERT(c.column_default USING utf8mb4) AS default_sql,
+    c.extra LIKE '%DEFAULT_GENERATED%' AS has_default_expression
   FROM information_schema.columns c
   WHERE c.table_schema = :schema AND c.table_name = :name
   ORDER BY c.ordinal_position`
@@ -45,7 +46,20 @@ export const readTable: AdoptionEngine['readTable'] = async (executor, schema, n
     collation: textOrNull(column, 'collation'),
   }))
   const key = rows.filter((column) => boolean(column, 'is_key')).map((column) => text(column, 'name'))
-  return { ...table, columns, key, obstacle: obstacleOf(textOrNull(row, 'engine')), partitionOwner: null, searchPath: [] }
+  const defaults = Object.fromEntries(
+    rows
+      .filter((column) => boolean(column, 'has_default_expression'))
+      .map((column) => [text(column, 'name'), text(column, 'default_sql')]),
+  )
+  return {
+    ...table,
+    columns,
+    key,
+    defaults,
+    obstacle: obstacleOf(textOrNull(row, 'engine')),
+    partitionOwner: null,
+    searchPath: [],
+  }
 }
 
 function obstacleOf(engine: string | null): string | null {
@@ -81,6 +95,23 @@ export const readTriggers: AdoptionEngine['readTriggers'] = async (executor) => 
       missingDefiner: isEnabled ? undefined : text(row, 'account'),
     }
   })
+}
+
+/** Triggers fire in the order of their creation, so only one that was created after the adoption can come later. */
+export const readLaterTriggers: AdoptionEngine['readLaterTriggers'] = async (executor, schema, table) => {
+  const sql = `SELECT CONVERT(t.trigger_name USING utf8mb4) AS name, CONVERT(t.action_statement USING utf8mb4) AS source
+    FROM information_schema.triggers t
+    WHERE t.event_object_schema = :schema AND t.event_object_table = :name
+      AND t.action_timing = 'BEFORE' AND t.event_manipulation = 'INSERT'
+    ORDER BY t.action_order`
+  const { rows } = await executor.execute({ sql, parameters: { schema: table.schema, name: table.name }, repeatable: true })
+  const triggers = rows.map((row) => ({ name: text(row, 'name'), source: text(row, 'source') }))
+  const own = triggers.findLast(({ name }) => name.startsWith(triggerPrefix(schema, table)) && name.endsWith('_where'))
+  if (own === undefined) return []
+  return triggers
+    .slice(triggers.indexOf(own) + 1)
+    .filter(({ name }) => !name.startsWith('outbox_adopt_'))
+    .map((trigger) => ({ ...trigger, fix: `create it again with PRECEDES ${own.name}` }))
 }
 
 /** Returns each account as user@host, or undefined if this user may not list them. */

@@ -1,7 +1,7 @@
 import type { Adoption, AdoptionEngine } from '../../shared/adoption-port.js'
 import { quotedIdentifier, quotedSchema } from '../sql-name.js'
 import { readRules } from './constraints.js'
-import { findMissingPrivileges, readKind, readTable, readTriggers } from './table.js'
+import { findMissingPrivileges, readKind, readLaterTriggers, readTable, readTriggers } from './table.js'
 import { createTriggers, dropFunctions, dropTrigger, mapFunction, searchPathOf, triggerNames } from './triggers.js'
 import { asText, exactSettings, quotedTable, quoteText } from './values.js'
 
@@ -52,6 +52,7 @@ export const postgresAdoption: AdoptionEngine = {
   readKind,
   readRules,
   readTriggers,
+  readLaterTriggers,
   findMissingPrivileges,
   probeMark: () => [],
   // An array makes PostgreSQL fetch the rows by their places, which each partition numbers anew. A rule on the table forbids WITH.

@@ -1,5 +1,5 @@
 // Reads a service's table, its triggers and the user's privileges from the catalogue.
-import type { AdoptionEngine, SourceColumn } from '../../shared/adoption-port.js'
+import { triggerPrefix, type AdoptionEngine, type SourceColumn } from '../../shared/adoption-port.js'
 import { boolean, single, text, textOrNull } from '../../shared/row.js'
 import { quotedIdentifier, quotedSchema } from '../sql-name.js'
 import { kindOf, quotedTable } from './values.js'
@@ -111,6 +111,23 @@ export const readTriggers: AdoptionEngine['readTriggers'] = async (executor) => 
     table: { schema: text(row, 'schema_name'), name: text(row, 'table_name') },
     isEnabled: boolean(row, 'is_enabled'),
   }))
+}
+
+/** Triggers fire in the order of their names. The bits of 7 in `tgtype` mean ROW, BEFORE and INSERT. */
+export const readLaterTriggers: AdoptionEngine['readLaterTriggers'] = async (executor, schema, table) => {
+  const sql = `SELECT DISTINCT CAST(t.tgname AS text) AS name, p.prosrc || ' ' || pg_get_triggerdef(t.oid) AS source
+    FROM pg_trigger t
+    JOIN pg_proc p ON p.oid = t.tgfoid
+    JOIN pg_class c ON c.relname = :name
+    JOIN pg_namespace n ON n.oid = c.relnamespace AND n.nspname = :schema
+    WHERE (t.tgrelid = c.oid OR c.oid IN (SELECT relid FROM pg_partition_ancestors(t.tgrelid)))
+      AND t.tgtype & 7 = 7 AND t.tgenabled IN ('O', 'A') AND t.tgparentid = 0
+      AND t.tgname > CAST(:prefix AS name) AND NOT starts_with(t.tgname, 'outbox_adopt_')
+    ORDER BY 1`
+  const parameters = { schema: table.schema, name: table.name, prefix: triggerPrefix(schema, table) }
+  const { rows } = await executor.execute({ sql, parameters, repeatable: true })
+  const fix = 'rename it so that it sorts before outbox_a, and keep the order of your other triggers'
+  return rows.map((row) => ({ name: text(row, 'name'), source: text(row, 'source'), fix }))
 }
 
 export const findMissingPrivileges: AdoptionEngine['findMissingPrivileges'] = async (executor, schema, table) => {

@@ -1,5 +1,6 @@
--- Returns the columns and triggers of an adopted table as JSON. information_schema hides them from the monitor and from
--- operators, who have no privilege on the service's tables. It shows what "account", the user who migrated, may see.
+-- Returns the columns, default expressions and triggers of an adopted table as JSON. information_schema hides them from the
+-- monitor and from operators, who have no privilege on the service's tables. It shows what "account", the user who migrated,
+-- may see.
 CREATE FUNCTION outbox.describe_adopted_table(p_schema VARCHAR(64), p_table VARCHAR(64))
 RETURNS LONGTEXT
 READS SQL DATA
@@ -25,6 +26,13 @@ BEGIN
       FROM information_schema.columns c
       WHERE c.table_schema = v_schema
         AND c.table_name = v_table
+    ),
+    'defaults', (
+      SELECT JSON_OBJECTAGG(c.column_name, CONVERT(c.column_default USING utf8mb4))
+      FROM information_schema.columns c
+      WHERE c.table_schema = v_schema
+        AND c.table_name = v_table
+        AND c.extra LIKE '%DEFAULT_GENERATED%'
     ),
     'triggers', (
       SELECT JSON_ARRAYAGG(t.trigger_name)
