@@ -1,6 +1,6 @@
 // Deploys the stack to an account that others emulate (MiniStack), on a cluster whose Data API is our server's, and shows that
 // it works: `npm run deploy-check`. Needs Python 3.10 with venv, or OUTBOX_MINISTACK, the path of a MiniStack that is there.
-// Last line: `N passed, N failed`. What it cannot check: docs/reference/verified.md.
+// Last line: `N passed, N failed`. What it cannot check: docs/contributing/aws.md.
 import { writeFile } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
