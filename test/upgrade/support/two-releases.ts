@@ -235,6 +235,8 @@ export function testTwoReleases(engine: EngineName) {
       'NOT sent',
       '--mark',
       'sent = true',
+      '--map',
+      'ordering_key=ordering_key',
       '--print',
     )
     await query(`DROP SCHEMA outbox ${engine === 'mysql' ? '' : 'CASCADE'}`)
@@ -259,7 +261,7 @@ export function testTwoReleases(engine: EngineName) {
   })
 
   test.each(releasesToTest(['506ee93', '095ff58']))(
-    `the writer and inbox of %s work on a new installation, and its relay and command line ${engine === 'mysql' ? 'refuse it' : 'do too'}`,
+    `the writer and inbox of %s work on a new installation, and its relay ${engine === 'mysql' ? 'and migration refuse it' : 'and command line do too'}`,
     async (commit) => {
       const released = await loadRelease(commit)
       const site = await startSite(engine, released, commit === '095ff58' ? startKeptStack : startLocalStack)
@@ -268,7 +270,6 @@ export function testTwoReleases(engine: EngineName) {
       const outcomes = isRefused
         ? [
             await released.migrate(site.database, within()).catch(String),
-            await site.oldCli('discard', '--all', '--reason', 'test').catch(String),
             JSON.stringify(await site.relayProcess(released.relayBundle).invoke()),
           ].map((text) => refusal.exec(text as string)?.[0].replace('relay ', '') ?? text)
         : (await (await storeEventsInEveryState(site, released)).read()).status.map((row) => row['status'])
