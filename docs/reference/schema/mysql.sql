@@ -68,7 +68,7 @@ CREATE TABLE queue (
   skips boolean NOT NULL,
   -- What the event adds to the response of a claim.
   bytes int NOT NULL,
-  -- The number of attempts that were charged against maxAttempts.
+  -- The number of attempts that count towards maxAttempts.
   attempts int NOT NULL DEFAULT 0,
   -- The number of all attempts, including those during outages.
   tries int NOT NULL DEFAULT 0,
@@ -99,7 +99,7 @@ CREATE INDEX queue_key ON queue (destination, ordering_key, seq);
 CREATE INDEX queue_next ON queue (destination, suspect, next_at, seq);
 CREATE INDEX queue_priority ON queue (destination, suspect, priority, next_at, seq);
 
--- A destination and its health. Its row is the destination lock, and several are locked in the order of their names.
+-- A destination and its circuit breaker. Its row is the destination lock, and several are locked in name order.
 CREATE TABLE destinations (
   -- The name from the configuration. An empty string stands for unrouted events.
   name varchar(255) NOT NULL,
@@ -109,7 +109,7 @@ CREATE TABLE destinations (
   target varchar(2000),
   -- No relay claims its events before this time. An operator's pause lasts until the year 9999.
   paused_until datetime(3) NOT NULL DEFAULT '1970-01-01 00:00:00.000',
-  -- The number of consecutive pauses. It is 0 while the destination is healthy.
+  -- How often in a row its circuit has opened. It is 0 while the circuit is closed.
   failures int NOT NULL DEFAULT 0,
   -- The error code behind the last pause.
   error_code varchar(2000),
@@ -119,9 +119,9 @@ CREATE TABLE destinations (
   accepted_at datetime(3),
   -- Whether it was unavailable at the last pause. Otherwise it responded, and rejected all that it got.
   unavailable boolean NOT NULL DEFAULT 1,
-  -- When it accepted an event after a run of misses. Older events get a try, until it accepts a retry.
+  -- When it accepted an event after consecutive failures. Each older event then gets its first attempt.
   recovered_at datetime(3) NOT NULL DEFAULT '1970-01-01 00:00:00.000',
-  -- The misses since the last delivery, apart from those of retries. It is 0 in a backoff that it asked for.
+  -- The consecutive failures of first attempts. It is 0 if throttling has opened its circuit.
   rejections int NOT NULL DEFAULT 0,
   -- No relay retries its rejected events before this time, unless it accepts another event.
   retries_paused_until datetime(3) NOT NULL DEFAULT '1970-01-01 00:00:00.000',
@@ -129,11 +129,11 @@ CREATE TABLE destinations (
   max_per_second int,
   -- Claims have used up its maxPerSecond until this time.
   rate_used_until datetime(6) NOT NULL DEFAULT '1970-01-01 00:00:00.000000',
-  -- While an old snapshot keeps dead rows, scans of its queue start at this next_at.
+  -- A low-water mark: while an old snapshot keeps dead rows, scans of its queue start at this next_at.
   floor_next_at datetime(3),
-  -- When its floors were last renewed. It is null while it has none.
+  -- When its low-water marks were last renewed. It is null while it has none.
   floors_set_at datetime(3),
-  -- A random id of the time in which it has had floors without a break.
+  -- A random id of the time in which it has had low-water marks without a break.
   floor_period char(36),
   PRIMARY KEY (name)
 );
@@ -204,15 +204,15 @@ CREATE INDEX receipts_at ON receipts (at);
 CREATE INDEX receipts_error ON receipts (error_code(100), at);
 CREATE INDEX receipts_outcome ON receipts (outcome, destination, at);
 
--- Where the search for the head of an ordering key may end, while an old snapshot keeps dead rows in the queue.
+-- The low-water mark of an ordering key, which bounds the search for its head while an old snapshot keeps dead rows.
 CREATE TABLE key_floors (
   -- Refers to destinations.name.
   destination varchar(255) NOT NULL,
   -- The key's CRC32 modulo 16,384.
   slot smallint NOT NULL,
-  -- A hash of the key and of the conditions under which the floor is valid.
+  -- A hash of the key and of the conditions under which its low-water mark is valid.
   fingerprint char(64) NOT NULL,
-  -- No event of the key is queued with a lower seq. The highest of its floors counts.
+  -- No event of the key is queued with a lower seq. The highest row of a key counts.
   seq bigint NOT NULL,
   PRIMARY KEY (destination, slot)
 );
@@ -649,27 +649,37 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- choose_again_0e3b9aaa(p_action varchar(20), p_filter json, p_chosen json, OUT p_events json)
 --   Source: functions/actions/choose_again.sql.
 --
--- choose_heads_a279bf84(p_destination varchar(255), p_priority int, p_count int, p_window int, p_in_flight json, INOUT p_chosen
+-- choose_heads_932c48a3(p_destination varchar(255), p_priority int, p_count int, p_window int, p_in_flight json, INOUT p_chosen
 --     json)
 --   Source: functions/relay/choose_heads.sql.
 --
--- choose_keyless_8a602e16(p_destination varchar(255), p_from datetime(3), p_rows int, p_in_flight json, OUT p_candidates json)
---   Source: functions/relay/choose_keyless.sql.
+-- choose_retries_and_probes_56804c6e(p_destination varchar(255), p_rows int, p_retries int, p_in_flight json, OUT p_chosen json)
+--   Source: functions/health/choose_retries_and_probes.sql.
 --
--- choose_out_of_turn_b4a4b172(p_destination varchar(255), p_rows int, p_retries int, p_in_flight json, OUT p_chosen json)
---   Source: functions/health/choose_out_of_turn.sql.
---
--- choose_runs_a2c6464e(p_destination varchar(255), p_max_crashes int, p_rows int, p_is_probe tinyint(1), p_heads_only
---     tinyint(1), p_in_flight json, p_out_of_turn json, p_blocked_keys json, p_epoch varchar(100), OUT p_candidates json, OUT
+-- choose_runs_c4869c64(p_destination varchar(255), p_max_crashes int, p_rows int, p_is_probe tinyint(1), p_heads_only
+--     tinyint(1), p_in_flight json, p_preferred json, p_blocked_keys json, p_epoch varchar(100), OUT p_candidates json, OUT
 --     p_newly_blocked_keys json)
 --   Source: functions/relay/choose_runs.sql.
 --
--- claim_7c3e5b0b(p_token char(36), p_relay varchar(255), p_destinations longtext, p_max_crashes int, p_max_rows int,
+-- choose_unkeyed_bdbe2176(p_destination varchar(255), p_from datetime(3), p_rows int, p_in_flight json, OUT p_candidates json)
+--   Source: functions/relay/choose_unkeyed.sql.
+--
+-- circuit_state_a324e59a(p_failures int, p_paused_until datetime(3)) RETURNS varchar(20)
+--   Source: functions/health/circuit_state.sql.
+--
+-- claim_55b892db(p_token char(36), p_relay varchar(255), p_destinations longtext, p_max_crashes int, p_max_rows int,
 --     p_max_bytes int, p_lease_ms int) RETURNS json
 --   Source: functions/relay/claim.sql. Granted to outbox_relay.
 --
+-- claim_budget_ec443e9e(p_destination varchar(255), p_from datetime(3), p_used_ahead_us bigint, p_rows int, p_limits json,
+--     p_is_ordinary tinyint(1), OUT p_max_rows int, OUT p_max_retries int)
+--   Source: functions/relay/claim_budget.sql.
+--
 -- cleanup_568c7170(p_retention_seconds bigint, p_max_rows int, p_from datetime(6)) RETURNS json
 --   Source: functions/cleanup/cleanup.sql. Granted to outbox_cleanup.
+--
+-- close_circuit_if_idle_b1f128a0(p_destinations json)
+--   Source: functions/health/close_circuit_if_idle.sql.
 --
 -- configure_16c28921(p_destinations longtext, p_routes longtext)
 --   Source: functions/write/configure.sql.
@@ -751,7 +761,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- first_due_at_830fc121(p_destination varchar(255), p_priority int, p_floor datetime(3)) RETURNS datetime(3)
 --   Source: functions/relay/first_due_at.sql.
 --
--- fit_claim_3f9484b8(p_candidates json, p_max_bytes int, p_horizon bigint, p_is_probe tinyint(1), OUT p_taken json, OUT
+-- fit_claim_75ceb52c(p_candidates json, p_max_bytes int, p_horizon bigint, p_is_probe tinyint(1), OUT p_taken json, OUT
 --     p_taken_bytes int)
 --   Source: functions/relay/fit_claim.sql.
 --
@@ -837,7 +847,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- open_payload(p_id char(36), p_actor varchar(255), p_request char(36)) RETURNS tinyint(1)
 --   Source: functions/actions/open_payload.sql. Granted to outbox_operator.
 --
--- park_followers_c6cf5980(p_destination varchar(255), p_max_crashes int, p_from datetime(3), p_scan_rows int, p_blocked_keys
+-- park_followers_c373f69f(p_destination varchar(255), p_max_crashes int, p_from datetime(3), p_scan_rows int, p_blocked_keys
 --     json, p_epoch varchar(100))
 --   Source: functions/relay/park_followers.sql.
 --
@@ -858,11 +868,6 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- recent_reroutes_6117c186(OUT p_mark bigint)
 --   Source: functions/erasure/recent_reroutes.sql.
---
--- record_health_cea5f9aa(p_destination varchar(255), p_lease_taken_at datetime(3), p_lease_until datetime(3), p_leased int,
---     p_pause json, p_settled int, p_delivered int, p_delivered_retries int, p_refused_in_line int, p_refused_retries int, OUT
---     p_mode varchar(20))
---   Source: functions/health/record_health.sql.
 --
 -- record_pass_d953e646(p_id varchar(255), p_kind varchar(20), p_version varchar(255), p_totals longtext) RETURNS int
 --   Source: functions/relay/record_pass.sql. Granted to outbox_cleanup, outbox_relay.
@@ -920,9 +925,6 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- reroute_horizon_49eae242(p_destination varchar(255), OUT p_horizon bigint)
 --   Source: functions/write/reroute_horizon.sql.
 --
--- reset_idle_destinations_f2f7a980(p_destinations json)
---   Source: functions/health/reset_idle_destinations.sql.
---
 -- run_above_floor_b4259125(p_destination varchar(255), p_key varchar(255), p_seq bigint, p_length int, p_epoch varchar(100))
 --     RETURNS json
 --   Source: functions/floors/run_above_floor.sql.
@@ -937,10 +939,10 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --     p_created_at longtext, p_reason text, p_source_row longtext) RETURNS text
 --   Source: functions/adoption/send_row.sql.
 --
--- settle_143c6873(p_reports longtext) RETURNS json
+-- settle_cc7af1e6(p_reports longtext) RETURNS json
 --   Source: functions/relay/settle.sql. Granted to outbox_relay.
 --
--- settle_report_342f152b(p_report json, INOUT p_results json)
+-- settle_report_535a05ea(p_report json, INOUT p_results json)
 --   Source: functions/relay/settle_report.sql.
 --
 -- set_paused_9bae5531(p_destination varchar(255), p_paused tinyint(1), p_actor varchar(255), p_reason longtext, p_request
@@ -959,9 +961,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- table_health_2021a39a() RETURNS json
 --   Source: functions/monitor/table_health.sql. Granted to outbox_operator.
 --
--- take_f083ad62(p_token char(36), p_relay varchar(255), p_destination varchar(255), p_max_crashes int, INOUT p_rows_left int,
---     INOUT p_bytes_left int, p_lease_ms int, p_limits json)
---   Source: functions/relay/take.sql.
+-- take_events_5a73af96(p_token char(36), p_relay varchar(255), p_destination varchar(255), p_max_crashes int, INOUT p_rows_left
+--     int, INOUT p_bytes_left int, p_lease_ms int, p_limits json)
+--   Source: functions/relay/take_events.sql.
 --
 -- take_slot(p_kind varchar(20), p_holder varchar(255), p_reservation varchar(255), p_slots int, p_hold_ms int) RETURNS
 --     tinyint(1)
@@ -970,13 +972,18 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- take_writer_locks_99b1948a(p_keys json, OUT p_taken json, OUT p_busy json)
 --   Source: functions/cleanup/take_writer_locks.sql.
 --
+-- update_circuit_1ed875be(p_destination varchar(255), p_lease_taken_at datetime(3), p_lease_until datetime(3), p_leased int,
+--     p_pause json, p_settled int, p_delivered int, p_delivered_retries int, p_failed_first_attempts int, p_failed_retries int,
+--     OUT p_mode varchar(20))
+--   Source: functions/health/update_circuit.sql.
+--
 -- value_pattern_25aa77f2(p_values json, p_whole_words tinyint(1)) RETURNS longtext
 --   Source: functions/erasure/value_pattern.sql.
 --
 -- waits_for_abbc8ac4(p_seq bigint, p_destination varchar(255)) RETURNS varchar(1000)
 --   Source: functions/monitor/waits_for.sql. Granted to outbox_operator.
 --
--- wait_a1f74cb9(p_destinations longtext, p_wait_ms int)
+-- wait_38c074e0(p_destinations longtext, p_wait_ms int)
 --   Source: functions/relay/wait.sql. Granted to outbox_relay.
 --
 -- wake_579ae268(p_keys json)

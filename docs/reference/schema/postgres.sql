@@ -68,7 +68,7 @@ CREATE TABLE queue (
   skips boolean NOT NULL,
   -- What the event adds to the response of a claim.
   bytes integer NOT NULL,
-  -- The number of attempts that were charged against maxAttempts.
+  -- The number of attempts that count towards maxAttempts.
   attempts integer NOT NULL DEFAULT 0,
   -- The number of all attempts, including those during outages.
   tries integer NOT NULL DEFAULT 0,
@@ -101,7 +101,7 @@ CREATE INDEX queue_failed ON queue (failed_at) WHERE failed_at IS NOT NULL;
 CREATE INDEX queue_priority ON queue (destination, priority, next_at, seq) WHERE next_at IS NOT NULL AND crashes = 0;
 CREATE INDEX queue_age ON queue (destination, failed_at, due_at) WHERE NOT acknowledged;
 
--- A destination and its health. Its row is the destination lock, and several are locked in the order of their names.
+-- A destination and its circuit breaker. Its row is the destination lock, and several are locked in name order.
 CREATE TABLE destinations (
   -- The name from the configuration. An empty string stands for unrouted events.
   name text COLLATE "C" NOT NULL,
@@ -111,7 +111,7 @@ CREATE TABLE destinations (
   target text,
   -- No relay claims its events before this time. An operator's pause lasts until the year 9999.
   paused_until timestamptz NOT NULL DEFAULT '-infinity'::timestamp with time zone,
-  -- The number of consecutive pauses. It is 0 while the destination is healthy.
+  -- How often in a row its circuit has opened. It is 0 while the circuit is closed.
   failures integer NOT NULL DEFAULT 0,
   -- The error code behind the last pause.
   error_code text,
@@ -121,9 +121,9 @@ CREATE TABLE destinations (
   accepted_at timestamptz,
   -- Whether it was unavailable at the last pause. Otherwise it responded, and rejected all that it got.
   unavailable boolean NOT NULL DEFAULT true,
-  -- When it accepted an event after a run of misses. Older events get a try, until it accepts a retry.
+  -- When it accepted an event after consecutive failures. Each older event then gets its first attempt.
   recovered_at timestamptz NOT NULL DEFAULT '-infinity'::timestamp with time zone,
-  -- The misses since the last delivery, apart from those of retries. It is 0 in a backoff that it asked for.
+  -- The consecutive failures of first attempts. It is 0 if throttling has opened its circuit.
   rejections integer NOT NULL DEFAULT 0,
   -- No relay retries its rejected events before this time, unless it accepts another event.
   retries_paused_until timestamptz NOT NULL DEFAULT '-infinity'::timestamp with time zone,
@@ -131,11 +131,11 @@ CREATE TABLE destinations (
   max_per_second integer,
   -- Claims have used up its maxPerSecond until this time.
   rate_used_until timestamptz NOT NULL DEFAULT '-infinity'::timestamp with time zone,
-  -- While an old snapshot keeps dead rows, scans of its queue start at this next_at.
+  -- A low-water mark: while an old snapshot keeps dead rows, scans of its queue start at this next_at.
   floor_next_at timestamptz NOT NULL DEFAULT '-infinity'::timestamp with time zone,
   -- None of its leases is older, so scans of the leases start here.
   floor_taken_at timestamptz NOT NULL DEFAULT '-infinity'::timestamp with time zone,
-  -- When its floors were last renewed. It is null while it has none.
+  -- When its low-water marks were last renewed. It is null while it has none.
   floors_set_at timestamptz,
   PRIMARY KEY (name)
 ) WITH (fillfactor=10, autovacuum_vacuum_scale_factor=0, autovacuum_vacuum_threshold=200, autovacuum_vacuum_cost_delay=0);
@@ -209,13 +209,13 @@ CREATE INDEX receipts_delivered ON receipts (destination, at) WHERE outcome = 'd
 CREATE INDEX receipts_discarded ON receipts (destination, at, event_id) WHERE outcome = 'discarded'::text;
 CREATE INDEX receipts_error ON receipts (substr(error_code, 1, 100), at, event_id) WHERE error_code IS NOT NULL;
 
--- Where the search for the head of an ordering key may end, while an old snapshot keeps dead rows in the queue.
+-- The low-water mark of an ordering key, which bounds the search for its head while an old snapshot keeps dead rows.
 CREATE UNLOGGED TABLE key_floors (
   -- Refers to destinations.name.
   destination text COLLATE "C" NOT NULL,
   -- The key.
   ordering_key text COLLATE "C" NOT NULL,
-  -- No event of the key is queued with a lower seq. The highest of its floors counts.
+  -- No event of the key is queued with a lower seq. The highest row of a key counts.
   seq bigint NOT NULL,
   PRIMARY KEY (destination, ordering_key, seq)
 );
@@ -609,12 +609,20 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- choose_heads(p_state destinations, p_priority integer, p_count integer, p_window integer, p_leased uuid[]) RETURNS uuid[]
 --   Source: functions/relay/choose_heads.sql.
 --
--- choose_out_of_turn(p_state destinations, p_rows integer, p_retries integer, p_leased uuid[]) RETURNS uuid[]
---   Source: functions/health/choose_out_of_turn.sql.
+-- choose_retries_and_probes(p_state destinations, p_rows integer, p_retries integer, p_leased uuid[]) RETURNS uuid[]
+--   Source: functions/health/choose_retries_and_probes.sql.
+--
+-- choose_runs(p_state destinations, p_now timestamp with time zone, p_crashes integer, p_rows integer, p_bytes integer,
+--     p_is_probe boolean, p_heads_only boolean, p_leased uuid[], p_preferred uuid[], OUT event_ids uuid[], OUT total_bytes
+--     integer, OUT blocked_keys text[]) RETURNS record
+--   Source: functions/relay/choose_runs.sql.
 --
 -- choose_unkeyed(p_destination text, p_floor timestamp with time zone, p_now timestamp with time zone, p_rows integer, p_bytes
 --     integer, p_leased uuid[], OUT event_ids uuid[], OUT total_bytes integer) RETURNS record
 --   Source: functions/relay/choose_unkeyed.sql.
+--
+-- circuit_state(p_state destinations, p_now timestamp with time zone) RETURNS text
+--   Source: functions/health/circuit_state.sql.
 --
 -- claim(p_token uuid, p_relay text, p_destinations text, p_crashes integer, p_rows integer, p_bytes integer, p_lease_ms
 --     integer, p_wait_ms integer) RETURNS TABLE(id text, destination text, seq bigint, event_type text, event_version integer,
@@ -623,12 +631,19 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --     payload_bytes integer, payload text, failures integer)
 --   Source: functions/relay/claim.sql. Granted to outbox_relay.
 --
+-- claim_budget(p_state destinations, p_now timestamp with time zone, p_rows integer, p_limits jsonb, p_is_ordinary boolean, OUT
+--     max_rows integer, OUT max_retries integer) RETURNS record
+--   Source: functions/relay/claim_budget.sql.
+--
 -- cleanup(p_retention_seconds bigint, p_max_rows integer, OUT deleted bigint) RETURNS bigint
 --   Source: functions/retired/cleanup.sql. Granted to outbox_cleanup.
 --
 -- cleanup_batch(p_retention_seconds bigint, p_max_rows integer, p_from timestamp with time zone, OUT deleted bigint, OUT
 --     next_at timestamp with time zone) RETURNS record
 --   Source: functions/cleanup/cleanup_batch.sql. Granted to outbox_cleanup.
+--
+-- close_circuit_if_idle(p_state destinations) RETURNS void
+--   Source: functions/health/close_circuit_if_idle.sql.
 --
 -- configure(p_destinations text, p_routes text) RETURNS void
 --   Source: functions/write/configure.sql.
@@ -785,6 +800,10 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- open_payload(p_id uuid, p_actor text, p_request uuid) RETURNS void
 --   Source: functions/actions/open_payload.sql. Granted to outbox_operator.
 --
+-- park_followers(p_state destinations, p_now timestamp with time zone, p_crashes integer, p_scan_rows integer, p_blocked_keys
+--     text[]) RETURNS void
+--   Source: functions/relay/park_followers.sql.
+--
 -- payload_chunks(p_id uuid, p_first integer, p_count integer, p_chars integer) RETURNS TABLE(chunk integer, chunks integer,
 --     part text)
 --   Source: functions/relay/payload_chunks.sql. Granted to outbox_operator, outbox_relay.
@@ -818,10 +837,6 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- recent_reroutes() RETURNS bigint
 --   Source: functions/erasure/recent_reroutes.sql.
---
--- record_health(p_state destinations, p_lease leases, p_pause jsonb, p_settled integer, p_delivered integer,
---     p_delivered_retries integer, p_refused_in_line integer, p_refused_retries integer) RETURNS text
---   Source: functions/health/record_health.sql.
 --
 -- record_pass(p_id text, p_kind text, p_version text, p_totals text) RETURNS void
 --   Source: functions/relay/record_pass.sql. Granted to outbox_cleanup, outbox_relay.
@@ -875,9 +890,6 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- reroute_horizon(p_destination text) RETURNS bigint
 --   Source: functions/write/reroute_horizon.sql.
 --
--- reset_idle_destination(p_state destinations) RETURNS void
---   Source: functions/health/reset_idle_destination.sql.
---
 -- send_corrected_row(p_id bigint, p_correction text, p_actor text, p_reason text, p_request uuid) RETURNS text
 --   Source: functions/adoption/send_corrected_row.sql. Granted to outbox_operator.
 --
@@ -908,6 +920,10 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --
 -- take_slot(p_kind text, p_holder text, p_reservation text, p_slots integer, p_hold_ms integer) RETURNS boolean
 --   Source: functions/relay/take_slot.sql. Granted to outbox_relay.
+--
+-- update_circuit(p_state destinations, p_lease leases, p_pause jsonb, p_settled integer, p_delivered integer,
+--     p_delivered_retries integer, p_failed_first_attempts integer, p_failed_retries integer) RETURNS text
+--   Source: functions/health/update_circuit.sql.
 --
 -- value_pattern(p_values text[], p_whole_words boolean) RETURNS text
 --   Source: functions/erasure/value_pattern.sql.

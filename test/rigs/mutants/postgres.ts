@@ -133,8 +133,8 @@ export const mutantsOfPostgres: readonly Mutant[] = [
     name: 'no-floors',
     breaks: 'a claim reads all dead rows of a held snapshot',
     file: postgresFunction('take_events'),
-    find: 'v_floor := v_state.floor_next_at;',
-    replace: "v_floor := '-infinity';",
+    find: 'v_is_probe := circuit_state',
+    replace: "v_state.floor_next_at := '-infinity'; v_is_probe := circuit_state",
     killers: [{ file: FLOORS, test: 'read none of the dead rows below the floors' }],
   },
   {
@@ -236,7 +236,7 @@ export const mutantsOfPostgres: readonly Mutant[] = [
   {
     name: 'trust-a-wrong-key-floor',
     breaks: 'events of a key are sent side by side after the sequence was set back',
-    file: postgresFunction('take_events'),
+    file: postgresFunction('choose_runs'),
     find: "IF v_wrong_floors <> '{}' THEN",
     replace: 'IF false THEN',
     killers: [{ file: FLOORS, test: 'after the sequence was set back' }],
@@ -260,7 +260,7 @@ export const mutantsOfPostgres: readonly Mutant[] = [
   {
     name: 'floors-keep-a-backoff',
     breaks: 'a delivery under a held snapshot does not end a backoff',
-    file: postgresFunction('record_health'),
+    file: postgresFunction('update_circuit'),
     find: 'IF v_new IS DISTINCT FROM p_state',
     replace: 'IF v_new.accepted_at IS DISTINCT FROM p_state.accepted_at OR p_delivered = 0',
     killers: [{ file: FLOORS, test: 'a delivery ends a backoff' }],

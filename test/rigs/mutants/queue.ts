@@ -2,7 +2,7 @@ import { mysqlFunction, postgresFunction, type Mutant } from './mutant.js'
 
 const CLAIM = postgresFunction('claim')
 const LOCK_DUE = postgresFunction('lock_due_destinations')
-const TAKE = postgresFunction('take_events')
+const CHOOSE_RUNS = postgresFunction('choose_runs')
 const SETTLE = postgresFunction('settle')
 const DESTINATIONS = 'test/db/queue/destinations.test.ts'
 const LEASES = 'test/db/queue/leases.test.ts'
@@ -15,7 +15,7 @@ export const rulesOfTheQueue = [
   {
     name: 'pass-an-earlier-event-of-the-key',
     breaks: 'an event goes though an earlier one of its key is not through',
-    file: TAKE,
+    file: CHOOSE_RUNS,
     find: 'ranked.ordering_key IS NULL',
     replace: 'true',
     killers: [{ file: ORDER, test: 'an event that waits for a retry blocks its own key only' }],
@@ -39,8 +39,8 @@ export const rulesOfTheQueue = [
     name: 'claim-without-the-destination-lock',
     breaks: 'two relays claim from a queue at the same time',
     file: LOCK_DUE,
-    find: "= ANY ('{up, probing}')\n    ORDER BY name\n    FOR UPDATE",
-    replace: "= ANY ('{up, probing}')\n    ORDER BY name",
+    find: "<> 'open'\n    ORDER BY name\n    FOR UPDATE",
+    replace: "<> 'open'\n    ORDER BY name",
     killers: [{ file: RELAYS, test: 'waits for a concurrent claim of the same queue' }],
     mysql: {
       file: mysqlFunction('claim'),
@@ -60,12 +60,12 @@ export const rulesOfTheQueue = [
   {
     name: 'claim-what-is-leased',
     breaks: 'a claim takes what another relay holds',
-    file: TAKE,
-    find: 'unnest(v_leased || v_out_of_turn)',
-    replace: 'unnest(v_out_of_turn)',
-    also: { find: 'is_ready AND event_id NOT IN (SELECT unnest(v_leased))', replace: 'is_ready' },
+    file: CHOOSE_RUNS,
+    find: 'unnest(p_leased || p_preferred)',
+    replace: 'unnest(p_preferred)',
+    also: { find: 'is_ready AND event_id NOT IN (SELECT unnest(p_leased))', replace: 'is_ready' },
     killers: [{ file: ORDER, test: 'a claim takes the first hundred events of a key' }],
-    mysql: { file: mysqlFunction('take'), find: 'WHERE lease.destination = p_destination;', replace: 'WHERE FALSE;' },
+    mysql: { file: mysqlFunction('take_events'), find: 'WHERE lease.destination = p_destination;', replace: 'WHERE FALSE;' },
   },
   {
     name: 'wake-nobody',
@@ -122,11 +122,11 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
   {
     name: 'search-the-backlog-for-a-blocked-key',
     breaks: 'a claim that meets a blocked key reads all pending events',
-    file: TAKE,
-    find: 'v_scan_rows + c_max_sleepers',
+    file: postgresFunction('park_followers'),
+    find: 'p_scan_rows + c_max_parked',
     replace: '1000000',
     killers: [{ file: 'test/db/query-plans.test.ts', test: 'a claim behind one in flight reads no more' }],
-    mysql: { file: mysqlFunction('park_followers'), find: 'p_scan_rows + c_max_parked_rows', replace: '1000000' },
+    mysql: { file: mysqlFunction('park_followers'), find: 'p_scan_rows + c_max_parked', replace: '1000000' },
   },
   {
     name: 'retry-without-delay',
@@ -137,8 +137,8 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     killers: [{ file: 'test/db/postgres/store.test.ts', test: 'a retried event keeps its attempts' }],
     mysql: {
       file: mysqlFunction('settle_report'),
-      find: 'refusal.delay_ms * 1000',
-      replace: 'refusal.delay_ms * 0',
+      find: 'rejection.delay_ms * 1000',
+      replace: 'rejection.delay_ms * 0',
       killers: [{ file: 'test/db/mysql/store.test.ts', test: 'a retried event keeps its attempts' }],
     },
   },
@@ -151,7 +151,7 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     killers: [{ file: 'test/db/postgres/store.test.ts', test: 'a retried event keeps its attempts' }],
     mysql: {
       file: mysqlFunction('settle_report'),
-      find: 'COALESCE(refusal.charge, 0)',
+      find: 'COALESCE(rejection.charge, 0)',
       replace: '0',
       killers: [{ file: 'test/db/mysql/store.test.ts', test: 'a retried event keeps its attempts' }],
     },
@@ -205,17 +205,17 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     name: 'claim-from-a-paused-destination',
     breaks: 'a destination that is down gets requests all the time',
     file: LOCK_DUE,
-    find: "AND destination_mode(destinations, v_now) IN ('up', 'probing')",
-    replace: '',
-    also: { find: "AND destination_mode(destinations, v_now) = ANY ('{up, probing}')", replace: '' },
+    find: "ANY (p_destinations)\n        AND circuit_state(destinations, v_now) <> 'open'",
+    replace: 'ANY (p_destinations)',
+    also: { find: "<> 'open'\n    ORDER BY", replace: 'IS NOT NULL ORDER BY' },
     killers: [{ file: DESTINATIONS, test: 'a destination that is down is skipped' }],
-    mysql: { file: mysqlFunction('claim'), find: "IN ('up', 'probing')", replace: 'IS NOT NULL' },
+    mysql: { file: mysqlFunction('claim'), find: "<> 'open'", replace: 'IS NOT NULL' },
   },
   {
     name: 'try-a-destination-with-everything',
     breaks: 'when a pause is over everything is sent, and not one event',
-    file: TAKE,
-    find: 'OR NOT v_is_probe',
+    file: CHOOSE_RUNS,
+    find: 'OR NOT p_is_probe',
     replace: 'OR true',
     killers: [{ file: DESTINATIONS, test: 'a destination that is down is skipped' }],
     mysql: { file: mysqlFunction('choose_runs'), find: 'OR NOT p_is_probe', replace: 'OR TRUE' },
@@ -223,17 +223,17 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
   {
     name: 'pause-counted-twice',
     breaks: 'each relay that finds a destination down makes its pause longer, though they all mean the same outage',
-    file: postgresFunction('record_health'),
+    file: postgresFunction('update_circuit'),
     find: 'v_new.failures = v_pause.failures',
     replace: 'true',
     killers: [{ file: DESTINATIONS, test: 'a destination that is down is skipped' }],
-    mysql: { file: mysqlFunction('record_health'), find: 'v_failures = pause.failures', replace: 'TRUE' },
+    mysql: { file: mysqlFunction('update_circuit'), find: 'v_openings = pause.failures', replace: 'TRUE' },
   },
   {
     name: 'suspects-together',
     breaks: 'what a relay held when it ended comes back all at once, to the next one that ends',
-    file: TAKE,
-    find: 'CASE batch_crashes WHEN 0 THEN v_rows WHEN 1 THEN c_max_suspects ELSE 1 END',
+    file: CHOOSE_RUNS,
+    find: 'CASE batch_crashes WHEN 0 THEN p_rows WHEN 1 THEN c_max_suspects ELSE 1 END',
     replace: 'p_rows',
     killers: [
       {
@@ -245,7 +245,7 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
       file: mysqlFunction('fit_claim'),
       find: 'OR most_crashes > 1',
       replace: '',
-      also: { find: 'THEN c_max_rows_after_one_crash', replace: 'THEN total_rows' },
+      also: { find: 'THEN c_max_suspects', replace: 'THEN total_rows' },
     },
   },
   {
@@ -265,12 +265,12 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
     name: 'suspects-beside-others',
     breaks: 'a claim that brings suspects brings innocent events too, and they are blamed with them',
     file: CLAIM,
-    find: 'EXIT WHEN v_turn.max_crashes > 0 AND v_rows_left < p_rows;',
+    find: 'EXIT WHEN v_queue.max_crashes > 0 AND v_rows_left < p_rows;',
     replace: '',
     also: {
       find: 'SELECT v_rows_left -',
       replace:
-        'CONTINUE WHEN EXISTS (SELECT FROM leases WHERE token = p_token AND destination = v_turn.name); SELECT v_rows_left -',
+        'CONTINUE WHEN EXISTS (SELECT FROM leases WHERE token = p_token AND destination = v_queue.name); SELECT v_rows_left -',
     },
     killers: [{ file: LEASES, test: 'a claim of suspects returns nothing else' }],
     mysql: {
@@ -278,11 +278,11 @@ export const mutantsOfTheQueue: readonly Mutant[] = [
       find: 'OR (v_max_crashes > 0 AND v_rows_left < p_max_rows)',
       replace: '',
       also: {
-        find: 'CALL take(',
+        find: 'CALL take_events(',
         replace: `IF EXISTS (SELECT 1 FROM leases WHERE token = p_token AND destination = v_destination) THEN
           ITERATE fill_claim;
         END IF;
-        CALL take(`,
+        CALL take_events(`,
       },
     },
   },

@@ -79,7 +79,7 @@ export const mutantsOfWebhooks: readonly Mutant[] = [
   {
     name: 'end-retry-after-by-a-late-delivery',
     breaks: 'a request that was in flight ends the pause that the destination asked for',
-    file: postgresFunction('record_health'),
+    file: postgresFunction('update_circuit'),
     find: "= 'retry_after'",
     replace: "= 'never'",
     killers: [
@@ -88,7 +88,7 @@ export const mutantsOfWebhooks: readonly Mutant[] = [
         test: 'no other settlement shortens the backoff that a destination requested',
       },
     ],
-    mysql: { file: mysqlFunction('record_health'), find: "= 'retry_after'", replace: "= 'never'" },
+    mysql: { file: mysqlFunction('update_circuit'), find: "= 'retry_after'", replace: "= 'never'" },
   },
   {
     name: 'ignore-retry-after',

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { maxHeadersBytes } from '../../../src/client/writer/validate-event.js'
 import { maxCountedEvents, pausedByOperator } from '../../../src/core/model/backlog.js'
@@ -29,6 +29,34 @@ test.each([
 ])('%s is the same in TypeScript and in the SQL of both engines', (_, value, places) => {
   expect(valuesIn(sql.postgres, places)).toEqual([String(value)])
   expect(valuesIn(sql.mysql, places)).toEqual([String(value)])
+})
+
+/** Maps each numeric constant in this folder, such as `update_circuit.sql c_failure_threshold`, to its value. */
+function constantsIn(engine: string, folder: string) {
+  const path = `src/store/${engine}/functions/${folder}`
+  const declaration = /\b(c_\w+) .*(?::=|DEFAULT) (-?[\d.]+);/g
+  const constants = readdirSync(path).flatMap((file) =>
+    [...readFileSync(`${path}/${file}`, 'utf8').matchAll(declaration)].map(([, name, value]) => [
+      `${file} ${name}`,
+      Number(value),
+    ]),
+  )
+  return Object.fromEntries(constants) as Record<string, number>
+}
+
+test('the circuit breaker has the same thresholds on both engines', () => {
+  const postgres = constantsIn('postgres', 'health')
+  expect(postgres).toHaveProperty(['update_circuit.sql c_failure_threshold'])
+  // A constant that only one engine has fails too, except for this stand-in for "any number".
+  const { 'close_circuit_if_idle.sql c_any_crashes': _, ...thresholds } = postgres
+  expect(constantsIn('mysql', 'health')).toEqual(thresholds)
+})
+
+test('a limit of the claim that both engines name alike has the same value', () => {
+  const [postgres, mysql] = [constantsIn('postgres', 'relay'), constantsIn('mysql', 'relay')]
+  const shared = Object.entries(postgres).filter(([name]) => name in mysql)
+  expect(shared.length).toBeGreaterThanOrEqual(8)
+  expect(mysql).toMatchObject(Object.fromEntries(shared))
 })
 
 test("MySQL's triggers, routines and backfill spread keys over the same buckets", () => {

@@ -1,4 +1,5 @@
--- Tells whether a floor that was set at p_set_at must be renewed. Its life bounds the delay of an event that appears below it.
+-- Tells whether a low-water mark that was set at p_set_at must be renewed. Its lifetime bounds the delay of an event that appears
+-- below it.
 CREATE FUNCTION outbox.has_floor_expired(p_set_at DATETIME(3))
 RETURNS BOOLEAN
 READS SQL DATA

@@ -1,4 +1,4 @@
--- Returns a seq below which a key has no event in this queue, and will get none. raise_key_floors.sql has the rule.
+-- Returns a key's low-water mark: a seq below which it has no event in this queue, and will get none. See raise_key_floors.sql.
 CREATE FUNCTION outbox.key_floor(p_destination VARCHAR(255), p_key VARCHAR(255), p_epoch VARCHAR(100))
 RETURNS BIGINT
 READS SQL DATA

@@ -1,8 +1,9 @@
--- Returns the text that a queue's key floors must have been stored with to count, or NULL if the queue has no floor.
+-- Returns the epoch of a queue's key_floors, or NULL if the queue has no low-water mark. A key's mark is valid only in the epoch
+-- in which it was stored, so a new epoch invalidates all marks without deleting a row.
 --
--- It changes whenever the queue gets a floor after a break, so no key floor survives a restore that has set seq back.
+-- The epoch changes whenever the queue gets a mark after a break, so no key's mark survives a restore that has set seq back.
 -- It also changes with each entry of the audit log, because a reroute, a replay or a repair can queue an event below a key's
--- floor. The routines of earlier releases write that log too, and a snapshot has the entry if it has the event.
+-- mark. The routines of earlier releases write that log too, and a snapshot has the entry if it has the event.
 CREATE FUNCTION outbox.key_floor_epoch(p_destination VARCHAR(255))
 RETURNS VARCHAR(100)
 READS SQL DATA

@@ -1,7 +1,7 @@
--- Makes each head among p_taken, a JSON array of seq, the floor of its key. The search for the key's next head starts there, and
--- not at its first dead index record. Call it under the locks of the destination and of the queue of unrouted events.
+-- Raises the low-water mark of each key in p_taken, a JSON array of seq, to its head. The search for the key's next head starts
+-- there, and not at its first dead index record. Call it under the locks of the destination and of the queue of unrouted events.
 --
--- Order depends on these floors. A writer draws seq under the key's lock, so a snapshot that has a written event has all earlier
+-- Order depends on these marks. A writer draws seq under the key's lock, so a snapshot that has a written event has all earlier
 -- ones of its key. No event can therefore appear below such a head, except through reroute() or an operator. key_floor_epoch()
 -- covers the operators.
 --

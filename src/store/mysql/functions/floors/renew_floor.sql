@@ -1,8 +1,10 @@
--- Sets a queue's floor if many dead index records precede its first due event, and removes the floor otherwise. InnoDB keeps
--- those records while an older snapshot exists. Call it under the destination lock.
+-- Sets a queue's low-water mark if many dead index records precede its first due event, and removes the mark otherwise. InnoDB
+-- keeps those records while an older snapshot exists. Columns and tables call a low-water mark a floor.
 --
--- Searches for due events of ordinary priority start at the floor. It is only a hint: an event can appear below it, for example
--- if its transaction was long. Such an event is found when the floor has expired, and claim() calls this procedure again.
+-- Searches for first attempts start at the mark. It is only a hint: an event can appear below it, for example if its transaction
+-- was long. Such an event is found when the mark has expired, and claim() calls this procedure again.
+--
+-- Call it under the destination lock.
 CREATE PROCEDURE outbox.renew_floor(p_destination VARCHAR(255))
 MODIFIES SQL DATA
 BEGIN

@@ -1,7 +1,7 @@
--- Renews those floors of p_destinations (a JSON array of names) that have expired. Call it under the destination locks.
+-- Renews the expired low-water marks of p_destinations, a JSON array of names. Call it under the destination locks.
 --
 -- A relay may take an empty claim that admits all suspects as proof that nothing is due, and end its pass. For such a claim,
--- p_is_exhaustive also renews each floor above which nothing is due.
+-- p_is_exhaustive also renews each mark above which nothing is due.
 CREATE PROCEDURE outbox.renew_floors(p_destinations JSON, p_is_exhaustive BOOLEAN)
 MODIFIES SQL DATA
 BEGIN

@@ -1,11 +1,9 @@
--- Returns the mode of a destination, given the columns of its row:
---   up           Claims take its events.
---   backing_off  Claims take nothing until paused_until, because it is down or throttles, or because a relay is probing it.
---   retry_after  The same, for a time that the destination has asked for. No settlement shortens it.
---   probing      A backoff has ended, and the next claim takes probes.
---   paused       Claims take nothing until an operator or a deployment resumes it.
---
--- Only the routines of this folder interpret the columns of a destination's health. All others ask for its mode.
+-- Reports circuit_state() under its released names, which also say why a circuit is open:
+--   up           closed
+--   backing_off  open after failures or throttling, or while a relay sends probes
+--   retry_after  open for a time that the destination has asked for, which no settlement shortens
+--   paused       open until an operator or a deployment resumes the destination
+--   probing      half-open
 CREATE FUNCTION outbox.destination_mode(p_failures INT, p_paused_until DATETIME(3), p_error_code TEXT)
 RETURNS VARCHAR(20)
 NO SQL

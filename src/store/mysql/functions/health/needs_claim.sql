@@ -1,4 +1,5 @@
 -- Tells whether a claim would find work at a destination, apart from suspects. The arguments are columns of its row.
+-- Unlike on PostgreSQL, an idle half-open circuit is no work: the claim after each wait closes it in any case.
 CREATE FUNCTION outbox.needs_claim(
   p_destination VARCHAR(255),
   p_failures INT,

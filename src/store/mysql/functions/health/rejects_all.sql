@@ -1,5 +1,5 @@
--- Tells whether relays back off from a destination that responds, but has rejected all of their recent requests. The arguments
--- are columns of its row. This only describes the outage. Relays treat it like any other.
+-- Tells whether a circuit is open or half-open because the destination responds, but rejects every request. The arguments are
+-- columns of its row. This only describes the outage. Relays treat it like any other.
 CREATE FUNCTION outbox.rejects_all(p_failures INT, p_paused_until DATETIME(3), p_error_code TEXT, p_unavailable BOOLEAN)
 RETURNS BOOLEAN
 NO SQL

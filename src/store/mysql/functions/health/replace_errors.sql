@@ -1,5 +1,5 @@
--- Replaces the text of the last error, or of the reason for a pause, at p_destinations (a JSON array of names). Their modes stay
--- as they are. Call it under the locks of all destinations.
+-- Replaces the text of the last error, or of the reason for a pause, at p_destinations (a JSON array of names). Their circuits
+-- stay as they are. Call it under the locks of all destinations.
 CREATE PROCEDURE outbox.replace_errors(p_destinations JSON, p_text VARCHAR(2000))
 MODIFIES SQL DATA
 BEGIN

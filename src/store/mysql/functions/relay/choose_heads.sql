@@ -2,10 +2,10 @@
 -- p_in_flight. It looks at the p_window events at either end of the queue, and parks those among them that are not heads.
 --
 -- The choice is varied, because many of these events may be rejected for the same reason, and an acceptable one must not wait for
--- them. It takes turns between the newest event, the rarest type and the oldest event, and chooses the rest at random.
--- Ordinary events of a destination that is up are simply chosen from the newest end.
+-- them. It alternates between the newest event, the rarest type and the oldest event, and chooses the rest at random.
+-- First attempts are simply chosen from the newest end while the circuit is closed.
 --
--- Call it under the destination lock. take.sql explains the hints.
+-- Call it under the destination lock. take_events.sql explains the hints.
 CREATE PROCEDURE outbox.choose_heads(
   p_destination VARCHAR(255),
   p_priority INT,
@@ -18,9 +18,9 @@ MODIFIES SQL DATA
 search: BEGIN
   DECLARE c_from_each_end INT DEFAULT 2;
   DECLARE c_max_types INT DEFAULT 4;
-  DECLARE c_last_turn INT DEFAULT 1000;
+  DECLARE c_last_rank INT DEFAULT 1000;
   -- This bounds the time for which the destination lock is held.
-  DECLARE c_max_parked_rows INT DEFAULT 2000;
+  DECLARE c_max_parked INT DEFAULT 2000;
 
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
   DECLARE v_is_due, v_wants_newest BOOLEAN;
@@ -33,7 +33,7 @@ search: BEGIN
     LEAVE search;
   END IF;
 
-  SELECT p_priority = 0 AND destination_mode(failures, paused_until, error_code) = 'up'
+  SELECT p_priority = 0 AND circuit_state(failures, paused_until) = 'closed'
   INTO v_wants_newest
   FROM destinations
   WHERE name = p_destination;
@@ -68,7 +68,7 @@ search: BEGIN
     )
   ),
   available AS (
-    -- A checksum is much faster to sort than a type's name, and a collision only makes two types share a turn.
+    -- A checksum is much faster to sort than a type's name, and a collision only makes two types count as one.
     SELECT
       queued.seq,
       queued.next_at,
@@ -109,10 +109,11 @@ search: BEGIN
     FROM ranked
     ORDER BY
       IF(v_wants_newest, newest_rank, 0),
+      -- Multiplying by three interleaves the three rankings.
       LEAST(
-        IF(newest_rank <= c_from_each_end, 3 * newest_rank, c_last_turn),
-        IF(rank_in_type = 1 AND type_rank <= c_max_types, 3 * type_rank + 1, c_last_turn),
-        IF(oldest_rank <= c_from_each_end, 3 * oldest_rank + 2, c_last_turn)
+        IF(newest_rank <= c_from_each_end, 3 * newest_rank, c_last_rank),
+        IF(rank_in_type = 1 AND type_rank <= c_max_types, 3 * type_rank + 1, c_last_rank),
+        IF(oldest_rank <= c_from_each_end, 3 * oldest_rank + 2, c_last_rank)
       ),
       RAND()
     LIMIT p_count
@@ -121,7 +122,7 @@ search: BEGIN
     SELECT seq
     FROM available
     WHERE NOT is_head
-    LIMIT c_max_parked_rows
+    LIMIT c_max_parked
   )
   SELECT (SELECT JSON_ARRAYAGG(seq) FROM chosen), (SELECT JSON_ARRAYAGG(seq) FROM followers)
   INTO v_heads, v_followers;

@@ -1,8 +1,8 @@
--- Chooses up to p_rows events of a queue: the heads of the keys in p_out_of_turn and at the front of the queue, each with a run
+-- Chooses up to p_rows events of a queue: the heads of the keys in p_preferred and at the front of the queue, each with a run
 -- of the events directly behind it. p_candidates is a list for fit_claim().
 --
 -- It passes over p_blocked_keys. p_newly_blocked_keys lists the other keys that it has found, whose head is not available.
--- Call it under the destination lock. take.sql explains the other parameters, and the hints.
+-- Call it under the destination lock. take_events.sql explains the other parameters, and the hints.
 CREATE PROCEDURE outbox.choose_runs(
   p_destination VARCHAR(255),
   p_max_crashes INT,
@@ -10,7 +10,7 @@ CREATE PROCEDURE outbox.choose_runs(
   p_is_probe BOOLEAN,
   p_heads_only BOOLEAN,
   p_in_flight JSON,
-  p_out_of_turn JSON,
+  p_preferred JSON,
   p_blocked_keys JSON,
   p_epoch VARCHAR(100),
   OUT p_candidates JSON,
@@ -27,7 +27,7 @@ choosing: BEGIN
   DECLARE v_is_first_round BOOLEAN DEFAULT JSON_LENGTH(p_blocked_keys) = 0;
   -- Events in flight are still due in the index, so the scan has to read past them.
   DECLARE v_scan_rows INT DEFAULT p_rows + COALESCE(JSON_LENGTH(p_in_flight), 0);
-  DECLARE v_max_keys INT DEFAULT v_scan_rows + JSON_LENGTH(p_out_of_turn);
+  DECLARE v_max_keys INT DEFAULT v_scan_rows + JSON_LENGTH(p_preferred);
   DECLARE v_from DATETIME(3);
   DECLARE v_run_length, v_heads, v_examined_keys INT;
   DECLARE v_firsts JSON;
@@ -39,7 +39,7 @@ choosing: BEGIN
 
   IF p_is_probe OR p_heads_only THEN
     SET v_run_length = 1;
-  ELSEIF JSON_LENGTH(p_out_of_turn) > 0 THEN
+  ELSEIF JSON_LENGTH(p_preferred) > 0 THEN
     -- The events behind a retry are likely to be released again, so they must not fill the claim.
     SET v_run_length = c_min_run_length;
   ELSE
@@ -107,10 +107,10 @@ choosing: BEGIN
     )
   ),
   due AS (
-    SELECT queued.seq, queued.next_at, queued.ordering_key, TRUE AS is_out_of_turn
-    FROM JSON_TABLE(p_out_of_turn, '$[*]' COLUMNS (seq BIGINT PATH '$')) out_of_turn
+    SELECT queued.seq, queued.next_at, queued.ordering_key, TRUE AS is_preferred
+    FROM JSON_TABLE(p_preferred, '$[*]' COLUMNS (seq BIGINT PATH '$')) preferred
     STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
-      ON queued.seq = out_of_turn.seq
+      ON queued.seq = preferred.seq
       AND queued.destination = p_destination
     UNION ALL
     SELECT front.seq, front.next_at, front.ordering_key, FALSE
@@ -119,7 +119,7 @@ choosing: BEGIN
       OR NOT p_is_probe
   ),
   firsts AS (
-    -- Only the first available event of a key can be its head. If not all that are out of turn fit, the newest are kept.
+    -- Only the first available event of a key can be its head. If not all preferred events fit, the newest are kept.
     SELECT MIN(due.seq) AS seq, due.ordering_key
     FROM due
     LEFT JOIN in_flight
@@ -127,7 +127,7 @@ choosing: BEGIN
     WHERE in_flight.seq IS NULL
     -- An event without a key is its own head.
     GROUP BY due.ordering_key, IF(due.ordering_key IS NULL, due.seq, 0)
-    ORDER BY MAX(due.is_out_of_turn) DESC, IF(MAX(due.is_out_of_turn), -MIN(due.seq), 0), MIN(due.next_at), MIN(due.seq)
+    ORDER BY MAX(due.is_preferred) DESC, IF(MAX(due.is_preferred), -MIN(due.seq), 0), MIN(due.next_at), MIN(due.seq)
     LIMIT v_max_keys -- Without a limit, MySQL ignores the order.
   )
   SELECT JSON_ARRAYAGG(JSON_ARRAY(seq, ordering_key))

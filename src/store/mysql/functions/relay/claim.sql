@@ -1,5 +1,5 @@
--- Leases due events to a relay, from the queues in p_destinations that are not paused. A claim holds at most p_max_rows events
--- and about p_max_bytes.
+-- Leases due events to a relay, from the queues in p_destinations whose circuit is not open. A claim holds at most p_max_rows
+-- events and about p_max_bytes.
 --
 -- p_destinations is a JSON object that maps each name to its limits, all of which are optional:
 --   "maxRows"        at most this many events, unless they are probes or suspects
@@ -34,7 +34,7 @@ BEGIN
 
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
   DECLARE v_destinations JSON DEFAULT JSON_KEYS(p_destinations);
-  -- A pass that drains ends if a claim that admits all suspects is empty.
+  -- In the profile drain, a relay stops after an empty claim that admitted all suspects.
   DECLARE v_may_be_last BOOLEAN DEFAULT p_max_crashes > 2;
   DECLARE v_limits JSON;
   DECLARE v_rows_left INT DEFAULT p_max_rows;
@@ -50,7 +50,7 @@ BEGIN
     FROM destinations destination
     CROSS JOIN (SELECT 0 AS max_crashes UNION SELECT p_max_crashes) lane
     WHERE destination.name MEMBER OF (v_destinations)
-      AND destination_mode(destination.failures, destination.paused_until, destination.error_code) IN ('up', 'probing')
+      AND circuit_state(destination.failures, destination.paused_until) <> 'open'
       AND has_due_events(destination.name, lane.max_crashes > 0, destination.floor_next_at)
     ORDER BY
       lane.max_crashes DESC,
@@ -88,7 +88,7 @@ BEGIN
   ELSE
     CALL reroute();
     CALL expire_leases(v_destinations);
-    CALL reset_idle_destinations(v_destinations);
+    CALL close_circuit_if_idle(v_destinations);
     CALL renew_floors(v_destinations, v_may_be_last);
 
     OPEN due_queues;
@@ -107,7 +107,7 @@ BEGIN
         CALL renew_floor(v_destination);
       END IF;
 
-      CALL take(p_token, p_relay, v_destination, v_max_crashes, v_rows_left, v_bytes_left, p_lease_ms, v_limits);
+      CALL take_events(p_token, p_relay, v_destination, v_max_crashes, v_rows_left, v_bytes_left, p_lease_ms, v_limits);
 
       -- Stop when the claim is full or holds a suspect.
       IF v_rows_left <= 0 OR v_bytes_left <= 0 OR (v_max_crashes > 0 AND v_rows_left < p_max_rows) THEN

@@ -12,7 +12,7 @@ CREATE PROCEDURE outbox.fit_claim(
 )
 READS SQL DATA
 BEGIN
-  DECLARE c_max_rows_after_one_crash INT DEFAULT 20;
+  DECLARE c_max_suspects INT DEFAULT 20;
 
   DECLARE v_all_fit BOOLEAN;
 
@@ -54,7 +54,7 @@ BEGIN
       AND (total_rows = 1 OR total_bytes <= p_max_bytes) -- The first event goes whatever its size.
       AND total_rows <= CASE
         WHEN (p_is_probe AND most_crashes > 0) OR most_crashes > 1 THEN 1
-        WHEN most_crashes = 1 THEN c_max_rows_after_one_crash
+        WHEN most_crashes = 1 THEN c_max_suspects
         ELSE total_rows
       END;
   END IF;

@@ -1,4 +1,4 @@
--- Tells whether a queue has a due event among its suspects, or among its other events. p_floor is the queue's floor, or NULL.
+-- Tells whether a queue has a due event among its suspects, or among its other events. p_floor is its low-water mark, or NULL.
 --
 -- As a correlated subquery, this search could use only the first two columns of the index, and would read past every parked,
 -- failed and scheduled event of the queue. In a function the arguments are constants, so MySQL seeks to the due events.
@@ -10,18 +10,18 @@ BEGIN
   DECLARE v_found BOOLEAN;
 
   IF p_suspects OR p_floor IS NULL THEN
-    -- take.sql explains the hints.
+    -- take_events.sql explains the hints.
     SELECT EXISTS (
       SELECT /*+ NO_ICP(queued) */ 1
       FROM queue queued FORCE INDEX (queue_next)
       WHERE queued.destination = p_destination
         AND queued.suspect = p_suspects
         AND queued.next_at <= v_now
-        AND queued.bytes >= 0 -- take.sql explains this condition.
+        AND queued.bytes >= 0 -- take_events.sql explains this condition.
     )
     INTO v_found;
   ELSE
-    -- The floor holds only for the ordinary priority.
+    -- The low-water mark holds only for first attempts.
     SELECT first_due_at(p_destination, 0, p_floor) IS NOT NULL
       OR first_due_at(p_destination, 1, NULL) IS NOT NULL
       OR first_due_at(p_destination, -1, NULL) IS NOT NULL

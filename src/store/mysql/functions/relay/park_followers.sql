@@ -1,7 +1,7 @@
 -- Parks those events of p_blocked_keys, a JSON array, that are not the heads of their keys. Only the front of the queue is
 -- searched, from p_from on. Otherwise a blocked key with few events would cost a scan of the whole backlog.
 --
--- Call it under the destination lock. take.sql explains the other parameters, and the hints.
+-- Call it under the destination lock. take_events.sql explains the other parameters, and the hints.
 CREATE PROCEDURE outbox.park_followers(
   p_destination VARCHAR(255),
   p_max_crashes INT,
@@ -13,11 +13,11 @@ CREATE PROCEDURE outbox.park_followers(
 MODIFIES SQL DATA
 BEGIN
   -- This bounds the time for which the destination lock is held.
-  DECLARE c_max_parked_rows INT DEFAULT 2000;
+  DECLARE c_max_parked INT DEFAULT 2000;
 
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
   DECLARE v_suspects BOOLEAN DEFAULT p_max_crashes > 0;
-  DECLARE v_front_rows INT DEFAULT p_scan_rows + c_max_parked_rows;
+  DECLARE v_front_rows INT DEFAULT p_scan_rows + c_max_parked;
   DECLARE v_followers JSON;
 
   -- An UPDATE with this search would lock gaps and wait for writers. So read first, and update by primary key.
@@ -73,7 +73,7 @@ BEGIN
     STRAIGHT_JOIN heads
       ON heads.ordering_key = front.ordering_key
     WHERE front.seq > heads.seq
-    LIMIT c_max_parked_rows
+    LIMIT c_max_parked
   )
   SELECT JSON_ARRAYAGG(followers.seq)
   INTO v_followers

@@ -6,10 +6,13 @@
 --   "rejected"                                  in addition, if this very event has failed, and not a request that it shared,
 --   "charge", "errorCode", "error"              if it has failed,
 --   nothing else                                if it was not sent.
--- "pause" is null, or {"failures", "pauseMs", "code", "reason"} for a backoff. "failures" comes from the claim. It may also have:
---   "missed"          if the destination has accepted nothing, and has not asked for the backoff itself
---   "rejecting"       in addition, if it responds, which only the status reports
---   "misses"          the relay's misses in a row, if record_health() is to decide whether the backoff starts
+-- "charge" says whether the attempt counts towards maxAttempts.
+--
+-- "pause" is null, or {"failures", "pauseMs", "code", "reason"} to open the circuit for a backoff. "failures" is the number of
+-- openings that the claim returned. It may also have:
+--   "missed"          if the cause is consecutive failures, and not throttling
+--   "rejecting"       in addition, if the destination responds, which only the status reports
+--   "misses"          the relay's consecutive failures, if update_circuit() is to decide whether the circuit opens
 --
 -- Returns the events whose lease was lost, as a JSON array of {"destination", "id"}. Nothing is recorded for them.
 -- For each report, the array also has its destination's mode in place of an id, such as 'mode paused'.

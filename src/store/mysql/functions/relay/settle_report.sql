@@ -1,7 +1,8 @@
 -- Settles one report of settle(), and appends to p_results what settle() returns for it. Call it under the destination lock.
 --
 -- STRAIGHT_JOIN and FORCE INDEX make each join one lookup for each event, whatever the statistics say. Statements that lock
--- look up only rows that exist, by primary key: a scan or a miss would lock gaps in which services insert.
+-- look up only rows that exist, by primary key: a scan, or a lookup of an absent row, would lock gaps in which services
+-- insert.
 CREATE PROCEDURE outbox.settle_report(p_report JSON, INOUT p_results JSON)
 MODIFIES SQL DATA
 BEGIN
@@ -9,9 +10,9 @@ BEGIN
   DECLARE v_destination VARCHAR(255) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_report, '$.destination'));
   DECLARE v_token CHAR(36) DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_report, '$.lease'));
   DECLARE v_taken_at, v_lease_until DATETIME(3);
-  DECLARE v_leased, v_outcomes, v_settled, v_refusals, v_keys JSON;
+  DECLARE v_leased, v_outcomes, v_settled, v_rejections, v_keys JSON;
   DECLARE v_delivered_count, v_delivered_retries, v_keyed_count INT;
-  DECLARE v_refused_in_line, v_refused_retries INT DEFAULT 0;
+  DECLARE v_failed_first_attempts, v_failed_retries INT DEFAULT 0;
   DECLARE v_mode VARCHAR(20);
 
   -- The aggregates return NULL if the lease is gone.
@@ -87,15 +88,15 @@ BEGIN
   END IF;
 
   IF JSON_LENGTH(v_settled) > v_delivered_count THEN
-    -- An event keeps its place among the untried ones only after one failure that may not have been about it.
+    -- An event becomes a retry, unless this was its first attempt and another event may have failed the request.
     SELECT
       JSON_ARRAYAGG(JSON_ARRAY(queued.seq, reported.outcome, IF(reported.rejected OR queued.tries > 0, -1, 0))),
       COUNT(IF(reported.is_retried AND queued.priority >= 0, 1, NULL)),
       COUNT(IF(reported.is_retried AND queued.priority < 0, 1, NULL))
-    INTO v_refusals, v_refused_in_line, v_refused_retries
+    INTO v_rejections, v_failed_first_attempts, v_failed_retries
     FROM JSON_TABLE(p_report, '$.outcomes[*]' COLUMNS (
       id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$.id',
-      is_refused INT EXISTS PATH '$.errorCode',
+      is_rejected INT EXISTS PATH '$.errorCode',
       is_retried INT EXISTS PATH '$.delayMs',
       rejected INT EXISTS PATH '$.rejected',
       outcome JSON PATH '$'
@@ -103,43 +104,43 @@ BEGIN
     STRAIGHT_JOIN queue queued FORCE INDEX (queue_event)
       ON queued.event_id = reported.id
       AND queued.destination = v_destination
-    WHERE reported.is_refused
+    WHERE reported.is_rejected
       AND queued.seq MEMBER OF (v_settled);
   END IF;
 
-  -- This comes first, while the refused events are still in their places.
-  CALL record_health(
+  -- This comes first, while the rejected events still have their old priority and next_at.
+  CALL update_circuit(
     v_destination, v_taken_at, v_lease_until, JSON_LENGTH(v_leased), JSON_EXTRACT(p_report, '$.pause'),
-    COALESCE(JSON_LENGTH(v_settled), 0), v_delivered_count, v_delivered_retries, v_refused_in_line, v_refused_retries, v_mode
+    COALESCE(JSON_LENGTH(v_settled), 0), v_delivered_count, v_delivered_retries, v_failed_first_attempts, v_failed_retries, v_mode
   );
   SET p_results = JSON_ARRAY_APPEND(p_results, '$', JSON_OBJECT('destination', v_destination, 'id', CONCAT('mode ', v_mode)));
 
-  -- A refused event is retried after its delay. Without a delay it has failed.
-  IF v_refusals IS NOT NULL THEN
-    UPDATE JSON_TABLE(v_refusals, '$[*]' COLUMNS (
+  -- A rejected event is retried after its delay. Without a delay it has failed.
+  IF v_rejections IS NOT NULL THEN
+    UPDATE JSON_TABLE(v_rejections, '$[*]' COLUMNS (
       seq BIGINT PATH '$[0]',
       delay_ms BIGINT PATH '$[1].delayMs',
       charge BOOLEAN PATH '$[1].charge',
       priority INT PATH '$[2]',
       error_code VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$[1].errorCode',
       error VARCHAR(2000) COLLATE utf8mb4_0900_bin PATH '$[1].error'
-    )) refusal
+    )) rejection
     STRAIGHT_JOIN queue queued FORCE INDEX (PRIMARY)
-      ON queued.seq = refusal.seq
+      ON queued.seq = rejection.seq
       AND queued.destination = v_destination
-    SET queued.next_at = v_now + INTERVAL refusal.delay_ms * 1000 MICROSECOND,
-        queued.failed_at = IF(refusal.delay_ms IS NULL, v_now, NULL),
+    SET queued.next_at = v_now + INTERVAL rejection.delay_ms * 1000 MICROSECOND,
+        queued.failed_at = IF(rejection.delay_ms IS NULL, v_now, NULL),
         -- If the route skips failed events, the key continues without this one.
-        queued.ordering_key = IF(refusal.delay_ms IS NULL AND queued.skips, NULL, queued.ordering_key),
+        queued.ordering_key = IF(rejection.delay_ms IS NULL AND queued.skips, NULL, queued.ordering_key),
         -- A failure raises an alarm even if the delay was acknowledged.
-        queued.acknowledged = queued.acknowledged AND refusal.delay_ms IS NOT NULL,
-        queued.attempts = queued.attempts + COALESCE(refusal.charge, 0),
-        queued.priority = refusal.priority,
+        queued.acknowledged = queued.acknowledged AND rejection.delay_ms IS NOT NULL,
+        queued.attempts = queued.attempts + COALESCE(rejection.charge, 0),
+        queued.priority = rejection.priority,
         queued.tries = queued.tries + 1,
         queued.tried_at = v_now,
         queued.crashes = 0,
-        queued.last_error_code = refusal.error_code,
-        queued.last_error = refusal.error;
+        queued.last_error_code = rejection.error_code,
+        queued.last_error = rejection.error;
   END IF;
 
   IF v_settled IS NOT NULL THEN

@@ -28,9 +28,8 @@ BEGIN
     FROM destinations destination
     WHERE (destination.name = c_unrouted OR destination.name MEMBER OF (v_destinations))
       AND CASE
-        WHEN destination_mode(destination.failures, destination.paused_until, destination.error_code) NOT IN ('up', 'probing')
-          THEN FALSE
-        -- The claim renews the floor, and finds the events below it.
+        WHEN circuit_state(destination.failures, destination.paused_until) = 'open' THEN FALSE
+        -- The claim renews the low-water mark, and finds the events below it.
         WHEN destination.floors_set_at IS NOT NULL AND has_floor_expired(destination.floors_set_at) THEN TRUE
         WHEN has_due_events(destination.name, TRUE, NULL) THEN TRUE
         ELSE needs_claim(destination.name, destination.failures, destination.retries_paused_until, destination.floor_next_at)

@@ -21,7 +21,7 @@ BEGIN
   heads AS (
     SELECT changed.destination, first_event.seq
     FROM changed
-    -- take.sql explains the index hint and the ORDER BY.
+    -- take_events.sql explains the index hint and the ORDER BY.
     CROSS JOIN LATERAL (
       SELECT queued.seq
       FROM queue queued FORCE INDEX (queue_key)
@@ -60,7 +60,7 @@ BEGIN
       AND queued.destination = head.destination
     SET queued.next_at = queued.due_at;
 
-    -- Below the floor, a busy key would wait for its renewal after each run.
+    -- Below the low-water mark, each run of a busy key would wait for a renewal.
     UPDATE (
       SELECT head.destination, MIN(head.due_at) AS due_at
       FROM JSON_TABLE(v_parked_heads, '$[*]' COLUMNS (

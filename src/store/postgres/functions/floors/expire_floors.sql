@@ -1,4 +1,4 @@
--- Makes the floors of p_destinations expire, unless p_relay still holds events and will therefore claim again.
+-- Makes the low-water marks of p_destinations expire, unless p_relay still holds events and will therefore claim again.
 -- The caller is claim(), which holds no destination lock yet, will not wait, and provides the planner settings.
 CREATE OR REPLACE FUNCTION expire_floors(p_relay text, p_destinations text[])
 RETURNS void

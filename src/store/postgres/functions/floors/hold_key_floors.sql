@@ -1,4 +1,4 @@
--- Keeps the floors of all keys from rising until the transaction ends. It waits for a claim that is raising some.
+-- Keeps the low-water marks of all keys from rising until the transaction ends. It waits for a claim that is raising some.
 -- See raise_key_floors.sql.
 CREATE OR REPLACE FUNCTION hold_key_floors()
 RETURNS void

@@ -1,5 +1,5 @@
 -- Tries to take the lock that hold_key_floors() shares, until the transaction ends. It never waits, because a later claim can
--- raise the floors just as well.
+-- raise the keys' low-water marks just as well.
 CREATE OR REPLACE FUNCTION may_raise_key_floors()
 RETURNS boolean
 LANGUAGE sql

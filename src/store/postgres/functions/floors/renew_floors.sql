@@ -1,7 +1,8 @@
--- Scans a queue from its very beginning, and sets its floors if there are many dead rows. Otherwise it removes them.
+-- Sets a queue's low-water marks if it has many dead rows, and removes them otherwise. Scans start at these marks, so that they
+-- need not step over the rows that an old snapshot keeps. Columns and tables call a low-water mark a floor.
 --
--- Scans of the queue start at floor_next_at. An event can appear below it, for example after a long transaction, and is found by
--- the next renewal. It keeps its place in its key meanwhile, because the search for heads does not use this floor.
+-- Scans of the queue start at floor_next_at. An event can appear below it, for example after a long transaction. The next renewal
+-- finds that event, because it scans from the very beginning. Order is safe meanwhile: the search for heads ignores this mark.
 --
 -- Scans of the leases start at floor_taken_at. No lease is ever below it, because leases are made under the destination lock.
 --
@@ -21,7 +22,7 @@ DECLARE
   v_first_due_at  timestamptz := first_due_at(p_destination, '-infinity');
   v_first_lease   timestamptz;
 BEGIN
-  -- Until an upgrade has raised the version, functions that know nothing of floors may still move events.
+  -- Until an upgrade has raised the version, functions that know nothing of these marks may still move events.
   IF has_met_dead_rows(v_scanned) AND (SELECT schema_version FROM meta) >= c_first_version THEN
     SELECT taken_at
     INTO v_first_lease
@@ -34,7 +35,7 @@ BEGIN
     SET
       floor_next_at = least(v_first_due_at, v_started_at - c_commit_margin),
       floor_taken_at = least(v_first_lease, v_started_at),
-      -- The life of the floors begins after the scans, so that slow ones cannot follow each other without a break.
+      -- The marks' lifetime begins after the scans, so that slow renewals cannot follow each other without a break.
       floors_set_at = clock_timestamp()
     WHERE name = p_destination;
 
@@ -55,7 +56,7 @@ BEGIN
   SET
     floor_next_at = '-infinity',
     floor_taken_at = '-infinity',
-    -- Renewals go on until the last floor of a key is gone.
+    -- Renewals go on until the last row of key_floors is gone.
     floors_set_at = CASE WHEN FOUND THEN clock_timestamp() END
   WHERE name = p_destination
     AND floors_set_at IS NOT NULL;

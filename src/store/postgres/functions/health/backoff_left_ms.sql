@@ -1,4 +1,4 @@
--- Returns how long claims still skip a destination at p_now. It is 0 while it is probing, and null while it is up.
+-- Returns how long a destination's circuit stays open after p_now. It is 0 while it is half-open, and null while it is closed.
 -- The caller provides the search path.
 CREATE OR REPLACE FUNCTION backoff_left_ms(p_state destinations, p_now timestamptz)
 RETURNS bigint

@@ -1,12 +1,11 @@
--- Returns the mode of a destination at p_now:
---   up           Claims take its events.
---   backing_off  Claims take nothing until paused_until, because it is down or throttles, or because a relay is probing it.
---   retry_after  The same, for a time that the destination has asked for. No settlement shortens it.
---   probing      A backoff has ended, and the next claim takes probes.
---   paused       Claims take nothing until an operator or a deployment resumes it.
+-- Reports circuit_state() under its released names, which also say why a circuit is open:
+--   up           closed
+--   backing_off  open after failures or throttling, or while a relay sends probes
+--   retry_after  open for a time that the destination has asked for, which no settlement shortens
+--   paused       open until an operator or a deployment resumes the destination
+--   probing      half-open
 --
--- Only the routines of this folder interpret the columns of a destination's health. All others ask for its mode.
--- This function has no SET clause, so the planner inlines it into the calling statement.
+-- It has no SET clause, so the planner inlines it. Without a search path, it cannot call circuit_state().
 CREATE OR REPLACE FUNCTION destination_mode(p_state destinations, p_now timestamptz)
 RETURNS text
 LANGUAGE sql

@@ -1,5 +1,6 @@
--- Moves the end of a destination's backoff: to the end of a lease of probes, for whose outcome other relays wait, or into the
--- past if p_until is null. An operator's pause stays. The caller holds the destination lock and provides the search path.
+-- Keeps a circuit open until p_until, or makes an open one half-open at once if that is null. A claim of probes passes the end of
+-- its lease, so that other relays wait for their outcome. An operator's pause stays.
+-- The caller holds the destination lock and provides the search path.
 CREATE OR REPLACE FUNCTION move_backoff_end(p_destination text, p_until timestamptz)
 RETURNS void
 LANGUAGE plpgsql

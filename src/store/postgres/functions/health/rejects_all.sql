@@ -1,4 +1,4 @@
--- Tells whether relays back off at p_now from a destination that responds, but has rejected all of their recent requests.
+-- Tells whether a circuit is open or half-open at p_now because the destination responds, but rejects every request.
 -- This only describes the outage. Relays treat it like any other.
 CREATE OR REPLACE FUNCTION rejects_all(p_state destinations, p_now timestamptz)
 RETURNS boolean

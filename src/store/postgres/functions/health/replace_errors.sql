@@ -1,4 +1,4 @@
--- Replaces the text of the last error, or of the reason for a pause, at these destinations. Their modes stay as they are.
+-- Replaces the text of the last error, or of the reason for a pause, at these destinations. Their circuits stay as they are.
 -- The caller holds the destination locks and provides the search path.
 CREATE OR REPLACE FUNCTION replace_errors(p_destinations text[], p_text text)
 RETURNS void

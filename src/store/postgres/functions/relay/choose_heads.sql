@@ -2,8 +2,8 @@
 -- p_window events at either end of the queue, and parks those among them that are not heads.
 --
 -- The choice is varied, because many of these events may be rejected for the same reason, and an acceptable one must not wait for
--- them. It takes turns between the newest event, the rarest type and the oldest event, and chooses the rest at random.
--- Ordinary events of a destination that is up are simply chosen from the newest end.
+-- them. It alternates between the newest event, the rarest type and the oldest event, and chooses the rest at random.
+-- First attempts are simply chosen from the newest end while the circuit is closed.
 --
 -- The caller holds the destination lock, and p_state is its row. It runs with the search path and planner settings of claim().
 CREATE OR REPLACE FUNCTION choose_heads(
@@ -22,9 +22,9 @@ DECLARE
   -- This bounds the time for which the destination is locked.
   c_max_parked    CONSTANT integer := 2000;
   v_now           timestamptz := clock_timestamp();
-  -- take_events() checks a key's floor when it first takes an event. Only retries have passed that check.
+  -- choose_runs() checks a key's low-water mark when it first takes an event. Only retries have passed that check.
   v_uses_floors   boolean := p_priority < 0 AND p_state.floors_set_at IS NOT NULL;
-  v_wants_newest  boolean := p_priority = 0 AND destination_mode(p_state, v_now) = 'up';
+  v_wants_newest  boolean := p_priority = 0 AND circuit_state(p_state, v_now) = 'closed';
   v_chosen        uuid[];
   v_followers     uuid[];
 BEGIN
@@ -70,6 +70,7 @@ BEGIN
     FROM ranked
     ORDER BY
       CASE WHEN v_wants_newest THEN newest_rank END,
+      -- Multiplying by three interleaves the three rankings.
       least(
         CASE WHEN newest_rank <= c_from_each_end THEN 3 * newest_rank END,
         CASE WHEN rank_in_type = 1 AND type_rank <= c_max_types THEN 3 * type_rank + 1 END,

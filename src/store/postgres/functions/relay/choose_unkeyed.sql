@@ -1,5 +1,5 @@
--- Chooses at most p_rows ordinary events and about p_bytes from the front of a queue, if none of them has an ordering key.
--- Such events need no search for heads and runs. event_ids is null if that search has to decide, and empty if nothing is due.
+-- Chooses at most p_rows first attempts and about p_bytes from the front of a queue, if none of them has an ordering key.
+-- Such events need no search for heads and runs. event_ids is null if choose_runs() has to decide, and empty if nothing is due.
 --
 -- The caller holds the destination lock. It runs with the search path and planner settings of claim().
 CREATE OR REPLACE FUNCTION choose_unkeyed(

@@ -1,5 +1,5 @@
 -- Leases due events to a relay and returns them: at most p_rows events and about p_bytes in total, from those of
--- p_destinations that are not paused.
+-- p_destinations whose circuit is not open.
 --
 -- p_destinations is a JSON object that maps each name to its limits, all of which are optional:
 --   "maxRows"        at most this many events, unless they are probes or suspects
@@ -80,13 +80,13 @@ DECLARE
   c_max_inline_bytes CONSTANT integer := 48000;
   v_limits           jsonb := p_destinations;
   v_has_limits       boolean := jsonb_typeof(v_limits) = 'object';
-  -- A pass that drains ends if a claim that admits all suspects is empty.
+  -- In the profile drain, a relay stops after an empty claim that admitted all suspects.
   v_may_be_last      boolean := p_crashes > 2 AND p_wait_ms = 0;
   v_destinations     text[];
   v_scanned          bigint;
   v_has_dead_rows    boolean;
   v_locked           destinations;
-  v_turn             record;
+  v_queue             record;
   v_lease            record;
   v_rows_left        integer := p_rows;
   v_bytes_left       integer := p_bytes;
@@ -114,7 +114,7 @@ BEGIN
       v_destinations := ARRAY(SELECT jsonb_array_elements_text(v_limits));
     END IF;
 
-    -- No later claim would find an event below a floor in time.
+    -- The relay may stop after this claim, so it must also find the events below a low-water mark.
     IF v_may_be_last THEN
       PERFORM expire_floors(p_relay, v_destinations);
     END IF;
@@ -132,16 +132,16 @@ BEGIN
         PERFORM renew_floors(v_locked.name);
       END IF;
 
-      PERFORM reset_idle_destination(v_locked);
+      PERFORM close_circuit_if_idle(v_locked);
       PERFORM expire_leases(v_locked.name);
     END LOOP;
 
     -- Suspects come first. Among destinations, the one that was served longest ago comes first.
-    FOR v_turn IN
+    FOR v_queue IN
       SELECT locked.name, kind.max_crashes
       FROM unnest(v_destinations) AS locked (name)
       CROSS JOIN (SELECT p_crashes UNION SELECT 0) AS kind (max_crashes)
-      -- take_events() finds out by itself whether ordinary events are due.
+      -- take_events() finds out by itself whether events other than suspects are due.
       WHERE kind.max_crashes = 0
         OR (v_limits -> locked.name ->> 'noSuspects' IS DISTINCT FROM 'true' AND has_due_events(locked.name, kind.max_crashes))
       ORDER BY
@@ -152,12 +152,12 @@ BEGIN
       SELECT v_rows_left - taken.events, v_bytes_left - taken.bytes
       INTO v_rows_left, v_bytes_left
       FROM take_events(
-        p_token, p_relay, v_turn.name, v_turn.max_crashes, v_rows_left, v_bytes_left, p_lease_ms, v_limits -> v_turn.name
+        p_token, p_relay, v_queue.name, v_queue.max_crashes, v_rows_left, v_bytes_left, p_lease_ms, v_limits -> v_queue.name
       ) AS taken;
 
       EXIT WHEN v_rows_left <= 0 OR v_bytes_left <= 0;
       -- Nothing is added to a claim that has suspects.
-      EXIT WHEN v_turn.max_crashes > 0 AND v_rows_left < p_rows;
+      EXIT WHEN v_queue.max_crashes > 0 AND v_rows_left < p_rows;
     END LOOP;
   END IF;
 
@@ -189,7 +189,7 @@ BEGIN
       queued.crashes,
       CASE
         WHEN queued.tries > 0 THEN COALESCE(v_lease.accepted_at > queued.tried_at, false)
-        -- Relays of 0.4.2 need this mark to try such events at full speed. Those that pass no limits would charge them for it.
+        -- Relays of 0.4.2 take this as the sign of a recovery. Earlier ones pass no limits, and would count the attempt.
         ELSE v_has_limits AND predates_recovery(v_lease.state, COALESCE(queued.next_at, queued.due_at))
       END,
       queued.skips,

@@ -1,5 +1,5 @@
--- Returns the lowest next_at from p_floor on among the due events of a queue that are no suspects, leased or not. It is null if
--- there is none. It runs with the search path and planner settings of claim().
+-- Returns the lowest next_at among the due events of a queue that are no suspects, leased or not, or null if there is none. The
+-- search starts at the low-water mark p_floor. It runs with the search path and planner settings of claim().
 CREATE OR REPLACE FUNCTION first_due_at(p_destination text, p_floor timestamptz)
 RETURNS timestamptz
 LANGUAGE plpgsql

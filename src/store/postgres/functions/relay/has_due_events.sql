@@ -1,5 +1,5 @@
--- Tells whether a queue has a due event, leased or not. If p_crashes is 0, it looks for ordinary events. Otherwise it looks
--- for suspects with at most that many crashes. It runs with the search path and planner settings of claim().
+-- Tells whether a queue has a due event, leased or not. If p_crashes is above 0, it looks only for suspects with at most that
+-- many crashes, and otherwise only for the other events. It runs with the search path and planner settings of claim().
 CREATE OR REPLACE FUNCTION has_due_events(p_destination text, p_crashes integer)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -1,5 +1,5 @@
--- Tells whether a queue has a due event of this priority from p_floor on that is no suspect, leased or not.
--- It runs with the search path and planner settings of claim().
+-- Tells whether a queue has a due event of this priority that is no suspect, leased or not. The search starts at the low-water
+-- mark p_floor. It runs with the search path and planner settings of claim().
 CREATE OR REPLACE FUNCTION has_due_priority(p_destination text, p_priority integer, p_floor timestamptz)
 RETURNS boolean
 LANGUAGE plpgsql

@@ -1,6 +1,6 @@
--- Takes the destination locks of those of p_destinations that are not paused and have due events, and returns their names.
--- It also locks one that was down and has no events left, and one whose floors have expired. While there are none, it polls for
--- up to p_wait_ms. It runs with the search path and planner settings of claim().
+-- Takes the destination locks of those of p_destinations whose circuit is not open and that have due events, and returns their
+-- names. It also locks one whose circuit is half-open and idle, and one whose low-water marks have expired. While there are none,
+-- it polls for up to p_wait_ms. It runs with the search path and planner settings of claim().
 CREATE OR REPLACE FUNCTION lock_due_destinations(p_destinations text[], p_wait_ms integer)
 RETURNS text[]
 LANGUAGE plpgsql
@@ -37,7 +37,7 @@ BEGIN
       SELECT name
       FROM destinations
       WHERE name = ANY (p_destinations)
-        AND destination_mode(destinations, v_now) IN ('up', 'probing')
+        AND circuit_state(destinations, v_now) <> 'open'
         AND CASE
           WHEN floors_have_expired(floors_set_at) THEN true
           WHEN has_due_events(name, c_any_crashes) THEN true
@@ -60,7 +60,7 @@ BEGIN
     SELECT name
     FROM destinations
     WHERE name = ANY (v_due)
-      AND destination_mode(destinations, v_now) = ANY ('{up, probing}')
+      AND circuit_state(destinations, v_now) <> 'open'
     ORDER BY name
     FOR UPDATE
   );

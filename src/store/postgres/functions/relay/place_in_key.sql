@@ -1,5 +1,5 @@
--- Tells whether the event at p_seq is the head of its key. With p_uses_floors, the search ends at the floor of the key, which it
--- also returns. It has no SET clause, so the planner inlines it into the calling statement.
+-- Tells whether the event at p_seq is the head of its key. With p_uses_floors, the search ends at the key's low-water mark, which
+-- it also returns. It has no SET clause, so the planner inlines it into the calling statement.
 CREATE OR REPLACE FUNCTION place_in_key(p_destination text, p_ordering_key text, p_seq bigint, p_uses_floors boolean)
 RETURNS TABLE (is_head boolean, key_floor bigint)
 LANGUAGE sql
@@ -27,7 +27,7 @@ AS $$
       ORDER BY key_floors.seq DESC
       LIMIT 1
     ) END AS seq
-    -- OFFSET 0 keeps this a subquery, so the floor is looked up once.
+    -- OFFSET 0 keeps this a subquery, so the mark is looked up once.
     OFFSET 0
   ) AS highest
 $$;

@@ -1,6 +1,6 @@
 -- Returns the first p_rows events of a queue that are due at p_now, leased or not, apart from those of p_skipped_keys. If
--- p_crashes is 0, these are ordinary events from p_floor on. Otherwise they are suspects with at most that many crashes.
--- It has no SET clause, so the planner inlines it into the calling statement.
+-- p_crashes is 0, these are first attempts from the low-water mark p_floor on. Otherwise they are suspects with at most that
+-- many crashes. It has no SET clause, so the planner inlines it into the calling statement.
 CREATE OR REPLACE FUNCTION queue_front(
   p_destination text,
   p_crashes integer,

@@ -6,10 +6,13 @@
 --   "rejected"                                  in addition, if this very event has failed, and not a request that it shared
 --   "charge", "errorCode", "error"              if it failed
 --   nothing else                                if it was not sent
--- "pause" is null, or {"failures", "pauseMs", "code", "reason"} for a backoff. "failures" comes from the claim. It may also have:
---   "missed"          if the destination has accepted nothing, and has not asked for the backoff itself
---   "rejecting"       in addition, if it responds, which only the status reports
---   "misses"          the relay's misses in a row, if record_health() is to decide whether the backoff starts
+-- "charge" says whether the attempt counts towards maxAttempts.
+--
+-- "pause" is null, or {"failures", "pauseMs", "code", "reason"} to open the circuit for a backoff. "failures" is the number of
+-- openings that the claim returned. It may also have:
+--   "missed"          if the cause is consecutive failures, and not throttling
+--   "rejecting"       in addition, if the destination responds, which only the status reports
+--   "misses"          the relay's consecutive failures, if update_circuit() is to decide whether the circuit opens
 -- The code RetryAfter means that the destination itself asked for the pause, so no other settlement may shorten it.
 --
 -- Returns the events whose lease was lost. Nothing is recorded for them. A report with "wantsMode" also returns a
@@ -44,8 +47,8 @@ DECLARE
   v_keys              text[];
   v_seqs              bigint[];
   v_delivered_retries integer;
-  v_refused_in_line   integer;
-  v_refused_retries   integer;
+  v_failed_first_attempts   integer;
+  v_failed_retries   integer;
   v_mode              text;
 BEGIN
   PERFORM require_read_committed();
@@ -131,9 +134,9 @@ BEGIN
     INTO v_keys, v_seqs, v_delivered_retries
     FROM delivered;
 
-    -- Step 3: record what the outcomes say about the destination, while the rejected events are still in their places.
-    v_refused_in_line := 0;
-    v_refused_retries := 0;
+    -- Step 3: update the circuit breaker, while the rejected events still have their old priority and next_at.
+    v_failed_first_attempts := 0;
+    v_failed_retries := 0;
 
     IF v_rejected_ids IS NOT NULL THEN
       SELECT jsonb_object_agg(CAST(outcome ->> 'id' AS uuid), outcome)
@@ -146,16 +149,16 @@ BEGIN
         v_seqs || array_agg(seq) FILTER (WHERE skips),
         count(*) FILTER (WHERE v_outcomes -> CAST(event_id AS text) -> 'delayMs' IS NOT NULL AND priority >= 0),
         count(*) FILTER (WHERE v_outcomes -> CAST(event_id AS text) -> 'delayMs' IS NOT NULL AND priority < 0)
-      INTO v_keys, v_seqs, v_refused_in_line, v_refused_retries
+      INTO v_keys, v_seqs, v_failed_first_attempts, v_failed_retries
       FROM queue
       WHERE event_id = ANY (v_rejected_ids)
         AND destination = v_report.destination;
     END IF;
 
-    v_mode := record_health(
+    v_mode := update_circuit(
       v_state, v_lease, v_report.pause,
       COALESCE(cardinality(v_ids), 0), COALESCE(cardinality(v_delivered_ids), 0),
-      v_delivered_retries, v_refused_in_line, v_refused_retries
+      v_delivered_retries, v_failed_first_attempts, v_failed_retries
     );
 
     IF v_report."wantsMode" THEN
@@ -173,7 +176,7 @@ BEGIN
           SELECT
             v_now + outcome."delayMs" * interval '1 millisecond',
             CASE WHEN outcome."delayMs" IS NULL THEN v_now END,
-            -- An event keeps its place among the untried ones only after one failure that may not have been about it.
+            -- It becomes a retry, unless this was its first attempt and another event may have failed the request.
             CASE WHEN outcome.rejected OR queue.tries > 0 THEN -1 ELSE 0 END,
             -- If its route says so, a failed event leaves its key, which continues without it.
             CASE WHEN outcome."delayMs" IS NULL AND queue.skips THEN NULL ELSE queue.ordering_key END,

@@ -28,7 +28,7 @@ BEGIN
       AND successor.failed_at IS NULL
   )
   UPDATE queue
-  -- Below the floor, each run of a busy key would wait for a renewal. At the floor, the event is still the first in line.
+  -- Below the low-water mark, each run of a busy key would wait for a renewal. At the mark, the event still comes first.
   SET next_at = greatest(due_at, (SELECT floor_next_at FROM destinations WHERE name = p_destination))
   WHERE event_id = ANY (ARRAY(SELECT event_id FROM parked_successors))
     AND destination = p_destination;

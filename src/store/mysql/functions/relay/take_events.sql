@@ -1,24 +1,21 @@
 -- Leases the next events of one queue, and subtracts them from p_rows_left and p_bytes_left. Call it under the destination lock.
---
 -- claim.sql describes p_limits.
 --
--- Order: only the first event of a key, its head, can be claimed, together with a run of the events directly behind it. Events
--- whose head is not available are parked (next_at is NULL) until wake() finds them first, so a blocked key costs nothing.
+-- Order: a key is claimed only from its first event, the head, together with a run of the events behind it. A due event whose
+-- head cannot be claimed is parked (next_at is NULL) until the event before it has left. A blocked key therefore costs later
+-- claims nothing.
 --
--- Health: the scan of the queue sees neither events that were rejected nor those that an operator has sent. They are chosen by
--- choose_out_of_turn(), and so are the probes after a backoff. A relay whose requests keep missing asks for the newest events.
+-- Poison events: if p_max_crashes is above 0, only suspects with at most that many crashes are taken. They come in small groups
+-- after one crash and alone after two, which isolates the event that causes the crashes.
 --
--- Suspects: with p_max_crashes above 0 it takes only events that were in flight when a relay crashed. They go in small groups
--- after one crash and alone after two, which isolates a poison event.
---
--- Floors: while an old snapshot keeps many dead index records, scans start at the queue's floor (renew_floor.sql), and searches
--- for a head at that of its key (raise_key_floors.sql). The epoch is NULL at all other times.
+-- Held snapshots: while an old snapshot keeps dead rows, scans start at the low-water marks of the folder floors/.
+-- v_epoch, from key_floor_epoch(), is NULL at all other times.
 --
 -- Hints: a queue's statistics are always stale, so each read of it names its index. If they say that it is empty, MySQL would
 -- scan all of an index that answers a search alone, so such a search also tests bytes >= 0, which is always true. With index
 -- condition pushdown, InnoDB would miss the end of a range among dead records, so NO_ICP turns it off. ORDER BY lists all columns
 -- of queue_key, because MySQL would otherwise read and sort all events of the key.
-CREATE PROCEDURE outbox.take(
+CREATE PROCEDURE outbox.take_events(
   p_token CHAR(36),
   p_relay VARCHAR(255),
   p_destination VARCHAR(255),
@@ -32,9 +29,6 @@ MODIFIES SQL DATA
 taking: BEGIN
   -- This bounds the time for which the destination lock is held.
   DECLARE c_max_rounds INT DEFAULT 100;
-  -- A claim may use up the rate of this much time to come, so that nothing is lost between two claims.
-  DECLARE c_rate_advance_us INT DEFAULT 150000;
-  DECLARE c_retry_share DECIMAL(3, 2) DEFAULT 0.25;
   -- The newest end of a queue also holds events that are not the heads of their keys.
   DECLARE c_newest_margin INT DEFAULT 100;
 
@@ -42,10 +36,8 @@ taking: BEGIN
   DECLARE v_lease_ms INT DEFAULT p_lease_ms + COALESCE(JSON_UNQUOTE(JSON_EXTRACT(p_limits, '$.extraLeaseMs')), 0);
   DECLARE v_lease_until DATETIME(3) DEFAULT v_now + INTERVAL v_lease_ms * 1000 MICROSECOND;
   DECLARE v_max_per_second INT DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_limits, '$.maxPerSecond'));
-  DECLARE v_retries INT DEFAULT COALESCE(JSON_UNQUOTE(JSON_EXTRACT(p_limits, '$.maxRetries')), p_rows_left);
   DECLARE v_heads_only BOOLEAN DEFAULT JSON_CONTAINS(p_limits, '{"headsOnly": true}');
-  DECLARE v_rows INT DEFAULT p_rows_left;
-  DECLARE v_max_rows INT DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_limits, '$.maxRows'));
+  DECLARE v_rows, v_retries INT;
   DECLARE v_suspects BOOLEAN DEFAULT p_max_crashes > 0;
   DECLARE v_is_probe, v_was_rate_limited BOOLEAN;
   DECLARE v_from DATETIME(3);
@@ -54,10 +46,10 @@ taking: BEGIN
   DECLARE v_horizon BIGINT;
   DECLARE v_round, v_taken_bytes INT DEFAULT 0;
   DECLARE v_in_flight, v_candidates, v_taken, v_newly_blocked_keys JSON;
-  DECLARE v_blocked_keys, v_out_of_turn JSON DEFAULT JSON_ARRAY();
+  DECLARE v_blocked_keys, v_preferred JSON DEFAULT JSON_ARRAY();
 
   SELECT
-    destination_mode(failures, paused_until, error_code) <> 'up',
+    circuit_state(failures, paused_until) <> 'closed',
     max_per_second IS NOT NULL,
     GREATEST(rate_used_until, v_now),
     COALESCE(floor_next_at, '1000-01-01'),
@@ -66,21 +58,11 @@ taking: BEGIN
   FROM destinations
   WHERE name = p_destination;
 
-  IF NOT v_is_probe AND NOT v_suspects AND v_max_rows < v_rows THEN
-    SET v_rows = v_max_rows;
-  END IF;
-
-  -- Each event uses up an equal part of a second. The row remembers when the last of these parts ends.
-  IF v_max_per_second IS NOT NULL THEN
-    SET v_rows = LEAST(
-      v_rows,
-      1 + FLOOR(v_max_per_second * (c_rate_advance_us - TIMESTAMPDIFF(MICROSECOND, v_now, v_rate_from)) / 1000000)
-    );
-
-    -- Retries get only a share of the rate while others wait. Rounding at random keeps that share in claims of a single event.
-    SELECT IF(first_due_at(p_destination, 0, v_from) IS NULL, v_retries, LEAST(v_retries, FLOOR(v_rows * c_retry_share + RAND())))
-    INTO v_retries;
-  END IF;
+  -- Step 1: find out how many events the claim may take.
+  CALL claim_budget(
+    p_destination, v_from, TIMESTAMPDIFF(MICROSECOND, v_now, v_rate_from), p_rows_left, p_limits,
+    NOT v_is_probe AND NOT v_suspects, v_rows, v_retries
+  );
 
   IF v_rows <= 0 THEN
     LEAVE taking;
@@ -92,24 +74,27 @@ taking: BEGIN
   CROSS JOIN JSON_TABLE(lease.events, '$[*]' COLUMNS (seq BIGINT PATH '$')) leased
   WHERE lease.destination = p_destination;
 
+  -- Step 2: choose the preferred events, which go before the front of the queue. A relay asks for the newest events if its
+  -- requests for the oldest keep failing.
   IF NOT v_suspects THEN
-    CALL choose_out_of_turn(p_destination, v_rows, v_retries, v_in_flight, v_out_of_turn);
+    CALL choose_retries_and_probes(p_destination, v_rows, v_retries, v_in_flight, v_preferred);
 
     IF NOT v_is_probe AND JSON_CONTAINS(p_limits, '{"newestFirst": true}') THEN
       CALL choose_heads(
-        p_destination, 0, v_rows - JSON_LENGTH(v_out_of_turn), v_rows + COALESCE(JSON_LENGTH(v_in_flight), 0) + c_newest_margin,
-        v_in_flight, v_out_of_turn
+        p_destination, 0, v_rows - JSON_LENGTH(v_preferred), v_rows + COALESCE(JSON_LENGTH(v_in_flight), 0) + c_newest_margin,
+        v_in_flight, v_preferred
       );
     END IF;
 
     -- Probes may exceed the rate. No other relay sends meanwhile, so this one spaces them out.
-    SET v_rows = LEAST(p_rows_left, GREATEST(v_rows, JSON_LENGTH(v_out_of_turn)));
+    SET v_rows = LEAST(p_rows_left, GREATEST(v_rows, JSON_LENGTH(v_preferred)));
   END IF;
 
+  -- Step 3: fill the claim from the front of the queue. Events without ordering keys have a faster way.
   CALL reroute_horizon(p_destination, v_horizon);
 
-  IF NOT v_suspects AND NOT v_is_probe AND JSON_LENGTH(v_out_of_turn) = 0 THEN
-    CALL choose_keyless(p_destination, v_from, v_rows, v_in_flight, v_candidates);
+  IF NOT v_suspects AND NOT v_is_probe AND JSON_LENGTH(v_preferred) = 0 THEN
+    CALL choose_unkeyed(p_destination, v_from, v_rows, v_in_flight, v_candidates);
   END IF;
 
   IF v_candidates IS NOT NULL THEN
@@ -118,7 +103,7 @@ taking: BEGIN
     -- If a round finds only blocked keys, the next one looks behind them.
     REPEAT
       CALL choose_runs(
-        p_destination, p_max_crashes, v_rows, v_is_probe, v_heads_only, v_in_flight, v_out_of_turn, v_blocked_keys, v_epoch,
+        p_destination, p_max_crashes, v_rows, v_is_probe, v_heads_only, v_in_flight, v_preferred, v_blocked_keys, v_epoch,
         v_candidates, v_newly_blocked_keys
       );
       CALL fit_claim(v_candidates, p_bytes_left, v_horizon, v_is_probe, v_taken, v_taken_bytes);
@@ -138,6 +123,7 @@ taking: BEGIN
     END IF;
   END IF;
 
+  -- Step 4: lease the events, and record the share of the rate that they use.
   IF v_taken IS NOT NULL THEN
     INSERT INTO leases (destination, token, relay, taken_at, until, events)
     VALUES (p_destination, p_token, p_relay, v_now, v_lease_until, v_taken);

@@ -1,6 +1,6 @@
--- Marks those of p_destinations (a JSON array of names) as up whose backoff is over, and that have no events left. No probe could
--- show that they are up again. Call it under the destination locks.
-CREATE PROCEDURE outbox.reset_idle_destinations(p_destinations JSON)
+-- Closes the half-open circuit of each of p_destinations (a JSON array of names) if its queue has no events left, because no
+-- probe could ever close it. Call it under the destination locks.
+CREATE PROCEDURE outbox.close_circuit_if_idle(p_destinations JSON)
 MODIFIES SQL DATA
 BEGIN
   DECLARE v_idle JSON;
@@ -11,7 +11,7 @@ BEGIN
   FROM destinations destination
   WHERE destination.name MEMBER OF (p_destinations)
     AND IF(
-      destination_mode(destination.failures, destination.paused_until, destination.error_code) = 'probing',
+      circuit_state(destination.failures, destination.paused_until) = 'half_open',
       NOT has_events_to_send(destination.name) AND NOT has_due_events(destination.name, TRUE, NULL),
       FALSE
     );

@@ -1,8 +1,8 @@
 -- Chooses the first p_rows due events of a queue that are not in p_in_flight, if none of them has an ordering key. They then need
 -- no search for heads and runs. p_candidates is a list for fit_claim(), or NULL if choose_runs() has to decide.
 --
--- Call it under the destination lock. take.sql explains the hints.
-CREATE PROCEDURE outbox.choose_keyless(
+-- Call it under the destination lock. take_events.sql explains the hints.
+CREATE PROCEDURE outbox.choose_unkeyed(
   p_destination VARCHAR(255),
   p_from DATETIME(3),
   p_rows INT,
@@ -14,7 +14,7 @@ BEGIN
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
   -- Events in flight are still due in the index, so the scan has to read past them.
   DECLARE v_scan_rows INT DEFAULT p_rows + COALESCE(JSON_LENGTH(p_in_flight), 0);
-  DECLARE v_starts_keyless BOOLEAN;
+  DECLARE v_starts_unkeyed BOOLEAN;
 
   -- This spares a queue with keys the scan below.
   SELECT (
@@ -27,9 +27,9 @@ BEGIN
     ORDER BY queued.next_at, queued.seq
     LIMIT 1
   )
-  INTO v_starts_keyless;
+  INTO v_starts_unkeyed;
 
-  IF v_starts_keyless THEN
+  IF v_starts_unkeyed THEN
     WITH in_flight AS (
       -- DISTINCT makes MySQL materialise the list and index it.
       SELECT DISTINCT leased.seq
@@ -54,7 +54,7 @@ BEGIN
       ORDER BY front.next_at, front.seq
       LIMIT p_rows
     )
-    -- The time serves as the number of the run.
+    -- fit_claim() sorts by the number of the run, so next_at takes its place.
     SELECT IF(MAX(has_key), NULL, JSON_ARRAYAGG(JSON_ARRAY(seq, TIMESTAMPDIFF(MICROSECOND, v_now, next_at), bytes, 0, 1)))
     INTO p_candidates
     FROM available;

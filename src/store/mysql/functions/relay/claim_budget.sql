@@ -1,0 +1,41 @@
+-- Works out how many events a claim may take from one queue, and how many of them may be retries. The claim has room for p_rows,
+-- and claim.sql describes p_limits. "maxRows" applies only if p_is_ordinary, which is false for probes and suspects.
+--
+-- "maxPerSecond" is a token bucket that all relays share. Each claimed event moves rate_used_until on by its share of a second,
+-- and a claim may move it up to c_rate_advance_ms into the future, so that none of the rate is lost between two claims.
+--
+-- Call it under the destination lock. p_used_ahead_us is how far rate_used_until is in the future, and p_from is the queue's
+-- low-water mark.
+CREATE PROCEDURE outbox.claim_budget(
+  p_destination VARCHAR(255),
+  p_from DATETIME(3),
+  p_used_ahead_us BIGINT,
+  p_rows INT,
+  p_limits JSON,
+  p_is_ordinary BOOLEAN,
+  OUT p_max_rows INT,
+  OUT p_max_retries INT
+)
+READS SQL DATA
+BEGIN
+  DECLARE c_rate_advance_ms INT DEFAULT 150;
+  DECLARE c_retry_share DECIMAL(3, 2) DEFAULT 0.25;
+
+  DECLARE v_max_per_second INT DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_limits, '$.maxPerSecond'));
+  DECLARE v_wanted_rows INT DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_limits, '$.maxRows'));
+
+  SET p_max_rows = IF(p_is_ordinary AND v_wanted_rows < p_rows, v_wanted_rows, p_rows);
+  SET p_max_retries = COALESCE(JSON_UNQUOTE(JSON_EXTRACT(p_limits, '$.maxRetries')), p_rows);
+
+  IF v_max_per_second IS NOT NULL THEN
+    SET p_max_rows = LEAST(p_max_rows, 1 + FLOOR(v_max_per_second * (c_rate_advance_ms * 1000 - p_used_ahead_us) / 1000000));
+
+    -- Retries get only a share of the rate while others wait. Rounding at random keeps that share in claims of a single event.
+    SELECT IF(
+      first_due_at(p_destination, 0, p_from) IS NULL,
+      p_max_retries,
+      LEAST(p_max_retries, FLOOR(p_max_rows * c_retry_share + RAND()))
+    )
+    INTO p_max_retries;
+  END IF;
+END
