@@ -19,12 +19,22 @@ export const script: MigrationEngine['script'] = (schema, steps, purpose) => {
   const settings = Object.entries(migrationSettings(schema)).map(
     ([name, value]) => `SET LOCAL ${name} = ${name === 'search_path' ? value : `'${value}'`};`,
   )
-  const render = ({ name, statements, record }: ScriptStep): readonly string[] => [
-    `\n-- ${name}`,
-    ...(purpose === 'upgrade' && record !== undefined ? [`${becomeOwner};`] : []),
-    ...statements.map((statement) => `${purpose === 'upgrade' || record === undefined ? repeatable(statement) : statement.sql};`),
-    ...(record === undefined ? [] : [`${recordFiles(schema, [record])};`]),
-  ]
+  const version = Math.max(...steps.map(({ record }) => record?.version ?? 0))
+  const render = ({ name, statements, record }: ScriptStep): readonly string[] => {
+    const installs = purpose === 'install' && record !== undefined
+    const lines = [
+      ...(purpose === 'upgrade' && record !== undefined ? [becomeOwner] : []),
+      ...statements.map((statement) => withoutQuestionMarks(installs ? statement.sql : repeatable(statement))),
+      ...(record === undefined ? [] : [recordFiles(schema, [record])]),
+    ].map((sql) => `${sql};`)
+    if (!installs) return [`\n-- ${name}`, ...lines]
+    // The last step raises the version. So a second run changes nothing, and never replaces the functions of a later release.
+    const isDue =
+      record.version === null
+        ? `(SELECT schema_version < ${version} FROM meta)`
+        : `NOT EXISTS (SELECT FROM migrations WHERE name = '${name}')`
+    return [`\n-- ${name}`, `DO $file$ BEGIN IF ${isDue} THEN`, ...lines, 'END IF; END $file$;']
+  }
   const transaction = (lines: readonly string[]): readonly string[] => ['BEGIN;', ...settings, ...lines, 'COMMIT;']
 
   if (purpose === 'install') {
@@ -53,6 +63,13 @@ function buildConcurrently(schema: string, index: IndexDefinition): readonly str
     ...indexStatements(schema, index, new Map([[`invalid index ${index.name}`, '']])),
     ...timeouts.map((name) => `RESET ${name}`),
   ].map((sql) => `${sql};`)
+}
+
+/** Knex replaces each question mark with a placeholder, even within a string. */
+function withoutQuestionMarks(sql: string): string {
+  if (!sql.includes('?')) return sql
+  const marked = sql.replaceAll('?', '<question mark>')
+  return `DO $outer$ BEGIN EXECUTE replace($inner$\n${marked}\n$inner$, '<question mark>', chr(63)); END $outer$`
 }
 
 function repeatable(statement: SchemaStatement): string {

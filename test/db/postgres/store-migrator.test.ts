@@ -39,6 +39,19 @@ describe('a migration', () => {
     expect(await describeSchema('select')).toEqual(await describeSchema('shop'))
   })
 
+  test('finds nothing to do after the printed SQL has run twice, which has nothing that Knex or Flyway would replace', async () => {
+    const schema = emptySchema()
+    const script = schemaSql({ schema })
+    expect(script + schemaSql({ schema, from: 3 }) + inboxSql({ schema })).not.toMatch(/\?|\$\{/)
+    for (const sql of [script, script]) await api.db.query(sql)
+    expect(await migrate(database, within(schema))).toMatchObject({ applied: [] })
+
+    // A later release may have changed any function.
+    await api.db.query(`UPDATE ${schema}.meta SET schema_version = 99; DROP FUNCTION ${schema}.value_pattern`)
+    await api.db.query(script)
+    expect(await api.db.query(`SELECT to_regproc('${schema}.value_pattern') AS found`)).toEqual([{ found: null }])
+  })
+
   test('rejects a schema name that would need escaping', async () => {
     await expect(migrate(database, within('a"; DROP SCHEMA public'))).rejects.toThrow(/plain lower-case name/)
   })
