@@ -1,7 +1,7 @@
 // The deprecated entry point aurora-outbox-relay/inbox.
 import { ConfigurationError, InvalidEventError } from '../core/model/errors.js'
 import type { SqlExecutor, SqlStatement } from '../core/ports/index.js'
-import type { DataApiTransaction } from '../db/data-api/transaction.js'
+import { hasTransactionId, type DataApiTransaction } from '../db/data-api/transaction.js'
 import { quotedSchema } from '../store/postgres/sql-name.js'
 import { requireSchema } from '../store/shared/schema-name.js'
 import type { DataApiDatabase } from './client/database.js'
@@ -49,7 +49,7 @@ export async function handleOnce<Tx extends InboxTransaction, Value>(
   effect: (tx: Tx) => Promise<Value>,
   { schema = LEGACY_DEFAULT_SCHEMA }: InboxOptions = {},
 ): Promise<Handled<Value>> {
-  if (typeof (tx as Partial<InboxTransaction>).transactionId !== 'string')
+  if (!hasTransactionId(tx))
     throw new ConfigurationError('tx', 'tx must be an open transaction with a transactionId, not a database')
   const { isFirst } = await recordEvent(tx, eventId, requireSchema(schema))
   return isFirst ? { handled: true, value: await effect(tx) } : { handled: false }

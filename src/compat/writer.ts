@@ -1,5 +1,6 @@
 // The deprecated entry point aurora-outbox-relay/writer.
 import { InvalidEventError } from '../core/model/errors.js'
+import { beforeCommit } from '../core/model/unfinished-calls.js'
 import type { UnitOfWorkOptions as TransactionOptions } from '../db/data-api/unit-of-work.js'
 import type { NewEventRow } from '../store/shared/writing-port.js'
 import { nextEventId } from '../client/writer/event-id.js'
@@ -80,14 +81,16 @@ export function createOutbox(options: OutboxOptions): Outbox {
     return withActiveTrace(rows)
   }
 
+  const writeEvents: Outbox['writeEvents'] = async (tx, events) => {
+    if (tx instanceof BufferedTransaction) return tx.writeEvents(events)
+    const rows = toRows(events)
+    return insert(database.joinTransaction(tx.transactionId), rows)
+  }
+
   return {
     transaction: (work, transactionOptions) =>
       database.transaction((tx) => new BufferedTransaction(tx, toRows, insert).run(work), transactionOptions),
-    writeEvents: async (tx, events) => {
-      if (tx instanceof BufferedTransaction) return tx.writeEvents(events)
-      const rows = toRows(events)
-      return insert(database.joinTransaction(tx.transactionId), rows)
-    },
+    writeEvents: (tx, events) => beforeCommit(tx, writeEvents(tx, events)),
   }
 }
 

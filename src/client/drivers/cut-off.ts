@@ -11,7 +11,7 @@ export function closeConnection(connection: unknown): void {
   else closable.destroy()
 }
 
-const abandoned = (): Error => new OutboxError('TransactionOver', 'the inbox has abandoned this transaction')
+export const abandoned = (): Error => new OutboxError('TransactionOver', 'the inbox has abandoned this transaction')
 
 export function refuseStatement(): never {
   throw abandoned()

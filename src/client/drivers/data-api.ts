@@ -1,6 +1,6 @@
 import { InvalidEventError } from '../../core/model/errors.js'
 import type { DataApiDatabase } from '../../db/data-api/database.js'
-import type { DataApiTransaction } from '../../db/data-api/transaction.js'
+import { hasTransactionId, type DataApiTransaction } from '../../db/data-api/transaction.js'
 import type { ErasureProgress } from '../../core/model/erasure.js'
 import { eraseWith, type EraseOptions } from '../erasure/erase-events.js'
 import { inboxOf, type InboxOptions, type PrunableInbox } from '../inbox/inbox.js'
@@ -8,7 +8,6 @@ import { nameOfEngine } from '../../store/shared/engine-name.js'
 import type { Driver } from '../../store/shared/writing-port.js'
 import { commitProofOf } from '../../store/writing.js'
 import { outboxOf, type Outbox, type OutboxOptions } from '../writer/outbox.js'
-import { cutOffSession } from './cut-off.js'
 import { noTransaction } from './no-transaction.js'
 
 export { SqlError, type SqlFailureKind } from '../../core/model/errors.js'
@@ -26,7 +25,7 @@ const maxParametersBytes = 4 * 1_024 * 1_024 - 16_384
 
 const driver: Driver<DataApiTransaction> = {
   engineOf: (tx) => {
-    if (typeof (tx as Partial<DataApiTransaction> | undefined)?.transactionId !== 'string')
+    if (!hasTransactionId(tx))
       throw noTransaction('pass the tx of database.transaction(async (tx) => ...), or database.joinTransaction(transactionId)')
     return nameOfEngine(tx)
   },
@@ -67,7 +66,15 @@ export const createOutbox = (options?: OutboxOptions): Outbox<DataApiTransaction
  * await inbox.handle(event, (tx) => tx.execute('UPDATE stock SET reserved = reserved + 1 WHERE sku = :sku', { sku }))
  */
 export const createInbox = (options: InboxOptions<DataApiDatabase>): PrunableInbox<DataApiTransaction> =>
-  inboxOf(driver, options, (database, work) => database.transaction(work), cutOffSession)
+  inboxOf(
+    driver,
+    options,
+    (database, work) => database.transaction(work),
+    async (_, endSession) => {
+      await endSession({ isDataApi: true })
+      return 'refusing'
+    },
+  )
 
 /**
  * Erases events in every state, and every trace of them, and resolves when nothing is left. It takes several transactions of its

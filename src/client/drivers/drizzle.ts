@@ -1,4 +1,4 @@
-import { sql, type SQL } from 'drizzle-orm'
+import { sql } from 'drizzle-orm'
 import { guardRetries } from '../../db/data-api/retry-guard.js'
 import type { CutOffResult, EndSession } from '../inbox/attempt.js'
 import { inboxOf, type InboxOptions, type PrunableInbox } from '../inbox/inbox.js'
@@ -17,7 +17,8 @@ export * from './exports.js'
 /** Any of Drizzle's PostgreSQL and MySQL drivers satisfies this type. */
 export interface DrizzleTransaction {
   /** Runs one statement in the transaction. */
-  execute(query: SQL): PromiseLike<unknown>
+  // oxlint-disable-next-line typescript/no-explicit-any -- `SQL` has private members, so that of another copy of Drizzle would not fit
+  execute(query: any): PromiseLike<unknown>
   /** Only a transaction has this method, so the compiler rejects a database in its place. */
   rollback(): never
 }
@@ -82,6 +83,6 @@ async function cutOff(tx: DrizzleTransaction, endSession: EndSession, handler: P
   const { session = {} } = tx as { readonly session?: { readonly client?: unknown; readonly transactionId?: unknown } }
   if (session.transactionId === undefined) return cutOffAny(session.client, endSession, handler)
   // The Data API has no connection to close, so the transaction's own session refuses the next statement.
-  await endSession({ close: () => void Object.assign(session, { prepareQuery: refuseStatement }) })
+  await endSession({ isDataApi: true, close: () => void Object.assign(session, { prepareQuery: refuseStatement }) })
   return 'refusing'
 }

@@ -10,8 +10,25 @@ import { taggedDriver } from './tagged.js'
 
 export * from './exports.js'
 
-/** This type accepts any database schema. */
-type AnyTransaction = Pick<Transaction<unknown>, 'isTransaction' | 'getExecutor'>
+/** This type accepts any database schema. Kysely's own types have private members, so those of another copy would not fit. */
+interface AnyTransaction {
+  /** It is `true` only in the type of a transaction, so the compiler rejects a database in its place. */
+  readonly isTransaction: true
+  /** Returns what runs the transaction's statements. */
+  // oxlint-disable-next-line typescript/no-explicit-any -- see above
+  getExecutor(): any
+}
+
+/** A database of any copy of Kysely. */
+interface AnyDatabase<Tx, Value> {
+  /** Prepares a transaction. */
+  transaction(): {
+    /** Runs `work` in it, and commits unless it throws. */
+    execute(work: (trx: Tx) => Promise<Value>): Promise<Value>
+  }
+}
+
+const executorOf = (tx: AnyTransaction) => (tx as Transaction<unknown>).getExecutor()
 
 const instead = 'pass the trx of db.transaction().execute(async (trx) => ...), before it ends'
 
@@ -21,13 +38,13 @@ const createDriver = () =>
       if (!(tx as Pick<Kysely<unknown>, 'isTransaction'>).isTransaction) throw noTransaction(instead)
       try {
         // This sends nothing. Recent versions of Kysely keep back the connection of a transaction that has ended.
-        await tx.getExecutor().provideConnection(() => Promise.resolve())
+        await executorOf(tx).provideConnection(() => Promise.resolve())
       } catch {
         throw noTransaction(instead)
       }
     },
     // Plugins may do anything to parameters and rows.
-    query: (tx, texts, values) => sql(texts, ...values).execute({ getExecutor: () => tx.getExecutor().withoutPlugins() }),
+    query: (tx, texts, values) => sql(texts, ...values).execute({ getExecutor: () => executorOf(tx).withoutPlugins() }),
     aroundFirstStatement: watchingForRetries,
   })
 
@@ -50,13 +67,21 @@ export const createOutbox = (options?: OutboxOptions): Outbox<AnyTransaction> =>
  * const inbox = createInbox({ consumer: 'stock', database: db })
  * await inbox.handle(event, (trx) => trx.updateTable('stock').set({ reserved: true }).where('sku', '=', sku).execute())
  */
-export const createInbox = <Tables>(options: InboxOptions<Kysely<Tables>>): PrunableInbox<Transaction<Tables>> =>
-  inboxOf<Transaction<Tables>, Kysely<Tables>>(
+export const createInbox: CreateInbox = (given: InboxOptions<unknown>): PrunableInbox<Transaction<unknown>> => {
+  const options = given as InboxOptions<Kysely<unknown>>
+  return inboxOf<Transaction<unknown>, Kysely<unknown>>(
     createDriver(),
     options,
     (database, work) => withOwnOutcome((run) => database.transaction().execute(run), work),
     (trx, endSession) => cutOff(options.database, trx, endSession),
   )
+}
+
+/** The first signature has two type parameters, so that `createInbox<Tables>` chooses the second. */
+interface CreateInbox {
+  <Tx extends AnyTransaction, Value>(options: InboxOptions<AnyDatabase<Tx, Value>>): PrunableInbox<Tx>
+  <Tables>(options: InboxOptions<Kysely<Tables>>): PrunableInbox<Transaction<Tables>>
+}
 
 async function cutOff<Tables>(database: Kysely<Tables>, trx: Transaction<Tables>, endSession: EndSession): Promise<CutOffResult> {
   // Kysely does not listen for the errors of a connection of pg, so terminating its session would end the process.

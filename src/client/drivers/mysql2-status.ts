@@ -1,7 +1,7 @@
 import type { Connection, ResultSetHeader } from 'mysql2/promise'
 
 /** The server reports these status flags in every OK packet. */
-const IN_TRANSACTION = 1
+export const IN_TRANSACTION = 1
 const AUTOCOMMIT = 2
 
 /** These members of mysql2's inner connection are not documented, and older versions lack `serverStatus`. */
@@ -38,6 +38,9 @@ export async function isInTransaction(tx: Connection): Promise<boolean> {
   errors.checked = sent
   return answer
 }
+
+/** Tells whether the previous response came from within a transaction. It is false if this version of mysql2 does not say. */
+export const wasInTransaction = (tx: Connection): boolean => ((innerConnectionOf(tx)?.serverStatus ?? 0) & IN_TRANSACTION) !== 0
 
 const isOpen = (serverStatus: number): boolean => (serverStatus & (IN_TRANSACTION | AUTOCOMMIT)) !== AUTOCOMMIT
 

@@ -4,10 +4,11 @@ import { plainInsert } from '../../store/writing.js'
 import { eraseWith, type EraseOptions } from '../erasure/erase-events.js'
 import { inboxOf, type InboxOptions, type PrunableInbox } from '../inbox/inbox.js'
 import { outboxOf, type Outbox, type OutboxOptions } from '../writer/outbox.js'
-import { isInTransaction } from './mysql2-status.js'
+import { isInTransaction, wasInTransaction } from './mysql2-status.js'
 import { numbered, taggedDriver } from './tagged.js'
 import { closeConnection, cutOffConnection } from './cut-off.js'
 import { noTransaction } from './no-transaction.js'
+import { rollBackNested } from './own-connection.js'
 
 export * from './exports.js'
 export type { ErasureProgress, ErasureSelector } from '../../core/model/erasure.js'
@@ -58,6 +59,7 @@ export function eraseEvents(pool: Pool, options: EraseOptions): Promise<ErasureP
 
 async function inTransaction<Value>(pool: Pool, work: (connection: Connection) => Promise<Value>): Promise<Value> {
   const connection = await pool.getConnection()
+  const isNested = wasInTransaction(connection)
   try {
     await connection.beginTransaction()
     const value = await work(connection)
@@ -65,8 +67,9 @@ async function inTransaction<Value>(pool: Pool, work: (connection: Connection) =
     connection.release()
     return value
   } catch (error) {
-    // The server rolls back. `onOwnConnection` says why the connection is not used again.
-    closeConnection(connection)
+    // The server rolls back for a connection that is closed. `own-connection.ts` has the reasons.
+    if (!isNested) closeConnection(connection)
+    else if ((await rollBackNested(connection, () => connection.rollback())) === 'keep') connection.release()
     throw error
   }
 }

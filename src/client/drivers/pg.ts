@@ -3,10 +3,12 @@ import type { ErasureProgress } from '../../core/model/erasure.js'
 import { plainInsert } from '../../store/writing.js'
 import { eraseWith, type EraseOptions } from '../erasure/erase-events.js'
 import { inboxOf, type InboxOptions, type PrunableInbox } from '../inbox/inbox.js'
+import { fieldsOf } from '../inbox/message-content.js'
 import { outboxOf, type Outbox, type OutboxOptions } from '../writer/outbox.js'
 import { numbered, taggedDriver } from './tagged.js'
 import { closeConnection, cutOffConnection } from './cut-off.js'
 import { noTransaction } from './no-transaction.js'
+import { rollBackNested } from './own-connection.js'
 
 export * from './exports.js'
 export type { ErasureProgress, ErasureSelector } from '../../core/model/erasure.js'
@@ -61,14 +63,17 @@ async function inTransaction<Value>(pool: Pool, work: (client: ClientBase) => Pr
   // A connection that breaks between two queries would end the process if nobody listened. The next query says so.
   const ignore = () => undefined
   client.on('error', ignore)
+  let isNested = (client as Partial<ClientBase>).getTransactionStatus?.() === 'T'
   try {
-    await client.query('BEGIN')
+    // A test's set-up may send a savepoint in place of BEGIN.
+    isNested = fieldsOf(await client.query('BEGIN'))['command'] === 'SAVEPOINT' || isNested
     const value = await work(client)
     await client.query('COMMIT')
     return value
   } catch (error) {
-    // The server rolls back. `onOwnConnection` says why the connection is not used again.
-    closeConnection(client)
+    // The server rolls back for a connection that is closed. `own-connection.ts` has the reasons.
+    if (isNested) await rollBackNested(client, () => client.query('ROLLBACK'))
+    else closeConnection(client)
     throw error
   } finally {
     client.release()

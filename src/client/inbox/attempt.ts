@@ -37,7 +37,8 @@ export class Attempt<Tx> {
   #resolveAbandoned!: () => void
   #reason: OutboxError | undefined
   #ending: Promise<unknown> | undefined
-  #mayHoldLocks = false
+  /** This is set while the abandoned transaction may hold locks, and says what to do about that. */
+  #lockAdvice: string | undefined
   /** This stays undefined if the attempt is abandoned while its transaction begins or commits. */
   #cutOffResult: CutOffResult | undefined
 
@@ -60,7 +61,7 @@ export class Attempt<Tx> {
       return await Promise.race([outcome, graceEnds.then(() => this.#giveUp(outcome, followsKeptConnection))])
     } catch (error) {
       if (this.#reason === undefined) throw error
-      throw this.#mayHoldLocks ? withLocksHeld(this.#reason) : this.#reason
+      throw this.#lockAdvice === undefined ? this.#reason : withLocksHeld(this.#reason, this.#lockAdvice)
     } finally {
       clearTimeout(timer)
     }
@@ -107,13 +108,13 @@ export class Attempt<Tx> {
   #endSession(session: Promise<InboxSession>, options: EndOptions): Promise<unknown> {
     const { released, ended } = endSession(session, this.#transactions.inNewSession, options)
     this.#cutOffResult = 'aborted'
-    this.#mayHoldLocks = true
-    this.#ending = ended.then((isOver) => (this.#mayHoldLocks = !isOver))
+    this.#lockAdvice =
+      options.isDataApi === true ? 'the Data API rolls it back within minutes' : 'check that the pool allows a second connection'
+    this.#ending = ended.then((isOver) => isOver && (this.#lockAdvice = undefined))
     return released
   }
 }
 
-function withLocksHeld({ code, message }: OutboxError): OutboxError {
-  const cure = 'check that the pool allows a second connection'
-  return new OutboxError(code, `${message}. A statement could not be ended in time, and may still hold locks: ${cure}`)
+function withLocksHeld({ code, message }: OutboxError, advice: string): OutboxError {
+  return new OutboxError(code, `${message}. A statement could not be ended in time, and may still hold locks: ${advice}`)
 }

@@ -10,6 +10,8 @@ export interface EndOptions {
   readonly how?: SessionEnd
   /** Makes the connection refuse statements at once, and frees its place in the pool. Few libraries let us reach one. */
   readonly close?: () => void
+  /** The Data API has no pool that could lack a second connection. */
+  readonly isDataApi?: true
 }
 
 /** The two moments in the end of a session. Neither promise rejects. */

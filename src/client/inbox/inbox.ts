@@ -1,4 +1,5 @@
 import { ConfigurationError, OutboxError } from '../../core/model/errors.js'
+import { beforeCommit, watchCalls } from '../../core/model/unfinished-calls.js'
 import type { InboxCapabilities, InboxRecord, InboxScope } from '../../store/shared/inbox-port.js'
 import { requireSchema } from '../../store/shared/schema-name.js'
 import type { Driver } from '../../store/shared/writing-port.js'
@@ -176,9 +177,16 @@ export function inboxOf<Tx, Database>(
     const attempt = new Attempt(transactions)
     const firstWait = limit === undefined ? waitWithoutLimit : waitLimitedByTimer((reason) => attempt.abandon(reason))
     const wait = redelivered ? waitLimitedByDatabase() : firstWait
-    const effectInTime = (tx: Tx): Promise<Value> => {
+    const effectInTime = async (tx: Tx): Promise<Value> => {
       attempt.throwIfAbandoned()
-      return effect(tx)
+      const calls = watchCalls(tx as object)
+      try {
+        const value = await effect(tx)
+        await calls.finish()
+        return value
+      } finally {
+        calls.stop()
+      }
     }
     return attempt.run(limit, async () => {
       const storesQueue = usesUnnamedInbox && queueArn !== undefined && (await detector.isSupported())
@@ -200,8 +208,11 @@ export function inboxOf<Tx, Database>(
 
   return {
     once: (tx, event, effect) =>
-      inProcessSpan({ event, consumer, queueArn: undefined }, async () =>
-        runOnce(tx, await sessionOf(driver, tx), event, effect, { ownsTransaction: false, wait: waitWithoutLimit }),
+      beforeCommit(
+        tx,
+        inProcessSpan({ event, consumer, queueArn: undefined }, async () =>
+          runOnce(tx, await sessionOf(driver, tx), event, effect, { ownsTransaction: false, wait: waitWithoutLimit }),
+        ),
       ),
     async handle(event, effect, options = {}) {
       const { queueArn, context } = options

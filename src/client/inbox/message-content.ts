@@ -10,12 +10,15 @@ export interface Label {
   readonly traceparent?: unknown
 }
 
+const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i
+const MAX_ID_LENGTH = 36
+
 /** A payload alone (format `raw`) is an event by its label, whatever it looks like. Any other event says itself what it is. */
 export function labelled(content: unknown, { id, type, traceparent }: Label): ReceivedEvent | undefined {
   const event = fieldsOf(content)
   const isCloudEvent = typeof event['specversion'] === 'string' && isText(event['id']) && isText(event['type'])
-  // Other producers put ARNs there.
-  const hasLabel = isText(type) && isText(id) && /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i.test(id)
+  // MySQL stores any short text as an id. Only a UUID is so sure to be ours that it overrides a CloudEvent in the body.
+  const hasLabel = isText(type) && isText(id) && (UUID.test(id) || (!isCloudEvent && id.length <= MAX_ID_LENGTH))
   if (hasLabel && !(isCloudEvent && event['id'] === id))
     return { id, type, data: content, ...(isText(traceparent) && { traceparent }) }
   return isCloudEvent ? (event as ReceivedEvent) : undefined

@@ -24,7 +24,9 @@ export function explainMissingTable(scope: InboxScope, permissions: string): (er
   return (error) => {
     if (!isMissingTable(error)) throw error
     const table = `${scope.schema}.${inboxTableName(scope)}`
-    const cure = `create it with "outbox migrate --inbox", and grant ${permissions} on it`
+    // Our client of the Data API knows the user, and so the whole statement.
+    const [statement] = /run GRANT .*/.exec((error as Error).message) ?? [`grant ${permissions} on it`]
+    const cure = `create it with "outbox migrate --inbox", and ${statement}`
     throw new ConfigurationError('schema', `table ${table} is missing, or this user lacks a permission: ${cure}`, {
       cause: error,
     })

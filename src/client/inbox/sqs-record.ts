@@ -93,7 +93,10 @@ function eventIn(content: unknown, label: Label): ReceivedEvent {
   if ('SystemMetadata' in envelope && 'Data' in envelope) return eventIn(envelope['Data'], label)
   const detailType = envelope['detail-type']
   if (typeof detailType !== 'string') throw noEvent('JSON that is neither a CloudEvent nor an SNS or EventBridge envelope')
-  const inside = labelled(detail, { id: (resources as readonly unknown[] | undefined)?.[0], type: detailType })
+  // Other producers name a resource there, which many events share. Only a UUID, with or without dashes, or a ULID is an event's id.
+  const id = (resources as readonly unknown[] | undefined)?.[0]
+  const isEventId = typeof id === 'string' && /^([\da-f]{8}(-?[\da-f]{4}){3}-?[\da-f]{12}|[0-7][\da-hjkmnp-tv-z]{25})$/i.test(id)
+  const inside = labelled(detail, { id: isEventId ? id : undefined, type: detailType })
   if (inside === undefined) throw noEvent(`"${detailType}" of ${String(envelope['source'])}, from EventBridge`)
   return inside
 }

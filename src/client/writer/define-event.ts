@@ -13,7 +13,12 @@ export interface EventDefinition<Payload, Data> {
   (payload: Payload, more?: Omit<NewEvent, 'eventType' | 'eventVersion' | 'payload'>): NewEvent
   /** The event type, for example `OrderCreated`. */
   readonly type: string
-  /** Creates a handler for `sqsHandler` that receives validated, typed `data`. */
+  /**
+   * Creates a handler for `sqsHandler` that receives validated, typed `data`. Outside a call of `sqsHandler`, name the type of `tx`.
+   *
+   * @example
+   * export const reserveStock = orderCreated.handler(async ({ data }, tx: DataApiTransaction) => { ... })
+   */
   handler<Tx>(effect: EventHandler<Tx, Data>): DefinedEventHandler<Tx>
 }
 

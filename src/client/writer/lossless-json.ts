@@ -39,6 +39,7 @@ export function stringifyLosslessly(root: unknown, field: string): string | unde
 
 function findLoss(value: unknown): Loss | undefined {
   if (typeof value === 'number' && !Number.isFinite(value)) return [String(value), 'it must be a finite number or null']
+  if (typeof value === 'bigint') return ['a bigint', 'convert it with String(), or with Number() if it is small']
   if (typeof value === 'symbol') return ['a symbol', 'use a string']
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return undefined
   if ('then' in value && typeof value.then === 'function') return ['a Promise', 'await it first']

@@ -1,4 +1,5 @@
-import type { Driver, NewEventRow } from '../../store/shared/writing-port.js'
+import { beforeCommit } from '../../core/model/unfinished-calls.js'
+import type { Driver, NewEventRow, Run } from '../../store/shared/writing-port.js'
 import { writingOn } from '../../store/writing.js'
 import { requireSchema } from '../../store/shared/schema-name.js'
 import { nextEventId } from './event-id.js'
@@ -41,22 +42,23 @@ export const globals = globalThis as { [RECORDERS]?: WeakMap<object, Recorder> }
 
 export function outboxOf<Tx>(driver: Driver<Tx>, { schema = 'outbox' }: OutboxOptions = {}): Outbox<Tx> {
   requireSchema(schema)
-  return {
-    write: async (tx, events) => {
-      requireEvents(events)
-      const rows = withActiveTrace(events.map((event) => rowOf(event, nextEventId())))
-      const record = globals[RECORDERS]?.get(tx as object)
-      if (record !== undefined) return record(rows)
-      const writing = writingOn[await driver.engineOf(tx)]
-      const single = rows.length === 1 ? rows[0] : undefined
-      const insert = single && driver.plainInsert?.(single, writing.quotedSchema(schema))
-      if (insert !== undefined) {
-        await driver.run(tx, insert)
-        return rows.map(({ id }) => id)
-      }
-      const { ids, trace } = await writing.insertEvents((statement) => driver.run(tx, statement), rows, schema)
+  const write: Outbox<Tx>['write'] = async (tx, events) => {
+    requireEvents(events)
+    const rows = withActiveTrace(events.map((event) => rowOf(event, nextEventId())))
+    const record = globals[RECORDERS]?.get(tx as object)
+    if (record !== undefined) return record(rows)
+    const writing = writingOn[await driver.engineOf(tx)]
+    const run: Run = (statement) => driver.run(tx, statement)
+    const single = rows.length === 1 ? rows[0] : undefined
+    const insert = single && driver.plainInsert?.(single, writing.quotedSchema(schema))
+    try {
+      if (insert !== undefined) return await run(insert).then(() => rows.map(({ id }) => id))
+      const { ids, trace } = await writing.insertEvents(run, rows, schema)
       driver.onWritten?.(tx, trace, schema)
       return ids
-    },
+    } catch (error) {
+      throw writing.explainRefusal?.(error, rows) ?? error
+    }
   }
+  return { write: (tx, events) => beforeCommit(tx, write(tx, events)) }
 }

@@ -145,7 +145,7 @@ function encoded(payload: unknown): string {
     if (error instanceof InvalidEventError) throw error
     throw new InvalidEventError(
       'payload',
-      'payload cannot be encoded as JSON: it contains a bigint, a cycle, thousands of levels, or a toJSON that throws',
+      'payload cannot be encoded as JSON: it contains a cycle, thousands of levels, or a toJSON that throws',
       {
         cause: error,
       },

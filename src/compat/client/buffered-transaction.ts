@@ -16,7 +16,7 @@ export interface OutboxTransaction extends Pick<DataApiTransaction, 'transaction
 
 /** Buffers events until the commit, so that one statement locks all their ordering keys and writers cannot deadlock. */
 export class BufferedTransaction implements OutboxTransaction {
-  readonly transactionId: string
+  declare readonly transactionId: string
   #isOpen = true
   #buffer: readonly NewEventRow[] = []
   /** Each insert follows the one before, so a failure reaches the commit even if the caller did not await it. */
@@ -27,7 +27,8 @@ export class BufferedTransaction implements OutboxTransaction {
     private readonly toRows: (events: readonly NewEvent[]) => readonly NewEventRow[],
     private readonly insert: InsertEvents,
   ) {
-    this.transactionId = tx.transactionId
+    // Reading the id makes the commit cost another call.
+    Object.defineProperty(this, 'transactionId', { enumerable: true, get: () => tx.transactionId })
   }
 
   /** Runs the caller's function, then inserts the events that are still buffered. */

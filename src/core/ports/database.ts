@@ -32,9 +32,9 @@ export interface SqlStatement {
 }
 
 /** The result of one statement. */
-export interface SqlResult {
+export interface SqlResult<Row = SqlRow> {
   /** The rows that it returned. */
-  readonly rows: readonly SqlRow[]
+  readonly rows: readonly Row[]
   /** The number of rows that an INSERT, UPDATE or DELETE changed. It is 0 for a SELECT. */
   readonly updatedRows: number
   /** True if the statement was retried and an earlier attempt may also have run. */

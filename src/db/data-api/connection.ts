@@ -32,12 +32,20 @@ export interface Connection {
   serverVersion(options?: SqlCallOptions): Promise<string>
 }
 
+/** May add to the message of a statement's error. It never throws. */
+export type ExplainFailure = (error: unknown, sql: string, connection: Connection) => Promise<void>
+
 interface ConnectionOptions extends CommonDatabaseOptions {
+  readonly explainFailure?: ExplainFailure | undefined
   readonly clock: Clock
   readonly random: Random
 }
 
-export function connect(client: RDSDataClient, target: Target, { clock, random, ...common }: ConnectionOptions): Connection {
+export function connect(
+  client: RDSDataClient,
+  target: Target,
+  { clock, random, explainFailure, ...common }: ConnectionOptions,
+): Connection {
   const { database, ...arns } = target
 
   const send: Connection['send'] = async (call, { retryOn, deadline }) => {
@@ -64,8 +72,21 @@ export function connect(client: RDSDataClient, target: Target, { clock, random, 
       ...(statement.continueAfterTimeout === true ? { continueAfterTimeout: true } : {}),
       ...(transactionId === undefined ? {} : { transactionId }),
     })
-    const sent = await send<ExecuteStatementCommandOutput>((abortSignal) => client.send(command, { abortSignal }), policy)
-    return { rows: decodeRows(sent.answer), updatedRows: sent.answer.numberOfRecordsUpdated ?? 0, repeated: sent.repeated }
+    try {
+      const { answer, repeated } = await send<ExecuteStatementCommandOutput>(
+        (abortSignal) => client.send(command, { abortSignal }),
+        policy,
+      )
+      const rows = decodeRows(answer)
+      return {
+        rows,
+        updatedRows: returnsChangedRows(statement.sql) ? rows.length : (answer.numberOfRecordsUpdated ?? 0),
+        repeated,
+      }
+    } catch (error) {
+      await explainFailure?.(error, statement.sql, connection)
+      throw error
+    }
   }
 
   let version: Promise<string> | undefined
@@ -82,5 +103,20 @@ export function connect(client: RDSDataClient, target: Target, { clock, random, 
     return version
   }
 
-  return { client, clock, random, arns, database, send, execute, serverVersion }
+  const connection: Connection = { client, clock, random, arns, database, send, execute, serverVersion }
+  return connection
+}
+
+/** Matches PostgreSQL's comments, strings and quoted names. */
+const NOT_CODE = /--.*|\/\*[^]*?\*\/|\be'(?:[^'\\]|\\[^]|'')*'|'[^']*'|"[^"]*"|(\$(?:[a-z_]\w*)?\$)[^]*?\1/gi
+
+/** The service counts no updated rows for a statement that returns rows. With `RETURNING`, there is one for each. */
+function returnsChangedRows(sql: string): boolean {
+  if (!/returning/i.test(sql)) return false
+  let depth = 0
+  const outermost = sql
+    .replace(NOT_CODE, ' ')
+    .split(/([()])/)
+    .filter((part) => (depth += part === '(' ? 1 : part === ')' ? -1 : 0) === 0)
+  return /^\s*(with\b[^]*)?\b(insert|update|delete|merge)\b[^]*\breturning\b/i.test(outermost.join(' '))
 }

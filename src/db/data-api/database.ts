@@ -1,13 +1,13 @@
 import { BeginTransactionCommand, type RDSDataClient } from '@aws-sdk/client-rds-data'
 import type { Clock, Random } from '../../core/model/clock.js'
 import { SqlError } from '../../core/model/errors.js'
-import type { SqlCallOptions, SqlDatabase } from '../../core/ports/index.js'
+import type { SqlCallOptions, SqlDatabase, SqlResult, SqlRow, SqlStatement } from '../../core/ports/index.js'
 import type { CommonDatabaseOptions, DatabaseHandle } from '../shared/handle.js'
 import { failuresWithoutEffect, transientFailures } from '../shared/retry.js'
 import { systemClock, systemRandom } from '../shared/system-clock.js'
 import type { Target } from './advice.js'
 import { createRdsDataClient, type RdsDataClientOptions } from './client.js'
-import { connect } from './connection.js'
+import { connect, type ExplainFailure } from './connection.js'
 import { joinTransaction, type DataApiTransaction } from './transaction.js'
 import { runUnitOfWork, type UnitOfWorkOptions } from './unit-of-work.js'
 
@@ -29,6 +29,9 @@ export interface DataApiDatabaseOptions extends CommonDatabaseOptions {
 
 /** A database behind Aurora's Data API. `createDataApiDatabase` returns one. */
 export interface DataApiDatabase extends SqlDatabase {
+  /** Runs one statement in a transaction of its own. The type argument describes a row, and is not checked. */
+  execute<Row = SqlRow>(statement: SqlStatement, options?: SqlCallOptions): Promise<SqlResult<NoInfer<Row>>>
+  execute(statement: SqlStatement, options?: SqlCallOptions): Promise<SqlResult>
   /** Begins a transaction that you must end yourself. `transaction` does that for you, and retries. */
   begin(options?: SqlCallOptions): Promise<DataApiTransaction>
   /** Joins a transaction that another client began on the same cluster with `BeginTransaction`. */
@@ -46,7 +49,7 @@ export interface DataApiDatabase extends SqlDatabase {
 }
 
 /** Connects to the database that the options name. Services get the variant in `from-environment.ts`. */
-export function createDataApiDatabase(options: DataApiDatabaseOptions): DataApiDatabase {
+export function createDataApiDatabase(options: DataApiDatabaseOptions, explainFailure?: ExplainFailure): DataApiDatabase {
   const { resourceArn, secretArn, database } = options
   const client = options.client ?? createRdsDataClient()
   const connection = connect(
@@ -58,13 +61,14 @@ export function createDataApiDatabase(options: DataApiDatabaseOptions): DataApiD
       defaultDeadlineMs: options.defaultDeadlineMs,
       maxCallMs: options.maxCallMs,
       onStall: options.onStall,
+      explainFailure,
     },
   )
 
   const it: DataApiDatabase = {
     serverVersion: (callOptions) => connection.serverVersion(callOptions),
 
-    execute: (statement, callOptions) =>
+    execute: (statement: SqlStatement, callOptions?: SqlCallOptions) =>
       connection.execute(statement, {
         retryOn: statement.repeatable ? transientFailures : failuresWithoutEffect,
         deadline: callOptions?.deadline,
@@ -80,10 +84,10 @@ export function createDataApiDatabase(options: DataApiDatabaseOptions): DataApiD
           errorName: 'UnreadableAnswer',
         })
       }
-      return joinTransaction(connection, answer.transactionId)
+      return joinTransaction(connection, answer.transactionId, 'us')
     },
 
-    joinTransaction: (transactionId) => joinTransaction(connection, transactionId),
+    joinTransaction: (transactionId) => joinTransaction(connection, transactionId, 'another client'),
 
     transaction: (work, workOptions) => runUnitOfWork(it, connection, work, workOptions),
   }

@@ -1,5 +1,7 @@
 import { ConfigurationError } from '../../core/model/errors.js'
+import type { SqlCallOptions, SqlStatement } from '../../core/ports/index.js'
 import { createDataApiDatabase as create, type DataApiDatabase, type DataApiDatabaseOptions } from './database.js'
+import { addMissingGrant } from './missing-grant.js'
 
 const variables = { resourceArn: 'OUTBOX_CLUSTER_ARN', secretArn: 'OUTBOX_SECRET_ARN', database: 'OUTBOX_DATABASE' } as const
 
@@ -27,19 +29,22 @@ export function createDataApiDatabase(options?: WithoutTarget): DataApiDatabase
 export function createDataApiDatabase(options: DataApiDatabaseOptions): DataApiDatabase
 export function createDataApiDatabase(options: DataApiDatabaseOptions | WithoutTarget = {}): DataApiDatabase {
   // Options and variables are never mixed, so that an option which is undefined by mistake cannot select another user.
-  if (Object.keys(variables).some((key) => key in options)) return create(options as DataApiDatabaseOptions)
+  if (Object.keys(variables).some((key) => key in options)) return create(options as DataApiDatabaseOptions, addMissingGrant)
   let opened: DataApiDatabase | undefined
   const open = (): DataApiDatabase =>
-    (opened ??= create({
-      ...options,
-      resourceArn: read('resourceArn'),
-      secretArn: read('secretArn'),
-      database: read('database'),
-    }))
+    (opened ??= create(
+      {
+        ...options,
+        resourceArn: read('resourceArn'),
+        secretArn: read('secretArn'),
+        database: read('database'),
+      },
+      addMissingGrant,
+    ))
   if (Object.values(variables).every((name) => process.env[name])) return open()
   return {
     serverVersion: async (...call) => open().serverVersion(...call),
-    execute: async (...call) => open().execute(...call),
+    execute: async (statement: SqlStatement, callOptions?: SqlCallOptions) => open().execute(statement, callOptions),
     begin: async (...call) => open().begin(...call),
     transaction: async (...call) => open().transaction(...call),
     joinTransaction: (...call) => open().joinTransaction(...call),

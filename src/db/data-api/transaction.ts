@@ -1,11 +1,13 @@
 import { CommitTransactionCommand, RollbackTransactionCommand } from '@aws-sdk/client-rds-data'
 import { deadlineAfter } from '../../core/model/deadline.js'
-import { SqlError, type SqlFailureKind } from '../../core/model/errors.js'
+import { ConfigurationError, SqlError, type SqlFailureKind } from '../../core/model/errors.js'
+import { beforeCommit, watchCalls } from '../../core/model/unfinished-calls.js'
 import type {
   CommitProof,
   SqlCallOptions,
   SqlParameter,
   SqlResult,
+  SqlRow,
   SqlStatement,
   SqlTransaction,
 } from '../../core/ports/index.js'
@@ -16,6 +18,7 @@ import type { Connection } from './connection.js'
 const rollbackLimitMs = 10_000
 /** The transaction keeps its locks while its session is reset. */
 const resetLimitMs = 2_000
+const IN_FAILED_TRANSACTION = '25P02'
 
 /** Commit and rollback are idempotent, because they name their transaction. */
 const resent: readonly SqlFailureKind[] = ['not-executed', 'ambiguous']
@@ -30,15 +33,20 @@ export type TransactionEnd = 'rolled-back' | 'gone' | 'unknown'
 
 /** An open transaction of the Data API. */
 export interface DataApiTransaction extends SqlTransaction {
-  /** Another client can use this id to run statements in the transaction. */
+  /**
+   * Another client can use this id to run statements in the transaction. Once it has been read, the commit costs one more call,
+   * which makes sure that none of those statements has aborted the transaction.
+   */
   readonly transactionId: string
   /**
-   * Runs one statement with `:name` parameters. Strings are sent as text and integers as bigint, so cast other types.
+   * Runs one statement with `:name` parameters. Strings are sent as text and integers as bigint, so cast other types. The type
+   * argument describes a row, and is not checked.
    *
    * @example
    * await tx.execute('INSERT INTO orders (id, total) VALUES (CAST(:id AS uuid), :total)', { id, total: 42 })
    */
-  execute(sql: string, parameters?: Readonly<Record<string, SqlParameter>>): Promise<SqlResult>
+  execute<Row = SqlRow>(sql: string, parameters?: Readonly<Record<string, SqlParameter>>): Promise<SqlResult<NoInfer<Row>>>
+  execute<Row = SqlRow>(statement: SqlStatement, options?: SqlCallOptions): Promise<SqlResult<NoInfer<Row>>>
   execute(statement: SqlStatement, options?: SqlCallOptions): Promise<SqlResult>
   /** Returns the error that aborted the transaction, if there was one. */
   lostBy(): SqlError | undefined
@@ -66,11 +74,22 @@ export const statementOf = (...[statement, more]: StatementCall): [SqlStatement,
  * Wraps an open transaction. Its calls are serialized, because the service rejects concurrent ones. Any failure except
  * `not-executed` aborts it: the database may have rolled back, or the statement may still be running.
  */
-export function joinTransaction(connection: Connection, transactionId: string): DataApiTransaction {
+export function joinTransaction(
+  connection: Connection,
+  transactionId: string,
+  begunBy: 'us' | 'another client',
+): DataApiTransaction {
+  // The service takes an empty id for none, and commits each statement by itself.
+  if (typeof transactionId !== 'string' || transactionId === '')
+    throw new ConfigurationError(
+      'transactionId',
+      `transactionId must be the id that BeginTransaction returned, not ${JSON.stringify(transactionId)}`,
+    )
   const { client, arns, clock } = connection
   const inTurn = createSerializer()
   let lost: SqlError | undefined
   let commitSent = false
+  let isShared = begunBy === 'another client'
   let proof: CommitProof | undefined
   let resetSql: string | undefined
   let state: 'open' | 'rolling-back' | 'committed' | 'rolled-back' | 'gone' = 'open'
@@ -102,8 +121,60 @@ export function joinTransaction(connection: Connection, transactionId: string): 
     return state
   }
 
-  return {
-    transactionId,
+  const execute = async (statement: SqlStatement, options: SqlCallOptions | undefined): Promise<SqlResult> => {
+    requireOpen()
+    resetSql = statement.resetBy ?? resetSql
+    try {
+      return await connection.execute(statement, { transactionId, retryOn: ['not-executed'], deadline: options?.deadline })
+    } catch (error) {
+      if (!(error instanceof SqlError) || error.kind === 'not-executed' || error.errorName === 'InvalidParameter') throw error
+      lost = error
+      throw error.kind === 'ambiguous' || isNotFound(error) ? lostBy(error, 'the transaction was aborted') : error
+    }
+  }
+
+  /**
+   * The service reports a commit even if a statement of another client has aborted the transaction. PostgreSQL then refuses any
+   * statement. MySQL goes on after a deadlock has rolled it back, so there only a row that we wrote shows it.
+   */
+  const requireNotAborted = async (options: SqlCallOptions | undefined): Promise<void> => {
+    const own = proof !== undefined && !/^PostgreSQL/i.test(await connection.serverVersion(options)) ? proof : undefined
+    try {
+      const { rows } = await execute(own?.statement ?? { sql: 'SELECT 1 AS alive', repeatable: true }, options)
+      if (own === undefined || rows.length > 0) return
+    } catch (error) {
+      // The other client may have committed, which the answer to our commit and the proof will show.
+      if (isNotFound(lost)) return void (lost = undefined)
+      if (lost?.sqlState !== IN_FAILED_TRANSACTION) throw error
+    }
+    const message = 'nothing was committed, because a statement that another client sent with this transactionId has failed'
+    throw (lost = new SqlError('permanent', message, { errorName: 'TransactionAborted', sqlState: lost?.sqlState }))
+  }
+
+  const commit = async (options: SqlCallOptions | undefined): Promise<void> => {
+    requireOpen()
+    if (isShared) await requireNotAborted(options)
+    const command = new CommitTransactionCommand({ ...arns, transactionId })
+    try {
+      await connection.send((abortSignal) => client.send(command, { abortSignal }), {
+        retryOn: resent,
+        deadline: options?.deadline,
+      })
+      state = 'committed'
+    } catch (error) {
+      commitSent = true
+      if (!(error instanceof SqlError) || error.kind === 'not-executed') throw error
+      if (isNotFound(error)) state = 'gone'
+      lost = error
+      throw isNotFound(error) && error.kind !== 'ambiguous' ? lostBy(error, 'nothing was committed') : error
+    }
+  }
+
+  const tx: DataApiTransaction = {
+    get transactionId() {
+      isShared = true
+      return transactionId
+    },
 
     lostBy: () => lost,
 
@@ -116,37 +187,15 @@ export function joinTransaction(connection: Connection, transactionId: string): 
     serverVersion: (options) => connection.serverVersion(options),
 
     execute: (...call: StatementCall) =>
-      inTurn(async () => {
-        requireOpen()
-        const [statement, options] = statementOf(...call)
-        resetSql = statement.resetBy ?? resetSql
-        try {
-          return await connection.execute(statement, { transactionId, retryOn: ['not-executed'], deadline: options?.deadline })
-        } catch (error) {
-          if (!(error instanceof SqlError) || error.kind === 'not-executed' || error.errorName === 'InvalidParameter') throw error
-          lost = error
-          throw error.kind === 'ambiguous' || isNotFound(error) ? lostBy(error, 'the transaction was aborted') : error
-        }
-      }),
+      beforeCommit(
+        tx,
+        inTurn(() => execute(...statementOf(...call))),
+      ),
 
-    commit: (options) =>
-      inTurn(async () => {
-        requireOpen()
-        const command = new CommitTransactionCommand({ ...arns, transactionId })
-        try {
-          await connection.send((abortSignal) => client.send(command, { abortSignal }), {
-            retryOn: resent,
-            deadline: options?.deadline,
-          })
-          state = 'committed'
-        } catch (error) {
-          commitSent = true
-          if (!(error instanceof SqlError) || error.kind === 'not-executed') throw error
-          if (isNotFound(error)) state = 'gone'
-          lost = error
-          throw isNotFound(error) && error.kind !== 'ambiguous' ? lostBy(error, 'nothing was committed') : error
-        }
-      }),
+    commit: async (options) => {
+      await calls.finish()
+      await inTurn(() => commit(options))
+    },
 
     rollback: async () => {
       await inTurn(end)
@@ -154,6 +203,15 @@ export function joinTransaction(connection: Connection, transactionId: string): 
 
     end: () => inTurn(end),
   }
+  const calls = watchCalls(tx)
+  return tx
+}
+
+/** Says whether `tx` has an id. It does not read that of our own transactions, which would make their commit cost another call. */
+export function hasTransactionId(tx: unknown): boolean {
+  const holder = Object(tx) as { readonly transactionId?: unknown }
+  if (Object.getOwnPropertyDescriptor(holder, 'transactionId')?.get !== undefined) return true
+  return typeof holder.transactionId === 'string' && holder.transactionId !== ''
 }
 
 function isNotFound(error: unknown): boolean {

@@ -1,23 +1,77 @@
-import type { CommitProof, SqlStatement } from '../../core/ports/index.js'
+import { InvalidEventError } from '../../core/model/errors.js'
+import type { CommitProof, SqlRow, SqlStatement } from '../../core/ports/index.js'
 import { eventsJson } from '../shared/events-json.js'
-import type { NewEventRow, Writing } from '../shared/writing-port.js'
+import type { NewEventRow, Run, Writing } from '../shared/writing-port.js'
 import { text as textOf } from '../shared/row.js'
 import { quotedSchema } from './sql-name.js'
 
+/** This many ids fit into one response of the Data API. */
+const MAX_RETURNED_IDS = 5_000
+/** Few servers have a lower `max_allowed_packet`, so a smaller write does not ask for it. */
+const USUAL_PACKET_BYTES = 16 * 1_024 * 1_024
+const MAX_JSON_DEPTH = 100
+
 export const writing: Writing = {
   quotedSchema,
+  explainRefusal,
   async insertEvents(run, events, schema) {
     const sql = `SELECT ${quotedSchema(schema)}.write_events(:events) AS written`
     const unique = withoutRepeats(events).sort(byOrderingKey)
     const json = asAscii(eventsJson(unique))
+    await requirePacketFits(run, json)
     await run({ sql, parameters: { events: json }, repeatable: true })
     const keyed = unique.filter(({ idempotencyKey }) => idempotencyKey !== undefined)
-    const found = keyed.length === 0 ? [] : await run(storedIdsStatement(keyed, schema))
-    const rowByKey = new Map(found.map((row) => [keyed[Number(row['position']) - 1]?.idempotencyKey, row]))
+    const rowByKey = new Map<string | undefined, SqlRow>()
+    while (keyed.length > 0) {
+      const batch = keyed.splice(0, MAX_RETURNED_IDS)
+      for (const row of await run(storedIdsStatement(batch, schema)))
+        rowByKey.set(batch[Number(row['position']) - 1]?.idempotencyKey, row)
+    }
     // Each key has a row, so a missing one means that the result is unreadable.
     const ids = events.map(({ id, idempotencyKey: key }) => (key === undefined ? id : textOf(rowByKey.get(key) ?? {}, 'id')))
     return { ids, trace: { eventId: events.find(({ id }, index) => ids[index] === id)?.id } }
   },
+}
+
+/** The server closes a connection that sends too much, and most clients then report only that. */
+async function requirePacketFits(run: Run, json: string): Promise<void> {
+  // Libraries get the text as Base64, in a short statement.
+  const bytes = Math.ceil((Buffer.byteLength(json) * 4) / 3) + 500
+  if (bytes <= USUAL_PACKET_BYTES) return
+  const [row] = await run({ sql: 'SELECT @@max_allowed_packet AS allowed', repeatable: true })
+  const allowed = Number(row?.['allowed'])
+  if (!(bytes > allowed)) return
+  const problem = `the events make a statement of ${bytes} bytes, and MySQL's max_allowed_packet is ${allowed}`
+  throw new InvalidEventError('events', `${problem}: write fewer at once`)
+}
+
+/** MySQL reports JSON that it cannot parse as a violated constraint, whose name suggests another cause. */
+function explainRefusal(error: unknown, events: readonly NewEventRow[]): Error | undefined {
+  if (!isJsonRefusal(error)) return undefined
+  for (const [index, event] of events.entries()) {
+    for (const field of ['payload', 'headers'] as const) {
+      const flaw = flawOf(event[field] ?? '{}')
+      if (flaw !== undefined) return new InvalidEventError(field, `${field} of events[${index}] ${flaw}`, { cause: error })
+    }
+  }
+  return undefined
+}
+
+/** Follows `cause`, because database libraries wrap the server's error. */
+const isJsonRefusal = (error: unknown): boolean =>
+  error instanceof Error &&
+  (/payload_json_not_string|headers_json_object|Invalid JSON text|maximum depth/.test(error.message) ||
+    isJsonRefusal(error.cause))
+
+function flawOf(json: string): string | undefined {
+  let depth = 0
+  for (const [token] of json.matchAll(/"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{}]/g)) {
+    if (!token.startsWith('"')) depth += '[{'.includes(token) ? 1 : -1
+    else if (/\p{Surrogate}/u.test(JSON.parse(token) as string))
+      return 'contains half of a surrogate pair, which MySQL refuses: call toWellFormed() on text that you have cut'
+    if (depth > MAX_JSON_DEPTH) return `has more than ${MAX_JSON_DEPTH} levels of nesting, which MySQL refuses`
+  }
+  return undefined
 }
 
 /** Looks for an event that the transaction wrote. `FOR SHARE` waits for a commit that is in progress. */

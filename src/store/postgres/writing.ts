@@ -6,6 +6,10 @@ import { quotedSchema } from './sql-name.js'
 
 export const writing: Writing = { quotedSchema, insertEvents }
 
+/** This many ids, or keys of any length, fit into one response of the Data API. */
+const MAX_RETURNED_IDS = 5_000
+const MAX_RETURNED_KEYS = 500
+
 /** Writes all rows in one statement: it locks all their ordering keys at once, in an order that cannot deadlock. */
 async function insertEvents(run: Run, rows: readonly NewEventRow[], schema: string): Promise<WrittenEvents> {
   const idByKey = new Map<string, string>()
@@ -13,7 +17,10 @@ async function insertEvents(run: Run, rows: readonly NewEventRow[], schema: stri
   let transactionRow: SqlRow | undefined
   let open = rows
   while (open.length > 0) {
-    const written = await run(insertEventsStatement(open, schema))
+    const insert = insertEventsStatement(open, schema)
+    // The limit does not stop the insert. An event whose id is not returned is found by its key below.
+    const limited = `WITH written AS (${insert.sql}) SELECT * FROM written LIMIT ${MAX_RETURNED_IDS}`
+    const written = await run(open.length > MAX_RETURNED_IDS ? { ...insert, sql: limited } : insert)
     const writtenIds = new Set(written.map((row) => text(row, 'id')))
     transactionRow ??= written[0]
     // A row without an idempotency key can only conflict with itself, after a transparent retry of the insert.
@@ -22,9 +29,11 @@ async function insertEvents(run: Run, rows: readonly NewEventRow[], schema: stri
     if (open.length === 0) break
 
     const keys = open.map((row) => row.idempotencyKey ?? '')
-    for (const row of await findEventsByIdempotencyKey(run, keys, schema)) {
-      idByKey.set(text(row, 'idempotency'), text(row, 'id'))
-      transactionRow ??= row
+    while (keys.length > 0) {
+      for (const row of await findEventsByIdempotencyKey(run, keys.splice(0, MAX_RETURNED_KEYS), schema)) {
+        idByKey.set(text(row, 'idempotency'), text(row, 'id'))
+        transactionRow ??= row
+      }
     }
     // If cleanup has deleted the conflicting event meanwhile, the key is free and the insert is repeated.
     open = open.filter((row) => !idByKey.has(row.idempotencyKey ?? ''))

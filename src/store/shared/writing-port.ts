@@ -60,4 +60,6 @@ export interface Driver<Tx> {
 export interface Writing {
   quotedSchema(schema: string): string
   insertEvents(run: Run, events: readonly NewEventRow[], schema: string): Promise<WrittenEvents>
+  /** Returns a clearer error if the engine has refused an event that the writer's validation allows. */
+  explainRefusal?(error: unknown, events: readonly NewEventRow[]): Error | undefined
 }

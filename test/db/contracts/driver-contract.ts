@@ -231,6 +231,16 @@ export function describeDriver<Tx>(
       expect([await count('orders'), await count('outbox.inbox')]).toEqual([0, 0])
     })
 
+    test("the inbox's commit waits for a write that is not awaited, and fails with it unless its error was caught", async () => {
+      const unawaited = (tx: Tx, events: NewEvent[]) => Promise.resolve(void outbox.write(tx, events).catch(() => undefined))
+      await inbox.handle('e1', (tx) => unawaited(tx, [created(1), created(2, { idempotencyKey: 'k' })]))
+      await inbox.handle('e2', (tx) => outbox.write(tx, [created(1, { eventType: '' })]).catch(() => undefined))
+      const elsewhere = driver.createOutbox({ schema: 'elsewhere' })
+      const failing = inbox.handle('e3', (tx) => Promise.resolve(void elsewhere.write(tx, [created(1)]).catch(() => undefined)))
+      await expect(failing).rejects.toBeInstanceOf(Error)
+      expect([await count('outbox.events'), await count('outbox.inbox')]).toEqual([2, 2])
+    })
+
     test('only one of several concurrent consumers handles an event', async () => {
       const outcomes = await Promise.all([1, 2, 3].map((id) => inbox.handle('e1', (tx) => driver.run(tx, order(id)))))
       expect(outcomes.filter(({ handled }) => handled)).toHaveLength(1)

@@ -2,7 +2,7 @@ import { drizzle } from 'drizzle-orm/mysql2'
 import { CamelCasePlugin, Kysely, MysqlDialect } from 'kysely'
 import { createPool, type Pool } from 'mysql2'
 import type { Connection } from 'mysql2/promise'
-import { afterAll } from 'vitest'
+import { afterAll, expect, onTestFinished, test } from 'vitest'
 import * as onMysql2 from '../../../src/client/drivers/mysql2.js'
 import { startMysqlServiceDatabase } from '../../support/database/mysql.js'
 import { describeDriver, type DriverUnderTest } from '../contracts/driver-contract.js'
@@ -15,10 +15,12 @@ import {
   queryDriver,
   withoutRows,
 } from '../contracts/driver-libraries.js'
+import { beginTestTransaction, describeDataApiService, failAndRedeliver } from '../contracts/service-contract.js'
 
 const { api, asRoot, connection } = await startMysqlServiceDatabase()
 
 describeDriver('the RDS Data API on MySQL', asRoot, dataApiDriver(api.databaseAs(connection.user)), { dataApi: api })
+describeDataApiService('mysql', asRoot, api, connection.user)
 
 function connect(options: object = {}): Pool {
   const created = createPool({ ...connection, connectionLimit: 5, allowPublicKeyRetrieval: true, ...options })
@@ -69,6 +71,39 @@ describeDriver('anything with query(sql, parameters), on MySQL', asRoot, anyDriv
 
 const onDrizzle = (database: Pool) => drizzleDriver(drizzle(database.promise()))
 describeDriver('Drizzle on MySQL', asRoot, onDrizzle(pool), { rowOptions: eachOf(changedPools, onDrizzle) })
+
+test.for(['mysql2', 'Drizzle'])("%s: a handler that throws leaves a test's transaction open", async (library) => {
+  const own = connect({ connectionLimit: 1 }).promise()
+  const one = await own.getConnection()
+  onTestFinished(() => one.destroy())
+  await beginTestTransaction(one)
+  const sending = (sql: string) => () => one.query(sql)
+  Object.assign(one, {
+    beginTransaction: sending('BEGIN'),
+    commit: sending('COMMIT'),
+    rollback: sending('ROLLBACK'),
+    release() {},
+  })
+  own.getConnection = () => Promise.resolve(one)
+  const plain = mysql2Driver({ promise: () => own } as Pool)
+  const orders = library === 'mysql2' ? failAndRedeliver(plain, one) : failAndRedeliver(drizzleDriver(drizzle(own)), one)
+  expect(await orders).toEqual([101, 102])
+})
+
+test.for([
+  [[{ payload: { name: 'cut \ud83d' } }], 'payload of events[0] contains half of a surrogate pair'],
+  [[{ payload: { emoji: '\u{1f4e6}[' } }, { payload: {}, headers: { name: '\ud83d' } }], 'headers of events[1] contains half'],
+  [[{ payload: `${'['.repeat(101)}${']'.repeat(101)}` }], 'payload of events[0] has more than 100 levels'],
+  [Array.from({ length: 60 }, () => ({ payload: `["${'x'.repeat(900_000)}"]` })), 'max_allowed_packet is 67108864: write fewer'],
+] as const)('what only MySQL refuses is named, and the connection stays: %#', async ([events, message]) => {
+  await mysql2Driver(pool).transaction(async (tx) => {
+    const written = onMysql2.createOutbox().write(
+      tx,
+      events.map((event) => ({ eventType: 'A', ...event })),
+    )
+    await expect(written).rejects.toMatchObject({ code: 'InvalidEvent', message: expect.stringContaining(message) as string })
+  })
+})
 
 const kyselyOn = (database: Pool) => new Kysely<object>({ dialect: new MysqlDialect({ pool: database }) })
 const { rowsAsArray, ...kyselyDrivers } = eachOf(changedPools, (database) => kyselyDriver(kyselyOn(database)))

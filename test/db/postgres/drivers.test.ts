@@ -22,6 +22,7 @@ import {
   queryDriver,
   withoutRows,
 } from '../contracts/driver-libraries.js'
+import { beginTestTransaction, describeDataApiService, failAndRedeliver } from '../contracts/service-contract.js'
 
 const { server, database, resourceArn, secretArn } = await startServiceDatabase()
 await installInbox(server)
@@ -29,6 +30,7 @@ const url = server.db.url(`service_${server.database}`)
 const target = { resourceArn, secretArn, database: server.database }
 
 describeDriver('the RDS Data API', server.db, dataApiDriver(database), { dataApi: server })
+describeDataApiService('postgres', server.db, server, `service_${server.database}`)
 
 function connect(options: object = {}): pg.Pool {
   const created = new pg.Pool({ connectionString: url, max: 5, ...options })
@@ -91,6 +93,17 @@ test("Drizzle: a handler that throws does not close a connection that is the cal
     )
   await fail(drizzleDriver(drizzle(client)))
   await drizzle(client).transaction((tx) => fail(drizzleDriver({ transaction: (work) => tx.transaction(work) })))
+})
+
+test.for(['pg', 'Drizzle'])("%s: a handler that throws leaves a test's transaction open", async (library) => {
+  const own = new pg.Pool({ connectionString: url, max: 1 })
+  onTestFinished(() => own.end())
+  const client = await own.connect()
+  await beginTestTransaction(client)
+  client.release()
+  const orders =
+    library === 'pg' ? failAndRedeliver(pgDriver(own), client) : failAndRedeliver(drizzleDriver(drizzle(own)), client)
+  expect(await orders).toEqual([101, 102])
 })
 
 const wrapped = (query: (client: pg.ClientBase, text: string, values: unknown[]) => Promise<unknown>) =>

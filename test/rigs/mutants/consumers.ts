@@ -81,10 +81,10 @@ export const mutantsOfConsumers: readonly Mutant[] = [
   {
     name: 'take-any-resource-for-an-event-id',
     breaks: 'an event of another service counts as one of ours, with an ARN for its id: all but the first are ignored',
-    file: 'src/client/inbox/message-content.ts',
-    find: 'isText(id) && /^[\\da-f]{8}(-[\\da-f]{4}){3}-[\\da-f]{12}$/i.test(id)',
-    replace: 'isText(id)',
-    killers: [{ file: 'test/unit/client/sqs-record.test.ts', test: 'an SQS record that is not an event' }],
+    file: 'src/client/inbox/sqs-record.ts',
+    find: 'isEventId ? id : undefined',
+    replace: 'id',
+    killers: [{ file: 'test/unit/client/sqs-record.test.ts', test: 'from EventBridge if the id is a ULID' }],
   },
   {
     name: 'repeat-a-wrong-value',

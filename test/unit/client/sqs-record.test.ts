@@ -86,6 +86,16 @@ describe('an SQS message in another shape', () => {
   })
 })
 
+describe('a raw event whose id is other text, which MySQL stores', () => {
+  it('is read by its attributes, and from EventBridge if the id is a ULID', () => {
+    const messageAttributes = { eventId: { stringValue: 'order-7' }, eventType: { stringValue: 'A' } }
+    expect(fromSqs({ messageId: 'm1', body: '{}', messageAttributes })).toEqual({ id: 'order-7', type: 'A', data: {} })
+    const fromBus = (resource: string) => json({ 'detail-type': 'A', resources: [resource], detail: {} })
+    expect(fromBus('01ARZ3NDEKTSV4RRFFQ69G5FAV').id).toBe('01ARZ3NDEKTSV4RRFFQ69G5FAV')
+    expect(() => fromBus('order-7')).toThrow('not an outbox event')
+  })
+})
+
 describe('an SQS record that is not an event', () => {
   const s3 = {
     'detail-type': 'Object Created',

@@ -41,7 +41,6 @@ describe('a payload', () => {
     ['a date', new Date(), /must not become a bare JSON string, as a Date does/],
     ['undefined', undefined, /not undefined/],
     ['a function', () => 1, /not a value of type function/],
-    ['a bigint', 1n, /contains a bigint/],
     ['NaN', NaN, /must be a finite number/],
   ])('%s is rejected', (_what, payload, message) => {
     const error = refusal({ payload })
@@ -76,6 +75,7 @@ describe('a payload', () => {
     ['an object whose data is only inherited', Object.create({ a: 's3cret' })],
     ['an object whose data is only inherited', Object.create(Object.create({ a: 's3cret' }) as object)],
     ['an invalid Date', new Date(NaN)],
+    ['a bigint', 1n],
     ['a symbol', Symbol('s3cret')],
     ['Infinity', Infinity],
   ])('is rejected with the path if encoding would lose %s', (seen, value) => {

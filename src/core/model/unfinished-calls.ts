@@ -1,0 +1,67 @@
+// A caller may forget to await a write. Where the commit is ours, it must neither overtake that write nor ignore its failure.
+
+const watched = new WeakMap<object, Set<Call<unknown>>>()
+/** These calls failed before anybody had awaited them. */
+const failed = new WeakSet<object>()
+
+/** This promise knows whether anybody has awaited it. */
+class Call<Value> extends Promise<Value> {
+  static override readonly [Symbol.species] = Promise
+  isAwaited = false
+
+  // oxlint-disable-next-line unicorn/no-thenable -- it is a promise
+  override then<Result = Value, Other = never>(
+    onValue?: ((value: Value) => Result | PromiseLike<Result>) | null,
+    onError?: ((error: unknown) => Other | PromiseLike<Other>) | null,
+  ): Promise<Result | Other> {
+    this.isAwaited = true
+    return super.then(onValue, onError)
+  }
+}
+
+/** Makes the commit of `tx` wait for `work`, if `watchCalls` has been called for it. */
+export function beforeCommit<Value>(tx: unknown, work: Promise<Value>): Promise<Value> {
+  const calls = watched.get(tx as object)
+  if (calls === undefined) return work
+  const call: Call<Value> = new Call((resolve, reject) => {
+    work.then(
+      (value) => {
+        calls.delete(call)
+        resolve(value)
+      },
+      (error: Error) => {
+        // Whoever awaits the call gets its error, and decides about the transaction.
+        if (call.isAwaited) calls.delete(call)
+        else failed.add(call)
+        reject(error)
+      },
+    )
+  })
+  calls.add(call)
+  return call
+}
+
+export interface WatchedCalls {
+  /** Waits for the unfinished calls. It throws if one of them fails, or if one has failed that nobody awaited. */
+  finish(): Promise<void>
+  stop(): void
+}
+
+export function watchCalls(tx: object): WatchedCalls {
+  const outer = watched.get(tx)
+  const calls = new Set<Call<unknown>>()
+  watched.set(tx, calls)
+  const finish = async (): Promise<void> => {
+    // This also visits the calls that are added meanwhile.
+    for (const call of calls) if (!(failed.has(call) && call.isAwaited)) await call
+  }
+  let failure: Promise<void> | undefined
+  return {
+    finish() {
+      const finished = failure ?? finish()
+      finished.catch(() => void (failure = finished))
+      return finished
+    },
+    stop: () => void (outer === undefined ? watched.delete(tx) : watched.set(tx, outer)),
+  }
+}

@@ -1,0 +1,161 @@
+import { RDSData } from '@aws-sdk/client-rds-data'
+import { afterAll, beforeEach, describe, expect, expectTypeOf, onTestFinished, test } from 'vitest'
+import {
+  createDataApiDatabase,
+  createInbox,
+  createOutbox,
+  type DataApiTransaction,
+} from '../../../src/client/drivers/data-api.js'
+import type { ServedDataApi } from '../../support/database/data-api.js'
+import type { DriverDatabase, DriverUnderTest } from './driver-contract.js'
+
+/** What a service may expect of our own client of the Data API. `user` has the grants of the driver contract. */
+export function describeDataApiService(
+  engine: 'postgres' | 'mysql',
+  owner: DriverDatabase,
+  api: ServedDataApi,
+  user: string,
+): void {
+  const isMysql = engine === 'mysql'
+  const client = new RDSData({ ...api.clientConfig, maxAttempts: 1 })
+  afterAll(() => client.destroy())
+  const targetOf = (login: string) => ({ resourceArn: api.resourceArn, secretArn: api.secretFor(login), database: api.database })
+  const target = targetOf(user)
+  const database = createDataApiDatabase({ client, ...target })
+  const outbox = createOutbox()
+  const event = { eventType: 'A', payload: {} }
+  const order = (id: number) => `INSERT INTO orders (id) VALUES (${id})`
+  const counts = () =>
+    Promise.all(['orders', 'outbox.events'].map(async (one) => (await owner.query(`SELECT id FROM ${one}`)).length))
+
+  describe('a service on the Data API', () => {
+    beforeEach(async () => {
+      for (const table of ['orders', 'outbox.queue', 'outbox.events', 'outbox.inbox']) await owner.query(`DELETE FROM ${table}`)
+    })
+
+    test('a commit waits for a write that is not awaited, and fails with any call whose error nobody saw', async () => {
+      const forgetting = (call: (tx: DataApiTransaction) => Promise<unknown>) =>
+        database.transaction(async (tx) => {
+          await tx.execute(order(1))
+          // This keeps the rejection from the test runner, without awaiting the call as a service would.
+          void Promise.prototype.then.call(call(tx), undefined, () => undefined)
+        })
+      await expect(forgetting((tx) => outbox.write(tx, [{ ...event, eventType: '' }]))).rejects.toThrow('eventType')
+      await expect(forgetting((tx) => tx.execute('SELECT :n', { n: 0.5 }))).rejects.toThrow('not an integer')
+      await forgetting((tx) => outbox.write(tx, [event]))
+      expect(await counts()).toEqual([1, 1])
+    })
+
+    test('a transaction that another client has aborted does not count as committed, and only a shared one is checked', async () => {
+      const statementsOf = async (work: (tx: DataApiTransaction) => Promise<unknown>) => {
+        api.requests.length = 0
+        await database.transaction((tx) => outbox.write(tx, [event]).then(() => work(tx)))
+        return api.requests.filter(({ body }) => body['transactionId'] !== undefined && body['sql'] !== undefined).length
+      }
+      expect([
+        await statementsOf(() => Promise.resolve()),
+        await statementsOf((tx) => Promise.resolve(tx.transactionId)),
+      ]).toEqual([1, 2])
+
+      // On MySQL only a deadlock aborts a transaction, and it has the effect of this statement.
+      const sql = isMysql ? 'ROLLBACK AND CHAIN' : order(1)
+      const aborted = createInbox({ database }).handle('e1', async (tx) => {
+        await tx.execute(order(1))
+        await client.executeStatement({ ...target, transactionId: tx.transactionId, sql }).catch(() => undefined)
+      })
+      await expect(aborted).rejects.toThrow('nothing was committed, because a statement that another client sent')
+      expect(await counts()).toEqual([0, 2])
+    })
+
+    test('an empty transaction id is refused', () => {
+      expect(() => database.joinTransaction('')).toThrow('transactionId must be the id that BeginTransaction returned, not ""')
+    })
+
+    test.runIf(!isMysql).for([
+      ['INSERT INTO orders VALUES (1), (2) RETURNING id', 2],
+      ["/* ( */ WITH n AS (SELECT 1 AS id, ')' AS a, $x$)$x$ AS b) insert INTO orders SELECT id FROM n returning id", 1],
+      ['WITH written AS (INSERT INTO orders VALUES (1) RETURNING id) SELECT id FROM written', 0],
+      ["WITH n AS (SELECT 1) SELECT 'update orders returning id' AS text FROM n -- update returning", 0],
+    ] as const)('%s updates %i rows', async ([sql, updatedRows]) => {
+      const result = await database.transaction((tx) => tx.execute<{ id: bigint }>(sql))
+      expectTypeOf(result.rows).toEqualTypeOf<readonly { id: bigint }[]>()
+      expect(result.updatedRows).toBe(updatedRows)
+    })
+
+    test('a write whose ids would not fit into one response succeeds, and so does its repetition', async () => {
+      const events = Array.from({ length: 5_100 }, (_, n) => ({ ...event, idempotencyKey: String(n).padStart(200, 'k') }))
+      const write = () => database.transaction((tx) => outbox.write(tx, events))
+      const ids = await write()
+      expect([new Set(ids).size, await write()]).toEqual([events.length, ids])
+    })
+
+    test("a missing permission comes with the statement that grants it to the login's role", async () => {
+      const role = `role_${api.database.slice(-8)}`
+      const login = `${role}_0123abcd`
+      const setUp = isMysql
+        ? [`CREATE USER ${login} IDENTIFIED BY 'any' DEFAULT ROLE ${role}`, `GRANT SHOW VIEW ON ${api.database}.* TO ${login}`]
+        : [`CREATE ROLE ${login} LOGIN IN ROLE ${role}`]
+      for (const sql of [`CREATE ROLE ${role}`, ...setUp]) await owner.query(sql)
+      onTestFinished(async () => {
+        for (const sql of [...(isMysql ? [] : [`DROP OWNED BY ${role}`]), `DROP USER ${login}`, `DROP ROLE ${role}`])
+          await owner.query(sql)
+      })
+      const own = createDataApiDatabase({ client, ...targetOf(login) })
+      const handle = () =>
+        createInbox({ consumer: 'granted', database: own }).handle('e1', async (tx) => {
+          await tx.execute(order(1))
+          await tx.execute('UPDATE orders SET id = 2 WHERE id = 1')
+          await outbox.write(tx, [event])
+        })
+      const granted: string[] = []
+      while (granted.length < 6) {
+        const grant = await handle().then(
+          () => undefined,
+          ({ message }: Error) => /run (GRANT .*)/.exec(message)?.[1] ?? message,
+        )
+        if (grant === undefined) break
+        granted.push(grant.replaceAll(/['"`]/g, '').replace(`${api.database}.`, '').replace(role, 'role'))
+        await owner.query(grant)
+      }
+      expect(granted).toEqual([
+        ...(isMysql ? [] : ['GRANT USAGE ON SCHEMA outbox TO role']),
+        'GRANT SELECT, INSERT, DELETE ON outbox.inbox_events TO role',
+        'GRANT INSERT ON orders TO role',
+        'GRANT SELECT, UPDATE ON orders TO role',
+        'GRANT outbox_writer TO role',
+      ])
+    })
+  })
+}
+
+/** A connection as the libraries for transactional tests leave it: in a transaction, and with savepoints for any other. */
+export interface TestConnection {
+  query(sql: unknown, ...more: unknown[]): Promise<unknown>
+}
+
+export async function beginTestTransaction(connection: TestConnection): Promise<void> {
+  const query = connection.query.bind(connection)
+  const nested: Record<string, string> = {
+    begin: 'SAVEPOINT test',
+    commit: 'RELEASE SAVEPOINT test',
+    rollback: 'ROLLBACK TO SAVEPOINT test',
+  }
+  await query('BEGIN')
+  connection.query = (sql, ...more) => {
+    const { text, sql: other = text ?? sql } = Object(sql) as Record<string, unknown>
+    const replacement = nested[String(other).toLowerCase()]
+    return replacement === undefined ? query(sql, ...more) : query(replacement)
+  }
+}
+
+/** Fails a handler, redelivers its event, and returns the orders that the test's transaction then sees. */
+export async function failAndRedeliver<Tx>(driver: DriverUnderTest<Tx>, connection: TestConnection): Promise<unknown> {
+  const inbox = driver.createInbox()
+  await connection.query('INSERT INTO orders (id) VALUES (101)')
+  const place = (tx: Tx) => driver.run(tx, 'INSERT INTO orders (id) VALUES (102)')
+  await expect(inbox.handle('nested', (tx) => place(tx).then(() => Promise.reject(new Error('no'))))).rejects.toThrow('no')
+  await inbox.handle('nested', place)
+  const answer = await connection.query('SELECT id FROM orders WHERE id > 100 ORDER BY id')
+  const rows = (Array.isArray(answer) ? answer[0] : (answer as { rows: unknown }).rows) as { id: unknown }[]
+  return rows.map(({ id }) => Number(id))
+}
