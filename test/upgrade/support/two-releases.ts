@@ -191,7 +191,8 @@ export function testTwoReleases(engine: EngineName) {
   test.each(adopters)('a table that %s has adopted is forwarded after an upgrade, and can be adopted again', async (commit) => {
     const released = await loadRelease(commit)
     const { database, query, oldCli, newCli } = await startSite(engine, released, released.startLocalStack)
-    // A first command would no longer map this idempotency key, which has no unique index.
+    // Only releases before 0.5.0 map this idempotency key, which has no unique index. A later command keeps their mapping.
+    const isKeyMapped = schemaVersions[commit] < schemaVersions['12c022e5']
     await query('CREATE TABLE box (id int PRIMARY KEY, event_type text, payload text, sent boolean, idempotency_key text)')
     const insert = (id: number, payload = '{}') =>
       query(`INSERT INTO box VALUES (${id}, 'Type${id}', '${payload}', false, 'key-${id}')`)
@@ -215,7 +216,9 @@ export function testTwoReleases(engine: EngineName) {
     await insert(5)
 
     const events = await query('SELECT event_type, idempotency_key FROM outbox.events ORDER BY event_type')
-    expect(events).toEqual([1, 2, 3, 4].map((id) => ({ event_type: `Type${id}`, idempotency_key: `key-${id}` })))
+    expect(events).toEqual(
+      [1, 2, 3, 4].map((id) => ({ event_type: `Type${id}`, idempotency_key: isKeyMapped ? `key-${id}` : null })),
+    )
     expect(await query('SELECT id FROM box WHERE NOT sent')).toEqual([{ id: 5 }])
   })
 
