@@ -3,7 +3,7 @@ import { OutboxError, SqlError } from '../../core/model/errors.js'
 import { systemClock } from '../../db/shared/system-clock.js'
 import { adoptTable, planUndo, previewChange, undoAdoption } from '../../operations/adopt/adopt.js'
 import { dryRun } from '../../operations/adopt/dry-run.js'
-import type { OnProgress } from '../../operations/adopt/move.js'
+import type { OnProgress } from '../../operations/adopt/backfill.js'
 import { planAdoption, type AdoptRequest } from '../../operations/adopt/plan.js'
 import { adoptionScript, undoScript } from '../../operations/adopt/script.js'
 import { printable } from '../../operations/format/escape.js'
@@ -102,14 +102,14 @@ async function adopt(context: AdoptionContext, options: AdoptOptions, terminal: 
     const report = await withProgress(terminal, 'checking the rows', () => dryRun(context, adoption, preview))
     return options.json === true ? { ...facts, dryRun: true, ...report } : toText(dryRunLines(report))
   }
-  const result = await adoptTable(context, adoption, moveProgress(terminal))
+  const result = await adoptTable(context, adoption, backfillProgress(terminal))
   if (options.json !== true) return toText(resultLines(adoption, result))
   const { sent = 0, refused = 0, duplicate = 0, gone = 0, unmarked = 0 } = result.totals ?? {}
   const changed = result.change.installs || result.totals !== undefined
   return { ...facts, changed, moved: sent, refused, skipped: duplicate + gone, unmarked }
 }
 
-/** Returns a function that prints a line now and then. A move can take many minutes, so a log gets these lines too. */
+/** Returns a function that prints a line now and then. A backfill can take many minutes, so a log gets these lines too. */
 function occasionally(terminal: Terminal): (line: string) => void {
   let shownAtMs = systemClock.nowMs()
   return (line) => {
@@ -119,7 +119,7 @@ function occasionally(terminal: Terminal): (line: string) => void {
   }
 }
 
-function moveProgress(terminal: Terminal): OnProgress {
+function backfillProgress(terminal: Terminal): OnProgress {
   const show = occasionally(terminal)
   return (moved, listed) => {
     if (moved > 0) show(`moved ${moved} of ${countOf(listed, 'row')}`)

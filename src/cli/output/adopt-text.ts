@@ -41,7 +41,7 @@ export function notesOf(adoption: Adoption, change: Change): readonly string[] {
     return `A row is stored without the mark, and still looks pending, if the mark ${effect} ${describeConstraint({ kind, name })}.`
   })
   const breakable = markConstraints.filter(({ isBreakable }) => isBreakable).map(describeConstraint)
-  const isMoving = change.record.state === 'moving'
+  const isBackfilling = change.record.state === 'moving'
   return [
     change.replacedOptions.length > 0 && `These earlier options no longer apply: ${change.replacedOptions.join(' ')}`,
     isMapped('ordering_key')
@@ -49,9 +49,9 @@ export function notesOf(adoption: Adoption, change: Change): readonly string[] {
       : `Events are not ordered. ${orderingFlag} orders them, but makes transactions that write the same key wait for each other, with lock timeouts.`,
     where !== undefined && `Only rows that meet ${where.sql} are forwarded. Others are neither sent nor marked.`,
     pending === undefined && 'No existing row is sent, because --pending is not given.',
-    pending !== undefined && isMoving && `Pending rows are sent in the order of ${pending.orderBy}.`,
+    pending !== undefined && isBackfilling && `Pending rows are sent in the order of ${pending.orderBy}.`,
     pending !== undefined &&
-      !isMoving &&
+      !isBackfilling &&
       'The pending rows were moved earlier, so no existing row is sent. To move them again, give --undo first.',
     change.mayRepeatRows &&
       'Rows that were sent earlier without --mark look pending. Those whose events have been cleaned up are sent again.',

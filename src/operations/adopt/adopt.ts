@@ -8,7 +8,7 @@ import {
   tableIsTooLarge,
   type AdoptionContext,
 } from '../../store/adoption/context.js'
-import { clearListStatement } from '../../store/adoption/move-sql.js'
+import { clearListStatement } from '../../store/adoption/backfill-sql.js'
 import {
   lockAdoption,
   readRecords,
@@ -26,15 +26,15 @@ import {
 } from '../../store/shared/adoption-port.js'
 import { requireVersion } from '../../store/meta/schema-version.js'
 import { decideChange, staleTriggers, type Change } from './change.js'
-import { movePendingRows, type MoveTotals, type OnProgress } from './move.js'
+import { backfillPendingRows, type BackfillTotals, type OnProgress } from './backfill.js'
 import { undoCommandLine } from './options.js'
 import { checkPendingRows, findTable, tableNamesOf } from './plan.js'
 import { releaseHeldRows } from './release.js'
 
 export interface AdoptResult {
   readonly change: Change
-  /** Absent if there was no move. */
-  readonly totals?: MoveTotals
+  /** Absent if there was no backfill. */
+  readonly totals?: BackfillTotals
 }
 
 /** Decides what would change, without a lock. */
@@ -81,7 +81,7 @@ export async function adoptTable(context: AdoptionContext, adoption: Adoption, o
   await requirePrivileges(context, table)
   const preview = await previewChange(context, adoption)
   // A condition that fails for some row must show before the trigger holds anything back.
-  if (pending !== undefined && preview.startsMove) {
+  if (pending !== undefined && preview.startsBackfill) {
     const startedMs = context.clock.nowMs()
     const rows = await checkPendingRows(context, adoption, pending)
     requireTimeToList(context, rows, context.clock.nowMs() - startedMs)
@@ -94,8 +94,8 @@ export async function adoptTable(context: AdoptionContext, adoption: Adoption, o
   const { record } = change
   if (pending === undefined || record.state !== 'moving') return { change }
 
-  const totals = await movePendingRows(context, { engine, adoption, pending }, record, onProgress)
-  const statements = [...engine.endMove(adoption), ...recordStatements(context, { ...record, state: 'forwarding' })]
+  const totals = await backfillPendingRows(context, { engine, adoption, pending }, record, onProgress)
+  const statements = [...engine.endBackfill(adoption), ...recordStatements(context, { ...record, state: 'forwarding' })]
   await releaseHeldRows(context, record, { locks: [table], searchPath: table.searchPath, statements })
   return { change, totals }
 }
@@ -124,7 +124,7 @@ function install(context: AdoptionContext, adoption: Adoption): Promise<Change> 
     if (!change.installs) return change
 
     const { revision, state } = change.record
-    const creation = engine.createTriggers(adoption, { revision, isMoving: state === 'moving' }, installed)
+    const creation = engine.createTriggers(adoption, { revision, isBackfilling: state === 'moving' }, installed)
     if (!engine.hasTransactionalDdl) await defineApart(context, creation)
     await runAll(run, [
       engine.limitIdleTime,
@@ -202,7 +202,7 @@ export async function planUndo(context: AdoptionContext, given: string): Promise
   }
 }
 
-/** Stops forwarding. Rows that a move has held are sent, because they may be marked or deleted. The other pending rows stay. */
+/** Stops forwarding. Rows that wait for a backfill are sent, because they may be marked or deleted. The pending rows stay. */
 export async function undoAdoption(context: AdoptionContext, { record, locks, statements }: Undoing): Promise<void> {
   const { engine, schema } = context
   const { table } = record.definition

@@ -40,7 +40,7 @@ export async function withoutWaiting<Result>(
   }
 }
 
-/** Repeats a batch at once with half its rows, for as long as it gives way. */
+/** Repeats a batch at once with half its rows, for as long as it meets a lock of a service. */
 export async function halving<Result>(size: number, batch: (size: number) => Promise<Result>): Promise<Result> {
   try {
     return await batch(size)
@@ -50,8 +50,8 @@ export async function halving<Result>(size: number, batch: (size: number) => Pro
   }
 }
 
-/** Returns false if another command has finished the move. */
-export function isStillMoving({ record }: LockedAdoption, own: AdoptionRecord): boolean {
+/** Returns false if another command has finished the backfill. */
+export function isStillBackfilling({ record }: LockedAdoption, own: AdoptionRecord): boolean {
   if (record?.revision === own.revision && record.state !== 'undone') return record.state === 'moving'
   const source = sourceOf(own.definition.table)
   throw new OutboxError(

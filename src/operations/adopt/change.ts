@@ -16,8 +16,8 @@ export interface Change {
   readonly record: AdoptionRecord
   /** False if the triggers and the record are already as they should be. */
   readonly installs: boolean
-  readonly startsMove: boolean
-  /** True if the move may meet rows that were forwarded earlier and not marked. */
+  readonly startsBackfill: boolean
+  /** True if the backfill may meet rows that were forwarded earlier and not marked. */
   readonly mayRepeatRows: boolean
   /** The options in use that this command omits or changes. */
   readonly replacedOptions: readonly string[]
@@ -37,8 +37,8 @@ export function decideChange(
     where: where?.sql,
   }
   const map = Object.fromEntries(fields.map(({ field, sql }) => [field, sql]))
-  const isSameMove = JSON.stringify([pending, map['id']]) === JSON.stringify([before?.pending, before?.map['id']])
-  if (earlier?.state === 'moving' && !isSameMove) {
+  const isSameBackfill = JSON.stringify([pending, map['id']]) === JSON.stringify([before?.pending, before?.map['id']])
+  if (earlier?.state === 'moving' && !isSameBackfill) {
     const options = `--pending ${JSON.stringify(before?.pending?.condition)}, and the same order, id and --where`
     throw new ConfigurationError(
       '--pending',
@@ -52,11 +52,11 @@ export function decideChange(
     installed.some((one) => one.name === name && one.isEnabled && sourceOf(one.table) === sourceOf(table))
   const isIntact = earlier?.state !== 'undone' && before?.triggers.every(isInPlace) === true
   const wasAlwaysMarked = before?.wasAlwaysMarked ?? true
-  // Rows that were sent without a mark still look pending, so only a first move or --undo may list them.
-  const isMoveDue =
-    earlier?.state !== 'forwarding' || before?.pending === undefined || (wasAlwaysMarked && !(isSameMove && isIntact))
-  const startsMove = pending !== undefined && earlier?.state !== 'moving' && isMoveDue
-  const state = startsMove || earlier?.state === 'moving' ? 'moving' : 'forwarding'
+  // Rows that were sent without a mark still look pending, so only a first backfill or --undo may list them.
+  const isBackfillDue =
+    earlier?.state !== 'forwarding' || before?.pending === undefined || (wasAlwaysMarked && !(isSameBackfill && isIntact))
+  const startsBackfill = pending !== undefined && earlier?.state !== 'moving' && isBackfillDue
+  const state = startsBackfill || earlier?.state === 'moving' ? 'moving' : 'forwarding'
 
   const used = [
     ...[...fields, ...(where ? [where] : []), ...mark, ...generated].flatMap(({ columns }) => columns),
@@ -67,22 +67,22 @@ export function decideChange(
     table.columns.filter(({ name }) => used.includes(name)).map(({ name, type }) => [name, type]),
   )
   const constraints = markConstraints.map(({ name }) => name)
-  const triggersSql = engine.createTriggers(adoption, { revision: '', isMoving: false }, [])
+  const triggersSql = engine.createTriggers(adoption, { revision: '', isBackfilling: false }, [])
   const checksum = shortHash(JSON.stringify([triggersSql, columns, ...(mark.length > 0 ? [constraints] : [])]))
-  if (earlier !== undefined && isIntact && !startsMove && checksum === before.checksum) {
-    return { record: earlier, installs: false, startsMove, mayRepeatRows: false, replacedOptions: [] }
+  if (earlier !== undefined && isIntact && !startsBackfill && checksum === before.checksum) {
+    return { record: earlier, installs: false, startsBackfill, mayRepeatRows: false, replacedOptions: [] }
   }
 
-  // The earlier move does not cover the rows that were written while there was no trigger.
+  // The earlier backfill does not cover the rows that were written while there was no trigger.
   const hasGap = earlier?.state === 'undone' || (earlier?.state === 'forwarding' && wasAlwaysMarked && !isIntact)
-  const earlierMove = hasGap ? undefined : before?.pending
+  const earlierBackfill = hasGap ? undefined : before?.pending
   const revision = shortHash(checksum + (earlier?.revision ?? ''))
   const definition: StoredDefinition = {
     table: { schema: table.schema, name: table.name },
     map,
     where: where?.sql,
     mark: storedMark(adoption),
-    pending: startsMove ? pending : earlierMove,
+    pending: startsBackfill ? pending : earlierBackfill,
     wasAlwaysMarked: wasAlwaysMarked && mark.length > 0,
     columns,
     constraints,
@@ -93,8 +93,8 @@ export function decideChange(
   return {
     record: { state, revision, definition },
     installs: true,
-    startsMove,
-    mayRepeatRows: startsMove && !wasAlwaysMarked,
+    startsBackfill,
+    mayRepeatRows: startsBackfill && !wasAlwaysMarked,
     replacedOptions: inUse.filter((option) => !triggerOptions(engine, definition).includes(option)),
   }
 }

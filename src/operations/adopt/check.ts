@@ -3,7 +3,7 @@ import { inSchema } from '../../config/problem.js'
 import { SqlError } from '../../core/model/errors.js'
 import type { BrokenAdoption, SqlDatabase } from '../../core/ports/index.js'
 import { adoptionEngineOf, type AdoptionContext } from '../../store/adoption/context.js'
-import { pendingSql, tableSql } from '../../store/adoption/move-sql.js'
+import { pendingSql, tableSql } from '../../store/adoption/backfill-sql.js'
 import { readRecords, type AdoptionRecord, type StoredDefinition } from '../../store/adoption/records.js'
 import { findBrokenAdoptions, findFault } from '../../store/adoption/adopted-tables.js'
 import { isSchemaBehind } from '../../store/meta/schema-version.js'
@@ -79,7 +79,7 @@ async function checkAdoption(connection: Connection, record: AdoptionRecord, bro
 
   const problem =
     (broken && { text: broken.problem, help: adviseOnAdoption(broken) }) ??
-    findUnfinishedMove(record) ??
+    findUnfinishedBackfill(record) ??
     findTriggerProblem(record, installed, schema) ??
     (await findMarkProblem(connection, definition, table))
   if (typeof problem === 'object') {
@@ -101,7 +101,7 @@ function isIntact(definition: StoredDefinition, table: SourceTable | undefined, 
   return findFault(definition, { columns, defaults: table.defaults ?? null, triggers }) === undefined
 }
 
-function findUnfinishedMove({ state }: AdoptionRecord): Problem | undefined {
+function findUnfinishedBackfill({ state }: AdoptionRecord): Problem | undefined {
   if (state !== 'moving') return undefined
   return {
     text: 'has pending rows that are still being moved, and new rows with an ordering key wait behind them',
@@ -144,7 +144,7 @@ async function findNewConstraint(
   }
 }
 
-/** After the move, only an INSERT sends a row. A condition that reads no marked column also holds for the rows that were sent. */
+/** After the backfill, only an INSERT sends a row. A condition that reads no marked column also holds for the sent rows. */
 async function findPendingRows(
   engine: AdoptionEngine,
   run: RunSql,

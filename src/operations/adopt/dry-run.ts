@@ -2,7 +2,7 @@
 import { ConfigurationError } from '../../core/model/errors.js'
 import type { SqlRow } from '../../core/ports/index.js'
 import type { AdoptionContext } from '../../store/adoption/context.js'
-import { fieldsThatMayFail, fieldSql, mappedColumns, orderSql, tableSql } from '../../store/adoption/move-sql.js'
+import { fieldsThatMayFail, fieldSql, mappedColumns, orderSql, tableSql } from '../../store/adoption/backfill-sql.js'
 import { outcomesSql, SKIPPED, UNLIMITED } from '../../store/adoption/outcome-sql.js'
 import { eventFields, WHERE, type Adoption, type EventField } from '../../store/shared/adoption-port.js'
 import { integer, single, text, textOrNull } from '../../store/shared/row.js'
@@ -21,7 +21,7 @@ export interface RowProblem {
 export interface DryRun {
   /** The number of pending rows, or null without --pending. */
   readonly pending: number | null
-  /** True if no row would be moved, so that existing rows stand in for the rows to come. */
+  /** True if no row would be backfilled, so that existing rows stand in for the rows to come. */
   readonly isSample: boolean
   /** Each of these rows would be sent, skipped or refused. */
   readonly checked: number

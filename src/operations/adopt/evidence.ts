@@ -1,7 +1,7 @@
 // Gathers the evidence on each column that would map by its name alone, and decides by `field-rules.ts` whether it does.
 import { ConfigurationError, SqlError } from '../../core/model/errors.js'
 import type { AdoptionContext } from '../../store/adoption/context.js'
-import { mappedColumns, tableSql } from '../../store/adoption/move-sql.js'
+import { mappedColumns, tableSql } from '../../store/adoption/backfill-sql.js'
 import type { AdoptionRecord } from '../../store/adoption/records.js'
 import {
   storedName,
@@ -87,7 +87,7 @@ function judge(field: EventField, evidence: Evidence): Finding | undefined {
 
 /**
  * Tells whether the record maps a field to this column or does without it. It is undefined if the record says neither. After
- * --undo only the id counts, because rows that are moved again must get the event ids that they had.
+ * --undo only the id counts, because rows that are backfilled again must get the event ids that they had.
  */
 function wasMapped(
   earlier: AdoptionRecord | undefined,

@@ -1,6 +1,6 @@
 // Finds the constraints that a mark touches, and how the trigger keeps each of them, so that no mark fails an INSERT.
 import { ConfigurationError, SqlError } from '../../core/model/errors.js'
-import { tableSql } from '../../store/adoption/move-sql.js'
+import { tableSql } from '../../store/adoption/backfill-sql.js'
 import type {
   Adoption,
   AdoptionEngine,

@@ -1,7 +1,7 @@
 // Reads the table, and has the database check every option before anything is installed.
 import { ConfigurationError } from '../../core/model/errors.js'
 import { runAll, type AdoptionContext } from '../../store/adoption/context.js'
-import { fieldSql, pendingSql, tableSql } from '../../store/adoption/move-sql.js'
+import { fieldSql, pendingSql, tableSql } from '../../store/adoption/backfill-sql.js'
 import { readRecords, recordOf } from '../../store/adoption/records.js'
 import { requireVersion } from '../../store/meta/schema-version.js'
 import {
@@ -197,7 +197,7 @@ function findOrder(
 }
 
 /**
- * Counts the rows of a move, and tries a new mark on some, because a constraint may refuse it for these alone. A mark that is
+ * Counts the rows of a backfill, and tries a new mark on some, because a constraint may refuse it for these alone. A mark that is
  * or was installed has left just such rows pending.
  */
 export async function checkPendingRows(context: AdoptionContext, adoption: Adoption, pending: PendingRows): Promise<number> {
@@ -210,7 +210,7 @@ export async function checkPendingRows(context: AdoptionContext, adoption: Adopt
   return total
 }
 
-/** A condition that fails for an existing row is a mistake that can still be corrected. The move would refuse the row. */
+/** A condition that fails for an existing row is a mistake that can still be corrected. The backfill would refuse the row. */
 async function checkWhere(context: AdoptionContext, { table, where }: Adoption, pending: PendingRows): Promise<void> {
   if (where === undefined) return
   const { engine } = context
@@ -221,7 +221,7 @@ async function checkWhere(context: AdoptionContext, { table, where }: Adoption, 
   })
 }
 
-/** Counts the pending rows. A move tells them from new rows by their ids, so each must have one of its own. */
+/** Counts the pending rows. A backfill tells them from new rows by their ids, so each must have one of its own. */
 async function countPending(context: AdoptionContext, adoption: Adoption, pending: PendingRows): Promise<number> {
   const { engine } = context
   const { table, fields } = adoption

@@ -1,7 +1,7 @@
 // Tries the SQL of an option on the database, and explains an error in the terms of that option.
 import { ConfigurationError, SqlError } from '../../core/model/errors.js'
 import { inTransaction, retrying, type AdoptionContext } from '../../store/adoption/context.js'
-import { tableSql } from '../../store/adoption/move-sql.js'
+import { tableSql } from '../../store/adoption/backfill-sql.js'
 import {
   sourceOf,
   type AdoptionEngine,

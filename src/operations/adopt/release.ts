@@ -1,4 +1,4 @@
-// Sends the rows that were held during a move, and ends the move.
+// Sends the rows that were held during a backfill, and ends the backfill.
 import { inTransaction, retrying, runAll, type AdoptionContext } from '../../store/adoption/context.js'
 import {
   lockHeldKeysStatements,
@@ -6,11 +6,11 @@ import {
   noteProgressStatement,
   releaseStatement,
   waitForHeldKeyStatement,
-} from '../../store/adoption/move-sql.js'
+} from '../../store/adoption/backfill-sql.js'
 import { lockAdoption, type AdoptionRecord } from '../../store/adoption/records.js'
 import type { TableName } from '../../store/shared/adoption-port.js'
 import { integer, integerOrNull, single } from '../../store/shared/row.js'
-import { FIRST_BATCH_ROWS, halving, isStillMoving, nextSize, withoutWaiting } from './batches.js'
+import { FIRST_BATCH_ROWS, halving, isStillBackfilling, nextSize, withoutWaiting } from './batches.js'
 
 export interface LastStep {
   /** The tables whose writers must wait. */
@@ -27,7 +27,7 @@ interface Released {
   readonly newest: number | null
 }
 
-/** If more new rows than this arrive for each one that is sent, the move would take too long or never end. */
+/** If more new rows than this arrive for each one that is sent, the backfill would take too long or never end. */
 const MAX_ARRIVALS_PER_ROW = 0.8
 
 /**
@@ -84,7 +84,7 @@ function releaseBatch(
       ? locks.flatMap((one) => engine.lockWriters(schema, one))
       : [waitForHeldKeyStatement(engine, schema, table)]
   return inTransaction(context, searchPath, async (run) => {
-    if (!isStillMoving(await lockAdoption(context, run, table), record)) return 'finished'
+    if (!isStillBackfilling(await lockAdoption(context, run, table), record)) return 'finished'
     const newest = integerOrNull(single(await run(newestHeldStatement(engine, schema, table))), 'newest')
     await runAll(run, [engine.limitIdleTime, ...firstLock])
     const released = await withoutWaiting(context, run, maxRows, async () => {

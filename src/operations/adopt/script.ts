@@ -8,7 +8,7 @@ import {
   markStatement,
   releaseStatement,
   sendStatement,
-} from '../../store/adoption/move-sql.js'
+} from '../../store/adoption/backfill-sql.js'
 import { lockStatement, recordStatements, reserveStatements } from '../../store/adoption/records.js'
 import type { Adoption } from '../../store/shared/adoption-port.js'
 import { previewChange, type Undoing } from './adopt.js'
@@ -31,13 +31,17 @@ function transaction({ engine }: AdoptionContext, searchPath: readonly string[],
 export async function adoptionScript(context: AdoptionContext, adoption: Adoption): Promise<string> {
   const { engine, database, schema } = context
   const { table, pending, mark } = adoption
-  const { record, installs, startsMove } = await previewChange(context, adoption)
-  if (pending !== undefined && startsMove) await checkPendingRows(context, adoption, pending)
+  const { record, installs, startsBackfill } = await previewChange(context, adoption)
+  if (pending !== undefined && startsBackfill) await checkPendingRows(context, adoption, pending)
   const installed = await engine.readTriggers(database)
   const step = (statements: readonly string[]): string => transaction(context, table.searchPath, statements)
   const lock = lockStatement(context, table)
   const lockWriters = [lock, ...engine.lockWriters(schema, table)]
-  const creation = engine.createTriggers(adoption, { revision: record.revision, isMoving: record.state === 'moving' }, installed)
+  const creation = engine.createTriggers(
+    adoption,
+    { revision: record.revision, isBackfilling: record.state === 'moving' },
+    installed,
+  )
 
   const steps: string[] = []
   if (installs) {
@@ -46,23 +50,23 @@ export async function adoptionScript(context: AdoptionContext, adoption: Adoptio
   }
   steps.push(step(staleTriggers(schema, record, installed).map(engine.dropTrigger)))
   if (pending !== undefined && record.state === 'moving') {
-    const move = { engine, adoption, pending }
+    const backfill = { engine, adoption, pending }
     const batch = { after: 0, size: ALL_ROWS }
     const release = releaseStatement(engine, schema, table, ALL_ROWS)
     steps.push(
       step([
         lock,
-        ...listStatements(move),
-        ...(mark.length > 0 ? [lockRowsStatement(move, batch)] : []),
-        sendStatement(move, batch, []),
-        ...(mark.length > 0 ? [markStatement(move, batch)] : []),
-        ...finishBatchStatements(move, batch),
+        ...listStatements(backfill),
+        ...(mark.length > 0 ? [lockRowsStatement(backfill, batch)] : []),
+        sendStatement(backfill, batch, []),
+        ...(mark.length > 0 ? [markStatement(backfill, batch)] : []),
+        ...finishBatchStatements(backfill, batch),
         release,
       ]),
       step([
         ...lockWriters,
         release,
-        ...engine.endMove(adoption),
+        ...engine.endBackfill(adoption),
         ...recordStatements(context, { ...record, state: 'forwarding' }),
       ]),
     )

@@ -1,7 +1,7 @@
 // Checks --where, and tries it on a sample of the existing rows.
 import { ConfigurationError } from '../../core/model/errors.js'
 import type { AdoptionContext } from '../../store/adoption/context.js'
-import { tableSql } from '../../store/adoption/move-sql.js'
+import { tableSql } from '../../store/adoption/backfill-sql.js'
 import type { AdoptionRecord } from '../../store/adoption/records.js'
 import { sourceOf, type Adoption, type MappedValue, type RunSql, type SourceTable } from '../../store/shared/adoption-port.js'
 import { integer, single, text } from '../../store/shared/row.js'

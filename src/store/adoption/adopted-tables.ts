@@ -6,8 +6,8 @@ import { sourceOf } from '../shared/adoption-port.js'
 import { findDependentDefaults } from '../shared/dependent-defaults.js'
 import { boolean, single, text, textOrNull } from '../shared/row.js'
 
-/** A move that has sent no row for this long counts as interrupted. */
-export const MAX_IDLE_MOVE_SECONDS = 900
+/** A backfill that has sent no row for this long counts as interrupted. */
+export const MAX_IDLE_BACKFILL_SECONDS = 900
 
 /** What the catalogue shows of a table. A field is null or absent if there is nothing to list. */
 export interface TableState {
@@ -27,9 +27,9 @@ export interface TableState {
 
 type Fault = Pick<BrokenAdoption, 'fault' | 'problem'>
 
-const moveStopped: Fault = {
+const backfillStopped: Fault = {
   fault: 'move-stopped',
-  problem: `has pending rows whose move has made no progress for ${MAX_IDLE_MOVE_SECONDS / 60} minutes`,
+  problem: `has pending rows whose move has made no progress for ${MAX_IDLE_BACKFILL_SECONDS / 60} minutes`,
 }
 
 export async function readAdoptedTables(executor: SqlExecutor, schema: string): Promise<readonly string[]> {
@@ -47,7 +47,7 @@ export async function findBrokenAdoptions(
   options?: SqlCallOptions,
 ): Promise<readonly BrokenAdoption[]> {
   const { quoted, dialect, queue } = await engineOf(executor, options)
-  const longAgo = dialect.secondsAgo(MAX_IDLE_MOVE_SECONDS)
+  const longAgo = dialect.secondsAgo(MAX_IDLE_BACKFILL_SECONDS)
   const sql = `SELECT a.revision, a.definition,
       a.state = 'moving' AND a.changed_at < ${longAgo} AND (m.progressed_at >= ${longAgo}) IS NOT TRUE AS has_stopped
     FROM ${quoted(schema)}.adoptions a
@@ -61,7 +61,7 @@ export async function findBrokenAdoptions(
     const definition = JSON.parse(text(row, 'definition')) as StoredDefinition
     const described = await executor.execute(queue.describeAdoptedTable(schema, definition.table), options)
     const state = JSON.parse(textOrNull(single(described.rows), 'state') ?? '{}') as TableState
-    const found = findFault(definition, state) ?? (boolean(row, 'has_stopped') ? moveStopped : undefined)
+    const found = findFault(definition, state) ?? (boolean(row, 'has_stopped') ? backfillStopped : undefined)
     if (found === undefined) continue
     // `outbox adopt` may have replaced or removed the triggers since the record was read.
     if (!(await readAdoptions()).some((current) => current['revision'] === row['revision'])) continue

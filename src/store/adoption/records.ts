@@ -4,6 +4,7 @@ import { sourceOf, type RunSql, type TableName } from '../shared/adoption-port.j
 import { integer, integerOrNull, single, text } from '../shared/row.js'
 import type { AdoptionContext } from './context.js'
 
+/** The state is `moving` during the backfill. */
 export type AdoptionState = 'moving' | 'forwarding' | 'undone'
 
 /** Later releases read this, so it may only gain fields. */
@@ -13,7 +14,7 @@ export interface StoredDefinition {
   readonly map: Readonly<Record<string, string>>
   readonly mark: Readonly<Record<string, string>>
   readonly where?: string | undefined
-  /** The conditions and the order of the latest move, unless rows may have been missed since. */
+  /** The conditions and the order of the latest backfill, unless rows may have been missed since. */
   readonly pending?: { readonly condition: string; readonly orderBy: string; readonly where?: string | undefined } | undefined
   /** Whether every row that was ever forwarded or moved was marked, so that none of them can look pending. */
   readonly wasAlwaysMarked: boolean
@@ -80,12 +81,12 @@ export const lockStatement = (context: Sql, table: TableName): string =>
 
 /** Makes two commands on one table take turns, and reads what the other has done. */
 export async function lockAdoption(context: Sql, run: RunSql, table: TableName): Promise<LockedAdoption> {
-  const move = single(await run(lockStatement(context, table)))
+  const backfill = single(await run(lockStatement(context, table)))
   const [row] = await run(`${selectRecords(context)} AND ${isSource(context, table)}`)
-  return { record: row && toRecord(row), listed: integerOrNull(move, 'listed'), moved: integer(move, 'moved') }
+  return { record: row && toRecord(row), listed: integerOrNull(backfill, 'listed'), moved: integer(backfill, 'moved') }
 }
 
-/** Requires the lock on the writers. Any state but `moving` also resets the progress, for the next move. */
+/** Requires the lock on the writers. Any state but `moving` also resets the progress, for the next backfill. */
 export function recordStatements(context: Sql, { state, revision, definition }: AdoptionRecord): readonly string[] {
   const { engine, schema } = context
   const record = `UPDATE ${engine.ownTable(schema, 'adoptions')}

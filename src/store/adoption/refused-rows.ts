@@ -5,7 +5,7 @@ import { eventFields } from '../shared/adoption-port.js'
 import { inPart, type TablePart } from '../shared/dialect.js'
 import { readLongText } from '../paging/large-results.js'
 import { boolean, integer, integerOrNull, single, text, textOrNull } from '../shared/row.js'
-import { MAX_IDLE_MOVE_SECONDS } from './adopted-tables.js'
+import { MAX_IDLE_BACKFILL_SECONDS } from './adopted-tables.js'
 import { type PartOptions, tableParts } from '../paging/queue-parts.js'
 
 /** A broken service may write millions of such rows, so counts stop here. */
@@ -79,8 +79,8 @@ export async function countUnsentRows(executor: SqlExecutor, schema: string, opt
 }
 
 /**
- * Counts the overdue rows among the first held rows of each table. If it misses some behind many rows that were sent at once, the
- * alarm still fires, because `findBrokenAdoptions` reports a move that has stopped.
+ * Counts the overdue rows among the first held rows of each table. It can overlook some behind many rows that were sent at once.
+ * The alarm still fires, because `findBrokenAdoptions` reports a backfill that has stopped.
  */
 async function countOverdueRows(
   executor: SqlExecutor,
@@ -90,7 +90,7 @@ async function countOverdueRows(
 ): Promise<number> {
   const { quoted, dialect } = await engineOf(executor, options)
   const outbox = quoted(schema)
-  const longAgo = dialect.secondsAgo(MAX_IDLE_MOVE_SECONDS)
+  const longAgo = dialect.secondsAgo(MAX_IDLE_BACKFILL_SECONDS)
   // A monitor may not read the column position. A range of sources follows the primary key all the same.
   const sql = `SELECT
       COUNT(*) AS overdue,

@@ -111,7 +111,7 @@ export interface MarkConstraint extends Pick<TableConstraint, 'kind' | 'name'> {
   readonly isBreakable: boolean
 }
 
-/** Says which existing rows are moved, and in which order. */
+/** Says which existing rows are backfilled, and in which order. */
 export interface PendingRows {
   readonly condition: string
   readonly orderBy: string
@@ -160,7 +160,7 @@ export interface LaterTrigger {
 
 export interface TriggerVersion {
   readonly revision: string
-  readonly isMoving: boolean
+  readonly isBackfilling: boolean
 }
 
 /** Runs one statement of an open transaction. */
@@ -256,8 +256,8 @@ export interface AdoptionEngine {
     version: TriggerVersion,
     installed: readonly InstalledTrigger[],
   ) => readonly string[]
-  /** Tells the triggers that the move is over, if they do not read that from `adoptions`. */
-  readonly endMove: (adoption: Adoption) => readonly string[]
+  /** Tells the triggers that the backfill is over, if they do not read that from `adoptions`. */
+  readonly endBackfill: (adoption: Adoption) => readonly string[]
   readonly dropTrigger: (trigger: InstalledTrigger) => string
   /** Drops what the triggers leave behind. */
   readonly dropFunctions: (schema: string, table: TableName) => readonly string[]

@@ -19,7 +19,7 @@ export const mutantsOfAdoption: readonly Mutant[] = [
   {
     name: 'adopt-move-new-rows',
     breaks: 'a row that the trigger has seen is also moved as a pending one',
-    file: 'src/store/adoption/move-sql.ts',
+    file: 'src/store/adoption/backfill-sql.ts',
     find: ") = 1 THEN 'new'",
     replace: ") = 2 THEN 'new'",
     killers: inMove('can be interrupted at any statement'),
@@ -28,7 +28,7 @@ export const mutantsOfAdoption: readonly Mutant[] = [
     name: 'adopt-move-twice',
     breaks: 'a repeated command sends the unmarked rows again',
     file: 'src/operations/adopt/change.ts',
-    find: ' && isMoveDue',
+    find: ' && isBackfillDue',
     replace: '',
     killers: inMove('can be interrupted at any statement'),
   },

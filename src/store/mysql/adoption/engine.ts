@@ -122,7 +122,7 @@ WHERE source = ${quoteText(sourceOf(table))}
 FOR UPDATE`,
   ],
   createTriggers,
-  endMove: () => [],
+  endBackfill: () => [],
   dropTrigger,
   dropFunctions: () => [],
   script: (statements) =>

@@ -205,7 +205,7 @@ END`
   return triggerFunction(adoption, namesOf(schema, table).mark, body)
 }
 
-export const createTriggers: AdoptionEngine['createTriggers'] = (adoption, { isMoving }, installed) => {
+export const createTriggers: AdoptionEngine['createTriggers'] = (adoption, { isBackfilling }, installed) => {
   const { schema, table, where } = adoption
   const names = namesOf(schema, table)
   const own = (name: string): string => `${quotedSchema(schema)}.${name}`
@@ -225,7 +225,7 @@ export const createTriggers: AdoptionEngine['createTriggers'] = (adoption, { isM
     return existing === undefined ? [create] : [dropTrigger(existing), create]
   }
   return [
-    mapFunction(adoption, isMoving ? 'moving' : 'forwarding'),
+    mapFunction(adoption, isBackfilling ? 'moving' : 'forwarding'),
     ...(isMarked ? [markFunction(adoption)] : []),
     ...(where ? [whereFunction(adoption, where)] : []),
     `REVOKE ALL ON FUNCTION ${generated} FROM PUBLIC`,

@@ -1,4 +1,4 @@
-// The statements that list, check and move the pending rows of an adopted table.
+// The statements that list, check and send the pending rows of an adopted table.
 import {
   ALSO_FAILED,
   eventFields,
@@ -15,7 +15,7 @@ import {
 import { UNLIMITED } from './outcome-sql.js'
 import { isSource } from './records.js'
 
-export interface Move {
+export interface Backfill {
   readonly engine: AdoptionEngine
   readonly adoption: Adoption
   readonly pending: PendingRows
@@ -30,12 +30,12 @@ export interface Batch {
 export const tableSql = (engine: AdoptionEngine, { schema, name }: TableName): string =>
   `${engine.quoteName(schema)}.${engine.quoteName(name)}`
 
-export const orderSql = ({ engine, adoption, pending }: Move): string =>
+export const orderSql = ({ engine, adoption, pending }: Backfill): string =>
   `${pending.orderBy}, ${engine.tieBreaker(adoption, pending.key)}`
 
 /**
- * Joins --pending and --where. The first part can use an index. CASE keeps --where, which might fail for them, from rows that are
- * not pending or do not meet `scope`.
+ * Joins --pending, which can use an index, and --where. CASE evaluates --where only for the pending rows that meet `scope`,
+ * because it might fail for other rows.
  */
 export const pendingSql = (pending: string, where: string | undefined, scope = 'true'): string =>
   where === undefined ? `(${pending})` : `(${pending}) AND CASE WHEN ${scope} AND (${pending}) THEN (${where}) END`
@@ -74,15 +74,15 @@ export const clearListStatement = (engine: AdoptionEngine, schema: string, table
  * One snapshot lists the rows, after the trigger is in place. So each row is listed, or known to the trigger, or both, whatever
  * its id and whenever it commits. The table is read once, without a lock.
  */
-export function listStatements(move: Move): readonly string[] {
-  const { engine, adoption, pending } = move
+export function listStatements(backfill: Backfill): readonly string[] {
+  const { engine, adoption, pending } = backfill
   const { schema, table } = adoption
   const list = engine.ownTable(schema, 'pending_rows')
   const ofSource = isSource({ engine, schema }, table)
   return [
     clearListStatement(engine, schema, table),
     `INSERT INTO ${list} (source, position, row_key)
-SELECT ${engine.quoteText(sourceOf(table))}, ROW_NUMBER() OVER (ORDER BY ${orderSql(move)}), ${engine.encodeKey(pending.key)}
+SELECT ${engine.quoteText(sourceOf(table))}, ROW_NUMBER() OVER (ORDER BY ${orderSql(backfill)}), ${engine.encodeKey(pending.key)}
 FROM ${tableSql(engine, table)}
 WHERE ${pendingSql(pending.condition, adoption.where?.sql)}`,
     `UPDATE ${engine.ownTable(schema, 'adoption_moves')}
@@ -92,27 +92,28 @@ WHERE ${ofSource}`,
   ]
 }
 
-const inBatch = ({ engine, adoption }: Move, { after, size }: Batch): string =>
+const inBatch = ({ engine, adoption }: Backfill, { after, size }: Batch): string =>
   `${isSource({ engine, schema: adoption.schema }, adoption.table)} AND position > ${after} AND position <= ${after + size}`
 
 /** These names have a space, because a service's table may well have a column `outbox_key`. */
-const listedPosition = ({ engine }: Move): string => engine.quoteName('outbox position')
-const listedKey = ({ engine }: Move): string => engine.quoteName('outbox key')
+const listedPosition = ({ engine }: Backfill): string => engine.quoteName('outbox position')
+const listedKey = ({ engine }: Backfill): string => engine.quoteName('outbox key')
 
 /** The columns are renamed, so that they cannot hide those that an expression means. */
-const listed = (move: Move, batch: Batch): string => `(
-      SELECT position AS ${listedPosition(move)}, row_key AS ${listedKey(move)}
-      FROM ${move.engine.ownTable(move.adoption.schema, 'pending_rows')}
-      WHERE ${inBatch(move, batch)}
+const listed = (backfill: Backfill, batch: Batch): string => `(
+      SELECT position AS ${listedPosition(backfill)}, row_key AS ${listedKey(backfill)}
+      FROM ${backfill.engine.ownTable(backfill.adoption.schema, 'pending_rows')}
+      WHERE ${inBatch(backfill, batch)}
     ) AS outbox_listed`
 
-const hasListedKey = (move: Move): string => move.engine.matchesKey(move.pending.key, listedKey(move))
+const hasListedKey = (backfill: Backfill): string => backfill.engine.matchesKey(backfill.pending.key, listedKey(backfill))
 
 /** The database could otherwise test --where before the join, and so on rows of the table that are not in the batch. */
-const isDue = (move: Move): string => pendingSql(move.pending.condition, move.adoption.where?.sql, hasListedKey(move))
+const isDue = (backfill: Backfill): string =>
+  pendingSql(backfill.pending.condition, backfill.adoption.where?.sql, hasListedKey(backfill))
 
-const fromBatch = (move: Move, batch: Batch): string => `FROM ${listed(move, batch)}
-    JOIN ${tableSql(move.engine, move.adoption.table)} ON ${hasListedKey(move)}`
+const fromBatch = (backfill: Backfill, batch: Batch): string => `FROM ${listed(backfill, batch)}
+    JOIN ${tableSql(backfill.engine, backfill.adoption.table)} ON ${hasListedKey(backfill)}`
 
 const waitForKey = (engine: AdoptionEngine, schema: string, firstRow: string): string =>
   `SELECT ${engine.waitForKey(schema, 'first_row.ordering_key')} AS locked
@@ -121,14 +122,14 @@ FROM (
     LIMIT 1
 ) AS first_row`
 
-/** Waits for the ordering key of a batch's first row. Otherwise a key that always has a writer would stop the move. */
-export const waitForPendingKeyStatement = (move: Move, { after }: Batch): string =>
+/** Waits for the ordering key of a batch's first row. Otherwise a key that always has a writer would stop the backfill. */
+export const waitForPendingKeyStatement = (backfill: Backfill, { after }: Batch): string =>
   waitForKey(
-    move.engine,
-    move.adoption.schema,
-    `SELECT ${fieldSql(move.engine, move.adoption, 'ordering_key')} AS ordering_key
-    ${fromBatch(move, { after, size: 1 })}
-    WHERE ${isDue(move)}`,
+    backfill.engine,
+    backfill.adoption.schema,
+    `SELECT ${fieldSql(backfill.engine, backfill.adoption, 'ordering_key')} AS ordering_key
+    ${fromBatch(backfill, { after, size: 1 })}
+    WHERE ${isDue(backfill)}`,
   )
 
 export const waitForHeldKeyStatement = (engine: AdoptionEngine, schema: string, table: TableName): string =>
@@ -143,12 +144,12 @@ export const waitForHeldKeyStatement = (engine: AdoptionEngine, schema: string, 
 
 const keyFields = ['id', 'ordering_key', 'idempotency_key'] as const
 
-export const lockPendingKeysStatements = (move: Move, batch: Batch): readonly string[] =>
-  move.engine.lockKeys(
-    move.adoption.schema,
-    `SELECT ${keyFields.map((field) => `${fieldSql(move.engine, move.adoption, field)} AS ${storedName(field)}`).join(', ')}
-    ${fromBatch(move, batch)}
-    WHERE ${isDue(move)}
+export const lockPendingKeysStatements = (backfill: Backfill, batch: Batch): readonly string[] =>
+  backfill.engine.lockKeys(
+    backfill.adoption.schema,
+    `SELECT ${keyFields.map((field) => `${fieldSql(backfill.engine, backfill.adoption, field)} AS ${storedName(field)}`).join(', ')}
+    ${fromBatch(backfill, batch)}
+    WHERE ${isDue(backfill)}
     ${UNLIMITED}`,
   )
 
@@ -171,31 +172,31 @@ export const lockHeldKeysStatements = (
  * Without this lock, a poller could make a row pending between the statement that sends and the one that marks. In a table without
  * a key, MySQL locks each row that it reads, so NOWAIT would fail for any open INSERT.
  */
-export const lockRowsStatement = (move: Move, batch: Batch): string => `SELECT COUNT(*) AS locked
+export const lockRowsStatement = (backfill: Backfill, batch: Batch): string => `SELECT COUNT(*) AS locked
 FROM (
-    SELECT ${listedPosition(move)}
-    ${fromBatch(move, batch)}
-    FOR UPDATE OF ${move.engine.quoteName(move.adoption.table.name)}${move.adoption.table.key.length > 0 ? ' NOWAIT' : ''}
+    SELECT ${listedPosition(backfill)}
+    ${fromBatch(backfill, batch)}
+    FOR UPDATE OF ${backfill.engine.quoteName(backfill.adoption.table.name)}${backfill.adoption.table.key.length > 0 ? ' NOWAIT' : ''}
 ) AS locked_rows`
 
 /** Computes some fields of a batch, only to see whether that fails. */
-export const evaluateStatement = (move: Move, batch: Batch, fields: readonly EventField[]): string =>
-  `SELECT ${fields.map((field) => `MAX(LENGTH(${fieldSql(move.engine, move.adoption, field)})) AS ${field}`).join(', ')}
-${fromBatch(move, batch)}
-WHERE ${isDue(move)}`
+export const evaluateStatement = (backfill: Backfill, batch: Batch, fields: readonly EventField[]): string =>
+  `SELECT ${fields.map((field) => `MAX(LENGTH(${fieldSql(backfill.engine, backfill.adoption, field)})) AS ${field}`).join(', ')}
+${fromBatch(backfill, batch)}
+WHERE ${isDue(backfill)}`
 
 /** Counts the pending rows of a batch that --where leaves out. It fails if the condition does. */
-export const countExcludedStatement = (move: Move, batch: Batch, where: string): string =>
+export const countExcludedStatement = (backfill: Backfill, batch: Batch, where: string): string =>
   `SELECT COUNT(CASE WHEN (${where}) THEN NULL ELSE 1 END) AS total
-${fromBatch(move, batch)}
-WHERE (${move.pending.condition})`
+${fromBatch(backfill, batch)}
+WHERE (${backfill.pending.condition})`
 
 /**
  * Returns the number of rows for each outcome, where `new` is a row that the trigger has seen. Each LIMIT makes its subquery run
  * first, once and in order. CONCAT rules out the primary key of held_rows, which would be read whole for each row.
  */
-export function sendStatement(move: Move, batch: Batch, failed: readonly FailedValue[]): string {
-  const { engine, adoption } = move
+export function sendStatement(backfill: Backfill, batch: Batch, failed: readonly FailedValue[]): string {
+  const { engine, adoption } = backfill
   return `SELECT CASE WHEN result IN ('sent', 'duplicate', 'new') THEN result ELSE 'refused' END AS outcome, COUNT(*) AS total
 FROM (
   SELECT CASE
@@ -209,9 +210,9 @@ FROM (
   END AS result
   FROM (
     SELECT ${mappedColumns(engine, adoption, failed)}
-    ${fromBatch(move, batch)}
-    WHERE ${isDue(move)}
-    ORDER BY ${listedPosition(move)}
+    ${fromBatch(backfill, batch)}
+    WHERE ${isDue(backfill)}
+    ORDER BY ${listedPosition(backfill)}
     ${UNLIMITED}
   ) AS mapped
   ${UNLIMITED}
@@ -219,20 +220,20 @@ FROM (
 GROUP BY 1`
 }
 
-export const markStatement = (move: Move, batch: Batch): string =>
-  move.engine.markRows(move.adoption, listed(move, batch), `${hasListedKey(move)} AND ${isDue(move)}`)
+export const markStatement = (backfill: Backfill, batch: Batch): string =>
+  backfill.engine.markRows(backfill.adoption, listed(backfill, batch), `${hasListedKey(backfill)} AND ${isDue(backfill)}`)
 
 /** With the condition in WHERE, PostgreSQL may read the whole table for each batch. */
-export const countPendingStatement = (move: Move, batch: Batch): string =>
-  `SELECT COUNT(CASE WHEN ${isDue(move)} THEN 1 END) AS total
-${fromBatch(move, batch)}`
+export const countPendingStatement = (backfill: Backfill, batch: Batch): string =>
+  `SELECT COUNT(CASE WHEN ${isDue(backfill)} THEN 1 END) AS total
+${fromBatch(backfill, batch)}`
 
 /** Records that a batch is done. */
-export function finishBatchStatements(move: Move, batch: Batch): readonly string[] {
-  const { engine, adoption } = move
+export function finishBatchStatements(backfill: Backfill, batch: Batch): readonly string[] {
+  const { engine, adoption } = backfill
   const { schema, table } = adoption
   return [
-    `DELETE FROM ${engine.ownTable(schema, 'pending_rows')} WHERE ${inBatch(move, batch)}`,
+    `DELETE FROM ${engine.ownTable(schema, 'pending_rows')} WHERE ${inBatch(backfill, batch)}`,
     `UPDATE ${engine.ownTable(schema, 'adoption_moves')}
 SET moved = LEAST(listed, ${batch.after + batch.size}), progressed_at = ${engine.now}
 WHERE ${isSource({ engine, schema }, table)}`,

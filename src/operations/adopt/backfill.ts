@@ -1,4 +1,5 @@
-// Moves the pending rows in batches. Each batch commits together with its progress.
+// The backfill sends the rows that were pending when a table was adopted. Each batch commits together with its progress. The
+// schema and the command's output call it the move.
 import { SqlError } from '../../core/model/errors.js'
 import { inTransaction, retrying, runAll, type AdoptionContext } from '../../store/adoption/context.js'
 import {
@@ -16,17 +17,17 @@ import {
   waitForPendingKeyStatement,
   type Batch,
   type FailedValue,
-  type Move,
-} from '../../store/adoption/move-sql.js'
+  type Backfill,
+} from '../../store/adoption/backfill-sql.js'
 import { lockAdoption, type AdoptionRecord } from '../../store/adoption/records.js'
 import { WHERE, type EventField, type RunSql } from '../../store/shared/adoption-port.js'
 import { isPermissionDenied } from '../../store/shared/check-schema.js'
 import { integer, single, text } from '../../store/shared/row.js'
-import { FIRST_BATCH_ROWS, halving, isStillMoving, nextSize, withoutWaiting } from './batches.js'
+import { FIRST_BATCH_ROWS, halving, isStillBackfilling, nextSize, withoutWaiting } from './batches.js'
 import { columnsIn } from './sql-text.js'
 
 /** Counts the listed rows that this command handled. */
-export interface MoveTotals {
+export interface BackfillTotals {
   sent: number
   refused: number
   /** Their events exist already. */
@@ -59,28 +60,28 @@ class ListingFailure extends Error {
   }
 }
 
-export async function movePendingRows(
+export async function backfillPendingRows(
   context: AdoptionContext,
-  move: Move,
+  backfill: Backfill,
   record: AdoptionRecord,
   onProgress: OnProgress,
-): Promise<MoveTotals> {
+): Promise<BackfillTotals> {
   const { clock, engine } = context
-  const { table, mark, where } = move.adoption
-  const mayFail = fieldsThatMayFail(move.adoption)
-  const hasOrderingKey = move.adoption.fields.some(({ field }) => field === 'ordering_key')
-  const totals: MoveTotals = { sent: 0, refused: 0, duplicate: 0, new: 0, gone: 0, unmarked: 0 }
+  const { table, mark, where } = backfill.adoption
+  const mayFail = fieldsThatMayFail(backfill.adoption)
+  const hasOrderingKey = backfill.adoption.fields.some(({ field }) => field === 'ordering_key')
+  const totals: BackfillTotals = { sent: 0, refused: 0, duplicate: 0, new: 0, gone: 0, unmarked: 0 }
   let size = FIRST_BATCH_ROWS
-  const unfiltered: Move = { ...move, adoption: { ...move.adoption, where: where && { ...where, sql: 'true' } } }
-  let listing = move
+  const unfiltered: Backfill = { ...backfill, adoption: { ...backfill.adoption, where: where && { ...where, sql: 'true' } } }
+  let listing = backfill
   let broken: { readonly after: number; readonly values: readonly FailedValue[] } | undefined
   let unmarkableAfter: number | undefined
   const isUnmarkable = (batch: Batch): boolean => batch.after === unmarkableAfter && batch.size === 1
 
-  const step = async (run: RunSql, maxRows: number): Promise<MovedBatch | 'listed' | 'done'> => {
+  const step = async (run: RunSql, maxRows: number): Promise<SentBatch | 'listed' | 'done'> => {
     size = maxRows
     const locked = await lockAdoption(context, run, table)
-    if (!isStillMoving(locked, record)) return 'done'
+    if (!isStillBackfilling(locked, record)) return 'done'
     const { listed, moved } = locked
     if (listed === null) {
       await list(run, listing)
@@ -93,16 +94,16 @@ export async function movePendingRows(
     // A row whose condition fails is refused and stays unmarked, as it does in the trigger.
     const isUndecided = failed.includes(WHERE)
     await run(engine.limitIdleTime)
-    const excluded = isUndecided ? 0 : await countExcluded(run, move, batch)
-    if (failed.length === 0) await evaluate(run, move, batch, mayFail)
-    if (hasOrderingKey && failed.length === 0) await run(waitForPendingKeyStatement(move, batch))
+    const excluded = isUndecided ? 0 : await countExcluded(run, backfill, batch)
+    if (failed.length === 0) await evaluate(run, backfill, batch, mayFail)
+    if (hasOrderingKey && failed.length === 0) await run(waitForPendingKeyStatement(backfill, batch))
     return withoutWaiting(context, run, batch.size, async () => {
-      if (mark.length > 0) await run(lockRowsStatement(move, batch))
-      if (failed.length === 0) await runAll(run, lockPendingKeysStatements(move, batch))
-      const rows = await run(sendStatement(isUndecided ? unfiltered : move, batch, failed))
-      const unmarked = isUndecided ? 0 : isUnmarkable(batch) ? 1 : await markRows(run, move, batch)
-      await runAll(run, finishBatchStatements(move, batch))
-      const counts: Counts = rows.map((row) => [text(row, 'outcome') as keyof MoveTotals, integer(row, 'total')])
+      if (mark.length > 0) await run(lockRowsStatement(backfill, batch))
+      if (failed.length === 0) await runAll(run, lockPendingKeysStatements(backfill, batch))
+      const rows = await run(sendStatement(isUndecided ? unfiltered : backfill, batch, failed))
+      const unmarked = isUndecided ? 0 : isUnmarkable(batch) ? 1 : await markRows(run, backfill, batch)
+      await runAll(run, finishBatchStatements(backfill, batch))
+      const counts: Counts = rows.map((row) => [text(row, 'outcome') as keyof BackfillTotals, integer(row, 'total')])
       return { batch, listed, counts, excluded, unmarked }
     })
   }
@@ -133,7 +134,7 @@ export async function movePendingRows(
       if (error.step === 'mark') unmarkableAfter = error.batch.after
       else {
         const isUndecided = error.step === 'where'
-        const fields = await findBrokenFields(context, isUndecided ? unfiltered : move, error.batch, mayFail)
+        const fields = await findBrokenFields(context, isUndecided ? unfiltered : backfill, error.batch, mayFail)
         if (fields.length === 0 && !isUndecided) throw error.cause
         broken = { after: error.batch.after, values: isUndecided ? [...fields, WHERE] : fields }
       }
@@ -141,9 +142,9 @@ export async function movePendingRows(
   }
 }
 
-type Counts = readonly (readonly [keyof MoveTotals, number])[]
+type Counts = readonly (readonly [keyof BackfillTotals, number])[]
 
-interface MovedBatch {
+interface SentBatch {
   readonly batch: Batch
   readonly listed: number
   readonly counts: Counts
@@ -154,58 +155,58 @@ interface MovedBatch {
 const isAboutData = (error: unknown): error is SqlError =>
   error instanceof SqlError && error.kind === 'permanent' && error.sqlState !== undefined && !isPermissionDenied(error)
 
-async function list(run: RunSql, move: Move): Promise<void> {
+async function list(run: RunSql, backfill: Backfill): Promise<void> {
   try {
-    await runAll(run, listStatements(move))
+    await runAll(run, listStatements(backfill))
   } catch (error) {
     throw isAboutData(error) ? new ListingFailure(error) : error
   }
 }
 
-async function countExcluded(run: RunSql, move: Move, batch: Batch): Promise<number> {
-  const { where } = move.adoption
+async function countExcluded(run: RunSql, backfill: Backfill, batch: Batch): Promise<number> {
+  const { where } = backfill.adoption
   if (where === undefined) return 0
   try {
-    const rows = await run(countExcludedStatement(move, batch, where.sql))
-    await move.engine.requireNoWarning?.(run)
+    const rows = await run(countExcludedStatement(backfill, batch, where.sql))
+    await backfill.engine.requireNoWarning?.(run)
     return integer(single(rows), 'total')
   } catch (error) {
     throw isAboutData(error) ? new RowFailure('where', batch, error) : error
   }
 }
 
-async function evaluate(run: RunSql, move: Move, batch: Batch, fields: readonly EventField[]): Promise<void> {
+async function evaluate(run: RunSql, backfill: Backfill, batch: Batch, fields: readonly EventField[]): Promise<void> {
   if (fields.length === 0) return
   try {
-    await run(evaluateStatement(move, batch, fields))
-    await move.engine.requireNoWarning?.(run)
+    await run(evaluateStatement(backfill, batch, fields))
+    await backfill.engine.requireNoWarning?.(run)
   } catch (error) {
     throw error instanceof SqlError && error.kind === 'permanent' ? new RowFailure('map', batch, error) : error
   }
 }
 
-/** Returns how many rows stay pending. A row that cannot be marked must not stop the move, behind which new rows wait. */
-async function markRows(run: RunSql, move: Move, batch: Batch): Promise<number> {
-  if (move.adoption.mark.length === 0) return 0
+/** Returns how many rows stay pending. A row that cannot be marked must not stop the backfill, behind which new rows wait. */
+async function markRows(run: RunSql, backfill: Backfill, batch: Batch): Promise<number> {
+  if (backfill.adoption.mark.length === 0) return 0
   try {
-    await runAll(run, [markStatement(move, batch), ...move.engine.checkDeferred])
-    return await countStillPending(run, move, batch)
+    await runAll(run, [markStatement(backfill, batch), ...backfill.engine.checkDeferred])
+    return await countStillPending(run, backfill, batch)
   } catch (error) {
     throw isAboutData(error) ? new RowFailure('mark', batch, error) : error
   }
 }
 
 /** A rule or trigger may cancel the mark without an error. Only a condition that reads a marked column shows that. */
-async function countStillPending(run: RunSql, move: Move, batch: Batch): Promise<number> {
-  const { table, mark, generated, where } = move.adoption
-  const read = columnsIn(move.engine.name, table.columns, pendingSql(move.pending.condition, where?.sql))
+async function countStillPending(run: RunSql, backfill: Backfill, batch: Batch): Promise<number> {
+  const { table, mark, generated, where } = backfill.adoption
+  const read = columnsIn(backfill.engine.name, table.columns, pendingSql(backfill.pending.condition, where?.sql))
   if (![...mark, ...generated].some(({ target }) => read.includes(target.name))) return 0
-  return integer(single(await run(countPendingStatement(move, batch))), 'total')
+  return integer(single(await run(countPendingStatement(backfill, batch))), 'total')
 }
 
 async function findBrokenFields(
   context: AdoptionContext,
-  move: Move,
+  backfill: Backfill,
   batch: Batch,
   candidates: readonly EventField[],
 ): Promise<readonly EventField[]> {
@@ -213,7 +214,7 @@ async function findBrokenFields(
   for (const field of candidates) {
     try {
       await retrying(context, () =>
-        inTransaction(context, move.adoption.table.searchPath, (run) => evaluate(run, move, batch, [field])),
+        inTransaction(context, backfill.adoption.table.searchPath, (run) => evaluate(run, backfill, batch, [field])),
       )
     } catch (error) {
       if (!(error instanceof RowFailure)) throw error
