@@ -1,4 +1,4 @@
--- Sends the oldest rows that were held during a move, and returns how many it took. Requires the lock on adoption_moves.
+-- Sends the oldest rows that were held during a backfill, and returns how many it took. Requires the lock on adoption_moves.
 CREATE FUNCTION outbox.release_held_rows(p_source VARCHAR(255), p_max_rows INT)
 RETURNS INT
 MODIFIES SQL DATA

@@ -4,7 +4,8 @@
 -- another destination keeps. Begin with a NULL p_from, and pass next_at to the next call until that is null.
 --
 -- STRAIGHT_JOIN and FORCE INDEX make each join one lookup for each event. Only rows that exist are deleted, by their whole
--- primary key: a scan, a range or a miss would lock gaps in which services insert. With Debezium, they insert receipts too.
+-- primary key: a scan, a range or an absent key would lock gaps in which services insert. With Debezium, services insert
+-- receipts too.
 CREATE FUNCTION outbox.cleanup(p_retention_seconds BIGINT, p_max_rows INT, p_from DATETIME(6))
 RETURNS JSON
 MODIFIES SQL DATA

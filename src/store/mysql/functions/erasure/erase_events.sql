@@ -77,7 +77,7 @@ BEGIN
   CALL delete_unused_locks(v_locks);
   CALL wake(v_queued);
 
-  -- A floor holds a hash of its key. A key without a floor only has a longer search.
+  -- A key's low-water mark holds a hash of the key. Deleting it only makes the search for the key's head longer.
   DELETE known
   FROM destinations destination
   STRAIGHT_JOIN JSON_TABLE(v_floors, '$[*]' COLUMNS (slot INT PATH '$')) item
@@ -85,7 +85,7 @@ BEGIN
     ON known.destination = destination.name
     AND known.slot = item.slot;
 
-  -- The last error of a destination that has refused one of the events may quote it. keep_pause spares an operator's reason.
+  -- The last error of a destination that has rejected one of the events may quote it. keep_pause protects an operator's reason.
   UPDATE destinations
   SET error = '[erased]'
   WHERE error IS NOT NULL

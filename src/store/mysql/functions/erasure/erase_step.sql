@@ -4,7 +4,7 @@
 -- request holds the counts and the position, so a lost response costs nothing. It never holds the selector's value.
 --
 -- The step "events" erases the matching events. The other steps remove the value from what belongs to no such event. The erasure
--- is done when these have all run, and a whole search after them has found no event.
+-- is done when these have all run, which "swept" records, and a whole search after them has found no event.
 --
 -- It never waits for a writer and locks no gap. That takes SKIP LOCKED and READ COMMITTED, neither of which a function can use.
 CREATE PROCEDURE outbox.erase_step(p_selector LONGTEXT, p_actor LONGTEXT, p_reason LONGTEXT, p_request LONGTEXT)
@@ -71,7 +71,7 @@ BEGIN
     SET v_positions = JSON_EXTRACT(v_state, '$.next.positions');
 
     CASE
-    -- The search behind the blockers of the previous call's batch is unfinished.
+    -- find_last_blockers() ran out of time in the previous call, and continues with the same batch.
     WHEN v_positions IS NOT NULL THEN
       SET v_ids = JSON_EXTRACT(v_state, '$.next.batch');
     WHEN v_step = 'events' THEN
@@ -133,7 +133,7 @@ BEGIN
     COMMIT;
   END;
 
-  -- This spares the caller's loop a pause of its own.
+  -- The erasure waits for events in flight. Sleeping here lets the caller loop without a pause.
   IF v_waiting > 0 AND v_step = 'events' AND v_after IS NULL THEN
     DO SLEEP(c_wait_seconds);
   END IF;

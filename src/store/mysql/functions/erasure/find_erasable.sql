@@ -1,7 +1,7 @@
 -- Sets p_ids to a JSON array with the next batch of events that match a selector from read_selector(), or to NULL if it has none.
 -- p_after is NULL at first, and is moved for the next call. It is NULL again at the end.
 --
--- The newest events come first. The head of a blocked key must go last, and would otherwise need another search.
+-- The newest events come first, because a key's blocker must be erased last. Oldest first, it would need another search.
 -- FORCE INDEX gives that order without a sort, whatever the statistics say.
 CREATE PROCEDURE outbox.find_erasable(p_selector JSON, INOUT p_after TEXT, OUT p_ids JSON)
 READS SQL DATA

@@ -3,7 +3,7 @@
 -- is none. p_after is NULL at first, and is moved for the next call. It is NULL again at the end.
 --
 -- A held row may move to refused_rows. So the held rows come first, and one call reads only one of the tables.
--- A row has a source_row only if an expression failed for it. A key that is then NULL is looked for in all of its columns.
+-- If a row's mapping failed, its aggregate id or key may be missing. The search then looks in source_row, its original columns.
 CREATE PROCEDURE outbox.find_erasable_rows(p_selector JSON, INOUT p_after TEXT, OUT p_refused JSON, OUT p_held JSON)
 READS SQL DATA
 BEGIN

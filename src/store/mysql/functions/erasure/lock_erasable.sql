@@ -76,7 +76,8 @@ BEGIN
 
   CALL take_writer_locks(v_keys, p_locks, v_busy);
 
-  -- Only its event leads to a row that a writer holds, unless its key has the value, by which erase_writer_locks() finds it.
+  -- If a writer holds an event's row of writer_locks, the event must stay, or nothing would lead to that row later. That does not
+  -- apply to an ordering key that has the erased value, because erase_writer_locks() finds that row.
   SELECT JSON_ARRAYAGG(item.id)
   INTO p_free
   FROM JSON_TABLE(v_settled, '$[*]' COLUMNS (id CHAR(36) COLLATE utf8mb4_0900_bin PATH '$')) item

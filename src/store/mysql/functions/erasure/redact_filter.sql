@@ -28,8 +28,8 @@ BEGIN
     SET v_filter = JSON_REPLACE(v_filter, '$.ids', v_ids);
   END IF;
 
-  -- An erasure that was given up may list the ids of a batch. One that still runs begins again without "next", so this waits
-  -- until the blockers of that batch are gone.
+  -- The cursor "next" of an abandoned erasure may list erased ids. Removing it makes a running erasure start over, so it is
+  -- removed only when no event of its batch is queued.
   IF JSON_EXTRACT(v_filter, '$.next.batch') IS NOT NULL THEN
     SELECT IF(COUNT(*) = 0, JSON_REMOVE(v_filter, '$.next'), v_filter)
     INTO v_filter

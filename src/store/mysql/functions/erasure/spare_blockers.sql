@@ -1,10 +1,13 @@
--- The JSON array p_free has the events of the batch p_ids that could be erased now. This removes those that must stay because
--- they block a later event of the same erasure. Relays would otherwise send that event before the erasure reaches it: it may be
--- in flight to another destination, or in a later batch. p_free becomes NULL if nothing is left.
+-- Keeps an erasure from causing the delivery of one of its own events. A blocker is a queued event with an ordering key that has
+-- failed, was rejected or is a suspected poison event. Erasing it lets relays send the events behind it, so it must stay while
+-- any of those is still to be erased.
 --
--- An event is a blocker in a queue in which it has an ordering key, and has failed, was refused or is a suspect. It may go only
--- if it is in p_last_blockers, from find_last_blockers(), and no events have been rerouted since that search. The caller is
--- erase_events(), which holds the destination locks.
+-- The JSON array p_free lists the events of the batch p_ids that could be erased now. This removes the blockers that must stay,
+-- and sets it to NULL if nothing is left. A blocker stays if an event of this batch stays behind it, for example one that is in
+-- flight to another destination. It also stays unless find_last_blockers() has listed it in p_last_blockers, and no events have
+-- been rerouted since.
+--
+-- The caller is erase_events(), which holds the destination locks.
 --
 -- STRAIGHT_JOIN and FORCE INDEX make each join one lookup for each event, whatever the statistics say.
 CREATE PROCEDURE outbox.spare_blockers(INOUT p_free JSON, p_ids JSON, p_last_blockers JSON)

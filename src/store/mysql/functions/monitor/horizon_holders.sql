@@ -1,5 +1,6 @@
--- Lists the transactions that have kept InnoDB from purging the queue's deleted rows for p_min_seconds, as a JSON array. It never
--- returns the text of a query. The result is null if there are none, or if this function's definer lacks the privilege PROCESS.
+-- Lists the oldest snapshots as a JSON array: the transactions that have kept InnoDB from purging the queue's deleted rows for
+-- p_min_seconds. It never returns the text of a query. The result is null if there are none, or if this function's definer lacks
+-- the privilege PROCESS.
 CREATE FUNCTION outbox.horizon_holders(p_min_seconds INT)
 RETURNS JSON
 READS SQL DATA

@@ -1,4 +1,4 @@
--- Moves the scan of find_lost_events(), unless another monitor has moved it from p_from already.
+-- Advances the cursor of find_lost_events(), unless another monitor has advanced it from p_from already.
 CREATE FUNCTION outbox.move_event_scan(p_from CHAR(36), p_to CHAR(36))
 RETURNS BOOLEAN
 MODIFIES SQL DATA

@@ -28,7 +28,8 @@ BEGIN
     RETURN 0;
   END IF;
 
-  -- reroute() changes the target's queue and floors without the target's lock, and its claim may then wait for that lock.
+  -- reroute() changes the target's queue and low-water marks without the target's lock, and its claim may then wait for that
+  -- lock.
   IF p_action = 'reroute' THEN
     v_locked := v_locked || c_unrouted;
   END IF;

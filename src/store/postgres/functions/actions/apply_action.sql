@@ -50,7 +50,7 @@ BEGIN
       AND until <= v_now
       AND events && p_ids;
 
-    -- The events may arrive below the floors of their keys.
+    -- The events may arrive below the low-water marks of their keys.
     DELETE FROM key_floors
     WHERE p_action = 'reroute'
       AND destination = p_target

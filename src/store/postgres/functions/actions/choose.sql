@@ -7,8 +7,8 @@
 --   errorCode         'TooLarge' also matches the other codes for an oversized event
 --   status            'scheduled', 'pending' or 'failed'; for a replay 'delivered' (the default) or 'discarded'
 --   fromMs, untilMs   when the event became due, failed, or was delivered or discarded
---   periodFromMs      if fromMs starts one part of a replay's period, the start of the whole period
---   part              {"after", "through"}, a range of the ids of queued events. With any part, even {}, the search does not
+--   periodFromMs      if fromMs starts one page of a replay's period, the start of the whole period
+--   part              {"after", "through"}, a page of the ids of queued events. With any page, even {}, the search does not
 --                     begin with all events of the aggregate or ordering key
 --   to                the target of a reroute or replay
 --   replayId          leaves out what this replay has taken already

@@ -40,7 +40,7 @@ AS $$
       -- OFFSET 0 keeps this a subquery, so all destinations of an event get the same seq and time.
       OFFSET 0
     ) AS event
-    -- enqueue.sql explains this second.
+    -- enqueue.sql explains this tolerance of one second.
     CROSS JOIN LATERAL (
       SELECT CASE
         WHEN event.available_at > event.now + interval '1 second' THEN event.available_at

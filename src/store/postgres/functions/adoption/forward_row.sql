@@ -45,7 +45,7 @@ BEGIN
   ELSE
     v_ignored := send_row(v_row, 'new');
 
-    -- The move must not take this row for a pending one.
+    -- The backfill must not take this row for a pending one.
     WHILE v_mapped.is_moving LOOP
       INSERT INTO held_rows (source, source_id, is_sent)
       VALUES (v_row.source, v_row.source_id, true)

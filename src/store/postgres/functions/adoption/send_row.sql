@@ -1,7 +1,7 @@
 -- Writes the event for a row of an adopted table, or stores the row as refused. Returns 'sent', 'duplicate' or the reason.
 --
--- p_origin is 'new' for a row that was just inserted, 'held' for one that waited for a move, 'pending' for one that is being
--- moved and may have been sent before, and 'refused' for one that is stored already.
+-- p_origin is 'new' for a row that was just inserted, 'held' for one that waited for a backfill, 'pending' for one that is being
+-- backfilled and may have been sent before, and 'refused' for one that is stored already.
 -- A reason in p_row refuses the row without a check.
 CREATE OR REPLACE FUNCTION send_row(p_row refused_rows, p_origin text)
 RETURNS text

@@ -84,7 +84,8 @@ BEGIN
     WHERE event_id = ANY (v_ids)
     RETURNING event_id, destination, ordering_key, seq
   ),
-  -- Floors hold ordering keys, and a destination that is paused, or always under some snapshot, never removes its own.
+  -- Low-water marks hold ordering keys, which must not outlive the retention. A destination that is paused, or always under some
+  -- snapshot, never removes its marks itself.
   deleted_floors AS (
     DELETE FROM key_floors
     WHERE ctid = ANY (ARRAY(

@@ -5,7 +5,7 @@
 -- request holds the counts and the position, so a lost response costs nothing. It never holds the selector's value.
 --
 -- The step "events" erases the matching events. The other steps remove the value from what belongs to no such event. The erasure
--- is done when these have all run, and a whole search after them has found no event.
+-- is done when these have all run, which "swept" records, and a whole search after them has found no event.
 CREATE OR REPLACE FUNCTION erase(p_selector text, p_actor text, p_reason text, p_request uuid)
 RETURNS text
 LANGUAGE plpgsql
@@ -47,7 +47,7 @@ BEGIN
   END IF;
   PERFORM set_config(c_setting, 'true', true);
 
-  -- This spares the caller's loop a pause of its own.
+  -- The erasure waits for events in flight. Sleeping here lets the caller loop without a pause.
   PERFORM pg_sleep(c_wait_seconds)
   FROM audit
   WHERE request = p_request
@@ -80,7 +80,7 @@ BEGIN
   v_positions := v_state #> '{next,positions}';
 
   CASE
-  -- The search behind the blockers of the previous call's batch is unfinished.
+  -- find_last_blockers() ran out of time in the previous call, and continues with the same batch.
   WHEN v_positions IS NOT NULL THEN
     v_ids := ARRAY(SELECT CAST(jsonb_array_elements_text(v_state #> '{next,batch}') AS uuid));
   WHEN v_step = 'events' THEN

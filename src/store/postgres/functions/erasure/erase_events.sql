@@ -58,12 +58,12 @@ BEGIN
   SET events = ARRAY(SELECT event_id FROM unnest(events) AS event_id WHERE event_id <> ALL (v_ids))
   WHERE events && v_ids;
 
-  -- A key without floors only has a longer search.
+  -- A key's low-water marks hold the key. Deleting them only makes the search for the key's head longer.
   DELETE FROM key_floors
   WHERE destination = ANY (ARRAY(SELECT name FROM destinations))
     AND ordering_key = ANY (v_keys);
 
-  -- The last error of a destination that has refused one of the events may quote it. keep_pause spares an operator's reason.
+  -- The last error of a destination that has rejected one of the events may quote it. keep_pause protects an operator's reason.
   UPDATE destinations
   SET error = '[erased]'
   WHERE name = ANY (v_refusers)

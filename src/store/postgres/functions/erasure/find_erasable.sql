@@ -1,7 +1,7 @@
 -- Finds the next batch of events that match a selector from read_selector(). p_after is null at first, and then the next_after of
 -- the call before. That is null at the end.
 --
--- The newest events come first. The head of a blocked key must go last, and would otherwise need another search.
+-- The newest events come first, because a key's blocker must be erased last. Oldest first, it would need another search.
 CREATE OR REPLACE FUNCTION find_erasable(p_selector jsonb, p_after text, OUT ids uuid[], OUT next_after text)
 LANGUAGE plpgsql
 SET search_path FROM CURRENT

@@ -3,7 +3,7 @@
 -- before. That is null at the end.
 --
 -- A held row may move to refused_rows. So the held rows come first, and one call reads only one of the tables.
--- A row has a source_row only if an expression failed for it. A key that is then null is looked for in all of its columns.
+-- If a row's mapping failed, its aggregate id or key may be missing. The search then looks in source_row, its original columns.
 CREATE OR REPLACE FUNCTION find_erasable_rows(
   p_selector jsonb,
   p_after text,

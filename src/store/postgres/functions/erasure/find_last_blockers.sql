@@ -1,14 +1,17 @@
--- Finds the blockers among p_ids behind which no event of another batch of the erasure waits. Each is returned as its seq, its
--- destination and recent_reroutes(). spare_blockers.sql says what a blocker is. find_erasable.sql matches a selector in the same
--- way.
+-- Erasing a blocker unblocks its ordering key, so it must go after the key's other matches, or a relay would send them.
+-- spare_blockers.sql says which events are blockers.
 --
--- Any number of events may wait behind a blocker, so the search can take many calls with the same p_ids. p_positions holds the
--- seq through which no such event waits, for each blocker. It is null at first, and null again when "blockers" is complete.
+-- This finds the blockers in the batch p_ids that have no match of another batch queued behind them. "blockers" gets a text for
+-- each, made of its seq, its destination and recent_reroutes(). The test for a match is the same as in find_erasable.sql.
 --
--- An event that is moved into a queue keeps its seq, so it may arrive where the search has been. The search therefore includes
--- the unrouted events of the key, and begins again after an operator has rerouted events.
+-- A key can have any number of events, so the search can take many calls with the same p_ids. p_positions is its cursor: for each
+-- blocker, the highest seq that is known to have no match before it. It is null at first, and null again when "blockers" is
+-- complete.
 --
--- erase() calls this before it takes the locks for which relays wait.
+-- A rerouted event keeps its seq, so it can arrive behind the cursor. The search therefore includes the key's unrouted events,
+-- and begins again after an operator has rerouted any.
+--
+-- erase() calls this before it takes the destination locks, so relays do not wait for it.
 CREATE OR REPLACE FUNCTION find_last_blockers(p_ids uuid[], p_selector jsonb, INOUT p_positions jsonb, OUT blockers text[])
 LANGUAGE plpgsql
 SET search_path FROM CURRENT

@@ -1,5 +1,5 @@
 -- Removes the value of a selector from read_selector() from the destinations' last errors, the reasons of their pauses, and the
--- floors of keys.
+-- low-water marks of keys.
 CREATE OR REPLACE FUNCTION redact_destinations(p_selector jsonb)
 RETURNS void
 LANGUAGE plpgsql

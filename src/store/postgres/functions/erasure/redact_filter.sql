@@ -25,8 +25,8 @@ BEGIN
     FROM jsonb_array_elements_text(v_filter -> 'ids') WITH ORDINALITY AS listed (id, place);
   END IF;
 
-  -- An erasure that was given up may list the ids of a batch. One that still runs begins again without "next", so this waits
-  -- until the blockers of that batch are gone.
+  -- The cursor "next" of an abandoned erasure may list erased ids. Removing it makes a running erasure start over, so it is
+  -- removed only when no event of its batch is queued.
   IF v_filter #> '{next,batch}' IS NOT NULL THEN
     PERFORM
     FROM queue

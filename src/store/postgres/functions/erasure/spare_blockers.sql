@@ -1,10 +1,12 @@
--- Returns p_free, the events of the batch p_ids that could be erased now, without those that must stay because they block a later
--- event of the same erasure. Relays would otherwise send that event before the erasure reaches it: it may be in flight to another
--- destination, or in a later batch.
+-- Keeps an erasure from causing the delivery of one of its own events. A blocker is a queued event with an ordering key that has
+-- failed, was rejected or is a suspected poison event. Erasing it lets relays send the events behind it, so it must stay while
+-- any of those is still to be erased.
 --
--- An event is a blocker in a queue in which it has an ordering key, and has failed, was refused or is a suspect. It may go only
--- if it is in p_last_blockers, from find_last_blockers(), and no events have been rerouted since that search. The caller is
--- erase(), which holds the destination locks.
+-- p_free lists the events of the batch p_ids that could be erased now. This returns it without the blockers that must stay. A
+-- blocker stays if an event of this batch stays behind it, for example one that is in flight to another destination. It also
+-- stays unless find_last_blockers() has listed it in p_last_blockers, and no events have been rerouted since.
+--
+-- The caller is erase(), which holds the destination locks.
 CREATE OR REPLACE FUNCTION spare_blockers(p_free uuid[], p_ids uuid[], p_last_blockers text[])
 RETURNS uuid[]
 LANGUAGE plpgsql

@@ -1,6 +1,6 @@
--- Lists what keeps vacuum from removing the queue's dead rows, oldest first. It never returns the text of a query.
+-- Lists the oldest snapshots, which keep vacuum from removing the queue's dead rows. It never returns the text of a query.
 --
--- A holder is listed after p_min_seconds or, if its start time is unknown, after p_min_transactions. Slots and standbys have no
+-- Each is listed after p_min_seconds or, if its start time is unknown, after p_min_transactions. Slots and standbys have no
 -- start time, and that of another user's session is hidden unless this function's owner has pg_read_all_stats.
 CREATE OR REPLACE FUNCTION horizon_holders(p_min_seconds integer, p_min_transactions integer)
 RETURNS TABLE (kind text, name text, user_name text, application text, seconds bigint, transactions bigint)
@@ -21,7 +21,7 @@ BEGIN
       FROM aurora_replica_status()
       WHERE session_id <> 'MASTER_SESSION_ID';
     EXCEPTION WHEN OTHERS THEN
-      -- The other holders are still worth reporting.
+      -- The other snapshots are still worth reporting.
       v_aurora_readers := NULL;
     END;
   END IF;

@@ -1,4 +1,4 @@
--- Moves the scan of find_lost_events(), unless another monitor has moved it from p_from already.
+-- Advances the cursor of find_lost_events(), unless another monitor has advanced it from p_from already.
 CREATE OR REPLACE FUNCTION move_event_scan(p_from text, p_to text)
 RETURNS boolean
 LANGUAGE plpgsql
