@@ -99,7 +99,7 @@ export function findPadding(selector: ErasureSelector, names: SelectorNames = fi
   const trim = (value: string | undefined): string | undefined => value?.replace(PADDING, '')
   for (const [key, field] of Object.entries(names)) {
     const values = [selector[key as keyof ErasureSelector] ?? []].flat()
-    const code = values.flatMap((value) => String(value).match(PADDING) ?? [])[0]?.codePointAt(0)
+    const code = values.flatMap((value) => value.match(PADDING) ?? [])[0]?.codePointAt(0)
     if (code === undefined) continue
     const character = `U+${code.toString(16).toUpperCase().padStart(4, '0')}`
     const trimmed = {

@@ -5,7 +5,6 @@ import { readAdoptedTables } from '../../store/adoption/adopted-tables.js'
 import { previewErasure } from '../../store/erasure/erasure.js'
 import { requireVersion } from '../../store/meta/schema-version.js'
 import { isPermissionDenied } from '../../store/shared/check-schema.js'
-import { countOf } from '../format/text.js'
 import { resolveEventIds } from '../input/event-ids.js'
 
 /**
@@ -48,7 +47,7 @@ async function refuseMisleadingPadding(
   checkSelector(padding.trimmed, names)
   const { events } = await previewErasure(executor, schema, padding.trimmed)
   if (events === 0) return
-  const readings = `It matches no event as it is, and ${countOf(events, 'event')} when it is trimmed, so remove that`
+  const readings = `It matches no event as it is, but ${events} when it is trimmed, so trim it`
   throw new ConfigurationError(padding.field, `${padding.problem}. ${readings}`)
 }
 

@@ -540,7 +540,7 @@ describe('the function for services', () => {
       ['--containing', `\ufeff${MARKER}`],
     ]) {
       const [code, text] = await eraseCommand(url, ...selector)
-      expect([code, text]).toEqual([2, expect.stringContaining('no event as it is, and 1 event when it is trimmed')])
+      expect([code, text]).toEqual([2, expect.stringContaining('no event as it is, but 1 when it is trimmed')])
       expect(text).not.toContain(MARKER)
     }
     await insert({ aggregate_id: `${MARKER} ` })
