@@ -207,7 +207,9 @@ test('doctor warns of a user with privileges on all tables, until its advice is 
   const user = `app_${randomUUID().slice(0, 8)}`
   const schemaText = async () => (await diagnose()).checks.find(({ name }) => name === 'schema')?.text ?? ''
   await query(`CREATE ROLE ${user}; GRANT SELECT, DELETE ON ALL TABLES IN SCHEMA outbox TO ${user}`)
-  onTestFinished(async () => void (await query(`DROP OWNED BY ${user}; DROP ROLE ${user}`)))
+  onTestFinished(async () => {
+    await query(`DROP OWNED BY ${user}; DROP ROLE ${user}`)
+  })
   const text = await schemaText()
   expect(text).toContain(`${user} has privileges on the outbox's private tables`)
   await query(text.slice(text.indexOf('REVOKE')))
