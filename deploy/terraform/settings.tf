@@ -37,6 +37,8 @@ locals {
       OUTBOX_SOURCE              = var.event_source
       OUTBOX_TAKE_OVER_FROM      = var.take_over_from
       OUTBOX_BACKLOG_AGE_SECONDS = local.backlog_age_seconds
+      OUTBOX_PROFILE             = var.profile
+      OUTBOX_TICK_SECONDS        = local.tick_seconds
       OUTBOX_MIGRATE_SECONDS     = local.migrate_seconds
       # RDS Proxy does not support users that take turns in one secret.
       OUTBOX_ROTATION_STRATEGY = var.proxy == null ? "alternating-users" : "single-user"

@@ -150,6 +150,8 @@ const recordedVariables: readonly string[] = [
   migrateSettings.routes.env,
   migrateSettings.source.env,
   migrateSettings.backlogAgeSeconds.env,
+  migrateSettings.profile.env,
+  migrateSettings.tickSeconds.env,
   PASSWORDS_REVISION,
 ]
 

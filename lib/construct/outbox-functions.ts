@@ -176,6 +176,8 @@ export class OutboxFunctions {
       undecidedBuses,
       unsubscribed,
       backlogAgeSeconds: this.timing.backlogAge.toSeconds(),
+      profile: this.timing.profile,
+      tickSeconds: this.timing.tick.toSeconds(),
       migrateSeconds: MIGRATE_TIMEOUT.toSeconds() - 60,
       userSecrets: this.users.secretArns,
       // RDS Proxy does not support users that take turns in one secret.

@@ -1,5 +1,11 @@
 import { Duration } from 'aws-cdk-lib'
-import { MAX_RELAYS, MAX_RETENTION_DAYS, MAX_ROTATION_DAYS, stackSettings } from '../../src/config/stack-settings.js'
+import {
+  defaultTickMinutes,
+  MAX_RELAYS,
+  MAX_RETENTION_DAYS,
+  MAX_ROTATION_DAYS,
+  stackSettings,
+} from '../../src/config/stack-settings.js'
 import { refuse, show } from '../../src/config/problem.js'
 import { relayTimeoutSeconds, type ResolvedTuning, resolveTuning } from '../../src/config/relay-tuning.js'
 import type { Destinations } from '../../src/destinations/kinds.js'
@@ -26,7 +32,7 @@ const DRAIN_TICKS = [10, 12, 15, 20, 30, 60]
 /** @throws ConfigurationError naming the property, its value and the fix. */
 export function resolveTiming(props: OutboxRelayBaseProps, destinations: Destinations = {}): Timing {
   const { profile = stackSettings.profile.default, relays = stackSettings.relays.default } = props
-  const tick = props.tick ?? Duration.minutes(profile === 'drain' ? 10 : 1)
+  const tick = props.tick ?? Duration.minutes(defaultTickMinutes(profile))
   const tuning = resolveTuning(props.relay ?? {})
   const timing: Timing = {
     profile,

@@ -307,6 +307,8 @@ export const tableComments: Readonly<Record<string, TableComments>> = {
       service_database: 'The database that the first migration was connected to.',
       refuses_other_databases: 'Whether a migration or relay that names another database is refused, and not only warned.',
       backlog_age_seconds: 'The threshold of the backlog age alarm, for `outbox status`. Null stands for the default.',
+      profile: "The relay's profile, for `outbox status`. It is null if the last migration did not know it.",
+      tick_seconds: 'The interval at which relay passes start. It is null together with the profile.',
       setting_digests: 'A JSON object with digests of the migrated settings, with which a relay process compares its own.',
     },
   },

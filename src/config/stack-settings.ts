@@ -346,3 +346,7 @@ export const alarmSettings = {
     doc: 'The URL of your copy of the [runbook](runbook.md). Each alarm [links to its section](../guide/paging.md#link-to-your-runbook)',
   },
 } as const satisfies StackSettings
+
+export function defaultTickMinutes(profile: string): number {
+  return profile === 'drain' ? 10 : 1
+}

@@ -276,6 +276,19 @@ describe('outbox migrate', () => {
     expect(await statusWith({})).toContain('Action required')
   })
 
+  test('records the schedule that the file sets, and forgets it with a file that sets none', async () => {
+    const scheduleWith = async (schedule: object): Promise<unknown> => {
+      await json(
+        'migrate',
+        ...owner,
+        ...(await config({ destinations: { queue: bus }, routes: [{ eventType: '*', to: 'queue' }], ...schedule })),
+      )
+      return (await json('status'))['schedule']
+    }
+    expect(await scheduleWith({ profile: 'drain' })).toEqual({ profile: 'drain', tickSeconds: 600 })
+    expect(await scheduleWith({})).toBeNull()
+  })
+
   test('creates an outbox in another schema, and then has nothing to do', async () => {
     const billing = ['migrate', '--schema', 'billing', ...owner]
     const first = await json<{ applied: readonly string[] }>(...billing, '--installation', 'billing-relay')

@@ -83,6 +83,7 @@ describe('the functions', () => {
         { eventType: '*', to: 'bus' },
       ],
       migrateSeconds: 840,
+      tickSeconds: 60,
       userSecrets: Object.fromEntries(['Relay', 'Cleanup', 'Monitor'].map((name) => [name.toLowerCase(), userSecretArn(name)])),
     })
   })
@@ -158,6 +159,8 @@ describe('the schedules', () => {
     )
     expect(expressions).toEqual(['cron(0/15 * * * ? *)', 'cron(0/15 * * * ? *)', 'cron(0 * * * ? *)'])
     template.hasResourceProperties('AWS::CloudWatch::Alarm', { Threshold: 1800 })
+    const migration = parseSettings(migrateSettings, environmentOf(template, functions.migrate))
+    expect(migration).toMatchObject({ profile: 'drain', tickSeconds: 900 })
   })
 })
 

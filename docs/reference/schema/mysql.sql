@@ -537,6 +537,10 @@ CREATE TABLE meta (
   refuses_other_databases boolean NOT NULL DEFAULT 0,
   -- A JSON object with digests of the migrated settings, with which a relay process compares its own.
   setting_digests mediumtext,
+  -- The relay's profile, for `outbox status`. It is null if the last migration did not know it.
+  profile varchar(32),
+  -- The interval at which relay passes start. It is null together with the profile.
+  tick_seconds int,
   PRIMARY KEY (one)
 );
 

@@ -496,6 +496,10 @@ CREATE TABLE meta (
   backlog_age_seconds integer,
   -- A JSON object with digests of the migrated settings, with which a relay process compares its own.
   setting_digests text,
+  -- The relay's profile, for `outbox status`. It is null if the last migration did not know it.
+  profile text,
+  -- The interval at which relay passes start. It is null together with the profile.
+  tick_seconds integer,
   PRIMARY KEY (one)
 );
 

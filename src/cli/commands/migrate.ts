@@ -136,6 +136,7 @@ async function run(given: MigrateOptions, terminal: Terminal): Promise<ExitCode>
         const installed = await installWithTakeover(context, {
           undecidedBuses: file?.undecidedBuses,
           backlogAgeSeconds: file?.backlogAgeSeconds,
+          schedule: file?.schedule,
           settingDigests: file?.settingDigests,
           installation,
           takeOverFrom,

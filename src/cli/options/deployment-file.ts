@@ -1,6 +1,6 @@
 import { upgradeConfig } from '../../compat/config.js'
 import { debeziumSettingsOf } from '../../config/destinations.js'
-import { undecidedBuses, parsePartialConfig } from '../../config/file/parse.js'
+import { undecidedBuses, parsePartialConfig, scheduleIn } from '../../config/file/parse.js'
 import type { PartialConfig } from '../../config/file/schema.js'
 import { retentionOf } from '../../config/file/process-config.js'
 import { useConfigFile } from '../../config/file/read.js'
@@ -11,6 +11,7 @@ import { ConfigurationError } from '../../core/model/errors.js'
 import type { Routing } from '../../core/model/route.js'
 import { parseDatabaseUrl } from '../../db/direct/url.js'
 import { kindOf, targetOf } from '../../destinations/kinds.js'
+import type { RelaySchedule } from '../../store/meta/schedule.js'
 import type { Terminal } from '../output/terminal.js'
 import { readDatabaseUrl, type ConnectionOptions } from './connection.js'
 
@@ -26,6 +27,7 @@ export interface DeploymentFile {
   readonly outbox: Outbox
   readonly undecidedBuses: readonly string[]
   readonly backlogAgeSeconds: number | undefined
+  readonly schedule: RelaySchedule | undefined
   readonly settingDigests: SettingDigests
 }
 
@@ -95,6 +97,7 @@ export function deploymentParser(
       outbox,
       undecidedBuses: undecidedBuses({ destinations }),
       backlogAgeSeconds: alarms?.backlogAgeSeconds,
+      schedule: scheduleIn(config),
       settingDigests: digestSettings({ destinations, source: source ?? installation, ...retentionOf(config) }),
     }
   }

@@ -2,6 +2,7 @@ import { type DestinationConfig, kindOf } from '../../destinations/kinds.js'
 import { requireArnOrCreate } from '../../destinations/shared/config-property.js'
 import { checked } from '../checked.js'
 import { refuse, show } from '../problem.js'
+import { defaultTickMinutes, stackSettings } from '../stack-settings.js'
 import { clusterDefaults } from './cluster.js'
 import { checkEngineVersion } from './engine.js'
 import { partialConfigSchema, type PartialConfig, type StackConfig, stackConfigSchema } from './schema.js'
@@ -81,6 +82,16 @@ function checkWhatBelongsTogether(config: PartialConfig): void {
       )
     outputs.set(output, name)
   }
+}
+
+/** Returns the schedule that a file sets. A file that sets none may be for a process, which cron can start at any interval. */
+export function scheduleIn({
+  profile,
+  tickMinutes,
+}: PartialConfig): { readonly profile: NonNullable<PartialConfig['profile']>; readonly tickSeconds: number } | undefined {
+  if (profile === undefined && tickMinutes === undefined) return undefined
+  const effective = profile ?? stackSettings.profile.default
+  return { profile: effective, tickSeconds: 60 * (tickMinutes ?? defaultTickMinutes(effective)) }
 }
 
 function checkCluster({ create, ...existing }: StackConfig['cluster'], profile: StackConfig['profile']): void {

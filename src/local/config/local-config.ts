@@ -1,4 +1,10 @@
-import { findStackProperties, parsePartialConfig, type PartialConfig, type StackConfig } from '../../config/file/parse.js'
+import {
+  findStackProperties,
+  parsePartialConfig,
+  type PartialConfig,
+  scheduleIn,
+  type StackConfig,
+} from '../../config/file/parse.js'
 import { useConfigFile } from '../../config/file/read.js'
 import { resolveTuning, type ResolvedTuning } from '../../config/relay-tuning.js'
 import { routing } from '../../config/routing.js'
@@ -14,6 +20,8 @@ export interface LocalConfig {
   /** The source of every message. It defaults to the name of the local installation. */
   readonly source: string | undefined
   readonly relay: ResolvedTuning
+  /** It applies only if the stack runs no relays of its own, and whoever uses it starts the passes. */
+  readonly schedule: ReturnType<typeof scheduleIn>
   readonly retentionSeconds: number | undefined
   readonly failedRetentionSeconds: number | undefined
   /** The properties that only a deployment uses. */
@@ -50,6 +58,7 @@ function localConfig(json: unknown): LocalConfig {
     schema: config.schema ?? databaseSettings.schema.default ?? 'outbox',
     source: config.source ?? config.installation,
     relay: resolveTuning(config.relay ?? {}),
+    schedule: scheduleIn(config),
     retentionSeconds: retentionDays === undefined ? undefined : Math.round(retentionDays * 86_400),
     failedRetentionSeconds: failedRetentionDays === undefined ? undefined : Math.round(failedRetentionDays * 86_400),
     ignored: findStackProperties(config),

@@ -101,6 +101,7 @@ export function createFunctions({
         source: config.source ?? null,
         destinations,
         routes: config.routing.routes,
+        ...((relays === 0 && config.schedule) || { profile: 'continuous', tickSeconds: 60 }),
         userSecrets: USER_SECRETS,
         // Local stacks share their users with earlier ones in other databases of the same server.
         takeOverFrom: INSTALLATION,

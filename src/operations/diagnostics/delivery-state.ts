@@ -16,6 +16,7 @@ import {
 } from '../../store/monitor/heartbeats.js'
 import { readGroups } from '../../store/list/queued-groups.js'
 import { readRefusedGroups, type RefusedGroup } from '../../store/adoption/refused-rows.js'
+import { readSchedule, type RelaySchedule } from '../../store/meta/schedule.js'
 import { isServerReadOnly } from '../../store/meta/server.js'
 import { readTraffic, type Traffic } from '../../store/monitor/traffic.js'
 import { readAlarmAge } from '../../store/routing/recorded-routing.js'
@@ -40,6 +41,8 @@ export interface DeliveryState {
   readonly traffic: Traffic
   /** The threshold of the backlog age alarm. It is null if no deployment has recorded one. */
   readonly alarmAgeSeconds: number | null
+  /** This is null if the last migration has recorded none. */
+  readonly schedule: RelaySchedule | null
   readonly paces: readonly DestinationPace[]
   /** Types of the events without a route. */
   readonly unroutedTypes: readonly string[]
@@ -90,6 +93,7 @@ export async function readDeliveryState(database: SqlDatabase, schema: string): 
     ...(backlogged.length > 0 && { loads: await readLoads(database, schema, backlogged) }),
     traffic: await readTraffic(database, schema),
     alarmAgeSeconds: await readAlarmAge(database, schema).catch(nullIfUnreadable),
+    schedule: isCurrent ? await readSchedule(database, schema).catch(nullIfUnreadable) : null,
     paces: (isCurrent ? await readPaces(database, schema).catch(nullIfUnreadable) : null) ?? [],
     unroutedTypes: destinations.some(({ destination }) => destination === '') ? await readTypes(database, schema, '') : [],
     scaling: await readSlotUse(database, schema).catch(nullIfUnreadable),

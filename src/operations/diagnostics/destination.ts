@@ -7,6 +7,7 @@ import type { Contrast } from './contrast.js'
 import type { DeliveryState } from './delivery-state.js'
 import type { Diagnostic } from './diagnostic.js'
 import { actionsOn, affectedBy, classifyError, diagnoseFailed, diagnoseRetrying, type Rejections } from './rejections.js'
+import { scheduleOf } from './relay.js'
 import { sharedTraitsOf } from './shared-traits.js'
 import { isGrowing, throughputOf } from './throughput.js'
 
@@ -166,11 +167,11 @@ function isOverdue({ ageSeconds }: Backlog, causes: readonly Cause[], state: Del
 }
 
 /** Returns the age from which waiting events are reported, and the age that their alarm allows. */
-function ageLimits({ life, alarmAgeSeconds }: DeliveryState): { readonly lateSeconds: number; readonly alarmSeconds: number } {
-  // This is the alarm's default: a minute, or two intervals if the relay runs seldom.
-  const everySeconds = life.relay.everySeconds ?? 0
-  const defaultSeconds = everySeconds < 300 ? 60 : 2 * everySeconds
-  const alarmSeconds = alarmAgeSeconds ?? defaultSeconds
+function ageLimits(state: DeliveryState): { readonly lateSeconds: number; readonly alarmSeconds: number } {
+  // This is the alarm's default: a minute, or two ticks if events wait for the tick.
+  const { profile, tickSeconds } = scheduleOf(state)
+  const defaultSeconds = profile === 'drain' ? 2 * tickSeconds : 60
+  const alarmSeconds = state.alarmAgeSeconds ?? defaultSeconds
   return { lateSeconds: Math.min(defaultSeconds, alarmSeconds), alarmSeconds }
 }
 

@@ -1,18 +1,18 @@
 import { maxSlotLagBytes, type ReplicationSlot } from '../../core/model/debezium.js'
 import { MAX_RESTARTS } from '../../core/model/invocation.js'
-import type { Heartbeats } from '../../store/monitor/heartbeats.js'
 import { MAX_COUNTED_ROWS } from '../../store/adoption/refused-rows.js'
 import { diagnoseAdoptions } from './adoption.js'
 import type { DeliveryState } from './delivery-state.js'
 import { diagnoseDestination, isWaiting } from './destination.js'
 import type { Diagnostic } from './diagnostic.js'
 import { affectedBy } from './rejections.js'
+import { diagnoseRelay } from './relay.js'
 
 /** Lists what is wrong with deliveries: one diagnostic for each cause, however many events it holds up. */
 export function diagnose(state: DeliveryState): readonly Diagnostic[] {
-  const relay = diagnoseRelay(state.life.relay, state.nowMs)
+  const { relay, others } = diagnoseDeliveries(state)
   const found = [
-    relay && withWaitingEvents(relay, state),
+    relay,
     diagnoseRestarts(state),
     diagnoseCleanup(state.life, state.nowMs),
     diagnoseHorizon(state),
@@ -21,10 +21,7 @@ export function diagnose(state: DeliveryState): readonly Diagnostic[] {
     ...diagnoseAdoptions(state),
     diagnoseDebeziumLog(state),
     diagnoseReplicationSlot(state.replicationSlot),
-    ...state.destinations
-      .flatMap((backlog) => diagnoseDestination(backlog, state))
-      // Without a working relay, a backlog is a symptom and not a cause.
-      .filter(({ cause }) => relay === null || (cause !== 'backlog-late' && cause !== 'backlog-growing')),
+    ...others,
   ].filter((diagnostic) => diagnostic !== null)
   return explainSlowClaims(explainStall(found, state))
 }
@@ -41,28 +38,25 @@ function diagnoseHorizon({ horizonHolders }: DeliveryState): Diagnostic | null {
   return { cause: 'horizon-held', holder, others: others.length, heals: false, affected: null, actions: [] }
 }
 
-/** Attributes to the relay the events that wait for nothing else. */
-function withWaitingEvents(relay: Diagnostic, { destinations, causes }: DeliveryState): Diagnostic {
+/** Diagnoses the relay and the destinations. Without a working relay, events that wait for nothing else are its one problem. */
+function diagnoseDeliveries(state: DeliveryState): { readonly relay: Diagnostic | null; readonly others: readonly Diagnostic[] } {
+  const { destinations, causes } = state
+  const others = destinations.flatMap((backlog) => diagnoseDestination(backlog, state))
+  const areEventsLate = others.some(({ cause }) => ['backlog-late', 'backlog-growing', 'events-retrying'].includes(cause))
+  const relay = diagnoseRelay(state, { areEventsLate })
+  if (relay === null) return { relay, others }
+
   const up = destinations.flatMap(({ destination, configured, paused }) => (configured && paused === null ? [destination] : []))
-  const affected = affectedBy(causes.filter((one) => up.includes(one.destination) && isWaiting(one) && one.errorCode === null))
-  return affected === null ? relay : { ...relay, affected, filter: { status: 'pending' } }
+  const untried = causes.filter((one) => up.includes(one.destination) && isWaiting(one) && one.errorCode === null)
+  const affected = affectedBy(untried)
+  const rest = { ...state, causes: causes.filter((one) => !untried.includes(one)) }
+  return {
+    relay: affected === null ? relay : { ...relay, affected, filter: { status: 'pending' } },
+    others: destinations.flatMap((backlog) => diagnoseDestination(backlog, rest)),
+  }
 }
 
 const dayMs = 86_400_000
-
-/** Finds out from the relay's heartbeats whether its passes start and finish. Returns null if they do. */
-function diagnoseRelay({ ended, firstBeganMs, lastBeganMs, everySeconds }: Heartbeats, nowMs: number): Diagnostic | null {
-  const everyMs = (everySeconds ?? 0) * 1000
-  // A pass lasts as long as the schedule's interval or a little longer, and one lost pass is no problem yet.
-  const finishTimeoutMs = Math.max(150_000, 2 * everyMs + 45_000)
-  const startTimeoutMs = Math.max(300_000, 3 * everyMs + 120_000)
-  const isOverdue = (atMs: number | null): boolean => atMs === null || nowMs - atMs > startTimeoutMs
-  const isKilled = ended !== null && (lastBeganMs ?? 0) > ended.atMs && nowMs - ended.atMs > finishTimeoutMs
-  if (!isKilled && !isOverdue(ended?.atMs ?? firstBeganMs)) return null
-
-  const cause = isOverdue(lastBeganMs) ? 'relay-not-running' : 'relay-failing'
-  return { cause, lastEndedMs: ended?.atMs ?? null, heals: false, affected: null, actions: [] }
-}
 
 /** Finds out whether events past their retention are being deleted. Returns null if they are. */
 function diagnoseCleanup({ relay, cleanup: { ended } }: DeliveryState['life'], nowMs: number): Diagnostic | null {

@@ -5,6 +5,7 @@ import { recordAlarmAge } from '../../store/routing/alarm-age.js'
 import { requireDebeziumLog, configureDebezium, renewDebeziumTrigger } from '../../store/debezium/configure-debezium.js'
 import { recordSettingDigests, type StrandedEvents } from '../../store/routing/configure.js'
 import { explainRefusedMigration, readLimitations } from '../../store/meta/privilege-advice.js'
+import { recordSchedule, type RelaySchedule } from '../../store/meta/schedule.js'
 import type { MigrationContext } from '../../store/schema/port.js'
 import { migrate, type MigrationReport } from '../../store/migrate/migrator.js'
 import { makeUsers, readRoleNames, type RoleNames } from '../../store/migrate/users.js'
@@ -17,6 +18,8 @@ export interface InstallRequest extends UserClaim {
   readonly routing?: Routing | undefined
   /** The threshold of the backlog age alarm. It is recorded with the routes, and is the default if absent. */
   readonly backlogAgeSeconds?: number | undefined
+  /** The relay's schedule, if the caller knows it. It is recorded with the routes. */
+  readonly schedule?: RelaySchedule | undefined
   /** These are recorded with the routes too, so that a relay process can tell whether its file is the migrated one. */
   readonly settingDigests?: SettingDigests | undefined
   /** Reads the credentials of the functions' database users. It is called more than once, because they may rotate meanwhile. */
@@ -50,6 +53,7 @@ export async function installOutbox(context: MigrationContext, request: InstallR
   if (routing === undefined) await renewDebeziumTrigger(context)
   else await configureDebezium(context, routing.debezium ?? [], report.installation)
   if (routing !== undefined) await recordAlarmAge(fenced, schema, request.backlogAgeSeconds ?? null, context)
+  if (routing !== undefined) await recordSchedule(fenced, schema, request.schedule ?? null, context)
   if (routing?.creation !== undefined) await recordCreation(context, routing.creation)
   const { stranded, paused } = routing === undefined ? { stranded: [], paused: [] } : await changeDestinations(context, routing)
   const digests = { ...request.settingDigests, ...(routing?.creation !== undefined && { creation: routing.creation }) }

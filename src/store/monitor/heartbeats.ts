@@ -10,17 +10,29 @@ export interface Heartbeats {
   /** The start times of the first and the last pass are null if there was none. */
   readonly firstBeganMs: number | null
   readonly lastBeganMs: number | null
+  /** The start of the newest pass that has had the time to end, if neither it nor a later one has. */
+  readonly lastUnfinishedMs: number | null
   /** The mean interval between recent passes. It is null until there are two. */
   readonly everySeconds: number | null
   /** Describes the last pass that ended normally. */
-  readonly ended: { readonly atMs: number; readonly version: string; readonly totals: NonNullable<Pass['totals']> } | null
+  readonly ended: {
+    readonly beganMs: number
+    readonly atMs: number
+    readonly version: string
+    readonly totals: NonNullable<Pass['totals']>
+  } | null
 }
 
-const heartbeatsSql = (passes: string, { asText, milliseconds, millisecondsEach }: SqlDialect): string => `SELECT
+/** This is twice the default length of a relay pass. */
+const PASS_ENDS_WITHIN_SECONDS = 150
+
+const heartbeatsSql = (passes: string, { asText, milliseconds, millisecondsEach, secondsAgo }: SqlDialect): string => `SELECT
     k.kind,
     last_ended.version,
     ${asText('last_ended.totals')} AS totals,
+    ${milliseconds('last_ended.started_at', 'began_ms')},
     ${milliseconds('last_ended.ended_at', 'ended_ms')},
+    ${milliseconds('unfinished.started_at', 'unfinished_ms')},
     ${milliseconds(`(SELECT MIN(p.started_at) FROM ${passes} p WHERE p.kind = k.kind)`, 'first_ms')},
     ${milliseconds('recent.newest', 'last_ms')},
     ${millisecondsEach('recent.oldest', 'recent.newest', 'NULLIF(recent.passes - 1, 0)')} AS every_ms
@@ -33,6 +45,14 @@ const heartbeatsSql = (passes: string, { asText, milliseconds, millisecondsEach 
     ORDER BY p.started_at DESC
     LIMIT 1
   ) last_ended ON TRUE
+  LEFT JOIN LATERAL (
+    SELECT p.started_at
+    FROM ${passes} p
+    WHERE p.kind = k.kind
+      AND p.started_at < ${secondsAgo(PASS_ENDS_WITHIN_SECONDS)}
+    ORDER BY p.started_at DESC
+    LIMIT 1
+  ) unfinished ON last_ended.started_at IS NULL OR unfinished.started_at > last_ended.started_at
   CROSS JOIN LATERAL (
     SELECT MAX(r.started_at) AS newest, MIN(r.started_at) AS oldest, COUNT(*) AS passes
     FROM (
@@ -59,11 +79,13 @@ export async function readHeartbeats(
       {
         firstBeganMs: integerOrNull(row, 'first_ms'),
         lastBeganMs: integerOrNull(row, 'last_ms'),
+        lastUnfinishedMs: integerOrNull(row, 'unfinished_ms'),
         everySeconds: everyMs === null ? null : everyMs / 1000,
         ended:
           totals === null
             ? null
             : {
+                beganMs: integer(row, 'began_ms'),
                 atMs: integer(row, 'ended_ms'),
                 version: text(row, 'version'),
                 totals: JSON.parse(totals) as NonNullable<Pass['totals']>,

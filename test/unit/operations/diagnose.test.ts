@@ -30,8 +30,8 @@ const cause: Cause = {
   ...{ oldestMs: nowMs - 3 * hour, id, orderingKey: null, crashes: 0, typeRange: ['', ''], keyRange: ['', ''] },
 }
 const pass = (endedAgoMs: number, beganAgoMs = endedAgoMs): DeliveryState['life']['relay'] => ({
-  ...{ firstBeganMs: nowMs - 9 * hour, lastBeganMs: nowMs - beganAgoMs, everySeconds: 60 },
-  ended: { atMs: nowMs - endedAgoMs, version: '1.0.0', totals: {} },
+  ...{ firstBeganMs: nowMs - 9 * hour, lastBeganMs: nowMs - beganAgoMs, lastUnfinishedMs: null, everySeconds: 60 },
+  ended: { beganMs: nowMs - endedAgoMs, atMs: nowMs - endedAgoMs, version: '1.0.0', totals: {} },
 })
 const accessDenied = { seconds: 40, errorCode: 'AccessDenied', error: 'it says so.' }
 
@@ -77,6 +77,7 @@ function problems(state: Partial<DeliveryState>, schema = 'outbox'): string[] {
     pauses: [],
     paces: [],
     alarmAgeSeconds: null,
+    schedule: null,
     unroutedTypes: [],
     scaling: null,
     horizonHolders: [],
@@ -153,7 +154,9 @@ test('a backlog is attributed to the relay if that is stopped or was killed', ()
 - 7 events wait, the oldest for 3 minutes
 Action required: check the relay's schedule, throttles and log on Lambda, or else that outbox run is running`,
   ])
-  expect(problems({ causes, life: { relay: pass(180_000, 20_000), cleanup: pass(0) } })).toEqual([
+  expect(
+    problems({ causes, life: { relay: { ...pass(180_000, 20_000), lastUnfinishedMs: nowMs - 170_000 }, cleanup: pass(0) } }),
+  ).toEqual([
     `relay problem: the last relay pass ended 3 minutes ago, and later passes did not finish
 - 7 events wait, the oldest for 3 minutes
 Action required: check the relay's log for errors, timeouts and out-of-memory crashes`,

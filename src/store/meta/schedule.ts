@@ -1,0 +1,33 @@
+import type { SqlCallOptions, SqlExecutor, SqlParameter } from '../../core/ports/index.js'
+import { engineOf } from '../engine.js'
+import { integer, text } from '../shared/row.js'
+
+/** Says how a deployment runs its relay. */
+export interface RelaySchedule {
+  /** This is any text, because a later release may have recorded a profile that this one does not know. */
+  readonly profile: string
+  /** The interval at which relay passes start. The doorbell starts more in between. */
+  readonly tickSeconds: number
+}
+
+/** Records the schedule for `outbox status`. Null says that the migration does not know it. */
+export async function recordSchedule(
+  executor: SqlExecutor,
+  schema: string,
+  schedule: RelaySchedule | null,
+  options?: SqlCallOptions,
+): Promise<void> {
+  const { quoted } = await engineOf(executor, options)
+  const values = schedule === null ? 'profile = NULL, tick_seconds = NULL' : 'profile = :profile, tick_seconds = :seconds'
+  const parameters: Record<string, SqlParameter> =
+    schedule === null ? {} : { profile: schedule.profile, seconds: schedule.tickSeconds }
+  await executor.execute({ sql: `UPDATE ${quoted(schema)}.meta SET ${values}`, parameters, repeatable: true }, options)
+}
+
+/** Returns null if the last migration has recorded no schedule. */
+export async function readSchedule(executor: SqlExecutor, schema: string): Promise<RelaySchedule | null> {
+  const { quoted } = await engineOf(executor)
+  const sql = `SELECT m.profile, m.tick_seconds FROM ${quoted(schema)}.meta m WHERE m.tick_seconds IS NOT NULL`
+  const [row] = (await executor.execute({ sql, repeatable: true })).rows
+  return row === undefined ? null : { profile: text(row, 'profile'), tickSeconds: integer(row, 'tick_seconds') }
+}

@@ -1,1 +1,0 @@
--- This version changes no table. Its record keeps an earlier release's migrator from restoring its own functions.

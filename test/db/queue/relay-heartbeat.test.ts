@@ -1,0 +1,43 @@
+import { beforeEach, expect, test } from 'vitest'
+import type { SqlDatabase } from '../../../src/core/ports/index.js'
+import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
+import { diagnose } from '../../../src/operations/diagnostics/diagnose.js'
+import { recordSchedule } from '../../../src/store/meta/schedule.js'
+import { startQueueRig } from '../../support/database/queue-rig.js'
+
+const rig = await startQueueRig('heartbeat')
+
+beforeEach(() => rig.clear(['a', 'b'], [{ eventType: '*', to: ['a', 'b'] }]))
+
+const continuous = { profile: 'continuous', tickSeconds: 60 }
+const drain = { profile: 'drain', tickSeconds: 600 }
+/** A pass is given by the seconds since its start, and by its length if it has ended. */
+const passes = (lastAgo: number, every: number, length?: number) =>
+  Array.from({ length: 10 }, (_, index) => [lastAgo + index * every, length] as const)
+
+test.each([
+  ['a relay that has missed a tick while nothing waits', continuous, passes(200, 60, 75), 0, []],
+  ['a relay that has missed a tick while events are late', continuous, passes(140, 60, 75), 65, ['relay-not-running']],
+  ['the same without a recorded schedule', null, passes(140, 75, 75), 65, ['relay-not-running']],
+  ['a relay that has missed three ticks', continuous, passes(350, 60, 75), 0, ['relay-not-running']],
+  ['a second stop soon after a long one', continuous, [[350, 75], ...passes(9000, 60, 75)], 0, ['relay-not-running']],
+  ['a relay that has just started after a long stop', continuous, [[20], [3500], ...passes(3600, 60, 75)], 0, []],
+  ['passes that are killed', continuous, [[20], [80], [160], ...passes(220, 60, 75)], 140, ['relay-failing']],
+  ['passes of which none has ever ended', continuous, passes(20, 60), 0, ['relay-failing']],
+  ['a process with long passes', continuous, [[500], ...passes(1340, 840, 840)], 0, []],
+  ['the time between two ticks, after a burst of rings', drain, passes(400, 1, 1), 390, []],
+  ['a missed tick after a burst of rings', drain, passes(1300, 1, 1), 1250, ['relay-not-running']],
+] as const)('status judges %s', async (_, schedule, heartbeats, waitedSeconds, causes) => {
+  const ago = (seconds: number) => `${rig.engine === 'mysql' ? 'UTC_TIMESTAMP(3)' : 'now()'} - INTERVAL '${seconds}' SECOND`
+  const rows = (heartbeats as readonly (readonly [number, number?])[]).map(([began, length], index) => {
+    const end = length === undefined ? 'NULL, NULL' : `${ago(began - length)}, '{}'`
+    return `('${index}', 'relay', '1.0.0', ${ago(began)}, ${end})`
+  })
+  await rig.query(`INSERT INTO outbox.passes (id, kind, version, started_at, ended_at, totals) VALUES ${rows.join()}`)
+  await recordSchedule(rig.executor, 'outbox', schedule)
+  await rig.write('E')
+  await rig.query(`UPDATE outbox.queue SET due_at = ${ago(waitedSeconds)}`)
+
+  const state = await readDeliveryState(rig.executor as SqlDatabase, 'outbox')
+  expect(diagnose({ ...state, horizonHolders: [] }).map(({ cause }) => cause)).toEqual(causes)
+})
