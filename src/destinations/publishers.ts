@@ -1,8 +1,9 @@
 import type { Publisher, Telemetry } from '../core/ports/index.js'
 import { systemClock } from '../db/shared/system-clock.js'
 import { type Destination, type Destinations, type DestinationType, targetOf } from './kinds.js'
+import { isSetAtDestination } from './shared/byte-limit.js'
 import type { Connect, Connection, ConnectOptions } from './shared/connection.js'
-import { DestinationCheck } from './shared/destination-check.js'
+import { DestinationCheck, type DestinationState } from './shared/destination-check.js'
 
 export interface PublisherSettings extends ConnectOptions {
   readonly destinations: Destinations
@@ -69,6 +70,26 @@ async function connectOne(destination: Destination, options: ConnectOptions): Pr
   return { ...connection, publisher: (state) => ({ ...connection.publisher(state), pace }) }
 }
 
+/** Returns the publisher for one pass. A size limit that is an attribute of the queue or topic can change during the pass. */
+function publisherOf(
+  connection: Connection,
+  state: DestinationState | undefined,
+  recheck: () => Promise<DestinationState | undefined>,
+): Publisher {
+  let current = connection.publisher(state)
+  if (!isSetAtDestination(current.limits)) return current
+  return {
+    ...current,
+    get limits() {
+      return current.limits
+    },
+    prepare: (event) => current.prepare(event),
+    async refreshLimit() {
+      current = connection.publisher(await recheck())
+    },
+  }
+}
+
 /** Each destination gets its own client, so that one which hangs cannot exhaust the sockets of the others. */
 async function connectAll(settings: PublisherSettings, logger: Pick<Telemetry, 'log'>): Promise<Publishers> {
   const { destinations, source, requestTimeoutMs, store } = settings
@@ -94,7 +115,12 @@ async function connectAll(settings: PublisherSettings, logger: Pick<Telemetry, '
   return {
     async open(telemetry, ownAccount) {
       const states = await check.states(telemetry, ownAccount)
-      return new Map(connected.map(({ name, connection }) => [name, connection.publisher(states.get(name))]))
+      return new Map(
+        connected.map(({ name, connection }) => [
+          name,
+          publisherOf(connection, states.get(name), () => check.recheck(name, telemetry, ownAccount)),
+        ]),
+      )
     },
     async close() {
       await Promise.all(connected.map(async ({ connection }) => connection.close?.()))

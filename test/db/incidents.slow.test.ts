@@ -51,6 +51,7 @@ test.each(incidents.map((incident) => [incident.name, incident] as const))(
       await world.clock.sleep(500)
       const printed = problems[0]!.diagnostic!.actions.filter((intent) => output.includes(commandLine(intent)))
       for (const intent of printed) await runCommand(world, intent)
+      await incident.finish?.(world)
       await world.clock.sleep(helpsWithinMs)
 
       if (faster !== undefined) expect(acceptedLately(world)).toBeGreaterThan(faster * before)

@@ -93,6 +93,16 @@ describe('a local stack whose topic and queue have low size limits', () => {
       ])
     },
   )
+
+  it('delivers such an event as soon as the limit has been raised, although the relay has just read the old one', async () => {
+    const { queues } = stack.description
+    await clients.sqs.send(
+      new SetQueueAttributesCommand({ QueueUrl: queues.queue, Attributes: { MaximumMessageSize: '400000' } }),
+    )
+    await clients.insert('Large', JSON.stringify({ text: 'x'.repeat(300_000) }), 'queue')
+    await relay(stack)
+    expect(await clients.take('queue', 1)).toHaveLength(1)
+  })
 })
 
 describe('a relay that may not read the limit of its topic', () => {

@@ -7,7 +7,8 @@ import { numberText, destinationLabel, shortAge } from './shared/format.js'
 import { useOutbox } from './shared/outbox.js'
 
 /** Shows each destination with its state, its backlog and its deliveries in the last hour. */
-export function Destinations({ now: { destinations, pauses, paces, traffic, throughputs } }: { readonly now: Overview }) {
+export function Destinations({ now }: { readonly now: Overview }) {
+  const { destinations, pauses, paces, traffic, throughputs, checks } = now
   const { plan } = useOutbox()
   const shown = destinations
     .filter((one) => one.configured || one.due + one.scheduled + one.failed + one.acknowledged > 0)
@@ -35,6 +36,9 @@ export function Destinations({ now: { destinations, pauses, paces, traffic, thro
             const pause = pauses.find((found) => found.destination === destination)
             const isPaused = pause !== undefined
             const rejectsAll = paces.some((pace) => pace.destination === destination && pace.rejectsAll)
+            // The problem of a relay or a transaction has no destination in its filter, and delays all of them.
+            const isDelayed =
+              due > 0 && checks.some(({ filter }) => filter && (filter.destination ?? destination) === destination)
             const label = isPaused ? 'Resume' : 'Pause'
             return (
               <tr key={destination}>
@@ -43,7 +47,7 @@ export function Destinations({ now: { destinations, pauses, paces, traffic, thro
                   {target !== null && shortTarget(target) !== destination && <small title={target}>{shortTarget(target)}</small>}
                 </th>
                 <td data-name="State">
-                  <Condition backlog={one} pause={pause} rejectsAll={rejectsAll} />
+                  <Condition backlog={one} pause={pause} rejectsAll={rejectsAll} isDelayed={isDelayed} />
                 </td>
                 <td class="number" data-name="Waiting">
                   <Amount count={due} address={eventsAddress({ destination, status: 'pending' })} />
@@ -88,9 +92,10 @@ interface ConditionProps {
   readonly backlog: Backlog
   readonly pause: Overview['pauses'][number] | undefined
   readonly rejectsAll: boolean
+  readonly isDelayed: boolean
 }
 
-function Condition({ backlog, pause, rejectsAll }: ConditionProps) {
+function Condition({ backlog, pause, rejectsAll, isDelayed }: ConditionProps) {
   const { destination, configured, paused, retrying, suspected, acknowledged, scheduled } = backlog
   const notes = [
     paused === null && retrying > 0 ? `${numberText(retrying)} retrying` : '',
@@ -98,12 +103,13 @@ function Condition({ backlog, pause, rejectsAll }: ConditionProps) {
     acknowledged > 0 ? `${numberText(acknowledged)} acknowledged` : '',
     scheduled > 0 ? `${numberText(scheduled)} scheduled` : '',
   ].filter((note) => note !== '')
+  const whileUp = isDelayed ? ['pending', 'delayed'] : ['delivered', usesDebezium(backlog) ? handedToDebezium : 'up']
   const [tone, text] = !configured
     ? ['failed', destination === '' ? 'waits for a route' : 'not configured']
     : pause !== undefined
       ? ['pending', describePause(pause.actor)]
       : paused === null
-        ? ['delivered', usesDebezium(backlog) ? handedToDebezium : 'up']
+        ? whileUp
         : [
             'failed',
             `${rejectsAll ? 'rejecting' : 'down'}, next probe ${paused.seconds < 1 ? 'now' : `in ${shortAge(paused.seconds)}`}`,

@@ -1,7 +1,9 @@
 import type { JSX } from 'preact'
+import type { ActionIntent } from '../../operations/actions/catalogue.js'
+import type { Diagnostic } from '../../operations/diagnostics/diagnostic.js'
 import type { Check } from '../../operations/format/checks.js'
 import { describeDiagnostic, type DiagnosticText } from '../../operations/format/diagnostic-text.js'
-import { shortened } from '../../operations/format/text.js'
+import { shortenedError } from '../../operations/format/text.js'
 import { titleOf } from './action/labels.js'
 import { eventAddress, eventsAddress } from './shared/address.js'
 import { useNowMs, useOutbox } from './shared/outbox.js'
@@ -28,11 +30,11 @@ export function Problem({ check }: { readonly check: Check }): JSX.Element {
       <h2>
         {capitalized(title)} {diagnostic?.cause === 'destination-down' && <small>{diagnostic.target}</small>}
       </h2>
-      {error && <p class="message">{shortened(error, 300)}</p>}
+      {error && <p class="message">{shortenedError(error)}</p>}
       <p class="facts">
         {affected && (
           <>
-            <strong>{countText(affected.events, 'event')}</strong>
+            <strong>{describeCount(diagnostic, affected.events)}</strong>
             <span>
               since <Clock atMs={affected.sinceMs} /> ({shortAge((nowMs - affected.sinceMs) / 1000)})
             </span>
@@ -53,10 +55,11 @@ export function Problem({ check }: { readonly check: Check }): JSX.Element {
           <button
             key={intent.action}
             type="button"
-            class={index === 0 && heals !== true ? 'main' : ''}
+            class={index === 0 && heals !== true && !isAlternative(intent) ? 'main' : ''}
             onClick={() => plan(intent)}
           >
-            {titleOf(intent)}…
+            {titleOf(intent)}
+            {index === 0 && isAlternative(intent) && ' instead'}…
           </button>
         ))}
         {filter !== undefined &&
@@ -68,4 +71,16 @@ export function Problem({ check }: { readonly check: Check }): JSX.Element {
       </p>
     </article>
   )
+}
+
+/** The buttons act on the events that cause a problem, so those are counted. The evidence counts the events behind them. */
+function describeCount(diagnostic: Diagnostic | undefined, affected: number): string {
+  if (diagnostic === undefined || !('blocked' in diagnostic) || diagnostic.count === 0) return countText(affected, 'event')
+  const state = { 'events-failed': 'failed', 'events-retrying': 'rejected', 'poison-event': 'suspected' }[diagnostic.cause]
+  return countText(diagnostic.count, `${state} event`)
+}
+
+/** A reroute without a target is not what the card advises, which is a deployment. */
+function isAlternative(intent: ActionIntent): boolean {
+  return intent.action === 'reroute' && intent.filter.to === undefined
 }

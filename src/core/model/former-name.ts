@@ -8,3 +8,31 @@ export function parseRecordedTarget(recorded: string | null): { readonly target:
   const [, target, renamedTo] = /^(.*) \(renamed to (\S+)\)$/.exec(recorded ?? '') ?? []
   return target === undefined || renamedTo === undefined ? { target: recorded } : { target, renamedTo }
 }
+
+interface Recorded {
+  readonly name: string
+  readonly configured: boolean
+  readonly target: string | null
+}
+
+/** Maps each former name to the configured destination that it has become, through any number of renames. */
+export function currentNames(destinations: readonly Recorded[]): ReadonlyMap<string, string> {
+  const successorOf = (one: Recorded): Recorded | undefined => {
+    const { renamedTo } = parseRecordedTarget(one.target)
+    return destinations.find(({ name }) => name === renamedTo)
+  }
+  return new Map(
+    destinations.flatMap((former) => {
+      const chain = [former]
+      for (let next = successorOf(former); next && !chain.includes(next); next = successorOf(next)) chain.push(next)
+      const current = chain.at(-1) ?? former
+      return current !== former && current.configured ? [[former.name, current.name] as const] : []
+    }),
+  )
+}
+
+/** Does the same for the former names that are still configured, which they are until a migration has moved their backlog. */
+export function unfinishedRenames(destinations: readonly Recorded[]): ReadonlyMap<string, string> {
+  const isConfigured = (former: string): boolean => destinations.some(({ name, configured }) => configured && name === former)
+  return new Map([...currentNames(destinations)].filter(([former]) => isConfigured(former)))
+}

@@ -44,6 +44,8 @@ export interface Publisher<Entry = unknown> {
   readonly resource?: string | undefined
   /** Encodes and validates an event, without side effects. */
   prepare(event: OutboundEvent): Preparation<Entry>
+  /** Reads the destination's size limit again, so that `limits` and `prepare` follow it. It never throws. */
+  readonly refreshLimit?: (() => Promise<void>) | undefined
   /** Sends one request and classifies the response. Service and network errors are returned, never thrown. */
   publish(messages: readonly Message<Entry>[]): Promise<PublishAnswer>
 }

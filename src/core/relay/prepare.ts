@@ -26,6 +26,20 @@ export async function prepare(
   event: ClaimedEvent,
   destination: string,
   publisher: Publisher,
+  context: PrepareContext,
+): Promise<Message | Outcome> {
+  const prepared = await encode(event, destination, publisher, context)
+  const isTooLarge = isOutcome(prepared) && prepared.kind === 'failed' && prepared.errorCode.endsWith('TooLarge')
+  if (!isTooLarge || publisher.refreshLimit === undefined) return prepared
+  // An operator may have raised the limit and retried the event since this pass began.
+  await publisher.refreshLimit()
+  return encode(event, destination, publisher, context)
+}
+
+async function encode(
+  event: ClaimedEvent,
+  destination: string,
+  publisher: Publisher,
   { store, settings, random, telemetry }: PrepareContext,
 ): Promise<Message | Outcome> {
   const { eventType, payloadBytes } = event

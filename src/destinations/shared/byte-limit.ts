@@ -31,6 +31,11 @@ export function requestLimits(maxEntries: number, limit: ByteLimit): Publisher['
   return { maxEntries, maxBytes: limit.bytes, maxBytesFrom: limit.from }
 }
 
+/** Tells whether a publisher's limit is the attribute of its queue or topic, or the default of that attribute. */
+export function isSetAtDestination({ maxBytesFrom = '' }: Publisher['limits']): boolean {
+  return /^(its attribute|the default) /.test(maxBytesFrom)
+}
+
 /** Why a message that is too large is refused, and what to do. */
 export function tooLarge(
   bytes: number,

@@ -75,6 +75,13 @@ export class DestinationCheck {
     return this.#states
   }
 
+  /** Reads one destination at once, however recent its last check is. Never throws. */
+  async recheck(name: string, telemetry: Telemetry, ownAccount: string | undefined): Promise<DestinationState | undefined> {
+    const destination = this.destinations.get(name)
+    if (destination !== undefined) await this.#checkOne(name, destination, telemetry, ownAccount)
+    return this.#states.get(name)
+  }
+
   async #checkOne(name: string, destination: Described, telemetry: Telemetry, ownAccount: string | undefined): Promise<void> {
     const { resource } = destination
     const before = this.#states.get(name) ?? UNKNOWN

@@ -9,6 +9,7 @@ import type { ActionName, OperatorAction, PauseChange } from '../../store/shared
 import type { EventIntent } from './catalogue.js'
 import { requireKnown, requireTarget, requireDestination } from './destination-name.js'
 import { countSkipped, queuesInFlight } from './skipped.js'
+import { refuseDuringRename } from './unfinished-rename.js'
 
 /** Says who executes an action, why, and on how many events at most. */
 export type Execution = Pick<OperatorAction, 'actor' | 'reason' | 'maxRows'>
@@ -113,13 +114,14 @@ export function executeAction(executor: SqlExecutor, schema: string, action: Ope
 /**
  * Pauses or resumes a destination, with an entry in the audit log. Returns false if it was in that state already.
  *
- * @throws ConfigurationError if there is no such destination
+ * @throws ConfigurationError if there is no such destination, or its rename is unfinished
  * @throws SchemaError if the outbox has not been migrated to a version that can pause
  */
 export async function executePause(executor: SqlExecutor, schema: string, change: PauseChange): Promise<boolean> {
   await requireRoutines(executor, schema, change.action)
   await requireVersion(executor, schema, change.action, firstSchemaWithPause)
   await requireDestination(executor, schema, change.destination)
+  await refuseDuringRename(executor, schema, change)
   return explainLostReply(change.request, setPaused(executor, schema, change))
 }
 

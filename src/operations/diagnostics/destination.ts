@@ -1,12 +1,23 @@
 import { nearest } from '../../config/nearest.js'
 import type { Backlog } from '../../core/model/backlog.js'
-import { parseRecordedTarget } from '../../core/model/former-name.js'
+import { parseRecordedTarget, unfinishedRenames } from '../../core/model/former-name.js'
+import type { OperatorPause } from '../../store/actions/pause.js'
 import type { Cause } from '../../store/monitor/causes.js'
+import { MOVING, replacedTargetOf } from '../install/destination-pauses.js'
 import { doMostRequestsFail, findBottleneck } from './bottleneck.js'
 import type { Contrast } from './contrast.js'
 import type { DeliveryState } from './delivery-state.js'
 import type { Diagnostic } from './diagnostic.js'
-import { actionsOn, affectedBy, classifyError, diagnoseFailed, diagnoseRetrying, type Rejections } from './rejections.js'
+import {
+  actionsOn,
+  affectedBy,
+  classifyError,
+  diagnoseFailed,
+  diagnoseRetrying,
+  pauseIfRecreated,
+  type Rejections,
+  spareFixableEvents,
+} from './rejections.js'
 import { scheduleOf } from './relay.js'
 import { sharedTraitsOf } from './shared-traits.js'
 import { isGrowing, throughputOf } from './throughput.js'
@@ -22,7 +33,7 @@ export function diagnoseDestination(backlog: Backlog, state: DeliveryState): rea
   if (!backlog.configured) return diagnoseUnrouted(backlog, all, state)
   const causes = all.filter((cause) => cause.failed || !cause.suspected)
   const poison = all.filter((cause) => !causes.includes(cause)).map(diagnosePoison)
-  return [...diagnoseByMode(backlog, causes, state), ...poison]
+  return [...spareFixableEvents(diagnoseByMode(backlog, causes, state)), ...poison]
 }
 
 export function isWaiting(cause: Cause): boolean {
@@ -65,14 +76,26 @@ function diagnoseByMode(backlog: Backlog, causes: readonly Cause[], state: Deliv
       .map((failed) => diagnoseFailed(failed, { ...evidenceFor(backlog, failed.errorCode, state), failed }))
 
   const pause = state.pauses.find((one) => one.destination === destination)
-  if (pause !== undefined) {
-    const common = { affected: affectedBy(waiting), filter: { destination, status: 'pending' } } as const
-    const actions = [{ action: 'resume', filter: { destination } }] as const
-    return [{ cause: 'destination-paused', ...common, ...pause, heals: false, actions }, ...failuresBesides(waiting)]
-  }
+  if (pause !== undefined) return [...diagnosePause(pause, state), ...failuresBesides(waiting)]
   if (paused === null) return diagnoseUp(backlog, causes, state)
   const covered = causes.filter((cause) => isWaiting(cause) || cause.errorCode === paused.errorCode)
   return [diagnoseDown({ ...backlog, paused }, covered, state), ...failuresBesides(covered)]
+}
+
+/** Both names of an unfinished rename are paused, and are one problem. A resume would let later events overtake its backlog. */
+function diagnosePause(pause: OperatorPause, { destinations, causes, pauses }: DeliveryState): readonly Diagnostic[] {
+  const { destination, reason } = pause
+  const renames = unfinishedRenames(destinations.map((one) => ({ ...one, name: one.destination })))
+  if (pauses.some((other) => other.destination === renames.get(destination))) return []
+  const formerNames = [...renames].flatMap(([from, to]) => (to === destination ? [from] : []))
+  const waiting = causes.filter((cause) => isWaiting(cause) && [destination, ...formerNames].includes(cause.destination))
+  const common = { cause: 'destination-paused', ...pause, heals: false, affected: affectedBy(waiting) } as const
+  const filter = { destination, status: 'pending' } as const
+  if (formerNames.length > 0 || renames.has(destination) || reason === MOVING) {
+    return [{ ...common, waitsFor: 'migration', formerNames, filter, actions: [] }]
+  }
+  const actions = [{ action: 'resume', filter: { destination } }] as const
+  return [{ ...common, ...(replacedTargetOf(reason) !== null && { waitsFor: 'subscribers' }), filter, actions }]
 }
 
 function diagnoseDown(
@@ -95,15 +118,16 @@ function diagnoseDown(
 
   // The status keeps events that are scheduled for later out of the retry. A retry would end a backoff, but not the throttling.
   const filter = { destination, status: 'pending' } as const
-  const actions = hasFailed
+  const retry = hasFailed
     ? actionsOn({ destination, status: 'failed', errorCode: error.code }, ['redrive'])
     : actionsOn(filter, error.kind === 'throttling' ? [] : ['send'])
+  const actions = pauseIfRecreated(destination, error, target) ?? retry
   const finding = { destination, target, error, retryInSeconds: paused.seconds, rejectsAll, shared, contrast, failed }
   return {
     cause: 'destination-down',
     ...finding,
     affected: affectedBy(causes),
-    filter: actions[0]?.filter ?? filter,
+    filter: retry[0]?.filter ?? filter,
     heals,
     actions,
   }

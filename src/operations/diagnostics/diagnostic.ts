@@ -85,6 +85,10 @@ type Finding =
       readonly reason: string
       readonly actor: string | null
       readonly atMs: number | null
+      /** This is present if a migration has yet to finish a rename, or if a deployment's new bus or topic may lack subscribers. */
+      readonly waitsFor?: 'migration' | 'subscribers'
+      /** The names whose backlog that migration moves to this destination. */
+      readonly formerNames?: readonly string[]
     }
   | {
       readonly cause: 'destination-down'

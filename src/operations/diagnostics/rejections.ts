@@ -1,5 +1,6 @@
 import { failedAsInvalid, gaveUp } from '../../core/model/retry-policy.js'
 import { adviseOnError } from '../../destinations/kinds.js'
+import { adviseOnDenial, adviseOnLimit } from '../../destinations/shared/error-advice.js'
 import { isAccessDenied, isConfiguration, isMissing, isThrottling, plainCode } from '../../destinations/shared/fault-codes.js'
 import type { Cause } from '../../store/monitor/causes.js'
 import type { ActionName, EventFilter } from '../../store/shared/engine-port.js'
@@ -31,7 +32,8 @@ export function diagnoseRetrying(
   const heals = !isOverdue && (kind === 'throttling' || (kind === 'other' && behind === 0))
   // An earlier retry would only be throttled again, or take yet more slots.
   const isRetryUseful = !heals && kind !== 'throttling' && finding.bottleneck === undefined
-  const actions = isRetryUseful ? actionsOn(filter, kind === 'other' ? ['send', 'discard'] : ['send']) : []
+  const retry = isRetryUseful ? actionsOn(filter, kind === 'other' ? ['send', 'discard'] : ['send']) : []
+  const actions = pauseIfRecreated(destination, finding.error, rejections.target) ?? retry
   return { cause: 'events-retrying', ...finding, heals, filter, actions }
 }
 
@@ -49,6 +51,16 @@ export function diagnoseFailed(failed: Cause, rejections: Rejections): Diagnosti
   const alternatives = unsendable ? (['discard', 'reroute', ...release] as const) : release
   const actions = actionsOn(filter, isFixable ? ['redrive', ...alternatives] : [...alternatives, 'redrive'])
   return { cause: 'events-failed', ...finding, unsendable, retrying, heals: false, filter, actions }
+}
+
+/** A filter on `TooLarge` selects every code for an oversized event. If some of those can be fixed, a discard names one event. */
+export function spareFixableEvents(diagnostics: readonly Diagnostic[]): readonly Diagnostic[] {
+  const failures = diagnostics.filter((one) => one.cause === 'events-failed')
+  if (!failures.some(({ error }) => error.code.includes('TooLarge') && error.advice !== undefined)) return diagnostics
+  return diagnostics.map((one) => {
+    if (one.cause !== 'events-failed' || one.error.code !== 'TooLarge' || one.actions[0]?.action !== 'discard') return one
+    return { ...one, actions: actionsOn({ ids: [one.eventId], destination: one.destination }, ['discard', 'reroute']) }
+  })
 }
 
 function rejectedEvents(
@@ -83,6 +95,14 @@ export function actionsOn(filter: EventFilter, names: readonly ActionName[]): re
   return names.map((action) => ({ action, filter }))
 }
 
+/**
+ * Returns a pause for a bus, topic or exchange that is missing. Once it exists again it accepts the backlog, before anybody can
+ * subscribe to it. A queue, a Kafka topic and a webhook drop nothing, and their targets are URLs.
+ */
+export function pauseIfRecreated(destination: string, { kind }: DeliveryError, target: string | null): ActionIntent[] | null {
+  return kind === 'not-found' && !/^(https?|kafka):/.test(target ?? '') ? [{ action: 'pause', filter: { destination } }] : null
+}
+
 /** Finds out what kind of error a destination has returned, and what its kind of destination advises. */
 export function classifyError(
   code: string,
@@ -90,6 +110,8 @@ export function classifyError(
   { target, acceptsOthers }: { readonly target: string | null; readonly acceptsOthers: boolean },
 ): DeliveryError {
   const plain = plainCode(code)
+  const named = adviseOnDenial(message ?? '') ?? adviseOnLimit(code, message ?? '')
+  if (named !== undefined) return { code, message, ...named }
   // Each AWS service advises granting a permission, which the accepted events show to be there.
   if (isAccessDenied(plain) && acceptsOthers) return { code, message, kind: 'permission' }
   const known = adviseOnError(code, target)

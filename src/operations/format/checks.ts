@@ -9,7 +9,7 @@ import type { Diagnostic } from '../diagnostics/diagnostic.js'
 import { commandLine, listCommandLine } from './command-line.js'
 import { describeDiagnostic, describePass } from './diagnostic-text.js'
 import { shellQuote } from './escape.js'
-import { countOf, eventsWait, shortened } from './text.js'
+import { countOf, eventsWait, shortenedError } from './text.js'
 
 /** The result of one health check, as `status`, `doctor` and the console's API report it. */
 export interface Check {
@@ -92,7 +92,7 @@ function failedCheck(diagnostic: Diagnostic, nowMs: number, schema: string): Che
   // The evidence of blocking events has its own counts.
   const waiting = affected === null || 'blocked' in diagnostic ? [] : [eventsWait(affected.events, affected.sinceMs, nowMs)]
   const message = 'error' in diagnostic ? diagnostic.error.message : null
-  const lastError = message ? [`the last error: ${shortened(message, 300).replace(/\.$/, '')}`] : []
+  const lastError = message ? [`the last error: ${shortenedError(message).replace(/\.$/, '')}`] : []
   const facts = [...waiting, ...evidence, ...lastError]
   const command = commandFor(diagnostic)
   const commands = command === undefined ? [] : [inSchema(command, schema)]
@@ -140,6 +140,7 @@ function passedText(
     case 'relay':
       return [
         life.relay.ended ? describePass(life.relay.ended, nowMs) : 'no relay pass has ended yet; the first one is running',
+        ...((life.relay.lastBeganMs ?? 0) > (life.relay.ended?.atMs ?? Infinity) + 60_000 ? ['another has begun since'] : []),
         ...(scaling?.helpers ? [`${countOf(scaling.helpers, 'helper')} running`] : []),
         ...(scaling?.restarts ? [`${countOf(scaling.restarts, 'restart')} in the last 5 minutes`] : []),
         ...(readOnly ? ['this server is a replica or is read-only, so a relay needs another one'] : []),

@@ -51,10 +51,14 @@ export function describeDiagnostic(diagnostic: Diagnostic, nowMs: number): Diagn
       }
     case 'horizon-held': {
       const { holder, others } = diagnostic
+      const mayWrite = holder.kind === 'session' || holder.kind === 'prepared-transaction'
       const more = others === 0 ? '' : `, the oldest of ${others + 1},`
       return {
         title: 'a long transaction slows down claims',
-        evidence: [`${describeHolder(holder)}${more} keeps dead rows in the queue`],
+        evidence: [
+          `${describeHolder(holder)}${more} keeps dead rows in the queue`,
+          ...(mayWrite ? ['if it has written events, it also blocks every other writer of their ordering keys'] : []),
+        ],
         advice: horizonAdvice[holder.kind],
       }
     }
@@ -109,15 +113,8 @@ export function describeDiagnostic(diagnostic: Diagnostic, nowMs: number): Diagn
             : `if they are meant for ${JSON.stringify(to)}, reroute the events`,
       }
     }
-    case 'destination-paused': {
-      const { actor, atMs, reason } = diagnostic
-      const who = actor === deploymentActor ? 'a deployment' : (actor ?? 'an operator')
-      return {
-        title: `${place} is paused`,
-        evidence: [`paused by ${who}${atMs === null ? '' : ` ${ago(atMs, nowMs)}`}: ${JSON.stringify(reason)}`],
-        advice: 'resume it when the reason for the pause has passed',
-      }
-    }
+    case 'destination-paused':
+      return describePaused(diagnostic, nowMs)
     case 'destination-down':
       return { title: `${diagnostic.error.code} at ${place}`, ...explainOutage(diagnostic) }
     case 'backlog-late':
@@ -145,6 +142,26 @@ export function describePass({ atMs, version, totals }: NonNullable<Heartbeats['
     typeof value === 'number' && value > 0 && !name.includes(':') ? [`${name} ${value}`] : [],
   )
   return `a pass of version ${version} ended ${ago(atMs, nowMs)}: ${counts.length === 0 ? 'nothing to do' : counts.join(', ')}`
+}
+
+function describePaused(
+  diagnostic: Extract<Diagnostic, { readonly cause: 'destination-paused' }>,
+  nowMs: number,
+): DiagnosticText {
+  const { destination, actor, atMs, reason, waitsFor, formerNames = [] } = diagnostic
+  const who = actor === deploymentActor ? 'a deployment' : (actor ?? 'an operator')
+  const title = `${JSON.stringify(destination)} is paused`
+  const evidence = [`paused by ${who}${atMs === null ? '' : ` ${ago(atMs, nowMs)}`}: ${JSON.stringify(reason)}`]
+  if (waitsFor === undefined) return { title, evidence, advice: 'resume it when the reason for the pause has passed' }
+  if (waitsFor === 'subscribers') {
+    return { title, evidence, advice: 'subscribe its consumers. Only then resume it, or its events reach nobody' }
+  }
+  const from = formerNames.length === 0 ? '' : ` from ${formerNames.map((name) => JSON.stringify(name)).join(' and ')}`
+  return {
+    title: `${title}, and its rename${from} is unfinished`,
+    evidence,
+    advice: 'unless the migration is still running, run it again. It moves the backlog to the new name, in order',
+  }
 }
 
 function explainBacklog({ throughput, bottleneck, heals }: Extract<Diagnostic, { readonly throughput: unknown }>): Explanation {
@@ -206,7 +223,8 @@ function describeReplicationSlot({ name, state, lagBytes }: ReplicationSlot): Di
 
 /** Says how to make each kind of holder let go. */
 const horizonAdvice: Readonly<Record<HorizonHolder['kind'], string>> = {
-  session: 'end its transaction, or end the session with pg_terminate_backend (PostgreSQL) or KILL (MySQL)',
+  session:
+    'have its owner end its transaction, or a database administrator end the session with pg_terminate_backend (PostgreSQL) or KILL (MySQL)',
   'prepared-transaction': 'have its transaction manager commit it or roll it back',
   'replication-slot': 'end the long query on its standby, or drop the slot if the standby is gone',
   standby: 'end the long query on that standby',

@@ -28,6 +28,7 @@ export function explainOutage(diagnostic: DiagnosticOf<'destination-down'>): Exp
     `${state}, so the relays back off; the next probe is ${retryInSeconds < 1 ? 'now' : `in ${formatAge(retryInSeconds)}`}`,
     ...(failed === 0 ? [] : [`${failed} of the events ${failed === 1 ? 'has' : 'have'} failed`]),
     ...(contrast === null ? [] : [describeContrast(contrast)]),
+    ...describeLoss(error),
   ]
   const outageFix = error.kind === 'other' && !rejectsAll ? 'bring the destination back' : fixes[error.kind]
   const fix = error.advice ?? (contrast === null ? outageFix : fixesIfOthersAccepted[error.kind])
@@ -48,9 +49,11 @@ export function explainFailed(diagnostic: DiagnosticOf<'events-failed'>, age: st
   const { count, retrying, actions } = diagnostic
   const more = retrying === 0 ? '' : `, and ${retrying} more ${retrying === 1 ? 'is' : 'are'} still retried`
   const { evidence, advice } = explainRejections(diagnostic, describeFailed(diagnostic, age) + more)
-  const [them, they] = count <= 1 ? ['it', 'it is'] : ['them', 'they are']
+  const [first] = actions
+  const one = first !== undefined && 'ids' in first.filter ? `event ${diagnostic.eventId}` : null
+  const [them, they] = count <= 1 ? ['it', 'it is'] : one === null ? ['them', 'they are'] : [one, 'it is']
   const discard = `discard ${them}, because ${they} invalid for this destination, and have the service write valid events`
-  return { evidence, advice: actions[0]?.action === 'discard' ? discard : advice }
+  return { evidence, advice: first?.action === 'discard' ? discard : advice }
 }
 
 function explainRejections(diagnostic: Diagnostic & RejectedEvents, what: string): Explanation {
@@ -59,6 +62,7 @@ function explainRejections(diagnostic: Diagnostic & RejectedEvents, what: string
   const evidence = [
     what + describeBlocked(diagnostic),
     ...describeAcceptance(diagnostic),
+    ...describeLoss(error),
     ...(delayed === 0 ? [] : [`${countOf(delayed, 'other event')} ${delayed === 1 ? 'is' : 'are'} late because of this`]),
     ...(slots?.evidence ?? []),
   ]
@@ -67,13 +71,24 @@ function explainRejections(diagnostic: Diagnostic & RejectedEvents, what: string
 }
 
 function thenRetry(fix: string, { actions: [first] }: Diagnostic): string {
+  if (first?.action === 'pause')
+    return `pause it first, or its events reach nobody. Then ${fix}. Resume it once its consumers are subscribed`
   return first === undefined ? fix : `${fix}. Then retry the ${first.action === 'redrive' ? 'failed ' : ''}events`
 }
 
+function describeLoss({ kind, code }: DeliveryError): readonly string[] {
+  if (kind !== 'not-found' || code.startsWith('Webhook')) return []
+  return [
+    'if it was deleted, the events that its consumers had not received need a replay: see "Destinations missing" in the runbook',
+  ]
+}
+
 /** Throttling hits any event, so a comparison would only find a coincidence. */
-function describeAcceptance({ error, acceptsOthers, contrast }: RejectedEvents): readonly string[] {
+function describeAcceptance(diagnostic: Diagnostic & RejectedEvents): readonly string[] {
+  const { error, acceptsOthers, contrast } = diagnostic
   if (error.kind === 'throttling') return []
   if (acceptsOthers) return [describeContrast(contrast)]
+  if (diagnostic.cause === 'events-failed' && diagnostic.unsendable) return []
   return contrast === null ? [] : ['no other event was accepted meanwhile, so the fault may be in the destination as a whole']
 }
 

@@ -14,6 +14,12 @@ export function shortened(text: string, length: number): string {
   return characters.length <= length ? text : `${characters.slice(0, length - 1).join('')}…`
 }
 
+/** Shortens a destination's error in its middle, because AWS names the cause at the end. Its longest denials stay whole. */
+export function shortenedError(message: string): string {
+  const characters = Array.from(message)
+  return characters.length <= 800 ? message : `${characters.slice(0, 500).join('')}…${characters.slice(-299).join('')}`
+}
+
 /** Quotes a name that is not a plain word, so that it cannot pass for a part of the sentence around it. */
 export function quotedUnlessPlain(name: string): string {
   return /^[\w.:/-]+$/.test(name) ? name : JSON.stringify(shortened(name, 100))

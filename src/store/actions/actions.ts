@@ -1,5 +1,6 @@
+import { currentNames } from '../../core/model/former-name.js'
 import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
-import { requireConfigured } from '../meta/destinations.js'
+import { readDestinations, requireConfigured } from '../meta/destinations.js'
 import { type PartOptions, QUEUE_PART_ROWS } from '../paging/queue-parts.js'
 import { requireRoutines } from '../meta/schema-version.js'
 import { engineOf } from '../engine.js'
@@ -58,17 +59,32 @@ export interface QueuedEvents {
 export async function previewAction(
   executor: SqlExecutor,
   schema: string,
-  planned: PlannedAction,
+  given: PlannedAction,
   options?: PartOptions,
 ): Promise<ActionPreview> {
-  await requireRoutines(executor, schema, 'an action on events', options)
-  await requireConfigured(executor, schema, planned, options)
+  const planned = await checkAndComplete(executor, schema, given, options)
   const first = { ...planned, maxRows: Math.min(10, planned.maxRows ?? 10) }
   const [counts, sample] = await Promise.all([
     countChosen(executor, schema, planned, options),
     filterOfBatch(executor, schema, first, options).then((filter) => chooseIds(executor, schema, { ...first, filter }, options)),
   ])
   return { ...counts, sample }
+}
+
+/** Checks that an action can run. A replay also gets the renames that concern it, because receipts keep the former name. */
+async function checkAndComplete<Action extends PlannedAction>(
+  executor: SqlExecutor,
+  schema: string,
+  planned: Action,
+  options?: SqlCallOptions,
+): Promise<Action> {
+  await requireRoutines(executor, schema, 'an action on events', options)
+  await requireConfigured(executor, schema, planned, options)
+  if (planned.action !== 'replay') return planned
+  const { filter } = planned
+  const all = [...currentNames(await readDestinations(executor, schema, options))]
+  const renames = all.filter((names) => filter.destination === undefined || names.includes(filter.destination))
+  return renames.length === 0 ? planned : { ...planned, filter: { ...filter, renames: Object.fromEntries(renames) } }
 }
 
 async function countChosen(
@@ -282,11 +298,10 @@ const pickTime = (pick: typeof Math.min, first: number | null, second: number | 
 export async function applyAction(
   executor: SqlExecutor,
   schema: string,
-  planned: OperatorAction,
+  given: OperatorAction,
   options?: PartOptions,
 ): Promise<number> {
-  await requireRoutines(executor, schema, 'an action on events', options)
-  await requireConfigured(executor, schema, planned, options)
+  const planned = await checkAndComplete(executor, schema, given, options)
   const filter = await filterOfBatch(executor, schema, planned, options)
   return (await engineOf(executor, options)).operations.apply(executor, schema, { ...planned, filter }, options)
 }

@@ -26,7 +26,7 @@ export interface Cause {
   readonly keysBehind: number
   /** The time at which the oldest event became due or failed. */
   readonly oldestMs: number
-  /** The id of an example. Events that block others are preferred. */
+  /** The id of an example. Events that a higher limit would let through are preferred, and then those that block others. */
   readonly id: string
   readonly orderingKey: string | null
   /** Number of relays in a row that crashed while the example was in flight. */
@@ -125,6 +125,8 @@ function causesSql(outbox: string, queue: string, dialect: SqlDialect): string {
         CASE WHEN q.failed_at IS NOT NULL THEN (SELECT e.ordering_key FROM ${outbox}.events e WHERE e.id = q.event_id) END,
         ''
       )`
+  // The example's error decides whether `status` advises a discard of the whole group.
+  const mayFitLater = `q.last_error_code LIKE '%TooLarge' AND q.last_error NOT LIKE '%(the limit of %'`
   // Each suspect is a cause of its own.
   const groups = ({ suspected }: Pick<Cause, 'suspected'>): string => `
     SELECT
@@ -136,7 +138,11 @@ function causesSql(outbox: string, queue: string, dialect: SqlDialect): string {
       COALESCE(SUM(k.waiting - CASE WHEN ${isWaiting} THEN 1 ELSE 0 END), 0) AS behind,
       COUNT(CASE WHEN k.waiting > CASE WHEN ${isWaiting} THEN 1 ELSE 0 END THEN 1 END) AS keys_behind,
       COALESCE(MIN(CASE WHEN NOT q.acknowledged THEN COALESCE(q.failed_at, q.due_at) END), MIN(k.oldest)) AS oldest,
-      COALESCE(MIN(CASE WHEN k.events > 1 THEN q.seq END), MIN(q.seq)) AS seq,
+      COALESCE(
+        MIN(CASE WHEN ${mayFitLater} AND NOT q.acknowledged THEN q.seq END),
+        MIN(CASE WHEN k.events > 1 THEN q.seq END),
+        MIN(q.seq)
+      ) AS seq,
       MIN(COALESCE(q.event_type, '')) AS first_type,
       MAX(COALESCE(q.event_type, '')) AS last_type,
       MIN(${orderingKey}) AS first_key,

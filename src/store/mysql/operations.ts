@@ -231,9 +231,11 @@ function queued(schema: string, filter: ActionFilter, parameters: Record<string,
 /** Selects the events of a replay: those that left the queues, unless they are queued again or this replay has taken them. */
 function replayed(schema: string, filter: ActionFilter, parameters: Record<string, SqlParameter>, limit: string): string {
   const outbox = quotedSchema(schema)
-  const { ofReceipts } = conditionsFor(eventFilterOf(filter), parameters, dialect)
+  const { currentName, isAtDestination } = withRenames(filter, parameters)
+  const anywhere = { ...eventFilterOf(filter), destination: undefined }
+  const { ofReceipts } = conditionsFor(anywhere, parameters, dialect)
   const { fromMs, periodFromMs = fromMs, ids, aggregateId, orderingKey, replayId } = filter
-  const inPeriod = conditionsFor({ ...eventFilterOf(filter), fromMs: undefined }, parameters, dialect).inReceipts()
+  const inPeriod = [isAtDestination, ...conditionsFor({ ...anywhere, fromMs: undefined }, parameters, dialect).inReceipts()]
   if (periodFromMs !== undefined) {
     parameters['period_from'] = periodFromMs
     inPeriod.push(`s.at >= ${dialect.timestamp(':period_from')}`)
@@ -244,7 +246,7 @@ function replayed(schema: string, filter: ActionFilter, parameters: Record<strin
   // A discard can be taken back only while it is the last thing that happened to the event at its destination.
   const isLastReceipt = dialect.notExists(`${outbox}.receipts later
     WHERE later.event_id = s.event_id
-      AND later.destination = s.destination
+      AND later.destination IN (s.destination, ${currentName})
       AND later.at > s.at`)
   const isNotQueuedAgain = dialect.notExists(`${outbox}.queue q WHERE q.event_id = s.event_id AND q.destination = s.destination`)
   const isStillDiscarded = `s.outcome = :outcome AND ${isLastReceipt} AND ${isNotQueuedAgain}`
@@ -253,7 +255,7 @@ function replayed(schema: string, filter: ActionFilter, parameters: Record<strin
   // because receipts_at would read all older receipts for each row.
   const isFirstMatch = dialect.notExists(`${outbox}.receipts s FORCE INDEX (PRIMARY)
     WHERE s.event_id = m.id
-      AND ${filter.to === undefined ? 's.destination = m.destination' : 'TRUE'}
+      AND ${filter.to === undefined ? `${currentName} = m.target` : 'TRUE'}
       AND (s.at, s.destination) < (m.at, m.destination)
       AND ${[...inPeriod, hasOutcome].join(' AND ')}`)
   const isNotTaken = `NOT EXISTS (
@@ -275,9 +277,10 @@ function replayed(schema: string, filter: ActionFilter, parameters: Record<strin
 
   return `SELECT m.id, m.target AS destination, 0 AS seq, m.ordering_key, ${sortKey} AS place
     FROM (
-      SELECT s.event_id AS id, s.destination, COALESCE(:to, s.destination) AS target, s.at, s.seq, s.ordering_key
+      SELECT s.event_id AS id, s.destination, COALESCE(:to, ${currentName}) AS target, s.at, s.seq, s.ordering_key
       FROM ${outbox}.receipts s ${indexHint}
       WHERE ${ofReceipts(outbox)}
+        AND ${isAtDestination}
         AND ${hasOutcome}
     ) m
     WHERE ${isFirstMatch}
@@ -288,6 +291,30 @@ function replayed(schema: string, filter: ActionFilter, parameters: Record<strin
     ${limit}`
 }
 
+/** Returns the current name of the destination of a receipt `s`, and the condition that the filter means that destination. */
+function withRenames(
+  { destination, renames = {} }: ActionFilter,
+  parameters: Record<string, SqlParameter>,
+): { readonly currentName: string; readonly isAtDestination: string } {
+  const pairs = Object.entries(renames).map(([former, current], index) => {
+    Object.assign(parameters, { [`former_${index}`]: former, [`current_${index}`]: current })
+    return { former: `:former_${index}`, current: `:current_${index}` }
+  })
+  const cases = pairs.map(({ former, current }) => `WHEN ${former} THEN ${current}`)
+  const currentName = cases.length === 0 ? 's.destination' : `CASE s.destination ${cases.join(' ')} ELSE s.destination END`
+  if (destination === undefined) return { currentName, isAtDestination: 'TRUE' }
+  parameters['destination'] = destination
+  return {
+    currentName,
+    isAtDestination: `s.destination IN (${[':destination', ...pairs.map(({ former }) => former)].join(', ')})`,
+  }
+}
+
 /** Removes the fields that are not conditions on events. */
-const eventFilterOf = ({ to: _to, replayId: _replayId, periodFromMs: _periodFromMs, ...filter }: ActionFilter): EventFilter =>
-  filter
+const eventFilterOf = ({
+  to: _to,
+  replayId: _replayId,
+  periodFromMs: _periodFromMs,
+  renames: _renames,
+  ...filter
+}: ActionFilter): EventFilter => filter

@@ -53,6 +53,8 @@ export interface ActionFilter extends EventFilter {
    * to test its ordering key and aggregate. Otherwise the search begins with all events of the key or aggregate.
    */
   readonly part?: TablePart | undefined
+  /** Maps former names to current ones. A replay takes the history of a former name for that of its current name. */
+  readonly renames?: Readonly<Record<string, string>> | undefined
   /** Marks replayed messages, so that consumers with an inbox handle them again. */
   readonly again?: boolean | undefined
 }

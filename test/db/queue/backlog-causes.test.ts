@@ -63,6 +63,13 @@ describe('the causes of a backlog', () => {
     ])
   })
 
+  test('the example of oversized events is one that a higher limit would let through', async () => {
+    const [, fixable] = await write('E', null, 3)
+    await settle('a', await claim('a'), { ...failed, errorCode: 'PayloadTooLarge', error: 'takes 9 (the limit of SQS)' })
+    await query(`UPDATE outbox.queue SET last_error = 'takes 1 (its attribute MaximumMessageSize)' WHERE event_id = '${fixable}'`)
+    expect(await causes()).toMatchObject([{ events: 3, id: fixable }])
+  })
+
   test('an event that crashed three relays is a separate cause', async () => {
     const ids = await write('E', null, 3)
     await query(`UPDATE outbox.queue SET crashes = 3 WHERE event_id = '${ids[1]}'`)

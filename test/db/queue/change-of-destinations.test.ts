@@ -4,10 +4,13 @@ import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import type { Route, Routing } from '../../../src/core/model/route.js'
 import type { SqlDatabase, SqlExecutor } from '../../../src/core/ports/index.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { executePause } from '../../../src/operations/actions/execute.js'
+import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
+import { diagnose } from '../../../src/operations/diagnostics/diagnose.js'
 import { changeDestinations } from '../../../src/operations/install/change-destinations.js'
 import { endPausesOfCreation, recordCreation } from '../../../src/operations/install/creation-pauses.js'
 import { installOutbox } from '../../../src/operations/install/install-outbox.js'
-import { readOperatorPauses, setPaused } from '../../../src/store/actions/pause.js'
+import { readOperatorPauses } from '../../../src/store/actions/pause.js'
 import { fence, SupersededError } from '../../../src/store/routing/fence.js'
 import { migrationContext } from '../../support/database/migrator-rig.js'
 import { freshDatabase } from '../../support/database/postgres.js'
@@ -60,7 +63,7 @@ async function drain(destination: string): Promise<string[]> {
 }
 
 const operate = (action: 'pause' | 'resume', destination: string) =>
-  setPaused(executor, 'outbox', { action, destination, actor: 'ann', reason: 'maintenance', request: randomUUID() })
+  executePause(executor, 'outbox', { action, destination, actor: 'ann', reason: 'maintenance', request: randomUUID() })
 
 async function pausedNames(): Promise<string[]> {
   return (await rig.store.backlog()).filter((one) => one.configured && one.paused !== null).map((one) => one.destination)
@@ -157,6 +160,62 @@ describe('a renamed destination', () => {
     await settle('a', inFlight, retryAfter(0))
     expect(await deploy('c q1 X')).toEqual({ stranded: [], paused: [] })
     expect(await drain('c')).toEqual([...backlog, ...later])
+  })
+
+  test.each(['never', 'before', 'meanwhile'])(
+    'cannot be resumed while it is unfinished, and keeps the pause that an operator sets: %s',
+    async (when) => {
+      await deploy('a q1 X')
+      const backlog = await write('X', 'k', 2)
+      const inFlight = await claim('a')
+      if (when === 'before') await operate('pause', 'a')
+      await deploy('b q1 X', { timeMs: 9_000 })
+      const later = await write('X', 'k')
+      if (when === 'meanwhile') await operate('pause', 'b')
+
+      const problems = diagnose(await readDeliveryState(executor as SqlDatabase, 'outbox'))
+      expect(problems.filter(({ cause }) => cause === 'destination-paused')).toMatchObject([
+        { destination: 'b', waitsFor: 'migration', formerNames: ['a'], affected: { events: 3 }, actions: [] },
+      ])
+      for (const name of ['a', 'b']) await expect(operate('resume', name)).rejects.toThrow('rename of "a" to "b" is unfinished')
+      await expect(operate('pause', 'a')).rejects.toThrow('Pause "b" instead')
+
+      await settle('a', inFlight, retryAfter(0))
+      await deploy('b q1 X')
+      expect(await operate('resume', 'b')).toBe(when !== 'never')
+      expect(await drain('b')).toEqual([...backlog, ...later])
+    },
+  )
+
+  test.each([
+    [{ destination: 'c' }, [0, 1, 2]],
+    [{ destination: 'a' }, [0]],
+    [{ eventType: 'X' }, [0, 1, 2]],
+  ])('gets the history of its former names from a replay of %o', async (filter, places) => {
+    const history: string[] = []
+    for (const name of ['a', 'b', 'c']) {
+      await deploy(`${name} q1 X, other q2 Y`)
+      history.push(...(await write('X', 'k')))
+      await drain(name)
+    }
+    await write('Y')
+    await drain('other')
+    // The second replay also finds the receipts of the first, and must take each event once.
+    for (const _ of ['first', 'second']) {
+      expect(await act('replay', filter)).toBe(places.length)
+      expect(await drain('c')).toEqual(places.map((place) => history[place]))
+    }
+  })
+
+  test('takes back a discard under its former name once', async () => {
+    await deploy('a q1 X')
+    const discarded = await write('X')
+    await act('discard', { destination: 'a' })
+    await deploy('b q1 X')
+    for (const expected of [discarded, []]) {
+      await act('replay', { destination: 'b', status: 'discarded' })
+      expect(await drain('b')).toEqual(expected)
+    }
   })
 
   test('merges rows that name either of its names, and holds those that still name the former one', async () => {

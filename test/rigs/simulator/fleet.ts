@@ -48,6 +48,8 @@ export class Fleet {
   passMs = PASS_MS
   /** The name that the relays' configuration gives to the destination. */
   destinationName = DESTINATION
+  /** While this is true, the processes begin no pass. */
+  isHalted = false
   claimed = 0
   crashes = 0
   readonly reports: Report[] = []
@@ -95,7 +97,7 @@ export class Fleet {
 
   async #runProcess(relay: Relay, offset: number): Promise<void> {
     for (let passMs = this.passMs * (1 - offset); !this.#stop.signal.aborted; passMs = this.passMs) {
-      if ((await this.#pass(relay, passMs)) === 'crashed') await this.context.clock.sleep(RESTART_MS)
+      if (this.isHalted || (await this.#pass(relay, passMs)) === 'crashed') await this.context.clock.sleep(RESTART_MS)
     }
   }
 

@@ -1,4 +1,5 @@
 import type { PublishAnswer } from '../../../src/core/model/outcome.js'
+import { ownLimit, tooLarge } from '../../../src/destinations/shared/byte-limit.js'
 import type { Diagnostic } from '../../../src/operations/diagnostics/diagnostic.js'
 import { configure } from '../../../src/store/routing/configure.js'
 import { setPaused } from '../../../src/store/actions/pause.js'
@@ -28,6 +29,8 @@ export interface Incident {
   readonly excluded?: RegExp
   /** Does what the advice says outside of the outbox, given its match. The printed command is run afterwards. */
   readonly follow?: (world: World, advice: RegExpExecArray) => unknown
+  /** Does the steps that the advice puts after the printed command. */
+  readonly finish?: (world: World) => Promise<unknown>
   /** By default the incident must end. A backlog must instead be delivered at least this many times as fast. */
   readonly faster?: number
 }
@@ -42,6 +45,27 @@ const deploy = ({ executor }: World, destinations: readonly string[], to?: strin
 const allowFewAttempts = ({ fleet }: World): void => {
   fleet.settings = { ...fleet.settings, policy: { ...fleet.settings.policy, maxAttempts: 3 } }
 }
+
+const refusal = (code: string, reason: string): PublishAnswer => ({
+  kind: 'answered',
+  entries: [{ kind: 'refused', fault: 'event', code, reason }],
+})
+const operate = ({ executor }: World, action: 'pause' | 'resume'): Promise<unknown> => {
+  const request = '00000000-0000-4000-8000-000000000001'
+  return setPaused(executor, 'outbox', { destination: DESTINATION, action, actor: 'ann', reason: 'upkeep', request })
+}
+
+/** The bus accepts events for half a minute before it has its rules again. */
+async function recreateBus(world: World): Promise<void> {
+  repairDestination(world)
+  await world.clock.sleep(30_000)
+  const dropped = [...world.service.events.values()].filter(({ acceptedMs }) => acceptedMs < Infinity)
+  if (dropped.length > 0) throw new Error(`${dropped.length} events went to a bus without rules`)
+  await operate(world, 'resume')
+}
+
+const role = `arn:aws:sts::111122223333:assumed-role/${'r'.repeat(64)}/${'f'.repeat(64)}`
+const queue = `arn:aws:sqs:eu-central-1:111122223333:${'q'.repeat(80)}`
 
 const outage = {
   lookAfter: 8,
@@ -74,6 +98,30 @@ const outages: readonly Incident[] = [
     fault: replyWith(400),
     evidence: /it responds, but rejects every request/,
     advice: /signing secret/,
+  },
+  {
+    ...outage,
+    name: 'a deleted bus',
+    scenario: '500/outage600/rate=0/backlog=25',
+    fault: { kind: 'destination-fault', fault: 'unclear', code: 'DestinationMissing', reason: 'the bus orders does not exist' },
+    evidence: /need a replay/,
+    advice: /pause it first.*create it again.*\noutbox pause --destination out /,
+    follow: () => undefined,
+    finish: recreateBus,
+  },
+  {
+    ...outage,
+    name: 'an explicit deny',
+    scenario: '500/outage600/rate=0/backlog=25',
+    fault: {
+      kind: 'destination-fault',
+      fault: 'unclear',
+      code: 'AccessDenied',
+      reason: `User: ${role} is not authorized to perform: sqs:sendmessage on resource: ${queue} with an explicit deny in a service control policy`,
+    },
+    evidence: /the last error: .*sqs:sendmessage.* in a service control policy/,
+    advice: /change the service control policy that denies this/,
+    excluded: /grant sqs|grant the/,
   },
 ]
 
@@ -137,11 +185,32 @@ const rejections: readonly Incident[] = [
   {
     name: 'an invalid event',
     scenario: '500/ahead1/rate=0/backlog=5',
-    fault: { kind: 'answered', entries: [{ kind: 'refused', fault: 'event', code: 'InvalidMessageContents', reason: 'no' }] },
+    fault: refusal('InvalidMessageContents', 'no'),
     lookAfter: 1,
     cause: 'events-failed',
     evidence: /event \S+ failed/,
     advice: /discard it.*\noutbox discard --id/,
+  },
+  {
+    name: 'an event type that is too long, and no other traffic',
+    scenario: '500/ahead1/rate=0/backlog=0',
+    fault: refusal('DetailTypeTooLong', 'the event type has 129 characters, EventBridge takes 128'),
+    lookAfter: 1,
+    cause: 'events-failed',
+    evidence: /event \S+ failed/,
+    advice: /discard it.*\noutbox discard --id/,
+    excluded: /as a whole/,
+  },
+  {
+    name: 'a queue whose size limit was lowered',
+    scenario: '500/ahead3/rate=0/backlog=5',
+    fault: refusal('TooLarge', tooLarge(300_000, ownLimit(262_144)!, 'the queue').reason),
+    lookAfter: 1,
+    cause: 'events-failed',
+    evidence: /takes 262144/,
+    advice: /raise the attribute MaximumMessageSize.*\noutbox retry /,
+    excluded: /discard/,
+    follow: repairDestination,
   },
   {
     name: 'an event that crashes every relay',
@@ -230,6 +299,16 @@ const backlogs: readonly Incident[] = [
 
 const operations: readonly Incident[] = [
   {
+    name: 'a stopped relay',
+    scenario: 'none/backlog0/rate=1',
+    begin: ({ fleet }) => (fleet.isHalted = true),
+    lookAfter: 130,
+    cause: 'relay-not-running',
+    evidence: /no heartbeat\n- \d+ events wait/,
+    advice: /that outbox run is running$/,
+    follow: ({ fleet }) => (fleet.isHalted = false),
+  },
+  {
     name: 'a missing route',
     scenario: 'none/backlog5/rate=0',
     begin: (world) => deploy(world, [DESTINATION]),
@@ -269,10 +348,7 @@ const operations: readonly Incident[] = [
   {
     name: 'a forgotten pause',
     scenario: 'none/backlog5/rate=0',
-    begin: ({ executor }) => {
-      const request = '00000000-0000-4000-8000-000000000001'
-      return setPaused(executor, 'outbox', { destination: DESTINATION, action: 'pause', actor: 'ann', reason: 'upkeep', request })
-    },
+    begin: (world) => operate(world, 'pause'),
     lookAfter: 1,
     cause: 'destination-paused',
     evidence: /paused by ann .*"upkeep"/,

@@ -63,7 +63,7 @@ export function mysqlCalls(connection: Pick<mysql.Connection, 'query'>): MysqlCo
     serverVersion: () => Promise.resolve('8.0.31'),
     async execute({ sql, parameters = {} }) {
       const values: unknown[] = []
-      const text = sql.replace(/:([a-z_]+)/g, (_, name: string) => {
+      const text = sql.replace(/:([a-z_][a-z_\d]*)/g, (_, name: string) => {
         values.push(parameters[name])
         return '?'
       })

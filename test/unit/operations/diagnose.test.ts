@@ -311,7 +311,8 @@ test('the oldest holder of the horizon is named, with the statement that ends it
   } as const
   expect(problems({ horizonHolders: [session, slot] })).toEqual([
     'horizon problem: a long transaction slows down claims\n- session 4711 (user "ann", application "psql", open for 3 hours), ' +
-      'the oldest of 2, keeps dead rows in the queue\nAction required: end its transaction, or end the session with ' +
+      'the oldest of 2, keeps dead rows in the queue\n- if it has written events, it also blocks every other writer of their ' +
+      'ordering keys\nAction required: have its owner end its transaction, or a database administrator end the session with ' +
       'pg_terminate_backend (PostgreSQL) or KILL (MySQL)',
   ])
   expect(problems({ horizonHolders: [slot] })[0]).toMatch(/replication slot "dr" \(200000 transactions old\)[^]*drop the slot/)
@@ -364,6 +365,43 @@ test('an event that can never be sent leads with discard, unless its kind of des
     expect.stringMatching(/Action required: raise the endpoint's limit.*\noutbox retry --id/),
   ])
 })
+
+test.each([
+  ['PayloadTooLarge', 'takes 262144 (the default of SNS) in one message', /MaximumMessageSize.*maxBytes/],
+  ['TooLarge', 'the bus takes 1000 (the setting maxBytes of the destination): store', /raise the destination's maxBytes/],
+  ['TooLarge', 'the broker takes 1000 (its setting max_message_size)', /raise the broker's/],
+  ['InvalidParameterValue', 'Reason: Message must be shorter than 262144 bytes.', /raise the attribute/],
+  ['InvalidParameter', 'Invalid parameter: Message too long', /raise the attribute/],
+  ['AccessDenied', 'denied because no VPC endpoint policy allows the sqs:sendmessage action', /allow .* VPC endpoint policy/],
+  ['AccessDenied', 'denied because no identity-based policy allows the sqs:sendmessage action', /grant the permission/],
+])('the advice for %s follows from its text "%s"', (errorCode, error, advice) => {
+  const [problem] = problems({ causes: [{ ...cause, failed: true, errorCode, error }] })
+  expect(/Action required: [^]*/.exec(problem!)?.[0]).toMatch(advice)
+  expect(problem).toContain('\noutbox retry ')
+})
+
+test('a discard of oversized events does not select those that a higher limit would let through', () => {
+  const oversized = { ...cause, failed: true, events: 5, errorCode: 'TooLarge', error: '(the limit of a Kafka destination)' }
+  expect(problems({ causes: [oversized] })).toEqual([expect.stringContaining('outbox discard --destination orders --status')])
+  expect(problems({ causes: [oversized, { ...oversized, errorCode: 'KafkaRecordTooLarge' }] })).toEqual([
+    expect.stringContaining(`outbox discard --id ${id} --destination`),
+    expect.stringContaining('outbox retry'),
+  ])
+})
+
+test.each([
+  ['arn:aws:sns:eu-central-1:111122223333:orders', 'NotFound', 'pause'],
+  ['amqps://broker#orders', 'RabbitMQExchangeNotFound', 'pause'],
+  ['https://sqs.eu-central-1.amazonaws.com/111122223333/orders', 'QueueDoesNotExist', 'retry'],
+])(
+  'the command for the missing destination %s with %s is a %s, whether or not the relays back off',
+  (target, errorCode, command) => {
+    for (const paused of [null, { seconds: 1, errorCode, error: 'no' }]) {
+      const found = problems({ destinations: [{ ...up, target, paused }], causes: [{ ...cause, errorCode }] })
+      expect(found).toEqual([expect.stringMatching(`need a replay[^]*\noutbox ${command} `)])
+    }
+  },
+)
 
 test('a failed event is not called invalid because an erasure has replaced its error', () => {
   const failed: Cause = { ...cause, failed: true, errorCode: 'InternalError', error: '[erased]' }

@@ -11,6 +11,7 @@ RETURNS BOOLEAN
 MODIFIES SQL DATA
 BEGIN
   DECLARE c_until_resumed DATETIME(3) DEFAULT '9999-01-01';
+  DECLARE c_renaming VARCHAR(100) DEFAULT 'The destination has been renamed, and its backlog is being moved.%';
   DECLARE v_is_repeat BOOLEAN;
   CALL lock_destinations(JSON_ARRAY(p_destination));
 
@@ -21,6 +22,14 @@ BEGIN
   IF v_is_repeat THEN
     RETURN TRUE;
   END IF;
+
+  -- An operator's pause replaces that of a rename, which the migration would end. Nobody else sees the row without a pause.
+  UPDATE destinations d
+  SET d.paused_until = '1970-01-01', d.error_code = NULL
+  WHERE d.name = p_destination
+    AND p_paused
+    AND d.error LIKE c_renaming
+    AND p_reason NOT LIKE c_renaming;
 
   UPDATE destinations d
   SET d.paused_until = IF(p_paused, c_until_resumed, '1970-01-01'),

@@ -23,7 +23,7 @@ BEGIN
     WHEN d.configured IS NOT TRUE
       THEN CONCAT('destination "', q.destination, '", which is not configured')
     WHEN destination_mode(d.failures, d.paused_until, d.error_code) = 'paused'
-      THEN CONCAT('destination "', q.destination, '", which is paused by an operator')
+      THEN CONCAT('destination "', q.destination, '", which is paused: ', LEFT(d.error, 200))
     WHEN destination_mode(d.failures, d.paused_until, d.error_code) IN ('backing_off', 'retry_after')
       THEN CONCAT('destination "', q.destination, '", which is down: ', d.error_code)
     WHEN q.crashes > 1 AND q.next_at > v_now

@@ -11,6 +11,7 @@
 --   part              {"after", "through"}, a page of the ids of queued events. With any page, even {}, the search does not
 --                     begin with all events of the aggregate or ordering key
 --   to                the target of a reroute or replay
+--   renames           maps former names to current ones. A replay takes a former name's receipts for those of its current name
 --   replayId          leaves out what this replay has taken already
 CREATE OR REPLACE FUNCTION choose(p_action text, p_filter text, p_max_rows integer)
 RETURNS TABLE (event_id uuid, destination text, ordering_key text, failed boolean, since timestamptz, held_until timestamptz)
@@ -34,7 +35,7 @@ BEGIN
   FROM json_to_record(CAST(p_filter AS json)) AS r(
     ids uuid[], "aggregateId" text, "orderingKey" text, "eventType" text, destination text, "errorCode" text, status text,
     "fromMs" double precision, "untilMs" double precision, "periodFromMs" double precision, "to" text, "replayId" uuid,
-    part json
+    part json, renames jsonb
   );
 
   v_looks_up := f."aggregateId" IS NOT NULL OR f."orderingKey" IS NOT NULL;
@@ -53,10 +54,12 @@ BEGIN
     RETURN QUERY
     -- NOT MATERIALIZED lets both uses follow an index, so one step of a replay does not read the whole history.
     WITH matching AS NOT MATERIALIZED (
-      SELECT r.event_id, r.destination, COALESCE(f."to", r.destination) AS target, r.ordering_key, r.at, r.seq
+      SELECT
+        r.event_id, r.destination, COALESCE(f."to", f.renames ->> r.destination, r.destination) AS target, r.ordering_key, r.at,
+        r.seq
       FROM receipts r
       WHERE r.outcome = COALESCE(f.status, 'delivered')
-        AND (f.destination IS NULL OR r.destination = f.destination)
+        AND (f.destination IS NULL OR r.destination = f.destination OR f.renames ->> r.destination = f.destination)
         AND (f."eventType" IS NULL OR r.event_type = f."eventType")
         AND (f."errorCode" IS NULL
           OR r.error_code = f."errorCode"
@@ -68,7 +71,7 @@ BEGIN
           SELECT 1
           FROM receipts later
           WHERE later.event_id = r.event_id
-            AND later.destination = r.destination
+            AND (later.destination = r.destination OR later.destination = f.renames ->> r.destination)
             AND later.at > r.at
           UNION ALL
           SELECT 1

@@ -8,10 +8,19 @@ SET search_path FROM CURRENT
 AS $$
 DECLARE
   c_until_resumed CONSTANT timestamptz := '9999-01-01 UTC';
+  c_renaming      CONSTANT text := 'The destination has been renamed, and its backlog is being moved.%';
 BEGIN
   IF done_before(p_request) IS NOT NULL THEN
     RETURN true;
   END IF;
+
+  -- An operator's pause replaces that of a rename, which the migration would end. Nobody else sees the row without a pause.
+  UPDATE destinations d
+  SET paused_until = '-infinity', error_code = NULL
+  WHERE d.name = p_destination
+    AND p_paused
+    AND d.error LIKE c_renaming
+    AND p_reason NOT LIKE c_renaming;
 
   -- This statement takes the destination lock.
   UPDATE destinations d

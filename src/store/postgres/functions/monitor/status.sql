@@ -23,7 +23,7 @@ AS $$
     WHEN d.configured IS NOT TRUE
       THEN 'destination "' || q.destination || '", which is not configured'
     WHEN destination_mode(d, clock_timestamp()) = 'paused'
-      THEN 'destination "' || q.destination || '", which is paused by an operator'
+      THEN 'destination "' || q.destination || '", which is paused: ' || left(d.error, 200)
     WHEN destination_mode(d, clock_timestamp()) IN ('backing_off', 'retry_after')
       THEN 'destination "' || q.destination || '", which is down: ' || d.error_code
     WHEN q.crashes > 1 AND q.next_at > clock_timestamp()

@@ -1,0 +1,36 @@
+import type { ErrorAdvice } from './kind.js'
+
+const OWN_ATTRIBUTE = 'raise the attribute MaximumMessageSize of the queue or topic, up to 1 MiB'
+
+/** Each pattern matches the code and text of the error of a message that exceeds a limit which somebody can raise. */
+const LIMIT_ADVICE: readonly (readonly [RegExp, string])[] = [
+  [/\(its attribute MaximumMessageSize\)/, OWN_ATTRIBUTE],
+  [/\(the default of SNS\)/, `${OWN_ATTRIBUTE}, and set the destination's maxBytes to the same value`],
+  [/\(the setting maxBytes of the destination\)/, "raise the destination's maxBytes, if its consumers can take more"],
+  [/\(its setting max_message_size\)/, "raise the broker's max_message_size"],
+  [/: set the destination's routingKey$/, "set the destination's routingKey"],
+  // The relay never exceeds the limit of SQS or SNS, so they say this only about a lower one that the relay did not know.
+  [/^InvalidParameter\w*: .*Message (must be shorter than|too long)|(BatchRequest|Message)TooLong\w*: /, OWN_ATTRIBUTE],
+]
+
+/** Returns the advice for a message that a changed setting would let through. */
+export function adviseOnLimit(code: string, message: string): ErrorAdvice | undefined {
+  const [, advice] = LIMIT_ADVICE.find(([pattern]) => pattern.test(`${code}: ${message}`)) ?? []
+  return advice === undefined ? undefined : { kind: 'configuration', advice }
+}
+
+/** Returns the advice for a denial that no grant to the relay's role would end. AWS names the policy at the end of its message. */
+export function adviseOnDenial(message: string): ErrorAdvice | undefined {
+  const policy = '([\\w -]{1,40}? (?:policy|boundary))'
+  const [, denying] = new RegExp(`with an explicit deny(?: in an? ${policy})?`).exec(message) ?? []
+  if (message.includes('with an explicit deny')) {
+    return {
+      kind: 'permission',
+      advice: `change the ${denying ?? 'policy'} that denies this, because no grant overrides an explicit deny`,
+    }
+  }
+  const [, lacking] = new RegExp(`because no (?!identity-based)${policy} allows`).exec(message) ?? []
+  return lacking === undefined
+    ? undefined
+    : { kind: 'permission', advice: `allow the action that the error names in the ${lacking}` }
+}

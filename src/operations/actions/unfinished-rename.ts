@@ -1,0 +1,28 @@
+import { ConfigurationError } from '../../core/model/errors.js'
+import { unfinishedRenames } from '../../core/model/former-name.js'
+import type { SqlExecutor } from '../../core/ports/index.js'
+import { countQueued } from '../../store/actions/actions.js'
+import { readDestinations } from '../../store/meta/destinations.js'
+import type { PauseChange } from '../../store/shared/engine-port.js'
+
+/**
+ * Checks a pause or resume against the renames that a migration has not finished.
+ *
+ * @throws ConfigurationError if a resume would let events overtake the backlog, or a pause would not outlast the migration
+ */
+export async function refuseDuringRename(
+  executor: SqlExecutor,
+  schema: string,
+  { action, destination }: PauseChange,
+): Promise<void> {
+  for (const [from, to] of unfinishedRenames(await readDestinations(executor, schema))) {
+    const isOvertaking = async (): Promise<boolean> => (await countQueued(executor, schema, { destination: from })).length > 0
+    if (destination !== from && !(destination === to && action === 'resume' && (await isOvertaking()))) continue
+    const advice =
+      action === 'pause'
+        ? `Pause "${to}" instead`
+        : 'A resume would deliver events out of order. Unless the migration is still running, run it again'
+    const problem = `--destination is "${destination}", but the rename of "${from}" to "${to}" is unfinished`
+    throw new ConfigurationError('--destination', `${problem}. ${advice}`)
+  }
+}
