@@ -138,7 +138,7 @@ function hints(
       ? 'the ordering keys are unblocked; the failed events stay until you retry, reroute, discard or acknowledge them'
       : '',
     action === 'replay' && status === 'delivered' && result.events > 0 && filter.to === undefined && filter.again !== true
-      ? 'consumers that use the inbox have handled these and ignore them; with --again they take effect once more'
+      ? 'an inbox skips those that its consumer has already handled; add --again only to repeat their effect'
       : '',
     more && dryRun ? `one command takes ${limit} of them (--limit), the oldest first` : '',
     more && !dryRun && !isOnlyHeld ? `there may be more: repeat the command${continuation(action, filter, result, nowMs)}` : '',
