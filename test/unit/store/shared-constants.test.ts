@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { maxHeadersBytes } from '../../../src/client/writer/validate-event.js'
 import { maxCountedEvents, pausedByOperator } from '../../../src/core/model/backlog.js'
 import { RETRY_AFTER } from '../../../src/core/model/outcome.js'
+import { MOVING } from '../../../src/operations/install/destination-pauses.js'
 import { TEXT_CHARACTERS } from '../../../src/store/relay/settlement.js'
 import { allFiles, readSchemaDefinition } from '../../../src/store/schema-files.js'
 import { MAX_INLINE_PAYLOAD_BYTES } from '../../../src/store/shared/claim-fields.js'
@@ -25,6 +26,7 @@ test.each([
   ['the largest headers', maxHeadersBytes, /length\(\S*headers\) <= (\d+)/gi],
   ['the longest stored error', TEXT_CHARACTERS, /(?:c_max_error_chars [^,;)\d]+|left\(p_reason, |\berror +VARCHAR\()(\d{4})/gi],
   ["the code of an operator's pause", pausedByOperator, /'(Paused\w+)'/g],
+  ["the first sentence of a rename's pause", MOVING.split('.')[0], /c_renaming .*'(.+)\.%'/g],
   ['the code of a pause that a destination asks for', RETRY_AFTER, /'(Retry\w+)'/g],
 ])('%s is the same in TypeScript and in the SQL of both engines', (_, value, places) => {
   expect(valuesIn(sql.postgres, places)).toEqual([String(value)])
