@@ -949,7 +949,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- settle_report_535a05ea(p_report json, INOUT p_results json)
 --   Source: functions/relay/settle_report.sql.
 --
--- set_paused_9bae5531(p_destination varchar(255), p_paused tinyint(1), p_actor varchar(255), p_reason longtext, p_request
+-- set_paused_f421d3fa(p_destination varchar(255), p_paused tinyint(1), p_actor varchar(255), p_reason longtext, p_request
 --     char(36)) RETURNS tinyint(1)
 --   Source: functions/health/set_paused.sql. Granted to outbox_operator.
 --
@@ -984,7 +984,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- value_pattern_25aa77f2(p_values json, p_whole_words tinyint(1)) RETURNS longtext
 --   Source: functions/erasure/value_pattern.sql.
 --
--- waits_for_abbc8ac4(p_seq bigint, p_destination varchar(255)) RETURNS varchar(1000)
+-- waits_for_4e03902d(p_seq bigint, p_destination varchar(255)) RETURNS varchar(1000)
 --   Source: functions/monitor/waits_for.sql. Granted to outbox_operator.
 --
 -- wait_38c074e0(p_destinations longtext, p_wait_ms int)
