@@ -13,11 +13,11 @@ resource "aws_cloudwatch_metric_alarm" "backlog_age" {
   metric_name         = "BacklogAge"
   dimensions          = { destination = each.key, service = var.installation }
   statistic           = "Maximum"
-  period              = local.tick_seconds
+  period              = local.tick_seconds == 60 ? 60 : 2 * local.tick_seconds + 120
   comparison_operator = "GreaterThanThreshold"
   threshold           = local.backlog_age_seconds
-  datapoints_to_alarm = 3
-  evaluation_periods  = 5
+  datapoints_to_alarm = local.tick_seconds == 60 ? 3 : 2
+  evaluation_periods  = local.tick_seconds == 60 ? 5 : 2
   treat_missing_data  = "ignore"
   alarm_actions       = local.alarm_topic_arns
   ok_actions          = local.alarm_topic_arns
@@ -37,11 +37,11 @@ resource "aws_cloudwatch_metric_alarm" "unrouted_age" {
   metric_name         = "UnroutedAge"
   dimensions          = { service = var.installation }
   statistic           = "Maximum"
-  period              = local.tick_seconds
+  period              = local.tick_seconds == 60 ? 60 : 2 * local.tick_seconds + 120
   comparison_operator = "GreaterThanThreshold"
   threshold           = local.backlog_age_seconds
-  datapoints_to_alarm = 3
-  evaluation_periods  = 5
+  datapoints_to_alarm = local.tick_seconds == 60 ? 3 : 2
+  evaluation_periods  = local.tick_seconds == 60 ? 5 : 2
   treat_missing_data  = "ignore"
   alarm_actions       = local.alarm_topic_arns
   ok_actions          = local.alarm_topic_arns
@@ -305,11 +305,11 @@ resource "aws_cloudwatch_metric_alarm" "replication_slot_down" {
   metric_name         = "ReplicationSlotDown"
   dimensions          = { service = var.installation }
   statistic           = "Maximum"
-  period              = local.tick_seconds
+  period              = local.tick_seconds == 60 ? 60 : 2 * local.tick_seconds + 120
   comparison_operator = "GreaterThanThreshold"
   threshold           = 0
-  datapoints_to_alarm = 3
-  evaluation_periods  = 5
+  datapoints_to_alarm = local.tick_seconds == 60 ? 3 : 2
+  evaluation_periods  = local.tick_seconds == 60 ? 5 : 2
   treat_missing_data  = "ignore"
   alarm_actions       = local.alarm_topic_arns
   ok_actions          = local.alarm_topic_arns
@@ -331,11 +331,11 @@ resource "aws_cloudwatch_metric_alarm" "replication_slot_lag" {
   metric_name         = "ReplicationSlotLag"
   dimensions          = { service = var.installation }
   statistic           = "Maximum"
-  period              = local.tick_seconds
+  period              = local.tick_seconds == 60 ? 60 : 2 * local.tick_seconds + 120
   comparison_operator = "GreaterThanThreshold"
   threshold           = 1073741824
-  datapoints_to_alarm = 3
-  evaluation_periods  = 5
+  datapoints_to_alarm = local.tick_seconds == 60 ? 3 : 2
+  evaluation_periods  = local.tick_seconds == 60 ? 5 : 2
   treat_missing_data  = "ignore"
   alarm_actions       = local.alarm_topic_arns
   ok_actions          = local.alarm_topic_arns

@@ -313,7 +313,7 @@ variable "relay_max_helpers" {
 }
 
 variable "alarm_backlog_age_seconds" {
-  description = "An alarm fires when the oldest due event has waited longer than this, in 3 of 5 ticks. Default: 60; in `drain` twice the tick."
+  description = "An alarm fires when the oldest due event has waited longer than this, for about three ticks. Default: 60; in `drain` twice the tick."
   type        = number
   default     = null
 

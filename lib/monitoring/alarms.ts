@@ -1,5 +1,5 @@
 import { Duration } from 'aws-cdk-lib'
-import { type Alarm, Stats } from 'aws-cdk-lib/aws-cloudwatch'
+import { type Alarm, type Metric, Stats } from 'aws-cdk-lib/aws-cloudwatch'
 import type { IFunction } from 'aws-cdk-lib/aws-lambda'
 import type { ILogGroup } from 'aws-cdk-lib/aws-logs'
 import type { IQueue } from 'aws-cdk-lib/aws-sqs'
@@ -26,7 +26,7 @@ export interface WatchedFunction {
 }
 
 export interface BacklogAlarmProps extends AlarmOptions {
-  /** The interval of the relay and the monitor, which is also the period of their alarms. */
+  /** The interval of the relay and the monitor, from which the periods of their alarms follow. */
   readonly tick: Duration
   /** How long an event may wait. */
   readonly backlogAge: Duration
@@ -57,8 +57,26 @@ export interface CanaryAlarmProps extends AlarmOptions {
 const atOnce = { is: 'above', threshold: 0, periods: [1, 1], silence: 'unknown' } as const
 /** A failover, a frozen process or a lost tick heals by itself within two minutes. */
 const lasting = { is: 'above', threshold: 0, periods: [3, 5] } as const
-/** This is one day in hourly periods, because CloudWatch evaluates at most a day at once. */
+/** CloudWatch would evaluate an alarm that spans more than a day only once an hour. */
 const HOURS_OF_CLEANUP = 24
+/** Scheduler's precision and a resuming cluster delay a measurement by less than this. */
+const MAX_DELAY = Duration.minutes(2)
+
+/**
+ * Returns the periods of an alarm on a measurement that stays too high.
+ *
+ * CloudWatch moves a longer period on every minute. A period of one tick would hold two measurements at times and none at others,
+ * so an alarm that has just fired would count one breach less and report OK. This period is never empty, even if a tick is lost.
+ */
+export function lastingWindow(tick: Duration): Pick<Condition, 'periods'> & { readonly period: Duration } {
+  if (tick.toSeconds() === 60) return { period: tick, periods: lasting.periods }
+  return { period: tick.plus(tick).plus(MAX_DELAY), periods: [2, 2] }
+}
+
+function staysAbove(threshold: number, metric: Metric, tick: Duration): Condition {
+  const { period, periods } = lastingWindow(tick)
+  return { metric: metric.with({ statistic: Stats.MAXIMUM, period }), is: 'above', threshold, periods, silence: 'unknown' }
+}
 
 /** Makes the alarms that do not belong to a single destination. */
 export function createAlarms(scope: Construct, props: AlarmsProps): InstallationAlarms {
@@ -77,10 +95,9 @@ export function createAlarms(scope: Construct, props: AlarmsProps): Installation
 
 /** Creates one destination's backlog alarm. A shared alarm would let one incident hide another. */
 export function createBacklogAlarm(scope: Construct, destination: string, props: BacklogAlarmProps): Alarm {
-  const { installation, tick: period, backlogAge } = props
-  const metric = destinationMetric('BacklogAge', installation, destination, { statistic: Stats.MAXIMUM, period })
+  const { installation, tick, backlogAge } = props
   const said = { 'backlog age': `${backlogAge.toSeconds()} s` }
-  const condition = { ...lasting, metric, threshold: backlogAge.toSeconds(), silence: 'unknown' } as const
+  const condition = staysAbove(backlogAge.toSeconds(), destinationMetric('BacklogAge', installation, destination), tick)
   return createAlarm(scope, { name: 'backlogAge', destination, said, ...condition }, props)
 }
 
@@ -106,10 +123,12 @@ export function createDebeziumAlarms(
   engine: 'postgres' | 'mysql' | undefined,
   props: BacklogAlarmProps,
 ): readonly Alarm[] {
-  const create = (name: AlarmName, metricName: MetricName, threshold: number): Alarm => {
-    const metric = outboxMetric(metricName, props.installation, { statistic: Stats.MAXIMUM, period: props.tick })
-    return createAlarm(scope, { name, said: {}, ...lasting, metric, threshold, silence: 'unknown' }, props)
-  }
+  const create = (name: AlarmName, metricName: MetricName, threshold: number): Alarm =>
+    createAlarm(
+      scope,
+      { name, said: {}, ...staysAbove(threshold, outboxMetric(metricName, props.installation), props.tick) },
+      props,
+    )
   // Events may be lost from the first measurement on, and no restart or failover looks like this.
   const logMetric = outboxMetric('DebeziumLogDown', props.installation, { statistic: Stats.MAXIMUM, period: props.tick })
   const logDown = createAlarm(scope, { name: 'debeziumLogDown', said: {}, ...atOnce, metric: logMetric }, props)
@@ -129,12 +148,7 @@ function conditionsOf(props: AlarmsProps): Readonly<Record<keyof InstallationAla
   const silent = 3 + Math.ceil(pass.toSeconds() / tick.toSeconds())
   const nothing = { is: 'below', threshold: 1, periods: [silent, silent], silence: 'fault' } as const
   return {
-    unroutedAge: {
-      ...lasting,
-      metric: outbox('UnroutedAge', Stats.MAXIMUM),
-      threshold: props.backlogAge.toSeconds(),
-      silence: 'unknown',
-    },
+    unroutedAge: staysAbove(props.backlogAge.toSeconds(), outboxMetric('UnroutedAge', installation), tick),
     failedEvents: { ...atOnce, metric: outbox('FailedEvents', Stats.MAXIMUM) },
     suspectedEvents: { ...atOnce, metric: outbox('SuspectedEvents', Stats.MAXIMUM) },
     lostEvents: { ...atOnce, metric: outbox('LostEvents', Stats.MAXIMUM) },

@@ -1,4 +1,5 @@
 // The alarms and metrics of the first release.
+import { Duration } from 'aws-cdk-lib'
 import {
   Alarm,
   ComparisonOperator,
@@ -11,7 +12,7 @@ import {
 import type { Construct } from 'constructs'
 import { metricNamespace } from '../../src/telemetry/metrics.js'
 import { warnOfDeprecated } from '../shared/warnings.js'
-import type { BacklogAlarmProps, InstallationAlarms } from './alarms.js'
+import { type BacklogAlarmProps, type InstallationAlarms, lastingWindow } from './alarms.js'
 
 interface DeprecatedAlarms {
   /** @deprecated Use `outbox.backlogAlarms`. */
@@ -63,16 +64,22 @@ export function addDeprecatedAlarms(scope: Construct, alarms: InstallationAlarms
   return alarms as OutboxAlarms
 }
 
+/** CloudWatch refuses an alarm whose query spans more than three hours. Two such periods fit, and each is longer than any tick. */
+const MAX_QUERY_PERIOD_SECONDS = 80 * 60
+
 /** This alarm has only the actions that the app adds, because each destination's own alarm already notifies the topic. */
 function createOverallBacklogAlarm(scope: Construct, { installation, tick, backlogAge }: BacklogAlarmProps): Alarm {
   const threshold = backlogAge.toSeconds()
+  const { period, periods } = lastingWindow(tick)
   return new Alarm(scope, 'BacklogAgeAlarm', {
     alarmDescription: `Outbox ${installation}: an event has been waiting for more than ${threshold} s. Run outbox status`,
-    metric: new OverallBacklogAge(installation, { period: tick }),
+    metric: new OverallBacklogAge(installation, {
+      period: Duration.seconds(Math.min(period.toSeconds(), MAX_QUERY_PERIOD_SECONDS)),
+    }),
     threshold,
     comparisonOperator: ComparisonOperator.GREATER_THAN_THRESHOLD,
-    datapointsToAlarm: 3,
-    evaluationPeriods: 5,
+    datapointsToAlarm: periods[0],
+    evaluationPeriods: periods[1],
     treatMissingData: TreatMissingData.IGNORE,
   })
 }

@@ -33,6 +33,7 @@ export function alarmBlocks(): readonly string[] {
   const linked = synthesize('postgres', RUNBOOK_URL)
   const onMysql = synthesize('mysql')
   const withoutDebezium = synthesize(undefined)
+  const everyMinute = synthesize('postgres', undefined, 60)
   const repetitionOf = (id: string): Attributes => {
     if (id.endsWith('MARKER_DESTINATION')) return { for_each: new Expression('toset(keys(local.destinations))') }
     if (withoutDebezium.has(id)) return {}
@@ -44,7 +45,7 @@ export function alarmBlocks(): readonly string[] {
     const address = `aws_cloudwatch_metric_alarm.${name}`
     return {
       reference: 'for_each' in repetition ? `values(${address})` : address,
-      text: alarmBlock(name, repetition, alarm, linked.get(id)?.alarmDescription ?? ''),
+      text: alarmBlock(name, repetition, alarm, linked.get(id)?.alarmDescription ?? '', everyMinute.get(id) ?? alarm),
     }
   })
   const all = new Expression(`flatten(${tallList(alarms.map(({ reference }) => reference))})`)
@@ -52,7 +53,11 @@ export function alarmBlocks(): readonly string[] {
 }
 
 /** Returns the alarms of an installation with one destination, by their ids. With an engine, the destination is Debezium. */
-function synthesize(engine: 'postgres' | 'mysql' | undefined, runbookUrl?: string): ReadonlyMap<string, CfnAlarm> {
+function synthesize(
+  engine: 'postgres' | 'mysql' | undefined,
+  runbookUrl?: string,
+  tickSeconds = TICK_SECONDS,
+): ReadonlyMap<string, CfnAlarm> {
   const stack = new Stack(new App({ autoSynth: false }))
   const watched = (handler: string): WatchedFunction => ({
     function: LambdaFunction.fromFunctionArn(
@@ -67,8 +72,8 @@ function synthesize(engine: 'postgres' | 'mysql' | undefined, runbookUrl?: strin
     schema: 'MARKER_SCHEMA',
     topic: new Topic(stack, 'Topic'),
     runbookUrl,
-    tick: Duration.seconds(TICK_SECONDS),
-    pass: Duration.seconds(TICK_SECONDS * TICKS_PER_PASS),
+    tick: Duration.seconds(tickSeconds),
+    pass: Duration.seconds(tickSeconds * TICKS_PER_PASS),
     backlogAge: Duration.seconds(BACKLOG_AGE_SECONDS),
     relayErrors: RELAY_ERRORS,
     relay: watched('relay'),
@@ -86,8 +91,16 @@ function synthesize(engine: 'postgres' | 'mysql' | undefined, runbookUrl?: strin
   )
 }
 
-function alarmBlock(name: string, repetition: Attributes, alarm: CfnAlarm, linkedDescription: string): string {
+function alarmBlock(
+  name: string,
+  repetition: Attributes,
+  alarm: CfnAlarm,
+  linkedDescription: string,
+  everyMinute: CfnAlarm,
+): string {
   const dimensions = alarm.dimensions as readonly CfnAlarm.DimensionProperty[]
+  const byTick = (key: 'datapointsToAlarm' | 'evaluationPeriods'): Attributes[string] =>
+    alarm[key] === everyMinute[key] ? periodsOf(alarm[key]) : unlessEveryMinute(everyMinute[key], alarm[key])
   const suffix = 'for_each' in repetition ? '-${each.key}' : ''
   return block(
     `resource "aws_cloudwatch_metric_alarm" "${name}"`,
@@ -101,11 +114,11 @@ function alarmBlock(name: string, repetition: Attributes, alarm: CfnAlarm, linke
       metric_name: alarm.metricName,
       dimensions: oneLine(Object.fromEntries(dimensions.map((dimension) => [dimension.name, valueOf(dimension.value)]))),
       statistic: alarm.statistic,
-      period: valueOf(alarm.period),
+      period: periodOf(alarm.period, everyMinute.period),
       comparison_operator: alarm.comparisonOperator,
       threshold: valueOf(alarm.threshold),
-      datapoints_to_alarm: periodsOf(alarm.datapointsToAlarm),
-      evaluation_periods: periodsOf(alarm.evaluationPeriods),
+      datapoints_to_alarm: byTick('datapointsToAlarm'),
+      evaluation_periods: byTick('evaluationPeriods'),
       treat_missing_data: alarm.treatMissingData,
       alarm_actions: new Expression('local.alarm_topic_arns'),
       ok_actions: new Expression('local.alarm_topic_arns'),
@@ -119,6 +132,16 @@ function alarmBlock(name: string, repetition: Attributes, alarm: CfnAlarm, linke
 function valueOf(value: string | number | undefined): Attributes[string] {
   const expression = EXPRESSIONS[String(value)]
   return expression === undefined ? value : new Expression(expression)
+}
+
+/** A period is constant, or one tick, or several ticks and some seconds. */
+function periodOf(period = 0, everyMinute = 0): Attributes[string] {
+  if (period === everyMinute || period === TICK_SECONDS) return valueOf(period)
+  return unlessEveryMinute(everyMinute, `${Math.floor(period / TICK_SECONDS)} * local.tick_seconds + ${period % TICK_SECONDS}`)
+}
+
+function unlessEveryMinute(everyMinute = 0, otherwise: number | string = 0): Expression {
+  return new Expression(`local.tick_seconds == 60 ? ${everyMinute} : ${otherwise}`)
 }
 
 function periodsOf(periods = 0): Attributes[string] {

@@ -288,7 +288,7 @@ export const stackSettings = {
 /** The settings under `alarms`. */
 export const alarmSettings = {
   /**
-   * A destination's alarm fires when its oldest due event is older than this in 3 of 5 periods.
+   * A destination's alarm fires when its oldest due event is older than this for about three ticks.
    *
    * @default - 60 seconds, or twice the tick in profile `drain`
    */
@@ -297,7 +297,7 @@ export const alarmSettings = {
     propType: 'seconds',
     schema: z.number().int().min(1).max(604_800),
     defaultDoc: '60; in `drain` twice the tick',
-    doc: 'An alarm fires when the oldest due event has waited longer than this, in 3 of 5 ticks',
+    doc: 'An alarm fires when the oldest due event has waited longer than this, for about three ticks',
   },
   /**
    * An alarm fires when more relay invocations than this fail within a tick, in 3 of 5 ticks.

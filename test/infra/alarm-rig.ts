@@ -21,8 +21,8 @@ export type RigHandler = 'relay' | 'monitor' | 'cleanup' | 'canary' | 'migrate'
 
 const DAY = 86_400
 
-/** How many periods CloudWatch looks back beyond those it needs, which it does not say: an alarm must be right with each. */
-const beyond = [0, 2, 5]
+/** CloudWatch looks back further than it needs: two periods in its guide, and up to seven in a recording. Each must work. */
+const beyond = [0, 2, 7]
 
 const keyOf = (namespace: string, name: string, dimensions: Readonly<Record<string, string>>): string => {
   const sorted = Object.entries(dimensions)

@@ -100,7 +100,7 @@ describe('the alarm on refused rows', () => {
     rig.expectStates('refusedRows', ['OK', 'ALARM'])
     await rig.database.query('DELETE FROM outbox.refused_rows')
     // The metric is absent while it would be 0, so its last value must leave CloudWatch's whole range.
-    await rig.periods(9, both)
+    await rig.periods(11, both)
     rig.expectStates('refusedRows', ['OK', 'ALARM', 'OK'])
   }, 120_000)
 })

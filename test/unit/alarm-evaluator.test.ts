@@ -80,6 +80,16 @@ describe('datapoints', () => {
     expect(datapoints({ Statistic, Period: 60 }, values, 185, 3)).toEqual(expected)
   })
 
+  it('move on by the minute if the period is longer', () => {
+    const at = (now: number) => datapoints({ Statistic: 'SampleCount', Period: 300 }, values, now, 2)
+    expect([at(60), at(359), at(360), at(480)]).toEqual([
+      [null, 2],
+      [null, 3],
+      [2, 1],
+      [3, null],
+    ])
+  })
+
   it('exclude the unfinished period', () => {
     expect(datapoints({ Statistic: 'Sum', Period: 60 }, values, 179, 2)).toEqual([8, null])
   })

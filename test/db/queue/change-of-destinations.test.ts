@@ -451,7 +451,12 @@ describe('a migration that CloudFormation has cancelled', () => {
 
   test('changes nothing if it reaches the database after the rollback, and checks each change of an installation', async () => {
     const install = (context: ReturnType<typeof invoke>, description: string, installation: string, takeOverFrom?: string) =>
-      installOutbox(context, { routing: routingOf(description), installation, takeOverFrom, readUsers: async () => [] })
+      installOutbox(context, {
+        routing: routingOf(description),
+        installation,
+        takeOverFrom,
+        readUsers: () => Promise.resolve([]),
+      })
     const [cancelled, statements] = [invoke(), [] as string[]]
     await install(
       invoke(invocation(), (sql) => statements.push(sql)),

@@ -1,7 +1,7 @@
 /**
  * CloudWatch's rules for the state of a metric alarm, as its user guide gives them ("Alarm evaluation", "Configuring how
- * CloudWatch alarms treat missing data"), for alarms on one metric without metric math. Not checked against the service; the
- * tables of the guide are a test of this file.
+ * CloudWatch alarms treat missing data"), for alarms on one metric without metric math. The tables of the guide are a test
+ * of this file. That periods slide by the minute was recorded on AWS, in `aws/aws-emulator-evaluation-suite`.
  */
 export interface AlarmDefinition {
   readonly Namespace: string
@@ -43,17 +43,16 @@ const statistics = {
 /** A period without any value has no datapoint: `null`. */
 export type Datapoint = number | null
 
-/** The datapoints of the last `count` whole periods before `nowSeconds`, oldest first. */
+/** Returns the datapoints of the `count` periods that end with the last whole minute before `nowSeconds`, oldest first. */
 export function datapoints(
   { Statistic, Period }: Pick<AlarmDefinition, 'Statistic' | 'Period'>,
   values: readonly MetricValue[],
   nowSeconds: number,
   count: number,
 ): readonly Datapoint[] {
-  const end = Math.floor(nowSeconds / Period)
+  const start = Math.floor(nowSeconds / 60) * 60 - count * Period
   return Array.from({ length: count }, (_, index) => {
-    const period = end - count + index
-    const inside = values.filter(({ atSeconds }) => Math.floor(atSeconds / Period) === period).map(({ value }) => value)
+    const inside = values.filter(({ atSeconds }) => Math.floor((atSeconds - start) / Period) === index).map(({ value }) => value)
     return inside.length === 0 ? null : statistics[Statistic](inside)
   })
 }
@@ -98,7 +97,7 @@ export function evaluate(alarm: Evaluation, range: readonly Datapoint[], before:
 }
 
 /**
- * Watches an alarm over a stretch of time, evaluated at the end of each period: the states it was in, in order, without repeats.
+ * Watches an alarm over a stretch of time, evaluated every minute: the states it was in, in order, without repeats.
  */
 export function watch(
   alarm: AlarmDefinition,
@@ -106,7 +105,7 @@ export function watch(
   { from, to, extra }: { readonly from: number; readonly to: number; readonly extra: number },
 ): readonly AlarmState[] {
   const states: AlarmState[] = ['INSUFFICIENT_DATA']
-  for (let now = from; now <= to; now += alarm.Period) {
+  for (let now = from; now <= to; now += 60) {
     const range = datapoints(alarm, values, now, alarm.EvaluationPeriods + extra)
     const next = evaluate(alarm, range, states.at(-1) ?? 'INSUFFICIENT_DATA')
     if (next !== states.at(-1)) states.push(next)

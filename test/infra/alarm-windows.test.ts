@@ -1,0 +1,59 @@
+import { describe, expect, it } from 'vitest'
+import { Template } from 'aws-cdk-lib/assertions'
+import { type AlarmDefinition, type MetricValue, watch } from '../support/deployment/alarm-evaluator.js'
+import { exampleStack, resourcesOf } from './synthesis.js'
+
+interface Query {
+  readonly Metrics?: readonly { readonly Period: number }[]
+}
+
+/** Scheduler's precision and a resuming cluster delay a measurement by 15 to 89 seconds. The delays vary with the run. */
+const delayOf = (run: number, tick: number) => 15 + (((run + 1) * (tick + 3) ** 2 * 7919) % 75)
+
+describe.each([
+  { profile: 'continuous', tickMinutes: 5, relay: { passSeconds: 315 } },
+  { profile: 'drain', tickMinutes: 10 },
+  { profile: 'drain', tickMinutes: 60 },
+])('with a tick of $tickMinutes minutes', (changes) => {
+  const tick = changes.tickMinutes * 60
+  const stack = exampleStack({ ...changes, canary: 'on', alarms: {} })
+  // Reading the deprecated property creates its alarm, which is a query.
+  Reflect.get(stack.outbox.alarms, 'backlogAge')
+  const alarms = Object.values(resourcesOf(Template.fromStack(stack), 'AWS::CloudWatch::Alarm')).map(
+    ({ Properties }) => Properties as unknown as AlarmDefinition & Query,
+  )
+
+  /** Returns each distinct history of an alarm. In each run the monitor misses another tick, or none. */
+  function histories(metric: string, valueAt: (index: number, alarm: AlarmDefinition) => number): readonly string[] {
+    const alarm = alarms.find(({ MetricName, Statistic }) => MetricName === metric && Statistic === 'Maximum')!
+    const runs = Array.from({ length: 12 }, (_, run): readonly MetricValue[] =>
+      Array.from({ length: 36 }, (_, index) => ({
+        atSeconds: index * tick + delayOf(run, index),
+        value: valueAt(index, alarm),
+      })).filter((_, index) => run > 7 || index !== 21 + run),
+    )
+    const states = [0, 7].flatMap((extra) =>
+      runs.map((values) => watch(alarm, values, { from: 19 * tick, to: 34 * tick, extra })),
+    )
+    return [...new Set(states.map((one) => one.slice(1).join()))]
+  }
+
+  it.each(['BacklogAge', 'UnroutedAge'])('the alarm on %s fires once and stays while an event is stuck', (metric) => {
+    expect(histories(metric, (index, { Threshold }) => (index < 22 ? 0 : Threshold + index))).toEqual(['OK,ALARM'])
+  })
+
+  it('the backlog alarm ignores one late tick, and clears once after an incident', () => {
+    expect(histories('BacklogAge', (index, { Threshold }) => (index === 22 ? Threshold + 1 : 0))).toEqual(['OK'])
+    const incident = histories('BacklogAge', (index, { Threshold }) => (index >= 20 && index <= 29 ? Threshold + 1 : 0))
+    expect(incident).toEqual(['OK,ALARM,OK'])
+  })
+
+  it('no alarm spans more than CloudWatch accepts: three hours for a query, and a day or a week for a metric', () => {
+    const spans = alarms.map(({ Metrics, Period, EvaluationPeriods }) => ({
+      seconds: (Metrics?.[0]?.Period ?? Period) * EvaluationPeriods,
+      limit: Metrics === undefined ? (Period < 3600 ? 86_400 : 604_800) : 10_800,
+    }))
+    expect(spans.filter(({ limit }) => limit === 10_800)).toHaveLength(1)
+    expect(spans.filter(({ seconds, limit }) => !(seconds <= limit))).toEqual([])
+  })
+})
