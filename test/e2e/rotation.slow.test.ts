@@ -88,8 +88,17 @@ describe("the rotation of a database user's secret, while the relay runs", () =>
     await expect.poll(() => lines.filter((line) => line.includes(refusal)), bound).not.toEqual([])
     expect(lines.join('\n')).toMatch(/secret:outbox\/cleanup-\w+ again in 10 min, or let Secrets Manager try again by itself/)
     const { VersionIdsToStages } = await secrets.send(new DescribeSecretCommand({ SecretId: 'outbox/cleanup' }))
-    expect(VersionIdsToStages).not.toHaveProperty(VersionId!)
+    expect(VersionIdsToStages?.[VersionId!]).toEqual(['AWSPENDING'])
     expect(await current('outbox/cleanup')).toEqual(before)
+  })
+
+  it('passes the lone test with which Secrets Manager accepts a new schedule', async () => {
+    const before = await current('outbox/canary')
+    const pending = { SecretId: 'outbox/canary', SecretString: JSON.stringify(before), VersionStages: ['AWSPENDING'] }
+    const { ARN, VersionId } = await secrets.send(new PutSecretValueCommand(pending))
+    const step = { Step: 'testSecret', SecretId: ARN, ClientRequestToken: VersionId }
+    expect(await stack.invoke('migrate', step)).toMatchObject({ error: null, result: { user: before.username } })
+    expect(await current('outbox/canary')).toEqual(before)
   })
 
   it('keeps the previous user working if it fails, and resumes with the same version', async () => {
@@ -111,8 +120,9 @@ describe("the rotation of a database user's secret, while the relay runs", () =>
     expect(await current('outbox/monitor')).toEqual(before)
     expect((await stack.invoke('monitor')).error).toBeNull()
 
-    await rotate('outbox/monitor')
-    expect((await secrets.send(new GetSecretValueCommand({ SecretId: 'outbox/monitor' }))).VersionId).toBe(VersionId)
+    await expect(rotate('outbox/monitor')).rejects.toThrow('That rotation will be reattempted')
+    const currentId = async () => (await secrets.send(new GetSecretValueCommand({ SecretId: 'outbox/monitor' }))).VersionId
+    await expect.poll(currentId, bound).toBe(VersionId)
     expect((await current('outbox/monitor')).username).toBe('local_monitor_2')
     expect((await stack.invoke('monitor')).error).toBeNull()
   })

@@ -119,8 +119,14 @@ export function createSecretsManager({ rotate, log }: SecretsManagerOptions): Se
       const pending = Object.entries(secret.versions.list()).find(([, stages]) => stages.includes('AWSPENDING'))
       const isDone = pending === undefined || pending[1].includes('AWSCURRENT')
       const token = isDone ? (optional(body['ClientRequestToken']) ?? randomUUID()) : pending[0]
+      if (isDone) secret.versions.reserve(token)
       // Rotations run one after another, and the caller never waits for them.
       secret.rotation = (secret.rotation ?? Promise.resolve()).then(() => runSteps(secret, token))
+      if (!isDone)
+        throw new ServiceError(
+          'InvalidRequestException',
+          "A previous rotation isn't complete. That rotation will be reattempted.",
+        )
       return { ARN: secret.arn, Name: secret.name, VersionId: token }
     },
   }

@@ -11,6 +11,8 @@ export interface SecretVersion {
 /** A secret's versions. A label is on one version at a time. */
 export class SecretVersions {
   #versions: readonly SecretVersion[] = []
+  /** A rotation's version has its label before the function gives it a value. */
+  #reserved: string | undefined
 
   /** Finds a version by id, label or both. Without either, it returns the current version. */
   find({ id, stage }: { readonly id?: string | undefined; readonly stage?: string | undefined }): SecretVersion {
@@ -19,6 +21,9 @@ export class SecretVersions {
       (one) => (id === undefined || one.id === id) && (wanted === undefined || one.stages.has(wanted)),
     )
     if (found !== undefined) return found
+    const stages = Object.values(this.list()).flat()
+    if (stage !== undefined && this.#versions.some((one) => one.id === id) && stages.includes(stage))
+      throw new ServiceError('InvalidRequestException', `The staging label ${stage} is not attached to version ${String(id)}.`)
     const by = wanted === undefined ? `VersionId: ${String(id)}` : `staging label: ${wanted}`
     throw new ServiceError('ResourceNotFoundException', `Secrets Manager can't find the specified secret value for ${by}`)
   }
@@ -36,6 +41,12 @@ export class SecretVersions {
     return this.find({ id })
   }
 
+  /** Begins a rotation. */
+  reserve(id: string): void {
+    this.#label('AWSPENDING', id)
+    this.#reserved = this.#versions.some((one) => one.id === id) ? undefined : id
+  }
+
   /** The version that was current becomes the previous one. Versions without a label are removed. */
   move(stage: string, to: string): void {
     const { id: target } = this.find({ id: to })
@@ -46,6 +57,7 @@ export class SecretVersions {
   }
 
   remove(stage: string, from: string): void {
+    if (stage === 'AWSPENDING' && from === this.#reserved) this.#reserved = undefined
     this.#versions = this.#versions.map((one) =>
       one.id === from ? { ...one, stages: new Set([...one.stages].filter((other) => other !== stage)) } : one,
     )
@@ -53,10 +65,12 @@ export class SecretVersions {
 
   /** Ids with their labels. */
   list(): Readonly<Record<string, readonly string[]>> {
-    return Object.fromEntries(this.#versions.map(({ id, stages }) => [id, [...stages].sort()]))
+    const stored = Object.fromEntries(this.#versions.map(({ id, stages }) => [id, [...stages].sort()]))
+    return this.#reserved === undefined ? stored : { ...stored, [this.#reserved]: ['AWSPENDING'] }
   }
 
   #label(stage: string, id: string): void {
+    if (stage === 'AWSPENDING') this.#reserved = undefined
     this.#versions = this.#versions.map((one) => {
       const stages = new Set(one.stages)
       if (one.id === id) stages.add(stage)

@@ -109,9 +109,15 @@ describe('the Secrets Manager emulator', () => {
     const first = await run()
     await expect.poll(() => lines.join()).toContain(`the rotation of ${arn} failed: the database is away`)
     expect(steps.map(({ Step }) => Step)).toEqual(['createSecret', 'setSecret'])
+    await expect(get(arn, { VersionId: first, VersionStage: 'AWSCURRENT' })).rejects.toMatchObject({
+      name: 'InvalidRequestException',
+    })
 
     rotate = () => Promise.resolve()
-    expect(await run()).toBe(first)
+    await expect(run()).rejects.toMatchObject({
+      name: 'InvalidRequestException',
+      message: "A previous rotation isn't complete. That rotation will be reattempted.",
+    })
     await expect.poll(() => steps.length).toBe(6)
     expect(steps.slice(2)).toEqual(
       ['createSecret', 'setSecret', 'testSecret', 'finishSecret'].map((Step) => ({
