@@ -108,7 +108,7 @@ describe('with many entries in the first index that a filter suggests', () => {
     ['a frequent type at a busy destination that never got it', [], { eventType: 'New', destination: 'q' }],
     ['a period that most events have left by a replay', twentyFrom(9001), { untilMs: Date.now() + HOUR_MS }],
     ['a frequent type that is not in the backlog', [], { status: 'pending', eventType: 'Old' }],
-  ])('a search for %s reads in parts', async (_, orders, filter) => {
+  ])('a search for %s reads in pages', async (_, orders, filter) => {
     const counts: number[] = []
     const measured: SqlExecutor = {
       ...executor,
@@ -119,7 +119,7 @@ describe('with many entries in the first index that a filter suggests', () => {
       },
     }
     const search = { status: 'delivered', ...filter, order: 'oldest', limit: 20 } as const
-    expect(ordersOf(await listEvents(measured, 'outbox', search, { partRows: 1000 }))).toEqual(orders)
+    expect(ordersOf(await listEvents(measured, 'outbox', search, { pageRows: 1000 }))).toEqual(orders)
     expect(Math.max(...counts)).toBeLessThan(9000)
   })
 })
@@ -241,10 +241,10 @@ describe('every combination of filters', () => {
     { eventType: 'B', orderingKey: 'cold' },
     { errorCode: 'TooLarge', destination: 'q' },
     { fromMs: timeOf(1095), untilMs: timeOf(1105) },
-  ])('loses and repeats no row between two parts, for %j', async (filter) => {
+  ])('loses and repeats no row between two pages, for %j', async (filter) => {
     for (const order of ['newest', 'oldest'] as const) {
-      // A part of 5 entries often ends among the destinations of one event.
-      const listed = await listEvents(executor, 'outbox', { ...filter, order, limit: 500 }, { partRows: 5 })
+      // A page of 5 entries often ends among the destinations of one event.
+      const listed = await listEvents(executor, 'outbox', { ...filter, order, limit: 500 }, { pageRows: 5 })
       expect(listed.map(nameOf).toSorted()).toEqual(select(filter).map(nameOf).toSorted())
     }
   })
@@ -268,7 +268,7 @@ describe('every combination of filters', () => {
       await query('UPDATE outbox.meta SET schema_version = schema_version + 1')
     })
     const filter = { status: 'delivered', errorCode: 'TooLarge' } as const
-    const listed = await listEvents(executor, 'outbox', { ...filter, limit: 500 }, { partRows: 500 })
+    const listed = await listEvents(executor, 'outbox', { ...filter, limit: 500 }, { pageRows: 500 })
     expect(listed.map(nameOf).toSorted()).toEqual(select(filter).map(nameOf).toSorted())
   })
 
@@ -277,7 +277,7 @@ describe('every combination of filters', () => {
       `UPDATE outbox.receipts SET error_code = '${longCode}TooLarge' WHERE error_code = 'PayloadTooLarge' AND seq % 2 = 0`,
     )
     const filter = { status: 'delivered', errorCode: 'TooLarge' } as const
-    const listed = await listEvents(executor, 'outbox', { ...filter, limit: 500 }, { partRows: 500 })
+    const listed = await listEvents(executor, 'outbox', { ...filter, limit: 500 }, { pageRows: 500 })
     expect(listed.map(nameOf).toSorted()).toEqual(select(filter).map(nameOf).toSorted())
   })
 })

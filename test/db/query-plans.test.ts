@@ -8,7 +8,7 @@ import { findMissingState, migrationTarget } from '../../src/store/migrate/insta
 import { searchAuditLog } from '../../src/store/actions/audit-log.js'
 import { type Cause, readCauses, readCausesOfOldest } from '../../src/store/monitor/causes.js'
 import { readQueueHealth } from '../../src/store/monitor/doctor.js'
-import type { PartOptions } from '../../src/store/paging/queue-parts.js'
+import type { PagingOptions } from '../../src/store/paging/keyset-pages.js'
 import { readGroups } from '../../src/store/list/queued-groups.js'
 import { countUnsentRows, listRefusedRows } from '../../src/store/adoption/refused-rows.js'
 import { sampleAccepted } from '../../src/store/monitor/samples.js'
@@ -163,8 +163,8 @@ test(`the scan for lost events reads no more of ${many} events than of 4,000`, a
   expect(await rowsOfScan(many - 4000)).toBeLessThan(1.5 * few)
 })
 
-test('what must read a whole table does so in parts, and has the result of one statement', async () => {
-  const [total, partRows] = [3000, 150]
+test('what must read a whole table does so in pages, and has the result of one statement', async () => {
+  const [total, pageRows] = [3000, 150]
   const isMysql = rig.engine === 'mysql'
   // The ids, and the times of the failures and discards, are not in the order of seq.
   await query(`INSERT INTO outbox.events (id, event_type, payload, ordering_key, aggregate_id)
@@ -188,7 +188,7 @@ test('what must read a whole table does so in parts, and has the result of one s
   }
   await rig.analyze()
 
-  type Call = (executor: SqlDatabase, options: PartOptions) => Promise<unknown>
+  type Call = (executor: SqlDatabase, options: PagingOptions) => Promise<unknown>
   const preview =
     (action: ActionName, filter: ActionFilter): Call =>
     async (executor, options) => {
@@ -250,9 +250,9 @@ test('what must read a whole table does so in parts, and has the result of one s
     // Each statement is measured in a transaction of its own.
     const transaction = { execute, commit: async () => {}, rollback: async () => {} }
     const measured = { ...session.executor, execute, begin: () => Promise.resolve(transaction) } as SqlDatabase
-    const inParts = await call(measured, { partRows })
+    const inPages = await call(measured, { pageRows })
     expect.soft(most, name).toBeLessThan(0.9 * total)
-    expect.soft(inParts, name).toEqual(await call(measured, {}))
+    expect.soft(inPages, name).toEqual(await call(measured, {}))
   }
 })
 
@@ -264,7 +264,7 @@ test('the causes of a backlog that is too large to count cost the same at any si
   const culprits = (causes: readonly Cause[]) =>
     causes.map(({ destination, failed, events }) => ({ destination, failed, events }))
   const { result, entries } = await session.measure(() =>
-    readCausesOfOldest(session.executor, 'outbox', ['other', 'q'], { partRows: 50 }),
+    readCausesOfOldest(session.executor, 'outbox', ['other', 'q'], { pageRows: 50 }),
   )
   expect(entries).toBeLessThan(1500)
   expect(result.map(({ behind }) => behind)).toEqual([50, 0])
@@ -303,7 +303,7 @@ test('the monitor reads only the first held rows of each table', async () => {
     SELECT CONCAT('shop.t', i % 2), CASE WHEN i <= 5 THEN ${dialect.now} - ${dialect.ms(1_000_000)} ELSE ${dialect.now} END
     FROM ${series(3000)}`)
   await query(rig.engine === 'mysql' ? 'ANALYZE TABLE outbox.held_rows' : 'VACUUM ANALYZE outbox.held_rows')
-  const { result, entries } = await session.measure(() => countUnsentRows(session.executor, 'outbox', { partRows: 100 }))
+  const { result, entries } = await session.measure(() => countUnsentRows(session.executor, 'outbox', { pageRows: 100 }))
   expect(result.held).toBe(5)
   expect(entries).toBeLessThan(1000)
 })

@@ -2,15 +2,15 @@
 import type { SqlExecutor, SqlParameter } from '../../core/ports/index.js'
 import { dialect } from '../../store/postgres/dialect.js'
 import { quotedSchema } from '../../store/postgres/sql-name.js'
-import { type PartOptions, queueParts, tableParts } from '../../store/paging/queue-parts.js'
-import { partsOf } from '../../store/actions/action-parts.js'
-import { inPart, type TablePart } from '../../store/shared/dialect.js'
+import { type PagingOptions, queuePages, tablePages } from '../../store/paging/keyset-pages.js'
+import { pagesOf } from '../../store/actions/action-pages.js'
+import { inPage, type KeysetPage } from '../../store/shared/dialect.js'
 import type { EventFilter, PlannedAction } from '../../store/shared/engine-port.js'
 import { readAllRows } from '../../store/paging/large-results.js'
 import { text } from '../../store/shared/row.js'
 
 /** An outbox on PostgreSQL. */
-export interface Source extends Pick<PartOptions, 'partRows'> {
+export interface Source extends Pick<PagingOptions, 'pageRows'> {
   readonly database: SqlExecutor
   readonly schema: string
 }
@@ -38,7 +38,7 @@ export interface BlockedKey {
 const EVENTS_PER_CALL = 25
 
 /** A search reads this many events in one statement, with two lookups for each. */
-const PART_EVENTS = 250_000
+const PAGE_EVENTS = 250_000
 
 const epochMs = (column: string): string =>
   `CASE WHEN isfinite(${column}) THEN CAST(extract(epoch FROM ${column}) * 1000 AS bigint) END`
@@ -117,18 +117,18 @@ export async function readEvents(source: Source, keys: readonly EventKey[]): Pro
 /** Returns the newest events that are in no queue and have no receipt, because they were written while the trigger was disabled. */
 export async function findUnqueuedEvents(source: Source, filter: EventFilter, limit: number): Promise<EventKey[]> {
   const outbox = quotedSchema(source.schema)
-  const events = { table: `${outbox}.events`, order: { column: 'id', type: 'uuid' }, rows: PART_EVENTS }
-  const newestFirst: (TablePart | undefined)[] = []
-  for await (const part of tableParts(source.database, events, source)) newestFirst.unshift(part)
+  const events = { table: `${outbox}.events`, order: { column: 'id', type: 'uuid' }, rows: PAGE_EVENTS }
+  const newestFirst: (KeysetPage | undefined)[] = []
+  for await (const page of tablePages(source.database, events, source)) newestFirst.unshift(page)
 
   const { eventType: type = null, orderingKey: key = null, destination = null } = filter
   const found: EventKey[] = []
-  for (const part of newestFirst) {
+  for (const page of newestFirst) {
     const parameters = { type, key, destination, limit: limit - found.length }
     const query = `
       SELECT event.id, event.destination
       FROM ${events.table} AS event
-      WHERE ${inPart('event', part, parameters, events.order)}
+      WHERE ${inPage('event', page, parameters, events.order)}
         AND ${dialect.notExists(`${outbox}.queue WHERE event_id = event.id`)}
         AND ${dialect.notExists(`${outbox}.receipts WHERE event_id = event.id`)}
         AND (CAST(:type AS text) IS NULL OR event.event_type = :type)
@@ -145,7 +145,7 @@ export async function findUnqueuedEvents(source: Source, filter: EventFilter, li
 /** Returns the ordering keys that wait behind a failed event, the longest blocked first. */
 export async function findBlockedKeys(source: Source, { orderingKey }: EventFilter, limit: number): Promise<BlockedKey[]> {
   let blocked: Omit<BlockedKey, 'waiting'>[] = []
-  for await (const part of queueParts(source.database, source.schema, source)) {
+  for await (const page of queuePages(source.database, source.schema, source)) {
     const parameters = { key: orderingKey ?? null, limit }
     const query = `
       SELECT
@@ -157,7 +157,7 @@ export async function findBlockedKeys(source: Source, { orderingKey }: EventFilt
         failed.last_error_code AS "lastErrorCode",
         failed.last_error AS "lastError"
       FROM ${quotedSchema(source.schema)}.queue AS failed
-      WHERE ${inPart('failed', part, parameters, dialect.queueOrder)}
+      WHERE ${inPage('failed', page, parameters, dialect.queueOrder)}
         AND failed.failed_at IS NOT NULL
         AND failed.ordering_key = COALESCE(:key, failed.ordering_key)
       ORDER BY failed.failed_at, failed.event_id
@@ -176,7 +176,7 @@ async function countWaiting(
 ): Promise<ReadonlyMap<number, number>> {
   const wanted = JSON.stringify(keys.map(({ destination, orderingKey: key }, place) => ({ destination, key, place })))
   const counts = new Map<number, number>()
-  for await (const part of queueParts(source.database, source.schema, source)) {
+  for await (const page of queuePages(source.database, source.schema, source)) {
     const parameters = { wanted }
     const query = `
       SELECT wanted.place, count(*) AS events
@@ -184,7 +184,7 @@ async function countWaiting(
       JOIN ${quotedSchema(source.schema)}.queue AS queued
         ON queued.destination = wanted.destination
         AND queued.ordering_key = wanted.key
-      WHERE ${inPart('queued', part, parameters, dialect.queueOrder)}
+      WHERE ${inPage('queued', page, parameters, dialect.queueOrder)}
         AND queued.failed_at IS NULL
       GROUP BY wanted.place
       ORDER BY wanted.place`
@@ -200,11 +200,11 @@ export async function countKeyed(source: Source, planned: PlannedAction, limit: 
     SELECT count(*) AS events, count(ordering_key) AS keyed
     FROM ${quotedSchema(source.schema)}.choose(:action, :filter, CAST(:limit AS integer))`
   const total = { events: 0, keyed: 0 }
-  for await (const filter of partsOf(source.database, source.schema, planned, source)) {
+  for await (const filter of pagesOf(source.database, source.schema, planned, source)) {
     const parameters = { action: planned.action, filter: JSON.stringify(filter), limit: limit - total.events }
-    const [part] = await select<typeof total>(source, query, parameters)
-    total.events += part?.events ?? 0
-    total.keyed += part?.keyed ?? 0
+    const [page] = await select<typeof total>(source, query, parameters)
+    total.events += page?.events ?? 0
+    total.keyed += page?.keyed ?? 0
     if (total.events >= limit) break
   }
   return total.keyed

@@ -1,20 +1,20 @@
 import { currentNames } from '../../core/model/former-name.js'
 import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { readDestinations, requireConfigured } from '../meta/destinations.js'
-import { type PartOptions, QUEUE_PART_ROWS } from '../paging/queue-parts.js'
+import { type PagingOptions, QUEUE_PAGE_ROWS } from '../paging/keyset-pages.js'
 import { requireRoutines } from '../meta/schema-version.js'
 import { engineOf } from '../engine.js'
 import type { OperatorAction, ActionFilter, PlannedAction } from '../shared/engine-port.js'
 import { readAllRows } from '../paging/large-results.js'
 import { integer, integerOrNull, single, text } from '../shared/row.js'
-import { chooseIds, filterOfBatch, partsOf } from './action-parts.js'
+import { chooseIds, filterOfBatch, pagesOf } from './action-pages.js'
 
 /** Describes the events that an action would change. */
 export interface ActionPreview {
   readonly events: number
   /** Number of affected ordering keys, counted once for each destination. */
   readonly keys: number
-  /** True if the events were counted in parts. `keys` is then the most that one part has. */
+  /** True if the events were counted in pages. `keys` is then the most that one page has. */
   readonly mayHaveMoreKeys?: true
   /** Counts the events by destination, which for a reroute or replay is the target. */
   readonly destinations: readonly { readonly destination: string; readonly events: number }[]
@@ -60,7 +60,7 @@ export async function previewAction(
   executor: SqlExecutor,
   schema: string,
   given: PlannedAction,
-  options?: PartOptions,
+  options?: PagingOptions,
 ): Promise<ActionPreview> {
   const planned = await checkAndComplete(executor, schema, given, options)
   const first = { ...planned, maxRows: Math.min(10, planned.maxRows ?? 10) }
@@ -91,21 +91,21 @@ async function countChosen(
   executor: SqlExecutor,
   schema: string,
   planned: PlannedAction,
-  options?: PartOptions,
+  options?: PagingOptions,
 ): Promise<ActionPreview> {
   let total: ActionPreview = { events: 0, keys: 0, destinations: [], sample: [] }
-  for await (const filter of partsOf(executor, schema, planned, options)) {
+  for await (const filter of pagesOf(executor, schema, planned, options)) {
     const maxRows = planned.maxRows && planned.maxRows - total.events
-    const part = await countPart(executor, schema, { ...planned, filter, maxRows }, options)
-    if (total.events === 0) total = part
-    else if (part.events > 0) total = addParts(total, part)
+    const page = await countPage(executor, schema, { ...planned, filter, maxRows }, options)
+    if (total.events === 0) total = page
+    else if (page.events > 0) total = addPages(total, page)
     if (total.events === planned.maxRows) break
   }
   return total
 }
 
-/** A key can have events in both parts, so what is counted by key cannot be added. */
-const addParts = (first: ActionPreview, second: ActionPreview): ActionPreview => ({
+/** A key can have events in both pages, so what is counted by key cannot be added. */
+const addPages = (first: ActionPreview, second: ActionPreview): ActionPreview => ({
   ...addPreviews(first, second),
   keys: Math.max(first.keys, second.keys),
   mayHaveMoreKeys: true,
@@ -130,17 +130,17 @@ export function addPreviews(first: PreviewCounts, second: PreviewCounts): Previe
   }
 }
 
-async function countPart(
+async function countPage(
   executor: SqlExecutor,
   schema: string,
   planned: PlannedAction,
-  options?: PartOptions,
+  options?: PagingOptions,
 ): Promise<ActionPreview> {
   const { operations, quoted } = await engineOf(executor, options)
   const { sql: chosen, parameters } = operations.chosen(schema, planned)
   // Only the counts can be too many, and they have one row for each destination.
   const select = (sql: string) => readAllRows(executor, { sql, parameters, repeatable: true }, ['destination'], options)
-  const maxOvertaking = options?.partRows ?? QUEUE_PART_ROWS
+  const maxOvertaking = options?.pageRows ?? QUEUE_PAGE_ROWS
   const [counts, later] = await Promise.all([
     select(countsSql(`(${chosen}) c`)),
     planned.action === 'release' ? select(overtakingSql(quoted(schema), `(${chosen}) c`, maxOvertaking)) : null,
@@ -261,12 +261,12 @@ export async function countQueued(
   executor: SqlExecutor,
   schema: string,
   filter: ActionFilter,
-  options?: PartOptions,
+  options?: PagingOptions,
 ): Promise<readonly QueuedEvents[]> {
   const { operations } = await engineOf(executor, options)
   const counts = new Map<string, QueuedEvents>()
-  for await (const part of partsOf(executor, schema, { filter }, options)) {
-    for (const row of await readAllRows(executor, operations.count(schema, part), ['destination'], options)) {
+  for await (const page of pagesOf(executor, schema, { filter }, options)) {
+    for (const row of await readAllRows(executor, operations.count(schema, page), ['destination'], options)) {
       const destination = text(row, 'destination')
       const before = counts.get(destination)
       counts.set(destination, {
@@ -299,7 +299,7 @@ export async function applyAction(
   executor: SqlExecutor,
   schema: string,
   given: OperatorAction,
-  options?: PartOptions,
+  options?: PagingOptions,
 ): Promise<number> {
   const planned = await checkAndComplete(executor, schema, given, options)
   const filter = await filterOfBatch(executor, schema, planned, options)

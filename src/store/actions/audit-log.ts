@@ -4,7 +4,7 @@ import { engineOf } from '../engine.js'
 import type { ActionFilter } from '../shared/engine-port.js'
 import { readAllRows, readLongText } from '../paging/large-results.js'
 import { integer, integerOrNull, single, text, textOrNull } from '../shared/row.js'
-import type { PartOptions } from '../paging/queue-parts.js'
+import type { PagingOptions } from '../paging/keyset-pages.js'
 import type { RefusedRowFilter } from '../adoption/refused-rows.js'
 
 /** Describes one entry of the audit log. */
@@ -29,7 +29,7 @@ export interface AuditSearch {
 /** A filter can list any number of ids. A longer one than this would not fit into a row of the Data API, and is read in parts. */
 const MAX_INLINE_FILTER_BYTES = 48_000
 /** A search reads this many entries in one statement. */
-const PART_ENTRIES = 10_000
+const PAGE_ENTRIES = 10_000
 const filterText = `CONCAT(a.filter, '')`
 
 /**
@@ -42,7 +42,7 @@ export async function searchAuditLog(
   executor: SqlExecutor,
   schema: string,
   { search, limit }: AuditSearch,
-  options?: PartOptions,
+  options?: PagingOptions,
 ): Promise<readonly AuditEntry[]> {
   const { quoted, dialect } = await engineOf(executor, options)
   // People know these two actions as a retry.
@@ -60,12 +60,12 @@ export async function searchAuditLog(
     FROM ${quoted(schema)}.audit a
     WHERE ${found}`
   const parameters: Record<string, SqlParameter> = search === undefined ? {} : { search: search.toLowerCase() }
-  const partEntries = options?.partRows ?? PART_ENTRIES
+  const pageEntries = options?.pageRows ?? PAGE_ENTRIES
   const newest = { sql: `SELECT MAX(id) AS id FROM ${quoted(schema)}.audit`, repeatable: true }
   const rows: SqlRow[] = []
   let through = integerOrNull(single((await executor.execute(newest, options)).rows), 'id') ?? 0
-  for (; through > 0 && rows.length < limit; through -= partEntries) {
-    const sql = `${select} AND a.id > ${through - partEntries} AND a.id <= ${through} ORDER BY a.id DESC LIMIT ${limit - rows.length}`
+  for (; through > 0 && rows.length < limit; through -= pageEntries) {
+    const sql = `${select} AND a.id > ${through - pageEntries} AND a.id <= ${through} ORDER BY a.id DESC LIMIT ${limit - rows.length}`
     rows.push(...(await readAllRows(executor, { sql, parameters, repeatable: true }, ['id'], options)))
   }
   const entries: AuditEntry[] = []

@@ -2,11 +2,11 @@
 import type { SqlExecutor, SqlParameter, SqlRow, UnsentRows } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import { eventFields } from '../shared/adoption-port.js'
-import { inPart, type TablePart } from '../shared/dialect.js'
+import { inPage, type KeysetPage } from '../shared/dialect.js'
 import { readLongText } from '../paging/large-results.js'
 import { boolean, integer, integerOrNull, single, text, textOrNull } from '../shared/row.js'
 import { MAX_IDLE_BACKFILL_SECONDS } from './adopted-tables.js'
-import { type PartOptions, tableParts } from '../paging/queue-parts.js'
+import { type PagingOptions, tablePages } from '../paging/keyset-pages.js'
 
 /** A broken service may write millions of such rows, so counts stop here. */
 export const MAX_COUNTED_ROWS = 10_000
@@ -60,11 +60,11 @@ const columnAtFault = `SUBSTRING(r.reason FROM 1 FOR POSITION(' ' IN CONCAT(r.re
 /** A page of this size stays below the Data API's 1 MiB a response. */
 const ROWS_PER_CALL = 250
 /** A search reads this many rows in one statement. */
-const PART_ROWS = 50_000
+const PAGE_ROWS = 50_000
 const MAX_GROUPS = 20
 
 /** Counts refused and overdue held rows, with the privileges of a monitor. */
-export async function countUnsentRows(executor: SqlExecutor, schema: string, options?: PartOptions): Promise<UnsentRows> {
+export async function countUnsentRows(executor: SqlExecutor, schema: string, options?: PagingOptions): Promise<UnsentRows> {
   const { quoted } = await engineOf(executor, options)
   const sql = `SELECT
       (
@@ -86,7 +86,7 @@ async function countOverdueRows(
   executor: SqlExecutor,
   schema: string,
   firstSource: string | null,
-  options?: PartOptions,
+  options?: PagingOptions,
 ): Promise<number> {
   const { quoted, dialect } = await engineOf(executor, options)
   const outbox = quoted(schema)
@@ -100,7 +100,7 @@ async function countOverdueRows(
       FROM ${outbox}.held_rows h
       WHERE h.source >= :source
       ORDER BY h.source
-      LIMIT ${options?.partRows ?? PART_ROWS}
+      LIMIT ${options?.pageRows ?? PAGE_ROWS}
     ) oldest
     WHERE oldest.source = :source
       AND NOT oldest.is_sent
@@ -142,13 +142,13 @@ export async function listRefusedRows(
   schema: string,
   filter: RefusedRowFilter,
   limit: number,
-  options?: PartOptions,
+  options?: PagingOptions,
 ): Promise<readonly RefusedRow[]> {
   if (filter.rows?.length === 0) return []
   const { quoted, dialect } = await engineOf(executor, options)
   const table = `${quoted(schema)}.refused_rows`
   const order = { column: 'id', type: dialect.bigintType }
-  const readPage = async (part: TablePart, pageSize: number): Promise<readonly RefusedRow[]> => {
+  const readPage = async (range: KeysetPage, pageSize: number): Promise<readonly RefusedRow[]> => {
     const { conditions, parameters } = conditionsOf(filter)
     const sql = `SELECT
         r.id,
@@ -159,18 +159,18 @@ export async function listRefusedRows(
         ${columnAtFault} AS fault,
         LEFT(r.reason, 500) AS reason
       FROM ${table} r
-      WHERE ${[inPart('r', part, parameters, order), ...conditions].join(' AND ')}
+      WHERE ${[inPage('r', range, parameters, order), ...conditions].join(' AND ')}
       ORDER BY r.id
       LIMIT ${pageSize}`
     return (await executor.execute({ sql, parameters, repeatable: true }, options)).rows.map(refusedRow)
   }
 
   const found: RefusedRow[] = []
-  const parts = filter.rows === undefined ? tableParts(executor, { table, order, rows: PART_ROWS }, options) : [undefined]
-  for await (const part of parts) {
-    for (let after = part?.after; ; after = String(found.at(-1)?.row)) {
+  const ranges = filter.rows === undefined ? tablePages(executor, { table, order, rows: PAGE_ROWS }, options) : [undefined]
+  for await (const range of ranges) {
+    for (let after = range?.after; ; after = String(found.at(-1)?.row)) {
       const pageSize = Math.min(ROWS_PER_CALL, limit - found.length)
-      const page = await readPage({ ...part, after }, pageSize)
+      const page = await readPage({ ...range, after }, pageSize)
       found.push(...page)
       if (found.length >= limit) return found
       if (page.length < pageSize) break

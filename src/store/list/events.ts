@@ -5,8 +5,8 @@ import { readAllRows } from '../paging/large-results.js'
 import { listedTablesOf } from './list-searches.js'
 import { directionOf, matchesAtOnce } from './list-sql.js'
 import { integerOrNull, text } from '../shared/row.js'
-import { type PartReader, searchInParts } from './list-parts.js'
-import type { PartOptions } from '../paging/queue-parts.js'
+import { type PageReader, searchInPages } from './list-pages.js'
+import type { PagingOptions } from '../paging/keyset-pages.js'
 import { isSchemaBehind, requireRoutines } from '../meta/schema-version.js'
 import { eventStatus, type EventStatus } from './status.js'
 
@@ -20,12 +20,12 @@ export async function listEvents(
   executor: SqlExecutor,
   schema: string,
   search: EventSearch,
-  options?: PartOptions,
+  options?: PagingOptions,
 ): Promise<readonly EventStatus[]> {
   await requireRoutines(executor, schema, 'listing events', options)
   const { reports, quoted, dialect } = await engineOf(executor, options)
   const direction = directionOf(search)
-  const reader: PartReader = {
+  const reader: PageReader = {
     outbox: quoted(schema),
     dialect,
     search,
@@ -43,7 +43,7 @@ export async function listEvents(
   if (chosen !== undefined) return (await reader.readStatuses(chosen, parameters)).map(eventStatus)
 
   const rows: SqlRow[] = []
-  for (const table of listedTablesOf(search)) rows.push(...(await searchInParts(table, reader, options?.partRows)))
+  for (const table of listedTablesOf(search)) rows.push(...(await searchInPages(table, reader, options?.pageRows)))
   return firstOf(rows, search).map(eventStatus)
 }
 

@@ -6,8 +6,8 @@ import { conditionsFor } from '../shared/search.js'
 
 type Parameters = Record<string, SqlParameter>
 
-/** A part of an ordered range, in the direction of the list. A bound is an id or Unix milliseconds, and may be missing. */
-export interface RangePart {
+/** A keyset page of an ordered range, in the direction of the list. A bound is an id or Unix milliseconds, and may be missing. */
+export interface RangePage {
   readonly after?: string | number | undefined
   readonly through?: string | number | undefined
 }
@@ -46,7 +46,7 @@ export function matchesAtOnce(context: ListContext, parameters: Parameters): str
 }
 
 /** Selects `through`, the position of the last of the next `rows` entries of a range. It selects no row if fewer are left. */
-export function endOfPart(context: ListContext, range: IndexRange, after: RangePart['after'], rows: number): SqlStatement {
+export function endOfPage(context: ListContext, range: IndexRange, after: RangePage['after'], rows: number): SqlStatement {
   const { outbox, dialect } = context
   const parameters: Parameters = {}
   const position = range.order?.position ?? 's.event_id'
@@ -56,30 +56,30 @@ export function endOfPart(context: ListContext, range: IndexRange, after: RangeP
     FROM (
       SELECT ${hintOf(range)} ${position} AS bound
       FROM ${outbox}.${range.table} ${aliasOf(range)}
-      WHERE ${inPart(context, range, { after }, parameters)}
+      WHERE ${inPage(context, range, { after }, parameters)}
       ${range.order === undefined ? '' : `ORDER BY ${orderOf(context, range)}`}
       LIMIT 1 ${dialect.offset(rows - 1)}
     ) b`
   return { sql, parameters, repeatable: true }
 }
 
-/** Returns the query for the first matches in one part of a range. */
-export function matchesInPart(
+/** Returns the query for the first matches in one page of a range. */
+export function matchesInPage(
   table: ListedTable,
   context: ListContext,
   parameters: Parameters,
-  { range, part, limit }: { readonly range: IndexRange; readonly part: RangePart; readonly limit: number },
+  { range, page, limit }: { readonly range: IndexRange; readonly page: RangePage; readonly limit: number },
 ): string {
   const { outbox, dialect, search } = context
   const { ofEvent } = conditionsFor(search, parameters, dialect)
-  const isInPart = inPart(context, range, part, parameters)
-  // Conditions inside a CASE cannot lead the planner to another index, where the part would not limit what it reads.
+  const isInPage = inPage(context, range, page, parameters)
+  // Conditions inside a CASE cannot lead the planner to another index, where the page would not limit what it reads.
   if (range.table === 'events') {
-    // A lost event has no row in the list. If it counted towards the limit, the rest of its part would be skipped.
+    // A lost event has no row in the list. If it counted towards the limit, the rest of its page would be skipped.
     const lacksReceipt = dialect.notExists(`${outbox}.receipts s WHERE s.event_id = e.id AND ${hasOutcome(search)}`)
     const isNotQueued = dialect.notExists(`${outbox}.queue q WHERE q.event_id = e.id`)
     const hasRow = table === 'events' ? `NOT (${lacksReceipt} AND ${isNotQueued})` : 'true'
-    const condition = `${isInPart} AND CASE WHEN ${all(ofEvent)} THEN ${hasRow} END`
+    const condition = `${isInPage} AND CASE WHEN ${all(ofEvent)} THEN ${hasRow} END`
     return matchesOfEvents(table, context, parameters, condition, limit, hintOf(range))
   }
   // The row's copy of the type saves most lookups of the event.
@@ -87,7 +87,7 @@ export function matchesInPart(
   const eventMatches = `(SELECT ${all(ofEvent)} FROM ${outbox}.events e WHERE e.id = s.event_id)`
   return `SELECT ${hintOf(range)} s.event_id AS id, s.destination
     FROM ${outbox}.${table} s
-    WHERE ${isInPart}
+    WHERE ${isInPage}
       AND CASE WHEN ${all(ofType)} THEN ${isMatch(table, context, parameters, [eventMatches])} END
     ORDER BY ${orderOf(context, range)}
     LIMIT ${limit}`
@@ -143,14 +143,14 @@ function isMatch(
   return `CASE WHEN ${all([hasOutcome(search), ...inReceipts()])} THEN ${all([...lookups, ...isLatest])} END`
 }
 
-function inPart({ dialect, search }: ListContext, range: IndexRange, part: RangePart, parameters: Parameters): string {
+function inPage({ dialect, search }: ListContext, range: IndexRange, page: RangePage, parameters: Parameters): string {
   const { condition, value, order } = range
   if (value !== undefined) parameters['value'] = value
   if (order === undefined) return condition
 
   const { position } = order
-  const compare = (operator: string, bound: keyof RangePart): readonly string[] => {
-    const limit = part[bound]
+  const compare = (operator: string, bound: keyof RangePage): readonly string[] => {
+    const limit = page[bound]
     if (limit === undefined) return []
     parameters[bound] = limit
     return [

@@ -1,11 +1,11 @@
 import type { SqlExecutor, SqlParameter } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
-import { inPart } from '../shared/dialect.js'
+import { inPage } from '../shared/dialect.js'
 import type { ActionFilter, EventFilter, StatusName } from '../shared/engine-port.js'
 import { readAllRows } from '../paging/large-results.js'
 import { boolean, integer, integerOrNull, text, textOrNull } from '../shared/row.js'
 import { conditionsFor } from '../shared/search.js'
-import { namesFewEvents, type PartOptions, queueParts } from '../paging/queue-parts.js'
+import { namesFewEvents, type PagingOptions, queuePages } from '../paging/keyset-pages.js'
 
 /** Describes queued events that share a destination, status, type and error code. */
 export interface QueuedGroup {
@@ -32,13 +32,13 @@ export async function readGroups(
   executor: SqlExecutor,
   schema: string,
   filter: EventFilter,
-  options?: PartOptions,
+  options?: PagingOptions,
 ): Promise<readonly QueuedGroup[]> {
   if (filter.status === 'delivered' || filter.status === 'discarded') return []
-  if (await namesFewEvents(executor, schema, filter, options)) return readGroupsOfPart(executor, schema, filter, options)
+  if (await namesFewEvents(executor, schema, filter, options)) return readGroupsOfPage(executor, schema, filter, options)
   const groups = new Map<string, QueuedGroup>()
-  for await (const part of queueParts(executor, schema, options)) {
-    for (const group of await readGroupsOfPart(executor, schema, { ...filter, part: part ?? {} }, options)) {
+  for await (const page of queuePages(executor, schema, options)) {
+    for (const group of await readGroupsOfPage(executor, schema, { ...filter, part: page ?? {} }, options)) {
       const name = JSON.stringify([group.destination, group.status, group.eventType, group.errorCode])
       const before = groups.get(name)
       groups.set(name, before === undefined ? group : addGroups(before, group))
@@ -52,13 +52,13 @@ function addGroups(first: QueuedGroup, second: QueuedGroup): QueuedGroup {
   return { ...older, events: first.events + second.events }
 }
 
-async function readGroupsOfPart(
+async function readGroupsOfPage(
   executor: SqlExecutor,
   schema: string,
   filter: ActionFilter,
-  options?: PartOptions,
+  options?: PagingOptions,
 ): Promise<readonly QueuedGroup[]> {
-  // A group that is small in one part may be among the largest of all parts.
+  // A group that is small in one page may be among the largest of all pages.
   const isOneOfSeveral = (filter.part?.after ?? filter.part?.through) !== undefined
   const { quoted, dialect } = await engineOf(executor, options)
   const parameters: Record<string, SqlParameter> = {}
@@ -77,7 +77,7 @@ async function readGroupsOfPart(
       ${dialect.milliseconds('MIN(COALESCE(s.failed_at, s.due_at))', 'oldest_ms')}
     FROM ${quoted(schema)}.queue s
     WHERE ${ofQueue(quoted(schema))}
-      AND ${inPart('s', filter.part, parameters, dialect.queueOrder)}
+      AND ${inPage('s', filter.part, parameters, dialect.queueOrder)}
     GROUP BY s.destination, ${failed}, ${scheduled}, s.event_type, s.last_error_code
     ORDER BY events DESC, s.destination, s.event_type, error_code, failed, scheduled
     ${isOneOfSeveral ? '' : `LIMIT ${MAX_GROUPS}`}`

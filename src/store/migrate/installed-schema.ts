@@ -1,5 +1,5 @@
 import type { SqlExecutor } from '../../core/ports/index.js'
-import { readHighestSeq } from '../paging/queue-parts.js'
+import { readHighestSeq } from '../paging/keyset-pages.js'
 import type { Engine } from '../shared/engine-port.js'
 import { boolean, integer, integerOrNull, single, text, textOrNull } from '../shared/row.js'
 import { compareGrants, grantKey, type Grant, type Permissions } from '../schema/grants.js'

@@ -4,7 +4,7 @@ import { readAllRows } from '../paging/large-results.js'
 import { boolean, integer, text, textOrNull } from '../shared/row.js'
 import type { SqlDialect } from '../shared/dialect.js'
 import { oldestQueued } from '../shared/search.js'
-import type { PartOptions } from '../paging/queue-parts.js'
+import type { PagingOptions } from '../paging/keyset-pages.js'
 
 /**
  * Describes why a group of events is waiting. They share a destination, a state and an error code. Each due event counts
@@ -54,7 +54,7 @@ export async function readCausesOfOldest(
   executor: SqlExecutor,
   schema: string,
   destinations: readonly string[],
-  options?: PartOptions,
+  options?: PagingOptions,
 ): Promise<readonly Cause[]> {
   const { quoted, dialect } = await engineOf(executor, options)
   const outbox = quoted(schema)
@@ -62,7 +62,7 @@ export async function readCausesOfOldest(
     q.crashes, q.last_error_code, q.last_error`
   // With UNION instead of UNION ALL, MySQL 8.0.31 shifts the columns of `examined` when a query reads it more than once.
   const sql = `WITH oldest AS (
-      ${oldestQueued(outbox, columns, options?.partRows ?? OLDEST_EVENTS, dialect)}
+      ${oldestQueued(outbox, columns, options?.pageRows ?? OLDEST_EVENTS, dialect)}
     ),
     examined AS (
       SELECT * FROM oldest

@@ -4,7 +4,7 @@ import type { Repair } from '../shared/engine-port.js'
 import { executeReadCommitted } from '../shared/read-committed.js'
 import { boolean, integer, integerOrNull, single, text, textOrNull } from '../shared/row.js'
 import { isSchemaBehind } from '../meta/schema-version.js'
-import { countInParts, type PartOptions } from '../paging/queue-parts.js'
+import { countInPages, type PagingOptions } from '../paging/keyset-pages.js'
 
 /** Describes the health of the queue's tables. */
 export interface QueueHealth {
@@ -36,12 +36,12 @@ export interface RepairPage {
   readonly lost: number
 }
 
-export async function readQueueHealth(executor: SqlExecutor, schema: string, options?: PartOptions): Promise<QueueHealth> {
+export async function readQueueHealth(executor: SqlExecutor, schema: string, options?: PagingOptions): Promise<QueueHealth> {
   const { reports, quoted, dialect } = await engineOf(executor, options)
   const source = (await isSchemaBehind(executor, schema, options)) ? 'doctor' : 'table_health'
   const row = single((await executor.execute(reports.health(schema, source), options)).rows)
   const isOrphan = dialect.notExists(`${quoted(schema)}.events e WHERE e.id = q.event_id`)
-  const orphans = await countInParts(executor, schema, isOrphan, options)
+  const orphans = await countInPages(executor, schema, isOrphan, options)
   return {
     triggerOn: boolean(row, 'trigger_on'),
     orphans: [...orphans.values()].reduce((sum, events) => sum + events, 0),

@@ -1,5 +1,5 @@
 import type { SqlParameter, SqlStatement } from '../../core/ports/index.js'
-import { inPart } from '../shared/dialect.js'
+import { inPage } from '../shared/dialect.js'
 import type { ActionFilter, Engine, EventFilter, ActionName, PlannedAction } from '../shared/engine-port.js'
 import { integer, single, text } from '../shared/row.js'
 import { conditionsFor } from '../shared/search.js'
@@ -225,7 +225,7 @@ function queued(schema: string, filter: ActionFilter, parameters: Record<string,
         AND l.until > UTC_TIMESTAMP(3)
         AND s.seq MEMBER OF (l.events))
     WHERE ${ofQueue(outbox)}
-      AND ${inPart('s', filter.part, parameters, dialect.queueOrder)}`
+      AND ${inPage('s', filter.part, parameters, dialect.queueOrder)}`
 }
 
 /** Selects the events of a replay: those that left the queues, unless they are queued again or this replay has taken them. */

@@ -14,8 +14,8 @@ export const operations: Engine['operations'] = {
   }),
 
   // The routes come last, so that the locks of all destinations are held only for a moment.
-  configureInParts: (schema, destinations, routes, parts) => [
-    ...parts.map(({ after = null, through = null }) => ({
+  configureInPages: (schema, destinations, routes, pages) => [
+    ...pages.map(({ after = null, through = null }) => ({
       sql: `SELECT 1 AS woken FROM ${quotedSchema(schema)}.wake_unrouted(CAST(:after AS uuid), CAST(:through AS uuid))`,
       parameters: { after, through },
       repeatable: true,

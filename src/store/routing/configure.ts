@@ -3,9 +3,9 @@ import type { SqlCallOptions, SqlDatabase, SqlExecutor } from '../../core/ports/
 import { destinationsOf, type Routing } from '../../core/model/route.js'
 import { engineOf } from '../engine.js'
 import { executeAllReadCommitted, executeReadCommitted } from '../shared/read-committed.js'
-import { countInParts, type PartOptions, queueParts } from '../paging/queue-parts.js'
+import { countInPages, type PagingOptions, queuePages } from '../paging/keyset-pages.js'
 import { nameOfEngine } from '../shared/engine-name.js'
-import type { TablePart } from '../shared/dialect.js'
+import type { KeysetPage } from '../shared/dialect.js'
 
 const WAKE_BATCH_EVENTS = 50_000
 const MAX_MYSQL_PATTERN_CHARS = 255
@@ -26,7 +26,7 @@ export async function configure(
   executor: SqlExecutor | SqlDatabase,
   schema: string,
   { destinations, routes, targets = {} }: Routing,
-  options?: PartOptions,
+  options?: PagingOptions,
 ): Promise<readonly StrandedEvents[]> {
   const rows = routes.map((route) => ({
     eventType: likePattern(route.eventType),
@@ -38,7 +38,7 @@ export async function configure(
   const named = destinations.map((name) => ({ name, target: targets[name] }))
   await storeAndWake(executor, schema, JSON.stringify(named), JSON.stringify(rows), options)
   const configured = `SELECT d.name FROM ${quoted(schema)}.destinations d WHERE d.configured`
-  const stranded = await countInParts(executor, schema, `q.destination <> '' AND q.destination NOT IN (${configured})`, options)
+  const stranded = await countInPages(executor, schema, `q.destination <> '' AND q.destination NOT IN (${configured})`, options)
   return [...stranded].map(([destination, events]) => ({ destination, events }))
 }
 
@@ -58,16 +58,16 @@ async function storeAndWake(
   schema: string,
   destinations: string,
   routes: string,
-  options?: PartOptions,
+  options?: PagingOptions,
 ): Promise<void> {
   const { operations } = await engineOf(executor, options)
-  if ('begin' in executor && operations.configureInParts !== undefined) {
-    const parts: TablePart[] = []
-    for await (const part of queueParts(executor, schema, { partRows: WAKE_BATCH_EVENTS, ...options })) {
-      if (part !== undefined) parts.push(part)
+  if ('begin' in executor && operations.configureInPages !== undefined) {
+    const pages: KeysetPage[] = []
+    for await (const page of queuePages(executor, schema, { pageRows: WAKE_BATCH_EVENTS, ...options })) {
+      if (page !== undefined) pages.push(page)
     }
-    if (parts.length > 0) {
-      await executeAllReadCommitted(executor, operations.configureInParts(schema, destinations, routes, parts), options)
+    if (pages.length > 0) {
+      await executeAllReadCommitted(executor, operations.configureInPages(schema, destinations, routes, pages), options)
       return
     }
   }
@@ -81,12 +81,12 @@ async function storeAndWake(
  *
  * The batches share a transaction, because a relay would put each to sleep again under the old routes.
  */
-async function wakeUnroutedAhead(database: SqlDatabase, schema: string, options?: PartOptions): Promise<void> {
+async function wakeUnroutedAhead(database: SqlDatabase, schema: string, options?: PagingOptions): Promise<void> {
   const { operations } = await engineOf(database, options)
   if (operations.wakeUnrouted === undefined) return
-  const batchEvents = options?.partRows ?? WAKE_BATCH_EVENTS
+  const batchEvents = options?.pageRows ?? WAKE_BATCH_EVENTS
   const isAsleep = `q.destination = '' AND q.next_at IS NULL AND q.failed_at IS NULL`
-  const asleep = (await countInParts(database, schema, isAsleep, options)).get('') ?? 0
+  const asleep = (await countInPages(database, schema, isAsleep, options)).get('') ?? 0
   if (asleep < batchEvents) return
   const transaction = await database.begin(options)
   try {

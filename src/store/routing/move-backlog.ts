@@ -4,12 +4,12 @@ import { deadlineAfter } from '../../core/model/deadline.js'
 import { SqlError } from '../../core/model/errors.js'
 import type { SqlExecutor, SqlParameter } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
-import { type PartOptions, queueParts } from '../paging/queue-parts.js'
+import { type PagingOptions, queuePages } from '../paging/keyset-pages.js'
 import type { MigrationContext } from '../schema/port.js'
-import { inPart, type TablePart } from '../shared/dialect.js'
+import { inPage, type KeysetPage } from '../shared/dialect.js'
 import { text } from '../shared/row.js'
 
-export interface BacklogContext extends Omit<MigrationContext, 'database'>, Pick<PartOptions, 'partRows'> {
+export interface BacklogContext extends Omit<MigrationContext, 'database'>, Pick<PagingOptions, 'pageRows'> {
   readonly database: SqlExecutor
 }
 
@@ -54,13 +54,13 @@ async function readOpenTransactions(context: BacklogContext): Promise<readonly s
  * delivered, and only an operator may send it after them.
  */
 export async function moveBacklog(context: BacklogContext, from: string, to: string): Promise<boolean> {
-  for await (const part of queueParts(context.database, context.schema, context)) {
-    if (!(await movePart(context, part, from, to))) return false
+  for await (const page of queuePages(context.database, context.schema, context)) {
+    if (!(await movePage(context, page, from, to))) return false
   }
   return true
 }
 
-async function movePart(context: BacklogContext, part: TablePart | undefined, from: string, to: string): Promise<boolean> {
+async function movePage(context: BacklogContext, page: KeysetPage | undefined, from: string, to: string): Promise<boolean> {
   const { database, schema, clock, deadline, fenced = database } = context
   const { quoted, dialect, operations } = await engineOf(database, context)
   const parameters: Record<string, SqlParameter> = { destination: from }
@@ -68,7 +68,7 @@ async function movePart(context: BacklogContext, part: TablePart | undefined, fr
     FROM ${quoted(schema)}.queue q
     WHERE q.destination = :destination
       AND (q.failed_at IS NULL OR q.ordering_key IS NOT NULL)
-      AND ${inPart('q', part, parameters, dialect.queueOrder)}
+      AND ${inPage('q', page, parameters, dialect.queueOrder)}
     LIMIT ${BATCH_EVENTS}`
   const action = { action: 'reroute', maxRows: BATCH_EVENTS, actor: deploymentActor, reason: `Renamed to ${to}` } as const
   do {

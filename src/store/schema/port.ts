@@ -98,7 +98,7 @@ export interface MigrationEngine {
   /** Returns the statements that build an index on an existing table without blocking its writers. */
   indexStatements(schema: string, index: IndexDefinition, catalogue: Catalogue): readonly string[]
   buildIndex(context: MigrationContext, statements: readonly string[]): Promise<void>
-  /** `readHighestSeq` reads the whole queue, in parts. */
+  /** `readHighestSeq` reads the whole queue, in pages. */
   requiredState(
     schema: string,
     readHighestSeq: () => Promise<bigint | null>,

@@ -1,6 +1,6 @@
 import type { SqlParameter } from '../../core/ports/index.js'
 
-/** A part of an index of the receipts `s`. With this condition, sorted by these columns, a query reads it in the order of time. */
+/** A range of an index of the receipts `s`. With this condition, sorted by these columns, a query reads it in time order. */
 export interface ReceiptRange {
   /** The name for MySQL's hint. */
   readonly index: string
@@ -55,33 +55,33 @@ export interface SqlDialect {
   readonly waitingOrder: string
   /** The type to which a parameter is cast for a `bigint` column. */
   readonly bigintType: string
-  readonly queueOrder: PartOrder & { readonly column: 'event_id' | 'seq' }
+  readonly queueOrder: KeysetOrder & { readonly column: 'event_id' | 'seq' }
 }
 
 /** The first column of a table's primary key, and the type to which a parameter is cast for it. */
-export interface PartOrder {
+export interface KeysetOrder {
   readonly column: string
   readonly type: string
 }
 
-/** A range of a table, in the values of its `PartOrder`. It is open on a side without a bound. */
-export interface TablePart {
+/** The rows of a table whose `KeysetOrder` column is above `after`, and at most `through`. A missing bound is no limit. */
+export interface KeysetPage {
   readonly after?: string | undefined
   readonly through?: string | undefined
 }
 
-/** Builds the condition that a row is in a part, and adds its bounds to `parameters`. */
-export function inPart(
+/** Builds the condition that a row is in a page, and adds its bounds to `parameters`. */
+export function inPage(
   row: string,
-  part: TablePart | undefined,
+  page: KeysetPage | undefined,
   parameters: Record<string, SqlParameter>,
-  { column, type }: PartOrder,
+  { column, type }: KeysetOrder,
 ): string {
-  const compare = (operator: string, bound: keyof TablePart): string => {
-    const value = part?.[bound]
+  const compare = (operator: string, bound: keyof KeysetPage): string => {
+    const value = page?.[bound]
     if (value === undefined) return 'TRUE'
-    parameters[`part_${bound}`] = value
-    return `${row}.${column} ${operator} CAST(:part_${bound} AS ${type})`
+    parameters[`page_${bound}`] = value
+    return `${row}.${column} ${operator} CAST(:page_${bound} AS ${type})`
   }
   return `${compare('>', 'after')} AND ${compare('<=', 'through')}`
 }

@@ -10,7 +10,7 @@ import type {
   SqlStatement,
 } from '../../core/ports/index.js'
 import type { MigrationContext, MigrationEngine } from '../schema/port.js'
-import type { TablePart, SqlDialect } from './dialect.js'
+import type { KeysetPage, SqlDialect } from './dialect.js'
 
 export const statusNames = ['scheduled', 'pending', 'failed', 'delivered', 'discarded'] as const
 export type StatusName = (typeof statusNames)[number]
@@ -46,13 +46,13 @@ export interface ActionFilter extends EventFilter {
   readonly to?: string | undefined
   /** A replay with the same UUID continues where the last one ended. The default is the request id. */
   readonly replayId?: string | undefined
-  /** If `fromMs` starts one part of a replay's period, this starts the whole. An event belongs to the part of its first receipt. */
+  /** If `fromMs` starts one page of a replay's period, this starts the whole. An event belongs to the page of its first receipt. */
   readonly periodFromMs?: number | undefined
   /**
-   * Limits an action other than a replay to one part of the queue. With any part, even an open one, each row's event is looked up
+   * Limits an action other than a replay to one page of the queue. With any page, even an open one, each row's event is looked up
    * to test its ordering key and aggregate. Otherwise the search begins with all events of the key or aggregate.
    */
-  readonly part?: TablePart | undefined
+  readonly part?: KeysetPage | undefined
   /** Maps former names to current ones. A replay takes the history of a former name for that of its current name. */
   readonly renames?: Readonly<Record<string, string>> | undefined
   /** Marks replayed messages, so that consumers with an inbox handle them again. */
@@ -167,7 +167,7 @@ export interface Engine {
   readonly operations: {
     configure(schema: string, destinations: string, routes: string): SqlStatement
     /** Returns one transaction that replaces `configure`, on an engine where that statement reads the whole queue. */
-    configureInParts?(schema: string, destinations: string, routes: string, parts: readonly TablePart[]): readonly SqlStatement[]
+    configureInPages?(schema: string, destinations: string, routes: string, pages: readonly KeysetPage[]): readonly SqlStatement[]
     /** Does a share of the work of `configure` beforehand, on an engine that has an index for the unrouted events. */
     wakeUnrouted?(schema: string, maxRows: number): SqlStatement
     /** Selects an `id` for each transaction of another session that has written, or that holds a snapshot. */

@@ -8,7 +8,7 @@ import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-
 import { previewNotes } from '../../../src/operations/format/erasure-text.js'
 import { readQueueHealth } from '../../../src/store/monitor/doctor.js'
 import { readEventDetails } from '../../../src/store/list/event-history.js'
-import { partsOf } from '../../../src/store/actions/action-parts.js'
+import { pagesOf } from '../../../src/store/actions/action-pages.js'
 import { applyAction, countQueued, previewAction } from '../../../src/store/actions/actions.js'
 import { configure } from '../../../src/store/routing/configure.js'
 import { continueErasure, previewErasure } from '../../../src/store/erasure/erasure.js'
@@ -47,7 +47,7 @@ describe('waking unrouted events in batches', () => {
         }
       },
     }
-    return configure(database, 'outbox', { destinations: ['a'], routes }, { partRows: 3 })
+    return configure(database, 'outbox', { destinations: ['a'], routes }, { pageRows: 3 })
   }
 
   test('shows relays nothing before the last batch, wakes all, and keeps the order of a key', async () => {
@@ -229,23 +229,23 @@ describe('behind a failed event', () => {
   })
 })
 
-describe('an action on a queue in parts', () => {
-  const inParts = { partRows: 2 }
+describe('an action on a queue in pages', () => {
+  const inPages = { pageRows: 2 }
 
   test.each([{}, { orderingKey: 'k' }])(
-    'reroutes no event past an earlier one of its key that was in flight when its part was read: %j',
+    'reroutes no event past an earlier one of its key that was in flight when its page was read: %j',
     async (filter) => {
       const written = await rig.write('Other', 'k', 7, { destination: 'a' })
       const inFlight = await rig.claim('a', { maxRows: 1 })
-      const releasingAfterFirstPart: SqlExecutor = {
+      const releasingAfterFirstPage: SqlExecutor = {
         ...dataApi,
         async execute(statement) {
-          if (statement.parameters?.['part_after'] !== undefined && inFlight.length > 0) await rig.settle('a', inFlight, unsent)
+          if (statement.parameters?.['page_after'] !== undefined && inFlight.length > 0) await rig.settle('a', inFlight, unsent)
           return dataApi.execute(statement)
         },
       }
       const planned = { action: 'reroute', filter: { ...filter, to: 'c' }, maxRows: 4, actor: 'test', reason: 'test' } as const
-      const next = () => applyAction(releasingAfterFirstPart, 'outbox', { ...planned, request: randomUUID() }, inParts)
+      const next = () => applyAction(releasingAfterFirstPage, 'outbox', { ...planned, request: randomUUID() }, inPages)
       expect(await next()).toBe(4)
       expect(ids(await rig.claim('c'))).toEqual(written.slice(0, 4))
       expect([await next(), await next()]).toEqual([3, 0])
@@ -261,7 +261,7 @@ describe('an action on a queue in parts', () => {
     })
     const execute = vi.fn(dataApi.execute.bind(dataApi))
     const executor = { ...dataApi, execute }
-    expect(await countQueued(executor, 'outbox', {}, inParts)).toMatchObject([{ pending: 3 }])
+    expect(await countQueued(executor, 'outbox', {}, inPages)).toMatchObject([{ pending: 3 }])
     expect(await readQueueHealth(executor, 'outbox')).toMatchObject({ triggerOn: true, orphans: 3 })
     expect(JSON.stringify(execute.mock.calls.map(([statement]) => statement))).not.toMatch(/table_health|after/)
   })
@@ -269,16 +269,16 @@ describe('an action on a queue in parts', () => {
   test('says that its count of overtaking events is a lower bound', async () => {
     await rig.write('Other', 'k', 4, { destination: 'a' })
     await rig.settle('a', await rig.claim('a', { maxRows: 1 }), failed)
-    const preview = await previewAction(dataApi, 'outbox', { action: 'release', filter: {} }, inParts)
+    const preview = await previewAction(dataApi, 'outbox', { action: 'release', filter: {} }, inPages)
     expect(preview).toMatchObject({ events: 1, overtaking: 2, mayHaveMoreOvertaking: true })
   })
 })
 
-describe('a replay in parts', () => {
-  const inParts = { partRows: 4 }
+describe('a replay in pages', () => {
+  const inPages = { pageRows: 4 }
   const audit = { actor: 'test', reason: 'test' }
   let written: string[]
-  // Six events reach "a" a second apart, and "b" much later, so each has receipts in two parts.
+  // Six events reach "a" a second apart, and "b" much later, so each has receipts in two pages.
   beforeEach(async () => {
     written = await rig.write('Routed', 'k', 6)
     for (const name of ['a', 'b']) await rig.settle(name, await rig.claim(name), delivered)
@@ -288,12 +288,12 @@ describe('a replay in parts', () => {
     }
   })
 
-  test('reads a limited number of receipts for each part', async () => {
+  test('reads a limited number of receipts for each page', async () => {
     const counts = []
-    for await (const filter of partsOf(dataApi, 'outbox', { action: 'replay', filter: {} }, inParts)) {
+    for await (const filter of pagesOf(dataApi, 'outbox', { action: 'replay', filter: {} }, inPages)) {
       counts.push((await previewAction(dataApi, 'outbox', { action: 'replay', filter })).events)
     }
-    // A part ends on a whole millisecond.
+    // A page ends on a whole millisecond.
     expect(Math.max(...counts)).toBeLessThanOrEqual(5)
     expect(counts.reduce((sum, count) => sum + count)).toBe(12)
   })
@@ -309,15 +309,15 @@ describe('a replay in parts', () => {
     const whole = await previewAction(dataApi, 'outbox', planned)
     const { events, destinations, sample } = whole
     expect(events).toBeGreaterThan(4)
-    expect(await previewAction(dataApi, 'outbox', planned, inParts)).toMatchObject({
+    expect(await previewAction(dataApi, 'outbox', planned, inPages)).toMatchObject({
       ...{ events, destinations, sample },
       mayHaveMoreKeys: true,
     })
   })
 
-  test('fills each batch across parts, and takes each event once and in order', async () => {
+  test('fills each batch across pages, and takes each event once and in order', async () => {
     const planned = { action: 'replay', filter: { to: 'c', replayId: randomUUID() }, maxRows: 5, ...audit } as const
-    const next = () => applyAction(dataApi, 'outbox', { ...planned, request: randomUUID() }, inParts)
+    const next = () => applyAction(dataApi, 'outbox', { ...planned, request: randomUUID() }, inPages)
     expect([await next(), await next(), await next()]).toEqual([5, 1, 0])
     expect(ids(await rig.claim('c'))).toEqual(written)
   })

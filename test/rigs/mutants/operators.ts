@@ -123,12 +123,12 @@ export const mutantsOfOperators: readonly Mutant[] = [
     killers: [{ file: HISTORY, test: 'is in delivery order for an ordering key' }],
   },
   {
-    name: 'gap-between-the-parts-of-a-list',
-    breaks: 'a list leaves out the events at the end of each part that it reads',
+    name: 'gap-between-the-pages-of-a-list',
+    breaks: 'a list leaves out the events at the end of each page that it reads',
     file: 'src/store/list/list-sql.ts',
     find: "['>', '<='] : ['<', '>=']",
     replace: "['>', '<'] : ['<', '>']",
-    killers: [{ file: 'test/db/list-events.test.ts', test: 'loses and repeats no row between two parts' }],
+    killers: [{ file: 'test/db/list-events.test.ts', test: 'loses and repeats no row between two pages' }],
   },
   {
     name: 'payload-without-a-trace',
@@ -191,9 +191,9 @@ export const mutantsOfOperators: readonly Mutant[] = [
     mysql: { file: mysqlFunction('reroute'), find: ' OR queued.ordering_key IS NOT NULL', replace: '' },
   },
   {
-    name: 'reroute-in-parts-skips-an-event',
+    name: 'reroute-in-pages-skips-an-event',
     breaks: 'a reroute of a large queue moves events past an earlier one of their key',
-    file: 'src/store/actions/action-parts.ts',
+    file: 'src/store/actions/action-pages.ts',
     find: "action === 'reroute' && ids.length > 0",
     replace: 'false',
     killers: [{ file: 'test/db/queue/statement-sizes.test.ts', test: 'reroutes no event past an earlier one of its key' }],

@@ -1,26 +1,27 @@
-// Splits the queue, or another table, into parts, so that no statement has to read all of it.
+// Keyset pagination for searches that no index narrows. A page is a range of a table's primary key with a bounded number of rows.
+// A search runs one statement for each page, so that none outlasts the Data API's timeout however large the table is.
 import type { SqlCallOptions, SqlExecutor, SqlParameter } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
-import { inPart, type PartOrder, type TablePart } from '../shared/dialect.js'
+import { inPage, type KeysetOrder, type KeysetPage } from '../shared/dialect.js'
 import type { EventFilter } from '../shared/engine-port.js'
 import { readAllRows } from './large-results.js'
 import { integer, single, text, textOrNull } from '../shared/row.js'
 
-export interface PartOptions extends SqlCallOptions {
-  /** Replaces the number of rows that one statement reads. */
-  readonly partRows?: number
+export interface PagingOptions extends SqlCallOptions {
+  /** Overrides the number of rows in a page. */
+  readonly pageRows?: number
 }
 
-export const QUEUE_PART_ROWS = 1_000_000
+export const QUEUE_PAGE_ROWS = 1_000_000
 /** One statement reads the events of an ordering key or an aggregate only up to this number. */
 const MAX_NAMED_EVENTS = 250_000
 
-/** Yields ranges that together cover a table. A table that fits into one part gets a single `undefined`. */
-export async function* tableParts(
+/** Yields the pages of a table in the order of its key. If the table fits into one page, it yields a single `undefined`. */
+export async function* tablePages(
   executor: SqlExecutor,
-  { table, order, rows }: { readonly table: string; readonly order: PartOrder; readonly rows: number },
-  options?: PartOptions,
-): AsyncGenerator<TablePart | undefined, void, void> {
+  { table, order, rows }: { readonly table: string; readonly order: KeysetOrder; readonly rows: number },
+  options?: PagingOptions,
+): AsyncGenerator<KeysetPage | undefined, void, void> {
   const { dialect } = await engineOf(executor, options)
   const { column } = order
   for (let after: string | undefined; ;) {
@@ -29,9 +30,9 @@ export async function* tableParts(
       FROM (
         SELECT t.${column}
         FROM ${table} t
-        WHERE ${inPart('t', { after }, parameters, order)}
+        WHERE ${inPage('t', { after }, parameters, order)}
         ORDER BY t.${column}
-        LIMIT 1 OFFSET ${(options?.partRows ?? rows) - 1}
+        LIMIT 1 OFFSET ${(options?.pageRows ?? rows) - 1}
       ) bound`
     const [bound] = (await executor.execute({ sql, parameters, repeatable: true }, options)).rows
     if (bound === undefined) return yield after === undefined ? undefined : { after }
@@ -41,21 +42,21 @@ export async function* tableParts(
   }
 }
 
-export async function* queueParts(
+export async function* queuePages(
   executor: SqlExecutor,
   schema: string,
-  options?: PartOptions,
-): AsyncGenerator<TablePart | undefined, void, void> {
+  options?: PagingOptions,
+): AsyncGenerator<KeysetPage | undefined, void, void> {
   const { quoted, dialect } = await engineOf(executor, options)
-  yield* tableParts(executor, { table: `${quoted(schema)}.queue`, order: dialect.queueOrder, rows: QUEUE_PART_ROWS }, options)
+  yield* tablePages(executor, { table: `${quoted(schema)}.queue`, order: dialect.queueOrder, rows: QUEUE_PAGE_ROWS }, options)
 }
 
-/** Tells whether a filter needs no parts, because it lists ids, or names an ordering key or an aggregate with few events. */
+/** Tells whether a search needs no paging, because it lists ids, or names an ordering key or an aggregate with few events. */
 export async function namesFewEvents(
   executor: SqlExecutor,
   schema: string,
   { ids, aggregateId, orderingKey }: EventFilter,
-  options?: PartOptions,
+  options?: PagingOptions,
 ): Promise<boolean> {
   if (ids !== undefined) return true
   const { quoted } = await engineOf(executor, options)
@@ -66,26 +67,26 @@ export async function namesFewEvents(
       FROM ${quoted(schema)}.events e
       WHERE e.${column} = :value
       ORDER BY e.created_at
-      LIMIT 1 OFFSET ${options?.partRows ?? MAX_NAMED_EVENTS}`
+      LIMIT 1 OFFSET ${options?.pageRows ?? MAX_NAMED_EVENTS}`
     if ((await executor.execute({ sql, parameters: { value }, repeatable: true }, options)).rows.length > 0) return false
   }
   return (aggregateId ?? orderingKey) !== undefined
 }
 
-/** Counts the queue's rows `q` by destination, with one statement for each part. */
-export async function countInParts(
+/** Counts the queue's rows `q` by destination, with one statement for each page. */
+export async function countInPages(
   executor: SqlExecutor,
   schema: string,
   condition: string,
-  options?: PartOptions,
+  options?: PagingOptions,
 ): Promise<ReadonlyMap<string, number>> {
   const { quoted, dialect } = await engineOf(executor, options)
   const counts = new Map<string, number>()
-  for await (const part of queueParts(executor, schema, options)) {
+  for await (const page of queuePages(executor, schema, options)) {
     const parameters: Record<string, SqlParameter> = {}
     const sql = `SELECT q.destination, COUNT(*) AS events
       FROM ${quoted(schema)}.queue q
-      WHERE ${inPart('q', part, parameters, dialect.queueOrder)}
+      WHERE ${inPage('q', page, parameters, dialect.queueOrder)}
         AND ${condition}
       GROUP BY q.destination
       ORDER BY q.destination`
@@ -98,14 +99,14 @@ export async function countInParts(
 }
 
 /** Returns the highest `seq` in the queue, or null if the queue is empty. */
-export async function readHighestSeq(executor: SqlExecutor, schema: string, options?: PartOptions): Promise<bigint | null> {
+export async function readHighestSeq(executor: SqlExecutor, schema: string, options?: PagingOptions): Promise<bigint | null> {
   const { quoted, dialect } = await engineOf(executor, options)
   let highest: bigint | null = null
-  for await (const part of queueParts(executor, schema, options)) {
+  for await (const page of queuePages(executor, schema, options)) {
     const parameters: Record<string, SqlParameter> = {}
     const sql = `SELECT ${dialect.asText('MAX(q.seq)')} AS seq
       FROM ${quoted(schema)}.queue q
-      WHERE ${inPart('q', part, parameters, dialect.queueOrder)}`
+      WHERE ${inPage('q', page, parameters, dialect.queueOrder)}`
     const seq = textOrNull(single((await executor.execute({ sql, parameters, repeatable: true }, options)).rows), 'seq')
     if (seq !== null && (highest === null || BigInt(seq) > highest)) highest = BigInt(seq)
   }

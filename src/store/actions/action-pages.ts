@@ -1,57 +1,58 @@
-// Splits an action into parts, so that no statement reads more than one part of the queue or of the receipts.
+// Chooses an action's events one page at a time, so that no statement reads the whole queue or all receipts of a period.
 import type { SqlCallOptions, SqlExecutor, SqlParameter } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import { isSchemaBehind } from '../meta/schema-version.js'
-import { namesFewEvents, type PartOptions, queueParts } from '../paging/queue-parts.js'
-import { inPart } from '../shared/dialect.js'
+import { namesFewEvents, type PagingOptions, queuePages } from '../paging/keyset-pages.js'
+import { inPage } from '../shared/dialect.js'
 import type { ActionFilter, OperatorAction, PlannedAction } from '../shared/engine-port.js'
 import { integer, text } from '../shared/row.js'
 import { conditionsFor } from '../shared/search.js'
 
-const PART_RECEIPTS = 250_000
+const PAGE_RECEIPTS = 250_000
 
 type Batch = Pick<OperatorAction, 'action' | 'filter' | 'maxRows'>
 
-/** Yields the filters of an action's parts. An action that needs no parts gets its own filter, and no other. */
-export async function* partsOf(
+/** Yields the action's filter once for each page, limited to that page. If no paging is needed, it yields the filter itself. */
+export async function* pagesOf(
   executor: SqlExecutor,
   schema: string,
   { action, filter: whole }: Pick<PlannedAction, 'filter'> & Partial<PlannedAction>,
-  options?: PartOptions,
+  options?: PagingOptions,
 ): AsyncGenerator<ActionFilter, void, void> {
   if (await namesFewEvents(executor, schema, whole, options)) return yield whole
-  // The open part keeps the search away from the many events of the key or aggregate, also if the table needs no parts.
+  // This key or aggregate has too many events to start at its index on `events`. Any `part`, even one without bounds, makes the
+  // search start at the queue or the receipts instead.
   const filter = (whole.aggregateId ?? whole.orderingKey) === undefined ? whole : { ...whole, part: {} }
-  if (action === 'replay') return yield* partsOfPeriod(executor, schema, filter, options)
-  for await (const part of queueParts(executor, schema, options)) {
-    // An earlier release's choose.sql would ignore the part.
-    if (part === undefined || (part.after === undefined && (await isSchemaBehind(executor, schema, options)))) return yield filter
-    yield { ...filter, part }
+  if (action === 'replay') return yield* pagesOfPeriod(executor, schema, filter, options)
+  for await (const page of queuePages(executor, schema, options)) {
+    // An earlier release's choose.sql would ignore `part`.
+    if (page === undefined || (page.after === undefined && (await isSchemaBehind(executor, schema, options)))) return yield filter
+    yield { ...filter, part: page }
   }
 }
 
-async function* partsOfPeriod(
+async function* pagesOfPeriod(
   executor: SqlExecutor,
   schema: string,
   filter: ActionFilter,
-  options?: PartOptions,
+  options?: PagingOptions,
 ): AsyncGenerator<ActionFilter, void, void> {
   const { quoted, dialect } = await engineOf(executor, options)
-  const partRows = options?.partRows ?? PART_RECEIPTS
+  const pageRows = options?.pageRows ?? PAGE_RECEIPTS
   if (filter.status === 'discarded') {
-    // Discards have their own index, so a few of them need no parts, however many deliveries lie between them.
-    const sql = `SELECT 1 AS found FROM ${quoted(schema)}.receipts r WHERE r.outcome = 'discarded' LIMIT 1 OFFSET ${partRows}`
+    // Discards have their own index, so a few of them need no pages, however many deliveries lie between them.
+    const sql = `SELECT 1 AS found FROM ${quoted(schema)}.receipts r WHERE r.outcome = 'discarded' LIMIT 1 OFFSET ${pageRows}`
     if ((await executor.execute({ sql, repeatable: true }, options)).rows.length === 0) return yield filter
   }
   const sql = `SELECT ${dialect.milliseconds('r.at', 'at_ms')}
     FROM ${quoted(schema)}.receipts r
     WHERE r.at >= ${dialect.timestamp(':from_ms')}
     ORDER BY r.at
-    LIMIT 1 OFFSET ${partRows}`
+    LIMIT 1 OFFSET ${pageRows}`
   const { fromMs: periodFromMs = 0, untilMs = Infinity } = filter
   for (let fromMs = periodFromMs; ;) {
     const [next] = (await executor.execute({ sql, parameters: { from_ms: fromMs }, repeatable: true }, options)).rows
-    // A part has at least one millisecond, however many receipts share it.
+    // A page has at least one millisecond, however many receipts share it.
     const endMs = next === undefined ? Infinity : Math.max(integer(next, 'at_ms'), fromMs + 1)
     if (endMs >= untilMs) return yield fromMs === periodFromMs ? filter : { ...filter, periodFromMs, fromMs }
     yield { ...filter, periodFromMs, fromMs, untilMs: endMs }
@@ -59,26 +60,26 @@ async function* partsOfPeriod(
   }
 }
 
-/** Returns the filter for the next batch of an action. If the action has parts, it lists the ids of that batch. */
+/** Returns the filter for the next batch of an action. If the action has pages, it lists the ids of that batch. */
 export async function filterOfBatch(
   executor: SqlExecutor,
   schema: string,
   batch: Batch,
-  options?: PartOptions,
+  options?: PagingOptions,
 ): Promise<ActionFilter> {
   const { action, filter: whole, maxRows } = batch
   const { dialect } = await engineOf(executor, options)
-  // Unless the parts come in the action's own order, the first events may be in any of them.
+  // Unless the pages come in the action's own order, the first events may be in any of them.
   const isInOrder =
     action === 'replay'
       ? whole.status !== 'discarded'
       : dialect.queueOrder.column === 'seq' && action !== 'send' && action !== 'redrive'
   const choose = (filter: ActionFilter) => chooseIds(executor, schema, { action, filter, maxRows }, options)
-  const parts: ActionFilter[] = []
+  const pages: ActionFilter[] = []
   let ids: readonly string[] = []
-  for await (const filter of partsOf(executor, schema, batch, options)) {
+  for await (const filter of pagesOf(executor, schema, batch, options)) {
     if (filter === whole) return filter
-    parts.push(filter)
+    pages.push(filter)
     const found = await choose(filter)
     ids = [...ids, ...found]
     if (isInOrder && ids.length >= maxRows) break
@@ -86,7 +87,7 @@ export async function filterOfBatch(
   }
   ids = ids.slice(0, maxRows)
   if (action === 'reroute' && ids.length > 0) {
-    for (const filter of parts) ids = await withEarlierEvents(executor, schema, { action, filter, maxRows }, ids, options)
+    for (const filter of pages) ids = await withEarlierEvents(executor, schema, { action, filter, maxRows }, ids, options)
   }
   return { ...whole, ids: [...new Set(ids)] }
 }
@@ -105,9 +106,9 @@ export async function chooseIds(
 }
 
 /**
- * Adds to a reroute's events the earlier ones of their keys that are in one part, and returns the oldest of them all.
+ * Adds to a reroute's events the earlier ones of their keys that are in one page, and returns the oldest of them all.
  *
- * Each part has a snapshot of its own. An event that was in flight or uncommitted when its part was read would otherwise be
+ * Each page has a snapshot of its own. An event that was in flight or uncommitted when its page was read would otherwise be
  * overtaken by the rest of its key.
  */
 async function withEarlierEvents(
@@ -132,7 +133,7 @@ async function withEarlierEvents(
       SELECT /*+ JOIN_ORDER(s, k) */ s.event_id, s.destination, s.seq
       FROM ${outbox}.queue s
       JOIN (SELECT ordering_key, MAX(seq) AS seq FROM chosen GROUP BY ordering_key) k ON k.ordering_key = s.ordering_key
-      WHERE ${inPart('s', filter.part, parameters, dialect.queueOrder)}
+      WHERE ${inPage('s', filter.part, parameters, dialect.queueOrder)}
         AND s.seq < k.seq
         AND ${matches}
       UNION

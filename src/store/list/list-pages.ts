@@ -1,57 +1,57 @@
-// Searches along several indexes in turns, and stops as soon as one of them has the whole answer. A list therefore costs a small
-// multiple of what its best index costs, and no statement reads more than one part of an index.
+// A list's filters may fit several indexes, and nobody knows in advance which is the most selective. So this reads one page of
+// each index in turn, and stops as soon as one has the whole answer. A list costs a small multiple of what its best index costs.
 import type { SqlParameter, SqlRow } from '../../core/ports/index.js'
 import { type AccessPath, accessPathsTo, type IndexRange, isTimed, type ListContext, type ListedTable } from './list-searches.js'
-import { endOfPart, matchesInPart, type RangePart } from './list-sql.js'
+import { endOfPage, matchesInPage, type RangePage } from './list-sql.js'
 import { integer, integerOrNull, text } from '../shared/row.js'
 
-/** The first part has at least this many entries, and each further one is `GROWTH` times as large, up to the maximum. */
-const MIN_PART_ROWS = 1000
-const MAX_PART_ROWS = 100_000
+/** The first page has at least this many entries, and each further one is `GROWTH` times as large, up to the maximum. */
+const MIN_PAGE_ROWS = 1000
+const MAX_PAGE_ROWS = 100_000
 const GROWTH = 4
 
-export interface PartReader extends ListContext {
+export interface PageReader extends ListContext {
   /** Reads the statuses of the rows that a query chooses. */
   readonly readStatuses: (chosen: string, parameters: Record<string, SqlParameter>) => Promise<readonly SqlRow[]>
 }
 
-/** Reads one part for each call of `next()`, and returns the matches when it has them all. */
+/** Reads one page for each call of `next()`, and returns the matches when it has them all. */
 type Scan = AsyncGenerator<void, readonly SqlRow[], void>
 
 /** Returns the statuses of the first matches in one table, in no particular order. They may be more than the limit. */
-export async function searchInParts(
+export async function searchInPages(
   table: ListedTable,
-  reader: PartReader,
-  maxPartRows = MAX_PART_ROWS,
+  reader: PageReader,
+  maxPageRows = MAX_PAGE_ROWS,
 ): Promise<readonly SqlRow[]> {
   const { search, read, readStatuses } = reader
   const sign = search.order === 'oldest' ? 1 : -1
-  let partRows = Math.min(Math.max(MIN_PART_ROWS, 10 * search.limit), maxPartRows)
+  let pageRows = Math.min(Math.max(MIN_PAGE_ROWS, 10 * search.limit), maxPageRows)
 
-  const readPart = (range: IndexRange, part: RangePart, limit: number): Promise<readonly SqlRow[]> => {
+  const readPage = (range: IndexRange, page: RangePage, limit: number): Promise<readonly SqlRow[]> => {
     const parameters: Record<string, SqlParameter> = {}
-    return readStatuses(matchesInPart(table, reader, parameters, { range, part, limit }), parameters)
+    return readStatuses(matchesInPage(table, reader, parameters, { range, page, limit }), parameters)
   }
 
-  /** Returns the end of the next part, or nothing if that is the last. */
-  async function findEnd(range: IndexRange, after: RangePart['after']): Promise<RangePart['through']> {
-    const [end] = await read(endOfPart(reader, range, after, partRows))
+  /** Returns the end of the next page, or nothing if that is the last. */
+  async function findEnd(range: IndexRange, after: RangePage['after']): Promise<RangePage['through']> {
+    const [end] = await read(endOfPage(reader, range, after, pageRows))
     if (end === undefined) return undefined
     if (range.order === undefined || range.order.position === 's.event_id') return text(end, 'through')
     const endMs = integerOrNull(end, 'through') ?? undefined
-    // A part has at least one millisecond, however many entries share it.
+    // A page has at least one millisecond, however many entries share it.
     return endMs !== undefined && endMs === after ? endMs + sign : endMs
   }
 
   async function* scanRange(range: IndexRange): Scan {
     if (range.order === undefined) {
       while ((await findEnd(range, undefined)) !== undefined) yield
-      return await readPart(range, {}, search.limit)
+      return await readPage(range, {}, search.limit)
     }
     const found: SqlRow[] = []
-    for (let after: RangePart['after']; ;) {
+    for (let after: RangePage['after']; ;) {
       const through = await findEnd(range, after)
-      found.push(...(await readPart(range, { after, through }, search.limit - found.length)))
+      found.push(...(await readPage(range, { after, through }, search.limit - found.length)))
       if (through === undefined || found.length >= search.limit) return found
       after = through
       yield
@@ -68,7 +68,7 @@ export async function searchInParts(
   }
 
   const scans = accessPathsTo(table, reader).map(scanPath)
-  for (; ; partRows = Math.min(GROWTH * partRows, maxPartRows)) {
+  for (; ; pageRows = Math.min(GROWTH * pageRows, maxPageRows)) {
     for (const scan of scans) {
       const step = await scan.next()
       if (step.done === true) return step.value
