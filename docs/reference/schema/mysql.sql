@@ -943,10 +943,10 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --     p_created_at longtext, p_reason text, p_source_row longtext) RETURNS text
 --   Source: functions/adoption/send_row.sql.
 --
--- settle_cc7af1e6(p_reports longtext) RETURNS json
+-- settle_72396b19(p_reports longtext) RETURNS json
 --   Source: functions/relay/settle.sql. Granted to outbox_relay.
 --
--- settle_report_535a05ea(p_report json, INOUT p_results json)
+-- settle_report_8ee8fa0b(p_report json, INOUT p_results json)
 --   Source: functions/relay/settle_report.sql.
 --
 -- set_paused_f421d3fa(p_destination varchar(255), p_paused tinyint(1), p_actor varchar(255), p_reason longtext, p_request
@@ -976,7 +976,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- take_writer_locks_99b1948a(p_keys json, OUT p_taken json, OUT p_busy json)
 --   Source: functions/cleanup/take_writer_locks.sql.
 --
--- update_circuit_1ed875be(p_destination varchar(255), p_lease_taken_at datetime(3), p_lease_until datetime(3), p_leased int,
+-- update_circuit_4dda6d7f(p_destination varchar(255), p_lease_taken_at datetime(3), p_lease_until datetime(3), p_leased int,
 --     p_pause json, p_settled int, p_delivered int, p_delivered_retries int, p_failed_first_attempts int, p_failed_retries int,
 --     OUT p_mode varchar(20))
 --   Source: functions/health/update_circuit.sql.

@@ -24,8 +24,8 @@ async function pause(report: Pause): Promise<void> {
 }
 
 /** Reports that a request for each of these events has failed. Returns the destination's mode. */
-async function fail(events: readonly ClaimedEvent[], backoff = rejecting()) {
-  const outcomes = events.map((event) => [event, rejected(60_000)] as const)
+async function fail(events: readonly ClaimedEvent[], backoff = rejecting(), delayMs = 60_000) {
+  const outcomes = events.map((event) => [event, rejected(delayMs)] as const)
   const consecutiveFailures = { count: events.length, pause: { ...backoff, pauseMs: 60_000 } }
   return (await rig.store.settle([{ destination: 'a', outcomes, pause: null, consecutiveFailures }])).modes.get('a')
 }
@@ -48,6 +48,20 @@ describe('the consecutive failures of all relays together', () => {
     await write('Bad', null, 5)
     await settle('a', await claim('a'), rejected())
     expect(await fail(await claim('a'))).toBe('up')
+  })
+
+  test.each([
+    [2, 11, 'up'],
+    [3, 0, 'up'],
+    [3, 11, 'backing_off'],
+  ])('are judged again when the retries of %s keys fail, %s s after the last success', async (keys, seconds, mode) => {
+    await write('Good')
+    await settle('a', await claim('a'), delivered)
+    for (let key = 0; key < keys; key++) await write('Bad', `key-${key}`)
+    expect(await fail(await claim('a'), rejecting(), 0)).toBe('up')
+    await query(`UPDATE outbox.destinations SET accepted_at = accepted_at - ${dialect.ms(seconds * 1000)} WHERE name = 'a'`)
+    const retries = await claim('a')
+    expect([retries.length, await fail(retries)]).toEqual([keys, mode])
   })
 })
 

@@ -173,6 +173,15 @@ export const mutantsOfRejections: readonly Mutant[] = [
     mysql: { file: mysqlFunction('update_circuit'), find: 'IF(v_had_recent_success', replace: 'IF(FALSE' },
   },
   {
+    name: 'few-keys-never-open',
+    breaks: 'with few ordering keys an outage goes unnoticed, and delivery resumes up to a minute late',
+    file: postgresFunction('update_circuit'),
+    find: 'AND NOT v_had_recent_success',
+    replace: 'AND false',
+    killers: [{ file: HEALTH, test: 'are judged again when the retries of' }],
+    mysql: { file: mysqlFunction('update_circuit'), find: 'AND NOT v_had_recent_success', replace: 'AND FALSE' },
+  },
+  {
     name: 'down-for-retries',
     breaks: 'the retries of a few bad events stop a quiet destination',
     file: postgresFunction('settle'),
@@ -232,7 +241,7 @@ export const mutantsOfRejections: readonly Mutant[] = [
     find: 'p_failed_retries * interval',
     replace: '0 * interval',
     killers: [{ file: HEALTH, test: 'are delayed after twenty failures' }],
-    mysql: { file: mysqlFunction('update_circuit'), find: 'p_failed_retries > 0', replace: 'FALSE' },
+    mysql: { file: mysqlFunction('update_circuit'), find: 'IF p_failed_retries > 0', replace: 'IF FALSE' },
   },
   {
     name: 'oldest-first-always',

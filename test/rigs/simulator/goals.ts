@@ -50,6 +50,13 @@ export const goals: readonly Goal[] = [
     limits: { resumedAfter: 15 },
     restsOnSql: true,
   }),
+  goal('with few ordering keys, the last one resumes within 22 s of the end of an outage', {
+    quick: '503/outage100/keys=15/rate=0.5/backlog=60',
+    more: ['503', '500', 'refused', 'hang'].flatMap((trouble) =>
+      ['/keys=10', '/keys=15/size=10/relays=3'].map((shape) => `${trouble}/outage100/rate=3${shape}`),
+    ),
+    limits: { lastKeyResumedAfter: 22 },
+  }),
   goal('delivery resumes after an outage in which requests hang, and no lease is lost', {
     quick: 'hang/outage70/rate=0/backlog=30',
     more: [],

@@ -17,10 +17,12 @@ export interface Figures {
   readonly outageRequests: number
   /** The time from the end of an outage to the first accepted event. */
   readonly resumedAfter: number
+  /** The time from the end of an outage until every ordering key that waited has had an event accepted. */
+  readonly lastKeyResumedAfter: number
   /** The requests that met the trouble. */
   readonly troubled: number
   readonly claimedPerAccepted: number
-  /** The attempts that were charged to healthy events, and the healthy events that failed. */
+  /** The attempts of healthy events that counted towards `maxAttempts`, and the healthy events that failed. */
   readonly charged: number
   readonly failed: number
   readonly duplicates: number
@@ -48,6 +50,9 @@ export function measure(run: Run): Figures {
   const halfMs = (endedMs - ONSET_MS) / 2
   const recoveredMs = ONSET_MS + scenario.outageSeconds * 1000
   const resumed = requests.find(({ trouble, startedMs }) => trouble === 'none' && startedMs >= recoveredMs)
+  const stalledHeads = healthy.filter(
+    ({ writtenMs, previous }) => scenario.keys > 0 && writtenMs < recoveredMs && (previous?.acceptedMs ?? 0) < recoveredMs,
+  )
   const outcomes = fleet.reports
     .flatMap((report) => report.outcomes)
     .flatMap(([{ id }, outcome]) => (service.events.get(id)?.isBad === false ? [outcome] : []))
@@ -63,6 +68,9 @@ export function measure(run: Run): Figures {
     growth: Math.round(((waitingAt(endedMs) - waitingAt(endedMs - halfMs)) * 60_000) / halfMs),
     outageRequests: Math.max(0, ...groupBy(inOutage, 'relay').map(mostInAMinute)),
     resumedAfter: scenario.outageSeconds === 0 ? 0 : round(((resumed?.endedMs ?? endedMs) - recoveredMs) / 1000),
+    lastKeyResumedAfter: round(
+      Math.max(0, ...stalledHeads.map(({ acceptedMs }) => Math.min(acceptedMs, endedMs) - recoveredMs)) / 1000,
+    ),
     troubled: requests.filter(({ trouble }) => trouble !== 'none').length,
     claimedPerAccepted: round(fleet.claimed / Math.max(1, accepted.length)),
     charged: outcomes.filter((outcome) => 'charge' in outcome && outcome.charge).length,

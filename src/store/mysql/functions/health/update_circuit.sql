@@ -40,7 +40,7 @@ BEGIN
   DECLARE v_is_throttled BOOLEAN DEFAULT v_opens AND NOT JSON_CONTAINS_PATH(p_pause, 'one', '$.missed', '$.rejecting');
   DECLARE v_reported_failures INT DEFAULT JSON_EXTRACT(p_pause, '$.misses');
   DECLARE v_is_recovering BOOLEAN DEFAULT FALSE;
-  DECLARE v_holds_probes, v_obeys_retry_after, v_had_recent_success BOOLEAN;
+  DECLARE v_holds_probes, v_obeys_retry_after, v_had_recent_success, v_may_open BOOLEAN;
   DECLARE v_openings, v_consecutive_failures INT;
   DECLARE v_paused_until, v_retries_paused_until, v_accepted_at, v_recovered_at, v_from DATETIME(3);
   -- A destination's row may be missing, if a report names one that no deployment has configured.
@@ -83,8 +83,16 @@ BEGIN
     END IF;
   END IF;
 
-  -- Step 2: a recovery lasts while the next first attempt is older than its start. Throttling opens the circuit all the same.
-  IF v_openings = 0 AND p_failed_first_attempts > 0 AND NOT v_is_throttled THEN
+  -- Step 2: decide whether this report can open the circuit. With few ordering keys, an outage soon leaves no first attempts to
+  -- count. So a failed retry checks the threshold too, once the last success is no longer recent.
+  SET v_had_recent_success = (v_accepted_at > v_now - INTERVAL c_recent_success_seconds SECOND) IS TRUE;
+  SET v_may_open = v_openings = 0 AND (
+    p_failed_first_attempts > 0
+    OR (p_failed_retries > 0 AND v_consecutive_failures >= c_failure_threshold AND NOT v_had_recent_success)
+  );
+
+  -- A recovery lasts while the next first attempt is older than its start. Throttling opens the circuit all the same.
+  IF v_may_open AND NOT v_is_throttled THEN
     SELECT COALESCE(v_recovered_at >= (
       SELECT /*+ NO_ICP(queued) */ queued.due_at
       FROM queue queued FORCE INDEX (queue_priority)
@@ -100,10 +108,9 @@ BEGIN
 
   -- Step 3: add the relay's consecutive failures. The backoff that comes with them starts only at the threshold.
   IF v_reported_failures IS NOT NULL THEN
-    SET v_opens = v_openings = 0 AND p_failed_first_attempts > 0;
-    SET v_consecutive_failures = v_consecutive_failures + IF(v_opens, LEAST(v_reported_failures, p_failed_first_attempts), 0);
-    SET v_had_recent_success = v_accepted_at > v_now - INTERVAL c_recent_success_seconds SECOND;
-    SET v_opens = v_opens AND v_consecutive_failures >= IF(v_had_recent_success, c_threshold_after_success, c_failure_threshold);
+    SET v_consecutive_failures = v_consecutive_failures + IF(v_may_open, LEAST(v_reported_failures, p_failed_first_attempts), 0);
+    SET v_opens = v_may_open
+      AND v_consecutive_failures >= IF(v_had_recent_success, c_threshold_after_success, c_failure_threshold);
   END IF;
 
   UPDATE destinations destination FORCE INDEX (PRIMARY) -- A scan would wait for the locks of other destinations.

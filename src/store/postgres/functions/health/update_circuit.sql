@@ -40,6 +40,7 @@ DECLARE
   v_is_recovering           boolean := false;
   v_opens                   boolean := p_pause IS NOT NULL;
   v_had_recent_success      boolean;
+  v_may_open                boolean;
   v_is_throttled            boolean;
   v_pause                   record;
 BEGIN
@@ -81,8 +82,15 @@ BEGIN
     END IF;
   END IF;
 
-  -- Step 2: a recovery lasts while the next first attempt is older than its start. Throttling opens the circuit all the same.
-  IF v_new.failures = 0 AND p_failed_first_attempts > 0 AND NOT v_is_throttled THEN
+  -- Step 2: decide whether this report can open the circuit. With few ordering keys, an outage soon leaves no first attempts to
+  -- count. So a failed retry checks the threshold too, once the last success is no longer recent.
+  v_had_recent_success := COALESCE(v_new.accepted_at > v_now - c_recent_success_seconds * interval '1 second', false);
+  v_may_open := v_new.failures = 0 AND (
+    p_failed_first_attempts > 0 OR (p_failed_retries > 0 AND v_new.rejections >= c_failure_threshold AND NOT v_had_recent_success)
+  );
+
+  -- A recovery lasts while the next first attempt is older than its start. Throttling opens the circuit all the same.
+  IF v_may_open AND NOT v_is_throttled THEN
     v_is_recovering := COALESCE(v_new.recovered_at >= (
       SELECT due_at
       FROM queue
@@ -97,10 +105,8 @@ BEGIN
 
   -- Step 3: add the relay's consecutive failures. The backoff that comes with them starts only at the threshold.
   IF v_pause.misses IS NOT NULL THEN
-    v_opens := v_new.failures = 0 AND p_failed_first_attempts > 0;
-    v_new.rejections := v_new.rejections + CASE WHEN v_opens THEN least(v_pause.misses, p_failed_first_attempts) ELSE 0 END;
-    v_had_recent_success := v_new.accepted_at > v_now - c_recent_success_seconds * interval '1 second';
-    v_opens := v_opens
+    v_new.rejections := v_new.rejections + CASE WHEN v_may_open THEN least(v_pause.misses, p_failed_first_attempts) ELSE 0 END;
+    v_opens := v_may_open
       AND v_new.rejections >= CASE WHEN v_had_recent_success THEN c_threshold_after_success ELSE c_failure_threshold END;
   END IF;
 
