@@ -233,11 +233,11 @@ export class Dispatcher {
     const unknown = answers.filter(({ kind }) => kind === 'missing').length
     if (unknown > 0) telemetry.log('unknown-entry', { destination: this.destination, entries: unknown })
     this.#meter.record(request, clock.nowMs())
-    const wasHalfOpen = this.#breaker.state === 'half_open'
+    const stateBefore = this.#breaker.state
     this.#breaker.recordRequest(request)
     this.#applyAnswers(request)
     // The remaining probes could all hang, so they are released. Under a rate limit they are sent, as they have used up the rate.
-    if (wasHalfOpen && this.#breaker.state !== 'half_open' && !this.#isRateLimited) this.releaseUnsent()
+    if (stateBefore === 'half_open' && this.#breaker.state !== 'half_open' && !this.#isRateLimited) this.releaseUnsent()
     this.#resolveUnclear()
     this.#send()
     answered.raise()

@@ -188,8 +188,8 @@ export const mutantsOfWaiting: readonly Mutant[] = [
     name: 'send-the-other-probes',
     breaks: 'the probes behind an accepted one take every request, and hang',
     file: DISPATCHER,
-    find: 'if (wasHalfOpen &&',
-    replace: 'if (false &&',
+    find: "stateBefore === 'half_open'",
+    replace: 'false',
     killers: [{ file: BREAKER_TESTS, test: 'end without a backoff if probe' }],
   },
   {
