@@ -22,7 +22,8 @@ const fixesIfOthersAccepted: typeof fixes = {
 
 export function explainOutage(diagnostic: DiagnosticOf<'destination-down'>): Explanation {
   const { error, retryInSeconds, rejectsAll, contrast, failed, heals } = diagnostic
-  const symptom = rejectsAll ? 'it responds, but rejects every request' : 'it is down, and accepts no request'
+  const failing = rejectsAll ? 'it responds, but rejects every request' : 'it is down, and accepts no request'
+  const symptom = isMissing(error) ? 'it cannot be found' : failing
   const state = error.kind === 'throttling' ? 'it throttles' : contrast === null ? symptom : 'it has rejected all recent requests'
   const evidence = [
     `${state}, so the relays back off; the next probe is ${retryInSeconds < 1 ? 'now' : `in ${formatAge(retryInSeconds)}`}`,
@@ -76,8 +77,13 @@ function thenRetry(fix: string, { actions: [first] }: Diagnostic): string {
   return first === undefined ? fix : `${fix}. Then retry the ${first.action === 'redrive' ? 'failed ' : ''}events`
 }
 
-function describeLoss({ kind, code }: DeliveryError): readonly string[] {
-  if (kind !== 'not-found' || code.startsWith('Webhook')) return []
+/** A webhook's 404 comes from a server that exists, and has lost nothing. */
+function isMissing({ kind, code }: DeliveryError): boolean {
+  return kind === 'not-found' && !code.startsWith('Webhook')
+}
+
+function describeLoss(error: DeliveryError): readonly string[] {
+  if (!isMissing(error)) return []
   return [
     'if it was deleted, the events that its consumers had not received need a replay: see "Destinations missing" in the runbook',
   ]

@@ -102,6 +102,8 @@ describe("the console's pages", () => {
     const page = await open('#/')
     const card = page.getByRole('article').filter({ hasText: 'InvalidMessageContents' })
     expect(await card.innerText()).toMatch(/^InvalidMessageContents at "mail"\s+the message holds characters/)
+    expect(await card.innerText()).toMatch(/1 failed event\s+since/)
+    expect(await page.getByRole('row', { name: /^mail/ }).innerText()).toContain('delayed')
     expect(await card.getByRole('button').allInnerTexts()).toEqual(['Discard…', 'Reroute…', 'Release key…', 'Retry…'])
     await card.getByRole('button', { name: 'Release key' }).click()
     await expectVisible(page, '12 later events will overtake it.')

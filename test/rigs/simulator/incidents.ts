@@ -104,7 +104,7 @@ const outages: readonly Incident[] = [
     name: 'a deleted bus',
     scenario: '500/outage600/rate=0/backlog=25',
     fault: { kind: 'destination-fault', fault: 'unclear', code: 'DestinationMissing', reason: 'the bus orders does not exist' },
-    evidence: /need a replay/,
+    evidence: /it cannot be found[^]*need a replay/,
     advice: /pause it first.*create it again.*\noutbox pause --destination out /,
     follow: () => undefined,
     finish: recreateBus,
