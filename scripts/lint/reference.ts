@@ -98,7 +98,8 @@ function* constructPageListsProps(): Iterable<Problem> {
 
 function* runbookMatchesAlarms(): Iterable<Problem> {
   const alarms = Object.values(alarmCatalogue)
-  yield* requireSequence(runbook, headingsOf(runbook), [...alarms.map(({ section }) => section), 'Before the first alarm'])
+  const withoutAlarm = ['These events must not go out', 'Before the first alarm']
+  yield* requireSequence(runbook, headingsOf(runbook), [...alarms.map(({ section }) => section), ...withoutAlarm])
   for (const { section, firstCommand } of alarms) {
     const parts = [`\`\`\`sh\n${firstCommand}\n\`\`\``, '**Heals by itself?**', '**The cause.**', '**What helps.**']
     yield* requireTexts(runbook, parts, section)
