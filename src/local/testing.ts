@@ -125,8 +125,9 @@ function recordedEventOf({ payload, headers, availableAt, ...row }: NewEventRow)
 }
 
 /** A database never responds within the same turn of the event loop. Unlike a timer, this also works with fake timers. */
-function nextTurn(): Promise<void> {
+async function nextTurn(): Promise<void> {
   const { port1, port2 } = new MessageChannel()
   port2.postMessage(undefined)
-  return new Promise((resolve) => port1.once('message', () => resolve(port1.close())))
+  await new Promise((resolve) => port1.once('message', resolve))
+  port1.close()
 }

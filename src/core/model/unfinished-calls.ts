@@ -9,7 +9,6 @@ class Call<Value> extends Promise<Value> {
   static override readonly [Symbol.species] = Promise
   isAwaited = false
 
-  // oxlint-disable-next-line unicorn/no-thenable -- it is a promise
   override then<Result = Value, Other = never>(
     onValue?: ((value: Value) => Result | PromiseLike<Result>) | null,
     onError?: ((error: unknown) => Other | PromiseLike<Other>) | null,
@@ -29,7 +28,7 @@ export function beforeCommit<Value>(tx: unknown, work: Promise<Value>): Promise<
         calls.delete(call)
         resolve(value)
       },
-      (error: Error) => {
+      (error: unknown) => {
         // Whoever awaits the call gets its error, and decides about the transaction.
         if (call.isAwaited) calls.delete(call)
         else failed.add(call)
@@ -59,9 +58,14 @@ export function watchCalls(tx: object): WatchedCalls {
   return {
     finish() {
       const finished = failure ?? finish()
-      finished.catch(() => void (failure = finished))
+      finished.catch(() => {
+        failure = finished
+      })
       return finished
     },
-    stop: () => void (outer === undefined ? watched.delete(tx) : watched.set(tx, outer)),
+    stop() {
+      if (outer === undefined) watched.delete(tx)
+      else watched.set(tx, outer)
+    },
   }
 }

@@ -25,7 +25,6 @@ export function createDataApiDatabase(options?: WithoutTarget): DataApiDatabase
  * const database = createDataApiDatabase({ resourceArn, secretArn, database: 'orders' })
  * const { rows } = await database.execute({ sql: 'SELECT count(*) AS orders FROM orders', repeatable: true })
  */
-// oxlint-disable-next-line typescript/unified-signatures -- `Parameters` reads the last signature, which is the released one
 export function createDataApiDatabase(options: DataApiDatabaseOptions): DataApiDatabase
 export function createDataApiDatabase(options: DataApiDatabaseOptions | WithoutTarget = {}): DataApiDatabase {
   // Options and variables are never mixed, so that an option which is undefined by mistake cannot select another user.

@@ -39,13 +39,14 @@ export interface DataApiTransaction extends SqlTransaction {
    */
   readonly transactionId: string
   /**
-   * Runs one statement with `:name` parameters. Strings are sent as text and integers as bigint, so cast other types. The type
-   * argument describes a row, and is not checked.
+   * Runs one statement with `:name` parameters. Strings are sent as text and integers as bigint, so cast other types.
    *
    * @example
    * await tx.execute('INSERT INTO orders (id, total) VALUES (CAST(:id AS uuid), :total)', { id, total: 42 })
    */
-  execute<Row = SqlRow>(sql: string, parameters?: Readonly<Record<string, SqlParameter>>): Promise<SqlResult<NoInfer<Row>>>
+  execute(sql: string, parameters?: Readonly<Record<string, SqlParameter>>): Promise<SqlResult>
+  /** The type argument describes a row, and is not checked. */
+  execute<Row>(sql: string, parameters?: Readonly<Record<string, SqlParameter>>): Promise<SqlResult<Row>>
   execute<Row = SqlRow>(statement: SqlStatement, options?: SqlCallOptions): Promise<SqlResult<NoInfer<Row>>>
   execute(statement: SqlStatement, options?: SqlCallOptions): Promise<SqlResult>
   /** Returns the error that aborted the transaction, if there was one. */

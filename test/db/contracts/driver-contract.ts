@@ -192,7 +192,7 @@ export function describeDriver<Tx>(
         const left = await database.query('SELECT event_id AS id FROM outbox.inbox_events ORDER BY event_id')
         expect(left).toEqual(['locked', 'new', 'recent'].map((id) => ({ id })))
       })
-      expect(warn.mock.calls.filter(([, type]) => String(type) === 'InboxPruneWarning')).toEqual([])
+      expect(warn).not.toHaveBeenCalledWith(expect.anything(), 'InboxPruneWarning')
     })
 
     test('the unnamed inbox warns when two queues share it', async () => {

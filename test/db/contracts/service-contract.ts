@@ -111,7 +111,7 @@ export function describeDataApiService(
       while (granted.length < 6) {
         const grant = await handle().then(
           () => undefined,
-          ({ message }: Error) => /run (GRANT .*)/.exec(message)?.[1] ?? message,
+          (error: unknown) => /run (GRANT .*)/.exec(String(error))?.[1] ?? String(error),
         )
         if (grant === undefined) break
         granted.push(grant.replaceAll(/['"`]/g, '').replace(`${api.database}.`, '').replace(role, 'role'))
