@@ -27,5 +27,7 @@ test('npm run data-api-check prints the answers that differ, and leaves nothing 
 })
 
 test('it says why it cannot run', async () => {
-  expect(await check('--database', 'absent')).toMatchObject({ code: 2, err: expect.stringContaining('check the database name') })
+  const { code, err } = await check('--database', 'absent')
+  expect(err).toContain('check the database name')
+  expect(code).toBe(2)
 })

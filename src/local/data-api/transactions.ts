@@ -97,7 +97,7 @@ export function createTransactions(idleMs: number, engine: DatabaseServer['engin
       void done.then((error) => {
         if (error === undefined || isSurvived(error)) rest(transaction)
         // On MySQL, the service cannot even roll back after a result that was too large.
-        else if (engine === 'mysql' && String(error).includes('size limit')) {
+        else if (engine === 'mysql' && error instanceof DataApiFault && error.message.includes('size limit')) {
           lose(transaction, new DataApiFault('InternalServerErrorException', ''))
         } else lose(transaction)
       })
