@@ -92,13 +92,12 @@ export function dataApiProblems({ cluster, connection }: OutboxRelayBaseProps): 
   ]
 }
 
-/** Returns the cluster's minimum capacity in ACU, if it is serverless and the CDK knows the value. */
-export function minCapacityOf({ cluster }: OutboxRelayBaseProps): number | undefined {
+type Scaling = CfnDBCluster.ServerlessV2ScalingConfigurationProperty
+
+/** Returns the cluster's capacity and its delay before it pauses, if it is serverless and the app creates it. */
+export function scalingOf({ cluster }: OutboxRelayBaseProps): Scaling | undefined {
   if (!isConstruct(cluster)) return undefined
-  const scaling = Stack.of(cluster).resolve(resourceOf(cluster)?.serverlessV2ScalingConfiguration) as
-    | CfnDBCluster.ServerlessV2ScalingConfigurationProperty
-    | undefined
-  return scaling?.minCapacity
+  return Stack.of(cluster).resolve(resourceOf(cluster)?.serverlessV2ScalingConfiguration) as Scaling | undefined
 }
 
 /** Returns the constructs that must be deployed before the database is reachable. */

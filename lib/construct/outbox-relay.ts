@@ -14,7 +14,8 @@ import type { UserRole } from '../../src/core/model/database-user.js'
 import { ConfigurationError } from '../../src/core/model/errors.js'
 import { Canary } from './canary.js'
 import { checkDestinationName, checkDestinationRegion, checkRouting, refuseSecretEnv } from './checks.js'
-import { dataApiProblems, instancesOf, minCapacityOf, type OutboxPlace, placeOf } from './cluster.js'
+import { DeadLetterAlarms } from './dead-letter-alarms.js'
+import { dataApiProblems, instancesOf, scalingOf, type OutboxPlace, placeOf } from './cluster.js'
 import { admitRelay } from './cross-account.js'
 import { upgradeProps } from './deprecated-props.js'
 import { OutboxDestination, type OutboxTarget } from './destination.js'
@@ -24,13 +25,7 @@ import { isLookupPending, withoutDummies } from './lookups.js'
 import { migrateAtDeploy, refuseMigrationProps } from './migration.js'
 import { AlarmScopes } from '../monitoring/alarm-scopes.js'
 import { alarmTopicOf } from '../monitoring/alarm-topic.js'
-import {
-  type BacklogAlarmProps,
-  createAlarms,
-  createBacklogAlarm,
-  createDeadLetterAlarm,
-  createDebeziumAlarms,
-} from '../monitoring/alarms.js'
+import { type BacklogAlarmProps, createAlarms, createBacklogAlarm, createDebeziumAlarms } from '../monitoring/alarms.js'
 import { OutboxDashboard } from '../monitoring/dashboard.js'
 import { addDeprecatedAlarms, type OutboxAlarms } from '../monitoring/deprecated.js'
 import { MeasuredOutbox } from '../monitoring/measured-outbox.js'
@@ -49,6 +44,7 @@ import {
   tellSource,
   warn,
   warnOfDeprecated,
+  warnOfMysqlMigration,
   warnOfSleeplessCluster,
   warnOfUnmatchedEvents,
   warnOfUnorderedFifo,
@@ -93,6 +89,7 @@ export class OutboxRelay extends MeasuredOutbox {
   readonly #alarmProps: BacklogAlarmProps
   readonly #dashboard: OutboxDashboard | undefined
   readonly #canary: Canary | undefined
+  readonly #deadLetterAlarms: DeadLetterAlarms
   #debeziumAlarms: readonly Alarm[] | undefined
 
   /** @throws ConfigurationError naming the property, the value seen and the value allowed. */
@@ -107,7 +104,8 @@ export class OutboxRelay extends MeasuredOutbox {
     warnOfSharedName(this, installation, props.installation)
     joinNeighbours({ construct: this, installation, place })
     const timing = resolveTiming(props)
-    warnOfSleeplessCluster(this, timing.profile, minCapacityOf(props))
+    warnOfSleeplessCluster(this, timing, scalingOf(props))
+    if (place.engine === 'mysql') warnOfMysqlMigration(this, props)
     warnOfUnmatchedEvents(this, props.routes ?? [])
     for (const mistake of findLikelyMistakes({ ...props, installation })) warn(this, mistake.id, mistake.message)
     if (props.source === undefined) tellSource(this, installation)
@@ -163,6 +161,13 @@ export class OutboxRelay extends MeasuredOutbox {
         alarms: Object.values(this.alarms),
       })
     }
+    this.#deadLetterAlarms = new DeadLetterAlarms({
+      construct: this,
+      resources: () => this.#resources(),
+      scopes: this.#alarmScopes,
+      options: this.#alarmProps,
+      dashboard: this.#dashboard,
+    })
     if (props.canary === 'on') {
       const source = props.source ?? installation
       this.#canary = new Canary(this, { ...this.#alarmProps, source, functions, timing, after: schedules })
@@ -207,8 +212,8 @@ export class OutboxRelay extends MeasuredOutbox {
   }
 
   /**
-   * Adds an alarm that fires while the dead-letter queue of a destination holds a message. `OutboxRelayStack` does this for the
-   * queues that it creates.
+   * Adds an alarm that fires while a consumer's dead-letter queue holds a message. A destination may have any number of them, in
+   * any stack. `OutboxRelayStack` does this for the queues that it creates.
    *
    * @throws ConfigurationError if there is no such destination.
    * @example
@@ -217,9 +222,7 @@ export class OutboxRelay extends MeasuredOutbox {
   addDeadLetterAlarm(destination: string, deadLetterQueue: IQueue): Alarm {
     if (!this.#destinations.has(destination))
       refuse('destination', `is "${destination}", but must be one of: ${[...this.#destinations.keys()].join(', ')}`)
-    const alarm = createDeadLetterAlarm(this.#alarmScopes.of(destination), destination, deadLetterQueue, this.#alarmProps)
-    this.#dashboard?.addAlarm(alarm)
-    return alarm
+    return this.#deadLetterAlarms.add(destination, deadLetterQueue)
   }
 
   /**

@@ -1,4 +1,5 @@
-import { Annotations, type Size } from 'aws-cdk-lib'
+import { Annotations, type Duration, type Size } from 'aws-cdk-lib'
+import type { CfnDBCluster } from 'aws-cdk-lib/aws-rds'
 import type { Construct } from 'constructs'
 import { routing, withoutRoutes } from '../../src/config/routing.js'
 import { destinationsOf, type Route } from '../../src/core/model/route.js'
@@ -50,13 +51,41 @@ export function warnOfUnmatchedEvents(scope: Construct, routes: readonly Route[]
   )
 }
 
-/** A tick a minute keeps every cluster awake. */
-export function warnOfSleeplessCluster(scope: Construct, profile: 'continuous' | 'drain', minCapacity: number | undefined): void {
-  if (profile === 'drain' || minCapacity !== 0) return
-  Annotations.of(scope).addWarningV2(
-    id('continuousKeepsClusterAwake'),
-    'profile is "continuous", but the minimum capacity of the cluster is 0, so that it can pause: polling prevents that. ' +
-      'Set profile to "drain", or the minimum capacity to 0.5',
+/** A cluster pauses only if it is idle for its whole delay, which is five minutes by default. */
+export function warnOfSleeplessCluster(
+  scope: Construct,
+  { profile, tick }: { readonly profile: 'continuous' | 'drain'; readonly tick: Duration },
+  { minCapacity, secondsUntilAutoPause = 300 }: CfnDBCluster.ServerlessV2ScalingConfigurationProperty = {},
+): void {
+  if (minCapacity !== 0) return
+  if (profile === 'continuous')
+    warn(
+      scope,
+      'continuousKeepsClusterAwake',
+      'profile is "continuous", but the minimum capacity of the cluster is 0, so that it can pause: polling prevents that. ' +
+        'Set profile to "drain", or the minimum capacity to 0.5',
+    )
+  else if (tick.toSeconds() <= secondsUntilAutoPause)
+    warn(
+      scope,
+      'tickKeepsClusterAwake',
+      `tick is ${tick.toMinutes()} minutes, but the cluster pauses only after ${Math.ceil(secondsUntilAutoPause / 60)} idle minutes, ` +
+        "so it never does. Set tick to more than that, up to 60 minutes, or shorten the cluster's serverlessV2AutoPauseDuration",
+    )
+}
+
+/** This is not an error, because nobody has seen the failure on AWS, and a stack that is deployed must keep its resources. */
+export function warnOfMysqlMigration(
+  scope: Construct,
+  { connection = 'data-api', schemaManagement }: { readonly connection?: string; readonly schemaManagement?: string },
+): void {
+  if (connection !== 'data-api' || schemaManagement === 'managed-elsewhere') return
+  warn(
+    scope,
+    'mysqlMigrationThroughDataApi',
+    'On Aurora MySQL, the Data API probably refuses to create routines and triggers, so the migration would fail with error 1295. ' +
+      'Set connection to "direct-migration". The migrate function then runs in the VPC of the cluster, whose subnets need NAT, ' +
+      'or endpoints for S3 and Secrets Manager (docs/reference/vpc.md)',
   )
 }
 

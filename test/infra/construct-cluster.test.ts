@@ -1,4 +1,4 @@
-import { SecretValue, Stack } from 'aws-cdk-lib'
+import { Duration, SecretValue, Stack } from 'aws-cdk-lib'
 import { Annotations, Match, Template } from 'aws-cdk-lib/assertions'
 import { Vpc } from 'aws-cdk-lib/aws-ec2'
 import {
@@ -85,6 +85,27 @@ describe('a cluster of the same app', () => {
       'profile is "continuous", but the minimum capacity of the cluster is 0, so that it can pause: polling prevents that. ' +
         'Set profile to "drain", or the minimum capacity to 0.5 [ack: aurora-outbox-relay:continuousKeepsClusterAwake]',
     )
+  })
+
+  it.each([
+    [30, 10, ['tickKeepsClusterAwake']],
+    [30, 30, ['tickKeepsClusterAwake']],
+    [30, 60, []],
+  ])('that pauses after %i minutes and is drained every %i has the warnings %j', (delay, tick, expected) => {
+    const stack = otherStack()
+    const cluster = serverless(stack, { serverlessV2MinCapacity: 0, serverlessV2AutoPauseDuration: Duration.minutes(delay) })
+    outboxOn(stack, cluster, { profile: 'drain', tick: Duration.minutes(tick) })
+    expect(warningIdsOf(stack)).toEqual(expected)
+  })
+
+  it.each([
+    [{}, true],
+    [{ connection: 'direct-migration' }, false],
+    [{ schemaManagement: 'managed-elsewhere' }, false],
+  ])('warns on MySQL only of a migration through the Data API: %j', (changes, isWarned) => {
+    const stack = otherStack()
+    outboxOn(stack, serverless(stack, { engine: mysql('8.0.mysql_aurora.3.08.0') }), changes)
+    expect(warningIdsOf(stack).includes('mysqlMigrationThroughDataApi')).toBe(isWarned)
   })
 
   it.each([

@@ -1,7 +1,11 @@
-import type { Template } from 'aws-cdk-lib/assertions'
+import { Stack } from 'aws-cdk-lib'
+import { Template } from 'aws-cdk-lib/assertions'
+import { EventBus, Rule } from 'aws-cdk-lib/aws-events'
+import { Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import { describe, expect, it } from 'vitest'
 import { Queue } from 'aws-cdk-lib/aws-sqs'
-import { environmentOf, exampleTemplate, type Resource, resourcesOf, exampleStack, resource } from './synthesis.js'
+import { OutboxRelay } from '../../lib/index.js'
+import { environmentOf, exampleTemplate, type Resource, resourcesOf, exampleStack, resource, temporaryApp } from './synthesis.js'
 import { type AlarmDefinition, evaluate } from '../support/deployment/alarm-evaluator.js'
 
 const withDestination = (destination: Readonly<Record<string, unknown>>): Template =>
@@ -147,6 +151,24 @@ it('a created queue has an alarm that fires while its dead-letter queue holds a 
   expect(evaluate(alarm, [null, null], 'INSUFFICIENT_DATA')).toBe('OK')
   expect(evaluate(alarm, [0, 1], 'OK')).toBe('ALARM')
   expect(evaluate(alarm, [1, 0], 'ALARM')).toBe('OK')
+})
+
+it('a destination has an alarm for each dead-letter queue, in a stack that makes no cycle', () => {
+  const app = temporaryApp()
+  const [earlier, stack, consumer, target] = ['Earlier', 'Shop', 'Consumer', 'Target'].map((id) => new Stack(app, id))
+  const bus = new EventBus(stack, 'Bus')
+  const secret = new Secret(stack, 'Secret')
+  const cluster = { clusterArn: 'arn:aws:rds:eu-central-1:111122223333:cluster:shop', secret, database: 'shop' }
+  const destinations = { bus, mail: new Queue(target, 'Mail') }
+  const outbox = new OutboxRelay(stack, 'Outbox', { cluster, destinations, routes: [], dashboard: 'on' })
+  const queues = [consumer, earlier, stack, consumer, target].map((one, index) => new Queue(one, `Dead${index}`))
+  const alarms = queues.map((queue) => outbox.addDeadLetterAlarm('bus', queue))
+  new Rule(consumer, 'Rule', { eventBus: bus, eventPattern: { source: ['shop'] } })
+
+  expect(outbox.addDeadLetterAlarm('bus', queues[2])).toBe(alarms[2])
+  expect(alarms.map((alarm) => Stack.of(alarm).node.id)).toEqual(['Consumer', 'Shop', 'Shop', 'Consumer', 'Shop'])
+  expect(alarms[1].node.path).toBe('Shop/Outbox/DeadLettersAlarm-bus')
+  Template.fromStack(consumer).resourcePropertiesCountIs('AWS::CloudWatch::Alarm', { Namespace: 'AWS/SQS' }, 2)
 })
 
 it('an alarm for an unknown destination is refused', () => {
