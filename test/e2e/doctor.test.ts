@@ -116,7 +116,7 @@ describe("doctor's delivery checks", () => {
     expect(await problems()).toEqual([
       expect.stringMatching(
         `^failed: X at "queue": event ${first!.id} failed .* ago, and 1 later event of its ordering key waits behind it; ` +
-          'no other event was accepted .*; the last error: x$',
+          'the last error: x$',
       ),
     ])
   })
