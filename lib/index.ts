@@ -25,5 +25,7 @@ export type {
 } from './construct/destination-options.js'
 export type { HeaderMapping, HeaderSource } from '../src/core/model/header-source.js'
 export type { OutboxAlarms } from './monitoring/deprecated.js'
+export { ConsumerQueue, type ConsumerQueueProps } from './services/consumer-queue.js'
+export { DataApiUser, type DataApiUserProps } from './services/data-api-user.js'
 export { OutboxRelayStack, type OutboxRelayStackProps } from './stack/outbox-relay-stack.js'
 export { parseStackConfig, readStackConfig, type StackConfig } from './stack/stack-config.js'

@@ -124,7 +124,7 @@ function idOf(properties: Properties = {}): string {
   return `outbox-schema-${createHash('sha256').update(JSON.stringify(properties, inOrder)).digest('hex').slice(0, 16)}`
 }
 
-async function answer(
+export async function answer(
   { ResponseURL, StackId, RequestId, LogicalResourceId }: DeploymentRequest,
   outcome: Readonly<Record<string, unknown>>,
 ): Promise<void> {

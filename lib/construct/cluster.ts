@@ -30,17 +30,20 @@ interface ClusterMembers {
 
 type Connection = NonNullable<OutboxRelayBaseProps['connection']>
 
-/** @throws ConfigurationError if the cluster cannot hold an outbox, or cannot be reached with the chosen connection. */
-export function placeOf(scope: Construct, props: OutboxRelayBaseProps): OutboxPlace {
+/**
+ * @param otherwise what to do instead if the Data API cannot work.
+ * @throws ConfigurationError if the cluster cannot hold an outbox, or cannot be reached with the chosen connection.
+ */
+export function placeOf(scope: Construct, props: OutboxRelayBaseProps, otherwise = directAdvice): OutboxPlace {
   const { cluster, databaseName, schema = 'outbox', connection = 'data-api' } = props
   if (props.proxy !== undefined && connection !== 'direct')
     refuse('proxy', `is set, but connection is "${connection}". Remove it, or ${directAdvice}`)
-  if (!isConstruct(cluster)) return { ...placeByAttributes(scope, cluster, databaseName, connection), schema }
+  if (!isConstruct(cluster)) return { ...placeByAttributes(scope, cluster, databaseName, connection, otherwise), schema }
   if (connection !== 'direct') {
     if (!('clusterArn' in cluster))
-      refuse('cluster', `is the instance ${cluster.node.path}, but only Aurora has the Data API: ${directAdvice}`)
+      refuse('cluster', `is the instance ${cluster.node.path}, but only Aurora has the Data API: ${otherwise}`)
     checkEnvironment(scope, cluster.env)
-    checkDataApiSupport(scope, cluster)
+    checkDataApiSupport(scope, cluster, otherwise)
   }
   return {
     ...partsOf(cluster, databaseName),
@@ -56,6 +59,7 @@ function placeByAttributes(
   cluster: OutboxCluster | OutboxServer,
   databaseName: string | undefined,
   connection: Connection,
+  otherwise: string,
 ): Omit<OutboxPlace, 'schema'> {
   checkClusterProps(cluster)
   const database = cluster.database ?? databaseName
@@ -65,8 +69,7 @@ function placeByAttributes(
     refuse('databaseName', `is "${databaseName}", but cluster.database is "${database}". Remove one of them`)
   const { clusterArn, secret } = cluster
   if (connection !== 'direct') {
-    if (clusterArn === undefined)
-      refuse('cluster.clusterArn', `is missing, but the Data API needs it. Add it, or ${directAdvice}`)
+    if (clusterArn === undefined) refuse('cluster.clusterArn', `is missing, but the Data API needs it. Add it, or ${otherwise}`)
     if (!Token.isUnresolved(clusterArn)) {
       const { account = '', region = '' } = Arn.split(clusterArn, ArnFormat.COLON_RESOURCE_NAME)
       checkEnvironment(scope, { account, region })
@@ -81,14 +84,14 @@ function placeByAttributes(
 }
 
 /** Reports a disabled Data API. This runs at synthesis, because the app may enable it until then. */
-export function dataApiProblems({ cluster, connection }: OutboxRelayBaseProps): readonly string[] {
+export function dataApiProblems({ cluster, connection }: OutboxRelayBaseProps, otherwise = directAdvice): readonly string[] {
   if (connection === 'direct') return []
   if (!isConstruct(cluster) || !('enableDataApi' in cluster) || (cluster as ClusterMembers).enableDataApi === true) return []
   const what = `cluster is ${cluster.node.path}, whose Data API is disabled, but the relay requires it.`
   return [
     resourceOf(cluster) === undefined
-      ? `${what} If it is enabled, add "dataApiEnabled: true" to DatabaseCluster.fromDatabaseClusterAttributes. Otherwise ${directAdvice}`
-      : `${what} Add "enableDataApi: true" to the cluster, or ${directAdvice}`,
+      ? `${what} If it is enabled, add "dataApiEnabled: true" to DatabaseCluster.fromDatabaseClusterAttributes. Otherwise ${otherwise}`
+      : `${what} Add "enableDataApi: true" to the cluster, or ${otherwise}`,
   ]
 }
 

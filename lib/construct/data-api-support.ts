@@ -18,18 +18,18 @@ const firstVersions: Readonly<Record<string, readonly [string, ...string[]]>> = 
  *
  * @throws ConfigurationError if the app creates a cluster on which the Data API cannot work.
  */
-export function checkDataApiSupport(scope: Construct, cluster: IDatabaseCluster): void {
+export function checkDataApiSupport(scope: Construct, cluster: IDatabaseCluster, otherwise: string): void {
   // The CDK creates the writer before the readers. An imported cluster has neither.
   const [writer, ...readers] = cluster.node.findAll().filter((child) => CfnDBInstance.isCfnDBInstance(child))
 
-  const problem = versionProblem(cluster)
+  const problem = versionProblem(cluster, otherwise)
   if (problem !== undefined) {
     if (writer !== undefined) refuse('cluster', problem)
     // The version in an import's attributes may be out of date.
     warn(scope, 'versionWithoutDataApi', `cluster ${problem}`)
   }
 
-  const cure = `Use ClusterInstance.serverlessV2 or an instance type such as r6g.large, or ${directAdvice}`
+  const cure = `Use ClusterInstance.serverlessV2 or an instance type such as r6g.large, or ${otherwise}`
   if (writer !== undefined && isBurstable(writer))
     refuse(
       'cluster',
@@ -47,7 +47,7 @@ function isBurstable({ dbInstanceClass = '' }: CfnDBInstance): boolean {
   return /^db\.t\d/.test(dbInstanceClass)
 }
 
-function versionProblem({ engine, node }: IDatabaseCluster): string | undefined {
+function versionProblem({ engine, node }: IDatabaseCluster, otherwise: string): string | undefined {
   const version = engine?.engineVersion?.fullVersion
   const supported = firstVersions[engine?.engineType ?? '']
   // For a major version alone, RDS chooses a current minor one.
@@ -55,5 +55,5 @@ function versionProblem({ engine, node }: IDatabaseCluster): string | undefined 
     return undefined
   const first = supported.find((one) => Number.parseInt(one) === Number.parseInt(version)) ?? supported[0]
   if (version.localeCompare(first, 'en', { numeric: true }) >= 0) return undefined
-  return `is ${node.path}, whose engine version ${version} has no Data API. Use ${first} or later, or ${directAdvice}`
+  return `is ${node.path}, whose engine version ${version} has no Data API. Use ${first} or later, or ${otherwise}`
 }

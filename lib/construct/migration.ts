@@ -6,6 +6,8 @@ import { handlerFolder, type RelayFunction } from './relay-function.js'
 
 export interface MigrationProps {
   readonly function: RelayFunction
+  /** The default is `Custom::OutboxMigration`. */
+  readonly resourceType?: string
   /** The resources that the migration depends on. */
   readonly after: readonly IDependable[]
   /** The resources that must not change until the migration has succeeded. */
@@ -23,7 +25,7 @@ export interface MigrationProps {
 export function migrateAtDeploy(scope: Construct, id: string, props: MigrationProps): CustomResource {
   const { timeout = Duration.minutes(15) } = props.function.function
   const migration = new CustomResource(scope, id, {
-    resourceType: 'Custom::OutboxMigration',
+    resourceType: props.resourceType ?? 'Custom::OutboxMigration',
     serviceToken: props.function.function.functionArn,
     // The invocation may be queued for a minute (relay-function.ts). No response can arrive after this timeout.
     serviceTimeout: timeout.plus(Duration.seconds(90)),

@@ -24,6 +24,8 @@ export type HandlerName = 'relay' | 'cleanup' | 'monitor' | 'migrate' | 'canary'
 /** One of the functions. */
 export interface RelayFunctionProps {
   readonly handler: HandlerName
+  /** The export of the bundle that Lambda calls. The default is `handler`. */
+  readonly exportName?: string
   readonly description: string
   readonly settings: readonly Variable[]
   /** The key that encrypts settings which do not fit into the environment. */
@@ -85,7 +87,7 @@ export class RelayFunction extends Construct {
       description: props.description,
       runtime: Runtime.NODEJS_24_X,
       architecture: Architecture.ARM_64,
-      handler: 'index.handler',
+      handler: `index.${props.exportName ?? 'handler'}`,
       code: Code.fromAsset(handlerFolder(props.handler)),
       environment: { NODE_OPTIONS: '--enable-source-maps' },
       timeout: props.timeout,

@@ -20,6 +20,12 @@ export const secretOfCdk = withMember(
   'must be a CDK secret, such as Secret.fromSecretCompleteArn(this, "Secret", "<its ARN>")',
 )
 
+export const keyOfCdk = withMember('keyArn', 'must be a key, such as new Key(this, "Key")')
+
+export const topicOfCdk = withMember('topicArn', 'must be a topic, such as new Topic(this, "Alarms")')
+
+export const functionOfCdk = withMember('addEnvironment', 'must be a function that this app creates, such as a NodejsFunction')
+
 interface PropType {
   /** Validates the type of the prop. */
   readonly schema: z.ZodType
@@ -27,7 +33,7 @@ interface PropType {
   fromFile(value: never, scope: Construct, id: string): unknown
 }
 
-const duration = withMember('toSeconds', 'must be a Duration, such as Duration.minutes(5)')
+export const duration = withMember('toSeconds', 'must be a Duration, such as Duration.minutes(5)')
 
 const propTypes = {
   seconds: { schema: duration, fromFile: (seconds: number): Duration => Duration.seconds(seconds) },
@@ -45,11 +51,11 @@ const propTypes = {
     fromFile: (state: string): Tracing => (state === 'on' ? Tracing.ACTIVE : Tracing.DISABLED),
   },
   key: {
-    schema: withMember('keyArn', 'must be a key, such as new Key(this, "Key")'),
+    schema: keyOfCdk,
     fromFile: (arn: string, scope: Construct, id: string): IKey => Key.fromKeyArn(scope, id, arn),
   },
   topic: {
-    schema: withMember('topicArn', 'must be a topic, such as new Topic(this, "Alarms")'),
+    schema: topicOfCdk,
     fromFile: (arn: string, scope: Construct, id: string): ITopic => Topic.fromTopicArn(scope, id, arn),
   },
   // These two skip the file's range or format, which a token would not pass.

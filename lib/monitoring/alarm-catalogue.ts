@@ -80,7 +80,7 @@ export const alarmCatalogue = {
   deadLetters: {
     section: 'Dead letters',
     meaning:
-      'the consumer of destination <destination> failed to handle messages, and SQS moved them to the dead-letter queue. ' +
+      '<consumer> failed to handle messages, and SQS moved them to the dead-letter queue. ' +
       'Fix the consumer and move them back before they expire',
     firstCommand: 'aws sqs receive-message --queue-url "<dead-letter queue URL>" --visibility-timeout 0 --wait-time-seconds 20',
   },

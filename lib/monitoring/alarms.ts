@@ -7,7 +7,7 @@ import type { Construct, IDependable } from 'constructs'
 import { alarmSettings } from '../../src/config/stack-settings.js'
 import { maxSlotLagBytes } from '../../src/core/model/debezium.js'
 import type { MetricName } from '../../src/core/ports/index.js'
-import { type AlarmOptions, type Condition, createAlarm } from './alarm.js'
+import { type AlarmOptions, type AlarmSpec, type Condition, createAlarm } from './alarm.js'
 import type { AlarmName } from './alarm-catalogue.js'
 import { destinationMetric, outboxMetric } from './metrics.js'
 
@@ -112,9 +112,18 @@ export function createCanaryAlarm(scope: Construct, destination: string, props: 
 
 /** Creates the alarm on a destination's dead-letter queue. SQS stops reporting an idle, empty queue, so missing data is fine. */
 export function createDeadLetterAlarm(scope: Construct, destination: string, queue: IQueue, options: AlarmOptions): Alarm {
+  return createAlarm(scope, { ...deadLetterSpec(queue, `the consumer of destination ${destination}`), destination }, options)
+}
+
+/** Creates the same alarm for a `ConsumerQueue`, which belongs to no installation. Its description begins "Outbox consumer". */
+export function createConsumerAlarm(scope: Construct, queue: IQueue, options: Pick<AlarmOptions, 'topic' | 'runbookUrl'>): Alarm {
+  return createAlarm(scope, deadLetterSpec(queue, scope.node.path), { ...options, installation: 'consumer', schema: 'outbox' })
+}
+
+function deadLetterSpec(queue: IQueue, consumer: string): AlarmSpec {
   const metric = queue.metricApproximateNumberOfMessagesVisible({ statistic: Stats.MAXIMUM, period: Duration.minutes(5) })
-  const said = { 'dead-letter queue URL': queue.queueUrl }
-  return createAlarm(scope, { name: 'deadLetters', destination, said, ...atOnce, metric, silence: 'fine' }, options)
+  const said = { consumer, 'dead-letter queue URL': queue.queueUrl }
+  return { name: 'deadLetters', said, ...atOnce, metric, silence: 'fine' }
 }
 
 /** Creates the alarms that all Debezium destinations share. MySQL has no replication slot. */

@@ -22,6 +22,7 @@ import { createSecrets, INSTALLATION, prepareDatabase, RESOURCE_ARN, withDataApi
 import { stackEnvironment } from './setup/environment.js'
 import { createFunctions, type LocalFunctions } from './setup/functions.js'
 import { createResources, describeStack, watchBuses } from './setup/resources.js'
+import { createServiceUser } from './setup/service-user.js'
 import { startServices } from './setup/services.js'
 import { receiveAsEvent } from './sqs/lambda-event.js'
 
@@ -149,6 +150,7 @@ export async function startLocalStack(options: LocalStackOptions = {}): Promise<
       description,
       environment: stackEnvironment(description),
       receive: async (destination) => receiveAsEvent(services.sqs, queueOf(plan, destination)),
+      createUser: (user) => createServiceUser(description, secretsManager, user),
       faults: services.faults,
       databaseServer,
       invoke: (handler, event = {}) => functions.byHandler[handler].invoke(event),

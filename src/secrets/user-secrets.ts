@@ -27,16 +27,16 @@ export async function readUsers(client: SecretsManagerClient, secrets: UserSecre
 const FIRST_VERSION_ID = '00000000-0000-4000-8000-000000000001'
 
 /**
- * Stores a user name and a new password in each secret that has no value yet. Terraform creates the secrets empty.
+ * Stores a user name and a new password in each secret that has no value yet. Terraform and `DataApiUser` create theirs empty.
  *
  * @throws OutboxError `SecretUnreadable` or `SecretUnwritable`
  */
-export async function fillEmptySecrets(
+export async function fillEmptySecrets<Role extends string>(
   client: SecretsManagerClient,
-  secrets: UserSecrets,
-  nameOf: (role: UserRole) => Promise<string>,
+  secrets: Readonly<Partial<Record<Role, string>>>,
+  nameOf: (role: Role) => Promise<string>,
 ): Promise<void> {
-  for (const [role, SecretId] of Object.entries(secrets) as [UserRole, string][]) {
+  for (const [role, SecretId] of Object.entries(secrets) as [Role, string][]) {
     const current = await readVersion(client, role, SecretId, {}).catch(undefinedIfMissing)
     if ((current?.SecretString ?? '') !== '') continue
     const SecretString = JSON.stringify({ username: await nameOf(role), password: newPassword() })
@@ -78,7 +78,7 @@ export function userOf(role: UserRole, { username, password }: Login): DatabaseU
  */
 export async function readLogin(
   client: SecretsManagerClient,
-  role: UserRole,
+  role: string,
   arn: string,
   version: SecretVersion = {},
 ): Promise<{ readonly login: Login; readonly versionId: string; readonly createdMs: number }> {
@@ -93,7 +93,7 @@ export async function readLogin(
 
 function readVersion(
   client: SecretsManagerClient,
-  role: UserRole,
+  role: string,
   arn: string,
   version: SecretVersion,
 ): Promise<GetSecretValueResponse> {
@@ -116,7 +116,7 @@ export function undefinedIfMissing(error: unknown): undefined {
 }
 
 /** @throws OutboxError `SecretUnwritable`, always. */
-export function unwritable(role: UserRole, arn: string, cause: unknown): never {
+export function unwritable(role: string, arn: string, cause: unknown): never {
   const { name, message } = cause as Error
   throw new OutboxError(
     'SecretUnwritable',

@@ -1,6 +1,8 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
+import { createOutbox } from '../../src/client/drivers/data-api.js'
 import type { PlayedStack } from '../support/deployment/cloudformation-player.js'
-import { type ShopApp, startShopAccount } from '../support/deployment/shop-account.js'
+import { newServiceTeam, type ServiceTeam } from '../support/deployment/service-team.js'
+import { type ServiceApp, type ShopApp, startShopAccount } from '../support/deployment/shop-account.js'
 
 const account = await startShopAccount()
 type Team = Awaited<ReturnType<typeof account.newTeam>>
@@ -249,4 +251,162 @@ test('users that two outboxes share already get a warning, and a rotation separa
   expect(await warningsOfMigration()).toEqual([expect.stringMatching(/_relay\\" also belongs to the outbox \S*other/)])
   expect(await account.rotateRelay(stack)).toMatch(/^t\d+shop_outbox_relay_[0-9a-f]{6}$/)
   expect(await warningsOfMigration()).toEqual([])
+})
+
+/** A change to an app with a `DataApiUser`. Each is first rolled back after our resources, and then deployed to its end. */
+interface UserChange {
+  readonly to: (team: ServiceTeam) => Partial<ServiceApp>
+  /** The change is deployed as another stack, and the first is destroyed afterwards. */
+  readonly as?: 'second stack'
+  readonly login: 'kept' | 'replaced'
+  /** The service is pointed to another inbox. */
+  readonly hasNewInbox?: true
+}
+
+const isPostgres = account.engine === 'postgres'
+
+const userChanges: Readonly<Record<string, UserChange>> = {
+  'the package is upgraded': { to: () => ({ release: 'next' }), login: 'kept' },
+  'its timeout changes': { to: () => ({ timeoutSeconds: 7 }), login: 'kept' },
+  'its inbox is turned off': { to: () => ({ inbox: 'off' }), login: 'kept' },
+  'its database changes': {
+    to: ({ name }) => ({ database: `${name}_other` }),
+    login: 'kept',
+    ...(isPostgres && { hasNewInbox: true }),
+  },
+  'its construct is renamed': { to: () => ({ id: 'Stock' }), login: 'replaced' },
+  'it moves to another stack': { to: () => ({}), as: 'second stack', login: 'replaced' },
+  'its role changes': { to: ({ name }) => ({ role: `${name}_role_of_the_greatest_length`.padEnd(32, 'x') }), login: 'replaced' },
+}
+
+test.each(Object.entries(userChanges))('a DataApiUser keeps its service logged in when %s', async (_, change) => {
+  const team = await newServiceTeam(account)
+  const to = change.to(team)
+  if (to.database !== undefined) await team.createDatabase(to.database)
+  const first = team.newStack()
+  expect(await team.deploy(first)).toBeUndefined()
+  const before = await team.logins()
+  expect(before).toHaveLength(1)
+  expect(await team.isNew(first, 'first')).toBe(true)
+  const expectTimeout = async (stack: PlayedStack, seconds = 30) => {
+    const sql = `SELECT setconfig::text AS settings FROM pg_db_role_setting WHERE setrole = to_regrole(current_user)`
+    const settings = `{statement_timeout=${seconds}s,idle_in_transaction_session_timeout=${seconds}s}`
+    if (isPostgres) expect(await team.query(sql, team.serviceOf(stack))).toEqual([{ settings }])
+  }
+
+  const stackToChange = () => (change.as === undefined ? first : team.newStack())
+  expect(await team.deploy(stackToChange(), to, 'rollback')).toBe('another resource failed')
+  expect(await team.logins()).toEqual(before)
+  expect(await team.isNew(first, 'first')).toBe(false)
+  await expectTimeout(first)
+
+  const stack = stackToChange()
+  expect(await team.deploy(stack, to)).toBeUndefined()
+  if (stack !== first) await first.deploy({})
+  const after = await team.logins()
+  expect(after).toHaveLength(1)
+  expect(after[0] === before[0] ? 'kept' : 'replaced').toBe(change.login)
+  expect(await team.isNew(stack, 'first')).toBe(change.hasNewInbox ?? false)
+  await expectTimeout(stack, to.timeoutSeconds)
+
+  await stack.deploy({})
+  expect(await team.logins()).toEqual([])
+  expect(await team.asMaster(`SELECT event_id FROM ${team.app.schema}.inbox_events`)).toEqual([{ event_id: 'first' }])
+  // This fails if the first role is gone.
+  await team.asMaster(`GRANT SELECT ON ${team.app.schema}.inbox_events TO ${team.app.role}`)
+  expect(team.lockouts).toEqual([])
+})
+
+test('a DataApiUser adopts a user and an inbox that were made by hand, and has no more than their privileges', async () => {
+  const team = await newServiceTeam(account)
+  const { role, schema } = team.app
+  // On PostgreSQL, these are the statements of the tutorial of 0.5.0.
+  for (const sql of [
+    isPostgres ? `CREATE ROLE ${role} LOGIN` : `CREATE USER ${role} IDENTIFIED BY 'By_hand.12345'`,
+    'CREATE TABLE stock (sku varchar(64) PRIMARY KEY)',
+    'CREATE TABLE orders (sku varchar(64) PRIMARY KEY)',
+    `GRANT SELECT ON stock TO ${role}`,
+    `CREATE SCHEMA ${schema}`,
+    `CREATE TABLE ${schema}.inbox_events (${
+      isPostgres
+        ? `consumer text NOT NULL, event_id text NOT NULL, replay_id text NOT NULL DEFAULT '',
+          handled_at timestamptz NOT NULL DEFAULT now()`
+        : `consumer VARCHAR(64) NOT NULL, event_id VARCHAR(255) NOT NULL, replay_id VARCHAR(255) NOT NULL DEFAULT '',
+          call_id CHAR(36) NOT NULL DEFAULT '', handled_at DATETIME(3) NOT NULL DEFAULT (UTC_TIMESTAMP(3))`
+    }, PRIMARY KEY (consumer, event_id, replay_id))`,
+    `INSERT INTO ${schema}.inbox_events (consumer, event_id) VALUES ('stock', 'earlier')`,
+  ])
+    await team.asMaster(sql)
+
+  const [one, other] = [team.newStack(), team.newStack()]
+  expect(await Promise.all([team.deploy(one), team.deploy(other)])).toEqual([undefined, undefined])
+
+  expect([await team.isNew(one, 'earlier'), await team.isNew(one, 'new'), await team.isNew(other, 'new')]).toEqual([
+    false,
+    true,
+    false,
+  ])
+  expect(await team.query('SELECT sku FROM stock', team.serviceOf(one))).toEqual([])
+  await expect(team.query('SELECT sku FROM orders', team.serviceOf(one))).rejects.toThrow('denied')
+})
+
+test('a DataApiUser writes events once its role is a writer, and cannot read them', async () => {
+  const team = await newServiceTeam(account)
+  const { database, secretArn: masterSecretArn } = account.local.description
+  const stack = team.newStack()
+  expect(await team.deploy(stack, { database, masterSecretArn, inbox: 'off', schema: 'outbox' })).toBeUndefined()
+  const service = team.serviceOf(stack)
+  const write = () => service.transaction((tx) => createOutbox().write(tx, [{ eventType: 'OrderChanged', payload: {} }]))
+  await expect(write()).rejects.toThrow('denied')
+
+  await team.query(`GRANT outbox_writer TO ${team.app.role}`)
+
+  expect(await write()).toHaveLength(1)
+  await expect(team.query('SELECT payload FROM outbox.events', service)).rejects.toThrow('denied')
+})
+
+test('a DataApiUser is repaired by its function, and is rolled back and destroyed while the database is unreachable', async () => {
+  const team = await newServiceTeam(account)
+  const stack = team.newStack()
+  await team.deploy(stack)
+  const [login] = await team.logins()
+  // After a restore, neither the login nor its sessions exist.
+  if (isPostgres) await team.query(`SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_activity WHERE usename = '${login}'`)
+  await team.query(`DROP USER ${login}`)
+  expect(await stack.invoke('setup')).toMatchObject([{ error: null }])
+  expect(await team.isNew(stack, 'first')).toBe(true)
+
+  const fault = { kind: 'error', name: 'NotFoundException', status: 404, message: 'the cluster is gone' } as const
+  account.local.faults.set({ rules: [{ service: 'rds-data', fault }] })
+  onTestFinished(() => void account.local.faults.clear())
+  expect(await team.deploy(stack, { timeoutSeconds: 7 })).toContain('the cluster is gone')
+  await stack.deploy({})
+  account.local.faults.clear()
+
+  expect(await team.logins()).toEqual([login])
+})
+
+test('a DataApiUser refuses the master as its role, and names the statement that a master lacks', async () => {
+  const team = await newServiceTeam(account)
+  expect(await team.deploy(team.newStack(), { role: team.master })).toContain('is the master user')
+
+  await team.query(isPostgres ? `CREATE ROLE ${team.app.role}` : `REVOKE ROLE_ADMIN ON *.* FROM ${team.master}`)
+  const cure = isPostgres ? `GRANT "${team.app.role}" TO ${team.master} WITH ADMIN OPTION` : 'GRANT ROLE_ADMIN ON *.*'
+  expect(await team.deploy(team.newStack())).toContain(cure)
+  expect(await team.logins()).toEqual([])
+})
+
+test.runIf(isPostgres)('a DataApiUser locks a login that owns a table when it is destroyed', async () => {
+  const team = await newServiceTeam(account)
+  const stack = team.newStack()
+  await team.deploy(stack)
+  await team.asMaster(`GRANT CREATE ON SCHEMA public TO ${team.app.role}`)
+  await team.query('CREATE TABLE notes (text text)', team.serviceOf(stack))
+
+  await stack.deploy({})
+
+  expect(await team.logins()).toEqual([])
+  expect(await team.asMaster(`SELECT tablename::text AS name FROM pg_tables WHERE schemaname = 'public'`)).toEqual([
+    { name: 'notes' },
+  ])
 })

@@ -12,6 +12,17 @@ export interface DatabaseUser {
   readonly password: string
 }
 
+/** Describes the database user of a service's own functions, which `DataApiUser` creates. */
+export interface ServiceUser {
+  /** The role that holds the privileges. Its name needs no escaping. */
+  readonly role: string
+  readonly hasInbox: boolean
+  /** PostgreSQL ends a statement, or a pause within a transaction, after this time. */
+  readonly timeoutSeconds: number
+}
+
+export type ServiceLogin = ServiceUser & Pick<DatabaseUser, 'name' | 'password'>
+
 /** Maps each function to the database role that its user is granted. */
 export const databaseRoles: Readonly<Record<UserRole, string>> = {
   relay: 'outbox_relay',

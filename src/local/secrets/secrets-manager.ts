@@ -14,7 +14,7 @@ export interface RotationEvent {
 export interface SecretsManager extends LocalService {
   /** Makes a secret; returns its ARN. */
   create(name: string, value: string): string
-  /** Returns a secret's current value by name or ARN, or undefined if there is no such secret. */
+  /** Returns a secret's current value by name or ARN, or undefined if there is no such secret or value. */
   read(secretId: string): string | undefined
 }
 
@@ -59,7 +59,7 @@ export function createSecretsManager({ rotate, log }: SecretsManagerOptions): Se
 
   const create = (name: string, value: string): string => {
     const secret: Secret = { arn: secretArn(name), name, versions: new SecretVersions(), rotation: undefined }
-    secret.versions.put(randomUUID(), value, ['AWSCURRENT'])
+    if (value !== '') secret.versions.put(randomUUID(), value, ['AWSCURRENT'])
     secrets.push(secret)
     return secret.arn
   }
@@ -68,8 +68,8 @@ export function createSecretsManager({ rotate, log }: SecretsManagerOptions): Se
     CreateSecret(body) {
       const name = text(body['Name'])
       const value = text(body['SecretString'])
-      if (!/^[A-Za-z0-9/_+=.@-]{1,512}$/.test(name) || value === '')
-        throw new ServiceError('InvalidParameterException', 'A secret needs a Name of 1 to 512 characters, and a SecretString.')
+      if (!/^[A-Za-z0-9/_+=.@-]{1,512}$/.test(name))
+        throw new ServiceError('InvalidParameterException', 'A secret needs a Name of 1 to 512 characters.')
       if (find(name) !== undefined)
         throw new ServiceError('ResourceExistsException', `The operation failed because the secret ${name} already exists.`)
       const arn = create(name, value)
@@ -150,7 +150,10 @@ export function createSecretsManager({ rotate, log }: SecretsManagerOptions): Se
       }
     },
     create,
-    read: (secretId) => find(secretId)?.versions.find({}).text,
+    read(secretId) {
+      const versions = find(secretId)?.versions
+      return versions === undefined || Object.keys(versions.list()).length === 0 ? undefined : versions.find({}).text
+    },
     stop: async () => {
       for (const { rotation } of secrets) await rotation
     },

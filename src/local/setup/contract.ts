@@ -94,6 +94,17 @@ export interface LocalStack {
    * @throws ConfigurationError if the stack has no queue for that name.
    */
   receive(destination: string): Promise<SqsEvent>
+  /**
+   * Creates the login that the construct `DataApiUser` would, and returns the ARN of its secret, for `OUTBOX_SECRET_ARN`.
+   *
+   * @throws ConfigurationError if the construct would refuse these options.
+   */
+  createUser(options: {
+    /** The role whose privileges the login has. It is created if it is missing. */
+    readonly role: string
+    /** `on` installs the inbox and lets the role use it. The default is `off`. */
+    readonly inbox?: 'on' | 'off'
+  }): Promise<string>
   /** Injects faults into the emulated services. */
   readonly faults: Pick<Faults, 'set' | 'get' | 'clear'>
   /** Runs one invocation, and returns when it has ended. `relay` drains the backlog and returns. Never throws. */

@@ -14,6 +14,7 @@ import { splitStatements, withInstalledNames } from './routine-text.js'
 import { inSchema, openSession, recordFiles, resetSession, script } from './script.js'
 import { requireSettings } from './settings.js'
 import { quotedSchema } from './sql-name.js'
+import { dropServiceLogin, makeServiceLogin } from './service-login.js'
 import { checkUser, makeUsers } from './users.js'
 
 const COLLATION = 'utf8mb4_0900_bin'
@@ -50,6 +51,8 @@ export const migration: MigrationEngine = {
   readMemberships,
   makeUsers,
   checkUser,
+  makeServiceLogin,
+  dropServiceLogin,
   script,
 
   bootstrap(schema, catalogue) {

@@ -1,4 +1,4 @@
-import { databaseRoles, type DatabaseUser, PasswordRefusedError } from '../../core/model/database-user.js'
+import { databaseRoles, type DatabaseUser, PasswordRefusedError, type ServiceLogin } from '../../core/model/database-user.js'
 import { SchemaError, SqlError } from '../../core/model/errors.js'
 import type { MigrationContext } from '../schema/port.js'
 import type { Engine } from '../shared/engine-port.js'
@@ -17,22 +17,25 @@ const ALLOW_REUSE = 'PASSWORD HISTORY 0 PASSWORD REUSE INTERVAL 0 DAY'
  * policy refuses a password.
  */
 export const makeUsers: Engine['migration']['makeUsers'] = async (context, users) => {
-  const sql = `SELECT REPLACE(DATABASE(), '\`', '\`\`') AS name`
-  const { rows } = await context.database.execute({ sql, repeatable: true }, { deadline: context.deadline })
-  const home = text(single(rows), 'name')
   for (const user of users) {
     const name = await quotedName(context, user)
     const roles = `${databaseRoles[user.role]}, '${ownRole(databaseRoles[user.role], roleScope(context.schema))}'`
     await setPassword(context, name, user)
     await run(context, `GRANT ${roles} TO ${name}`, 'ROLE_ADMIN')
     await run(context, `SET DEFAULT ROLE ${roles} TO ${name}`, 'CREATE USER')
-    // The Data API logs in to the service's database, which takes some right there. Without SELECT this one shows nothing.
-    await run(context, `GRANT SHOW VIEW ON \`${home}\`.* TO ${name}`, 'SHOW VIEW, GRANT OPTION')
+    await admitToDatabase(context, name)
   }
 }
 
+/** The Data API logs in to the service's database, which takes some right there. Without SELECT this one shows nothing. */
+export async function admitToDatabase(context: MigrationContext, name: string): Promise<void> {
+  const sql = `SELECT REPLACE(DATABASE(), '\`', '\`\`') AS name`
+  const { rows } = await context.database.execute({ sql, repeatable: true }, { deadline: context.deadline })
+  await run(context, `GRANT SHOW VIEW ON \`${text(single(rows), 'name')}\`.* TO ${name}`, 'SHOW VIEW, GRANT OPTION')
+}
+
 /** Creates the user if it is missing. `name` is quoted. */
-async function setPassword(context: MigrationContext, name: string, user: DatabaseUser): Promise<void> {
+export async function setPassword(context: MigrationContext, name: string, user: DatabaseUser | ServiceLogin): Promise<void> {
   // These statements take no parameters.
   const login = `IDENTIFIED BY '${user.password.replaceAll(/[\\']/g, '\\$&')}' ${ALLOW_REUSE}`
   try {
@@ -58,11 +61,11 @@ export const checkUser: Engine['migration']['checkUser'] = async ({ database, de
 }
 
 /** Each statement may be repeated. `right`: what it asks for. */
-async function run({ database, deadline }: MigrationContext, sql: string, right: string): Promise<void> {
+export async function run({ database, deadline }: MigrationContext, sql: string, right: string): Promise<void> {
   try {
     await database.execute({ sql, repeatable: true }, { deadline })
   } catch (error) {
-    if (!(error instanceof SqlError) || ![1044, 1227, 1410].includes(error.errorNumber ?? 0)) throw error
+    if (!(error instanceof SqlError) || ![1044, 1142, 1227, 1410].includes(error.errorNumber ?? 0)) throw error
     const cure = `GRANT ${right} ON *.* to the user that migrates, as the master`
     throw new SchemaError(`database users: ${error.message}; ${cure}; or make the users yourself (docs/reference/security.md)`, {
       cause: error,

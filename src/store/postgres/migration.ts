@@ -11,6 +11,7 @@ import { recordFiles, script } from './script.js'
 import { requireSettings } from './settings.js'
 import { splitStatements } from './split-statements.js'
 import { quotedSchema } from './sql-name.js'
+import { dropServiceLogin, makeServiceLogin } from './service-login.js'
 import { checkUser, makeUsers } from './users.js'
 
 /** Migrators of one database take turns, because PostgreSQL fails one of two transactions that change the same catalogue row. */
@@ -38,6 +39,8 @@ export const migration: MigrationEngine = {
   readMemberships,
   makeUsers,
   checkUser,
+  makeServiceLogin,
+  dropServiceLogin,
   script,
 
   bootstrap(schema, catalogue) {

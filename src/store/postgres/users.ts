@@ -23,10 +23,16 @@ import { migrationSession } from './migration-session.js'
  */
 export async function makeUsers(context: MigrationContext, users: readonly DatabaseUser[]): Promise<void> {
   if (users.length === 0) return
-  await migrationTransaction(context, 'database users', migrationSession(context.schema), async (transaction) => {
-    // Users belong to the whole cluster, and two who alter one at once fail. The lock is the schema's own (migration-transaction.ts).
-    await run(context, transaction, 'SELECT 1 AS locked FROM pg_advisory_xact_lock(1869968482, -2)')
+  await changingUsers(context, async (transaction) => {
     for (const user of users) await makeUser(context, transaction, user)
+  })
+}
+
+/** Runs `work` in a transaction that holds the migrators' lock, because one of two that alter a user at once would fail. */
+export function changingUsers(context: MigrationContext, work: (transaction: SqlTransaction) => Promise<void>): Promise<void> {
+  return migrationTransaction(context, 'database users', migrationSession(context.schema), async (transaction) => {
+    await run(context, transaction, 'SELECT 1 AS locked FROM pg_advisory_xact_lock(1869968482, -2)')
+    await work(transaction)
   })
 }
 
@@ -143,7 +149,12 @@ async function look(
 }
 
 /** `advice`: what to do if the user that runs this lacks the right. */
-async function run({ deadline }: MigrationContext, transaction: SqlTransaction, sql: string, advice?: string): Promise<void> {
+export async function run(
+  { deadline }: MigrationContext,
+  transaction: SqlTransaction,
+  sql: string,
+  advice?: string,
+): Promise<void> {
   try {
     await transaction.execute({ sql, repeatable: false }, { deadline })
   } catch (error) {

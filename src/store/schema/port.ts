@@ -1,5 +1,5 @@
 import type { Clock } from '../../core/model/clock.js'
-import type { DatabaseUser } from '../../core/model/database-user.js'
+import type { DatabaseUser, ServiceLogin } from '../../core/model/database-user.js'
 import type { Deadline } from '../../core/model/deadline.js'
 import type { SqlDatabase, SqlExecutor, SqlStatement } from '../../core/ports/index.js'
 import type { Grant, Permissions } from './grants.js'
@@ -120,6 +120,9 @@ export interface MigrationEngine {
   readMemberships(context: MigrationContext, user: string, alternate: string): Promise<readonly Membership[]>
   makeUsers(context: MigrationContext, users: readonly DatabaseUser[]): Promise<void>
   checkUser(context: MigrationContext, user: DatabaseUser): Promise<void>
+  /** Creates a service's role and login unless they exist, sets the password, and grants what the role lacks. */
+  makeServiceLogin(context: MigrationContext, login: ServiceLogin): Promise<void>
+  dropServiceLogin(context: MigrationContext, name: string): Promise<void>
   /**
    * Renders steps as a script for the database's own client. The script of an upgrade can be repeated, and drops those of
    * `releasedTriggers` that it replaces.

@@ -15,7 +15,7 @@ import { sdkOptions } from '../local-stack/local-services.js'
 
 type Properties = Readonly<Record<string, unknown>>
 type Environment = Readonly<Record<string, string>>
-type Handler = 'relay' | 'monitor' | 'cleanup' | 'migrate'
+type Handler = 'relay' | 'monitor' | 'cleanup' | 'migrate' | 'setup' | 'service'
 
 export type Resources = Readonly<
   Record<string, { readonly Type: string; readonly Properties?: Properties; readonly DependsOn?: readonly string[] }>
@@ -44,7 +44,7 @@ export interface PlayerOptions {
 
 const FUNCTION = 'AWS::Lambda::Function'
 const SECRET = 'AWS::SecretsManager::Secret'
-const MIGRATION = 'Custom::OutboxMigration'
+const isCustom = (type: string) => type.startsWith('Custom::')
 
 /** One stack in an account. */
 export class PlayedStack {
@@ -100,7 +100,8 @@ export class PlayedStack {
     for (const id of inOrder(this.#template).filter((one) => changed.has(one))) {
       const previous = before.get(id)!
       if (isReplaced(id)) this.#live.set(id, previous)
-      else await this.#put(id, previous.type, previous.properties)
+      else if ((await this.#put(id, previous.type, previous.properties)) !== undefined)
+        throw new Error(`The rollback of ${id} failed: ${this.log}`)
     }
     for (const id of [...changed].reverse().filter(isReplaced)) await this.#delete(after.get(id)!)
     return reason
@@ -138,26 +139,27 @@ export class PlayedStack {
         await events.putTargets({ EventBusName, Rule: id, Targets })
       })
     }
-    if (type === MIGRATION) {
+    if (isCustom(type)) {
       const answer = await this.#request(previous === undefined ? 'Create' : 'Update', deployed, previous)
       deployed = { ...deployed, ref: answer.PhysicalResourceId }
       reason = answer.Reason
     }
     this.#live.set(id, deployed)
-    if ([SECRET, FUNCTION, MIGRATION].includes(type)) await this.options.afterStep(id)
+    if ([SECRET, FUNCTION].includes(type) || isCustom(type)) await this.options.afterStep(id)
     return reason
   }
 
   async #delete(resource: Deployed): Promise<void> {
-    if (resource.type === MIGRATION) await this.#request('Delete', resource, resource)
+    const answer = isCustom(resource.type) ? await this.#request('Delete', resource, resource) : undefined
+    if (answer?.Reason !== undefined) throw new Error(`The delete of ${resource.id} failed: ${answer.Reason}`)
     if (this.#live.get(resource.id) === resource) this.#live.delete(resource.id)
-    if (resource.type === MIGRATION) await this.options.afterStep(resource.id)
+    if (isCustom(resource.type)) await this.options.afterStep(resource.id)
   }
 
   /** A change of `GenerateSecretString` generates a new value in the same secret. */
   #putSecret(Name: string, { GenerateSecretString: generate }: Properties, previous: Deployed | undefined): Promise<string> {
-    const template = JSON.parse((generate as { SecretStringTemplate: string }).SecretStringTemplate) as object
-    const SecretString = JSON.stringify({ ...template, password: randomUUID().replaceAll('-', '') })
+    const template = (generate as { SecretStringTemplate: string } | undefined)?.SecretStringTemplate
+    const SecretString = template && JSON.stringify({ ...JSON.parse(template), password: randomUUID().replaceAll('-', '') })
     return this.#using(SecretsManager, async (secrets) => {
       if (previous === undefined) return (await secrets.createSecret({ Name, SecretString })).ARN!
       if (!isDeepStrictEqual(generate, previous.properties['GenerateSecretString']))
@@ -203,7 +205,8 @@ export class PlayedStack {
     if (!this.#instances.has(key)) {
       this.#instances.set(key, {
         instance: randomUUID(),
-        modulePath: builtFile('lambdas', handler, 'index.mjs'),
+        modulePath: builtFile('lambdas', handler === 'setup' ? 'migrate' : handler, 'index.mjs'),
+        exportName: String(deployed.properties['Handler']).split('.')[1],
         environment: { ...lambdaEnvironment(deployed.id, endpoint), ...settings },
       })
     }
@@ -249,10 +252,10 @@ export class PlayedStack {
   }
 }
 
-/** The helper function is left out, because it has the relay's settings. */
+/** The helper function is left out, because it has the relay's settings. `service` is the team's own, and is never invoked. */
 function handlerOf({ id, type }: Deployed): Handler | undefined {
   if (type !== FUNCTION) return undefined
-  return /(Relay|Monitor|Cleanup|Migrate)Function[0-9A-F]{8}$/.exec(id)?.[1]?.toLowerCase() as Handler | undefined
+  return /(Relay|Monitor|Cleanup|Migrate|SetUp|Service)Function[0-9A-F]{8}$/.exec(id)?.[1]?.toLowerCase() as Handler | undefined
 }
 
 /** Lists each resource after those that it refers to or depends on. */

@@ -7,9 +7,9 @@ const DELETED_RELAY_MS = 95_000
 const { setTimeout } = globalThis
 globalThis.setTimeout = (wake, ms, ...more) => setTimeout(wake, ms === DELETED_RELAY_MS ? 0 : ms, ...more)
 
-export async function handler({ instance, modulePath, environment, event }, context) {
+export async function handler({ instance, modulePath, exportName, environment, event }, context) {
   for (const name of Object.keys(process.env)) Reflect.deleteProperty(process.env, name)
   Object.assign(process.env, environment)
   const module = await import(`${pathToFileURL(modulePath).href}?${instance}`)
-  return module.handler(event, context)
+  return module[exportName](event, context)
 }

@@ -7,12 +7,13 @@ import { EventBridge } from '@aws-sdk/client-eventbridge'
 import { ExecuteStatementCommand } from '@aws-sdk/client-rds-data'
 import { SecretsManager } from '@aws-sdk/client-secrets-manager'
 import { DeleteMessageCommand } from '@aws-sdk/client-sqs'
-import { Stack } from 'aws-cdk-lib'
+import { App, Duration, Stack } from 'aws-cdk-lib'
 import { CfnRule, EventBus } from 'aws-cdk-lib/aws-events'
+import { Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambda'
 import { type CfnSecret, Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Queue } from 'aws-cdk-lib/aws-sqs'
 import { afterAll, inject } from 'vitest'
-import { OutboxRelay, type OutboxRelayProps } from '../../../lib/index.js'
+import { DataApiUser, type DataApiUserProps, OutboxRelay, type OutboxRelayProps } from '../../../lib/index.js'
 import type { LocalFunction } from '../../../src/local/lambda/local-function.js'
 import { ACCOUNT, REGION } from '../../../src/local/protocol/service-call.js'
 import { createApp } from './cdk-app.js'
@@ -38,9 +39,34 @@ export interface ShopApp extends Pick<OutboxRelayProps, 'installation' | 'takeOv
   readonly relaySecret?: 'replaced' | 'regenerated'
 }
 
+/** One version of an app that has a service with a `DataApiUser`, and no outbox. */
+export interface ServiceApp extends Pick<DataApiUserProps, 'role' | 'inbox' | 'schema'> {
+  /** The id of the user's construct. Default `User`. */
+  readonly id?: string
+  readonly database: string
+  readonly masterSecretArn: string
+  readonly timeoutSeconds?: number
+  /** Stands for another build of the package. */
+  readonly release?: string
+}
+
 export interface Message {
   readonly source: string
   readonly data: { readonly key: string; readonly position: number }
+}
+
+function createStack(id: string): Stack {
+  const root = createApp(mkdtempSync(path.join(tmpdir(), 'outbox-synth-')))
+  return new Stack(root, id, { env: { account: ACCOUNT, region: REGION } })
+}
+
+function resourcesOf(stack: Stack): Resources {
+  const root = App.of(stack)!
+  try {
+    return (root.synth().getStackArtifact(stack.artifactId).template as { Resources: Resources }).Resources
+  } finally {
+    rmSync(root.outdir, { recursive: true })
+  }
 }
 
 /** Starts the account's services. Call it at the top level. */
@@ -65,9 +91,7 @@ export async function startShopAccount() {
   function synthesise(app: ShopApp, team: string): Resources {
     const { stackId = 'Shop', id = 'Outbox', destination = 'orders', target, cluster, masterSecret, relaySecret, ...props } = app
     if (id === null) return {}
-    const outdir = mkdtempSync(path.join(tmpdir(), 'outbox-synth-'))
-    const root = createApp(outdir)
-    const stack = new Stack(root, team + stackId, { env: { account: ACCOUNT, region: REGION } })
+    const stack = createStack(team + stackId)
     const queue = (name: string) => Queue.fromQueueAttributes(stack, name, { queueArn: queueArn(name), queueUrl: queues[name]! })
     const bus = typeof target === 'object' ? new EventBus(stack, 'Bus', { eventBusName: team + target.busName }) : undefined
     if (typeof target === 'object' && target.rule !== undefined) {
@@ -87,11 +111,20 @@ export async function startShopAccount() {
     const secret = outbox.userSecrets.relay!.node.defaultChild as CfnSecret
     if (relaySecret === 'replaced') secret.overrideLogicalId('RelaySecret')
     if (relaySecret === 'regenerated') secret.generateSecretString = { ...secret.generateSecretString, passwordLength: 64 }
-    try {
-      return (root.synth().getStackArtifact(stack.artifactId).template as { Resources: Resources }).Resources
-    } finally {
-      rmSync(outdir, { recursive: true })
-    }
+    return resourcesOf(stack)
+  }
+
+  function synthesiseService(app: ServiceApp): Resources {
+    const { id = 'User', database: name, masterSecretArn, timeoutSeconds, release = '', ...props } = app
+    const stack = createStack('Service')
+    const code = Code.fromInline('// The test logs in with the environment of this function.')
+    const service = new LambdaFunction(stack, 'ServiceFunction', { runtime: Runtime.NODEJS_24_X, handler: 'index.handler', code })
+    const secret = Secret.fromSecretCompleteArn(stack, 'Master', masterSecretArn)
+    const timeout = timeoutSeconds === undefined ? undefined : Duration.seconds(timeoutSeconds)
+    new DataApiUser(stack, id, { ...props, cluster: { clusterArn: resourceArn, secret, database: name }, timeout }).attachTo(
+      service,
+    )
+    return JSON.parse(JSON.stringify(resourcesOf(stack)).replace('"Release":"', `$&${release}`)) as Resources
   }
 
   const localise = (environment: Readonly<Record<string, string>>) => ({
@@ -100,8 +133,8 @@ export async function startShopAccount() {
     ...(environment['OUTBOX_CLUSTER_ARN']?.endsWith('-empty') === true && { OUTBOX_SCHEMA: 'empty' }),
   })
 
-  const canLogIn = (userSecretArn: string | undefined) =>
-    clients.rds.send(new ExecuteStatementCommand({ resourceArn, secretArn: userSecretArn, database, sql: 'SELECT 1' })).then(
+  const canLogIn = ({ OUTBOX_SECRET_ARN: login, OUTBOX_DATABASE: name }: Readonly<Record<string, string>>) =>
+    clients.rds.send(new ExecuteStatementCommand({ resourceArn, secretArn: login, database: name, sql: 'SELECT 1' })).then(
       () => true,
       () => false,
     )
@@ -138,12 +171,13 @@ export async function startShopAccount() {
     const stacks: PlayedStack[] = []
     const lockouts: string[] = []
     const afterStep = async (id: string) => {
-      for (const handler of ['relay', 'monitor', 'cleanup'] as const)
+      for (const handler of ['relay', 'monitor', 'cleanup', 'service'] as const)
         for (const environment of stacks.flatMap((one) => one.environmentsOf(handler)))
-          if (!(await canLogIn(environment['OUTBOX_SECRET_ARN']))) lockouts.push(`${handler} after ${id}`)
+          if (!(await canLogIn(environment))) lockouts.push(`${handler} after ${id}`)
     }
     const templates = new Map<string, Resources>()
     return {
+      name: team,
       /** The default name of the installation. */
       installation: `${team}shop_outbox`,
       stacks,
@@ -169,6 +203,8 @@ export async function startShopAccount() {
 
   return {
     engine,
+    local,
+    synthesiseService,
     secrets,
     newTeam,
     receive,

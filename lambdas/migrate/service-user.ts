@@ -1,0 +1,69 @@
+// The function behind a DataApiUser. It takes every setting from its environment, so a manual invocation repairs that user.
+import type { Context } from 'aws-lambda'
+import { SERVICE_USER_VARIABLE, type ServiceUserSettings } from '../../src/config/service-user.js'
+import { deadlineAfter } from '../../src/core/model/deadline.js'
+import { OutboxError } from '../../src/core/model/errors.js'
+import { usingDatabase } from '../../src/db/open-database.js'
+import { systemClock } from '../../src/db/shared/system-clock.js'
+import { dropServiceLogin, installServiceUser, loginName } from '../../src/operations/install/service-user.js'
+import { createSecretsManagerClient } from '../../src/secrets/client.js'
+import { fillEmptySecrets, readLogin } from '../../src/secrets/user-secrets.js'
+import type { MigrationContext } from '../../src/store/schema/port.js'
+import { createPowertoolsTelemetry } from '../../src/telemetry/powertools-telemetry.js'
+import { answer, answeringCloudFormation, isDeploymentRequest } from './cloudformation.js'
+import { retryTransientErrors } from './transient-errors.js'
+
+/** This leaves time to respond to CloudFormation. */
+const RESERVE_MS = 30_000
+/** A delete gives a paused cluster time to resume, but does not hold up the stack for long if the cluster is gone. */
+const DROP_MS = 60_000
+
+const readSettings = (): ServiceUserSettings => JSON.parse(process.env[SERVICE_USER_VARIABLE] ?? '') as ServiceUserSettings
+
+function asMaster<Result>(timeoutMs: number, work: (context: MigrationContext) => Promise<Result>): Promise<Result> {
+  const { resourceArn, masterSecretArn: secretArn, database: name, schema } = readSettings()
+  const deadline = deadlineAfter(systemClock, timeoutMs)
+  return usingDatabase({ kind: 'data-api', resourceArn, secretArn, database: name }, (database) =>
+    work({ database, schema, clock: systemClock, deadline }),
+  )
+}
+
+async function install(context: MigrationContext): Promise<{ readonly role: string; readonly login: string }> {
+  const { role, secretArn, hasInbox, timeoutSeconds } = readSettings()
+  const name = loginName(role, secretArn)
+  const secrets = createSecretsManagerClient()
+  // CloudFormation creates the secret empty, so no change of the template can generate another value.
+  await fillEmptySecrets(secrets, { [role]: secretArn }, () => Promise.resolve(name))
+  const { username, password } = (await readLogin(secrets, role, secretArn)).login
+  if (username !== name)
+    throw new OutboxError('SecretInvalid', `the secret ${secretArn} has another username. Put "${name}" back into it`)
+  const problems = await installServiceUser(context, { role, hasInbox, timeoutSeconds, name, password })
+  const telemetry = createPowertoolsTelemetry({ installation: role, handler: 'migrate' })
+  for (const problem of problems) telemetry.log('migration-warning', { problem })
+  return { role, login: name }
+}
+
+const setUp = answeringCloudFormation(
+  (_, invocation) =>
+    asMaster(invocation.getRemainingTimeInMillis() - RESERVE_MS, (context) =>
+      retryTransientErrors(() => install(context), context),
+    ),
+  { recordsOtherSettings: (other) => Promise.resolve(other[SERVICE_USER_VARIABLE] !== process.env[SERVICE_USER_VARIABLE]) },
+)
+
+/**
+ * Serves two custom resources. The one that sets the user up is replaced at each change, so its delete says nothing about the
+ * login. The other has the login's name as its id, and is therefore deleted only together with the secret.
+ */
+export async function serviceUserHandler(event: unknown, invocation: Context): Promise<unknown> {
+  const secretArn = isDeploymentRequest(event) ? event.ResourceProperties?.['LoginOf'] : undefined
+  if (!isDeploymentRequest(event) || typeof secretArn !== 'string') return setUp(event, invocation)
+  const name = loginName(readSettings().role, secretArn)
+  try {
+    if (event.RequestType === 'Delete') await asMaster(DROP_MS, (context) => dropServiceLogin(context, name))
+    return undefined
+  } finally {
+    // An error still fails the invocation, which leaves it in the log.
+    await answer(event, { Status: 'SUCCESS', PhysicalResourceId: name })
+  }
+}

@@ -1,0 +1,185 @@
+import { CustomResource, Duration, Size, Stack } from 'aws-cdk-lib'
+import { Policy } from 'aws-cdk-lib/aws-iam'
+import type { IKey } from 'aws-cdk-lib/aws-kms'
+import type { IFunction, Function as LambdaFunction } from 'aws-cdk-lib/aws-lambda'
+import { RetentionDays } from 'aws-cdk-lib/aws-logs'
+import type { IDatabaseCluster } from 'aws-cdk-lib/aws-rds'
+import { type CfnSecret, type ISecret, Secret } from 'aws-cdk-lib/aws-secretsmanager'
+import { Construct } from 'constructs'
+import { z } from 'zod'
+import { checked } from '../../src/config/checked.js'
+import { refuse } from '../../src/config/problem.js'
+import {
+  DEFAULT_TIMEOUT_SECONDS,
+  SERVICE_USER_VARIABLE,
+  serviceUserOptions,
+  type ServiceUserSettings,
+} from '../../src/config/service-user.js'
+import { databaseSettings } from '../../src/config/settings.js'
+import { dataApiProblems, instancesOf, placeOf } from '../construct/cluster.js'
+import { plainEnvironment } from '../construct/environment.js'
+import { withoutDummies } from '../construct/lookups.js'
+import { migrateAtDeploy } from '../construct/migration.js'
+import type { OutboxCluster } from '../construct/outbox-relay-props.js'
+import { databasePermissions, secretPermissions, transactionCalls } from '../construct/permissions.js'
+import { RelayFunction } from '../construct/relay-function.js'
+import { duration, functionOfCdk, keyOfCdk } from '../construct/setting-props.js'
+import { acknowledge } from '../shared/nag.js'
+
+/** The properties of `DataApiUser`. */
+export interface DataApiUserProps {
+  /** An Aurora cluster with the Data API, or its ARN and its master's secret. It needs no outbox. */
+  readonly cluster: IDatabaseCluster | OutboxCluster
+  /** The database that the functions use. The default is the first one of a cluster that the app creates. */
+  readonly databaseName?: string
+  /** The database role to which your migrations grant privileges. It is created if it is missing, and never dropped. */
+  readonly role: string
+  /** `on` installs the inbox and lets the role use it. The default is `off`. */
+  readonly inbox?: 'on' | 'off'
+  /** The schema of the inbox. The default is `outbox`. */
+  readonly schema?: string
+  /** PostgreSQL ends a statement, or a pause within a transaction, that takes longer. The default is 30 seconds. */
+  readonly timeout?: Duration
+  /** Encrypts the secret. The default is the AWS managed key of Secrets Manager. */
+  readonly encryptionKey?: IKey
+}
+
+const propsSchema = z.strictObject({
+  // The cluster is validated in cluster.ts.
+  cluster: z.unknown(),
+  databaseName: databaseSettings.database.parse.optional(),
+  ...serviceUserOptions.shape,
+  schema: databaseSettings.schema.parse.optional(),
+  timeout: duration.optional(),
+  encryptionKey: keyOfCdk.optional(),
+} satisfies Record<keyof DataApiUserProps, z.ZodType>)
+
+const MAX_TIMEOUT_SECONDS = 900
+
+/** Ends each error about a cluster on which the Data API cannot work. */
+const OTHERWISE = 'create the user without DataApiUser'
+
+/**
+ * A database login for your own functions, with its secret. It has the privileges of one role.
+ *
+ * @example
+ * new DataApiUser(this, 'StockUser', { cluster, role: 'shop_stock', inbox: 'on' }).attachTo(stock)
+ */
+export class DataApiUser extends Construct {
+  /** It is empty until this construct is deployed, so make its readers depend on the construct. `attachTo` does that. */
+  readonly secret: ISecret
+  /** Creates the user at deployment. Invoke it to repair the user, for example after a restore. */
+  readonly setUpFunction: IFunction
+  readonly #clusterArn: string
+  readonly #database: string
+
+  /** @throws ConfigurationError naming the property, the value seen and the value allowed. */
+  constructor(scope: Construct, id: string, givenProps: DataApiUserProps) {
+    super(scope, id)
+    const props = withoutDummies(this, givenProps)
+    checked(propsSchema, props, 'the properties of DataApiUser')
+    const { role, encryptionKey } = props
+    const { clusterArn = '', database, schema, secret: master, engine } = placeOf(this, props, OTHERWISE)
+    const timeoutSeconds = secondsOf(props.timeout, engine)
+    this.#clusterArn = clusterArn
+    this.#database = database
+
+    // Another role gets another secret and login, so the deployed functions keep theirs until they have changed.
+    const own = new Construct(this, role)
+    const secret = (this.secret = createEmptySecret(own, role, encryptionKey))
+    this.node.addValidation({ validate: () => [...dataApiProblems(props, OTHERWISE)] })
+
+    const settings: ServiceUserSettings = {
+      resourceArn: clusterArn,
+      masterSecretArn: master.secretArn,
+      database,
+      schema,
+      secretArn: secret.secretArn,
+      role,
+      hasInbox: props.inbox === 'on',
+      timeoutSeconds,
+    }
+    const secretActions = ['secretsmanager:GetSecretValue', 'secretsmanager:PutSecretValue']
+    const setUp = new RelayFunction(own, 'SetUp', {
+      handler: 'migrate',
+      exportName: 'serviceUserHandler',
+      description: `Creates and drops the database login of ${role}`,
+      settings: plainEnvironment({ [SERVICE_USER_VARIABLE]: Stack.of(this).toJsonString(settings) }),
+      settingsKey: undefined,
+      network: undefined,
+      // The Data API may use the master's previous password for four minutes.
+      timeout: Duration.minutes(6),
+      memory: Size.mebibytes(256),
+      logRetention: RetentionDays.ONE_MONTH,
+      statements: [
+        ...databasePermissions(clusterArn, master, transactionCalls),
+        ...secretPermissions(secret, secretActions, ['kms:Decrypt', 'kms:GenerateDataKey']),
+      ],
+    })
+    this.setUpFunction = setUp.function
+    // lambdas/migrate/service-user.ts explains why there are two resources.
+    const login = new CustomResource(own, 'Login', {
+      resourceType: 'Custom::DataApiLogin',
+      serviceToken: setUp.function.functionArn,
+      serviceTimeout: Duration.minutes(3),
+      properties: { LoginOf: secret.secretArn },
+    })
+    login.node.addDependency(setUp, ...instancesOf(props))
+    migrateAtDeploy(own, 'User', { function: setUp, resourceType: 'Custom::DataApiUser', after: [login], before: [] })
+  }
+
+  /**
+   * Lets a function log in as this user, sets the variables that `createDataApiDatabase()` reads, and deploys the function after
+   * the user. Several functions may share a user.
+   *
+   * @throws ConfigurationError if the function already has another user.
+   * @example
+   * ordersUser.attachTo(orders)
+   */
+  attachTo(target: LambdaFunction): void {
+    checked(functionOfCdk, target, 'target')
+    const other = users.get(target)
+    if (other === this) return
+    if (other !== undefined)
+      refuse('target', `is ${target.node.path}, which already has the user ${other.node.path}. Grant one role all that it needs`)
+    users.set(target, this)
+    const calls = [...transactionCalls, 'rds-data:BatchExecuteStatement']
+    // Each secret has its own policy. A change of the default policy would lock the function out before it has the new secret.
+    const policy = new Policy(target, `User${this.secret.node.addr.slice(0, 10)}`, {
+      statements: [...databasePermissions(this.#clusterArn, this.secret, calls)],
+    })
+    target.role?.attachInlinePolicy(policy)
+    target.addEnvironment(databaseSettings.resourceArn.env, this.#clusterArn)
+    target.addEnvironment(databaseSettings.database.env, this.#database)
+    target.addEnvironment(databaseSettings.secretArn.env, this.secret.secretArn)
+    // The function's role may be shared with resources that the user waits for, so only the function itself waits.
+    target.node.defaultChild?.node.addDependency(this, policy)
+  }
+}
+
+/** The user of each function. */
+const users = new WeakMap<LambdaFunction, DataApiUser>()
+
+function secondsOf(timeout: Duration | undefined, engine: string | undefined): number {
+  if (timeout === undefined) return DEFAULT_TIMEOUT_SECONDS
+  if (engine === 'mysql') refuse('timeout', 'is set, but MySQL has no such setting for a user. Remove it')
+  const seconds = timeout.isUnresolved() ? NaN : timeout.toMilliseconds() / 1000
+  if (Number.isInteger(seconds) && seconds >= 1 && seconds <= MAX_TIMEOUT_SECONDS) return seconds
+  const seen = timeout.isUnresolved() ? 'known only at deployment' : timeout.toHumanString()
+  return refuse('timeout', `is ${seen}, but must be a whole number of seconds from 1 to ${MAX_TIMEOUT_SECONDS}`)
+}
+
+/** The function fills the secret, because the login's name depends on the secret's ARN. */
+function createEmptySecret(scope: Construct, role: string, encryptionKey: IKey | undefined): Secret {
+  const secret = new Secret(scope, 'Secret', { description: `Database login of ${role}`, encryptionKey })
+  const resource = secret.node.defaultChild as CfnSecret
+  resource.generateSecretString = undefined
+  acknowledge(secret, 'AwsSolutions-SMG4', 'A new id of the construct replaces the login and its password.')
+  secret.node.addValidation({
+    validate: () =>
+      (resource.generateSecretString ?? resource.secretString) === undefined
+        ? []
+        : ['An aspect gives this secret a value, which would overwrite its login. Exclude the DataApiUser from that aspect'],
+  })
+  return secret
+}

@@ -1,0 +1,28 @@
+// The settings of a DataApiUser, which the construct, its function and the local stack share.
+import { z } from 'zod'
+import type { ServiceUser } from '../core/model/database-user.js'
+
+/** The settings of the function behind a `DataApiUser`, as JSON in `SERVICE_USER_VARIABLE`. */
+export interface ServiceUserSettings extends ServiceUser {
+  readonly resourceArn: string
+  readonly masterSecretArn: string
+  readonly database: string
+  readonly secretArn: string
+  readonly schema: string
+}
+
+export const SERVICE_USER_VARIABLE = 'OUTBOX_SERVICE_USER'
+
+export const DEFAULT_TIMEOUT_SECONDS = 30
+
+/** A role's name needs no escaping on either engine, and fits into the 32 characters that MySQL allows. */
+export const serviceUserOptions = z.strictObject({
+  role: z
+    .string()
+    .regex(/^[a-z][a-z\d_]{0,31}$/, 'must be 1 to 32 small letters, digits or _, begin with a letter, and be known at synthesis')
+    .refine(
+      (role) => !/^(pg_|rds|aws_|outbox_|(public|none)$)/.test(role),
+      "must be a role of the service's own, and none of the database or the outbox. Grant such a role to yours",
+    ),
+  inbox: z.enum(['on', 'off']).optional(),
+})

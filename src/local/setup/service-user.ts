@@ -1,0 +1,33 @@
+import { checked } from '../../config/checked.js'
+import { DEFAULT_TIMEOUT_SECONDS, serviceUserOptions } from '../../config/service-user.js'
+import { deadlineAfter } from '../../core/model/deadline.js'
+import { systemClock } from '../../db/shared/system-clock.js'
+import { installServiceUser, loginName } from '../../operations/install/service-user.js'
+import { newPassword, parseLogin } from '../../secrets/login.js'
+import { secretArn, type SecretsManager } from '../secrets/secrets-manager.js'
+import type { LocalStackDescription } from './contract.js'
+import { withDataApi } from './database.js'
+
+const TIMEOUT_MS = 60_000
+
+/** Creates the login that `DataApiUser` would, and returns the ARN of its secret. Each role has one secret. */
+export async function createServiceUser(
+  stack: LocalStackDescription,
+  secrets: SecretsManager,
+  options: unknown,
+): Promise<string> {
+  const { role, inbox } = checked(serviceUserOptions, options, 'the options of createUser')
+  const secretName = `users/${role}`
+  const arn = secretArn(secretName)
+  const name = loginName(role, arn)
+  const existing = parseLogin(secrets.read(arn) ?? '')
+  const password = existing?.password ?? newPassword()
+  if (existing === undefined) secrets.create(secretName, JSON.stringify({ username: name, password }))
+  await withDataApi(stack, (database) =>
+    installServiceUser(
+      { database, schema: stack.schema, clock: systemClock, deadline: deadlineAfter(systemClock, TIMEOUT_MS) },
+      { role, hasInbox: inbox === 'on', timeoutSeconds: DEFAULT_TIMEOUT_SECONDS, name, password },
+    ),
+  )
+  return arn
+}

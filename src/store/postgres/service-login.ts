@@ -1,0 +1,74 @@
+import type { ServiceLogin } from '../../core/model/database-user.js'
+import { SchemaError } from '../../core/model/errors.js'
+import type { SqlRow, SqlTransaction } from '../../core/ports/index.js'
+import type { MigrationContext } from '../schema/port.js'
+import { boolean, single, text } from '../shared/row.js'
+import { scramVerifier } from './scram.js'
+import { quotedSchema } from './sql-name.js'
+import { changingUsers, run } from './users.js'
+
+export function makeServiceLogin(context: MigrationContext, login: ServiceLogin): Promise<void> {
+  const [role, name] = [`"${login.role}"`, `"${login.name}"`]
+  return changingUsers(context, async (transaction) => {
+    const seen = await select(
+      context,
+      transaction,
+      `quote_ident(current_user) AS me, current_user = '${login.role}' AS is_master, quote_ident(current_database()) AS database,
+        to_regrole('${role}') IS NOT NULL AS has_role, to_regrole('${name}') IS NOT NULL AS has_login`,
+    )
+    if (boolean(seen, 'is_master')) throw new SchemaError(`the role ${role} is the master user: give the service its own role`)
+    const mayCreate = `as a superuser, ALTER ROLE ${text(seen, 'me')} CREATEROLE`
+    const mayAlter = (one: string): string => `as whoever made it, GRANT ${one} TO ${text(seen, 'me')} WITH ADMIN OPTION`
+
+    if (!boolean(seen, 'has_role')) await run(context, transaction, `CREATE ROLE ${role}`, mayCreate)
+    const password = `ROLE ${name} LOGIN PASSWORD '${scramVerifier(login.password)}'`
+    if (boolean(seen, 'has_login')) await run(context, transaction, `ALTER ${password}`, mayAlter(name))
+    else await run(context, transaction, `CREATE ${password}`, mayCreate)
+    await run(context, transaction, `GRANT ${role} TO ${name}`, mayAlter(role))
+    // A login inherits privileges from its role, but no settings.
+    for (const setting of ['statement_timeout', 'idle_in_transaction_session_timeout'])
+      await run(context, transaction, `ALTER ROLE ${name} SET ${setting} = '${login.timeoutSeconds}s'`)
+
+    for (const { isHeld, privilege } of privilegesOf(context, login, text(seen, 'database'))) {
+      const isMissing = async (): Promise<boolean> => !boolean(await select(context, transaction, `${isHeld} AS held`), 'held')
+      if (!(await isMissing())) continue
+      const grant = `GRANT ${privilege} TO ${role}`
+      await run(context, transaction, grant, `as its owner, ${grant}`)
+      // Without the right to grant, PostgreSQL may only warn.
+      if (await isMissing())
+        throw new SchemaError(`user ${text(seen, 'me')} may not grant this. Create the role, and as the owner, run: ${grant}`)
+    }
+  })
+}
+
+/** Lists what the role needs, each with the condition that is true if it has it. */
+function privilegesOf({ schema }: MigrationContext, { role, hasInbox }: ServiceLogin, database: string) {
+  const table = `${quotedSchema(schema)}.inbox_events`
+  const onTable = ['SELECT', 'INSERT', 'DELETE']
+  const connect = {
+    privilege: `CONNECT ON DATABASE ${database}`,
+    isHeld: `has_database_privilege('${role}', current_database(), 'CONNECT')`,
+  }
+  const inbox = [
+    { privilege: `USAGE ON SCHEMA ${quotedSchema(schema)}`, isHeld: `has_schema_privilege('${role}', '${schema}', 'USAGE')` },
+    {
+      privilege: `${onTable.join(', ')} ON ${table}`,
+      isHeld: onTable.map((one) => `has_table_privilege('${role}', '${table}', '${one}')`).join(' AND '),
+    },
+  ]
+  return hasInbox ? [connect, ...inbox] : [connect]
+}
+
+/** A login that has created a table cannot be dropped, so it is locked. */
+export function dropServiceLogin(context: MigrationContext, name: string): Promise<void> {
+  const sql = `DO 'BEGIN
+    DROP ROLE IF EXISTS "${name}";
+  EXCEPTION WHEN dependent_objects_still_exist THEN
+    ALTER ROLE "${name}" NOLOGIN PASSWORD NULL;
+  END'`
+  return changingUsers(context, (transaction) => run(context, transaction, sql))
+}
+
+async function select({ deadline }: MigrationContext, transaction: SqlTransaction, columns: string): Promise<SqlRow> {
+  return single((await transaction.execute({ sql: `SELECT ${columns}`, repeatable: true }, { deadline })).rows)
+}

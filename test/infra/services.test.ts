@@ -1,0 +1,198 @@
+import { type App, Aspects, Duration, Fn, Stack } from 'aws-cdk-lib'
+import { Match, Template } from 'aws-cdk-lib/assertions'
+import { SubnetType, Vpc } from 'aws-cdk-lib/aws-ec2'
+import { EventBus } from 'aws-cdk-lib/aws-events'
+import { CfnEventBus } from 'aws-cdk-lib/aws-eventsv2'
+import { Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambda'
+import { AuroraMysqlEngineVersion, ClusterInstance, DatabaseCluster, DatabaseClusterEngine } from 'aws-cdk-lib/aws-rds'
+import { CfnSecret } from 'aws-cdk-lib/aws-secretsmanager'
+import { Topic } from 'aws-cdk-lib/aws-sns'
+import { Queue } from 'aws-cdk-lib/aws-sqs'
+import { describe, expect, it } from 'vitest'
+import { z } from 'zod'
+import { ConsumerQueue, type ConsumerQueueProps, DataApiUser, type DataApiUserProps, OutboxRelay } from '../../lib/index.js'
+import { defineEvent } from '../../src/client/drivers/data-api.js'
+import { otherStack, propsOf, resource, resourcesOf, temporaryApp, warningIdsOf } from './synthesis.js'
+
+const functionIn = (stack: Stack, id = 'Stock') =>
+  new LambdaFunction(stack, id, {
+    runtime: Runtime.NODEJS_24_X,
+    handler: 'index.handler',
+    code: Code.fromInline('exports.handler = () => {}'),
+    timeout: Duration.seconds(20),
+  })
+
+const clusterIn = (stack: Stack, enableDataApi = true) =>
+  new DatabaseCluster(stack, 'Database', {
+    engine: DatabaseClusterEngine.auroraMysql({ version: AuroraMysqlEngineVersion.VER_3_08_0 }),
+    writer: ClusterInstance.serverlessV2('Writer'),
+    vpc: new Vpc(stack, 'Vpc', { subnetConfiguration: [{ name: 'Data', subnetType: SubnetType.PRIVATE_ISOLATED }] }),
+    vpcSubnets: { subnetType: SubnetType.PRIVATE_ISOLATED },
+    defaultDatabaseName: 'shop',
+    enableDataApi,
+  })
+
+function producerIn(app: App) {
+  const stack = new Stack(app, 'Shop')
+  const [cluster, bus, topic] = [clusterIn(stack), new EventBus(stack, 'Bus'), new Topic(stack, 'Topic', { fifo: true })]
+  const routes = [{ eventType: '*', to: ['bus', 'topic'], onFailure: 'block' as const }]
+  const outbox = new OutboxRelay(stack, 'Outbox', { cluster, destinations: { bus, topic }, routes })
+  return { stack, cluster, bus, topic, outbox }
+}
+
+describe('two consumers in another stack than the outbox', () => {
+  const app = temporaryApp()
+  const { stack: shop, cluster, bus, topic, outbox } = producerIn(app)
+  const stack = new Stack(app, 'Consumers')
+  const [stock, picks] = [functionIn(stack), functionIn(stack, 'Picks')]
+  const user = new DataApiUser(stack, 'User', { cluster, role: 'shop_stock', inbox: 'on' })
+  for (const one of [stock, picks, stock]) user.attachTo(one)
+  outbox.grantWrite(stock, user.secret)
+  const common = {
+    events: [defineEvent('OrderPlaced', { version: 1, schema: z.object({}) }), 'OrderCancelled', 'OrderPlaced'],
+    alarmTopic: outbox.alarmTopic,
+  }
+  new ConsumerQueue(stack, 'StockQueue', { ...common, from: bus, handler: stock, runbookUrl: 'https://example.com/runbook' })
+  new ConsumerQueue(stack, 'PicksQueue', { ...common, from: topic, handler: picks, maxReceiveCount: 3, maxConcurrency: 2 })
+  const template = Template.fromStack(stack)
+  const types = ['OrderPlaced', 'OrderCancelled']
+  const idOf = (begins: string): unknown => expect.stringMatching(new RegExp(`^${begins}[\\dA-F]{8}$`))
+
+  it("add only exports to the outbox's stack, and no warning", () => {
+    const withoutConsumers = Template.fromStack(producerIn(temporaryApp()).stack)
+    expect(Template.fromStack(shop).toJSON()['Resources']).toEqual(withoutConsumers.toJSON()['Resources'])
+    expect(warningIdsOf(stack)).toEqual([])
+  })
+
+  it('get their event types only after their code is deployed', () => {
+    expect(resource(template, 'AWS::Events::Rule', 'StockQueue')).toMatchObject({
+      Properties: { EventPattern: { 'detail-type': types }, Targets: [{ DeadLetterConfig: {} }] },
+      DependsOn: [idOf('Stock')],
+    })
+    expect(resource(template, 'AWS::SNS::Subscription', 'PicksQueue')).toMatchObject({
+      Properties: { FilterPolicy: { eventType: types }, RawMessageDelivery: true, RedrivePolicy: {} },
+      DependsOn: expect.arrayContaining([idOf('Picks')]) as unknown,
+    })
+  })
+
+  it('keep the messages that fail, and the order of a FIFO topic', () => {
+    const queues = Object.values(template.findResources('AWS::SQS::Queue', { Properties: { RedrivePolicy: Match.anyValue() } }))
+    expect(queues).toMatchObject([
+      { DeletionPolicy: 'RetainExceptOnCreate', Properties: { VisibilityTimeout: 120, RedrivePolicy: { maxReceiveCount: 5 } } },
+      { Properties: { FifoQueue: true, RedrivePolicy: { maxReceiveCount: 3 } } },
+    ])
+    expect(Object.values(resourcesOf(template, 'AWS::Lambda::EventSourceMapping'))).toMatchObject(
+      [5, 2].map((MaximumConcurrency) => ({
+        Properties: { FunctionResponseTypes: ['ReportBatchItemFailures'], ScalingConfig: { MaximumConcurrency } },
+      })),
+    )
+  })
+
+  it('each have an alarm that names the consumer and links to the runbook', () => {
+    const [first, second] = Object.values(resourcesOf(template, 'AWS::CloudWatch::Alarm')).map((one) => JSON.stringify(one))
+    expect(first).toMatch(/Consumers\/StockQueue.*StockQueueDeadLetters.*example\.com\/runbook#dead-letters/)
+    expect(second).toMatch(/"AlarmActions":.*AlarmTopic.*runbook\.md, section \\"Dead letters/)
+  })
+
+  it("are deployed after their user, with its secret and without the master's", () => {
+    template.hasResourceProperties('AWS::SecretsManager::Secret', { GenerateSecretString: Match.absent() })
+    const [, deployed] = Object.entries(resourcesOf(template, 'AWS::Lambda::Function')).find(([id]) => id.startsWith('Picks'))!
+    expect(deployed).toMatchObject({
+      Properties: {
+        Environment: { Variables: { OUTBOX_DATABASE: 'shop', OUTBOX_SECRET_ARN: { Ref: idOf('UsershopstockSecret') } } },
+      },
+      DependsOn: expect.arrayContaining([idOf('UsershopstockUser'), idOf('PicksUser\\w+')]) as unknown,
+    })
+    const policies = Object.entries(resourcesOf(template, 'AWS::IAM::Policy'))
+    const readers = policies.filter(([, policy]) => JSON.stringify(policy).includes('DatabaseSecret'))
+    expect(readers.map(([id]) => id)).toEqual([idOf('UsershopstockSetUpRoleDefaultPolicy')])
+  })
+})
+
+const addUser = (stack: Stack, changes: object = {}, id = 'User') =>
+  new DataApiUser(stack, id, { cluster: propsOf(stack, {}, id).cluster, role: 'shop_stock', ...changes } as DataApiUserProps)
+
+it("a new user leaves a function's permission for the previous secret until the cleanup", () => {
+  const [before, after] = ['User', 'Renamed'].map((id) => {
+    const stack = otherStack()
+    addUser(stack, {}, id).attachTo(functionIn(stack))
+    return resource(Template.fromStack(stack), 'AWS::IAM::Policy', 'Stock').Properties['PolicyName']
+  })
+  expect(after).not.toBe(before)
+})
+
+const addQueue = (stack: Stack, changes: object = {}) =>
+  new ConsumerQueue(stack, 'Queue', {
+    from: new EventBus(stack, 'Bus'),
+    events: ['OrderPlaced'],
+    handler: functionIn(stack),
+    alarmTopic: new Topic(stack, 'Alarms'),
+    ...changes,
+  } as ConsumerQueueProps)
+
+const importedTopic = (stack: Stack) => Topic.fromTopicArn(stack, 'Topic', Fn.importValue('orders'))
+
+it('a topic whose ARN is known only at deployment gets the order that the props name', () => {
+  const stack = otherStack()
+  expect(addQueue(stack, { from: importedTopic(stack), order: 'fifo' }).queue.fifo).toBe(true)
+})
+
+it.each<[string, (stack: Stack) => unknown]>([
+  ['role must be 1 to 32 small letters, digits or _', (stack) => addUser(stack, { role: "shop'; --" })],
+  ['role must be 1 to 32 small letters, digits or _', (stack) => addUser(stack, { role: Fn.importValue('role') })],
+  ["role must be a role of the service's own", (stack) => addUser(stack, { role: 'outbox_writer' })],
+  ['inbox must be one of "on", "off". Seen: true', (stack) => addUser(stack, { inbox: true })],
+  ['inbx is not a property here. Did you mean inbox?', (stack) => addUser(stack, { inbx: 'on' })],
+  ['schema must be a plain lower-case schema name', (stack) => addUser(stack, { schema: 'Inbox' })],
+  ['timeout must be a Duration', (stack) => addUser(stack, { timeout: 30 })],
+  ['timeout is 500 millis, but must be a whole number', (stack) => addUser(stack, { timeout: Duration.millis(500) })],
+  ['timeout is set, but MySQL', (stack) => addUser(stack, { cluster: clusterIn(stack), timeout: Duration.seconds(5) })],
+  ['to the cluster, or create the user without DataApiUser', (stack) => addUser(stack, { cluster: clusterIn(stack, false) })],
+  [
+    'target must be a function that this app creates',
+    (stack) => addUser(stack).attachTo(LambdaFunction.fromFunctionName(stack, 'Stock', 'stock') as LambdaFunction),
+  ],
+  [
+    'target is shop/Stock, which already has the user shop/First',
+    (stack) => {
+      const stock = functionIn(stack)
+      for (const id of ['First', 'Second']) addUser(stack, {}, id).attachTo(stock)
+    },
+  ],
+  [
+    'An aspect gives this secret a value',
+    (stack) =>
+      Aspects.of(addUser(stack)).add({
+        visit(one) {
+          if (one instanceof CfnSecret) one.generateSecretString = { passwordLength: 64 }
+        },
+      }),
+  ],
+  ['from must be a topic or a classic event bus', (stack) => addQueue(stack, { from: new Queue(stack, 'Other') })],
+  [
+    'from must be a topic or a classic event bus',
+    (stack) => addQueue(stack, { from: new CfnEventBus(stack, 'V2', { name: 'shop' }) }),
+  ],
+  [
+    'from is a bus in account 444455556666, but must be in 111122223333',
+    (stack) =>
+      addQueue(stack, { from: EventBus.fromEventBusArn(stack, 'B', 'arn:aws:events:eu-central-1:444455556666:event-bus/shop') }),
+  ],
+  ['events must name at least one event type', (stack) => addQueue(stack, { events: [] })],
+  ['events[1] must be an event type without wildcards', (stack) => addQueue(stack, { events: ['Paid', 'Order*'] })],
+  ['events[0] must be an event type without wildcards', (stack) => addQueue(stack, { events: [undefined] })],
+  ['alarmTopic is missing', (stack) => addQueue(stack, { alarmTopic: undefined })],
+  ['maxConcurrency must be at least 2. Seen: 1', (stack) => addQueue(stack, { maxConcurrency: 1 })],
+  ['order is "fifo", but shop/Bus keeps no order', (stack) => addQueue(stack, { order: 'fifo' })],
+  ['order is missing. The ARN of the topic', (stack) => addQueue(stack, { from: importedTopic(stack) })],
+  [
+    'handler is other/Stock, but must be in the stack shop',
+    (stack) => addQueue(stack, { handler: functionIn(new Stack(stack.node.scope, 'other')) }),
+  ],
+])('mistake %#: %s', (message, define) => {
+  const stack = otherStack()
+  expect(() => {
+    define(stack)
+    Template.fromStack(stack)
+  }).toThrow(message)
+})
