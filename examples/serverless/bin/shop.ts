@@ -1,5 +1,6 @@
 import { App } from 'aws-cdk-lib'
 import { ShopStack } from '../lib/shop-stack.js'
+import { WarehouseStack } from '../lib/warehouse-stack.js'
 
 const app = new App()
-new ShopStack(app, 'Shop', { alarmEmail: app.node.tryGetContext('alarmEmail') as string | undefined })
+new WarehouseStack(app, 'Warehouse', new ShopStack(app, 'Shop'))

@@ -1,10 +1,9 @@
-import { createOutbox } from 'aurora-outbox-relay/data-api'
+import { createDataApiDatabase, createOutbox, type DataApiTransaction } from 'aurora-outbox-relay/data-api'
 import type { LambdaFunctionURLEvent } from 'aws-lambda'
 import * as z from 'zod'
-import { connect } from './database.js'
 import { orderPlaced, orderSchema } from './events.js'
 
-const database = connect('ORDERS_SECRET_ARN')
+const database = createDataApiDatabase({ defaultDeadlineMs: 8_000 })
 const outbox = createOutbox()
 
 /** Handles `PUT /orders/<id>`. The client chooses the id, so it can repeat a request whose response it did not get. */
@@ -13,23 +12,18 @@ export async function handler(request: LambdaFunctionURLEvent) {
   if (request.requestContext.http.method !== 'PUT' || !orderId) return respond(404, { error: 'use PUT /orders/<id>' })
   const { data: order, error } = orderSchema.safeParse({ ...parseBody(request), orderId })
   if (error) return respond(400, { error: z.prettifyError(error) })
+  return database.transaction((tx) => placeOrder(tx, order))
+}
 
-  // The response is returned only after the commit. After a transient failure, this function runs again.
-  return database.transaction(async (tx) => {
-    const { updatedRows } = await tx.execute(
-      'INSERT INTO orders (id, sku, quantity) VALUES (CAST(:orderId AS uuid), :sku, :quantity) ON CONFLICT (id) DO NOTHING',
-      order,
-    )
-    if (updatedRows === 1) {
-      await outbox.write(tx, [orderPlaced(order, { aggregateType: 'order', aggregateId: orderId })])
-      return respond(201, order)
-    }
-    const { rows } = await tx.execute(
-      'SELECT 1 AS same FROM orders WHERE id = CAST(:orderId AS uuid) AND sku = :sku AND quantity = :quantity',
-      order,
-    )
-    return rows.length === 1 ? respond(200, order) : respond(409, { error: 'another order has this id' })
-  })
+export async function placeOrder(tx: DataApiTransaction, order: z.infer<typeof orderSchema>) {
+  const insert = 'INSERT INTO orders (id, sku, quantity) VALUES (CAST(:orderId AS uuid), :sku, :quantity) ON CONFLICT DO NOTHING'
+  if ((await tx.execute(insert, order)).updatedRows === 1) {
+    await outbox.write(tx, [orderPlaced(order, { aggregateType: 'order', aggregateId: order.orderId, orderingKey: order.sku })])
+    return respond(201, order)
+  }
+  const same = 'SELECT 1 AS same FROM orders WHERE id = CAST(:orderId AS uuid) AND sku = :sku AND quantity = :quantity'
+  const { rows } = await tx.execute(same, order)
+  return rows.length === 1 ? respond(200, order) : respond(409, { error: 'another order has this id' })
 }
 
 function parseBody({ body = '', isBase64Encoded }: LambdaFunctionURLEvent): object {

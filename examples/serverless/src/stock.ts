@@ -1,8 +1,9 @@
-import { createInbox, sqsHandler } from 'aurora-outbox-relay/data-api'
-import { connect } from './database.js'
+import { createDataApiDatabase, createInbox, sqsHandler } from 'aurora-outbox-relay/data-api'
 import { orderPlaced } from './events.js'
 
-export const inbox = createInbox({ consumer: 'stock', database: connect('STOCK_SECRET_ARN') })
+const database = createDataApiDatabase({ defaultDeadlineMs: 8_000 })
+// A record must outlive every copy of its event, and the queues keep a message for 14 days.
+const inbox = createInbox({ consumer: 'stock', database, retentionDays: 30 })
 
 export const handler = sqsHandler(inbox, [
   orderPlaced.handler(async ({ data: { sku, quantity } }, tx) => {

@@ -1,34 +1,40 @@
-import { randomUUID } from 'node:crypto'
-import { CreateSecretCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager'
+import { fileURLToPath } from 'node:url'
+import { createDataApiDatabase } from 'aurora-outbox-relay/data-api'
 import { startLocalStack } from 'aurora-outbox-relay/local'
 import type { LambdaFunctionURLEvent } from 'aws-lambda'
 import { afterAll, expect, onTestFinished } from 'vitest'
-import { connect } from '../src/database.js'
 
-/** Starts a local stack for one test file. As in a new account, it has the outbox and the secrets, but nothing of the shop. */
+/** Starts a local stack for one test file, and sets the shop up in the same order as a deployment does. */
 export async function startShop() {
-  const stack = await startLocalStack({ port: 0, relays: 0, inbox: 'off' })
+  const config = fileURLToPath(new URL('../outbox.json', import.meta.url))
+  const stack = await startLocalStack({ config, port: 0, relays: 0, inbox: 'off' })
   afterAll(() => stack.stop())
 
   // A profile would take precedence over the stack's credentials.
   delete process.env.AWS_PROFILE
   Object.assign(process.env, stack.environment)
-  process.env.MASTER_SECRET_ARN = stack.description.secretArn
-  process.env.ORDERS_SECRET_ARN = await createUserSecret('shop_orders')
-  process.env.STOCK_SECRET_ARN = await createUserSecret('shop_stock')
+  const { resourceArn, database, secretArn: master } = stack.description
+  const users = { master, orders: '', stock: '' }
 
-  // The handlers read the environment when they are loaded, so they are imported only now.
-  const migrate = async () => (await import('../src/migration/handler.js')).handler()
+  // A handler reads the environment when it is loaded, so each is imported after its user is set.
+  const { handler: migrate } = await import('../src/migration/handler.js')
+  await migrate()
+  process.env.OUTBOX_SECRET_ARN = users.orders = await stack.createUser({ role: 'shop_orders' })
+  const { handler: orders } = await import('../src/orders.js')
+  process.env.OUTBOX_SECRET_ARN = users.stock = await stack.createUser({ role: 'shop_stock', inbox: 'on' })
+  const { handler: stock } = await import('../src/stock.js')
+  process.env.OUTBOX_SECRET_ARN = await stack.createUser({ role: 'shop_warehouse', inbox: 'on' })
+  const { handler: warehouse } = await import('../src/warehouse.js')
 
-  const putOrder = async (id: string, body: unknown) => {
+  const putOrder = (id: string, body: unknown) => {
     const request = { rawPath: `/orders/${id}`, requestContext: { http: { method: 'PUT' } }, body: JSON.stringify(body) }
-    return (await import('../src/orders.js')).handler(request as LambdaFunctionURLEvent)
+    return orders(request as LambdaFunctionURLEvent)
   }
 
-  /** Runs the relay once, and returns the batch that the consumer would get. */
-  const deliver = async () => {
+  /** Runs the relay once, and returns the batch that a consumer of the destination would get. */
+  const deliver = async (destination = 'bus') => {
     await stack.invoke('relay')
-    return stack.receive('bus')
+    return stack.receive(destination)
   }
 
   /** The next matching call of the Data API takes effect, but its response is lost. */
@@ -37,14 +43,8 @@ export async function startShop() {
     onTestFinished(() => expect(stack.faults.get().rules).toMatchObject([{ hits: 1 }]))
   }
 
-  /** Runs a statement as the user whose secret the variable names. */
-  const query = async (sql: string, secretVariable = 'MASTER_SECRET_ARN') =>
-    (await connect(secretVariable).execute({ sql, repeatable: false })).rows
+  const query = async (sql: string, user: keyof typeof users = 'master') =>
+    (await createDataApiDatabase({ resourceArn, database, secretArn: users[user] }).execute({ sql, repeatable: false })).rows
 
-  return { migrate, putOrder, deliver, loseResponse, query }
-}
-
-async function createUserSecret(username: string) {
-  const SecretString = JSON.stringify({ username, password: randomUUID() })
-  return (await new SecretsManagerClient().send(new CreateSecretCommand({ Name: username, SecretString }))).ARN
+  return { migrate, stock, warehouse, putOrder, deliver, loseResponse, query }
 }

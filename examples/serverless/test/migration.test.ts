@@ -5,9 +5,10 @@ import { startShop } from './local-shop.js'
 const shop = await startShop()
 
 test('applies each migration once, even if it runs twice at once', async () => {
+  migrations['998-new'] = ['CREATE TABLE notes (text text)']
   const runs = await Promise.all([shop.migrate(), shop.migrate()])
 
-  expect(runs.flatMap(({ applied }) => applied)).toEqual(Object.keys(migrations))
+  expect(runs.flatMap(({ applied }) => applied)).toEqual(['998-new'])
 })
 
 test('changes nothing if a statement fails', async () => {
@@ -25,10 +26,10 @@ test('accepts the schema of a later version, as after a rollback', async () => {
 })
 
 test.each([
-  ['ORDERS', 'stock'],
-  ['ORDERS', 'outbox.events'],
-  ['STOCK', 'orders'],
-  ['STOCK', 'outbox.events'],
-])('the %s user cannot read %s', async (user, table) => {
-  await expect(shop.query(`SELECT * FROM ${table}`, `${user}_SECRET_ARN`)).rejects.toThrow('permission denied')
+  ['orders', 'stock'],
+  ['orders', 'outbox.events'],
+  ['stock', 'orders'],
+  ['stock', 'outbox.events'],
+] as const)('the %s user cannot read %s', async (user, table) => {
+  await expect(shop.query(`SELECT * FROM ${table}`, user)).rejects.toThrow('permission denied')
 })

@@ -3,7 +3,6 @@ import { expect, test } from 'vitest'
 import { startShop } from './local-shop.js'
 
 const shop = await startShop()
-await shop.migrate()
 
 const order = { sku: 'book', quantity: 2 }
 const published = async () => (await shop.deliver()).Records.map(({ body }) => JSON.parse(body).detail)

@@ -8,23 +8,18 @@ import * as events from '../src/events.js'
 const app = new App({ context: { 'aws:cdk:bundling-stacks': [] } })
 const template = Template.fromStack(new ShopStack(app, 'Shop'))
 
-test("only the two migrations can read the master's secret", () => {
-  const policies = Object.entries(template.findResources('AWS::IAM::Policy'))
-  const readers = policies.filter(([, { Properties }]) => JSON.stringify(Properties).includes('DatabaseSecret'))
+test('both services are updated after the migration', () => {
+  const functions = Object.entries(template.findResources('AWS::Lambda::Function'))
+  const services = functions.filter(([id]) => /^(Orders|Stock)[\dA-F]{8}$/.test(id))
 
-  expect(readers.map(([id]) => id).sort()).toEqual([expect.stringMatching(/^Migrate/), expect.stringMatching(/^OutboxMigrate/)])
-})
-
-test('Lambda keeps the messages that the consumer reports as failed', () => {
-  const [mapping] = Object.values(template.findResources('AWS::Lambda::EventSourceMapping'))
-
-  expect(mapping?.Properties.FunctionResponseTypes).toEqual(['ReportBatchItemFailures'])
+  const afterMigration = expect.arrayContaining([expect.stringMatching(/^Migration/)])
+  expect(services.map(([, { DependsOn }]) => DependsOn)).toEqual([afterMigration, afterMigration])
 })
 
 // The other tests receive every event of the bus, so only this one notices a type that the rule lacks.
 test("the consumer's rule matches every event that the shop defines", () => {
   const types = Object.values(events).flatMap((value) => (typeof value === 'function' ? [value.type] : []))
-  const [, rule] = Object.entries(template.findResources('AWS::Events::Rule')).find(([id]) => id.startsWith('StockRule')) ?? []
+  const [, rule] = Object.entries(template.findResources('AWS::Events::Rule')).find(([id]) => id.startsWith('StockQueue')) ?? []
 
   expect(new Set(rule?.Properties.EventPattern['detail-type'])).toEqual(new Set(types))
 })

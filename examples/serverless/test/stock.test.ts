@@ -3,9 +3,6 @@ import { beforeEach, expect, test, vi } from 'vitest'
 import { startShop } from './local-shop.js'
 
 const shop = await startShop()
-await shop.migrate()
-const { handler } = await import('../src/stock.js')
-const { handler: prune } = await import('../src/prune.js')
 
 beforeEach(async () => {
   await shop.query('UPDATE stock SET available = 100')
@@ -17,8 +14,8 @@ test('changes the stock once if the event arrives twice', async () => {
   await shop.putOrder(randomUUID(), { sku: 'book', quantity: 2 })
   const batch = await shop.deliver()
 
-  expect(await handler(batch)).toEqual({ batchItemFailures: [] })
-  expect(await handler(batch)).toEqual({ batchItemFailures: [] })
+  expect(await shop.stock(batch)).toEqual({ batchItemFailures: [] })
+  expect(await shop.stock(batch)).toEqual({ batchItemFailures: [] })
   expect(await available()).toBe(98)
 })
 
@@ -30,7 +27,7 @@ test.each([
   const batch = await shop.deliver()
   shop.loseResponse(call)
 
-  expect(await handler(batch)).toEqual({ batchItemFailures: [] })
+  expect(await shop.stock(batch)).toEqual({ batchItemFailures: [] })
   expect(await available()).toBe(98)
 })
 
@@ -41,17 +38,7 @@ test('returns only the message that failed to the queue', async () => {
   const batch = await shop.deliver()
   const unknown = batch.Records.find(({ body }) => body.includes('unicorn'))
 
-  expect(await handler(batch)).toEqual({ batchItemFailures: [{ itemIdentifier: unknown?.messageId }] })
+  expect(await shop.stock(batch)).toEqual({ batchItemFailures: [{ itemIdentifier: unknown?.messageId }] })
   expect(await available()).toBe(98)
   expect(log).toHaveBeenCalledWith(expect.stringContaining('UnknownArticle'))
-})
-
-test('prunes only the old records of the inbox', async () => {
-  await shop.query(`
-    INSERT INTO outbox.inbox_events (consumer, event_id, handled_at)
-    VALUES ('stock', 'old', now() - interval '31 days'), ('stock', 'recent', now() - interval '29 days')`)
-
-  await prune()
-
-  expect(await shop.query('SELECT event_id FROM outbox.inbox_events')).toEqual([{ event_id: 'recent' }])
 })

@@ -1,8 +1,8 @@
 import assert from 'node:assert'
 import { randomUUID } from 'node:crypto'
-import { cp, readdir, readFile } from 'node:fs/promises'
+import { cp, readdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda'
+import { GetFunctionConfigurationCommand, InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda'
 import { GetSecretValueCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager'
 import { GetQueueAttributesCommand, SendMessageCommand, SQSClient } from '@aws-sdk/client-sqs'
 import { root } from '../../../scripts/build.mjs'
@@ -15,12 +15,16 @@ import { mustSucceed, ownEnvironment, runProgram } from './program.js'
 import type { Site } from './site.js'
 import { until, type Step } from './steps.js'
 
+/** The first release with this example. Teams have copied it, so it must keep working with this build. */
+const FIRST_EXAMPLE = '12c022e5'
+
 /** examples/serverless, copied out of the installed tarball as its tutorial says. It needs a package registry. */
 export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readonly Step[]> {
   const { account, cdk, directory, endpoint } = site
   const project = path.join(directory, 'shop')
   const clientOptions = { endpoint, region: REGION, credentials }
   const sqs = new SQSClient(clientOptions)
+  const lambda = new LambdaClient(clientOptions)
   const orderId = randomUUID()
   let copies: Queue
 
@@ -31,26 +35,18 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
     return result.output
   }
 
-  async function physicalId(type: string, prefix: string): Promise<string> {
+  async function physicalId(type: string, name: string): Promise<string> {
     const resources = await account.stackResources('Shop')
-    const found = resources.find((one) => one.type === type && one.logicalId.startsWith(prefix))
-    assert(found, `the stack has no ${type} named ${prefix}`)
+    const found = resources.find((one) => one.type === type && one.logicalId.slice(0, -8) === name)
+    assert(found, `the stack has no ${type} named ${name}`)
     return found.physicalId
   }
 
-  async function invoke(name: string): Promise<string> {
-    const FunctionName = await physicalId('AWS::Lambda::Function', name)
-    const { FunctionError, Payload } = await new LambdaClient(clientOptions).send(new InvokeCommand({ FunctionName }))
-    const result = Payload?.transformToString() ?? ''
-    assert(FunctionError === undefined, `${name} failed: ${result}`)
-    return result
-  }
-
   /** MiniStack serves a function's URL under a path, and wants a signature but does not check it. */
-  async function putOrder(): Promise<string> {
+  async function putOrder(id = orderId): Promise<string> {
     const { OrdersUrl = '' } = await account.stackOutputs('Shop')
     const [urlId] = new URL(OrdersUrl).hostname.split('.')
-    const response = await fetch(`${endpoint}/_aws/lambda-url/${urlId}/orders/${orderId}`, {
+    const response = await fetch(`${endpoint}/_aws/lambda-url/${urlId}/orders/${id}`, {
       method: 'PUT',
       headers: {
         authorization: `AWS4-HMAC-SHA256 Credential=test/20260101/${REGION}/lambda/aws4_request, SignedHeaders=host, Signature=0`,
@@ -59,6 +55,26 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
       body: JSON.stringify({ sku: 'book', quantity: 2 }),
     })
     return `${response.status} ${await response.text()}`
+  }
+
+  async function compileAndTest(folder: string): Promise<string> {
+    await run(folder, 'npm', 'run', 'types')
+    return /Tests +(.+)/.exec(await run(folder, 'npm', 'test'))?.[1] ?? ''
+  }
+
+  const logins = () =>
+    Promise.all(
+      ['OrdersUsershopordersSecret', 'StockUsershopstockSecret'].map(async (name) => {
+        const SecretId = await physicalId('AWS::SecretsManager::Secret', name)
+        const { SecretString = '' } = await new SecretsManagerClient(clientOptions).send(new GetSecretValueCommand({ SecretId }))
+        return JSON.parse(SecretString) as Record<'username' | 'password', string>
+      }),
+    )
+
+  async function edit(file: string, text: string, replacement: string): Promise<void> {
+    const before = await readFile(path.join(project, file), 'utf8')
+    assert(before.includes(text), `${file} lacks ${text}`)
+    await writeFile(path.join(project, file), before.replace(text, replacement))
   }
 
   const faults = async (init?: RequestInit) =>
@@ -81,8 +97,7 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
     {
       name: 'it compiles, and its tests pass',
       async check() {
-        await run(project, 'npx', 'tsc')
-        return /Tests +(.+)/.exec(await run(project, 'npm', 'test'))?.[1] ?? ''
+        return compileAndTest(project)
       },
     },
     {
@@ -90,7 +105,7 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
       onFailure: 'ends-the-run',
       async check() {
         mustSucceed(await cdk.run('bootstrap', environmentName, '-c', `project=${project}`))
-        mustSucceed(await cdk.deploy('-c', `project=${project}`))
+        mustSucceed(await cdk.deploy('--all', '-c', `project=${project}`))
         copies = await account.listenToBusLike('Shop')
         assert.equal(await available(), '100')
         return `Shop ${await account.stackStatus('Shop')}`
@@ -102,6 +117,9 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
       async check() {
         const calls = [{ match: 'INSERT INTO orders' }, { operation: 'CommitTransaction' }, { match: 'UPDATE stock' }]
         const rules = calls.map((call) => ({ service: 'rds-data', ...call, times: 1, fault: { kind: 'drop-reply' } }))
+        await site.row(`
+          INSERT INTO outbox.inbox_events (consumer, event_id, handled_at) VALUES ('stock', 'old', now() - interval '31 days')
+          RETURNING event_id`)
         await faults({ method: 'PUT', body: JSON.stringify({ rules }) })
         const response = await putOrder()
         assert.match(response, /^201 /)
@@ -117,7 +135,7 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
       async check() {
         assert.match(await putOrder(), /^200 /)
         assert.deepEqual(await site.row('SELECT count(*)::text AS events FROM outbox.events'), { events: '1' })
-        const QueueUrl = (await account.queueLike('Shop-StockQueue')).url
+        const QueueUrl = await physicalId('AWS::SQS::Queue', 'StockQueue')
         await sqs.send(new SendMessageCommand({ QueueUrl, MessageBody: await account.received(copies, orderId) }))
         await until('an empty queue', TICK_SECONDS, signal, async () => {
           const { Attributes = {} } = await sqs.send(new GetQueueAttributesCommand({ QueueUrl, AttributeNames: ['All'] }))
@@ -129,16 +147,12 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
       },
     },
     {
-      name: 'the migration can run again, and the inbox is pruned',
+      name: 'the inbox has pruned itself, and the consumer in the other stack has the order',
       async check() {
-        assert.deepEqual(JSON.parse(await invoke('Migrate')), { applied: [] })
-        await site.row(`
-          WITH aged AS (UPDATE outbox.inbox_events SET handled_at = now() - interval '31 days' RETURNING consumer)
-          SELECT consumer FROM aged`)
-        await physicalId('AWS::Scheduler::Schedule', 'PruneSchedule')
-        const pruned = await invoke('Prune')
-        assert.deepEqual(JSON.parse(pruned), { deleted: 1, more: false })
-        return pruned
+        const count = async (rows: string) => (await site.row(`SELECT count(*)::text AS count FROM ${rows}`))['count']
+        assert.equal(await count("outbox.inbox_events WHERE event_id = 'old'"), '0')
+        await until('a pick', TICK_SECONDS, signal, async () => ((await count('picks')) === '1' ? true : undefined))
+        return '1 pick'
       },
     },
     {
@@ -146,18 +160,83 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
       name: 'each user has the password of its secret, which is in no log',
       async check() {
         const cdkLog = await readFile(path.join(directory, 'logs', 'cdk.log'), 'utf8')
-        for (const name of ['OrdersUser', 'StockUser']) {
-          const SecretId = await physicalId('AWS::SecretsManager::Secret', name)
-          const { SecretString = '' } = await new SecretsManagerClient(clientOptions).send(
-            new GetSecretValueCommand({ SecretId }),
-          )
-          const { username, password } = JSON.parse(SecretString) as Record<'username' | 'password', string>
+        for (const { username, password } of await logins()) {
           const { stored } = await site.row('SELECT rolpassword AS stored FROM pg_authid WHERE rolname = :username', { username })
           const salt = Buffer.from(stored?.split(/[:$]/)[2] ?? '', 'base64')
           assert(stored === scramVerifier(password, salt), `${username} has another password`)
           assert(!(cdkLog + site.miniStack.output()).includes(password), `the password of ${username} was logged`)
         }
         return 'shop_orders, shop_stock'
+      },
+    },
+    {
+      name: "the stack's output connects the command line, which follows the event",
+      async check() {
+        const { Connect = '' } = await account.stackOutputs('Shop')
+        const { id = '' } = await site.row('SELECT id::text FROM outbox.events')
+        const local = `AWS_ENDPOINT_URL=${site.description.endpoint} AWS_REGION=${REGION}`
+        const keys = `AWS_ACCESS_KEY_ID=${credentials.accessKeyId} AWS_SECRET_ACCESS_KEY=${credentials.secretAccessKey}`
+        const shown = await run(
+          project,
+          'sh',
+          '-c',
+          `${Connect} ${local} ${keys}; npx --no-install aurora-outbox-relay show ${id}`,
+        )
+        for (const destination of ['bus', 'ordered']) assert.match(shown, new RegExp(`^${destination} +delivered`, 'm'))
+        return shown
+      },
+    },
+    {
+      name: "a handler's failure is logged with its source line",
+      async check() {
+        const event = { specversion: '1.0', id: randomUUID(), source: 'shop.orders', type: 'OrderPlaced' }
+        const body = JSON.stringify({ ...event, data: { orderId, sku: 'unicorn', quantity: 1 } })
+        const { LogResult = '' } = await lambda.send(
+          new InvokeCommand({
+            FunctionName: await physicalId('AWS::Lambda::Function', 'Stock'),
+            Payload: JSON.stringify({ Records: [{ messageId: 'unicorn', body }] }),
+            LogType: 'Tail',
+          }),
+        )
+        const log = Buffer.from(LogResult, 'base64').toString()
+        const lines = (await readFile(path.join(project, 'src/stock.ts'), 'utf8')).split('\n')
+        const place = `src/stock.ts:${lines.findIndex((line) => line.includes('UnknownArticle')) + 1}:`
+        assert(log.includes(place), `the log does not name ${place}\n${log}`)
+        return place
+      },
+    },
+    {
+      name: 'a new migration precedes the new code, and the users stay',
+      async check() {
+        const before = await logins()
+        const statements = [
+          'SELECT 1 AS slept FROM pg_sleep(2)',
+          'ALTER TABLE orders ADD COLUMN channel text',
+          'CREATE TABLE migrated AS SELECT clock_timestamp() AS at',
+        ]
+        await edit('src/migration/migrations.ts', '\n}\n', `\n'004-channel': ${JSON.stringify(statements)}\n}\n`)
+        await edit('src/orders.ts', '(id, sku, quantity) VALUES (', '(channel, id, sku, quantity) VALUES (NULL, ')
+        mustSucceed(await cdk.deploy('Shop', '-c', `project=${project}`))
+
+        const FunctionName = await physicalId('AWS::Lambda::Function', 'Orders')
+        const { LastModified = '' } = await lambda.send(new GetFunctionConfigurationCommand({ FunctionName }))
+        const { second } = await site.row('SELECT floor(extract(epoch FROM at))::text AS second FROM migrated')
+        assert(Date.parse(LastModified) >= Number(second) * 1000, `the code changed at ${LastModified}, before the migration`)
+        assert.deepEqual(await logins(), before)
+        const response = await putOrder(randomUUID())
+        assert.match(response, /^201 /)
+        return response
+      },
+    },
+    {
+      name: 'the example of 0.5.0 compiles and passes its tests with this build',
+      async check() {
+        const archive = path.join(directory, 'first-example.tar')
+        await run(root, 'git', 'archive', '--output', archive, FIRST_EXAMPLE, 'examples/serverless')
+        await run(directory, 'tar', '-xf', archive)
+        const folder = path.join(directory, 'examples/serverless')
+        await symlink(path.join(project, 'node_modules'), path.join(folder, 'node_modules'))
+        return compileAndTest(folder)
       },
     },
   ])

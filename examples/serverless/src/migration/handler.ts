@@ -1,16 +1,10 @@
-import { connect, requireEnv } from '../database.js'
+import { createDataApiDatabase } from 'aurora-outbox-relay/data-api'
 import { migrations } from './migrations.js'
-import { setPasswordSql } from './password.js'
 
-const database = connect('MASTER_SECRET_ARN', 60_000)
+const database = createDataApiDatabase({ defaultDeadlineMs: 60_000 })
 
 /** Applies what is missing in one transaction, so a failure changes nothing and a repeat does no harm. */
 export async function handler() {
-  const setPasswords = [
-    await setPasswordSql(requireEnv('ORDERS_SECRET_ARN')),
-    await setPasswordSql(requireEnv('STOCK_SECRET_ARN')),
-  ]
-
   return database.transaction(async (tx) => {
     // Concurrent runs take turns. The key is any number that nothing else in this database locks.
     await tx.execute('SELECT 1 AS locked FROM pg_advisory_xact_lock(7467)')
@@ -25,7 +19,6 @@ export async function handler() {
       for (const sql of statements) await tx.execute(sql)
       applied.push(name)
     }
-    for (const sql of setPasswords) await tx.execute(sql)
     return { applied }
   })
 }
