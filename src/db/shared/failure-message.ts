@@ -61,7 +61,7 @@ export function adviceForServerError(
     case '3F000':
       return `if it belongs to the outbox or the inbox, migrate database "${target.database}" first, and check the schema setting`
     case '42501':
-      return `the user of ${target.credentialSource} lacks a permission: grant it the outbox role for this operation`
+      return `the user of ${target.credentialSource} lacks a permission: grant it the outbox role for this operation, or the privilege on your own table`
     case '28P01':
     case '28000':
       return `check user and password in ${target.credentialSource}`
