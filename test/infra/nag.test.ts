@@ -2,13 +2,22 @@ import { readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { type App, Stack, Validations } from 'aws-cdk-lib'
 import { EventBus } from 'aws-cdk-lib/aws-events'
-import { Tracing } from 'aws-cdk-lib/aws-lambda'
+import { Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam'
+import { Code, Function as LambdaFunction, Runtime, Tracing } from 'aws-cdk-lib/aws-lambda'
 import { Secret } from 'aws-cdk-lib/aws-secretsmanager'
+import { Topic } from 'aws-cdk-lib/aws-sns'
 import { Queue } from 'aws-cdk-lib/aws-sqs'
 import { AwsSolutionsChecks } from 'cdk-nag'
 import { expect, it } from 'vitest'
-import { OutboxDestination, OutboxRelay, OutboxRelayStack, parseStackConfig } from '../../lib/index.js'
-import { exampleStack, temporaryApp } from './synthesis.js'
+import {
+  ConsumerQueue,
+  DataApiUser,
+  OutboxDestination,
+  OutboxRelay,
+  OutboxRelayStack,
+  parseStackConfig,
+} from '../../lib/index.js'
+import { exampleStack, otherStack, propsOf, temporaryApp } from './synthesis.js'
 
 /** The rules of cdk-nag's AwsSolutions pack that an app breaks, without those whose breach the sources acknowledge. */
 function findings(app: App): string[] {
@@ -68,6 +77,17 @@ it('the construct passes cdk-nag with X-Ray and several relays', () => {
     tracing: Tracing.ACTIVE,
   })
   expect(findings(app)).toEqual([])
+})
+
+it('DataApiUser and ConsumerQueue pass cdk-nag', () => {
+  const stack = otherStack()
+  const code = Code.fromInline('exports.handler = () => {}')
+  const role = new Role(stack, 'Role', { assumedBy: new ServicePrincipal('lambda.amazonaws.com') })
+  const handler = new LambdaFunction(stack, 'Stock', { runtime: Runtime.NODEJS_24_X, handler: 'index.handler', code, role })
+  new DataApiUser(stack, 'User', { cluster: propsOf(stack, {}).cluster, role: 'shop_stock', inbox: 'on' }).attachTo(handler)
+  const alarmTopic = new Topic(stack, 'Alarms', { enforceSSL: true })
+  new ConsumerQueue(stack, 'Queue', { from: new EventBus(stack, 'Events'), events: ['OrderPlaced'], handler, alarmTopic })
+  expect(findings(stack.node.root as App)).toEqual([])
 })
 
 it('each cdk-nag suppression gives its reason', () => {

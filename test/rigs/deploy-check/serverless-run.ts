@@ -183,7 +183,7 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
           `${Connect} ${local} ${keys}; npx --no-install aurora-outbox-relay show ${id}`,
         )
         for (const destination of ['bus', 'ordered']) assert.match(shown, new RegExp(`^${destination} +delivered`, 'm'))
-        return shown
+        return id
       },
     },
     {
@@ -235,7 +235,8 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
         await run(root, 'git', 'archive', '--output', archive, FIRST_EXAMPLE, 'examples/serverless')
         await run(directory, 'tar', '-xf', archive)
         const folder = path.join(directory, 'examples/serverless')
-        await symlink(path.join(project, 'node_modules'), path.join(folder, 'node_modules'))
+        // The CDK finds a project's root by its lock file.
+        for (const name of ['node_modules', 'package-lock.json']) await symlink(path.join(project, name), path.join(folder, name))
         return compileAndTest(folder)
       },
     },
