@@ -74,9 +74,12 @@ function* codeBlocksMatchTheirFiles(): Iterable<Problem> {
 
 function* commandsExist(): Iterable<Problem> {
   const vitestConfig = read('vitest.config.ts')
+  const example = JSON.parse(read('examples/serverless/package.json')) as Pick<typeof manifest, 'scripts'>
   for (const file of documents) {
+    // The example and its tutorial also run the example's own scripts.
+    const scripts = { ...manifest.scripts, ...(file.includes('serverless') && example.scripts) }
     for (const { text, line } of find(read(file), /npm run (?:--silent )?([a-z:-]+)/g)) {
-      if (!Object.hasOwn(manifest.scripts, text)) yield { file, line, message: `package.json has no script "${text}"` }
+      if (!Object.hasOwn(scripts, text)) yield { file, line, message: `package.json has no script "${text}"` }
     }
     for (const { text, line } of find(read(file), /--project ([a-z0-9-]+)/g)) {
       if (!vitestConfig.includes(`'${text}'`)) yield { file, line, message: `vitest.config.ts has no project "${text}"` }

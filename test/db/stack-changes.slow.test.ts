@@ -378,7 +378,7 @@ test('a DataApiUser is repaired by its function, and is rolled back and destroye
 
   const fault = { kind: 'error', name: 'NotFoundException', status: 404, message: 'the cluster is gone' } as const
   account.local.faults.set({ rules: [{ service: 'rds-data', fault }] })
-  onTestFinished(() => void account.local.faults.clear())
+  onTestFinished(() => account.local.faults.clear())
   expect(await team.deploy(stack, { timeoutSeconds: 7 })).toContain('the cluster is gone')
   await stack.deploy({})
   account.local.faults.clear()

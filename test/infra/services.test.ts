@@ -10,7 +10,7 @@ import { Topic } from 'aws-cdk-lib/aws-sns'
 import { Queue } from 'aws-cdk-lib/aws-sqs'
 import { describe, expect, it } from 'vitest'
 import { z } from 'zod'
-import { ConsumerQueue, type ConsumerQueueProps, DataApiUser, type DataApiUserProps, OutboxRelay } from '../../lib/index.js'
+import { ConsumerQueue, DataApiUser, OutboxRelay } from '../../lib/index.js'
 import { defineEvent } from '../../src/client/drivers/data-api.js'
 import { otherStack, propsOf, resource, resourcesOf, temporaryApp, warningIdsOf } from './synthesis.js'
 
@@ -110,7 +110,7 @@ describe('two consumers in another stack than the outbox', () => {
 })
 
 const addUser = (stack: Stack, changes: object = {}, id = 'User') =>
-  new DataApiUser(stack, id, { cluster: propsOf(stack, {}, id).cluster, role: 'shop_stock', ...changes } as DataApiUserProps)
+  new DataApiUser(stack, id, { cluster: propsOf(stack, {}, id).cluster, role: 'shop_stock', ...changes })
 
 it("a new user leaves a function's permission for the previous secret until the cleanup", () => {
   const [before, after] = ['User', 'Renamed'].map((id) => {
@@ -128,7 +128,7 @@ const addQueue = (stack: Stack, changes: object = {}) =>
     handler: functionIn(stack),
     alarmTopic: new Topic(stack, 'Alarms'),
     ...changes,
-  } as ConsumerQueueProps)
+  })
 
 const importedTopic = (stack: Stack) => Topic.fromTopicArn(stack, 'Topic', Fn.importValue('orders'))
 
