@@ -183,7 +183,7 @@ export function serverlessSteps(site: Site, signal: AbortSignal): Promise<readon
           `${Connect} ${local} ${keys}; npx --no-install aurora-outbox-relay show ${id}`,
         )
         for (const destination of ['bus', 'ordered']) assert.match(shown, new RegExp(`^${destination} +delivered`, 'm'))
-        return id
+        return 'delivered at bus and ordered'
       },
     },
     {
