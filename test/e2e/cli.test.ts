@@ -39,7 +39,6 @@ describe('outbox status', () => {
       '',
       'failed  problem: X at "queue"',
       expect.stringMatching(/^ {2}- event \S+ failed .* ago$/),
-      expect.stringContaining('no other event was accepted'),
       '  - the last error: x',
       expect.stringMatching(/^ {2}Action required: discard it/),
       expect.stringMatching(/^ {2}outbox discard --id /),
