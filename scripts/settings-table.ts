@@ -1,16 +1,17 @@
-// Writes docs/reference/logs-and-metrics.md and the tables of docs/reference/configuration.md from what the code reads.
+// Writes docs/reference/logs-and-metrics.md and the generated tables of other reference pages from what the code defines.
 // `npx tsx scripts/settings-table.ts`
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
+import { eventTable } from './event-table.js'
 import { logsAndMetrics } from './logs-and-metrics.js'
 import { configurationTables } from './stack-table.js'
 
 /** Returns the page with a current table between each pair of markers. Its other text is written by hand. */
-function configurationPage(): string {
-  let page = readFileSync(new URL('../docs/reference/configuration.md', import.meta.url), 'utf8')
-  for (const [name, rows] of Object.entries(configurationTables())) {
+function pageWithTables(file: string, tables: Readonly<Record<string, readonly string[]>>): string {
+  let page = readFileSync(new URL(`../${file}`, import.meta.url), 'utf8')
+  for (const [name, rows] of Object.entries(tables)) {
     const [start, end] = [`<!-- table: ${name} -->`, '<!-- end -->']
-    if (!page.includes(start)) throw new Error(`docs/reference/configuration.md needs a section with ${start} and ${end}`)
+    if (!page.includes(start)) throw new Error(`${file} needs a section with ${start} and ${end}`)
     page = page.replace(new RegExp(`${start}[^]*?${end}`), () => [start, '', ...rows, '', end].join('\n'))
   }
   return page
@@ -18,8 +19,9 @@ function configurationPage(): string {
 
 /** Returns the text of each generated page by its path. */
 export const generatedPages = (): Readonly<Record<string, string>> => ({
-  'docs/reference/configuration.md': configurationPage(),
+  'docs/reference/configuration.md': pageWithTables('docs/reference/configuration.md', configurationTables()),
   'docs/reference/logs-and-metrics.md': logsAndMetrics(),
+  'docs/reference/writing.md': pageWithTables('docs/reference/writing.md', { event: eventTable() }),
 })
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {

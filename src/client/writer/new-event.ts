@@ -9,18 +9,18 @@ export interface NewEvent {
    * JSON would lose, such as a `Promise`, a `Map` or `NaN`, is refused.
    */
   readonly payload: unknown
-  /** Version of the payload's shape, a 32-bit integer. Default 1. */
+  /** The version of the payload's shape, a 32-bit integer. The default is 1. */
   readonly eventVersion?: number | undefined
   /** The type of the entity that changed, for example `order`. It has at most 255 bytes. */
   readonly aggregateType?: string | undefined
   /** The id of the entity that changed. It has at most 255 bytes. */
   readonly aggregateId?: string | undefined
   /**
-   * Events with the same key are delivered in commit order: 1 to 255 bytes. Until its transaction ends, other writers of the
-   * key wait. Default: no order.
+   * Events with the same key are published in commit order. The key has 1 to 255 bytes. Until the transaction ends, other
+   * writers of the key wait. By default there is no order.
    */
   readonly orderingKey?: string | undefined
-  /** Name of a configured destination, 1 to 255 bytes. Default: the routes decide. */
+  /** The name of a configured destination, of 1 to 255 bytes. By default the routes decide. */
   readonly destination?: string | undefined
   /**
    * Holds metadata such as correlation ids, of at most 8,192 bytes as JSON. Unless it has a `traceparent`, that of the active
