@@ -13,7 +13,8 @@ const urlOf = (length: number): string => 'https://example.com/'.padEnd(length, 
 
 it('each alarm ends with a link to its own section', () => {
   const headings = readFileSync(runbook, 'utf8').match(/(?<=^## ).+/gm)!
-  const anchors = headings.slice(0, -1).map((heading) => heading.toLowerCase().replace(/\W+/g, '-'))
+  // The last two sections belong to no alarm.
+  const anchors = headings.slice(0, -2).map((heading) => heading.toLowerCase().replace(/\W+/g, '-'))
   const links = Object.keys(alarmCatalogue).map((name) =>
     describeWith('https://wiki/a?b=c', name as AlarmName)
       .split(' ')

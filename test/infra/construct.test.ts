@@ -206,7 +206,7 @@ describe("the construct in a user's stack", () => {
     const template = Template.fromStack(stack)
     expect(resource(template, 'AWS::Lambda::Function', 'OutboxRelayFunction').Properties.Timeout).toBe(215)
     expect(environmentOf(template, 'OutboxRelayFunction').OUTBOX_PASS_SECONDS).toBe('200')
-    template.hasResourceProperties('AWS::CloudWatch::Alarm', { Period: 120, Threshold: 60 })
+    template.hasResourceProperties('AWS::CloudWatch::Alarm', { Period: 360, Threshold: 60 })
   })
 })
 
