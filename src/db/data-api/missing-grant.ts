@@ -4,7 +4,7 @@ import { SqlError } from '../../core/model/errors.js'
 import type { Connection, ExplainFailure } from './connection.js'
 
 const LOOKUP_MS = 1_000
-const GENERAL_ADVICE = /grant it the outbox role for this operation$/
+const GENERAL_ADVICE = /grant it the outbox role for this operation.*$/
 
 const DENIED_ON_POSTGRES = /permission denied for (table|view|sequence|schema) ([^;]+);/
 const DENIED_ON_MYSQL = /: (SELECT|INSERT|UPDATE|DELETE|execute)\b[\w ]* command denied .* (table|routine) '([^']+)';/
