@@ -252,7 +252,8 @@ describe('an action on a queue in pages', () => {
     },
   )
 
-  test("uses only an earlier release's routines on its schema, as doctor does", async () => {
+  // A new outbox on MySQL lacks those routines, so the tests of two releases show this on that release's own schema.
+  test.runIf(rig.engine === 'postgres')("uses only an earlier release's routines on its schema, as doctor does", async () => {
     await rig.write('Other', null, 3, { destination: 'a' })
     await rig.query('DELETE FROM outbox.events')
     await rig.query('UPDATE outbox.meta SET schema_version = schema_version - 1')
