@@ -59,11 +59,14 @@ export async function serviceUserHandler(event: unknown, invocation: Context): P
   const secretArn = isDeploymentRequest(event) ? event.ResourceProperties?.['LoginOf'] : undefined
   if (!isDeploymentRequest(event) || typeof secretArn !== 'string') return setUp(event, invocation)
   const name = loginName(readSettings().role, secretArn)
+  const isDelete = event.RequestType === 'Delete'
+  // If a creation got no response, its rollback has an id that CloudFormation has made up.
+  const id = isDelete ? event.PhysicalResourceId : name
   try {
-    if (event.RequestType === 'Delete') await asMaster(DROP_MS, (context) => dropServiceLogin(context, name))
+    if (isDelete && id === name) await asMaster(DROP_MS, (context) => dropServiceLogin(context, name))
     return undefined
   } finally {
     // An error still fails the invocation, which leaves it in the log.
-    await answer(event, { Status: 'SUCCESS', PhysicalResourceId: name })
+    await answer(event, { Status: 'SUCCESS', PhysicalResourceId: id })
   }
 }

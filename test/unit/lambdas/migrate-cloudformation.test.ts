@@ -1,6 +1,7 @@
 import type { Context } from 'aws-lambda'
-import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
+import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest'
 import { answeringCloudFormation, recordsOtherSettings, restoresSettings } from '../../../lambdas/migrate/cloudformation.js'
+import { serviceUserHandler } from '../../../lambdas/migrate/service-user.js'
 import type { Environment } from '../../../lambdas/stored-settings.js'
 import { SchemaError } from '../../../src/core/model/errors.js'
 import {
@@ -166,4 +167,12 @@ it('both forms of a rollback are told apart from a deployment and a manual invoc
   const update = request('Update', { PhysicalResourceId, ResourceProperties: { ...properties, Release: 'two' } })
   const events = [{}, request('Create'), update, request('Update', { PhysicalResourceId }), request('Delete')]
   expect(events.map(restoresSettings)).toEqual([false, false, false, true, true])
+})
+
+it("a DataApiUser's login is not dropped by a resource with another id, such as one whose creation timed out", async () => {
+  onTestFinished(() => void vi.unstubAllEnvs())
+  vi.stubEnv('AWS_ENDPOINT_URL', cloudFormation.url)
+  vi.stubEnv('OUTBOX_SERVICE_USER', JSON.stringify({ role: 'shop_stock' }))
+  await serviceUserHandler(request('Delete', { PhysicalResourceId: 'other', ResourceProperties: { LoginOf: 'arn' } }), context)
+  expect(answers()).toMatchObject([{ Status: 'SUCCESS', PhysicalResourceId: 'other' }])
 })
