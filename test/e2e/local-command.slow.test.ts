@@ -33,14 +33,18 @@ describe('outbox local -- command', () => {
     expect(await runOutbox(local('process.exit(3)'))).toEqual({ code: 3, out: '', err: '' })
   })
 
-  it.each(['SIGINT', 'SIGTERM'] as const)('forwards %s, and waits for the command to exit', async (signal) => {
+  it.each([
+    ['SIGINT', 'itself'],
+    ['SIGINT', 'group'],
+    ['SIGTERM', 'itself'],
+  ] as const)('lets the command have %s once if it is sent to %s, and waits for it to exit', async (signal, to) => {
     const script = `
-      process.on('${signal}', () => setTimeout(() => { console.log('tidied up'); process.exit(7) }, 200))
+      process.once('${signal}', () => setTimeout(() => { console.log('tidied up'); process.exit(7) }, 200))
       setInterval(() => {}, 1000)
       console.log('running')`
     const command = startOutbox(local(script))
     await command.seen('running')
-    command.signal(signal)
+    command.signal(signal, to)
     expect(await command.ended).toEqual({ code: 7, out: 'running\ntidied up\n', err: '' })
   })
 

@@ -122,6 +122,8 @@ const aborted = (signal: AbortSignal): Promise<void> =>
 
 /** The time between asking the command to stop and killing it. */
 const graceMs = 10_000
+/** Without a terminal, SIGINT may or may not have reached the whole process group. If it has, the command gets this long to end. */
+const interruptDelayMs = 2_000
 
 /**
  * Runs a command on the same stdin, stdout and stderr, and tells it to end when `stop` aborts.
@@ -139,7 +141,8 @@ export function runCommand(
     const end = () => {
       // The terminal has sent Ctrl-C to the command too, and a second one would interrupt its cleanup.
       if (watched && stop.reason === 'SIGINT') return
-      child.kill(stop.reason === 'SIGINT' ? 'SIGINT' : 'SIGTERM')
+      if (stop.reason === 'SIGINT') setTimeout(() => child.kill('SIGINT'), interruptDelayMs).unref()
+      else child.kill('SIGTERM')
       setTimeout(() => child.kill('SIGKILL'), graceMs).unref()
     }
     stop.addEventListener('abort', end, { once: true })
