@@ -83,8 +83,9 @@ export class ConsumerQueue extends Construct {
     const { queue, deadLetterQueue } = new CreatedQueue(this, 'Default', {
       order: orderOf(props),
       maxReceiveCount,
-      // AWS recommends six times the function's timeout.
-      visibilityTimeout: Duration.seconds(6 * timeoutSecondsOf(handler)),
+      // AWS recommends six times the function's timeout. Five attempts must also outlast the three minutes for which the Data API
+      // keeps the locks of a function that has crashed.
+      visibilityTimeout: Duration.seconds(Math.max(60, 6 * timeoutSecondsOf(handler))),
       retention: Duration.days(14),
     })
     this.queue = queue

@@ -14,12 +14,12 @@ import { ConsumerQueue, DataApiUser, OutboxRelay } from '../../lib/index.js'
 import { defineEvent } from '../../src/client/drivers/data-api.js'
 import { otherStack, propsOf, resource, resourcesOf, temporaryApp, warningIdsOf } from './synthesis.js'
 
-const functionIn = (stack: Stack, id = 'Stock') =>
+const functionIn = (stack: Stack, id = 'Stock', seconds = 20) =>
   new LambdaFunction(stack, id, {
     runtime: Runtime.NODEJS_24_X,
     handler: 'index.handler',
     code: Code.fromInline('exports.handler = () => {}'),
-    timeout: Duration.seconds(20),
+    timeout: Duration.seconds(seconds),
   })
 
 const clusterIn = (stack: Stack, enableDataApi = true) =>
@@ -129,6 +129,12 @@ const addQueue = (stack: Stack, changes: object = {}) =>
     alarmTopic: new Topic(stack, 'Alarms'),
     ...changes,
   })
+
+it('the attempts of a function with a short timeout outlast a record that a crash has left locked', () => {
+  const stack = otherStack()
+  addQueue(stack, { handler: functionIn(stack, 'Quick', 3) })
+  Template.fromStack(stack).hasResourceProperties('AWS::SQS::Queue', { VisibilityTimeout: 60 })
+})
 
 const importedTopic = (stack: Stack) => Topic.fromTopicArn(stack, 'Topic', Fn.importValue('orders'))
 
