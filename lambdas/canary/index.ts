@@ -5,6 +5,7 @@ import { nameOfEngine } from '../../src/store/shared/engine-name.js'
 import { writingOn } from '../../src/store/writing.js'
 import { nextEventId } from '../../src/client/writer/event-id.js'
 import { createHandler, type HandlerContext, type Invocation } from '../handler.js'
+import { ringRelay } from '../wake-ups.js'
 
 /**
  * Writes canary events on schedule, as a service would, and measures those that an EventBridge rule routes back.
@@ -31,6 +32,7 @@ function runCanary(
       const rows = events.map((one) => ({ ...one, id: nextEventId() }))
       const writing = writingOn[await nameOfEngine(database, { deadline })]
       await writing.insertEvents(async (statement) => (await database.execute(statement, { deadline })).rows, rows, schema)
+      await ringRelay(settings.relayFunction, deadline, telemetry)
     },
     clock: systemClock,
     telemetry,

@@ -2,9 +2,10 @@ import { cleanupSettings } from '../../src/config/settings.js'
 import { createCleanup } from '../../src/runtime/cleanup.js'
 import { createHandler } from '../handler.js'
 import { invoke } from '../invoke.js'
+import { ringRelay } from '../wake-ups.js'
 import { continueCleanup } from './continuation.js'
 
-/** Deletes the events that are past retention. It starts every hour, and invokes itself again until none is left. */
+/** Deletes the events that are past retention. It starts on schedule, and invokes itself again until none is left. */
 export const handler = createHandler({
   name: 'cleanup',
   settings: cleanupSettings,
@@ -13,6 +14,8 @@ export const handler = createHandler({
     const cleanup = createCleanup(context)
     return async (invocation) => {
       const totals = await cleanup(invocation)
+      // A discard unblocks its ordering key, and changes what the monitor reports.
+      if ((totals.discarded ?? 0) > 0) await ringRelay(context.settings.relayFunction, invocation.deadline, context.telemetry)
       await continueCleanup(totals, invocation, context.telemetry, invoke)
       return totals
     }

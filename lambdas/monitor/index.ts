@@ -1,6 +1,39 @@
+import type { Context } from 'aws-lambda'
 import { monitorSettings } from '../../src/config/settings.js'
+import { watch, withNextWakeUp } from '../../src/core/relay/wake-ups.js'
+import { systemClock as clock } from '../../src/db/shared/system-clock.js'
 import { createMonitor } from '../../src/runtime/monitor.js'
 import { createHandler } from '../handler.js'
+import { BOOKING_TIMEOUT_MS, bookerOf, bookingDeadline, relayArnIn, ringRelay } from '../wake-ups.js'
 
-/** Measures the backlog every minute. It is a separate function, so that a relay that is down cannot hide its backlog. */
-export const handler = createHandler({ name: 'monitor', settings: monitorSettings, requiresSchema: true, create: createMonitor })
+const definition = { name: 'monitor', settings: monitorSettings, requiresSchema: true } as const
+
+const handleTick = createHandler({ ...definition, create: createMonitor })
+
+const handleWakeUp = createHandler({
+  ...definition,
+  create(context) {
+    const { store, telemetry, settings } = context
+    const monitor = createMonitor(context)
+    const alarmAgeMs = (settings.backlogAgeSeconds ?? 0) * 1000
+    return async (run) => {
+      const { event, deadline } = run
+      const ring = (): Promise<void> => ringRelay(relayArnIn(event) ?? null, deadline, telemetry)
+      const nextMs = await watch({ store, measure: () => monitor(run), ring, alarmAgeMs, clock, deadline })
+      // In this profile a gap keeps an alarm's state, so only a value can clear it. The alarm reads the maximum.
+      telemetry.metric('RefusedRows', 0)
+      return nextMs
+    }
+  },
+})
+
+/** Measures the backlog at each tick or wake-up. It is a separate function, so that a relay that is down cannot hide its backlog. */
+export function handler(event: unknown, context: Context): Promise<unknown> {
+  const relayArn = relayArnIn(event)
+  const booker = relayArn === undefined ? undefined : bookerOf('monitor', relayArn, context)
+  if (booker === undefined) return handleTick(event, context)
+  // A database that is down uses up all the time that it is given, and the booking comes after it.
+  const shortened = { ...context, getRemainingTimeInMillis: () => context.getRemainingTimeInMillis() - BOOKING_TIMEOUT_MS }
+  const work = (): Promise<number | null> => handleWakeUp(event, shortened)
+  return withNextWakeUp(booker, bookingDeadline(context), work).finally(() => booker.telemetry.flush())
+}

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { keyArn, topicArn } from '../destinations/shared/config-property.js'
 import { eventSource } from './destinations.js'
 import { tuningNames } from './relay-tuning.js'
-import { cleanupSettings, databaseSettings } from './settings.js'
+import { cleanupSettings, databaseSettings, profiles } from './settings.js'
 
 /**
  * One optional setting of a stack. The file's schema, the construct's prop and its validation, the conversion between the two and
@@ -99,25 +99,26 @@ export const stackSettings = {
   },
   /**
    * `continuous` polls all the time. `drain` empties the outbox at each tick, so that the cluster can pause in between.
+   * `on-demand` is experimental. It runs after a ring and for retries, and otherwise lets the cluster pause until its daily tick.
    *
    * @default 'continuous'
    */
   profile: {
-    schema: z.enum(['continuous', 'drain']),
+    schema: z.enum(profiles),
     default: 'continuous',
-    doc: '`continuous` delivers events immediately. `drain` delivers them at each tick, so that the cluster can auto-pause in between',
+    doc: '`continuous` delivers events immediately. `drain` delivers them at each tick, so that the cluster can auto-pause in between. [`on-demand`](#the-profile-on-demand) delivers them after a ring, and is experimental',
   },
   /**
-   * The interval at which relay passes start, from 1 to 60 whole minutes.
+   * The interval at which relay passes start, from 1 to 60 whole minutes. In profile `on-demand` it is from 1 to 24 hours.
    *
-   * @default - 1 minute, or 10 minutes in profile `drain`
+   * @default - 1 minute, 10 minutes in profile `drain`, or 24 hours in `on-demand`
    */
   tick: {
     fileKey: 'tickMinutes',
     propType: 'minutes',
-    schema: z.number().int().min(1).max(60),
-    defaultDoc: '1; in `drain` 10',
-    doc: 'The interval at which relay passes start. For `drain`, one of 10, 12, 15, 20, 30, 60',
+    schema: z.number().int().min(1).max(1440),
+    defaultDoc: '1; in `drain` 10; in `on-demand` 1440',
+    doc: 'The interval at which relay passes start. For `drain`, one of 10, 12, 15, 20, 30, 60. For `continuous`, at most 60. For `on-demand`, whole hours that divide a day',
   },
   /**
    * The number of relays that run in parallel, from 1 to 8. Each is one schedule of the same function.
@@ -262,7 +263,7 @@ export const stackSettings = {
     doc: 'Sends test events through each classic bus, and raises an alarm if they do not arrive. Your catch-all rules [receive them too](messages.md#canary-events)',
   },
   /**
-   * The interval between test events, from 1 to 60 whole minutes. Profile `drain` uses the tick instead.
+   * The interval between test events, from 1 to 60 whole minutes. Profiles other than `continuous` use the tick instead.
    *
    * @default Duration.minutes(5)
    */
@@ -271,7 +272,7 @@ export const stackSettings = {
     propType: 'minutes',
     schema: z.number().int().min(1).max(60),
     default: 5,
-    doc: 'The interval between test events. `drain` uses the tick instead',
+    doc: 'The interval between test events. `drain` and `on-demand` use the tick instead',
   },
   /**
    * Whether to create a CloudWatch dashboard, which costs about 3 US dollars a month.
@@ -288,16 +289,17 @@ export const stackSettings = {
 /** The settings under `alarms`. */
 export const alarmSettings = {
   /**
-   * A destination's alarm fires when its oldest due event is older than this for about three ticks.
+   * A destination's alarm fires when its oldest due event is older than this for about three ticks, or in profile
+   * `on-demand` at one measurement.
    *
-   * @default - 60 seconds, or twice the tick in profile `drain`
+   * @default - 60 seconds, twice the tick in profile `drain`, or 300 seconds in `on-demand`
    */
   backlogAge: {
     fileKey: 'backlogAgeSeconds',
     propType: 'seconds',
     schema: z.number().int().min(1).max(604_800),
-    defaultDoc: '60; in `drain` twice the tick',
-    doc: 'An alarm fires when the oldest due event has waited longer than this, for about three ticks',
+    defaultDoc: '60; in `drain` twice the tick; in `on-demand` 300',
+    doc: 'An alarm fires when the oldest due event has waited longer than this, for about three ticks. In `on-demand`, one measurement is enough',
   },
   /**
    * An alarm fires when more relay invocations than this fail within a tick, in 3 of 5 ticks.
@@ -348,5 +350,11 @@ export const alarmSettings = {
 } as const satisfies StackSettings
 
 export function defaultTickMinutes(profile: string): number {
+  if (profile === 'on-demand') return 1440
   return profile === 'drain' ? 10 : 1
+}
+
+export function defaultBacklogAgeSeconds(profile: string, tickSeconds: number): number {
+  if (profile === 'on-demand') return 300
+  return profile === 'drain' ? 2 * tickSeconds : 60
 }

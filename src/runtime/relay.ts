@@ -55,7 +55,7 @@ export function createRelay(
     const totals = await relayPass({
       store,
       publishers: await publishers.open(telemetry, account),
-      settings: { ...settings, profile: drain ? 'drain' : settings.profile, policy },
+      settings: { ...settings, profile: drain || settings.profile !== 'continuous' ? 'drain' : 'continuous', policy },
       clock: systemClock,
       random: systemRandom,
       telemetry,

@@ -121,7 +121,7 @@ export const logCatalogue: Readonly<Record<LogMessage, LogDefinition>> = {
     level: 'WARN',
     text: 'A function could not be invoked',
     meaning:
-      '`target` is the helper, relay or cleanup that did not start, and `error` gives the cause. The scheduled work goes on',
+      '`target` is the helper, relay, cleanup or wake-up that did not start, and `error` gives the cause. The scheduled work goes on',
   },
   'horizon-held': {
     level: 'WARN',

@@ -117,6 +117,13 @@ export const metricCatalogue: Readonly<Record<MetricName, MetricDefinition>> = {
     whenIdle: false,
     meaning: 'Destinations that do not exist, or belong to another account',
   },
+  WakeUpsFailed: {
+    unit: 'Count',
+    emittedBy: 'relay',
+    byDestination: false,
+    whenIdle: false,
+    meaning: 'Only in `on-demand`: 1 if the relay or the monitor could not book a wake-up. Any other run of the monitor emits 0',
+  },
   DebeziumLogDown: {
     unit: 'Count',
     emittedBy: 'monitor',

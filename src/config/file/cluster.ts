@@ -26,7 +26,7 @@ const capacity = (min: number) =>
 const createdCluster = z.strictObject({
   minCapacity: property(
     capacity(0),
-    'The minimum capacity, in ACUs. With 0 and the profile `drain`, the cluster auto-pauses when idle',
+    'The minimum capacity, in ACUs. With 0 and the profile `drain` or `on-demand`, the cluster auto-pauses when idle',
     String(clusterDefaults.minCapacity),
     '0 to 256, in steps of 0.5',
   ),

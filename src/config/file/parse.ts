@@ -126,7 +126,7 @@ function checkCluster({ create, ...existing }: StackConfig['cluster'], profile: 
       'cluster.create.minCapacity',
       'is 0, so that the cluster can pause, but cluster.create.logicalReplication keeps it from pausing. Set it to 0.5',
     )
-  if (minCapacity === 0 && profile !== 'drain')
+  if (minCapacity === 0 && (profile ?? stackSettings.profile.default) === 'continuous')
     refuse(
       'cluster.create.minCapacity',
       'is 0, so that the cluster can pause, but profile "continuous" polls it all the time. ' +

@@ -183,6 +183,8 @@ export interface OutboxStore extends DebeziumStore {
   /** Discards at most `maxRows` events that failed longer ago than this, with an entry in the audit log. Returns their number. */
   discardFailed(retentionSeconds: number, maxRows: number, options?: SqlCallOptions): Promise<number>
   recordPass(pass: Pass, options?: SqlCallOptions): Promise<void>
+  /** Returns the time until a claim may find work. It is 0 if it may now, and null if no event will become due by itself. */
+  nextWorkMs(options?: SqlCallOptions): Promise<number | null>
   /** Returns false if others hold all slots. */
   takeSlot(request: SlotRequest, options?: SqlCallOptions): Promise<boolean>
   /** Lists the holders of at least this age, oldest first. It omits what the schema's owner may not see. */

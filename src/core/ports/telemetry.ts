@@ -16,6 +16,7 @@ export type MetricName =
   | 'Retried'
   | 'DroppedHeaders'
   | 'DestinationsMissing'
+  | 'WakeUpsFailed'
   | 'CanaryAge'
   | 'DebeziumLogDown'
   | 'ReplicationSlotDown'

@@ -118,6 +118,8 @@ export const queue: Engine['queue'] = {
     repeatable: true,
   }),
 
+  nextWork: (schema) => ({ sql: `SELECT ${routine(schema, 'next_work_ms')}() AS next_ms`, repeatable: true }),
+
   takeSlot: (schema, { kind, holder, reservation, slots, holdMs }) => ({
     sql: `SELECT ${checkedCall(schema, 'take_slot', ':kind, :holder, :reservation, :slots, :hold_ms')} AS taken`,
     parameters: { kind, holder, reservation: reservation ?? null, slots, hold_ms: holdMs },

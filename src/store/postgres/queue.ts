@@ -82,6 +82,8 @@ export const queue: Engine['queue'] = {
     repeatable: true,
   }),
 
+  nextWork: (schema) => ({ sql: `SELECT ${quotedSchema(schema)}.next_work_ms() AS next_ms`, repeatable: true }),
+
   takeSlot: (schema, { kind, holder, reservation, slots, holdMs }) => ({
     sql: `SELECT ${quotedSchema(schema)}.take_slot(
         :kind,

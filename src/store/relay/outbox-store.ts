@@ -77,6 +77,8 @@ export function createOutboxStore(executor: SqlExecutor, { schema }: { readonly 
       await call((queue) => queue.recordPass(schema, { ...pass, version: relayVersion }), options)
     },
 
+    nextWorkMs: async (options) => integerOrNull(single(await call((queue) => queue.nextWork(schema), options)), 'next_ms'),
+
     takeSlot: async (request, options) =>
       boolean(single(await call((queue) => queue.takeSlot(schema, request), options)), 'taken'),
 

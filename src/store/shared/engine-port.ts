@@ -141,6 +141,8 @@ export interface Engine {
     /** Selects `chosen` for `discardFailed`, or null if there is no event, on an engine that cannot choose in that statement. */
     findFailed?(schema: string, retentionSeconds: number, maxRows: number): SqlStatement
     discardFailed(schema: string, batch: { retentionSeconds: number; maxRows: number; chosen: string | null }): SqlStatement
+    /** Selects `next_ms`. */
+    nextWork(schema: string): SqlStatement
     takeSlot(schema: string, request: SlotRequest): SqlStatement
     horizonHolders(schema: string, minAge: HorizonAge): SqlStatement
     /** Selects `lost`, `start_id` and `next_id`. */

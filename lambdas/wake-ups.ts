@@ -1,0 +1,73 @@
+import type { SchedulerClient } from '@aws-sdk/client-scheduler'
+import type { Context } from 'aws-lambda'
+import { z } from 'zod'
+import { parseSettings } from '../src/config/parse.js'
+import { wakeUpSettings } from '../src/config/settings.js'
+import { type Deadline, deadlineAfter } from '../src/core/model/deadline.js'
+import { ringEvent } from '../src/core/model/invocation.js'
+import type { Telemetry } from '../src/core/ports/index.js'
+import { type Book, createBooker, type WakeUpScheduler } from '../src/core/relay/wake-ups.js'
+import { systemClock } from '../src/db/shared/system-clock.js'
+import { createPowertoolsTelemetry, type InvocationTelemetry } from '../src/telemetry/powertools-telemetry.js'
+
+/** A subnet may have no route to Scheduler, and then a call never returns. */
+export const BOOKING_TIMEOUT_MS = 5_000
+
+/** The relay's settings name the monitor, so CloudFormation cannot also give the monitor the relay's name. The wake-up has it. */
+const wakeUpEvent = z.object({ wakeUp: z.object({ relayArn: z.string() }) })
+
+/** Returns undefined for any event that is not a wake-up. */
+export const relayArnIn = (event: unknown): string | undefined => wakeUpEvent.safeParse(event).data?.wakeUp.relayArn
+
+interface Booker {
+  readonly book: Book
+  readonly telemetry: InvocationTelemetry
+}
+
+let booker: Booker | undefined
+let client: SchedulerClient | undefined
+
+/**
+ * Returns the function's booker, or undefined unless the profile is `on-demand`. It needs neither the database nor the stored
+ * settings, and a warm function books each minute only once.
+ */
+export function bookerOf(handler: 'relay' | 'monitor', relayArn: string, context: Context): Booker | undefined {
+  const { wakeUps } = parseSettings(wakeUpSettings, process.env)
+  if (wakeUps === null || booker !== undefined) return booker
+  const { group, roleArn, monitorArn = context.invokedFunctionArn } = wakeUps
+  // The monitor may invoke only the unqualified function.
+  const input = JSON.stringify({ wakeUp: { relayArn: relayArn.split(':').slice(0, 7).join(':') } })
+  const schedule: WakeUpScheduler = async (epochMs) => {
+    // The other profiles never load this client.
+    const sdk = await import('@aws-sdk/client-scheduler')
+    client ??= new sdk.SchedulerClient()
+    const time = new Date(epochMs).toISOString().slice(0, 19)
+    const command = new sdk.CreateScheduleCommand({
+      GroupName: group,
+      Name: time.replaceAll(':', '-'),
+      ScheduleExpression: `at(${time})`,
+      FlexibleTimeWindow: { Mode: 'OFF' },
+      ActionAfterCompletion: 'DELETE',
+      Target: { Arn: monitorArn, RoleArn: roleArn, Input: input },
+    })
+    await client.send(command, { abortSignal: AbortSignal.timeout(BOOKING_TIMEOUT_MS) }).catch((error: unknown) => {
+      if (!(error instanceof sdk.ConflictException)) throw error
+    })
+  }
+  const telemetry = createPowertoolsTelemetry({ installation: process.env.OUTBOX_INSTALLATION ?? 'unknown', handler })
+  return (booker = { book: createBooker(schedule, systemClock, telemetry), telemetry })
+}
+
+/** Returns the time by which the last attempt at a booking must begin. */
+export function bookingDeadline(context: Context): Deadline {
+  return deadlineAfter(systemClock, context.getRemainingTimeInMillis() - BOOKING_TIMEOUT_MS - 500)
+}
+
+/** Rings the relay, if the function knows it. It never rejects. */
+export async function ringRelay(relay: string | null, deadline: Deadline, telemetry: Telemetry): Promise<void> {
+  if (relay === null) return
+  const { invoke } = await import('./invoke.js')
+  await invoke(relay, ringEvent, deadline).catch((error: unknown) => {
+    telemetry.log('invoke-failed', { target: 'relay', error: String(error) })
+  })
+}
