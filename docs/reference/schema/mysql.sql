@@ -765,6 +765,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- first_due_at_830fc121(p_destination varchar(255), p_priority int, p_floor datetime(3)) RETURNS datetime(3)
 --   Source: functions/relay/first_due_at.sql.
 --
+-- first_next_at_b6c26446(p_destination varchar(255), p_suspects tinyint(1)) RETURNS datetime(3)
+--   Source: functions/monitor/first_next_at.sql.
+--
 -- fit_claim_75ceb52c(p_candidates json, p_max_bytes int, p_horizon bigint, p_is_probe tinyint(1), OUT p_taken json, OUT
 --     p_taken_bytes int)
 --   Source: functions/relay/fit_claim.sql.
@@ -847,6 +850,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- needs_claim_f22de033(p_destination varchar(255), p_failures int, p_retries_paused_until datetime(3), p_floor datetime(3))
 --     RETURNS tinyint(1)
 --   Source: functions/health/needs_claim.sql.
+--
+-- next_work_ms_ad4b2569() RETURNS bigint
+--   Source: functions/health/next_work_ms.sql. Granted to outbox_monitor.
 --
 -- open_payload(p_id char(36), p_actor varchar(255), p_request char(36)) RETURNS tinyint(1)
 --   Source: functions/actions/open_payload.sql. Granted to outbox_operator.

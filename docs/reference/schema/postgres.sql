@@ -801,6 +801,9 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- needs_claim(p_state destinations, p_now timestamp with time zone) RETURNS boolean
 --   Source: functions/health/needs_claim.sql.
 --
+-- next_work_ms() RETURNS bigint
+--   Source: functions/health/next_work_ms.sql. Granted to outbox_monitor.
+--
 -- open_payload(p_id uuid, p_actor text, p_request uuid) RETURNS void
 --   Source: functions/actions/open_payload.sql. Granted to outbox_operator.
 --
