@@ -76,6 +76,7 @@ export class Canary {
       topic,
       runbookUrl,
       canary,
+      profile: timing.profile,
       period: timing.canaryPeriod,
       age: timing.backlogAge,
       after: [schedule, rule],
@@ -112,7 +113,9 @@ export class Canary {
       description: `Outbox ${installation}: canary`,
       expression: tickExpression(timing.profile, timing.canaryPeriod),
       target: canary.function,
+      profile: timing.profile,
     })
+    functions.wakeUps?.addJob(canary)
     canary.updateAfter(...after)
     schedule.node.addDependency(...after)
     return { canary, schedule }

@@ -3,6 +3,7 @@ import type { Construct } from 'constructs'
 import { destinationName } from '../../src/config/destinations.js'
 import { refuse, whatItMustBe } from '../../src/config/problem.js'
 import { routing } from '../../src/config/routing.js'
+import type { Profile } from '../../src/config/settings.js'
 import type { Route } from '../../src/core/model/route.js'
 import type { OutboxDestination } from './destination.js'
 import { isLookupPending } from './lookups.js'
@@ -46,4 +47,10 @@ export function refuseSecretEnv(name: string, destination: object): void {
     "cannot be deployed, because a function's environment appears in the template. " +
       'Store the credentials in Secrets Manager, and set secretArn instead',
   )
+}
+
+/** @throws ConfigurationError if the profile is `on-demand`, whose purpose the setting defeats. */
+export function refuseOnDemand(profile: Profile | undefined, setting: string, reason: string): void {
+  if (profile === 'on-demand')
+    refuse(setting, `cannot be used in profile "on-demand": ${reason}. Remove it, or set profile to "drain"`)
 }

@@ -1,8 +1,9 @@
 import { ArnFormat, Stack, Stage } from 'aws-cdk-lib'
 import { Grant, type IGrantable } from 'aws-cdk-lib/aws-iam'
-import type { CfnFunction, IFunction } from 'aws-cdk-lib/aws-lambda'
+import type { CfnFunction, Function as LambdaFunction, IFunction } from 'aws-cdk-lib/aws-lambda'
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Construct, type IConstruct } from 'constructs'
+import { cleanupSettings } from '../../src/config/settings.js'
 import { atSynthesis, isCrossAccount } from '../shared/resource-policy.js'
 import { warn } from '../shared/warnings.js'
 import { RELAY_TAG } from './cross-account.js'
@@ -15,11 +16,16 @@ export interface WrittenOutbox {
   readonly installation: string
   readonly clusterArn: string | undefined
   readonly relay: IFunction
+  /** If true, an event waits for up to a day unless its service rings. */
+  readonly needsRing: boolean
   /** Returns the resources of the app that the outbox refers to so far. */
   readonly resources: () => readonly IConstruct[]
 }
 
 const actions = ['lambda:InvokeFunction']
+
+/** The relay that each function rings after its commits. */
+const rungRelays = new WeakMap<IGrantable, IFunction>()
 
 /**
  * Lets a service use the database and invoke the relay, wherever in the app the service is.
@@ -45,7 +51,7 @@ export function grantWrite(outbox: WrittenOutbox, grantee: IGrantable, userSecre
       `${principal.node.path} is in account ${serviceStack.account}, from which it can call neither the Data API nor the relay. ` +
         `Pass grantWrite a role of account ${Stack.of(construct).account}, and let the service assume it`,
     )
-    return invokeByArn(outbox, grantee).combine(database)
+    return invokeByArn({ ...outbox, needsRing: false }, grantee).combine(database)
   }
   if (Stage.of(serviceStack) !== Stage.of(construct)) {
     checkStages('grantee', principal, resourcesIn([clusterArn, userSecret.secretArn]))
@@ -59,12 +65,36 @@ export function grantWrite(outbox: WrittenOutbox, grantee: IGrantable, userSecre
   return database
 }
 
-function invokeByArn({ relay }: WrittenOutbox, grantee: IGrantable): Grant {
-  return Grant.addToPrincipal({ grantee, actions, resourceArns: [relay.functionArn] })
+function invokeByArn(outbox: WrittenOutbox, grantee: IGrantable): Grant {
+  ringAfterCommit(outbox, grantee)
+  return Grant.addToPrincipal({ grantee, actions, resourceArns: [outbox.relay.functionArn] })
+}
+
+function ringAfterCommit(outbox: WrittenOutbox, grantee: IGrantable): void {
+  const { relay, needsRing } = outbox
+  if (!needsRing) return
+  if (!('addEnvironment' in grantee)) return warnOfMissedRings(outbox, grantee, 'is not a function of this app')
+  if ((rungRelays.get(grantee) ?? relay) !== relay) return warnOfMissedRings(outbox, grantee, 'already rings another outbox')
+  rungRelays.set(grantee, relay)
+  const service = grantee as LambdaFunction
+  service.addEnvironment(cleanupSettings.relayFunction.env, relay.functionName)
+  service.addEnvironment('OUTBOX_RING_AFTER_COMMIT', 'on')
+}
+
+function warnOfMissedRings({ construct, needsRing }: WrittenOutbox, grantee: IGrantable, reason: string): void {
+  if (!needsRing) return
+  warn(
+    construct,
+    'writerMustRing',
+    `${Construct.isConstruct(grantee) ? grantee.node.path : 'The grantee'} ${reason}, so grantWrite cannot make it ring after a commit. ` +
+      'In profile "on-demand" its events wait for the next tick, unless it rings the doorbell itself. See docs/reference/construct.md',
+  )
 }
 
 /** Recognizes the relay by a tag, for a service whose stack cannot refer to the relay's. */
-function invokeByTag({ relay, installation }: WrittenOutbox, grantee: IGrantable): Grant {
+function invokeByTag(outbox: WrittenOutbox, grantee: IGrantable): Grant {
+  const { relay, installation } = outbox
+  warnOfMissedRings(outbox, grantee, "is in a stack that cannot refer to the relay's name")
   // Tags.of adds an aspect, for which it is too late at synthesis.
   const resource = relay.node.defaultChild as CfnFunction
   resource.tags.setTag(RELAY_TAG, installation)

@@ -24,6 +24,7 @@ import { proxyPermissions, registerSecrets, requiresIam } from './proxy.js'
 import { type HandlerName, RelayFunction, type RelayFunctionProps } from './relay-function.js'
 import { keepActive } from './schedules.js'
 import { resolveTiming, type Timing } from './timing.js'
+import { WakeUps } from './wake-ups.js'
 
 /** This is the most that Lambda allows. The migration ends a minute earlier, which leaves time to report why it failed. */
 const MIGRATE_TIMEOUT = Duration.minutes(15)
@@ -43,6 +44,8 @@ export class OutboxFunctions {
   readonly migrate: RelayFunction | undefined
   /** Undefined if the functions run outside a VPC. */
   readonly network: OutboxNetwork | undefined
+  /** Undefined unless the profile is `on-demand`. */
+  readonly wakeUps: WakeUps | undefined
   readonly #failedInvocations: IQueue
   readonly #helper: HelperFunction
 
@@ -96,6 +99,11 @@ export class OutboxFunctions {
       onFailure: this.#failedInvocations,
     })
     createInvokePolicy(this.cleanup, this.cleanup.role, [this.cleanup.function])
+    if (timing.profile === 'on-demand') {
+      const { relay, monitor } = this
+      this.wakeUps = new WakeUps(scope, 'WakeUps', { installation, relay, monitor, helper: this.#helper.function })
+      this.wakeUps.addJob(this.cleanup)
+    }
     if (props.schemaManagement !== 'managed-elsewhere') this.migrate = this.#makeMigrate()
     if (this.network?.contains('relay') === true) keepActive(this.#helper, installation, this.#helper.function)
     if (this.network !== undefined && this.migrate !== undefined) keepActive(this.migrate, installation, this.migrate.function)
@@ -135,9 +143,21 @@ export class OutboxFunctions {
       .filter(([, { bus }]) => bus instanceof CreatedBus && !bus.hasExplicitNaming)
       .map(([name]) => name)
     this.#fitTiming(settings)
-    this.relay.settings.set([...this.#relaySettings(settings), this.#helper.variable])
-    const deployedDestinations = [...destinations.keys()]
-    this.monitor.settings.set(handlerEnvironment(monitorSettings, { ...this.placeOf('monitor'), deployedDestinations }))
+    const { wakeUps } = this
+    this.relay.settings.set([
+      ...this.#relaySettings(settings),
+      this.#helper.variable,
+      ...(wakeUps ? [wakeUps.relayVariable] : []),
+    ])
+    const monitorValues = {
+      ...this.placeOf('monitor'),
+      deployedDestinations: [...destinations.keys()],
+      backlogAgeSeconds: wakeUps && this.timing.backlogAge.toSeconds(),
+    }
+    this.monitor.settings.set([
+      ...handlerEnvironment(monitorSettings, monitorValues),
+      ...(wakeUps ? [wakeUps.monitorVariable] : []),
+    ])
     this.migrate?.settings.set(this.#migrateSettings(settings, undecidedBuses, unsubscribed))
   }
 

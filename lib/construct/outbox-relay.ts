@@ -13,7 +13,7 @@ import { refuse } from '../../src/config/problem.js'
 import type { UserRole } from '../../src/core/model/database-user.js'
 import { ConfigurationError } from '../../src/core/model/errors.js'
 import { Canary } from './canary.js'
-import { checkDestinationName, checkDestinationRegion, checkRouting, refuseSecretEnv } from './checks.js'
+import { checkDestinationName, checkDestinationRegion, checkRouting, refuseOnDemand, refuseSecretEnv } from './checks.js'
 import { DeadLetterAlarms } from './dead-letter-alarms.js'
 import { dataApiProblems, instancesOf, scalingOf, type OutboxPlace, placeOf } from './cluster.js'
 import { admitRelay } from './cross-account.js'
@@ -25,17 +25,24 @@ import { isLookupPending, withoutDummies } from './lookups.js'
 import { migrateAtDeploy, refuseMigrationProps } from './migration.js'
 import { AlarmScopes } from '../monitoring/alarm-scopes.js'
 import { alarmTopicOf } from '../monitoring/alarm-topic.js'
-import { type BacklogAlarmProps, createAlarms, createBacklogAlarm, createDebeziumAlarms } from '../monitoring/alarms.js'
+import {
+  type BacklogAlarmProps,
+  createAlarms,
+  createBacklogAlarm,
+  createDebeziumAlarms,
+  createLateDeliveryAlarm,
+} from '../monitoring/alarms.js'
 import { OutboxDashboard } from '../monitoring/dashboard.js'
 import { addDeprecatedAlarms, type OutboxAlarms } from '../monitoring/deprecated.js'
 import { MeasuredOutbox } from '../monitoring/measured-outbox.js'
+import { measurementPeriod } from '../monitoring/on-demand.js'
 import { joinNeighbours } from './neighbours.js'
 import { openDestination } from './network.js'
 import { checkStages, resourcesIn } from './other-stacks.js'
 import { OutboxFunctions } from './outbox-functions.js'
 import type { DirectOutboxRelayProps, OutboxRelayBaseProps, OutboxRelayProps } from './outbox-relay-props.js'
 import { checkProps, checkSecret } from './props-schema.js'
-import { tick, tickExpression } from './schedules.js'
+import { tick as createTick, tickExpression } from './schedules.js'
 import { findUnsubscribed } from './subscribers.js'
 import { resolveTiming, type Timing } from './timing.js'
 import { checkEndpoints } from './vpc-endpoints.js'
@@ -70,7 +77,7 @@ export class OutboxRelay extends MeasuredOutbox {
   readonly relayFunction: IFunction
   /** Deletes delivered events whose retention has passed. */
   readonly cleanupFunction: IFunction
-  /** Measures the backlog at each tick, for metrics and alarms. */
+  /** Measures the backlog at each tick or wake-up, for metrics and alarms. */
   readonly monitorFunction: IFunction
   /** Undefined if the schema is managed elsewhere. */
   readonly migrateFunction: IFunction | undefined
@@ -104,6 +111,7 @@ export class OutboxRelay extends MeasuredOutbox {
     warnOfSharedName(this, installation, props.installation)
     joinNeighbours({ construct: this, installation, place })
     const timing = resolveTiming(props)
+    if (props.proxy !== undefined) refuseOnDemand(props.profile, 'proxy', 'its connections keep the cluster from pausing')
     warnOfSleeplessCluster(this, timing, scalingOf(props))
     if (place.engine === 'mysql') warnOfMysqlMigration(this, props)
     warnOfUnmatchedEvents(this, props.routes ?? [])
@@ -138,9 +146,9 @@ export class OutboxRelay extends MeasuredOutbox {
     }
 
     this.alarmTopic = alarmTopicOf(this, 'AlarmTopic', props.alarms ?? {})
-    const { tick: period, backlogAge, tuning } = timing
+    const { profile, tick, backlogAge, tuning } = timing
     const { runbookUrl, relayErrors } = props.alarms ?? {}
-    this.#alarmProps = { installation, schema: place.schema, topic: this.alarmTopic, runbookUrl, tick: period, backlogAge }
+    this.#alarmProps = { installation, schema: place.schema, topic: this.alarmTopic, runbookUrl, profile, tick, backlogAge }
     this.#alarmScopes = new AlarmScopes(this, Object.keys(props.destinations ?? {}).length)
     const alarms = createAlarms(this, {
       ...this.#alarmProps,
@@ -148,6 +156,7 @@ export class OutboxRelay extends MeasuredOutbox {
       monitor,
       cleanup,
       relayErrors,
+      wakeUps: functions.wakeUps?.group,
       pass: Duration.seconds(tuning.passSeconds),
       after: schedules,
     })
@@ -156,7 +165,7 @@ export class OutboxRelay extends MeasuredOutbox {
       this.#dashboard = new OutboxDashboard(this, 'Dashboard', {
         installation,
         runbookUrl,
-        tick: period,
+        tick: measurementPeriod(timing),
         functions: { relay: relay.function, monitor: monitor.function, cleanup: cleanup.function },
         alarms: Object.values(this.alarms),
       })
@@ -192,6 +201,12 @@ export class OutboxRelay extends MeasuredOutbox {
     if (taken !== undefined) refuse(`destinations.${name}`, `already exists: ${taken.arn}. Choose another name`)
     checkDestinationRegion(this, name, destination)
     refuseSecretEnv(name, destination.settings)
+    if (destination.settings.type === 'debezium')
+      refuseOnDemand(
+        this.#props.profile,
+        `destinations.${name}`,
+        'Debezium keeps the cluster from pausing, and needs a monitor that runs all the time',
+      )
     openDestination(this.#functions.network, name, destination)
     warnOfUnorderedFifo(this, name, destination, this.#props.routes ?? [])
     this.#destinations.set(name, destination)
@@ -203,6 +218,10 @@ export class OutboxRelay extends MeasuredOutbox {
     const backlogAlarm = createBacklogAlarm(alarmScope, name, this.#alarmProps)
     this.#backlogAlarms.set(name, backlogAlarm)
     this.#dashboard?.addDestination(name, backlogAlarm)
+    if (this.#props.profile === 'on-demand') {
+      const lateAlarm = createLateDeliveryAlarm(alarmScope, name, this.#alarmProps)
+      this.#dashboard?.addAlarm(lateAlarm)
+    }
     const canaryAlarm = this.#canary?.watch(name, destination, alarmScope)
     if (canaryAlarm !== undefined) this.#dashboard?.addCanary(name, canaryAlarm)
     if (destination.settings.type === 'debezium' && this.#debeziumAlarms === undefined) {
@@ -230,6 +249,8 @@ export class OutboxRelay extends MeasuredOutbox {
    * Aurora cluster, read its own database user's secret, and invoke the relay's function. The database decides what that user may
    * do: make it a member of `outbox_writer`, which can insert events but cannot read those of others.
    *
+   * In profile `on-demand`, it also sets the variables with which a function's `createDataApiDatabase()` rings after each commit.
+   *
    * @param userSecret name and password of the service's database user, as a complete ARN
    * @throws ConfigurationError if `userSecret` is not a CDK secret.
    * @example
@@ -243,6 +264,7 @@ export class OutboxRelay extends MeasuredOutbox {
       installation,
       clusterArn: this.#place.clusterArn,
       relay,
+      needsRing: this.#props.profile === 'on-demand',
       resources: () => this.#resources(),
     }
     return grantWrite(outbox, grantee, userSecret)
@@ -267,13 +289,15 @@ export class OutboxRelay extends MeasuredOutbox {
     const { relay, monitor, cleanup } = this.#functions
     const every = tickExpression(profile, period)
     const make = (id: string, what: string, target: IFunction, expression = every) =>
-      tick(this, id, { description: `Outbox ${this.installation}: ${what}`, expression, target })
+      createTick(this, id, { description: `Outbox ${this.installation}: ${what}`, expression, target, profile })
+    // In `on-demand` the relay books the monitor, so that each tick proves that wake-ups work.
+    const isOnDemand = profile === 'on-demand'
     return [
-      make('MonitorSchedule', 'monitor', monitor.function),
+      ...(isOnDemand ? [] : [make('MonitorSchedule', 'monitor', monitor.function)]),
       ...Array.from({ length: relays }, (_, index) =>
         make(`RelaySchedule${index === 0 ? '' : index + 1}`, `relay ${index + 1} of ${relays}`, relay.function),
       ),
-      make('CleanupSchedule', 'cleanup', cleanup.function, tickExpression(profile, Duration.hours(1))),
+      make('CleanupSchedule', 'cleanup', cleanup.function, tickExpression(profile, isOnDemand ? period : Duration.hours(1))),
     ]
   }
 

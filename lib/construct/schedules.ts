@@ -4,6 +4,7 @@ import type { IFunction } from 'aws-cdk-lib/aws-lambda'
 import { Schedule, ScheduleExpression, ScheduleTargetInput, TimeWindow } from 'aws-cdk-lib/aws-scheduler'
 import { LambdaInvoke } from 'aws-cdk-lib/aws-scheduler-targets'
 import type { Construct } from 'constructs'
+import type { Profile } from '../../src/config/settings.js'
 import { keepActiveEvent } from '../../src/core/model/invocation.js'
 
 export interface TickProps {
@@ -12,19 +13,19 @@ export interface TickProps {
   readonly target: IFunction
   /** @default - Scheduler's own event */
   readonly input?: ScheduleTargetInput
+  /** @default - a tick may be lost */
+  readonly profile?: Profile
 }
 
 /**
  * A schedule whose every tick may be lost. Scheduler's defaults (185 retries within 24 hours) would store up the ticks of an
- * outage and send them all when it is over.
+ * outage and send them all when it is over. Only in profile `on-demand` is the next tick too far away to make up for one.
  */
 export function tick(scope: Construct, id: string, props: TickProps): Schedule {
   const { functionArn } = props.target
   // The role that the target creates by default could also invoke every version and alias.
   const role = new Role(scope, `${id}Role`, {
-    assumedBy: new ServicePrincipal('scheduler.amazonaws.com', {
-      conditions: { StringEquals: { 'aws:SourceAccount': Stack.of(scope).account } },
-    }),
+    assumedBy: schedulerPrincipal(scope),
     inlinePolicies: {
       Invoke: new PolicyDocument({
         statements: [new PolicyStatement({ actions: ['lambda:InvokeFunction'], resources: [functionArn] })],
@@ -38,9 +39,16 @@ export function tick(scope: Construct, id: string, props: TickProps): Schedule {
     target: new LambdaInvoke(props.target, {
       role: role.withoutPolicyUpdates(),
       input: props.input,
-      retryAttempts: 0,
-      maxEventAge: Duration.minutes(1),
+      ...(props.profile === 'on-demand'
+        ? { maxEventAge: Duration.hours(1) }
+        : { retryAttempts: 0, maxEventAge: Duration.minutes(1) }),
     }),
+  })
+}
+
+export function schedulerPrincipal(scope: Construct): ServicePrincipal {
+  return new ServicePrincipal('scheduler.amazonaws.com', {
+    conditions: { StringEquals: { 'aws:SourceAccount': Stack.of(scope).account } },
   })
 }
 
@@ -57,9 +65,10 @@ export function keepActive(scope: Construct, installation: string, target: IFunc
   })
 }
 
-/** In profile `drain`, all schedules are aligned to the clock, so that the cluster resumes once for all of them. */
-export function tickExpression(profile: 'continuous' | 'drain', period: Duration): ScheduleExpression {
+/** Unless the profile is `continuous`, all schedules are aligned to the clock, so that the cluster resumes once for all of them. */
+export function tickExpression(profile: Profile, period: Duration): ScheduleExpression {
   if (profile === 'continuous') return ScheduleExpression.rate(period)
   const minutes = period.toMinutes()
+  if (minutes > 60) return ScheduleExpression.cron({ minute: '0', hour: minutes === 1440 ? '0' : `0/${minutes / 60}` })
   return ScheduleExpression.cron({ minute: minutes === 60 ? '0' : `0/${minutes}` })
 }

@@ -1,5 +1,6 @@
 import { Duration } from 'aws-cdk-lib'
 import {
+  defaultBacklogAgeSeconds,
   defaultTickMinutes,
   MAX_RELAYS,
   MAX_RETENTION_DAYS,
@@ -8,13 +9,14 @@ import {
 } from '../../src/config/stack-settings.js'
 import { refuse, show } from '../../src/config/problem.js'
 import { relayTimeoutSeconds, type ResolvedTuning, resolveTuning } from '../../src/config/relay-tuning.js'
+import type { Profile } from '../../src/config/settings.js'
 import type { Destinations } from '../../src/destinations/kinds.js'
 import type { OutboxRelayBaseProps } from './outbox-relay-props.js'
 
 /** How often things happen, and how long they may take. */
 export interface Timing {
-  readonly profile: 'continuous' | 'drain'
-  /** The interval at which the relay and the monitor start. */
+  readonly profile: Profile
+  /** The interval at which the relay starts, and the monitor too unless the profile is `on-demand`. */
   readonly tick: Duration
   readonly tuning: ResolvedTuning
   readonly relays: number
@@ -28,6 +30,10 @@ export interface Timing {
 
 /** Ticks that relay and monitor can share on the clock: divisors of an hour, long enough for Aurora to pause (300 s). */
 const DRAIN_TICKS = [10, 12, 15, 20, 30, 60]
+/** These are the whole hours that divide a day. */
+const ON_DEMAND_TICKS = [60, 120, 180, 240, 360, 480, 720, 1440]
+/** A scheduled event waits up to 150 s for its wake-up and for the cluster, and one measurement fires the alarm. */
+const MIN_ON_DEMAND_AGE_SECONDS = 180
 
 /** @throws ConfigurationError naming the property, its value and the fix. */
 export function resolveTiming(props: OutboxRelayBaseProps, destinations: Destinations = {}): Timing {
@@ -40,9 +46,10 @@ export function resolveTiming(props: OutboxRelayBaseProps, destinations: Destina
     tuning,
     relays,
     relayTimeout: Duration.seconds(relayTimeoutSeconds(tuning, destinations)),
-    backlogAge: props.alarms?.backlogAge ?? Duration.seconds(profile === 'drain' ? 2 * secondsOf(tick) : 60),
+    backlogAge: props.alarms?.backlogAge ?? Duration.seconds(defaultBacklogAgeSeconds(profile, secondsOf(tick))),
     // The canary runs together with the relay and the monitor, so that a cluster can pause in between.
-    canaryPeriod: profile === 'drain' ? tick : (props.canaryInterval ?? Duration.minutes(stackSettings.canaryInterval.default)),
+    canaryPeriod:
+      profile !== 'continuous' ? tick : (props.canaryInterval ?? Duration.minutes(stackSettings.canaryInterval.default)),
   }
   checkTick(timing)
   checkBacklogAge(timing)
@@ -63,15 +70,25 @@ function overlappingPasses({ relays, relayTimeout, tick }: Timing): number {
   return relays * Math.ceil(relayTimeout.toSeconds() / tick.toSeconds())
 }
 
-function checkBacklogAge({ backlogAge }: Timing): void {
+function checkBacklogAge({ profile, backlogAge }: Timing): void {
   const seconds = secondsOf(backlogAge)
   if (!Number.isInteger(seconds) || seconds < 1)
     refuse('alarms.backlogAge', `is ${seconds} s, but must be a whole number of seconds, at least 1`)
+  if (profile === 'on-demand' && seconds < MIN_ON_DEMAND_AGE_SECONDS)
+    refuse(
+      'alarms.backlogAge',
+      `is ${seconds} s, but in profile "on-demand" a retry or a scheduled event may wait longer than that when all is well. ` +
+        `Set it to ${MIN_ON_DEMAND_AGE_SECONDS} s or more`,
+    )
 }
 
 function checkTick({ profile, tick, tuning, backlogAge }: Timing): void {
   const seconds = secondsOf(tick)
   const minutes = seconds / 60
+  if (profile === 'on-demand') {
+    if (ON_DEMAND_TICKS.includes(minutes)) return
+    refuse('tick', `is ${inMinutes(tick)}, but in profile "on-demand" it must be one of ${ON_DEMAND_TICKS.join(', ')} minutes`)
+  }
   if (!Number.isInteger(minutes) || minutes < 1 || minutes > 60)
     refuse('tick', `is ${inMinutes(tick)}, but must be a whole number of minutes from 1 to 60`)
   if (profile === 'drain' && !DRAIN_TICKS.includes(minutes))
@@ -111,10 +128,10 @@ function checkCanary({ profile, tick }: Timing, { canary, canaryInterval }: Outb
   const minutes = canaryInterval.toMinutes({ integral: false })
   if (canary !== 'on')
     refuse('canaryInterval', `is ${inMinutes(canaryInterval)}, but the canary is off. Remove it, or set canary to "on"`)
-  if (profile === 'drain')
+  if (profile !== 'continuous')
     refuse(
       'canaryInterval',
-      `is ${inMinutes(canaryInterval)}, but in profile "drain" the canary shares the tick of ${tick.toMinutes()} minutes, so that the cluster can ` +
+      `is ${inMinutes(canaryInterval)}, but in profile "${profile}" the canary shares the tick of ${tick.toMinutes()} minutes, so that the cluster can ` +
         'pause. Leave it out',
     )
   if (!Number.isInteger(minutes) || minutes < 1 || minutes > 60)

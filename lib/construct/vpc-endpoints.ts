@@ -22,6 +22,7 @@ const purposes = {
   lambda: 'the functions invoke each other',
   'rds-data': 'the Data API',
   s3: "the migration's reply to CloudFormation",
+  scheduler: 'wake-ups',
   secretsmanager: 'credentials and settings',
   sns: 'topics',
   sqs: 'queues',

@@ -71,6 +71,29 @@ export const alarmCatalogue = {
     meaning: 'a configured bus, queue or topic does not exist, or belongs to another account. Its events wait',
     firstCommand: status,
   },
+  lateDelivery: {
+    section: 'Late delivery',
+    meaning:
+      'an event reached destination <destination> more than <backlog age> after it was due. ' +
+      'Unless a backlog has just cleared, a service wrote it without ringing the relay',
+    firstCommand: status,
+  },
+  wakeUpsFailed: {
+    section: 'Wake-ups failed',
+    meaning: 'a run of the monitor could not be booked. Retries, scheduled events and alarms may wait for the next ring or tick',
+    firstCommand: logsOf('relay'),
+  },
+  wakeUpsDropped: {
+    section: 'Wake-ups dropped',
+    meaning: 'Scheduler could not invoke the monitor. Retries, scheduled events and alarms may wait for the next ring or tick',
+    firstCommand: status,
+  },
+  monitorErrors: {
+    section: 'Monitor errors',
+    meaning:
+      'the monitor repeatedly fails or times out. Retries and scheduled events may wait, and the backlog alarms cannot fire',
+    firstCommand: logsOf('monitor'),
+  },
   canaryMissing: {
     section: 'Canary missing',
     meaning:
@@ -103,6 +126,9 @@ export const alarmCatalogue = {
 } as const satisfies Readonly<Record<string, AlarmText>>
 
 export type AlarmName = keyof typeof alarmCatalogue
+
+/** Only the profile `on-demand` has these alarms. */
+export const onDemandAlarms = ['lateDelivery', 'wakeUpsFailed', 'wakeUpsDropped', 'monitorErrors'] as const satisfies AlarmName[]
 
 /** The path of the runbook, in both the package and the repository. */
 export const runbook = 'docs/reference/runbook.md'

@@ -1,4 +1,4 @@
-import { Alarm, ComparisonOperator, type Metric, TreatMissingData } from 'aws-cdk-lib/aws-cloudwatch'
+import { Alarm, type CfnAlarm, ComparisonOperator, type Metric, TreatMissingData } from 'aws-cdk-lib/aws-cloudwatch'
 import { SnsAction } from 'aws-cdk-lib/aws-cloudwatch-actions'
 import type { ITopic } from 'aws-cdk-lib/aws-sns'
 import type { Construct, IDependable } from 'constructs'
@@ -26,6 +26,8 @@ export interface Condition {
    * another alarm covers it.
    */
   readonly silence: 'fault' | 'fine' | 'unknown'
+  /** A new alarm is not evaluated for this long. By default it is evaluated at once. */
+  readonly warmUpMinutes?: number
 }
 
 const treatments = {
@@ -61,6 +63,10 @@ export function createAlarm(scope: Construct, spec: AlarmSpec, options: AlarmOpt
     evaluationPeriods,
     treatMissingData: treatments[silence],
   })
+  if (spec.warmUpMinutes !== undefined) {
+    const resource = alarm.node.defaultChild as CfnAlarm
+    resource.warmUpConfiguration = { warmUpPeriodDurationInMinutes: spec.warmUpMinutes }
+  }
   const notify = new SnsAction(options.topic)
   alarm.addAlarmAction(notify)
   alarm.addOkAction(notify)

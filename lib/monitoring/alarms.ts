@@ -2,19 +2,29 @@ import { Duration } from 'aws-cdk-lib'
 import { type Alarm, type Metric, Stats } from 'aws-cdk-lib/aws-cloudwatch'
 import type { IFunction } from 'aws-cdk-lib/aws-lambda'
 import type { ILogGroup } from 'aws-cdk-lib/aws-logs'
+import type { IScheduleGroup } from 'aws-cdk-lib/aws-scheduler'
 import type { IQueue } from 'aws-cdk-lib/aws-sqs'
 import type { Construct, IDependable } from 'constructs'
 import { alarmSettings } from '../../src/config/stack-settings.js'
 import { maxSlotLagBytes } from '../../src/core/model/debezium.js'
 import type { MetricName } from '../../src/core/ports/index.js'
 import { type AlarmOptions, type AlarmSpec, type Condition, createAlarm } from './alarm.js'
-import type { AlarmName } from './alarm-catalogue.js'
+import type { AlarmName, onDemandAlarms } from './alarm-catalogue.js'
 import { destinationMetric, outboxMetric } from './metrics.js'
+import { acrossTick, type Cadence, measurementPeriod, onDemandConditions } from './on-demand.js'
 
 /** The alarms that an installation has once, by name. */
 export type InstallationAlarms = Readonly<
   Record<
-    Exclude<AlarmName, 'backlogAge' | 'canaryMissing' | 'deadLetters' | 'debeziumLogDown' | `replicationSlot${string}`>,
+    Exclude<
+      AlarmName,
+      | 'backlogAge'
+      | 'canaryMissing'
+      | 'deadLetters'
+      | 'debeziumLogDown'
+      | `replicationSlot${string}`
+      | (typeof onDemandAlarms)[number]
+    >,
     Alarm
   >
 >
@@ -25,9 +35,7 @@ export interface WatchedFunction {
   readonly logGroup: ILogGroup
 }
 
-export interface BacklogAlarmProps extends AlarmOptions {
-  /** The interval of the relay and the monitor, from which the periods of their alarms follow. */
-  readonly tick: Duration
+export interface BacklogAlarmProps extends AlarmOptions, Cadence {
   /** How long an event may wait. */
   readonly backlogAge: Duration
 }
@@ -40,11 +48,13 @@ export interface AlarmsProps extends BacklogAlarmProps {
   readonly cleanup: WatchedFunction
   /** The number of failed invocations that is tolerated in one period. */
   readonly relayErrors?: number | undefined
+  /** The group of the wake-ups, in profile `on-demand`. */
+  readonly wakeUps?: IScheduleGroup | undefined
   /** The schedules. */
   readonly after: readonly IDependable[]
 }
 
-export interface CanaryAlarmProps extends AlarmOptions {
+export interface CanaryAlarmProps extends AlarmOptions, Pick<Cadence, 'profile'> {
   readonly canary: WatchedFunction
   /** One test event per period. */
   readonly period: Duration
@@ -68,24 +78,28 @@ const MAX_DELAY = Duration.minutes(2)
  * CloudWatch moves a longer period on every minute. A period of one tick would hold two measurements at times and none at others,
  * so an alarm that has just fired would count one breach less and report OK. This period is never empty, even if a tick is lost.
  */
-export function lastingWindow(tick: Duration): Pick<Condition, 'periods'> & { readonly period: Duration } {
+export function lastingWindow(cadence: Cadence): Pick<Condition, 'periods'> & { readonly period: Duration } {
+  const { profile, tick } = cadence
+  if (profile === 'on-demand') return { period: measurementPeriod(cadence), periods: atOnce.periods }
   if (tick.toSeconds() === 60) return { period: tick, periods: lasting.periods }
   return { period: tick.plus(tick).plus(MAX_DELAY), periods: [2, 2] }
 }
 
-function staysAbove(threshold: number, metric: Metric, tick: Duration): Condition {
-  const { period, periods } = lastingWindow(tick)
+function staysAbove(threshold: number, metric: Metric, cadence: Cadence): Condition {
+  const { period, periods } = lastingWindow(cadence)
   return { metric: metric.with({ statistic: Stats.MAXIMUM, period }), is: 'above', threshold, periods, silence: 'unknown' }
 }
 
 /** Makes the alarms that do not belong to a single destination. */
 export function createAlarms(scope: Construct, props: AlarmsProps): InstallationAlarms {
-  const { relay, monitor, after } = props
+  const { relay, monitor, wakeUps, after } = props
   const said = {
     'log group of the relay': relay.logGroup.logGroupName,
     'log group of the monitor': monitor.logGroup.logGroupName,
   }
-  const conditions = Object.entries(conditionsOf(props)) as [keyof InstallationAlarms, Condition][]
+  const usual = conditionsOf(props)
+  const changed = wakeUps && onDemandConditions(usual, { ...props, monitor: monitor.function, wakeUps })
+  const conditions = Object.entries({ ...usual, ...changed }) as [keyof InstallationAlarms, Condition][]
   const alarms = conditions.map(([name, condition]) => {
     const needs = condition.silence === 'fault' ? { after } : {}
     return [name, createAlarm(scope, { name, said, ...condition, ...needs }, props)] as const
@@ -95,10 +109,20 @@ export function createAlarms(scope: Construct, props: AlarmsProps): Installation
 
 /** Creates one destination's backlog alarm. A shared alarm would let one incident hide another. */
 export function createBacklogAlarm(scope: Construct, destination: string, props: BacklogAlarmProps): Alarm {
-  const { installation, tick, backlogAge } = props
+  const { installation, backlogAge } = props
   const said = { 'backlog age': `${backlogAge.toSeconds()} s` }
-  const condition = staysAbove(backlogAge.toSeconds(), destinationMetric('BacklogAge', installation, destination), tick)
+  const condition = staysAbove(backlogAge.toSeconds(), destinationMetric('BacklogAge', installation, destination), props)
   return createAlarm(scope, { name: 'backlogAge', destination, said, ...condition }, props)
+}
+
+/** Creates the alarm that reveals a missed ring. The relay delivers such an event before the monitor can see it wait. */
+export function createLateDeliveryAlarm(scope: Construct, destination: string, props: BacklogAlarmProps): Alarm {
+  const { installation, backlogAge } = props
+  const said = { 'backlog age': `${backlogAge.toSeconds()} s` }
+  const options = { statistic: Stats.MAXIMUM, period: Duration.hours(1) }
+  const metric = destinationMetric('DeliveryLatency', installation, destination, options)
+  const condition = { ...atOnce, metric, threshold: backlogAge.toMilliseconds(), silence: 'fine' } as const
+  return createAlarm(scope, { name: 'lateDelivery', destination, said, ...condition }, props)
 }
 
 /** Creates one destination's canary alarm. A lost test event emits no metric, so missing data is breaching. */
@@ -106,7 +130,8 @@ export function createCanaryAlarm(scope: Construct, destination: string, props: 
   const { installation, canary, period, age, after } = props
   const metric = destinationMetric('CanaryAge', installation, destination, { statistic: Stats.MAXIMUM, period })
   const said = { 'log group of the canary': canary.logGroup.logGroupName }
-  const condition = { metric, is: 'above', threshold: age.toSeconds(), periods: [2, 3], silence: 'fault' } as const
+  const usual = { metric, is: 'above', threshold: age.toSeconds(), periods: [2, 3], silence: 'fault' } as const
+  const condition = props.profile === 'on-demand' ? acrossTick(usual, period) : usual
   return createAlarm(scope, { name: 'canaryMissing', destination, said, after, ...condition }, props)
 }
 
@@ -133,11 +158,7 @@ export function createDebeziumAlarms(
   props: BacklogAlarmProps,
 ): readonly Alarm[] {
   const create = (name: AlarmName, metricName: MetricName, threshold: number): Alarm =>
-    createAlarm(
-      scope,
-      { name, said: {}, ...staysAbove(threshold, outboxMetric(metricName, props.installation), props.tick) },
-      props,
-    )
+    createAlarm(scope, { name, said: {}, ...staysAbove(threshold, outboxMetric(metricName, props.installation), props) }, props)
   // Events may be lost from the first measurement on, and no restart or failover looks like this.
   const logMetric = outboxMetric('DebeziumLogDown', props.installation, { statistic: Stats.MAXIMUM, period: props.tick })
   const logDown = createAlarm(scope, { name: 'debeziumLogDown', said: {}, ...atOnce, metric: logMetric }, props)
@@ -150,14 +171,15 @@ export function createDebeziumAlarms(
 }
 
 function conditionsOf(props: AlarmsProps): Readonly<Record<keyof InstallationAlarms, Condition>> {
-  const { installation, tick, pass, relay } = props
+  const { installation, pass, relay } = props
+  const tick = measurementPeriod(props)
   const outbox = (name: MetricName, statistic: string, period = tick) => outboxMetric(name, installation, { statistic, period })
   const lambda = (name: string) => relay.function.metric(name, { statistic: Stats.SUM, period: tick })
   // Lambda reports a pass when it ends, under its start time. The alarm fires after three further periods without data.
   const silent = 3 + Math.ceil(pass.toSeconds() / tick.toSeconds())
   const nothing = { is: 'below', threshold: 1, periods: [silent, silent], silence: 'fault' } as const
   return {
-    unroutedAge: staysAbove(props.backlogAge.toSeconds(), outboxMetric('UnroutedAge', installation), tick),
+    unroutedAge: staysAbove(props.backlogAge.toSeconds(), outboxMetric('UnroutedAge', installation), props),
     failedEvents: { ...atOnce, metric: outbox('FailedEvents', Stats.MAXIMUM) },
     suspectedEvents: { ...atOnce, metric: outbox('SuspectedEvents', Stats.MAXIMUM) },
     lostEvents: { ...atOnce, metric: outbox('LostEvents', Stats.MAXIMUM) },

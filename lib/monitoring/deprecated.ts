@@ -68,9 +68,10 @@ export function addDeprecatedAlarms(scope: Construct, alarms: InstallationAlarms
 const MAX_QUERY_PERIOD_SECONDS = 80 * 60
 
 /** This alarm has only the actions that the app adds, because each destination's own alarm already notifies the topic. */
-function createOverallBacklogAlarm(scope: Construct, { installation, tick, backlogAge }: BacklogAlarmProps): Alarm {
+function createOverallBacklogAlarm(scope: Construct, props: BacklogAlarmProps): Alarm {
+  const { installation, backlogAge } = props
   const threshold = backlogAge.toSeconds()
-  const { period, periods } = lastingWindow(tick)
+  const { period, periods } = lastingWindow(props)
   return new Alarm(scope, 'BacklogAgeAlarm', {
     alarmDescription: `Outbox ${installation}: an event has been waiting for more than ${threshold} s. Run outbox status`,
     metric: new OverallBacklogAge(installation, {

@@ -2,6 +2,7 @@ import { Annotations, type Duration, type Size } from 'aws-cdk-lib'
 import type { CfnDBCluster } from 'aws-cdk-lib/aws-rds'
 import type { Construct } from 'constructs'
 import { routing, withoutRoutes } from '../../src/config/routing.js'
+import type { Profile } from '../../src/config/settings.js'
 import { destinationsOf, type Route } from '../../src/core/model/route.js'
 
 /** Returns the id with which `Annotations.of(scope).acknowledgeWarning(id)` silences a warning. */
@@ -54,9 +55,15 @@ export function warnOfUnmatchedEvents(scope: Construct, routes: readonly Route[]
 /** A cluster pauses only if it is idle for its whole delay, which is five minutes by default. */
 export function warnOfSleeplessCluster(
   scope: Construct,
-  { profile, tick }: { readonly profile: 'continuous' | 'drain'; readonly tick: Duration },
+  { profile, tick }: { readonly profile: Profile; readonly tick: Duration },
   { minCapacity, secondsUntilAutoPause = 300 }: CfnDBCluster.ServerlessV2ScalingConfigurationProperty = {},
 ): void {
+  if (profile === 'on-demand' && minCapacity !== undefined && minCapacity > 0)
+    warn(
+      scope,
+      'clusterNeverPauses',
+      `profile is "on-demand", but the minimum capacity of the cluster is ${minCapacity}, so it never pauses. Set that to 0`,
+    )
   if (minCapacity !== 0) return
   if (profile === 'continuous')
     warn(
@@ -70,7 +77,8 @@ export function warnOfSleeplessCluster(
       scope,
       'tickKeepsClusterAwake',
       `tick is ${tick.toMinutes()} minutes, but the cluster pauses only after ${Math.ceil(secondsUntilAutoPause / 60)} idle minutes, ` +
-        "so it never does. Set tick to more than that, up to 60 minutes, or shorten the cluster's serverlessV2AutoPauseDuration",
+        `so it never does. Set tick to more than that, up to ${profile === 'drain' ? '60 minutes' : '24 hours'}, ` +
+        "or shorten the cluster's serverlessV2AutoPauseDuration",
     )
 }
 

@@ -19,6 +19,17 @@ export interface Variable extends Pick<StackSetting, 'schema' | 'doc' | 'default
 /** The module has no canary and no dashboard, always migrates, and takes a list of alarm topics. `relay` becomes one variable each. */
 const LEFT_OUT = new Set(['schemaManagement', 'canary', 'canaryMinutes', 'dashboard', 'relay', 'alarms.topicArn'])
 
+/** The module does not have the profile `on-demand`, nor its longer ticks. */
+const NARROWED: Readonly<Record<string, z.ZodType>> = {
+  profile: stackSettings.profile.schema.exclude(['on-demand']),
+  tickMinutes: stackSettings.tick.schema.max(60),
+}
+const ABOUT_ON_DEMAND = /[.;] [^.;]*`on-demand`[^.;]*/g
+const refusalOfOnDemand = block('validation', {
+  condition: new Expression('var.profile != "on-demand"'),
+  error_message: 'The module does not have the profile "on-demand" yet. Use "drain", or deploy with the CDK.',
+})
+
 /** Terraform reserves the name `source`. */
 const nameOf = (key: string): string =>
   key === 'source' ? 'event_source' : snakeCase(key.replace(/^alarms\./, 'alarm.')).replace('.', '_')
@@ -51,7 +62,7 @@ export const variables: readonly Variable[] = [
   fileVariable('permissionsBoundaryArn'),
 ]
   .filter(({ key }) => !LEFT_OUT.has(key))
-  .map((variable) => ({ ...variable, name: nameOf(variable.key) }))
+  .map((variable) => ({ ...variable, name: nameOf(variable.key), schema: NARROWED[variable.key] ?? variable.schema }))
 
 export const variableBlocks = (): readonly string[] =>
   variables.map((variable) =>
@@ -59,7 +70,8 @@ export const variableBlocks = (): readonly string[] =>
   )
 
 function descriptionOf({ doc, defaultDoc }: Variable): string {
-  return `${doc}.${defaultDoc === undefined ? '' : ` Default: ${defaultDoc}.`}`.replaceAll(/\[([^\]]+)\]\([^)]+\)/g, '$1')
+  const text = `${doc}.${defaultDoc === undefined ? '' : ` Default: ${defaultDoc}.`}`
+  return text.replaceAll(ABOUT_ON_DEMAND, '').replaceAll(/\[([^\]]+)\]\([^)]+\)/g, '$1')
 }
 
 /** A map holds environment variables, whose values may be tokens. */
@@ -98,7 +110,7 @@ function scalarBlock(variable: Variable): string {
     condition: new Expression(isNullable ? `var.${name} == null ? true : ${condition}` : condition),
     error_message: new Expression(`${quote(`${name} ${rule.must}. Seen: `).slice(0, -1)}\${jsonencode(var.${name})}."`),
   })
-  return block(`variable "${name}"`, attributes, validation)
+  return block(`variable "${name}"`, attributes, ...(name === 'profile' ? [refusalOfOnDemand] : []), validation)
 }
 
 function conditionOf(value: string, { type, values, pattern, minimum, maximum }: Rule): string | undefined {

@@ -138,7 +138,7 @@ describe("the construct's props in plain JavaScript", () => {
       'alarms.colour is not a property here. Remove it; the valid ones are backlogAge, relayErrors, topic, email, runbookUrl',
     ],
     ['a number for a duration', { tick: 5 }, 'tick must be a Duration, such as Duration.minutes(5). Seen: 5'],
-    ['an unknown profile', { profile: 'fast' }, 'profile must be one of "continuous", "drain". Seen: "fast"'],
+    ['an unknown profile', { profile: 'fast' }, 'profile must be one of "continuous", "drain", "on-demand". Seen: "fast"'],
     [
       'an ARN for a queue',
       { destinations: { orders: 'arn:aws:sqs:eu-central-1:111122223333:orders' } },

@@ -38,8 +38,12 @@ describe('the metrics of the bundled handlers', () => {
     await rig.clients.insert('Made', '{}', 'queue')
     rig.stack.faults.set({ seed: 1, rules: [{ service: 'sqs', fault: { kind: 'entry-missing' }, times: 1 }] })
     await invoke('relay')
+    rig.stack.faults.set({ rules: [{ service: 'scheduler', fault: { kind: 'error', name: 'AccessDeniedException' } }] })
     const queueUrl = rig.stack.description.queues['queue']!.replace(/queue$/, 'missing')
-    const misled = rig.configured('relay', { OUTBOX_DESTINATIONS: JSON.stringify({ queue: { type: 'sqs', queueUrl } }) })
+    const misled = rig.configured('relay', {
+      OUTBOX_DESTINATIONS: JSON.stringify({ queue: { type: 'sqs', queueUrl } }),
+      OUTBOX_WAKE_UPS: JSON.stringify({ group: 'group', roleArn: 'role', monitorArn: 'monitor' }),
+    })
     keep('relay', (await misled.invoke()).logs)
     await rig.clients.execute(`INSERT INTO outbox.destinations (name, target) VALUES ('cdc', 'debezium:orders')`)
     await rig.clients.execute(

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { alarmCatalogue, type AlarmName } from '../../lib/monitoring/alarm-catalogue.js'
+import { alarmCatalogue, type AlarmName, onDemandAlarms } from '../../lib/monitoring/alarm-catalogue.js'
 import { metricCatalogue, metricNamespace, debeziumMetrics } from '../../src/telemetry/metrics.js'
 import { evaluate, type AlarmDefinition } from '../support/deployment/alarm-evaluator.js'
 import { exampleTemplate, resourcesOf, type Resource } from './synthesis.js'
@@ -24,9 +24,13 @@ const alarmsOf = (from = template) =>
     ([id, resource]) => [nameOf(id), resource as Resource & { readonly Properties: AlarmProperties }] as const,
   )
 const alarms = alarmsOf()
-/** The alarms on dead letters and on the replication slot have their own test files. */
+/** The alarms on dead letters and on the replication slot, and those of `on-demand`, have their own test files. */
 const relayAlarms = Object.keys(alarmCatalogue).filter(
-  (name) => name !== 'deadLetters' && name !== 'debeziumLogDown' && !name.startsWith('replicationSlot'),
+  (name) =>
+    name !== 'deadLetters' &&
+    name !== 'debeziumLogDown' &&
+    !name.startsWith('replicationSlot') &&
+    !onDemandAlarms.some((one) => one === name),
 )
 
 /** What Lambda itself emits for a function, as far as something here looks at it. */
@@ -184,7 +188,7 @@ describe('the dashboard', () => {
     )
     const all = new Set([...shown, ...watched].map((each) => each.split(' ').sort().join(' ')))
     const missing = Object.entries(metricCatalogue).flatMap(([name, { byDestination, emittedBy }]) => {
-      if (debeziumMetrics.includes(name)) return []
+      if (debeziumMetrics.includes(name) || name === 'WakeUpsFailed') return []
       const own = emittedBy === 'canary' ? ['bus'] : destinations
       const sets = byDestination ? own.map((each) => ['destination', each, 'service', 'orders']) : [['service', 'orders']]
       return sets.map((set) => [metricNamespace, name, ...set].sort().join(' ')).filter((each) => !all.has(each))

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
-import { alarmCatalogue } from '../../../lib/monitoring/alarm-catalogue.js'
+import { alarmCatalogue, onDemandAlarms } from '../../../lib/monitoring/alarm-catalogue.js'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import type { OutboxStore } from '../../../src/core/ports/index.js'
 import { findDrift } from '../../../src/runtime/process/drift.js'
@@ -52,7 +52,7 @@ it.each([
 
 it('the alert rules mirror the alarms, and use only metrics that a process serves', () => {
   const rules = readFileSync('deploy/prometheus/outbox.rules.yml', 'utf8')
-  const alarms = Object.keys(alarmCatalogue).filter((name) => !['canaryMissing', 'deadLetters'].includes(name))
+  const alarms = Object.keys(alarmCatalogue).filter((name) => !['canaryMissing', 'deadLetters', ...onDemandAlarms].includes(name))
   expect(new Set(rules.toLowerCase().match(/(?<=alert: outbox)\w+/g))).toEqual(new Set(alarms.map((name) => name.toLowerCase())))
   const served = [
     ...prometheusMetrics.map(prometheusName),

@@ -1,0 +1,102 @@
+import { Duration, RemovalPolicy, Stack } from 'aws-cdk-lib'
+import { Rule } from 'aws-cdk-lib/aws-events'
+import { LambdaFunction } from 'aws-cdk-lib/aws-events-targets'
+import { PolicyStatement, Role } from 'aws-cdk-lib/aws-iam'
+import type { CfnEventInvokeConfig, IFunction } from 'aws-cdk-lib/aws-lambda'
+import { ScheduleGroup } from 'aws-cdk-lib/aws-scheduler'
+import { Construct } from 'constructs'
+import { cleanupSettings, wakeUpSettings } from '../../src/config/settings.js'
+import { acknowledgeWildcard } from '../shared/nag.js'
+import type { Variable } from './environment.js'
+import { createInvokePolicy } from './permissions.js'
+import type { RelayFunction } from './relay-function.js'
+import { schedulerPrincipal } from './schedules.js'
+
+/** This holds a group's name, two ARNs and their keys, even if the role has a path. */
+const MAX_SETTING_LENGTH = 500
+
+interface WakeUpsProps {
+  readonly installation: string
+  readonly relay: RelayFunction
+  readonly helper: IFunction
+  readonly monitor: RelayFunction
+}
+
+/** Starts the functions in profile `on-demand`: the monitor at the wake-ups that are booked, and the others after a deployment. */
+export class WakeUps extends Construct {
+  /** Deleting the group deletes the wake-ups that are pending. */
+  readonly group: ScheduleGroup
+  readonly relayVariable: Variable
+  readonly monitorVariable: Variable
+  readonly #relay: IFunction
+  readonly #deployed: Rule
+
+  constructor(scope: Construct, id: string, { installation, relay, helper, monitor }: WakeUpsProps) {
+    super(scope, id)
+    const stack = Stack.of(this)
+    this.#relay = relay.function
+    this.group = new ScheduleGroup(this, 'Group', { removalPolicy: RemovalPolicy.DESTROY })
+    const role = new Role(this, 'Role', { assumedBy: schedulerPrincipal(this) })
+    // Scheduler checks this permission only when a wake-up fires, so it must exist before the relay books one.
+    relay.function.node.defaultChild?.node.addDependency(createInvokePolicy(this, role, [monitor.function]))
+    createInvokePolicy(monitor, monitor.role, [relay.function])
+
+    const group = this.group.scheduleGroupName
+    const schedules = stack.formatArn({ service: 'scheduler', resource: 'schedule', resourceName: `${group}/*` })
+    for (const booker of [relay, monitor]) {
+      booker.allow([
+        new PolicyStatement({ actions: ['scheduler:CreateSchedule'], resources: [schedules] }),
+        new PolicyStatement({
+          actions: ['iam:PassRole'],
+          resources: [role.roleArn],
+          conditions: { StringEquals: { 'iam:PassedToService': 'scheduler.amazonaws.com' } },
+        }),
+      ])
+      acknowledgeWildcard(
+        booker.role,
+        schedules,
+        'Each wake-up is a schedule that is named after its minute, in a group of its own.',
+      )
+    }
+    const variable = (others: object): Variable => ({
+      name: wakeUpSettings.wakeUps.env,
+      value: JSON.stringify({ group, roleArn: role.roleArn, ...others }),
+      estimate: 'x'.repeat(MAX_SETTING_LENGTH),
+      isCollection: false,
+    })
+    this.relayVariable = variable({ monitorArn: monitor.function.functionArn })
+    this.monitorVariable = variable({})
+    keepInvocations(monitor.function, 2)
+    // The helper books for the invocations that Lambda has dropped, so it must outlast the throttling that dropped them.
+    keepInvocations(helper, 0)
+
+    // A migration can make events due, and the alarms on silence need a first run before the first tick.
+    this.#deployed = new Rule(this, 'Deployed', {
+      description: `Outbox ${installation}: starts the functions after a deployment`,
+      eventPattern: {
+        source: ['aws.cloudformation'],
+        detailType: ['CloudFormation Stack Status Change'],
+        detail: {
+          'stack-id': [stack.stackId],
+          'status-details': { status: ['CREATE_COMPLETE', 'UPDATE_COMPLETE', 'UPDATE_ROLLBACK_COMPLETE', 'UPDATE_FAILED'] },
+        },
+      },
+      targets: [new LambdaFunction(relay.function)],
+    })
+  }
+
+  /** Sets up the cleanup or the canary, which run at each tick and can make events due. */
+  addJob(job: RelayFunction): void {
+    keepInvocations(job.function, 2)
+    this.#deployed.addTarget(new LambdaFunction(job.function))
+    job.allow([new PolicyStatement({ actions: ['lambda:InvokeFunction'], resources: [this.#relay.functionArn] })])
+    job.function.addEnvironment(cleanupSettings.relayFunction.env, this.#relay.functionName)
+  }
+}
+
+/** Scheduler does not retry a function's error, and no tick makes up for a lost invocation soon enough. */
+function keepInvocations(target: IFunction, retries: number): void {
+  const config = target.node.findChild('EventInvokeConfig').node.defaultChild as CfnEventInvokeConfig
+  config.maximumRetryAttempts = retries
+  config.maximumEventAgeInSeconds = Duration.hours(6).toSeconds()
+}
