@@ -110,6 +110,7 @@ export async function startLocalStack(options: LocalStackOptions = {}): Promise<
     started.push(() => page.stop())
 
     const relays = options.relays ?? 1
+    const isOnDemand = config.schedule?.profile === 'on-demand'
     const functions = (late.functions = createFunctions({
       endpointUrl: services.endpoint.url,
       resourceArn,
@@ -117,6 +118,7 @@ export async function startLocalStack(options: LocalStackOptions = {}): Promise<
       config,
       destinations: plan.destinations,
       relays,
+      hasWakeUps: isOnDemand && relays === 0,
       environment: options.environment ?? {},
       log,
     }))
@@ -148,7 +150,7 @@ export async function startLocalStack(options: LocalStackOptions = {}): Promise<
     let stopping: Promise<void> | undefined
     const stack: LocalStack = (late.stack = {
       description,
-      environment: stackEnvironment(description),
+      environment: { ...stackEnvironment(description), ...(isOnDemand && { OUTBOX_RING_AFTER_COMMIT: 'on' }) },
       receive: async (destination) => receiveAsEvent(services.sqs, queueOf(plan, destination)),
       createUser: (user) => createServiceUser(description, secretsManager, user),
       faults: services.faults,

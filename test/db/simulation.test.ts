@@ -5,6 +5,7 @@ import { defaultSettings, DESTINATION } from '../rigs/simulator/fleet.js'
 import { goals } from '../rigs/simulator/goals.js'
 import { openLab } from '../rigs/simulator/lab.js'
 import { measure } from '../rigs/simulator/measure.js'
+import { playStory, stories } from '../rigs/simulator/on-demand.js'
 import { judge } from '../rigs/simulator/rules.js'
 import { ONSET_MS, parseScenario } from '../rigs/simulator/scenario.js'
 import { simulate, type World } from '../rigs/simulator/simulate.js'
@@ -31,6 +32,12 @@ for (const { title, quick, limits } of goalsOfCi) {
 test.each(sampleOfCrossing(seed, 1))(`the promises hold in %s (OUTBOX_SEED=${seed})`, async (name) => {
   expect((await judge(lab, parseScenario(name), seed)).problems).toEqual([])
 })
+
+for (const story of stories.filter(({ isQuick }) => isQuick)) {
+  test(`in on-demand: ${story.title}`, async () => {
+    expect((await playStory(lab, story, seed)).problems).toEqual([])
+  })
+}
 
 test('a seed repeats a run exactly, and another seed does not', async () => {
   const scenario = parseScenario('500/outage2/rate=0/backlog=30/relays=2/keys=20/host=drain')

@@ -38,6 +38,7 @@ const THROTTLES: Readonly<Record<ServiceName, { readonly name: string; readonly 
   secretsmanager: { name: 'ThrottlingException', status: 400 },
   sts: { name: 'Throttling', status: 400 },
   lambda: { name: 'TooManyRequestsException', status: 429 },
+  scheduler: { name: 'ThrottlingException', status: 429 },
 }
 
 /** The fault rules in force, and what they make of each request. */

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import type { ServiceRequest, ServiceResponse } from '../shared/service.js'
 
-export const SERVICES = ['sqs', 'sns', 'events', 'rds-data', 'secretsmanager', 'sts', 'lambda'] as const
+export const SERVICES = ['sqs', 'sns', 'events', 'rds-data', 'secretsmanager', 'sts', 'lambda', 'scheduler'] as const
 export type ServiceName = (typeof SERVICES)[number]
 
 /** Every queue, topic and bus of the local stack belongs to this account and region, whatever the caller's credentials say. */
@@ -36,6 +36,8 @@ export function identify(request: ServiceRequest): ServiceCall | undefined {
   if (dataApi !== undefined) return { service: 'rds-data', operation: dataApi, request }
 
   if (/^\/2015-03-31\/functions\/[^/]+\/invocations$/.test(path)) return { service: 'lambda', operation: 'Invoke', request }
+  if (request.method === 'POST' && path.startsWith('/schedules/'))
+    return { service: 'scheduler', operation: 'CreateSchedule', request }
 
   const [target, operation] = (request.headers['x-amz-target'] ?? '').split('.')
   if (target === 'AmazonSQS' && operation !== undefined) return { service: 'sqs', operation, request }
@@ -95,6 +97,7 @@ const CONTENT_TYPES: Readonly<Record<ServiceName, string>> = {
   secretsmanager: 'application/x-amz-json-1.1',
   sts: 'text/xml',
   lambda: 'application/json',
+  scheduler: 'application/json',
 }
 
 const XML_NAMESPACES = {

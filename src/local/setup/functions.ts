@@ -1,6 +1,13 @@
 import { toEnvironment } from '../../config/parse.js'
 import { relayTimeoutSeconds } from '../../config/relay-tuning.js'
-import { canarySettings, cleanupSettings, migrateSettings, monitorSettings, relaySettings } from '../../config/settings.js'
+import {
+  canarySettings,
+  cleanupSettings,
+  migrateSettings,
+  monitorSettings,
+  relaySettings,
+  wakeUpSettings,
+} from '../../config/settings.js'
 import { ringEvent } from '../../core/model/invocation.js'
 import { sharedCall } from '../../core/model/concurrency.js'
 import type { Destinations } from '../../destinations/kinds.js'
@@ -17,6 +24,8 @@ import { RELAY_FUNCTION } from './resources.js'
 /** Seconds after which an invocation is killed, as the stack in an account sets them; that of the relay follows its settings. */
 const TIMEOUT_SECONDS = { cleanup: 300, monitor: 55, migrate: 900, canary: 55 } as const
 
+const WAKE_UPS = { group: 'local', roleArn: 'local', monitorArn: 'monitor' }
+
 export interface FunctionsOptions {
   readonly endpointUrl: string
   readonly resourceArn: string
@@ -26,6 +35,8 @@ export interface FunctionsOptions {
   /** The destinations, in the local stack. */
   readonly destinations: Destinations
   readonly relays: number
+  /** If true, the relays that are rung book wake-ups, as in profile `on-demand`. */
+  readonly hasWakeUps: boolean
   readonly environment: Readonly<Record<string, string>>
   readonly log: (line: string) => void
 }
@@ -48,6 +59,7 @@ export function createFunctions({
   config,
   destinations,
   relays,
+  hasWakeUps,
   environment,
   log,
 }: FunctionsOptions): LocalFunctions {
@@ -80,6 +92,7 @@ export function createFunctions({
   const timeouts = { ...TIMEOUT_SECONDS, relay: relayTimeoutSeconds(config.relay, destinations) }
   const buses = Object.keys(destinations).filter((name) => destinations[name]?.type === 'eventbridge')
   const relay = { ...config.relay, ...place('relay'), source: config.source ?? null, destinations }
+  const booking = hasWakeUps ? toEnvironment(wakeUpSettings, { wakeUps: WAKE_UPS }) : {}
   const byHandler = {
     relay: create('relay', 'relay', toEnvironment(relaySettings, { ...relay, profile: 'drain' })),
     cleanup: create(
@@ -91,7 +104,7 @@ export function createFunctions({
         ...(config.failedRetentionSeconds === undefined ? {} : { failedRetentionSeconds: config.failedRetentionSeconds }),
       }),
     ),
-    monitor: create('monitor', 'monitor', toEnvironment(monitorSettings, place('monitor'))),
+    monitor: create('monitor', 'monitor', { ...toEnvironment(monitorSettings, place('monitor')), ...booking }),
     canary: create('canary', 'canary', toEnvironment(canarySettings, { ...place('canary'), destinations: buses })),
     migrate: create(
       'migrate',
@@ -108,13 +121,12 @@ export function createFunctions({
       }),
     ),
   }
-  const helper = create(
-    'helper',
-    'relay',
-    toEnvironment(relaySettings, { ...relay, profile: relays > 0 ? 'continuous' : 'drain' }),
-  )
+  const helper = create('helper', 'relay', {
+    ...toEnvironment(relaySettings, { ...relay, profile: relays > 0 ? 'continuous' : 'drain' }),
+    ...booking,
+  })
   const withHelpers = toEnvironment(relaySettings, { ...relay, helperFunction: helper.name })
-  const rung = create(RELAY_FUNCTION, 'relay', withHelpers)
+  const rung = create(RELAY_FUNCTION, 'relay', { ...withHelpers, ...booking })
   const scheduled = Array.from({ length: relays }, (_, index) => create(`relay-${index + 1}`, 'relay', withHelpers))
   const starters = new Map<string, (event: unknown) => Promise<void>>()
   // In an account each ring starts a relay. Here they share one process.
@@ -123,7 +135,8 @@ export function createFunctions({
     sharedCall(() => rung.invokeAsync(ringEvent, helper)),
   )
   for (const one of scheduled) starters.set(one.name, (event) => one.invokeAsync(event, helper))
-  for (const one of [helper, byHandler.cleanup, byHandler.canary]) starters.set(one.name, (event) => one.invokeAsync(event))
+  for (const one of [helper, byHandler.monitor, byHandler.cleanup, byHandler.canary])
+    starters.set(one.name, (event) => one.invokeAsync(event))
   return {
     relays: scheduled,
     byHandler,

@@ -3,6 +3,7 @@ import { type EventBridge, createEventBridge } from '../eventbridge/eventbridge.
 import { Faults } from '../faults/faults.js'
 import { createGateway, type Exchange, type Reply } from '../endpoint/gateway.js'
 import { createLambda, type InvokeFunction } from '../lambda/lambda-service.js'
+import { createScheduler } from '../scheduler/scheduler-service.js'
 import type { LocalService, ServiceRequest } from '../shared/service.js'
 import { type Sns, createSns } from '../sns/sns.js'
 import { createFauxqs } from '../sqs/fauxqs.js'
@@ -44,10 +45,12 @@ export async function startServices(options: ServicesOptions): Promise<Services>
   const sqs = createSqs(fauxqs)
   const sns = createSns(fauxqs)
   const eventBridge = createEventBridge(sqs, options.invokeFunction, options.log)
+  const scheduler = createScheduler(options.invokeFunction)
   const gateway = createGateway(
     {
       ...{ sqs, sns, events: eventBridge, 'rds-data': options.dataApi, secretsmanager: options.secretsManager, sts },
       lambda: createLambda(options.invokeFunction),
+      scheduler,
     },
     faults,
     options.onExchange,
@@ -64,6 +67,7 @@ export async function startServices(options: ServicesOptions): Promise<Services>
     calls: () => gateway.calls(),
     async stop() {
       await endpoint.stop()
+      await scheduler.stop()
       await fauxqs.stop()
     },
   }

@@ -47,6 +47,7 @@ const allowed: Readonly<Record<(typeof roles)[number], readonly string[]>> = {
     'call find_lost_events',
     'call horizon_holders',
     'call move_event_scan',
+    'call next_work_ms',
   ],
   outbox_eraser: ['call erase', 'call erase_progress'],
   outbox_operator: [

@@ -1,14 +1,17 @@
 import { resolveTuning } from '../../../src/config/relay-tuning.js'
 import type { Clock } from '../../../src/core/model/clock.js'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { SqlError } from '../../../src/core/model/errors.js'
 import { MAX_RESTARTS, RESTART_WINDOW_MS } from '../../../src/core/model/invocation.js'
 import type { LogFields, LogMessage, OutboxStore, Report, SqlExecutor } from '../../../src/core/ports/index.js'
 import type { RelayPassSettings } from '../../../src/core/relay/relay-pass.js'
+import { withWakeUp } from '../../../src/core/relay/wake-ups.js'
 import type { SimulatedClock } from './clock.js'
 import type { SimulatedDestination } from './destination.js'
 import type { Product } from './lab.js'
 import { seeded } from './random.js'
 import type { Scenario } from './scenario.js'
+import { SimulatedWakeUps } from './wake-ups.js'
 
 export const DESTINATION = 'out'
 
@@ -17,7 +20,7 @@ const PASS_MS = tuning.passSeconds * 1000
 /** A host ends a pass that takes this much longer. */
 const OVERTIME_MS = 20_000
 const RESTART_MS = 1000
-const TICK_MS = { ticks: 60_000, drain: 600_000 }
+const TICK_MS = { ticks: 60_000, drain: 600_000, 'on-demand': 86_400_000 }
 
 export const defaultSettings: Omit<RelayPassSettings, 'profile'> = {
   ...tuning,
@@ -50,6 +53,10 @@ export class Fleet {
   destinationName = DESTINATION
   /** While this is true, the processes begin no pass. */
   isHalted = false
+  /** While this is true, Lambda drops every invocation of the relay. Only the host `on-demand` heeds it. */
+  isThrottled = false
+  /** Only the host `on-demand` has these. */
+  readonly wakeUps: SimulatedWakeUps | undefined
   claimed = 0
   crashes = 0
   readonly reports: Report[] = []
@@ -61,7 +68,14 @@ export class Fleet {
   constructor(
     private readonly relays: readonly Relay[],
     private readonly context: FleetContext,
-  ) {}
+  ) {
+    const host = { ring: () => this.ring(), spawn: (work: Promise<void>) => this.#spawn(work), stop: this.#stop.signal }
+    this.wakeUps = context.scenario.host === 'on-demand' ? new SimulatedWakeUps({ ...context, ...host }) : undefined
+  }
+
+  get #drains(): boolean {
+    return this.context.scenario.host === 'drain' || this.wakeUps !== undefined
+  }
 
   start(): void {
     const { host } = this.context.scenario
@@ -81,7 +95,7 @@ export class Fleet {
   /** In `drain`, the doorbell invokes the next relay, whether or not a pass is running. */
   ring(): void {
     const relay = this.relays[this.#passes % this.relays.length]
-    if (this.context.scenario.host === 'drain' && relay !== undefined) this.#spawn(this.#invoke(relay))
+    if (this.#drains && relay !== undefined) this.#spawn(this.#invoke(relay))
   }
 
   /** Waits for every pass to end, and throws the error of one that has failed. */
@@ -114,15 +128,23 @@ export class Fleet {
   async #invoke(relay: Relay): Promise<void> {
     const { clock, executor } = this.context
     const store = relay.product.createOutboxStore(executor, { schema: 'outbox' })
-    while ((await this.#pass(relay, this.passMs)) === 'crashed') {
+    while ((await this.#invocation(relay)) === 'crashed') {
       const holder = `restart ${this.crashes}`
       await clock.sleep(RESTART_MS)
       if (!(await store.takeSlot({ kind: 'restart', holder, slots: MAX_RESTARTS, holdMs: RESTART_WINDOW_MS }))) return
     }
   }
 
+  #invocation(relay: Relay): Promise<'ended' | 'crashed'> {
+    if (this.wakeUps === undefined) return this.#pass(relay, this.passMs)
+    // The helper gets the record of a dropped invocation, and books for it.
+    return withWakeUp(this.wakeUps.booker(), deadlineAfter(this.context.clock, this.passMs), async () =>
+      this.isThrottled ? 'ended' : this.#pass(relay, this.passMs).catch(endIfUnavailable),
+    )
+  }
+
   async #pass({ name, product }: Relay, passMs: number): Promise<'ended' | 'crashed'> {
-    const { scenario, seed, destination } = this.context
+    const { seed, destination } = this.context
     const pass = `${name} pass ${++this.#passes}`
     const life = new Life()
     const clock = life.clock(this.context.clock)
@@ -130,7 +152,7 @@ export class Fleet {
     const publisher = destination.publisherFor(sender)
     const running = product.relayPass({
       store: this.#recording(product.createOutboxStore(life.executor(this.context.executor), { schema: 'outbox' })),
-      settings: { ...this.settings, profile: scenario.host === 'drain' ? 'drain' : 'continuous' },
+      settings: { ...this.settings, profile: this.#drains ? 'drain' : 'continuous' },
       publishers: new Map([
         [this.destinationName, { ...publisher, publish: (sent) => life.guard(() => publisher.publish(sent)) }],
       ]),
@@ -161,6 +183,12 @@ export class Fleet {
       },
     }
   }
+}
+
+/** A ring that finds the database unavailable is not restarted. */
+function endIfUnavailable(error: unknown): 'ended' {
+  if (error instanceof SqlError && error.kind === 'not-executed') return 'ended'
+  throw error
 }
 
 /** Once the life of a pass has ended, none of its calls starts or returns. Those that are under way still take effect. */

@@ -8,12 +8,13 @@ import { crossing, sampleOfCrossing } from './crossing.js'
 import { goals } from './goals.js'
 import { EARLIER_RELEASE, loadProduct, openLab, type Lab, type Product } from './lab.js'
 import { describeRequest, measure } from './measure.js'
+import { playStory, stories } from './on-demand.js'
 import { judge, type Limits } from './rules.js'
 import { parseScenario } from './scenario.js'
 import { simulate } from './simulate.js'
 
 const USAGE =
-  'npm run simulate -- [--engine postgres|mysql] [--seed 1] [--earlier] [--trace] goals|compared|cross|sample|<scenario>...'
+  'npm run simulate -- [--engine postgres|mysql] [--seed 1] [--earlier] [--trace] goals|compared|cross|sample|on-demand|<scenario>...'
 
 /** No run needs its commits after a crash of the server. */
 const MYSQL_SETTINGS = ['--innodb-flush-log-at-trx-commit=0', '--innodb-doublewrite=OFF']
@@ -22,6 +23,7 @@ interface Job {
   readonly name: string
   readonly limits?: Limits | undefined
   readonly isCompared?: true
+  readonly story?: (typeof stories)[number]
 }
 
 const { values: options, positionals } = parseArgs({
@@ -52,6 +54,7 @@ async function inLab(product: Product | undefined, work: (lab: Lab) => Promise<v
 }
 
 function jobsOf(word: string): readonly Job[] {
+  if (word === 'on-demand') return stories.map((story) => ({ name: `${story.title}:`, story }))
   if (word === 'goals') return goals.flatMap(({ quick, more, limits }) => [quick, ...more].map((name) => ({ name, limits })))
   if (word === 'compared') {
     return comparedScenarios.map((name) => ({ name, limits: { longestDelay: Infinity, ...exceptions[name] }, isCompared: true }))
@@ -60,13 +63,19 @@ function jobsOf(word: string): readonly Job[] {
   return (word === 'sample' ? sampleOfCrossing(seed, 50) : [word]).map((name) => ({ name }))
 }
 
+async function runScenario(lab: Lab, { name, limits, isCompared }: Job, earlierLab?: Lab): ReturnType<typeof judge> {
+  const scenario = parseScenario(name)
+  const measureEarlier = isCompared && earlierLab && (async () => measure(await simulate(earlierLab, scenario, { seed })))
+  const judged = await judge(lab, scenario, seed, limits, measureEarlier)
+  if (options.trace) console.log(judged.run.destination.requests.map(describeRequest).join('\n'))
+  return judged
+}
+
 async function runJobs(lab: Lab, jobs: readonly Job[], earlierLab?: Lab): Promise<void> {
   let failed = 0
-  for (const { name, limits, isCompared } of jobs) {
-    const scenario = parseScenario(name)
-    const measureEarlier = isCompared && earlierLab && (async () => measure(await simulate(earlierLab, scenario, { seed })))
-    const { run, figures, problems } = await judge(lab, scenario, seed, limits, measureEarlier)
-    if (options.trace) console.log(run.destination.requests.map(describeRequest).join('\n'))
+  for (const job of jobs) {
+    const { name, story } = job
+    const { figures, problems } = await (story === undefined ? runScenario(lab, job, earlierLab) : playStory(lab, story, seed))
     const shown = Object.entries(figures).flatMap(([figure, value]) => (value === 0 ? [] : [`${figure}=${value}`]))
     console.log([`${name} ${shown.join(' ')}`, ...problems].join('\n  FAILED: '))
     if (problems.length > 0) failed += 1

@@ -9,6 +9,8 @@ export type Trouble = (typeof troubles)[number]
 
 /** `process` runs passes back to back, `ticks` starts one each minute, and `drain` also starts one after each write. */
 export const hosts = ['process', 'ticks', 'drain'] as const
+/** `on-demand` is `drain` with wake-ups and a daily tick. It has stories of its own, and is not crossed. */
+const allHosts = [...hosts, 'on-demand'] as const
 
 /** A number of events that are written together. A request is troubled as a whole if it holds a bad one. */
 export interface EventGroup {
@@ -61,7 +63,7 @@ const defaultOptions = {
 export interface Scenario extends Scope, Readonly<typeof defaultOptions> {
   /** Without trouble, the same events are written, and the destination accepts them all. */
   readonly trouble: Trouble | 'none'
-  readonly host: (typeof hosts)[number]
+  readonly host: (typeof allHosts)[number]
 }
 
 const bad = (count: number): EventGroup => ({ count, isBad: true })
@@ -85,7 +87,7 @@ export function parseScenario(name: string): Scenario {
   }
   const readOption = (option: string): readonly [string, string | number] => {
     const [key = '', value = '1'] = option.split('=')
-    if (key === 'host') return [key, oneOf('host', value, hosts)]
+    if (key === 'host') return [key, oneOf('host', value, allHosts)]
     if (!(Number(value) >= 0)) throw new Error(`The option ${key} in "${name}" is "${value}". It must be a number from 0 on.`)
     return [oneOf('option', key, Object.keys(defaultOptions)), Number(value)]
   }

@@ -1,0 +1,44 @@
+import { z } from 'zod'
+import type { InvokeFunction } from '../lambda/lambda-service.js'
+import { ACCOUNT, errorAnswer, jsonAnswer, jsonOf, nameOf, REGION } from '../protocol/service-call.js'
+import type { LocalService, ServiceRequest, ServiceResponse } from '../shared/service.js'
+
+/** A timer of Node.js that is longer than about 24 days fires at once. */
+const MAX_WAIT_MS = 2 ** 31 - 1
+
+const oneTimeSchedule = z.object({
+  GroupName: z.string().default('default'),
+  ScheduleExpression: z.string().regex(/^at\(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\)$/),
+  Target: z.object({ Arn: z.string(), Input: z.string().default('{}') }),
+})
+
+/** Emulates the part of EventBridge Scheduler that wake-ups need: a one-time schedule that invokes a function and deletes itself. */
+export function createScheduler(invoke: InvokeFunction): LocalService {
+  const timers = new Map<string, NodeJS.Timeout>()
+  const refuse = (name: string, status: number, message: string) => errorAnswer('scheduler', { name, status, message })
+
+  function create(request: ServiceRequest): ServiceResponse {
+    const schedule = oneTimeSchedule.safeParse(jsonOf(request)).data
+    const event = schedule && jsonOf({ ...request, body: Buffer.from(schedule.Target.Input) })
+    if (schedule === undefined || event === undefined)
+      return refuse('ValidationException', 400, 'the local stack supports only at(...) schedules whose input is a JSON object')
+    const name = nameOf(request.path)
+    const key = `${schedule.GroupName}/${name}`
+    if (timers.has(key)) return refuse('ConflictException', 409, `Schedule ${name} already exists.`)
+    const fire = (): void => {
+      timers.delete(key)
+      invoke(nameOf(schedule.Target.Arn), event)
+    }
+    const waitMs = Date.parse(`${schedule.ScheduleExpression.slice(3, -1)}Z`) - Date.now()
+    timers.set(key, setTimeout(fire, Math.min(Math.max(0, waitMs), MAX_WAIT_MS)))
+    return jsonAnswer('scheduler', { ScheduleArn: `arn:aws:scheduler:${REGION}:${ACCOUNT}:schedule/${key}` })
+  }
+
+  return {
+    handle: (request) => Promise.resolve(create(request)),
+    stop() {
+      for (const timer of timers.values()) clearTimeout(timer)
+      return Promise.resolve()
+    },
+  }
+}

@@ -1,0 +1,71 @@
+import { afterAll, expect, it, vi } from 'vitest'
+import { createDoorbell } from '../../src/client/doorbell/doorbell.js'
+import { startLocalStack } from '../../src/local/stack.js'
+import { longTimeouts } from '../support/commands/relay-process.js'
+import { emittedValues } from '../support/deployment/alarm-evaluator.js'
+import { outboxClients } from '../support/local-stack/outbox-clients.js'
+
+const DAY = 86_400
+const lines: string[] = []
+const stack = await startLocalStack({
+  port: 0,
+  relays: 0,
+  config: { profile: 'on-demand', relay: { ...longTimeouts, retryCapMs: 1000, maxAttempts: 100 } },
+  periods: { monitor: DAY, cleanup: DAY },
+  log: (line) => lines.push(line),
+})
+const clients = outboxClients(stack.description)
+afterAll(async () => {
+  clients.destroy()
+  await stack.stop()
+})
+
+const bookings = async () => (await stack.state()).calls['scheduler.CreateSchedule'] ?? 0
+const wakeUp = { wakeUp: { relayArn: 'arn:aws:lambda:us-east-1:000000000000:function:relay' } }
+const sqsIsDown = {
+  service: 'sqs',
+  operation: 'SendMessageBatch',
+  fault: { kind: 'error', name: 'InternalError', status: 500 },
+} as const
+
+it('a monitor that fails books again, and reports a booking that fails too', async () => {
+  const denied = { kind: 'error', name: 'AccessDeniedException', status: 403 } as const
+  const run = async () => {
+    const { error, logs } = await stack.invoke('monitor', wakeUp)
+    const values = emittedValues(logs).filter(({ name }) => name === 'WakeUpsFailed')
+    return { error: error?.name, failed: values.map(({ value }) => value) }
+  }
+  stack.faults.set({
+    rules: [
+      { service: 'rds-data', fault: denied },
+      { service: 'scheduler', fault: denied },
+    ],
+  })
+  expect(await run()).toEqual({ error: 'SqlError', failed: [1] })
+
+  stack.faults.set({ rules: [{ service: 'rds-data', fault: denied }] })
+  const before = await bookings()
+  expect(await run()).toEqual({ error: 'SqlError', failed: [] })
+  expect(await bookings()).toBeGreaterThan(before)
+
+  stack.faults.clear()
+  expect(await run()).toEqual({ error: undefined, failed: [0] })
+})
+
+it('the handlers book while the database is down, and deliver a retry without a tick', { timeout: 400_000 }, async () => {
+  for (const [name, value] of Object.entries(stack.environment)) vi.stubEnv(name, value)
+  expect(stack.environment).toMatchObject({ OUTBOX_RING_AFTER_COMMIT: 'on' })
+  await clients.insert('Made', '{}', 'queue')
+
+  stack.faults.set({ rules: [{ service: 'rds-data', fault: { kind: 'resuming', seconds: 600 } }] })
+  const before = await bookings()
+  await createDoorbell().ring()
+  await expect.poll(bookings, { timeout: 40_000 }).toBeGreaterThan(before)
+
+  // The relay's pass goes on as soon as the database answers, and leaves the event to a retry.
+  stack.faults.set({ rules: [sqsIsDown] })
+  await expect.poll(() => lines.some((line) => line.includes('relay-pass-completed')), { timeout: 120_000 }).toBe(true)
+  expect(await clients.waiting('queue')).toBe(0)
+  stack.faults.clear()
+  await expect.poll(() => clients.waiting('queue'), { timeout: 200_000, interval: 500 }).toBe(1)
+})

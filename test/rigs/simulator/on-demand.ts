@@ -1,0 +1,269 @@
+// Stories of the profile `on-demand`, on a cluster that pauses. Each begins while the cluster sleeps.
+import { SqlError } from '../../../src/core/model/errors.js'
+import type { MetricName } from '../../../src/core/ports/index.js'
+import { setPaused } from '../../../src/store/actions/pause.js'
+import { DESTINATION } from './fleet.js'
+import type { Lab } from './lab.js'
+import { seeded } from './random.js'
+import { parseScenario } from './scenario.js'
+import { simulate, type World } from './simulate.js'
+import { ALARM_AGE_SECONDS, type SimulatedWakeUps } from './wake-ups.js'
+
+const [SECOND, MINUTE, HOUR] = [1000, 60_000, 3_600_000]
+const PAUSE_AFTER_MS = 5 * MINUTE
+const RESUME_MS = 15 * SECOND
+/** A story ends this long after its script, which is long enough for the cluster to pause. */
+const AFTERMATH_MS = 20 * MINUTE
+
+/** Makes the database pause like Aurora, and records when it was awake. */
+function pausing({ executor, clock }: World) {
+  const cluster = { isDown: false, awake: [] as { fromMs: number; untilMs: number }[] }
+  const execute = executor.execute.bind(executor)
+  executor.execute = async (statement) => {
+    if (cluster.isDown) {
+      await clock.sleep(45 * SECOND)
+      throw new SqlError('not-executed', 'the database is down', { errorName: 'DatabaseUnavailableException' })
+    }
+    const nowMs = clock.nowMs()
+    const span = cluster.awake.find(({ untilMs }) => untilMs >= nowMs) ?? { fromMs: nowMs, untilMs: 0 }
+    if (span.untilMs === 0) cluster.awake.push(span)
+    const readyMs = Math.max(span.fromMs + RESUME_MS, nowMs)
+    span.untilMs = readyMs + PAUSE_AFTER_MS
+    if (nowMs < readyMs) await clock.sleep(readyMs - nowMs)
+    return execute(statement)
+  }
+  return cluster
+}
+
+interface Stage extends World {
+  readonly cluster: ReturnType<typeof pausing>
+  readonly wakeUps: SimulatedWakeUps
+  readonly write: (count: number) => Promise<void>
+}
+
+/** Times are in seconds. A metric that never breaches has an infinite time. */
+interface Figures {
+  /** The time from the end of the script, which is the fix or the due time, until the last event was accepted. */
+  readonly wait: number
+  /** The time from the start until an age exceeded its alarm's threshold. */
+  readonly ageBreach: number
+  readonly failedBreach: number
+  readonly bookingBreach: number
+  /** 1 if the last measurement of an age exceeds the threshold, so that its alarm stays. */
+  readonly stillBreaching: number
+  readonly measurements: number
+  readonly bookings: number
+  readonly resumes: number
+  readonly awake: number
+  readonly stillAwake: number
+}
+
+type Range = readonly [min: number, max: number]
+
+interface Story {
+  readonly title: string
+  /** The trouble of the events that the script writes, and any options. */
+  readonly scenario: string
+  readonly play: (stage: Stage) => Promise<unknown>
+  /** These replace the ranges of `usually`. */
+  readonly ranges?: Partial<Record<keyof Figures, Range>>
+  /** `npm test` plays these. */
+  readonly isQuick?: true
+}
+
+const never: Range = [Infinity, Infinity]
+const stuck = { ageBreach: [ALARM_AGE_SECONDS, 450] } as const
+const staysStuck = { ...stuck, wait: never, stillBreaching: [1, 1], awake: [0, 15 * 60] } as const
+const usually: Story['ranges'] = {
+  wait: [0, 150],
+  ageBreach: never,
+  failedBreach: never,
+  bookingBreach: never,
+  stillBreaching: [0, 0],
+  stillAwake: [0, 0],
+}
+
+const troubleFor = (ms: number, count: number) => async (stage: Stage) => {
+  await stage.write(count)
+  await stage.clock.sleep(ms)
+  stage.destination.trouble = 'none'
+}
+
+/** Writes an event of which only the first attempt meets the trouble. */
+const troubleOnce = async ({ write, clock, destination }: Stage) => {
+  await write(1)
+  while (destination.requests.length === 0) await clock.sleep(10)
+  destination.trouble = 'none'
+}
+
+const scheduledIn = (aheadMs: number) => async (stage: Stage) => {
+  const { executor, clock, service, fleet } = stage
+  const id = '00000000-0000-7000-8000-000000000001'
+  const dueMs = clock.nowMs() + aheadMs
+  const zone = (await executor.serverVersion()).startsWith('PostgreSQL') ? '+00' : ''
+  const at = new Date(clock.epochMs() + aheadMs).toISOString().replace('T', ' ').slice(0, -1) + zone
+  service.events.set(id, { id, isBad: false, writtenMs: dueMs, previous: undefined, acceptedMs: Infinity, copies: 0 })
+  const sql = `INSERT INTO outbox.events (id, event_type, payload, available_at) VALUES ('${id}', 'Usual', '{}', '${at}')`
+  await executor.execute({ sql, repeatable: false })
+  fleet.ring()
+  await clock.sleep(dueMs - clock.nowMs())
+}
+
+function changePause({ executor }: Stage, action: 'pause' | 'resume'): Promise<unknown> {
+  const request = `00000000-0000-4000-8000-00000000000${action.length}`
+  return setPaused(executor, 'outbox', { destination: DESTINATION, action, actor: 'test', reason: 'test', request })
+}
+
+export const stories: readonly Story[] = [
+  {
+    title: 'an idle day has one resume',
+    scenario: 'none',
+    play: ({ clock }) => clock.sleep(24 * HOUR - AFTERMATH_MS),
+    ranges: { resumes: [1, 1], awake: [0, 8 * 60], measurements: [1, 1] },
+    isQuick: true,
+  },
+  { title: 'one rejection', scenario: '500', play: troubleOnce },
+  { title: 'rejections for three seconds', scenario: '500', play: troubleFor(3 * SECOND, 1), isQuick: true },
+  { title: 'one crash', scenario: 'crash', play: troubleOnce, isQuick: true },
+  { title: 'an event that is scheduled in 90 seconds', scenario: 'none', play: scheduledIn(90 * SECOND) },
+  {
+    title: 'an event that is scheduled in three hours',
+    scenario: 'none',
+    play: scheduledIn(3 * HOUR),
+    ranges: { resumes: [2, 2] },
+    isQuick: true,
+  },
+  {
+    title: 'an event that is scheduled in 75 hours',
+    scenario: 'none',
+    play: scheduledIn(75 * HOUR),
+    ranges: { resumes: [5, 5] },
+  },
+  { title: 'the destination is down for 20 minutes', scenario: '503', play: troubleFor(20 * MINUTE, 50), ranges: stuck },
+  { title: 'the destination hangs for 20 minutes', scenario: 'hang/keys=5', play: troubleFor(20 * MINUTE, 50), ranges: stuck },
+  {
+    title: 'the database is down for 20 minutes',
+    scenario: 'none',
+    async play({ write, cluster, clock }) {
+      await write(1)
+      cluster.isDown = true
+      await clock.sleep(20 * MINUTE)
+      cluster.isDown = false
+    },
+    // The first measurement afterwards may still see the event wait.
+    ranges: { ageBreach: [20 * 60, Infinity] },
+    isQuick: true,
+  },
+  {
+    title: 'Lambda throttles the relay for 20 minutes',
+    scenario: 'none',
+    async play({ write, fleet, clock }) {
+      fleet.isThrottled = true
+      await write(1)
+      await clock.sleep(20 * MINUTE)
+      fleet.isThrottled = false
+    },
+    ranges: stuck,
+  },
+  {
+    title: 'wake-ups that fire twice do not multiply',
+    scenario: '503',
+    play(stage) {
+      stage.wakeUps.copies = 2
+      return troubleFor(20 * MINUTE, 5)(stage)
+    },
+    ranges: { ...stuck, bookings: [10, 26], measurements: [20, 52] },
+  },
+  {
+    title: 'Scheduler is down for two minutes of an outage',
+    scenario: '503',
+    async play(stage) {
+      await stage.write(1)
+      await stage.clock.sleep(MINUTE)
+      stage.wakeUps.isDown = true
+      await stage.clock.sleep(2 * MINUTE)
+      stage.wakeUps.isDown = false
+      await troubleFor(10 * MINUTE, 0)(stage)
+    },
+    ranges: { ageBreach: [ALARM_AGE_SECONDS, 600], bookingBreach: [60, 200] },
+  },
+  {
+    title: 'a failed event breaches, and the cluster sleeps while it blocks its key',
+    scenario: '500/keys=1',
+    play({ destination, write }) {
+      destination.fault = { kind: 'answered', entries: [{ kind: 'refused', fault: 'event', code: 'Invalid', reason: 'invalid' }] }
+      return write(6)
+    },
+    ranges: { ...staysStuck, failedBreach: [0, 150] },
+    isQuick: true,
+  },
+  {
+    title: 'the cluster sleeps while a destination is paused',
+    scenario: 'none',
+    play: (stage) => changePause(stage, 'pause').then(() => stage.write(1)),
+    ranges: staysStuck,
+    isQuick: true,
+  },
+  {
+    title: 'the ring after a resume delivers, and clears the alarm',
+    scenario: 'none',
+    async play(stage) {
+      await changePause(stage, 'pause')
+      await stage.write(1)
+      await stage.clock.sleep(5 * HOUR)
+      await changePause(stage, 'resume')
+      stage.fleet.ring()
+    },
+    ranges: { ...stuck, resumes: [2, 2] },
+  },
+  {
+    title: 'the cluster sleeps while an event has no route',
+    scenario: 'none',
+    play: ({ executor, write }) => executor.execute({ sql: 'DELETE FROM outbox.routes', repeatable: true }).then(() => write(1)),
+    ranges: staysStuck,
+    isQuick: true,
+  },
+]
+
+/** Plays a story. Returns its figures, and a sentence for each one that is out of its range. */
+export async function playStory(lab: Lab, story: Story, seed: number): Promise<{ figures: Figures; problems: string[] }> {
+  const [trouble, ...options] = story.scenario.split('/')
+  const scenario = parseScenario([trouble, 'steady0/rate=0/seconds=0/host=on-demand/db=30', ...options].join('/'))
+  const result: { figures?: Figures } = {}
+  await simulate(lab, scenario, { seed, script: async (world) => (result.figures = await perform(story, world, seed)) })
+  const figures = result.figures!
+  const problems = Object.entries({ ...usually, ...story.ranges }).flatMap(([name, [min, max]]) => {
+    const value = figures[name as keyof Figures]
+    return value >= min && value <= max ? [] : [`${name} is ${value}, but must be from ${min} to ${max}`]
+  })
+  return { figures, problems }
+}
+
+async function perform(story: Story, world: World, seed: number): Promise<Figures> {
+  const { clock, service, fleet } = world
+  const [cluster, wakeUps] = [pausing(world), fleet.wakeUps!]
+  await clock.sleep(30 * MINUTE + seeded(seed, 'start').next() * 10 * MINUTE)
+  const [startMs, bookedBefore] = [clock.nowMs(), wakeUps.booked.size]
+  await story.play({ ...world, cluster, wakeUps, write: (count) => service.write([{ count, isBad: true }]) })
+  const playedMs = clock.nowMs()
+  await clock.sleep(AFTERMATH_MS)
+
+  const seconds = (ms: number): number => Math.round(ms / SECOND)
+  const valuesOf = (...names: MetricName[]) => wakeUps.metrics.filter(({ name, atMs }) => names.includes(name) && atMs > startMs)
+  const breach = (threshold: number, ...names: MetricName[]): number =>
+    seconds((valuesOf(...names).find(({ value }) => value > threshold)?.atMs ?? Infinity) - startMs)
+  const ages = ['BacklogAge', 'UnroutedAge'] as const
+  const spans = cluster.awake.filter(({ untilMs }) => untilMs > startMs)
+  return {
+    wait: seconds(Math.max(0, ...[...service.events.values()].map(({ acceptedMs }) => acceptedMs - playedMs))),
+    ageBreach: breach(ALARM_AGE_SECONDS, ...ages),
+    failedBreach: breach(0, 'FailedEvents'),
+    bookingBreach: breach(0, 'WakeUpsFailed'),
+    stillBreaching: Number(ages.some((name) => (valuesOf(name).at(-1)?.value ?? 0) > ALARM_AGE_SECONDS)),
+    measurements: valuesOf('UnroutedAge').length,
+    bookings: wakeUps.booked.size - bookedBefore,
+    resumes: spans.length,
+    awake: seconds(spans.reduce((sum, { fromMs, untilMs }) => sum + untilMs - fromMs, 0)),
+    stillAwake: Number(spans.some(({ untilMs }) => untilMs > clock.nowMs())),
+  }
+}
