@@ -26,7 +26,7 @@ export type Book = (fromEpochMs: number, deadline: Deadline) => Promise<boolean>
 export function createBooker(schedule: WakeUpScheduler, clock: Clock, telemetry: Telemetry): Book {
   let bookedMs: number | undefined
   return async (fromEpochMs, deadline) => {
-    for (let failures = 0; ; ) {
+    for (let failures = 0; ;) {
       const minuteMs = Math.ceil(Math.max(fromEpochMs, clock.epochMs() + LEAD_MS) / MINUTE_MS) * MINUTE_MS
       try {
         if (minuteMs !== bookedMs) await schedule(minuteMs)
