@@ -59,13 +59,18 @@ variable "profile" {
   nullable    = false
 
   validation {
+    condition     = var.profile != "on-demand"
+    error_message = "The module does not have the profile \"on-demand\" yet. Use \"drain\", or deploy with the CDK."
+  }
+
+  validation {
     condition     = contains(["continuous", "drain"], var.profile)
     error_message = "profile must be one of \"continuous\", \"drain\". Seen: ${jsonencode(var.profile)}."
   }
 }
 
 variable "tick_minutes" {
-  description = "The interval at which relay passes start. For `drain`, one of 10, 12, 15, 20, 30, 60. Default: 1; in `drain` 10."
+  description = "The interval at which relay passes start. For `drain`, one of 10, 12, 15, 20, 30, 60. For `continuous`, at most 60. Default: 1; in `drain` 10."
   type        = number
   default     = null
 

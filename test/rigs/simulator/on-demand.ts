@@ -214,7 +214,7 @@ export const stories: readonly Story[] = [
       await changePause(stage, 'resume')
       stage.fleet.ring()
     },
-    ranges: { ...stuck, resumes: [2, 2] },
+    ranges: { ...stuck, resumes: [2, 3] },
   },
   {
     title: 'the cluster sleeps while an event has no route',
