@@ -10,7 +10,7 @@ const lines: string[] = []
 const stack = await startLocalStack({
   port: 0,
   relays: 0,
-  config: { profile: 'on-demand', relay: { ...longTimeouts, retryCapMs: 1000, maxAttempts: 100 } },
+  config: { profile: 'on-demand', failedRetentionDays: 1, relay: { ...longTimeouts, retryCapMs: 1000, maxAttempts: 100 } },
   periods: { monitor: DAY, cleanup: DAY },
   log: (line) => lines.push(line),
 })
@@ -68,4 +68,20 @@ it('the handlers book while the database is down, and deliver a retry without a 
   expect(await clients.waiting('queue')).toBe(0)
   stack.faults.clear()
   await expect.poll(() => clients.waiting('queue'), { timeout: 200_000, interval: 500 }).toBe(1)
+})
+
+it('the canary and a cleanup that discards a failed event ring the relay', async () => {
+  const ringsOf = async (handler: 'canary' | 'cleanup') => {
+    // A ring that is refused leaves a line in the log of its own function.
+    stack.faults.set({ rules: [{ service: 'lambda', fault: { kind: 'error', name: 'AccessDeniedException' } }] })
+    const { error, logs } = await stack.invoke(handler)
+    expect(error).toBeNull()
+    return logs.filter((line) => line.includes('"target":"relay"')).length
+  }
+  expect([await ringsOf('canary'), await ringsOf('cleanup')]).toEqual([1, 0])
+  await clients.insert('Made', '{}', 'unconfigured')
+  await clients.execute(
+    `UPDATE outbox.queue SET next_at = NULL, failed_at = now() - interval '2 days' WHERE destination = 'unconfigured'`,
+  )
+  expect(await ringsOf('cleanup')).toBe(1)
 })

@@ -2,9 +2,8 @@ import { Stack } from 'aws-cdk-lib'
 import { Template } from 'aws-cdk-lib/assertions'
 import { Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam'
 import { Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambda'
-import { Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import { describe, expect, it } from 'vitest'
-import { OutboxRelay } from '../../lib/index.js'
+import { DataApiUser, OutboxRelay } from '../../lib/index.js'
 import { type AlarmDefinition, type MetricValue, watch } from '../support/deployment/alarm-evaluator.js'
 import { lintedTemplate } from './network-support.js'
 import {
@@ -116,20 +115,22 @@ it('a new cluster may pause, and synthesis warns if it cannot', () => {
 it.each(['on-demand', 'drain'] as const)('in %s, grantWrite makes a function ring only if its events would wait', (profile) => {
   const stack = otherStack()
   const later = new Stack(stack.node.root, 'later', { env: { account: stack.account, region: stack.region } })
-  const outbox = new OutboxRelay(stack, 'Outbox', propsOf(stack, { profile }))
-  const secret = new Secret(stack, 'UserSecret')
+  const props = propsOf(stack, { profile })
+  const outbox = new OutboxRelay(stack, 'Outbox', props)
+  const user = new DataApiUser(stack, 'User', { cluster: props.cluster, role: 'shop_orders' })
   const code = Code.fromInline('exports.handler = () => {}')
-  for (const scope of [stack, later])
-    outbox.grantWrite(
-      new LambdaFunction(scope, 'Orders', { runtime: Runtime.NODEJS_24_X, handler: 'index.handler', code }),
-      secret,
-    )
-  outbox.grantWrite(new Role(stack, 'Task', { assumedBy: new ServicePrincipal('ecs-tasks.amazonaws.com') }), secret)
+  for (const scope of [stack, later]) {
+    const orders = new LambdaFunction(scope, 'Orders', { runtime: Runtime.NODEJS_24_X, handler: 'index.handler', code })
+    user.attachTo(orders)
+    outbox.grantWrite(orders, user.secret)
+  }
+  outbox.grantWrite(new Role(stack, 'Task', { assumedBy: new ServicePrincipal('ecs-tasks.amazonaws.com') }), user.secret)
 
-  const environments = [stack, later].map(
-    (one) => resource(Template.fromStack(one), 'AWS::Lambda::Function', 'Orders').Properties.Environment,
-  )
-  const ringing = { Variables: { OUTBOX_RING_AFTER_COMMIT: 'on', OUTBOX_RELAY_FUNCTION: expect.any(Object) as object } }
-  expect(environments).toEqual(profile === 'drain' ? [undefined, undefined] : [ringing, ringing])
+  for (const one of [stack, later]) {
+    const { OUTBOX_RING_AFTER_COMMIT: ring, OUTBOX_RELAY_FUNCTION: relay } = environmentOf(Template.fromStack(one), 'Orders')
+    expect([ring, JSON.stringify(relay)]).toEqual(
+      profile === 'drain' ? [undefined, undefined] : ['on', expect.stringContaining('OutboxRelayFunction')],
+    )
+  }
   expect(warningIdsOf(stack).filter((id) => id === 'writerMustRing')).toHaveLength(profile === 'drain' ? 0 : 1)
 })

@@ -93,6 +93,7 @@ export function createFunctions({
   const buses = Object.keys(destinations).filter((name) => destinations[name]?.type === 'eventbridge')
   const relay = { ...config.relay, ...place('relay'), source: config.source ?? null, destinations }
   const booking = hasWakeUps ? toEnvironment(wakeUpSettings, { wakeUps: WAKE_UPS }) : {}
+  const relayFunction = hasWakeUps ? RELAY_FUNCTION : null
   const byHandler = {
     relay: create('relay', 'relay', toEnvironment(relaySettings, { ...relay, profile: 'drain' })),
     cleanup: create(
@@ -100,12 +101,13 @@ export function createFunctions({
       'cleanup',
       toEnvironment(cleanupSettings, {
         ...place('cleanup'),
+        relayFunction,
         ...(config.retentionSeconds === undefined ? {} : { retentionSeconds: config.retentionSeconds }),
         ...(config.failedRetentionSeconds === undefined ? {} : { failedRetentionSeconds: config.failedRetentionSeconds }),
       }),
     ),
     monitor: create('monitor', 'monitor', { ...toEnvironment(monitorSettings, place('monitor')), ...booking }),
-    canary: create('canary', 'canary', toEnvironment(canarySettings, { ...place('canary'), destinations: buses })),
+    canary: create('canary', 'canary', toEnvironment(canarySettings, { ...place('canary'), destinations: buses, relayFunction })),
     migrate: create(
       'migrate',
       'migrate',
