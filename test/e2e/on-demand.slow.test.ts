@@ -1,4 +1,4 @@
-import { afterAll, expect, it, vi } from 'vitest'
+import { afterAll, beforeEach, expect, it, vi } from 'vitest'
 import { createDoorbell } from '../../src/client/doorbell/doorbell.js'
 import { startLocalStack } from '../../src/local/stack.js'
 import { longTimeouts } from '../support/commands/relay-process.js'
@@ -15,6 +15,9 @@ const stack = await startLocalStack({
   log: (line) => lines.push(line),
 })
 const clients = outboxClients(stack.description)
+beforeEach(() => {
+  for (const [name, value] of Object.entries(stack.environment)) vi.stubEnv(name, value)
+})
 afterAll(async () => {
   clients.destroy()
   await stack.stop()
@@ -22,6 +25,7 @@ afterAll(async () => {
 
 const bookings = async () => (await stack.state()).calls['scheduler.CreateSchedule'] ?? 0
 const wakeUp = { wakeUp: { relayArn: 'arn:aws:lambda:us-east-1:000000000000:function:relay' } }
+const denied = { kind: 'error', name: 'AccessDeniedException', status: 403 } as const
 const sqsIsDown = {
   service: 'sqs',
   operation: 'SendMessageBatch',
@@ -29,7 +33,6 @@ const sqsIsDown = {
 } as const
 
 it('a monitor that fails books again, and reports a booking that fails too', async () => {
-  const denied = { kind: 'error', name: 'AccessDeniedException', status: 403 } as const
   const run = async () => {
     const { error, logs } = await stack.invoke('monitor', wakeUp)
     const values = emittedValues(logs).filter(({ name }) => name === 'WakeUpsFailed')
@@ -53,7 +56,6 @@ it('a monitor that fails books again, and reports a booking that fails too', asy
 })
 
 it('the handlers book while the database is down, and deliver a retry without a tick', { timeout: 400_000 }, async () => {
-  for (const [name, value] of Object.entries(stack.environment)) vi.stubEnv(name, value)
   expect(stack.environment).toMatchObject({ OUTBOX_RING_AFTER_COMMIT: 'on' })
   await clients.insert('Made', '{}', 'queue')
 
@@ -68,12 +70,16 @@ it('the handlers book while the database is down, and deliver a retry without a 
   expect(await clients.waiting('queue')).toBe(0)
   stack.faults.clear()
   await expect.poll(() => clients.waiting('queue'), { timeout: 200_000, interval: 500 }).toBe(1)
+
+  // Their alarms keep their state without data, and the other profiles emit these only when they are not 0.
+  const zeros = () => emittedValues(lines.map((line) => line.replace(/^\w+ /, ''))).filter(({ value }) => value === 0)
+  expect(zeros().map(({ name }) => name)).toEqual(expect.arrayContaining(['RefusedRows', 'DestinationsMissing']))
 })
 
 it('the canary and a cleanup that discards a failed event ring the relay', async () => {
   const ringsOf = async (handler: 'canary' | 'cleanup') => {
     // A ring that is refused leaves a line in the log of its own function.
-    stack.faults.set({ rules: [{ service: 'lambda', fault: { kind: 'error', name: 'AccessDeniedException' } }] })
+    stack.faults.set({ rules: [{ service: 'lambda', fault: denied }] })
     const { error, logs } = await stack.invoke(handler)
     expect(error).toBeNull()
     return logs.filter((line) => line.includes('"target":"relay"')).length
@@ -84,4 +90,16 @@ it('the canary and a cleanup that discards a failed event ring the relay', async
     `UPDATE outbox.queue SET next_at = NULL, failed_at = now() - interval '2 days' WHERE destination = 'unconfigured'`,
   )
   expect(await ringsOf('cleanup')).toBe(1)
+})
+
+it('the helper books for a relay that has failed', async () => {
+  stack.faults.set({
+    rules: [
+      { service: 'rds-data', fault: denied },
+      { service: 'scheduler', fault: denied },
+    ],
+  })
+  await createDoorbell().ring()
+  const hasTried = () => lines.some((line) => line.startsWith('helper ') && line.includes('"target":"wake-up"'))
+  await expect.poll(hasTried, { timeout: 100_000 }).toBe(true)
 })
