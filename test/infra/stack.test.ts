@@ -73,6 +73,7 @@ describe('the functions', () => {
     expect(parseSettings(monitorSettings, environmentOf(template, functions.monitor))).toEqual({
       ...as(userSecretArn('Monitor')),
       deployedDestinations: Object.keys(destinations),
+      backlogAgeSeconds: null,
     })
     expect(parseSettings(migrateSettings, environmentOf(template, functions.migrate))).toMatchObject({
       ...as('arn:aws:secretsmanager:eu-central-1:111122223333:secret:orders-outbox-a1B2c3'),

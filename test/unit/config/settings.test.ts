@@ -41,7 +41,7 @@ describe('settings', () => {
     ['OUTBOX_SCHEMA', 'public; DROP', 'must be a plain lower-case schema name. Seen: public; DROP'],
     ['OUTBOX_LEASE_SECONDS', '5', '>=6. Seen: 5'],
     ['OUTBOX_LEASE_SECONDS', 'soon', 'must be an integer. Seen: soon'],
-    ['OUTBOX_PROFILE', 'fast', '"continuous"|"drain". Seen: fast'],
+    ['OUTBOX_PROFILE', 'fast', '"continuous"|"drain"|"on-demand". Seen: fast'],
     ['OUTBOX_SOURCE', 'aws.orders', 'must not begin with "aws."'],
     ['OUTBOX_DESTINATIONS', '{', 'must be JSON. Seen: {'],
     ['OUTBOX_DESTINATIONS', '{}', 'must name at least one destination. Seen: {}'],
