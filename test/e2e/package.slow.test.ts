@@ -111,6 +111,7 @@ describe('the tarball', () => {
 
 describe("the package's imports", () => {
   const dataApi = '@aws-sdk/client-rds-data'
+  const lambda = '@aws-sdk/client-lambda'
   const secrets = '@aws-sdk/client-secrets-manager'
   const direct = ['@aws-sdk/rds-signer', 'aws-ssl-profiles', 'mysql2', 'pg']
   const local = [...direct, 'fastest-levenshtein', 'semver', 'zod']
@@ -120,12 +121,12 @@ describe("the package's imports", () => {
   const entries: readonly (readonly [file: string, packages: readonly string[]])[] = [
     ...['esm', 'cjs'].flatMap((kind) => [
       ...['client/drivers/data-api', 'compat/writer', 'compat/inbox'].map(
-        (name) => [`${kind}/src/${name}.js`, [dataApi]] as const,
+        (name) => [`${kind}/src/${name}.js`, [dataApi, lambda]] as const,
       ),
       ...['pg', 'mysql2', 'prisma', 'sql'].map((name) => [`${kind}/src/client/drivers/${name}.js`, []] as const),
       [`${kind}/src/client/drivers/drizzle.js`, ['drizzle-orm']] as const,
       [`${kind}/src/client/drivers/kysely.js`, ['kysely']] as const,
-      [`${kind}/src/client/doorbell/doorbell.js`, ['@aws-sdk/client-lambda']] as const,
+      [`${kind}/src/client/doorbell/doorbell.js`, [lambda]] as const,
       [`${kind}/lib/index.js`, ['aws-cdk-lib', 'constructs', 'fastest-levenshtein', 'semver', 'zod']] as const,
       [`${kind}/src/local/index.js`, [dataApi, secrets, ...local, ...consumed]] as const,
       [`${kind}/src/local/testing.js`, []] as const,
@@ -134,7 +135,7 @@ describe("the package's imports", () => {
     ['local/fauxqs.cjs', []],
     [
       'esm/bin/outbox.js',
-      [dataApi, secrets, '@aws-sdk/client-sts', 'commander', ...local.filter((name) => name !== 'zod'), ...clients],
+      [dataApi, secrets, lambda, '@aws-sdk/client-sts', 'commander', ...local.filter((name) => name !== 'zod'), ...clients],
     ],
     ...['local/lambda-host', ...['relay', 'cleanup', 'monitor', 'migrate', 'canary'].map((name) => `lambdas/${name}/index`)].map(
       (file) => [`${file}.mjs`, []] as const,
@@ -204,6 +205,27 @@ describe.each(kinds)('from a project that is %s', (kind) => {
     expect(err).toBe('')
     const refused = ['SqlError', true]
     expect(JSON.parse(out)).toEqual([refused, refused])
+  })
+
+  it("the Data API's writer can be bundled although Lambda's client is missing", async () => {
+    const entryPoints = [path.join(least.packageFolder, 'dist', kind, 'src/client/drivers/data-api.js')]
+    const external = ['@aws-sdk/client-rds-data']
+    const { warnings } = await build({ entryPoints, external, bundle: true, write: false, platform: 'node', logLevel: 'silent' })
+    expect(warnings).toEqual([])
+  })
+
+  it.each(forms)("a ring after a commit only warns if Lambda's client is missing, %s", async (_, bundledAs) => {
+    const { err, out } = await least.run(
+      kind,
+      { 'aurora-outbox-relay/data-api': ['createDataApiDatabase'] },
+      `Object.assign(process.env, { OUTBOX_RING_AFTER_COMMIT: 'on', OUTBOX_RELAY_FUNCTION: 'relay' })
+      const client = { config: { maxAttempts: async () => 1 }, middlewareStack: { add() {} }, send: async () => ({ transactionId: 't' }) }
+      const database = createDataApiDatabase({ client, resourceArn: 'r', secretArn: 's', database: 'd' })
+      console.log(await database.transaction(async (tx) => tx.transactionId))`,
+      bundledAs,
+    )
+    expect(err).toContain('DoorbellWarning: The relay was not woken: A ring needs a package that is not installed')
+    expect(out).toBe('t\n')
   })
 
   it.each(forms)('a stack is synthesised with the handlers of the package, %s', async (_, bundledAs) => {

@@ -1,7 +1,8 @@
 import { InvalidEventError } from '../../core/model/errors.js'
 import type { DataApiDatabase } from '../../db/data-api/database.js'
-import { hasTransactionId, type DataApiTransaction } from '../../db/data-api/transaction.js'
+import { hasTransactionId, markAsWriter, type DataApiTransaction } from '../../db/data-api/transaction.js'
 import type { ErasureProgress } from '../../core/model/erasure.js'
+import { ringAfterCommit } from '../doorbell/ring.js'
 import { eraseWith, type EraseOptions } from '../erasure/erase-events.js'
 import { inboxOf, type InboxOptions, type PrunableInbox } from '../inbox/inbox.js'
 import { nameOfEngine } from '../../store/shared/engine-name.js'
@@ -14,7 +15,7 @@ export { SqlError, type SqlFailureKind } from '../../core/model/errors.js'
 export type { SqlParameter, SqlResult, SqlRow, SqlStatement, SqlValue } from '../../core/ports/index.js'
 export { createRdsDataClient, type RdsDataClientOptions } from '../../db/data-api/client.js'
 export type { DataApiDatabase, DataApiDatabaseOptions } from '../../db/data-api/database.js'
-export { createDataApiDatabase } from '../../db/data-api/from-environment.js'
+export { createDataApiDatabase } from './data-api-database.js'
 export type { DataApiTransaction } from '../../db/data-api/transaction.js'
 export * from './exports.js'
 export type { ErasureProgress, ErasureSelector } from '../../core/model/erasure.js'
@@ -40,6 +41,7 @@ const driver: Driver<DataApiTransaction> = {
   },
   provenBy: (tx, proof) => tx.provenBy(proof),
   onWritten: (tx, trace, schema) => {
+    markAsWriter(tx)
     const proof = commitProofOf(trace, schema)
     if (proof !== undefined) tx.provenBy(proof)
   },
@@ -84,5 +86,8 @@ export const createInbox = (options: InboxOptions<DataApiDatabase>): PrunableInb
  * await eraseEvents(database, { aggregateId: 'c-1042', actor: 'erasure job', reason: 'request 88' })
  */
 export async function eraseEvents(database: DataApiDatabase, options: EraseOptions): Promise<ErasureProgress> {
-  return eraseWith(async (statement) => (await database.execute(statement)).rows, await nameOfEngine(database), options)
+  const ring = ringAfterCommit()
+  const engine = await nameOfEngine(database)
+  // Erasing a failed event unblocks its ordering key, even if a later step fails.
+  return eraseWith(async (statement) => (await database.execute(statement)).rows, engine, options).finally(ring)
 }

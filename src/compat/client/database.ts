@@ -1,4 +1,5 @@
 import type { RDSDataClient } from '@aws-sdk/client-rds-data'
+import { ringAfterCommit } from '../../client/doorbell/ring.js'
 import type { SqlStatement } from '../../core/ports/index.js'
 import { classifyFailure } from '../../db/data-api/classify.js'
 import { createRdsDataClient } from '../../db/data-api/client.js'
@@ -28,7 +29,7 @@ export interface DataApiDatabase extends current.DataApiDatabase {
  * @deprecated Import it from `aurora-outbox-relay/data-api`.
  */
 export function createDataApiDatabase(options: DataApiDatabaseOptions): DataApiDatabase {
-  const database = current.createDataApiDatabase({ ...options, client: observedClient(options) })
+  const database = current.createDataApiDatabase({ ...options, client: observedClient(options) }, { ring: ringAfterCommit() })
   return {
     ...database,
     transaction: (work, { proof, ...transactionOptions } = {}) =>

@@ -48,8 +48,17 @@ export interface DataApiDatabase extends SqlDatabase {
   transaction<Value>(work: (tx: DataApiTransaction) => Promise<Value>, options?: UnitOfWorkOptions): Promise<Value>
 }
 
-/** Connects to the database that the options name. Services get the variant in `from-environment.ts`. */
-export function createDataApiDatabase(options: DataApiDatabaseOptions, explainFailure?: ExplainFailure): DataApiDatabase {
+interface ServiceHooks {
+  readonly explainFailure?: ExplainFailure
+  /** Follows each commit that may have written events. It must not reject. */
+  readonly ring?: (() => Promise<void>) | undefined
+}
+
+/** Connects to the database that the options name. Services get the variant in `src/client/drivers/data-api-database.ts`. */
+export function createDataApiDatabase(
+  options: DataApiDatabaseOptions,
+  { explainFailure, ring }: ServiceHooks = {},
+): DataApiDatabase {
   const { resourceArn, secretArn, database } = options
   const client = options.client ?? createRdsDataClient()
   const connection = connect(
@@ -84,10 +93,10 @@ export function createDataApiDatabase(options: DataApiDatabaseOptions, explainFa
           errorName: 'UnreadableAnswer',
         })
       }
-      return joinTransaction(connection, answer.transactionId, 'us')
+      return joinTransaction(connection, answer.transactionId, 'us', ring)
     },
 
-    joinTransaction: (transactionId) => joinTransaction(connection, transactionId, 'another client'),
+    joinTransaction: (transactionId) => joinTransaction(connection, transactionId, 'another client', ring),
 
     transaction: (work, workOptions) => runUnitOfWork(it, connection, work, workOptions),
   }

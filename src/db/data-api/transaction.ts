@@ -71,6 +71,13 @@ export const statementOf = (...[statement, more]: StatementCall): [SqlStatement,
     ? [{ sql: statement, parameters: more as Readonly<Record<string, SqlParameter>>, repeatable: false }, undefined]
     : [statement, more]
 
+const writers = new WeakSet<DataApiTransaction>()
+
+/** Notes that the transaction has written events, so that its commit rings the relay. */
+export function markAsWriter(tx: DataApiTransaction): void {
+  writers.add(tx)
+}
+
 /**
  * Wraps an open transaction. Its calls are serialized, because the service rejects concurrent ones. Any failure except
  * `not-executed` aborts it: the database may have rolled back, or the statement may still be running.
@@ -79,6 +86,7 @@ export function joinTransaction(
   connection: Connection,
   transactionId: string,
   begunBy: 'us' | 'another client',
+  ring?: () => Promise<void>,
 ): DataApiTransaction {
   // The service takes an empty id for none, and commits each statement by itself.
   if (typeof transactionId !== 'string' || transactionId === '')
@@ -168,6 +176,9 @@ export function joinTransaction(
       if (isNotFound(error)) state = 'gone'
       lost = error
       throw isNotFound(error) && error.kind !== 'ambiguous' ? lostBy(error, 'nothing was committed') : error
+    } finally {
+      // A commit whose reply was lost may have succeeded, and whoever knows the transaction's id may have written events.
+      if (isShared || writers.has(tx)) await ring?.()
     }
   }
 

@@ -1,7 +1,8 @@
 import { ConfigurationError } from '../../core/model/errors.js'
 import type { SqlCallOptions, SqlStatement } from '../../core/ports/index.js'
-import { createDataApiDatabase as create, type DataApiDatabase, type DataApiDatabaseOptions } from './database.js'
-import { addMissingGrant } from './missing-grant.js'
+import { createDataApiDatabase as create, type DataApiDatabase, type DataApiDatabaseOptions } from '../../db/data-api/database.js'
+import { addMissingGrant } from '../../db/data-api/missing-grant.js'
+import { ringAfterCommit } from '../doorbell/ring.js'
 
 const variables = { resourceArn: 'OUTBOX_CLUSTER_ARN', secretArn: 'OUTBOX_SECRET_ARN', database: 'OUTBOX_DATABASE' } as const
 
@@ -11,6 +12,8 @@ type WithoutTarget = Omit<DataApiDatabaseOptions, keyof typeof variables> & Part
  * Connects through the RDS Data API to the database that `DataApiUser.attachTo` or `outbox local` has named in the variables
  * `OUTBOX_CLUSTER_ARN`, `OUTBOX_SECRET_ARN` and `OUTBOX_DATABASE`. If one is missing, they are read at the first call instead, which
  * then throws `ConfigurationError`. A unit test can therefore import your module without them.
+ *
+ * If `OUTBOX_RING_AFTER_COMMIT` is `on`, a transaction that has written events rings the relay after its commit.
  *
  * @example
  * const database = createDataApiDatabase()
@@ -27,19 +30,18 @@ export function createDataApiDatabase(options?: WithoutTarget): DataApiDatabase
  */
 export function createDataApiDatabase(options: DataApiDatabaseOptions): DataApiDatabase
 export function createDataApiDatabase(options: DataApiDatabaseOptions | WithoutTarget = {}): DataApiDatabase {
+  const connect = (target: DataApiDatabaseOptions): DataApiDatabase =>
+    create(target, { explainFailure: addMissingGrant, ring: ringAfterCommit() })
   // Options and variables are never mixed, so that an option which is undefined by mistake cannot select another user.
-  if (Object.keys(variables).some((key) => key in options)) return create(options as DataApiDatabaseOptions, addMissingGrant)
+  if (Object.keys(variables).some((key) => key in options)) return connect(options as DataApiDatabaseOptions)
   let opened: DataApiDatabase | undefined
   const open = (): DataApiDatabase =>
-    (opened ??= create(
-      {
-        ...options,
-        resourceArn: read('resourceArn'),
-        secretArn: read('secretArn'),
-        database: read('database'),
-      },
-      addMissingGrant,
-    ))
+    (opened ??= connect({
+      ...options,
+      resourceArn: read('resourceArn'),
+      secretArn: read('secretArn'),
+      database: read('database'),
+    }))
   if (Object.values(variables).every((name) => process.env[name])) return open()
   return {
     serverVersion: async (...call) => open().serverVersion(...call),
