@@ -3,6 +3,7 @@ import { parseSettings } from '../src/config/parse.js'
 import { databaseSettings, type Settings, directSettings, type SettingValues } from '../src/config/settings.js'
 import { deadlineAfter } from '../src/core/model/deadline.js'
 import { OutboxError } from '../src/core/model/errors.js'
+import { isRing } from '../src/core/model/invocation.js'
 import type { SqlDatabase } from '../src/core/ports/index.js'
 import type { DatabaseOptions } from '../src/db/open-database.js'
 import { systemClock } from '../src/db/shared/system-clock.js'
@@ -14,6 +15,9 @@ import { createEnvironmentLoader, type Environment } from './stored-settings.js'
 
 /** This much of the invocation's time is reserved for flushing metrics and returning. */
 const MARGIN_MS = 2_000
+
+/** A ring relies on a check of the schema that is this recent. A continuous pass relies on its own for longer. */
+const SCHEMA_CHECK_LASTS_MS = 30_000
 
 /** Most invocations read no secret, and never load this client. */
 const readSecret = async (arn: string): Promise<string> => (await import('../src/secrets/client.js')).readSecret(arn)
@@ -74,6 +78,7 @@ export function createHandler<S extends Settings & typeof databaseSettings, Resu
     return { environment, outbox, run: definition.create({ settings, database, store, telemetry }) }
   }
   let wiring: Wiring<Result> | undefined
+  let checkedAtMs = -Infinity
 
   return async (event, context) => {
     const startedAtMs = systemClock.epochMs()
@@ -83,12 +88,18 @@ export function createHandler<S extends Settings & typeof databaseSettings, Resu
       if (wiring?.environment !== environment) {
         const replaced = wiring
         wiring = wire(environment)
+        checkedAtMs = -Infinity
         await replaced?.outbox.database.close()
       }
       const { outbox, run } = wiring
-      if (definition.requiresSchema) await outbox.requireSchema(deadline)
+      const isChecked = isRing(event) && startedAtMs - checkedAtMs < SCHEMA_CHECK_LASTS_MS
+      if (definition.requiresSchema && !isChecked) {
+        await outbox.requireSchema(deadline)
+        checkedAtMs = startedAtMs
+      }
       return await run({ id: context.awsRequestId, functionArn: context.invokedFunctionArn, event, deadline, startedAtMs })
     } catch (error) {
+      checkedAtMs = -Infinity
       if (!(error instanceof OutboxError)) throw error
       if (handler !== 'migrate' && wiring !== undefined) {
         const { secretArn, schema } = readJobSettings(databaseSettings, wiring.environment)

@@ -1,21 +1,44 @@
-// Counts what an idle relay does in one pass, which is what docs/reference/cost.md calculates with.
+// Counts the calls of an idle relay and of a ring, which is what docs/reference/cost.md calculates with.
+import { ringEvent } from '../../src/core/model/invocation.js'
 import { startBenchStack, until } from '../support/stack.js'
 import type { Result, Suite } from '../support/suite.js'
 
 const NEVER = 86_400
+const unit = 'Data API calls'
 
 export const suite: Suite = async (context) => {
-  const bench = await startBenchStack(context, { relays: 1, periods: { relay: NEVER, monitor: NEVER, cleanup: NEVER } })
+  let callsAtSend = Promise.resolve(NaN)
+  const bench = await startBenchStack(context, {
+    relays: 1,
+    periods: { relay: NEVER, monitor: NEVER, cleanup: NEVER },
+    config: { destinations: { queue: { type: 'sqs', create: {} } }, routes: [{ eventType: '*', to: 'queue' }] },
+    onExchange: () => {
+      callsAtSend = bench.dataApiCalls()
+    },
+  })
+  let before = 0
   const count = async (measure: string, invoke: () => Promise<unknown>): Promise<Result> => {
-    const before = await bench.dataApiCalls()
+    before = await bench.dataApiCalls()
     await invoke()
-    return { measure, unit: 'Data API calls', value: (await bench.dataApiCalls()) - before }
+    return { measure, unit, value: (await bench.dataApiCalls()) - before }
   }
   const hasEnded = async (): Promise<boolean> =>
     (await bench.query("SELECT 1 FROM outbox.passes WHERE kind = 'relay' AND ended_at IS NOT NULL")).length > 0
-  return [
+  const ring = async (): Promise<void> => {
+    callsAtSend = Promise.resolve(NaN)
+    await bench.query("INSERT INTO outbox.events (event_type, payload) VALUES ('OrderCreated', '{}')")
+    await bench.stack.invoke('relay', ringEvent)
+  }
+
+  const idle = [
     await count('an idle pass of `continuous`', () => until('the first scheduled pass', 180, hasEnded)),
-    await count('an idle pass of `drain`', () => bench.stack.invoke('relay')),
     await count('a run of the monitor', () => bench.stack.invoke('monitor')),
+    await count('an idle pass of `drain`', () => bench.stack.invoke('relay')),
+  ]
+  await ring()
+  return [
+    ...idle,
+    { ...(await count('a second ring within 30 s, with one event', ring)), target: { atMost: 6 } },
+    { measure: 'that ring before its send', unit, value: (await callsAtSend) - before, target: { atMost: 2 } },
   ]
 }

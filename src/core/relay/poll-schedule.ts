@@ -17,6 +17,11 @@ export class PollSchedule {
     this.#nextClaimAtMs = eventCount >= BACKLOG_EVENTS ? 0 : startedMs + this.#intervalMs
   }
 
+  /** Puts the next claim off by the longest interval, unless there is a backlog. */
+  postpone(nowMs: number): void {
+    if (this.#nextClaimAtMs > 0) this.#nextClaimAtMs = nowMs + MAX_INTERVAL_MS
+  }
+
   /** Makes the next claim due immediately. */
   reset(): void {
     this.#nextClaimAtMs = 0

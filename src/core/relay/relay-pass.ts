@@ -109,7 +109,10 @@ class RelayPass {
       const { eventCount, isExhaustive } = await this.#claimAndDispatch(withCapacity, isBusy)
       this.#isIdle = eventCount === 0 && !isBusy
       if (!this.#isIdle) this.#activeAtMs = clock.nowMs()
-      if (this.#isIdle && isExhaustive && settings.profile === 'drain' && mayReturn) return
+      if (!this.#isIdle || settings.profile !== 'drain') continue
+      // The claim that may end the pass follows at once, because the function is billed while it waits.
+      if (!isExhaustive) this.#schedule.reset()
+      else if (mayReturn) return
     }
   }
 
@@ -124,6 +127,8 @@ class RelayPass {
     const result = await claiming
     this.#dispatch(result.claims)
     this.#schedule.recordClaim(startedMs, result.eventCount)
+    // In a pass that drains, a claim right after this one would seldom find anything, and take CPU time from the first request.
+    if (settings.profile === 'drain' && !isBusy && result.eventCount > 0) this.#schedule.postpone(clock.nowMs())
     return result
   }
 
