@@ -65,7 +65,7 @@ function* releasedCopiesAreCurrent(): Iterable<Problem> {
 
 function* commandLineMatchesHelp(): Iterable<Problem> {
   const file = 'docs/reference/cli.md'
-  const { commands } = createProgram({ terminal: fakeTerminal(), finish: () => undefined })
+  const { commands } = createProgram({ terminal: fakeTerminal(), finish: () => undefined, willChange: () => undefined })
   const rows = commands.map((command) => `| \`outbox ${command.name()}\` | ${command.description()} |`)
   yield* requireSequence(file, find(read(file), /^\| `outbox \w+` \|.*$/gm), rows)
 

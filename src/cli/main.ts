@@ -16,10 +16,11 @@ import { listCommand } from './commands/list.js'
 import { localCommand } from './commands/local.js'
 import { metricsCommand } from './commands/metrics.js'
 import { migrateCommand } from './commands/migrate.js'
-import { type ConnectionOptions, warnOfIgnoredParameters } from './options/connection.js'
+import { type Connection, type ConnectionOptions, warnOfIgnoredParameters } from './options/connection.js'
 import { refuseRepeatedOptions } from './options/option.js'
 import { pauseCommand } from './commands/pause.js'
 import { refusedCommand } from './commands/refused.js'
+import { createRingRelay } from './commands/ring-relay.js'
 import { runCommand } from './commands/run.js'
 import { showCommand } from './commands/show.js'
 import { statusCommand } from './commands/status.js'
@@ -100,7 +101,12 @@ export function createProgram(context: CommandContext): Command {
  */
 export async function runCli(args: readonly string[], terminal: Terminal): Promise<number> {
   let code: number = exitCode.ok
-  const programOn = (output: Terminal): Command => createProgram({ terminal: output, finish: (answer) => (code = answer) })
+  let ringRelay: (() => Promise<void>) | undefined
+  const willChange = (connection: Connection): void => {
+    ringRelay = createRingRelay(connection, terminal)
+  }
+  const programOn = (output: Terminal): Command =>
+    createProgram({ terminal: output, finish: (answer) => (code = answer), willChange })
   if (args.length === 0) {
     programOn(terminal).outputHelp()
     return exitCode.ok
@@ -114,5 +120,7 @@ export async function runCli(args: readonly string[], terminal: Terminal): Promi
     const failure = describeFailure(error)
     terminal.err(`outbox: ${withoutPasswords(failure.line, args)}\n`)
     return failure.code
+  } finally {
+    await ringRelay?.()
   }
 }

@@ -32,6 +32,8 @@ export interface ConsoleContext {
   /** The user's name in the audit log. */
   readonly actor: string
   readonly mayWrite: boolean
+  /** Follows each call that may have changed the outbox, and must not reject. By default nothing does. */
+  readonly afterChange?: (() => Promise<void>) | undefined
 }
 
 type Handlers = {

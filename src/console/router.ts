@@ -66,7 +66,8 @@ async function respond(outbox: ConsoleContext, signIn: SignIn | null, request: P
   if (signIn?.isSignedIn(headers['cookie']) === false)
     return refuse(401, 'open the address that "outbox console" printed; if it was used, start the command again')
   if (writingCalls.has(name) && !outbox.mayWrite) return refuse(403, 'this console is read-only: start it with --write')
-  return json(200, await handleCall(outbox, name, parse(request.body)))
+  const afterCall = writingCalls.has(name) ? outbox.afterChange : undefined
+  return json(200, await handleCall(outbox, name, parse(request.body)).finally(afterCall))
 }
 
 function failure(error: unknown): PageResponse {

@@ -106,11 +106,12 @@ export async function startLocalStack(options: LocalStackOptions = {}): Promise<
       databaseUrl: databaseServer.url(names.service),
     })
 
-    const page = (late.console = createLocalConsole(description))
+    const isOnDemand = config.schedule?.profile === 'on-demand'
+    const ring = (): Promise<void> => Promise.resolve(void late.functions?.start(description.relayFunctionName, {}))
+    const page = (late.console = createLocalConsole(description, isOnDemand ? ring : undefined))
     started.push(() => page.stop())
 
     const relays = options.relays ?? 1
-    const isOnDemand = config.schedule?.profile === 'on-demand'
     const functions = (late.functions = createFunctions({
       endpointUrl: services.endpoint.url,
       resourceArn,

@@ -142,7 +142,7 @@ describe('a script for 6b76a10', () => {
 })
 
 it('accepts every flag of 6b76a10, and shows no deprecated one in --help', () => {
-  const context = { terminal: fakeTerminal(), finish: () => undefined }
+  const context = { terminal: fakeTerminal(), finish: () => undefined, willChange: () => undefined }
   const flagsOf = (cli: typeof currentCli): string[] =>
     cli.createProgram(context).commands.flatMap((command) => command.options.map(({ long }) => `${command.name()} ${long}`))
   expect(flagsOf(currentCli)).toEqual(expect.arrayContaining(flagsOf(releasedCli)))

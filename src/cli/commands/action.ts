@@ -44,7 +44,7 @@ export interface ActionCommand extends ActionDescription {
 }
 
 /** Creates `outbox retry`, `send`, `redrive`, `reroute`, `release`, `discard`, `acknowledge` or `replay`. */
-export function actionCommand(definition: ActionCommand, { terminal, finish }: CommandContext): Command {
+export function actionCommand(definition: ActionCommand, { terminal, finish, willChange }: CommandContext): Command {
   const { action, among, done } = definition
   const command = addFilterOptions(new Command(action).description(definition.description), definition.statuses)
   // A repeated command may add --until, so that does not conflict.
@@ -76,6 +76,7 @@ export function actionCommand(definition: ActionCommand, { terminal, finish }: C
           const execution =
             reason === null ? null : { reason, actor: await readActor(connection, database), maxRows: options.limit }
           const resolved = await resolveFilter(database, connection.schema, filter, '--id')
+          if (execution !== null) willChange(connection)
           return action === 'retry'
             ? runRetry(database, connection.schema, resolved, execution)
             : executeOrPreview(database, connection.schema, { action, filter: resolved }, execution)

@@ -35,7 +35,7 @@ const SEE_ALL_ROWS =
   "adopt must see every row. Connect as a role with BYPASSRLS, or as the table's owner after ALTER TABLE ... NO FORCE ROW LEVEL SECURITY"
 
 /** Creates `outbox adopt`. */
-export function adoptCommand({ terminal }: CommandContext): Command {
+export function adoptCommand({ terminal, willChange }: CommandContext): Command {
   const command = new Command('adopt')
     .description("Forward the rows of a service's own outbox table, so that the relay replaces its poller.")
     .requiredOption('--table <name>', 'the table, as name or schema.name')
@@ -72,6 +72,7 @@ export function adoptCommand({ terminal }: CommandContext): Command {
           hasStatementLimit: connection.databaseOptions.kind === 'data-api',
           ...otherProgress(terminal),
         }
+        if (options.dryRun !== true && options.print !== true) willChange(connection)
         try {
           const output = await (options.undo === true ? undo(context, options) : adopt(context, options, terminal))
           if (typeof output === 'string') terminal.out(output)

@@ -10,6 +10,8 @@ export interface CommandContext {
   readonly terminal: Terminal
   /** Sets the exit code; an action that does not call it ends with 0. */
   readonly finish: (code: number) => void
+  /** Announces a change of the outbox. The relay is then rung when the command ends, even if it fails halfway. */
+  readonly willChange: (connection: Connection) => void
 }
 
 /** Formats the examples that follow a command's options in its help. */

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { readActor } from './actor.js'
 import { examples, type CommandContext, withDatabase } from './command.js'
+import { createRingRelay } from './ring-relay.js'
 import { addConnectionOptions, readConnection, type ConnectionOptions } from '../options/connection.js'
 import { integerBetween } from '../options/option.js'
 
@@ -42,7 +43,8 @@ export function consoleCommand({ terminal }: CommandContext): Command {
       await withDatabase(connection, async (database) => {
         const actor = await readActor(connection, database)
         const mayWrite = options.write === true
-        const server = await startConsole({ database, databaseName, schema, actor, mayWrite }, options.port)
+        const afterChange = createRingRelay(connection, terminal)
+        const server = await startConsole({ database, databaseName, schema, actor, mayWrite, afterChange }, options.port)
         try {
           const address = server.address + options.open
           terminal.out(`${address}\n`)

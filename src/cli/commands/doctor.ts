@@ -13,7 +13,7 @@ import { addConnectionOptions, readConnection, type Connection, type ConnectionO
 import { exitCode } from '../output/exit-code.js'
 import { readReason, reasonOption } from '../options/option.js'
 import { withProgress } from '../output/progress.js'
-import { writeJson, type Terminal } from '../output/terminal.js'
+import { writeJson } from '../output/terminal.js'
 import { fieldLines, schemaText } from '../output/text.js'
 
 interface DoctorOptions extends ConnectionOptions {
@@ -23,7 +23,8 @@ interface DoctorOptions extends ConnectionOptions {
 }
 
 /** Creates `outbox doctor`. */
-export function doctorCommand({ terminal, finish }: CommandContext): Command {
+export function doctorCommand(context: CommandContext): Command {
+  const { terminal, finish } = context
   const command = new Command('doctor')
     .description('Run all health checks, and print the fix for each problem.')
     .option('--repair', 'queue the events that were written while the trigger was disabled')
@@ -39,7 +40,7 @@ export function doctorCommand({ terminal, finish }: CommandContext): Command {
     )
     .action(async (options: DoctorOptions) => {
       if (options.repair === true) readReason(options.reason)
-      const checks = await withProgress(terminal, 'checking', () => collectChecks(options, terminal))
+      const checks = await withProgress(terminal, 'checking', () => collectChecks(options, context))
       const ok = checks.every((check) => check.ok)
       if (options.json === true) writeJson(terminal, { ok, checks })
       else terminal.out(`${fieldLines(checks.flatMap(checkFields)).join('\n')}\n`)
@@ -47,7 +48,7 @@ export function doctorCommand({ terminal, finish }: CommandContext): Command {
     })
 }
 
-async function collectChecks(options: DoctorOptions, terminal: Terminal): Promise<readonly Check[]> {
+async function collectChecks(options: DoctorOptions, { terminal, willChange }: CommandContext): Promise<readonly Check[]> {
   let connection: Connection
   try {
     connection = readConnection(options, terminal)
@@ -56,8 +57,11 @@ async function collectChecks(options: DoctorOptions, terminal: Terminal): Promis
   }
   const { schema, address, timeoutSeconds } = connection
   const checks = await withDatabase(connection, async (database) => {
-    const repair = async (): Promise<number> =>
-      queueLostEvents(database, schema, { actor: await readActor(connection, database), reason: readReason(options.reason) })
+    const repair = async (): Promise<number> => {
+      const audit = { actor: await readActor(connection, database), reason: readReason(options.reason) }
+      willChange(connection)
+      return queueLostEvents(database, schema, audit)
+    }
     const report = await checkHealth(database, {
       schema,
       timeoutMs: timeoutSeconds * 1000,

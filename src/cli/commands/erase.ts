@@ -127,7 +127,7 @@ async function erase(
   typed: ErasureSelector,
   options: EraseOptions,
   connection: Connection,
-  { terminal, finish }: CommandContext,
+  { terminal, finish, willChange }: CommandContext,
 ): Promise<void> {
   const { schema } = connection
   const reason = readReason(options.reason)
@@ -136,6 +136,7 @@ async function erase(
     const resolved = await unlessDenied(resolveSelector(database, schema, typed, flags))
     const actor = await readActor(connection, database)
     const adoptedTables = await findAdoptedTables(database, schema)
+    willChange(connection)
     const progress = await runSteps(database, schema, { selector: resolved ?? typed, actor, reason, request }, options.maxSeconds)
     if (resolved === undefined) refuseUnmatchedPadding(typed, progress, flags)
     return { ...progress, adoptedTables }

@@ -41,7 +41,8 @@ interface MigrateOptions extends ConnectionOptions {
 const noRoles: readonly string[] = []
 
 /** Creates `outbox migrate`. */
-export function migrateCommand({ terminal, finish }: CommandContext): Command {
+export function migrateCommand(context: CommandContext): Command {
+  const { terminal, finish } = context
   const command = new Command('migrate')
     .description('Create or upgrade the outbox or inbox schema. Safe to repeat.')
     .option('--inbox', "create or upgrade the inbox, in a consumer's database, in place of the outbox")
@@ -98,7 +99,7 @@ export function migrateCommand({ terminal, finish }: CommandContext): Command {
         )
       }
       if (options.print === true) print(options, terminal)
-      else finish(await (options.inbox === true ? runInbox(options, terminal) : run(options, terminal)))
+      else finish(await (options.inbox === true ? runInbox(options, terminal) : run(options, context)))
     })
 }
 
@@ -109,7 +110,7 @@ function print(options: MigrateOptions, terminal: Terminal): void {
   else terminal.out(sql)
 }
 
-async function run(given: MigrateOptions, terminal: Terminal): Promise<ExitCode> {
+async function run(given: MigrateOptions, { terminal, willChange }: CommandContext): Promise<ExitCode> {
   const file = given.config === undefined ? undefined : readDeploymentFile(given.config, given, terminal)
   const options = { ...given, ...file?.outbox }
   const connection = readConnection(options, terminal)
@@ -143,6 +144,8 @@ async function run(given: MigrateOptions, terminal: Terminal): Promise<ExitCode>
           routing,
           readUsers: () => readGivenUsers(options.userSecret ?? {}),
         })
+        // A new route makes unrouted events due. A migration that fails is repeated, and rings then.
+        willChange(connection)
         return { ...installed, destinations: routing?.destinations }
       },
       noRoles,

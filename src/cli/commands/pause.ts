@@ -27,7 +27,7 @@ const exampleOf = {
 } as const
 
 /** Creates `outbox pause` or `outbox resume`. Both succeed if the destination is in that state already. */
-export function pauseCommand(action: PauseChange['action'], { terminal }: CommandContext): Command {
+export function pauseCommand(action: PauseChange['action'], { terminal, willChange }: CommandContext): Command {
   const command = new Command(action)
     .description(pauseDescriptions[action])
     .argument('[destination]', 'the same as --destination')
@@ -45,6 +45,7 @@ export function pauseCommand(action: PauseChange['action'], { terminal }: Comman
           const known = await readDestinations(database, connection.schema)
           const isConfigured = known.some(({ name, configured }) => configured && name === destination)
           const change = { action, destination, reason, actor: await readActor(connection, database), request: randomUUID() }
+          willChange(connection)
           const changed = await executePause(database, connection.schema, change)
           return { ...change, changed, isConfigured }
         }),

@@ -104,6 +104,7 @@ export function refusedCommand(context: CommandContext): Command {
         const rows = found.slice(0, limit)
         const selection = { ...context, database, connection, options, filter, rows, more: found.length > limit }
         const audit = reason === null ? null : { reason, actor: await readActor(connection, database) }
+        if (audit !== null) context.willChange(connection)
         if (action === 'list') await list(selection)
         else if (action === 'show') await show(selection)
         else if (action === 'send') await send(selection, correction, audit)

@@ -72,7 +72,8 @@ export function addActionFlags(command: Command, context: CommandContext): void 
   })
 }
 
-async function runAction(action: LegacyAction, options: ActionOptions, { terminal, finish }: CommandContext): Promise<void> {
+async function runAction(action: LegacyAction, options: ActionOptions, context: CommandContext): Promise<void> {
+  const { terminal, finish, willChange } = context
   const connection = readConnection(options, terminal)
   if (options.all === undefined && filterFlags.every((flag) => options[flag] === undefined))
     throw new ConfigurationError('--all', `${action} has no filter. Give --all, or at least one of --${filterFlags.join(', --')}`)
@@ -84,8 +85,9 @@ async function runAction(action: LegacyAction, options: ActionOptions, { termina
   await withDatabase(connection, async (database) => {
     const resolved = await resolveFilter(database, connection.schema, filter, '--id')
     const run = { action, filter: resolved, options, database, schema: connection.schema, terminal }
-    if (reason === undefined) await preview(run)
-    else if (!(await runBatches(run, await readActor(connection, database), reason))) finish(exitCode.interrupted)
+    if (reason === undefined) return preview(run)
+    willChange(connection)
+    if (!(await runBatches(run, await readActor(connection, database), reason))) finish(exitCode.interrupted)
   })
 }
 

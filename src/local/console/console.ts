@@ -12,12 +12,12 @@ export interface LocalConsole {
 }
 
 /** `outbox console --write` on the stack's own outbox, for whoever is on this machine. */
-export function createLocalConsole(stack: LocalStackDescription): LocalConsole {
+export function createLocalConsole(stack: LocalStackDescription, afterChange?: ConsoleContext['afterChange']): LocalConsole {
   const { database: databaseName, schema } = stack
   const database = openDatabase(databaseOptionsOf(stack))
   // as the local STS names the user of the commands
   const actor = 'arn:aws:iam::000000000000:user/local'
-  const outbox: ConsoleContext = { database, databaseName, schema, actor, mayWrite: true }
+  const outbox: ConsoleContext = { database, databaseName, schema, actor, mayWrite: true, afterChange }
   return {
     handle: (request) =>
       request.path.startsWith(consolePath)

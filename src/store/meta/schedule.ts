@@ -25,9 +25,13 @@ export async function recordSchedule(
 }
 
 /** Returns null if the last migration has recorded no schedule. */
-export async function readSchedule(executor: SqlExecutor, schema: string): Promise<RelaySchedule | null> {
-  const { quoted } = await engineOf(executor)
+export async function readSchedule(
+  executor: SqlExecutor,
+  schema: string,
+  options?: SqlCallOptions,
+): Promise<RelaySchedule | null> {
+  const { quoted } = await engineOf(executor, options)
   const sql = `SELECT m.profile, m.tick_seconds FROM ${quoted(schema)}.meta m WHERE m.tick_seconds IS NOT NULL`
-  const [row] = (await executor.execute({ sql, repeatable: true })).rows
+  const [row] = (await executor.execute({ sql, repeatable: true }, options)).rows
   return row === undefined ? null : { profile: text(row, 'profile'), tickSeconds: integer(row, 'tick_seconds') }
 }

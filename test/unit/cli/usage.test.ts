@@ -101,7 +101,9 @@ describe('a usage error', () => {
   })
 })
 
-const commands = createProgram({ terminal: fakeTerminal(), finish: () => undefined }).commands.map((command) => command.name())
+const commands = createProgram({ terminal: fakeTerminal(), finish: () => undefined, willChange: () => undefined }).commands.map(
+  (command) => command.name(),
+)
 
 describe('--help', () => {
   it.each(commands)('prints the help of %s with examples to stdout, and exits with 0', async (name) => {

@@ -1,0 +1,224 @@
+import { randomUUID } from 'node:crypto'
+import type { Context } from 'aws-lambda'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { createHandler } from '../../lambdas/handler.js'
+import { runCli } from '../../src/cli/main.js'
+import { createDataApiDatabase, createInbox, createOutbox, eraseEvents } from '../../src/client/drivers/data-api.js'
+import type { DataApiDatabase, DataApiTransaction } from '../../src/client/drivers/data-api.js'
+import * as deprecated from '../../src/compat/writer.js'
+import { databaseSettings } from '../../src/config/settings.js'
+import { ringEvent } from '../../src/core/model/invocation.js'
+import { inboxSql } from '../../src/store/migrate/schema-sql.js'
+import { fakeTerminal } from '../support/commands/fake-terminal.js'
+import { operatorRig } from '../support/commands/operator-rig.js'
+import { consolePage, send } from '../support/console/console-page.js'
+import { holdTimers } from '../support/relay/held-timers.js'
+
+const rig = await operatorRig()
+const { api, services, query, environment } = rig
+
+let ringsBefore = 0
+const rings = () => services.invoked.slice(ringsBefore)
+const rung = (times: number) => Array.from({ length: times }, () => ({ name: 'relay', event: ringEvent }))
+
+beforeEach(() => {
+  ringsBefore = services.invoked.length
+  vi.stubEnv('AWS_ENDPOINT_URL_LAMBDA', services.endpoint.url)
+  vi.stubEnv('AWS_REGION', 'us-east-1')
+})
+
+describe('a service with OUTBOX_RING_AFTER_COMMIT', () => {
+  const firstTimeout = holdTimers(2000)
+  const target = { resourceArn: api.resourceArn, secretArn: api.secretArn, database: api.database }
+  const events = [{ eventType: 'OrderPaid', payload: {} }]
+  const write = (tx: DataApiTransaction) => createOutbox().write(tx, events)
+  const stored = async () => (await query('SELECT id FROM outbox.events')).length
+  const warn = vi.spyOn(process, 'emitWarning')
+
+  beforeEach(() => {
+    warn.mockReset().mockReturnValue()
+    vi.stubEnv('OUTBOX_RING_AFTER_COMMIT', 'on')
+    vi.stubEnv('OUTBOX_RELAY_FUNCTION', 'relay')
+  })
+
+  const cases: Record<string, readonly [rings: number, work: (database: DataApiDatabase) => Promise<unknown>]> = {
+    'a transaction with two writes': [1, (database) => database.transaction((tx) => write(tx).then(() => write(tx)))],
+    'a transaction without events': [0, (database) => database.transaction((tx) => tx.execute('SELECT 1'))],
+    'a transaction that rolls back': [
+      0,
+      (database) => database.transaction((tx) => write(tx).then(() => Promise.reject(new Error('no')))).catch(String),
+    ],
+    'a write without a transaction, which is refused': [0, (database) => write(database as never).catch(String)],
+    'begin and commit': [
+      1,
+      async (database) => {
+        const tx = await database.begin()
+        await write(tx)
+        expect(rings()).toEqual([])
+        await tx.commit()
+      },
+    ],
+    'a write by another client that has joined': [
+      1,
+      (database) => database.transaction((tx) => write(api.databaseAs().joinTransaction(tx.transactionId))),
+    ],
+    'a joined transaction that it commits': [
+      1,
+      async (database) => {
+        const tx = database.joinTransaction((await api.databaseAs().begin()).transactionId)
+        await write(tx)
+        await tx.commit()
+      },
+    ],
+    'a commit whose reply is lost': [
+      1,
+      (database) => {
+        api.inject({ operation: 'CommitTransaction', fault: { kind: 'drop-reply' } })
+        return database.transaction(write)
+      },
+    ],
+    'the one of two inbox handlers that writes events': [
+      1,
+      async (database) => {
+        await api.db.query(inboxSql({ schema: 'outbox' }))
+        const inbox = createInbox({ consumer: 'stock', database })
+        await inbox.handle(randomUUID(), (tx) => tx.execute('SELECT 1'))
+        await inbox.handle(randomUUID(), write)
+      },
+    ],
+    'an erasure': [1, (database) => eraseEvents(database, { aggregateId: 'c-1', actor: 'job', reason: 'request' })],
+    'the deprecated writer': [
+      1,
+      () =>
+        deprecated
+          .createOutbox({ database: deprecated.createDataApiDatabase(target) })
+          .transaction((tx) => tx.writeEvents(events)),
+    ],
+  }
+
+  test.each(Object.entries(cases))('rings as often as needed for %s', async (_, [times, work]) => {
+    await work(createDataApiDatabase(target))
+    expect(rings()).toEqual(rung(times))
+  })
+
+  test('rings only if the variable is "on", and refuses a value that it does not know', async () => {
+    vi.stubEnv('OUTBOX_RING_AFTER_COMMIT', '')
+    await createDataApiDatabase(target).transaction(write)
+    expect(rings()).toEqual([])
+    vi.stubEnv('OUTBOX_RING_AFTER_COMMIT', 'true')
+    expect(() => createDataApiDatabase()).toThrow('OUTBOX_RING_AFTER_COMMIT must be "on" or "off", not "true"')
+  })
+
+  test('commits and warns if the ring fails or hangs', async () => {
+    vi.stubEnv('OUTBOX_RELAY_FUNCTION', 'nobody')
+    await createDataApiDatabase(target).transaction(write)
+
+    services.faults.set({ rules: [{ service: 'lambda', fault: { kind: 'latency', ms: 5000 } }] })
+    const committing = createDataApiDatabase(target).transaction(write)
+    await expect.poll(() => firstTimeout.pending()).toHaveLength(1)
+    expect(await stored()).toBe(2)
+    firstTimeout.expire()
+    expect(await committing).toHaveLength(1)
+    expect(warn.mock.calls).toEqual([
+      [expect.stringContaining('Function not found: nobody'), 'DoorbellWarning'],
+      [expect.stringContaining('did not answer within 2000 ms'), 'DoorbellWarning'],
+    ])
+  })
+})
+
+describe('an operator of the profile on-demand', () => {
+  const record = (profile: string) => query(`UPDATE outbox.meta SET profile = '${profile}', tick_seconds = 86400`)
+  const reason = ['--reason', 'test']
+
+  beforeEach(async () => {
+    environment['OUTBOX_RELAY_FUNCTION'] = 'relay'
+    await record('on-demand')
+  })
+  afterEach(() => record('drain'))
+
+  test('rings once after each command that changes the outbox, and after no other', async () => {
+    await query(
+      'CREATE TABLE IF NOT EXISTS old_outbox (id bigserial PRIMARY KEY, event_type text NOT NULL, payload jsonb NOT NULL)',
+    )
+    await rig.write('OrderPaid')
+    const asOwner = ['--secret-arn', api.secretArn]
+    const commands = [
+      [0, 'status'],
+      [0, 'doctor'],
+      [0, 'retry', '--all', '--dry-run'],
+      [0, 'erase', '--aggregate', 'c-1', '--dry-run'],
+      [0, 'refused'],
+      [0, 'adopt', '--table', 'old_outbox', '--dry-run', ...asOwner],
+      [1, 'retry', '--all', ...reason],
+      [1, 'discard', '--all', '--yes', ...reason],
+      [1, 'pause', 'queue', ...reason],
+      [1, 'resume', 'queue', ...reason],
+      [1, 'erase', '--aggregate', 'c-1', ...reason, ...asOwner],
+      [1, 'refused', 'send', '--all', ...reason],
+      [1, 'doctor', '--repair', ...reason],
+      [1, 'adopt', '--table', 'old_outbox', ...asOwner],
+      [1, 'adopt', '--table', 'old_outbox', '--undo', ...asOwner],
+      [1, 'migrate', ...asOwner],
+    ] as const
+    for (const [times, ...args] of commands) {
+      ringsBefore = services.invoked.length
+      const { err } = await rig.run(...args)
+      expect(rings(), `${args.join(' ')}: ${err}`).toEqual(rung(times))
+    }
+  })
+
+  test.each([
+    ['', 'OUTBOX_RELAY_FUNCTION is not set'],
+    ['nobody', 'ResourceNotFoundException: Function not found: nobody'],
+  ])('learns what waits if the function is "%s", and the command succeeds', async (name, cause) => {
+    environment['OUTBOX_RELAY_FUNCTION'] = name
+    expect(await rig.run('resume', 'queue', ...reason)).toMatchObject({
+      code: 0,
+      err: `outbox: the relay was not woken: ${cause}. Due events and alarms wait for its next run, for up to 24 hours, unless you invoke its function\n`,
+    })
+  })
+
+  test('rings no relay of another profile', async () => {
+    await record('drain')
+    expect(await rig.run('resume', 'queue', ...reason)).toMatchObject({ code: 0, err: '' })
+    expect(rings()).toEqual([])
+  })
+
+  test('rings after a change in the console', async () => {
+    const stop = new AbortController()
+    const terminal = fakeTerminal({ environment, stop: stop.signal })
+    const ended = runCli(['console', '--write'], terminal)
+    try {
+      await expect.poll(() => terminal.outText()).toContain('\n')
+      const address = terminal.outText().trim()
+      const page = consolePage(address, String((await send('GET', address)).headers['set-cookie']).split(';', 1)[0])
+      await page.call('now', {})
+      await page.call('pause', { action: 'resume', destination: 'queue', reason: 'test', request: randomUUID() })
+      expect(rings()).toEqual(rung(1))
+    } finally {
+      stop.abort('SIGINT')
+      await ended
+    }
+  })
+})
+
+test('a function checks the schema for each tick, but for a ring only after 30 s or a failure', async () => {
+  vi.stubEnv('OUTBOX_INSTALLATION', 'shop')
+  vi.stubEnv('OUTBOX_SECRET_ARN', api.secretArn)
+  await query("UPDATE outbox.meta SET installation = 'shop'")
+  let work = () => Promise.resolve()
+  const handler = createHandler({ name: 'relay', settings: databaseSettings, requiresSchema: true, create: () => () => work() })
+  const callsFor = async (event: unknown) => {
+    api.requests.length = 0
+    await handler(event, { getRemainingTimeInMillis: () => 60_000 } as Context).catch(String)
+    return api.requests.length
+  }
+  await callsFor({})
+  const calls = [await callsFor({}), await callsFor(ringEvent)]
+  const clock = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 30_000)
+  calls.push(await callsFor(ringEvent))
+  work = () => Promise.reject(new Error('no'))
+  calls.push(await callsFor(ringEvent), await callsFor(ringEvent))
+  clock.mockRestore()
+  expect(calls).toEqual([1, 0, 1, 0, 1])
+})
