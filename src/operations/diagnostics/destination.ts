@@ -1,4 +1,5 @@
 import { nearest } from '../../config/nearest.js'
+import { defaultBacklogAgeSeconds } from '../../config/stack-settings.js'
 import type { Backlog } from '../../core/model/backlog.js'
 import { parseRecordedTarget, unfinishedRenames } from '../../core/model/former-name.js'
 import type { OperatorPause } from '../../store/actions/pause.js'
@@ -192,9 +193,8 @@ function isOverdue({ ageSeconds }: Backlog, causes: readonly Cause[], state: Del
 
 /** Returns the age from which waiting events are reported, and the age that their alarm allows. */
 function ageLimits(state: DeliveryState): { readonly lateSeconds: number; readonly alarmSeconds: number } {
-  // This is the alarm's default: a minute, or two ticks if events wait for the tick.
   const { profile, tickSeconds } = scheduleOf(state)
-  const defaultSeconds = profile === 'drain' ? 2 * tickSeconds : 60
+  const defaultSeconds = defaultBacklogAgeSeconds(profile, tickSeconds)
   const alarmSeconds = state.alarmAgeSeconds ?? defaultSeconds
   return { lateSeconds: Math.min(defaultSeconds, alarmSeconds), alarmSeconds }
 }

@@ -6,7 +6,7 @@ import type { DeliveryState } from './delivery-state.js'
 import { diagnoseDestination, isWaiting } from './destination.js'
 import type { Diagnostic } from './diagnostic.js'
 import { affectedBy } from './rejections.js'
-import { diagnoseRelay } from './relay.js'
+import { diagnoseRelay, longestRestMs } from './relay.js'
 
 /** Lists what is wrong with deliveries: one diagnostic for each cause, however many events it holds up. */
 export function diagnose(state: DeliveryState): readonly Diagnostic[] {
@@ -14,7 +14,7 @@ export function diagnose(state: DeliveryState): readonly Diagnostic[] {
   const found = [
     relay,
     diagnoseRestarts(state),
-    diagnoseCleanup(state.life, state.nowMs),
+    diagnoseCleanup(state),
     diagnoseHorizon(state),
     diagnoseLostEvents(state),
     ...diagnoseRefusedRows(state),
@@ -42,7 +42,11 @@ function diagnoseHorizon({ horizonHolders }: DeliveryState): Diagnostic | null {
 function diagnoseDeliveries(state: DeliveryState): { readonly relay: Diagnostic | null; readonly others: readonly Diagnostic[] } {
   const { destinations, causes } = state
   const others = destinations.flatMap((backlog) => diagnoseDestination(backlog, state))
-  const areEventsLate = others.some(({ cause }) => ['backlog-late', 'backlog-growing', 'events-retrying'].includes(cause))
+  // In profile `on-demand`, no relay runs while an event waits for its retry.
+  const rests = longestRestMs(state) !== undefined
+  const areEventsLate = others.some((one) =>
+    one.cause === 'events-retrying' ? !rests || one.delayed > 0 : ['backlog-late', 'backlog-growing'].includes(one.cause),
+  )
   const relay = diagnoseRelay(state, { areEventsLate })
   if (relay === null) return { relay, others }
 
@@ -59,8 +63,10 @@ function diagnoseDeliveries(state: DeliveryState): { readonly relay: Diagnostic 
 const dayMs = 86_400_000
 
 /** Finds out whether events past their retention are being deleted. Returns null if they are. */
-function diagnoseCleanup({ relay, cleanup: { ended } }: DeliveryState['life'], nowMs: number): Diagnostic | null {
-  if (nowMs - (ended?.atMs ?? relay.firstBeganMs ?? nowMs) >= dayMs) {
+function diagnoseCleanup(state: DeliveryState): Diagnostic | null {
+  const { life, nowMs } = state
+  const { ended } = life.cleanup
+  if (nowMs - (ended?.atMs ?? life.relay.firstBeganMs ?? nowMs) >= Math.max(dayMs, longestRestMs(state) ?? 0)) {
     return { cause: 'cleanup-not-running', lastEndedMs: ended?.atMs ?? null, heals: false, affected: null, actions: [] }
   }
   if (ended?.totals['behind'] !== true) return null

@@ -62,7 +62,12 @@ export interface RejectedEvents extends BlockingEvents {
 }
 
 type Finding =
-  | { readonly cause: 'relay-not-running' | 'relay-failing' | 'cleanup-not-running'; readonly lastEndedMs: number | null }
+  | {
+      readonly cause: 'relay-not-running' | 'relay-failing' | 'cleanup-not-running'
+      readonly lastEndedMs: number | null
+      /** This is present if the relay's tick is not overdue, but nothing has woken it for the events that wait. */
+      readonly needsRing?: true
+    }
   | { readonly cause: 'database-read-only' }
   | { readonly cause: 'relay-crash-loop'; readonly restarts: number }
   | { readonly cause: 'cleanup-behind'; readonly pass: NonNullable<Heartbeats['ended']> }

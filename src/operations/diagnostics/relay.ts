@@ -5,11 +5,20 @@ import type { Diagnostic } from './diagnostic.js'
 const MIN_TICK_SECONDS = 60
 /** A pass may start this late, because Scheduler is precise to a minute and a paused cluster has to resume. */
 const START_DELAY_MS = 60_000
+/** In profile `on-demand`, the monitor rings the relay at least this often while events are due. */
+const WAKE_UP_INTERVAL_MS = 120_000
+/** The alarms of that profile let a tick come this late, because Scheduler and Lambda retry it. */
+const TICK_DELAY_MS = 2 * 3_600_000
 
 /** Returns the recorded schedule, or else an estimate from the last passes, which the doorbell or an outage can distort. */
 export function scheduleOf({ schedule, life }: DeliveryState): RelaySchedule {
   const tickSeconds = Math.max(MIN_TICK_SECONDS, life.relay.everySeconds ?? 0)
   return schedule ?? { profile: tickSeconds < 300 ? 'continuous' : 'drain', tickSeconds }
+}
+
+/** Returns how long the relay and the cleanup may rest in profile `on-demand`, or undefined in any other. */
+export function longestRestMs({ schedule }: DeliveryState): number | undefined {
+  return schedule?.profile === 'on-demand' ? 1000 * schedule.tickSeconds + TICK_DELAY_MS : undefined
 }
 
 /**
@@ -20,13 +29,16 @@ export function scheduleOf({ schedule, life }: DeliveryState): RelaySchedule {
 export function diagnoseRelay(state: DeliveryState, { areEventsLate }: { readonly areEventsLate: boolean }): Diagnostic | null {
   const { ended, lastBeganMs, lastUnfinishedMs } = state.life.relay
   const since = (atMs: number | null | undefined): number => state.nowMs - (atMs ?? -Infinity)
+  const restMs = longestRestMs(state)
+  const plannedMs = restMs === undefined ? 1000 * scheduleOf(state).tickSeconds : WAKE_UP_INTERVAL_MS
   // A process starts its next pass when the last one ends, however long that takes.
-  const intervalMs = Math.max(1000 * scheduleOf(state).tickSeconds, ended === null ? 0 : ended.atMs - ended.beganMs)
+  const intervalMs = Math.max(plannedMs, ended === null ? 0 : ended.atMs - ended.beganMs)
   const silenceLimitMs = 3 * intervalMs + 2 * START_DELAY_MS
   const common = { lastEndedMs: ended?.atMs ?? null, heals: false, affected: null, actions: [] }
 
-  if (since(lastBeganMs) > (areEventsLate ? intervalMs + START_DELAY_MS : silenceLimitMs)) {
-    return { cause: 'relay-not-running', ...common }
+  if (since(lastBeganMs) > (restMs ?? silenceLimitMs)) return { cause: 'relay-not-running', ...common }
+  if (areEventsLate && since(lastBeganMs) > intervalMs + START_DELAY_MS) {
+    return { cause: 'relay-not-running', ...common, ...(restMs !== undefined && { needsRing: true }) }
   }
   // A pass that was killed before a long stop says nothing about the relay that has started since.
   const isRecentPassUnfinished = since(lastUnfinishedMs) <= silenceLimitMs

@@ -133,7 +133,7 @@ function commandFor(diagnostic: Diagnostic): string | undefined {
 
 function passedText(
   name: CheckName,
-  { life, destinations, nowMs, readOnly, scaling, horizonHolders }: DeliveryState,
+  { life, destinations, nowMs, readOnly, scaling, schedule, horizonHolders }: DeliveryState,
   diagnostics: readonly Diagnostic[],
 ): string {
   switch (name) {
@@ -141,6 +141,7 @@ function passedText(
       return [
         life.relay.ended ? describePass(life.relay.ended, nowMs) : 'no relay pass has ended yet; the first one is running',
         ...((life.relay.lastBeganMs ?? 0) > (life.relay.ended?.atMs ?? Infinity) + 60_000 ? ['another has begun since'] : []),
+        ...(schedule?.profile === 'on-demand' ? ['it runs on demand'] : []),
         ...(scaling?.helpers ? [`${countOf(scaling.helpers, 'helper')} running`] : []),
         ...(scaling?.restarts ? [`${countOf(scaling.restarts, 'restart')} in the last 5 minutes`] : []),
         ...(readOnly ? ['this server is a replica or is read-only, so a relay needs another one'] : []),

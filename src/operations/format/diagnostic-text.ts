@@ -19,6 +19,12 @@ export function describeDiagnostic(diagnostic: Diagnostic, nowMs: number): Diagn
   const age = formatAge((nowMs - (diagnostic.affected?.sinceMs ?? nowMs)) / 1000)
   switch (diagnostic.cause) {
     case 'relay-not-running':
+      if (diagnostic.needsRing === true) {
+        return {
+          title: `${lastEnded('relay pass', diagnostic.lastEndedMs, nowMs)}, and nothing has woken the relay for the events that wait`,
+          advice: "invoke the relay's function. Then check that every service rings after its commit, and the alarms on wake-ups",
+        }
+      }
       return {
         title: `${lastEnded('relay pass', diagnostic.lastEndedMs, nowMs)}, and the relay has no heartbeat`,
         advice: "check the relay's schedule, throttles and log on Lambda, or else that outbox run is running",

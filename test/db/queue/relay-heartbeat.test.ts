@@ -11,6 +11,7 @@ beforeEach(() => rig.clear(['a', 'b'], [{ eventType: '*', to: ['a', 'b'] }]))
 
 const continuous = { profile: 'continuous', tickSeconds: 60 }
 const drain = { profile: 'drain', tickSeconds: 600 }
+const onDemand = { profile: 'on-demand', tickSeconds: 86_400 }
 /** A pass is given by the seconds since its start, and by its length if it has ended. */
 const passes = (lastAgo: number, every: number, length?: number) =>
   Array.from({ length: 10 }, (_, index) => [lastAgo + index * every, length] as const)
@@ -27,6 +28,12 @@ test.each([
   ['a process with long passes', continuous, [[500], ...passes(1340, 840, 840)], 0, []],
   ['the time between two ticks, after a burst of rings', drain, passes(400, 1, 1), 390, []],
   ['a missed tick after a burst of rings', drain, passes(1300, 1, 1), 1250, ['relay-not-running']],
+  ['a quiet day on demand, with a tick that is an hour late', onDemand, passes(90_000, 60, 1), 0, []],
+  ['a missed tick on demand', onDemand, passes(94_000, 60, 1), 0, ['relay-not-running', 'cleanup-not-running']],
+  ['an event that waits for its wake-up', onDemand, passes(40_000, 60, 1), 150, []],
+  ['an event that nobody has rung for', onDemand, passes(40_000, 60, 1), 310, ['needs a ring']],
+  ['a late event for which the relay is rung', onDemand, passes(100, 60, 1), 310, ['backlog-late', 'backlog-late']],
+  ['passes on demand that are killed', onDemand, [[20], [200], [300], ...passes(40_000, 60, 1)], 310, ['relay-failing']],
 ] as const)('status judges %s', async (_, schedule, heartbeats, waitedSeconds, causes) => {
   const ago = (seconds: number) => `${rig.engine === 'mysql' ? 'UTC_TIMESTAMP(3)' : 'now()'} - INTERVAL '${seconds}' SECOND`
   const rows = (heartbeats as readonly (readonly [number, number?])[]).map(([began, length], index) => {
@@ -39,5 +46,6 @@ test.each([
   await rig.query(`UPDATE outbox.queue SET due_at = ${ago(waitedSeconds)}`)
 
   const state = await readDeliveryState(rig.executor as SqlDatabase, 'outbox')
-  expect(diagnose({ ...state, horizonHolders: [] }).map(({ cause }) => cause)).toEqual(causes)
+  const found = diagnose({ ...state, horizonHolders: [] })
+  expect(found.map((one) => ('needsRing' in one ? 'needs a ring' : one.cause))).toEqual(causes)
 })
