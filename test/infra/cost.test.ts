@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { resolveTuning } from '../../src/config/relay-tuning.js'
+import type { Profile } from '../../src/config/settings.js'
 import type { Clock } from '../../src/core/model/clock.js'
 import { deadlineAfter } from '../../src/core/model/deadline.js'
 import type { OutboxStore } from '../../src/core/ports/index.js'
@@ -12,8 +13,6 @@ import { relayRig } from '../support/relay/relay.js'
 import { ScriptedPublisher } from '../support/relay/scripted-publisher.js'
 import { exampleTemplate, resource, resourcesOf } from './synthesis.js'
 
-type Profile = 'continuous' | 'drain'
-
 /** US dollars in us-east-1, without a free tier, as in docs/reference/cost.md. An invocation includes its tick of Scheduler. */
 const prices = { gbSecond: 0.0000133334, invocation: 1.2e-6, dataApiCall: 0.35e-6, logByte: 0.5e-9, metricMonth: 0.3 }
 const monthlyPrices = {
@@ -22,12 +21,21 @@ const monthlyPrices = {
   'AWS::KMS::Key': 1,
   'AWS::SecretsManager::Secret': 0.4,
 }
+const ACU_MINUTE_PRICE = 0.12 / 60
 const MINUTES_PER_MONTH = 43_800
+
+/** In a month of development, events arrive at random in the working hours, and each one rings. */
+const months = { idle: { days: 0, minutes: 0, perMinute: 0 }, development: { days: 22, minutes: 22 * 480, perMinute: 200 / 480 } }
+type Month = (typeof months)[keyof typeof months]
+/** A resume costs at most what AWS's trace shows, in place of half an ACU for the same time. */
+const RESUME_ACU_MINUTES = 20 - 0.5 * 5.5
+const RESUME_SECONDS = 15
 
 /** What one tick takes beyond the relay's waiting. These are estimates, because only AWS could show them. */
 const estimates = {
   continuous: { relaySeconds: 1, monitorSeconds: 0.3, logBytes: 1100 },
   drain: { relaySeconds: 3, monitorSeconds: 0.3, logBytes: 1500 },
+  'on-demand': { relaySeconds: 3, monitorSeconds: 3, logBytes: 1500 },
 }
 
 const destinations = {
@@ -56,7 +64,7 @@ function withoutWaiting(real: OutboxStore): { readonly store: OutboxStore; reado
 }
 
 /** Runs one relay pass and one monitor run on an empty outbox, and counts what they use. */
-async function measureIdleTick(profile: Profile) {
+async function measureIdleTick(profile: 'continuous' | 'drain') {
   await rig.configure(Object.keys(destinations))
   const before = rig.api.requests.length
   const { store, clock } = withoutWaiting(rig.store)
@@ -67,37 +75,65 @@ async function measureIdleTick(profile: Profile) {
   return { calls: rig.api.requests.length - before, waitSeconds: clock.nowMs() / 1000 }
 }
 
-/** Returns the cost of a month of such ticks, without the database. */
-function monthlyDollars(profile: Profile, tick: Awaited<ReturnType<typeof measureIdleTick>>): number {
-  const template = exampleTemplate({ destinations, routes: [{ eventType: '*', to: 'orders' }], profile, alarms: {} })
-  const gibibytes = (name: string) => Number(resource(template, 'AWS::Lambda::Function', name).Properties['MemorySize']) / 1024
-  const { ScheduleExpression: schedule } = resource(template, 'AWS::Scheduler::Schedule', 'OutboxMonitorSchedule').Properties
-  const ticks = MINUTES_PER_MONTH / Number(/^(?:rate\(|cron\(0\/)(\d+) /.exec(String(schedule))?.[1])
+/** Returns how long the cluster is awake and how often it resumes, if it pauses `awake` minutes after each tick or event. */
+function clusterUse(tickMinutes: number, awake: number, { days, minutes, perMinute }: Month) {
+  const noEvent = Math.exp(-perMinute * awake)
+  const asleep = (1 - awake / tickMinutes) * noEvent
+  const otherResumes = (MINUTES_PER_MONTH - minutes) / tickMinutes + days
+  return {
+    minutes: minutes * (1 - asleep) + otherResumes * awake,
+    resumes: minutes * (asleep * perMinute + noEvent / tickMinutes) + otherResumes,
+  }
+}
 
+/** Returns the cost page's row: the idle relay alone, and then each month with the cluster. */
+async function costsOf(profile: Profile, tickMinutes: number, awakeMinutes: number) {
+  const tick = await measureIdleTick(profile === 'continuous' ? profile : 'drain')
+  const template = exampleTemplate({ destinations, routes: [{ eventType: '*', to: 'orders' }], profile, tickMinutes, alarms: {} })
+  const gibibytes = (name: string) => Number(resource(template, 'AWS::Lambda::Function', name).Properties['MemorySize']) / 1024
+  const [relayGb, monitorGb] = [gibibytes('OutboxRelay'), gibibytes('OutboxMonitor')]
   const { relaySeconds, monitorSeconds, logBytes } = estimates[profile]
-  const gbSeconds = (tick.waitSeconds + relaySeconds) * gibibytes('OutboxRelay') + monitorSeconds * gibibytes('OutboxMonitor')
+  const gbSeconds = (tick.waitSeconds + relaySeconds) * relayGb + monitorSeconds * monitorGb
   const perTick =
     gbSeconds * prices.gbSecond + 2 * prices.invocation + tick.calls * prices.dataApiCall + logBytes * prices.logByte
   const resources = Object.entries(monthlyPrices).map(([type, price]) => Object.keys(resourcesOf(template, type)).length * price)
-  // metrics-emitted.test.ts shows that idle handlers emit exactly these.
-  const metrics = Object.values(metricCatalogue).flatMap(({ whenIdle, byDestination }) =>
-    whenIdle ? (byDestination ? Object.keys(destinations) : ['all']) : [],
-  )
-  return ticks * perTick + metrics.length * prices.metricMonth + resources.reduce((sum, dollars) => sum + dollars)
+  // metrics-emitted.test.ts shows that idle handlers emit exactly these. The profile on-demand adds three, to clear their alarms.
+  const idleMetrics =
+    Object.values(metricCatalogue).flatMap(({ whenIdle, byDestination }) =>
+      whenIdle ? (byDestination ? Object.keys(destinations) : ['all']) : [],
+    ).length + (profile === 'on-demand' ? 3 : 0)
+
+  const relayDollars = ({ minutes, perMinute }: Month): number => {
+    const runs = MINUTES_PER_MONTH / tickMinutes + (profile === 'continuous' ? 0 : minutes * perMinute)
+    // A metric is billed for the hours in which it has data. Traffic adds BacklogDepth, and each destination's DeliveryLatency.
+    const working = minutes / MINUTES_PER_MONTH
+    const metrics = idleMetrics * Math.min(1, 60 / tickMinutes + working) + 3 * working
+    return runs * perTick + metrics * prices.metricMonth + resources.reduce((sum, dollars) => sum + dollars)
+  }
+  const withCluster = (month: Month): readonly number[] => {
+    const fixed = relayDollars(month) + monthlyPrices['AWS::SecretsManager::Secret']
+    if (profile === 'continuous') return [fixed + MINUTES_PER_MONTH * 0.5 * ACU_MINUTE_PRICE]
+    const { minutes, resumes } = clusterUse(tickMinutes, awakeMinutes, month)
+    const waiting = resumes * RESUME_SECONDS * (relayGb + monitorGb) * prices.gbSecond
+    const least = fixed + waiting + minutes * 0.5 * ACU_MINUTE_PRICE
+    return [least, least + resumes * RESUME_ACU_MINUTES * ACU_MINUTE_PRICE]
+  }
+  return { calls: tick.calls, dollars: [[relayDollars(months.idle)], withCluster(months.idle), withCluster(months.development)] }
 }
 
-describe('an idle installation with two destinations', () => {
+describe('an installation with two destinations', () => {
   it.each([
-    ['continuous', 93],
-    ['drain', 13],
-  ] as const)(
-    'makes in the profile %s at most %i Data API calls a tick, and has the documented cost',
-    async (profile, maxCalls) => {
-      const tick = await measureIdleTick(profile)
-      expect(tick.calls).toBeGreaterThan(0)
-      expect(tick.calls).toBeLessThanOrEqual(maxCalls)
-      const row = `| \`${profile}\`, on a cluster that you have | **${Math.round(monthlyDollars(profile, tick))}** |`
-      expect(readFileSync('docs/reference/cost.md', 'utf8').split('\n')).toContain(row)
-    },
-  )
+    ['`continuous`', 'continuous', 1, Infinity, 93],
+    ['`drain`, every 10 minutes', 'drain', 10, 5.5, 13],
+    ['`drain`, every 60 minutes', 'drain', 60, 5.5, 13],
+    ['`on-demand`', 'on-demand', 1440, 6.5, 13],
+    ['`on-demand`, with a cluster that pauses after 20 minutes', 'on-demand', 1440, 21.5, 13],
+  ] as const)('has the documented cost in %s', async (name, profile, tickMinutes, awakeMinutes, maxCalls) => {
+    const { calls, dollars } = await costsOf(profile, tickMinutes, awakeMinutes)
+    expect(calls).toBeGreaterThan(0)
+    expect(calls).toBeLessThanOrEqual(maxCalls)
+    const cells = dollars.map((range) => range.map((one) => one.toFixed(one < 6 ? 1 : 0)).join(' to '))
+    const rows = readFileSync('docs/reference/cost.md', 'utf8').split('\n')
+    expect(rows.find((row) => row.startsWith(`| ${name} |`))).toBe(`| ${[name, ...cells].join(' | ')} |`)
+  })
 })
