@@ -91,6 +91,7 @@ describe('a service with OUTBOX_RING_AFTER_COMMIT', () => {
       1,
       () =>
         deprecated
+          // oxlint-disable-next-line typescript/no-deprecated -- the first release's writer rings too
           .createOutbox({ database: deprecated.createDataApiDatabase(target) })
           .transaction((tx) => tx.writeEvents(events)),
     ],
