@@ -5,7 +5,7 @@ RETURNS bigint
 LANGUAGE sql
 STABLE
 AS $$
-  -- After a `send` or an inconclusive probe, paused_until is -infinity, which cannot be subtracted.
+  -- After `outbox send`, or probes that were released unsent, paused_until is -infinity, which cannot be subtracted.
   SELECT CAST(extract(epoch FROM greatest(p_state.paused_until, p_now) - p_now) * 1000 AS bigint)
   WHERE destination_mode(p_state, p_now) <> 'up'
 $$;

@@ -1,6 +1,6 @@
--- Chooses the events that a claim takes before the first attempts at the front of a queue. Events that an operator has sent come
--- first. If the circuit is half-open, probes follow. If it is closed, up to p_retries retries of rejected events follow. Apart
--- from probes, it chooses at most p_rows events.
+-- Chooses the events that a claim takes before the first attempts at the front of a queue. Those of `outbox send` come first.
+-- If the circuit is half-open, probes follow. If it is closed, up to p_retries retries of rejected events follow. Apart from
+-- probes, it chooses at most p_rows events.
 --
 -- The caller holds the destination lock, and p_state is its row. It runs with the search path and planner settings of claim().
 CREATE OR REPLACE FUNCTION choose_retries_and_probes(p_state destinations, p_rows integer, p_retries integer, p_leased uuid[])
@@ -22,7 +22,8 @@ DECLARE
   v_operator_rows          integer;
   v_retries                integer;
 BEGIN
-  -- Without consecutive failures, throttling has opened the circuit. Any one event shows whether that is over.
+  -- The column rejections counts consecutive failures. If there are none, throttling has opened the circuit,
+  -- and any one event shows whether that is over.
   IF v_is_probe AND p_state.rejections = 0 THEN
     FOR priority IN REVERSE c_priority_operator .. c_priority_retry LOOP
       v_chosen := choose_heads(p_state, priority, 1, c_narrow_window, p_leased);

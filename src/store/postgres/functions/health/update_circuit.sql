@@ -2,7 +2,8 @@
 --
 -- A delivery closes the circuit. It opens when a relay reports throttling or failed probes, or when the consecutive failures of
 -- all relays reach a threshold. The column rejections counts these failures, but only those of first attempts, because the
--- retries of one bad event must not stop a quiet destination. A failed retry delays the other retries instead.
+-- retries of one bad event must not stop a quiet destination. A failed retry delays the other retries instead. The column
+-- failures, despite its name, counts how often in a row the circuit has opened.
 --
 -- A delivery after consecutive failures starts a recovery, because more healthy events may lie among the rejected ones. The
 -- circuit then stays closed until each older event has had its first attempt. A delivered retry ends the recovery early, because

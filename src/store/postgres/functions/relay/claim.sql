@@ -1,5 +1,6 @@
 -- Leases due events to a relay and returns them: at most p_rows events and about p_bytes in total, from those of
--- p_destinations whose circuit is not open.
+-- p_destinations whose circuit is not open. A lease is a row of leases that lists its events. Their rows in queue stay as
+-- they are, and so remain due.
 --
 -- p_destinations is a JSON object that maps each name to its limits, all of which are optional:
 --   "maxRows"        at most this many events, unless they are probes or suspects

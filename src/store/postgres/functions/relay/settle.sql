@@ -47,8 +47,8 @@ DECLARE
   v_keys              text[];
   v_seqs              bigint[];
   v_delivered_retries integer;
-  v_failed_first_attempts   integer;
-  v_failed_retries   integer;
+  v_failed_first_attempts integer;
+  v_failed_retries    integer;
   v_mode              text;
 BEGIN
   PERFORM require_read_committed();
