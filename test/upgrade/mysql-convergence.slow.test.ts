@@ -116,6 +116,20 @@ test('on a schema that a later release has installed, the migrator adds its own 
   await expect(query(`SELECT 1 FROM ${schema}.backlog`)).rejects.toThrow("doesn't exist")
 })
 
+test('the Debezium trigger of a release that the upgrades have skipped fails no INSERT', async () => {
+  const schema = rig.newSchema()
+  await rig.runScript(released.schemaSql({ schema, engine: 'mysql' }))
+  await converge(schema)
+  // These are the procedures of 0.2.0, of 0.3.0 to 0.4.2, and of 0.5.0.
+  for (const procedure of ['hand_over_event', 'hand_over_event_af33fa10', 'hand_over_event_e0ec5bcf']) {
+    await query(`CREATE TRIGGER ${schema}.hand_over AFTER INSERT ON ${schema}.events FOR EACH ROW
+      CALL ${procedure}('generation', NEW.id, NEW.event_type, NEW.ordering_key)`)
+    await write(schema)
+    await query(`DROP TRIGGER ${schema}.hand_over`)
+  }
+  expect(await query(`SELECT event_id FROM ${schema}.queue`)).toHaveLength(3)
+})
+
 test("an upgrade keeps an earlier release's routines, and their privileges follow the shared roles' switch", async () => {
   const schema = rig.newSchema()
   await rig.runScript(released.schemaSql({ schema, engine: 'mysql' }))

@@ -781,6 +781,12 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 --     longtext, p_reason text, p_source_row longtext) RETURNS text
 --   Source: functions/adoption/forward_row.sql.
 --
+-- hand_over_event(p_generation text, p_id text, p_type text, p_key text)
+--   Source: migrations/0023-schedule.sql.
+--
+-- hand_over_event_af33fa10(p_generation text, p_id text, p_type text, p_key text)
+--   Source: migrations/0023-schedule.sql.
+--
 -- hand_over_event_e0ec5bcf(p_generation varchar(64), p_id char(36), p_type varchar(255), p_key varchar(255))
 --   Source: functions/debezium/hand_over_event.sql.
 --

@@ -20,7 +20,8 @@ export function readFrozenSql(folder: string): Facts {
     const engine = /\bmysql\b/.test(file) ? 'mysql' : 'postgres'
     const name = path.basename(file)
     if (/^(\d{4}-.+|inbox)\.sql$/.test(name)) facts[`${engine} ${name}`] = checksumOf(text)
-    if (engine !== 'mysql') continue
+    // A numbered migration's checksum covers its routines, which may stand in for released ones.
+    if (engine !== 'mysql' || /^\d{4}-/.test(name)) continue
     const installed = file.includes('functions') ? withInstalledNames(text, names) : text
     for (const routine of routinesIn([installed])) facts[`mysql routine ${routine.name}`] = hashOf(routine)
   }
