@@ -46,7 +46,6 @@ export function reasonOption(required: string): Option {
     const trimmed = text.trim()
     if (trimmed === '' || Array.from(trimmed).length > 500)
       throw new InvalidArgumentError('It must be 1 to 500 characters that are not all blank.')
-    if (trimmed === '...') throw new InvalidArgumentError('Replace the dots with your reason.')
     return trimmed
   })
 }

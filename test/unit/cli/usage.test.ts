@@ -35,7 +35,6 @@ describe('a usage error', () => {
     [['replay', '--all', '--replay-id', 'seven'], /^outbox: .*'seven' is invalid.*It must be a UUID/],
     [['redrive', '--all'], /^outbox: --reason is not set\. It must be 1 to 500 characters, and is recorded in the audit log\n$/],
     [['redrive', '--all', '--reason', ' '], /^outbox: .*It must be 1 to 500 characters that are not all blank\n$/],
-    [['redrive', '--all', '--reason', '...'], /^outbox: .*Replace the dots with your reason\n$/],
     [['redrive', '--all', '--limit', '0'], /^outbox: .*'0' is invalid\. It must be an integer from 1 to 10000\n$/],
     [
       ['redrive', '--from', 'last week'],
