@@ -723,7 +723,7 @@ CREATE INDEX inbox_handled_at ON inbox (handled_at);
 -- erase_rows_175ece18(p_selector json, INOUT p_after text, OUT p_rows int)
 --   Source: functions/erasure/erase_rows.sql.
 --
--- erase_step_68be1a2b(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
+-- erase_step_fab046b8(p_selector longtext, p_actor longtext, p_reason longtext, p_request longtext)
 --   Source: functions/erasure/erase_step.sql.
 --
 -- erase_writer_locks_0c012048(p_selector json, INOUT p_after text, OUT p_held int)

@@ -1,4 +1,4 @@
-import { checkSelector, refuseUnmatchedPadding, type ErasureProgress, type ErasureSelector } from '../../core/model/erasure.js'
+import { checkSelector, type ErasureProgress, type ErasureSelector } from '../../core/model/erasure.js'
 import { ConfigurationError, SchemaError } from '../../core/model/errors.js'
 import type { EngineName } from '../../store/shared/engine-name.js'
 import { runErasureStep } from '../../store/erasure/erasure-sql.js'
@@ -32,7 +32,6 @@ export async function eraseWith(run: Run, engine: EngineName, options: EraseOpti
   const erasure = { selector, actor, reason, request: crypto.randomUUID() }
   for (;;) {
     const progress = await runErasureStep(run, engine, schema, erasure).catch(explainMissingRoutine(schema))
-    refuseUnmatchedPadding(selector, progress)
     if (progress.done || signal?.aborted === true) return progress
   }
 }

@@ -34,7 +34,7 @@ export const mysqlRoutines = {
   erase_events: 'erase_events_e568801c',
   erase_progress: 'erase_progress',
   erase_rows: 'erase_rows_175ece18',
-  erase_step: 'erase_step_68be1a2b',
+  erase_step: 'erase_step_fab046b8',
   erase_writer_locks: 'erase_writer_locks_0c012048',
   events_of_key: 'events_of_key_2cfdfcfd',
   expire_leases: 'expire_leases_7ca2c2dd',

@@ -521,12 +521,11 @@ describe('the function for services', () => {
       const options = { containing, actor: 'job', reason: "Jane's request" }
       return pool instanceof pg.Pool ? pgDriver.eraseEvents(pool, options) : mysqlDriver.eraseEvents(pool, options)
     }
-    await expect(eraseEvents(`${MARKER} `)).rejects.toThrow(/^containing begins or ends with .*U\+0020.*erase the trimmed value$/)
-    expect(await eraseCommand(login, '--containing', `${MARKER} `)).toEqual([
-      2,
-      expect.stringContaining('erase the trimmed value'),
-    ])
+    const refusal = 'does without the white space around it'
+    await expect(eraseEvents(`\ufeff${MARKER}\u00a0`)).rejects.toThrow(refusal)
+    expect(await eraseCommand(login, '--containing', `${MARKER} `)).toEqual([1, expect.stringContaining(refusal)])
     expect(await eraseEvents(MARKER)).toEqual({ done: true, erased: 1, undelivered: 1, waiting: 0 })
+    expect(await eraseEvents(`${MARKER} `)).toEqual({ done: true, erased: 0, undelivered: 0, waiting: 0 })
     expect(await tablesWith(MARKER)).toEqual([])
     expect(await eraseCommand(login, '--id', await insert({}))).toEqual([0, expect.stringMatching(/^1 event erased/)])
   })
@@ -543,6 +542,8 @@ describe('the function for services', () => {
       expect([code, text]).toEqual([2, expect.stringContaining('no event as it is, but 1 when it is trimmed')])
       expect(text).not.toContain(MARKER)
     }
+    await expect(erase({ orderingKey: `${MARKER}\r\n` })).rejects.toThrow('so trim it')
+    await expect(erase({ aggregateId: MARKER, aggregateType: 'customer ' })).rejects.toThrow('so trim it')
     await insert({ aggregate_id: `${MARKER} ` })
     expect(await eraseCommand(url, '--aggregate', `${MARKER} `)).toEqual([0, expect.stringMatching(/^1 event erased[^]*U\+0020/)])
     expect(await eraseCommand(url, '--aggregate', 'nobody\r')).toEqual([0, expect.stringContaining('No event matched')])

@@ -6,14 +6,17 @@
 -- The step "events" erases the matching events. The other steps remove the value from what belongs to no such event. The erasure
 -- is done when these have all run, which "swept" records, and a whole search after them has found no event.
 --
+-- If a value with white space around it has matched nothing, the step "trimmed" refuses it if it would match without that.
+--
 -- It never waits for a writer and locks no gap. That takes SKIP LOCKED and READ COMMITTED, neither of which a function can use.
 CREATE PROCEDURE outbox.erase_step(p_selector LONGTEXT, p_actor LONGTEXT, p_reason LONGTEXT, p_request LONGTEXT)
 MODIFIES SQL DATA
 BEGIN
   DECLARE c_wait_seconds DECIMAL(3, 2) DEFAULT 0.25;
+  DECLARE c_padding VARCHAR(40) DEFAULT '^[\\s\\p{Cf}]+|[\\s\\p{Cf}]+\\z';
 
   DECLARE v_request CHAR(36) DEFAULT LOWER(LEFT(p_request, 36));
-  DECLARE v_selector, v_state, v_ids, v_positions, v_blockers JSON;
+  DECLARE v_selector, v_trimmed, v_state, v_ids, v_positions, v_blockers JSON;
   DECLARE v_fingerprint, v_action, v_step VARCHAR(20);
   DECLARE v_after, v_reason TEXT;
   DECLARE v_is_swept BOOLEAN;
@@ -35,6 +38,11 @@ BEGIN
 
     DO require_writer();
     SET v_selector = read_selector(p_selector);
+    SET v_trimmed = JSON_REPLACE(
+      v_selector,
+      '$.value', REGEXP_REPLACE(JSON_VALUE(v_selector, '$.value'), c_padding, ''),
+      '$.aggregateType', REGEXP_REPLACE(JSON_VALUE(v_selector, '$.aggregateType'), c_padding, '')
+    );
     SET v_fingerprint = LEFT(SHA2(CONCAT(v_request, v_selector), 256), 8);
     IF (
       CHAR_LENGTH(p_actor) BETWEEN 1 AND 255
@@ -89,6 +97,12 @@ BEGIN
       IF v_after IS NULL THEN
         CALL redact_destinations(v_selector);
       END IF;
+    WHEN v_step = 'trimmed' THEN
+      CALL find_erasable(v_trimmed, v_after, v_ids);
+      IF v_ids IS NOT NULL THEN
+        SIGNAL SQLSTATE '22023'
+        SET MESSAGE_TEXT = 'the value matches no event as it is, but does without the white space around it, so trim it';
+      END IF;
     END CASE;
 
     IF v_ids IS NOT NULL THEN
@@ -107,6 +121,7 @@ BEGIN
         WHEN v_step = 'locks' THEN 'others'
         WHEN v_step = 'others' OR v_waiting > 0 THEN 'events'
         WHEN NOT v_is_swept THEN 'errors'
+        WHEN v_step = 'events' AND JSON_EXTRACT(v_state, '$.erased') = 0 AND v_trimmed <> v_selector THEN 'trimmed'
       END;
       SET v_is_swept = v_is_swept OR v_step = 'errors';
     END IF;

@@ -6,6 +6,8 @@
 --
 -- The step "events" erases the matching events. The other steps remove the value from what belongs to no such event. The erasure
 -- is done when these have all run, which "swept" records, and a whole search after them has found no event.
+--
+-- If a value with white space around it has matched nothing, the step "trimmed" refuses it if it would match without that.
 CREATE OR REPLACE FUNCTION erase(p_selector text, p_actor text, p_reason text, p_request uuid)
 RETURNS text
 LANGUAGE plpgsql
@@ -18,7 +20,12 @@ DECLARE
   c_repair_lock  CONSTANT integer := -1;
   c_wait_seconds CONSTANT numeric := 0.25;
   c_setting      CONSTANT text := 'outbox.erased_in_transaction';
+  c_padding      CONSTANT text := E'[\\s\\u00a0\\u00ad\\u1680\\u2000-\\u200f\\u2028-\\u202f\\u205f-\\u206f\\u3000\\ufeff]+';
   v_selector     jsonb := read_selector(p_selector);
+  v_trimmed      jsonb := v_selector || (
+    SELECT jsonb_object_agg(field.key, regexp_replace(field.value, '^' || c_padding || '|' || c_padding || '$', '', 'g'))
+    FROM jsonb_each_text(v_selector - 'ids' - 'value' - 'pattern') AS field
+  );
   v_fingerprint  text := left(encode(sha256(convert_to(concat(p_request, v_selector), 'UTF8')), 'hex'), 8);
   v_entry        audit%ROWTYPE;
   v_state        jsonb;
@@ -106,6 +113,15 @@ BEGIN
       PERFORM redact_format1(v_selector, '{}');
       PERFORM redact_destinations(v_selector);
     END IF;
+  WHEN v_step = 'trimmed' THEN
+    SELECT page.ids, page.next_after
+    INTO v_ids, v_after
+    FROM find_erasable(v_trimmed, v_after) AS page;
+
+    IF cardinality(v_ids) > 0 THEN
+      RAISE invalid_parameter_value
+      USING MESSAGE = 'the value matches no event as it is, but does without the white space around it, so trim it';
+    END IF;
   END CASE;
 
   IF cardinality(v_ids) > 0 THEN
@@ -131,6 +147,7 @@ BEGIN
       WHEN v_step = 'audit' THEN 'others'
       WHEN v_step = 'others' OR v_waiting > 0 THEN 'events'
       WHEN NOT v_is_swept THEN 'errors'
+      WHEN v_step = 'events' AND v_state ->> 'erased' = '0' AND v_trimmed <> v_selector THEN 'trimmed'
     END;
     v_is_swept := v_is_swept OR v_step = 'errors';
   END IF;
