@@ -1,12 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { Command, Option } from 'commander'
-import {
-  checkSelector,
-  refuseUnmatchedPadding,
-  type ErasureProgress,
-  type ErasureSelector,
-  type SelectorNames,
-} from '../../core/model/erasure.js'
+import { checkSelector, type ErasureProgress, type ErasureSelector, type SelectorNames } from '../../core/model/erasure.js'
 import type { SqlExecutor } from '../../core/ports/index.js'
 import { findAdoptedTables, resolveSelector, unlessDenied } from '../../operations/actions/erase.js'
 import { describeEnd, describeMatch, describeNoMatch, erasureNotes, previewNotes } from '../../operations/format/erasure-text.js'
@@ -138,7 +132,6 @@ async function erase(
     const adoptedTables = await findAdoptedTables(database, schema)
     willChange(connection)
     const progress = await runSteps(database, schema, { selector: resolved ?? typed, actor, reason, request }, options.maxSeconds)
-    if (resolved === undefined) refuseUnmatchedPadding(typed, progress, flags)
     return { ...progress, adoptedTables }
   }
   const { done, erased, undelivered, waiting, adoptedTables } = await withProgress(terminal, 'erasing', () =>

@@ -113,15 +113,3 @@ export function findPadding(selector: ErasureSelector, names: SelectorNames = fi
   }
   return undefined
 }
-
-/** Refuses a padded value that has matched nothing, for a user who may not look whether it would match without the padding. */
-export function refuseUnmatchedPadding(
-  selector: ErasureSelector,
-  { done, erased }: ErasureProgress,
-  names?: SelectorNames,
-): void {
-  const padding = findPadding(selector, names)
-  if (padding === undefined || !done || erased >= (selector.ids?.length ?? 1)) return
-  const readings = 'No event matched with it, but some may match without it, so erase the trimmed value'
-  throw new ConfigurationError(padding.field, `${padding.problem}. ${readings}`)
-}
