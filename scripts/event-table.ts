@@ -1,4 +1,5 @@
-// The table of an event's fields in docs/reference/writing.md, from the TSDoc of `NewEvent`. settings-table.ts puts it into the page.
+// The table of an event's fields in docs/reference/writing.md, from the TSDoc of `NewEvent`.
+// settings-table.ts puts it into the page.
 import { readFileSync } from 'node:fs'
 
 const SOURCE = 'src/client/writer/new-event.ts'
