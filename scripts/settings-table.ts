@@ -1,9 +1,12 @@
-// Writes docs/reference/logs-and-metrics.md and the generated tables of other reference pages from what the code defines.
+// Writes docs/reference/logs-and-metrics.md and the generated tables of other reference pages from what the code defines, and
+// llms.txt from the manual's index.
 // `npx tsx scripts/settings-table.ts`
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import path from 'node:path/posix'
 import { fileURLToPath } from 'node:url'
 import { eventTable } from './event-table.js'
 import { logsAndMetrics } from './logs-and-metrics.js'
+import { propsTable } from './props-table.js'
 import { configurationTables } from './stack-table.js'
 
 /** Returns the page with a current table between each pair of markers. Its other text is written by hand. */
@@ -17,11 +20,20 @@ function pageWithTables(file: string, tables: Readonly<Record<string, readonly s
   return page
 }
 
+/** The index already has the format of https://llmstxt.org, apart from its title, its summary and the base of its links. */
+function llmsText(): string {
+  return readFileSync(new URL('../docs/README.md', import.meta.url), 'utf8')
+    .replace(/^# .+\n\n/, '# Outbox Relay\n\n> ')
+    .replaceAll(/\]\((.+?)\)/g, (_, link: string) => `](${path.join('docs', link)})`)
+}
+
 /** Returns the text of each generated page by its path. */
 export const generatedPages = (): Readonly<Record<string, string>> => ({
   'docs/reference/configuration.md': pageWithTables('docs/reference/configuration.md', configurationTables()),
+  'docs/reference/construct.md': pageWithTables('docs/reference/construct.md', { props: propsTable() }),
   'docs/reference/logs-and-metrics.md': logsAndMetrics(),
   'docs/reference/writing.md': pageWithTables('docs/reference/writing.md', { event: eventTable() }),
+  'llms.txt': llmsText(),
 })
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {

@@ -29,6 +29,8 @@ const packed = ['README.md', 'LICENSE', 'package.json', ...manifest.files].map((
 const packageFiles = files.filter((file) => packed.some((pattern) => pattern.test(file)))
 const isInPackage = (name: string): boolean => packageFiles.some((file) => file === name || file.startsWith(path.join(name, '/')))
 
+const isDecision = (name: string): boolean => /^docs\/adr\/\d/.test(name)
+
 /** Derives the anchors from the headings, as GitHub does. */
 function anchorsOf(document: string): string[] {
   const seen = new Map<string, number>()
@@ -123,10 +125,10 @@ function* npxDownloadsNothing(): Iterable<Problem> {
 
 function* manualIsIndexedAndPublished(): Iterable<Problem> {
   const pages = documents.filter((file) => /^docs\/\w+\//.test(file))
-  yield* requireTexts(
-    'docs/README.md',
-    pages.map((page) => `](${path.relative('docs', page)}`),
-  )
+  for (const page of pages) {
+    const index = isDecision(page) ? 'docs/adr/README.md' : 'docs/README.md'
+    yield* requireTexts(index, [`](${path.relative(path.dirname(index), page)}`])
+  }
   for (const file of pages.filter((page) => /^docs\/(guide|reference)\//.test(page) && !isInPackage(page))) {
     yield { file, line: 1, message: '"files" in package.json leaves this page out of the npm package' }
   }
@@ -150,7 +152,7 @@ function* architectureNamesEveryFolder(): Iterable<Problem> {
 }
 
 function* decisionsHaveTheirSections(): Iterable<Problem> {
-  for (const file of documents.filter((name) => name.startsWith('docs/adr/'))) {
+  for (const file of documents.filter(isDecision)) {
     yield* requireSequence(file, headingsOf(file), ['Context', 'Decision', 'Consequences', 'Rejected'])
   }
 }

@@ -6,7 +6,6 @@ import { exitCodeLines } from '../../src/cli/output/exit-code.js'
 import { MAX_DEPTH, MAX_VALUES } from '../../src/config/file/document.js'
 import { parseStackConfig } from '../../src/config/file/parse.js'
 import { MAX_FILE_MEBIBYTES } from '../../src/config/file/text.js'
-import { alarmSettings, stackSettings } from '../../src/config/stack-settings.js'
 import { MAX_ENTRIES as EVENTBRIDGE_ENTRIES } from '../../src/destinations/eventbridge/connect.js'
 import { MAX_ENTRIES as EVENTBRIDGE_V2_ENTRIES } from '../../src/destinations/eventbridgev2/connect.js'
 import { MESSAGE_LIMITS } from '../../src/destinations/shared/message-limits.js'
@@ -81,11 +80,7 @@ function* commandLineMatchesHelp(): Iterable<Problem> {
 function* constructPageListsProps(): Iterable<Problem> {
   const file = 'docs/reference/construct.md'
   const [base] = find(read('lib/construct/outbox-relay-props.ts'), /^export interface OutboxRelayBaseProps\b([^]*?)^\}/gm)
-  const props = [
-    ...find(base?.text ?? '', /^ {2}readonly (?!alarms\b)(\w+)/gm).map(({ text }) => text),
-    ...Object.keys(stackSettings),
-    ...Object.keys(alarmSettings).map((name) => `alarms.${name}`),
-  ]
+  const props = find(base?.text ?? '', /^ {2}readonly (?!alarms\b)(\w+)/gm).map(({ text }) => text)
   yield* requireTexts(
     file,
     props.map((name) => `\`${name}\``),
