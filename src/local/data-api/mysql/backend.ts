@@ -47,7 +47,7 @@ export function createMysqlBackend(server: DatabaseServer): Backend {
     open: async (login, database) => {
       const pool = await poolFor(login, database)
       const client = await new Promise<PoolConnection>((done, fail) =>
-        pool.getConnection((error, found) => (error === null ? done(found) : fail(connectFault(error)))),
+        pool.getConnection((error, found) => (error === null ? done(found) : fail(connectFault(error, login.user)))),
       )
       const connection = wrap(client, () => opened.delete(connection))
       opened.add(connection)
