@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { buildRelease } from '../../rigs/releases/build-release.js'
@@ -16,7 +17,10 @@ test.each(['506ee93', '095ff58'])(
     const key = `'k'`
     await emptyOutbox(observer)
     await migrator.query('SET search_path = outbox, pg_temp')
-    await migrator.query(await readFile(`${await buildRelease(commit)}/${FUNCTIONS}/enqueue.sql`, 'utf8'))
+    const released = `${await buildRelease(commit)}/${FUNCTIONS}`
+    // A new outbox lacks the private function that an earlier trigger may call.
+    for (const file of [`${released}/lock_keys.sql`, `${released}/enqueue.sql`].filter(existsSync))
+      await migrator.query(await readFile(file, 'utf8'))
 
     // The late writer has cached the old trigger function, and its snapshot is older than the new one.
     await add(late, 1, { key, type: '1' })
