@@ -174,7 +174,9 @@ test('under a held snapshot, a claim and its settlement read about as many pages
   }
   // The counter belongs to the whole server, so the snapshot is held from the start: it keeps the purge from adding to it.
   await other.query('START TRANSACTION WITH CONSISTENT SNAPSHOT')
-  const fewestPages = async (): Promise<number> => Math.min(await pagesOfDelivery(), await pagesOfDelivery())
+  // The server's background work, such as updating statistics, can still add to a single measurement.
+  const fewestPages = async (): Promise<number> =>
+    Math.min(await pagesOfDelivery(), await pagesOfDelivery(), await pagesOfDelivery(), await pagesOfDelivery())
   const usual = await fewestPages()
 
   await query(`INSERT INTO outbox.queue (event_id, destination, next_at, due_at, ordering_key, skips, bytes)
