@@ -73,12 +73,16 @@ function invokeByArn(outbox: WrittenOutbox, grantee: IGrantable): Grant {
 function ringAfterCommit(outbox: WrittenOutbox, grantee: IGrantable): void {
   const { relay, needsRing } = outbox
   if (!needsRing) return
-  if (!('addEnvironment' in grantee)) return warnOfMissedRings(outbox, grantee, 'is not a function of this app')
-  if ((rungRelays.get(grantee) ?? relay) !== relay) return warnOfMissedRings(outbox, grantee, 'already rings another outbox')
-  rungRelays.set(grantee, relay)
-  const service = grantee as LambdaFunction
-  service.addEnvironment(cleanupSettings.relayFunction.env, relay.functionName)
-  service.addEnvironment('OUTBOX_RING_AFTER_COMMIT', 'on')
+  if (!('addEnvironment' in grantee)) {
+    warnOfMissedRings(outbox, grantee, 'is not a function of this app')
+  } else if ((rungRelays.get(grantee) ?? relay) !== relay) {
+    warnOfMissedRings(outbox, grantee, 'already rings another outbox')
+  } else {
+    rungRelays.set(grantee, relay)
+    const service = grantee as LambdaFunction
+    service.addEnvironment(cleanupSettings.relayFunction.env, relay.functionName)
+    service.addEnvironment('OUTBOX_RING_AFTER_COMMIT', 'on')
+  }
 }
 
 function warnOfMissedRings({ construct, needsRing }: WrittenOutbox, grantee: IGrantable, reason: string): void {

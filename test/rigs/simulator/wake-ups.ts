@@ -67,7 +67,10 @@ export class SimulatedWakeUps {
     const [store, telemetry] = [createOutboxStore(executor, { schema: 'outbox' }), this.#telemetry]
     const deadline = deadlineAfter(clock, 50_000)
     const measure = () => measureBacklog({ store, telemetry, deadline })
-    const ring = () => Promise.resolve(this.context.ring())
+    const ring = () => {
+      this.context.ring()
+      return Promise.resolve()
+    }
     const work = () => watch({ store, measure, ring, alarmAgeMs: ALARM_AGE_SECONDS * 1000, clock, deadline })
     return withNextWakeUp({ book: this.booker(), telemetry }, deadline, work).then(
       () => true,
