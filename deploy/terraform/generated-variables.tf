@@ -64,7 +64,7 @@ variable "profile" {
   }
 
   validation {
-    condition     = contains(["continuous", "drain"], var.profile)
+    condition     = var.profile == "on-demand" || contains(["continuous", "drain"], var.profile)
     error_message = "profile must be one of \"continuous\", \"drain\". Seen: ${jsonencode(var.profile)}."
   }
 }

@@ -106,8 +106,10 @@ function scalarBlock(variable: Variable): string {
   }
   const condition = conditionOf(`var.${name}`, rule)
   if (condition === undefined) return block(`variable "${name}"`, attributes)
+  // The profile `on-demand` has a message of its own, and must not get this one too.
+  const accepted = name === 'profile' ? `var.profile == "on-demand" || ${condition}` : condition
   const validation = block('validation', {
-    condition: new Expression(isNullable ? `var.${name} == null ? true : ${condition}` : condition),
+    condition: new Expression(isNullable ? `var.${name} == null ? true : ${accepted}` : accepted),
     error_message: new Expression(`${quote(`${name} ${rule.must}. Seen: `).slice(0, -1)}\${jsonencode(var.${name})}."`),
   })
   return block(`variable "${name}"`, attributes, ...(name === 'profile' ? [refusalOfOnDemand] : []), validation)

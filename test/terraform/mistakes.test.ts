@@ -31,7 +31,7 @@ const mistakes: Readonly<Record<string, readonly [changes: object, ...messages: 
     'endpoint.engine must be "postgres" or "mysql", also for Aurora. Seen: "aurora-mysql".',
     'alarm_email is set, but alarms go to topics of yours',
   ],
-  profile: [{ profile: 'on-demand' }, 'The module does not have the profile "on-demand" yet.', 'Seen: "on-demand".'],
+  profile: [{ profile: 'on-demand' }, 'The module does not have the profile "on-demand" yet.'],
   names: [
     { connection: 'direct', destinations: { 'my orders': orders } },
     'endpoint is missing, but connection is "direct"',
