@@ -114,7 +114,8 @@ async function execute(url: string, ...statements: readonly string[]): Promise<v
 }
 
 const { values: options, positionals } = parseArgs({ allowPositionals: true, options: { check: { type: 'boolean' } } })
-const chosen = positionals.length > 0 ? positionals : documents.filter((file) => /^```console$/m.test(read(file)))
+const chosen =
+  positionals.length > 0 ? positionals : documents.filter((file) => /^```(console|text incident=.+)$/m.test(read(file)))
 const root = process.cwd()
 const scratch = await mkdtemp(path.join(tmpdir(), 'outbox-transcripts-'))
 const stack = await startLocalStack({ port: 0, relays: 0, config: shop })

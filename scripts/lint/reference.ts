@@ -96,7 +96,7 @@ function* runbookMatchesAlarms(): Iterable<Problem> {
   const withoutAlarm = ['These events must not go out', 'Before the first alarm']
   yield* requireSequence(runbook, headingsOf(runbook), [...alarms.map(({ section }) => section), ...withoutAlarm])
   for (const { section, firstCommand } of alarms) {
-    const parts = [`\`\`\`sh\n${firstCommand}\n\`\`\``, '**Heals by itself?**', '**The cause.**', '**What helps.**']
+    const parts = [`\`\`\`sh\n${firstCommand}\n\`\`\``, '**Recovers automatically?**', '**Diagnose.**', '**Fix.**']
     yield* requireTexts(runbook, parts, section)
   }
 

@@ -137,7 +137,7 @@ function otherProgress(terminal: Terminal): Pick<AdoptionContext, 'onWait' | 'on
     },
     onRelease(rows, writers) {
       show(
-        `sent ${countOf(rows, 'row')} that waited for the move${writers === 'slowed' ? '; slowing the writers to catch up' : ''}`,
+        `sent ${countOf(rows, 'row')} that waited for the backfill${writers === 'slowed' ? '; slowing the writers to catch up' : ''}`,
       )
     },
   }
@@ -154,7 +154,7 @@ async function undo(context: AdoptionContext, options: AdoptOptions): Promise<Ou
   const results = {
     undone: `${table} is not adopted, so nothing was changed.`,
     forwarding: `New rows of ${table} are no longer forwarded. The events that the outbox has are still delivered.`,
-    moving: `New rows of ${table} are no longer forwarded. Its move was unfinished: some pending rows were not sent, and newer ones were.`,
+    moving: `New rows of ${table} are no longer forwarded. Its backfill was unfinished: some pending rows were not sent, and newer ones were.`,
   }
   return toText([printable(results[state])])
 }

@@ -39,7 +39,7 @@ const flags: SelectorNames = {
 /** Creates `outbox erase`. Only a dry run repeats the value, because the output of a job is logged. */
 export function eraseCommand(context: CommandContext): Command {
   const command = new Command('erase')
-    .description('Remove events in every state, and every trace of them, for good. For personal data.')
+    .description('Remove events in every state from this outbox, for good. For personal data.')
     .option('--id <id...>', 'this event, or up to 100')
     .option('--aggregate <id>', 'events of this aggregate, e.g. a customer')
     .option('--aggregate-type <type>', 'only if the aggregate has this type')

@@ -58,7 +58,7 @@ export function verifyCommand({ terminal, finish }: CommandContext): Command {
       if (options.json === true) writeJson(terminal, { ok, ...facts, checks })
       else terminal.out([...fieldLines(Object.entries(facts)), '', ...tableLines(columns, checks), ''].join('\n'))
       if (checks.at(-1)?.status === 'failed') {
-        terminal.err(`outbox: schema "${schema}" or its roles may be left. docs/reference/verified.md says how to remove them\n`)
+        terminal.err(`outbox: schema "${schema}" or its roles may be left. docs/guide/remove.md says how to remove them\n`)
       }
       if (!ok) finish(stop.aborted ? exitCode.interrupted : exitCode.failed)
     })

@@ -51,7 +51,7 @@ export function ErasePage(): JSX.Element {
   return (
     <div class="erase">
       <h1>Erase</h1>
-      <p>Removes events in every state, and every trace of them in this outbox. It cannot be undone.</p>
+      <p>Removes events in every state from this outbox. It cannot be undone.</p>
       <form autocomplete="off" onSubmit={(event) => void search(event)} onInput={() => setPreview(null)}>
         <fieldset disabled={isBusy}>
           <label>

@@ -42,7 +42,7 @@ export function decideChange(
     const options = `--pending ${JSON.stringify(before?.pending?.condition)}, and the same order, id and --where`
     throw new ConfigurationError(
       '--pending',
-      `the move of ${sourceOf(table)} is unfinished. Finish it with ${options}, or give --undo`,
+      `the backfill of ${sourceOf(table)} is unfinished. Finish it with ${options}, or give --undo`,
     )
   }
 

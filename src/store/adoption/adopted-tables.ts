@@ -29,7 +29,7 @@ type Fault = Pick<BrokenAdoption, 'fault' | 'problem'>
 
 const backfillStopped: Fault = {
   fault: 'move-stopped',
-  problem: `has pending rows whose move has made no progress for ${MAX_IDLE_BACKFILL_SECONDS / 60} minutes`,
+  problem: `has pending rows whose backfill has made no progress for ${MAX_IDLE_BACKFILL_SECONDS / 60} minutes`,
 }
 
 export async function readAdoptedTables(executor: SqlExecutor, schema: string): Promise<readonly string[]> {
