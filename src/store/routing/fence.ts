@@ -32,11 +32,24 @@ export function fence(context: MigrationContext, invocation: MigrationInvocation
 
   async function executeIn(transaction: SqlExecutor, statement: SqlStatement): Promise<SqlResult> {
     await lockAndCheck(transaction, context, invocation)
-    // MySQL's procedure begins a transaction of its own, which in this session would release the lock.
-    const result = await (statement.sql.startsWith('CALL ') ? database : transaction).execute(statement, context)
+    if (statement.sql.startsWith('CALL ')) return callInSecondSession(statement)
+    const result = await transaction.execute(statement, context)
     // New digests must not replace the record.
     if (statement.sql.includes('SET setting_digests')) await lockAndCheck(transaction, context, invocation)
     return result
+  }
+
+  /**
+   * MySQL's procedure begins and commits a transaction of its own, which in the first session would release the lock. Within a
+   * transaction the connection does not retry it, so every further attempt releases the lock and passes the check again.
+   */
+  async function callInSecondSession(statement: SqlStatement): Promise<SqlResult> {
+    const session = await database.begin(context)
+    try {
+      return await session.execute(statement, context)
+    } finally {
+      await session.rollback()
+    }
   }
 
   return {

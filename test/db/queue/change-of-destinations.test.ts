@@ -474,6 +474,23 @@ describe('a migration that CloudFormation has cancelled', () => {
     expect(unchecked).toEqual([])
   })
 
+  test.runIf(mysqlUrl !== undefined)('gives way to the rollback while it waits for a SERIALIZABLE writer', async () => {
+    await deploy('a q1 X')
+    const importer = await rig.openSession()
+    await importer.query('SET SESSION TRANSACTION ISOLATION LEVEL SERIALIZABLE')
+    await importer.query('BEGIN')
+    await importer.write('X')
+    let rollback: Promise<unknown> | undefined
+    const cancelled = invoke(invocation(), (sql) => {
+      if (sql.startsWith('CALL ')) rollback ??= takeTurn(invoke())
+    })
+    const outcome = changeDestinations(cancelled, routingOf('a q1 Y')).catch((error: unknown) => error)
+    const beforeCommit = await Promise.race([outcome, systemClock.sleep(30_000)])
+    await importer.query('COMMIT')
+    await Promise.all([outcome, rollback])
+    expect(beforeCommit).toBeInstanceOf(SupersededError)
+  })
+
   test('is stopped neither by a second delivery of its request, nor by a record from a wrong clock', async () => {
     const first = invocation()
     await takeTurn(invoke({ ...first, startedAtMs: ++nowMs }))
