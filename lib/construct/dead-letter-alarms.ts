@@ -1,7 +1,9 @@
-import { Stack } from 'aws-cdk-lib'
+import { CfnResource, Stack } from 'aws-cdk-lib'
 import type { Alarm } from 'aws-cdk-lib/aws-cloudwatch'
 import type { IQueue } from 'aws-cdk-lib/aws-sqs'
-import { Construct, type IConstruct } from 'constructs'
+import { Construct } from 'constructs'
+import { refuse } from '../../src/config/problem.js'
+import { atSynthesis } from '../shared/resource-policy.js'
 import { comesBefore, resourcesIn, stacksAround } from './other-stacks.js'
 import type { AlarmOptions } from '../monitoring/alarm.js'
 import { createDeadLetterAlarm } from '../monitoring/alarms.js'
@@ -10,8 +12,6 @@ import type { OutboxDashboard } from '../monitoring/dashboard.js'
 
 interface WatchingOutbox {
   readonly construct: Construct
-  /** Returns the resources of the app that the outbox refers to. */
-  readonly resources: () => readonly IConstruct[]
   readonly scopes: AlarmScopes
   readonly options: AlarmOptions
   readonly dashboard: OutboxDashboard | undefined
@@ -36,24 +36,33 @@ export class DeadLetterAlarms {
     const own = (parent: Construct): Construct =>
       new Construct(parent, `DeadLetters-${destination}-${queue.node.addr.slice(2, 10)}`)
     // The dashboard cannot show this alarm, because it would refer back to the consumer's stack.
-    if (this.#mayDependOnOutbox(queue)) return createDeadLetterAlarm(own(Stack.of(queue)), destination, queue, options)
+    if (this.#dependsOnOutbox(queue)) return createDeadLetterAlarm(own(Stack.of(queue)), destination, queue, options)
 
     // A destination's first alarm keeps the id that it had when there could be only one.
     const scope = this.#withPlainId.has(destination) ? own(scopes.of(destination)) : scopes.of(destination)
     this.#withPlainId.add(destination)
     const alarm = createDeadLetterAlarm(scope, destination, queue, options)
     dashboard?.addAlarm(alarm)
+    atSynthesis(alarm, () => {
+      if (!this.#dependsOnOutbox(queue)) return
+      const problem = `was called for ${queue.node.path} before that stack used the outbox's, so the two stacks would need each other`
+      refuse('addDeadLetterAlarm', `${problem}. Call it after the consumer's rule or subscription`)
+    })
     return alarm
   }
 
-  /** References between stacks are known only at synthesis. Until then, a stack that was created later is taken to need the outbox. */
-  #mayDependOnOutbox(queue: IQueue): boolean {
-    const { construct, resources } = this.outbox
+  /**
+   * Tells whether the queue's stack is certain to be deployed after the outbox's. An alarm in the outbox's stack would then make
+   * a cycle, so no deployed alarm moves. Properties are not resolved, because that would freeze their lazy values.
+   */
+  #dependsOnOutbox(queue: IQueue): boolean {
     const [resource] = resourcesIn([queue.queueName, queue.queueUrl])
     if (resource === undefined) return false
-    const [theirs = Stack.of(resource), ours = Stack.of(construct)] = [resource, construct].map((one) => stacksAround(one).at(-1))
-    if (theirs === ours || comesBefore(theirs, construct, resources())) return false
-    const all = construct.node.root.node.findAll()
-    return all.indexOf(theirs) > all.indexOf(ours)
+    const [theirs, ours] = [resource, this.outbox.construct].map((one) => stacksAround(one).at(-1))
+    if (theirs === undefined || ours === undefined || theirs === ours) return false
+    const properties = theirs.node
+      .findAll()
+      .flatMap((one): unknown[] => (CfnResource.isCfnResource(one) ? Object.values(one) : []))
+    return comesBefore(ours, resource, resourcesIn(properties.filter((value) => typeof value === 'string')))
   }
 }

@@ -172,7 +172,6 @@ export class OutboxRelay extends MeasuredOutbox {
     }
     this.#deadLetterAlarms = new DeadLetterAlarms({
       construct: this,
-      resources: () => this.#resources(),
       scopes: this.#alarmScopes,
       options: this.#alarmProps,
       dashboard: this.#dashboard,

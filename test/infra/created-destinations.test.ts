@@ -2,6 +2,8 @@ import { Stack } from 'aws-cdk-lib'
 import { Template } from 'aws-cdk-lib/assertions'
 import { EventBus, Rule } from 'aws-cdk-lib/aws-events'
 import { Secret } from 'aws-cdk-lib/aws-secretsmanager'
+import { Topic } from 'aws-cdk-lib/aws-sns'
+import { SqsSubscription } from 'aws-cdk-lib/aws-sns-subscriptions'
 import { describe, expect, it } from 'vitest'
 import { Queue } from 'aws-cdk-lib/aws-sqs'
 import { OutboxRelay } from '../../lib/index.js'
@@ -153,22 +155,40 @@ it('a created queue has an alarm that fires while its dead-letter queue holds a 
   expect(evaluate(alarm, [1, 0], 'ALARM')).toBe('OK')
 })
 
-it('a destination has an alarm for each dead-letter queue, in a stack that makes no cycle', () => {
-  const app = temporaryApp()
-  const [earlier, stack, consumer, target] = ['Earlier', 'Shop', 'Consumer', 'Target'].map((id) => new Stack(app, id))
-  const bus = new EventBus(stack, 'Bus')
-  const secret = new Secret(stack, 'Secret')
-  const cluster = { clusterArn: 'arn:aws:rds:eu-central-1:111122223333:cluster:shop', secret, database: 'shop' }
-  const destinations = { bus, mail: new Queue(target, 'Mail') }
-  const outbox = new OutboxRelay(stack, 'Outbox', { cluster, destinations, routes: [], dashboard: 'on' })
-  const queues = [consumer, earlier, stack, consumer, target].map((one, index) => new Queue(one, `Dead${index}`))
-  const alarms = queues.map((queue) => outbox.addDeadLetterAlarm('bus', queue))
-  new Rule(consumer, 'Rule', { eventBus: bus, eventPattern: { source: ['shop'] } })
+describe('the alarms of dead-letter queues in several stacks', () => {
+  function shop() {
+    const app = temporaryApp()
+    const stack = new Stack(app, 'Shop')
+    const [bus, topic, secret] = [new EventBus(stack, 'Bus'), new Topic(stack, 'Topic'), new Secret(stack, 'Secret')]
+    const cluster = { clusterArn: 'arn:aws:rds:eu-central-1:111122223333:cluster:shop', secret, database: 'shop' }
+    const outbox = new OutboxRelay(stack, 'Outbox', { cluster, destinations: { bus, topic }, routes: [], dashboard: 'on' })
+    const subscribe = (consumer: Stack) => new Rule(consumer, 'Rule', { eventBus: bus, eventPattern: { source: ['shop'] } })
+    return { app, stack, topic, outbox, subscribe }
+  }
 
-  expect(outbox.addDeadLetterAlarm('bus', queues[2])).toBe(alarms[2])
-  expect(alarms.map((alarm) => Stack.of(alarm).node.id)).toEqual(['Consumer', 'Shop', 'Shop', 'Consumer', 'Shop'])
-  expect(alarms[1].node.path).toBe('Shop/Outbox/DeadLettersAlarm-bus')
-  Template.fromStack(consumer).resourcePropertiesCountIs('AWS::CloudWatch::Alarm', { Namespace: 'AWS/SQS' }, 2)
+  it("stay in the outbox's stack, unless that would make a cycle", () => {
+    const { app, stack, topic, outbox, subscribe } = shop()
+    const [unrelated, ofBus, ofTopic, declared] = ['Unrelated', 'OfBus', 'OfTopic', 'Declared'].map((id) => new Stack(app, id))
+    subscribe(ofBus)
+    topic.addSubscription(new SqsSubscription(new Queue(ofTopic, 'Queue')))
+    declared.addDependency(stack)
+    const queues = [ofBus, unrelated, stack, ofBus, ofTopic, declared].map((one, index) => new Queue(one, `Dead${index}`))
+    const alarms = queues.map((queue) => outbox.addDeadLetterAlarm('bus', queue))
+    outbox.addDestination('mail', new Queue(unrelated, 'Mail'))
+
+    expect(outbox.addDeadLetterAlarm('bus', queues[2])).toBe(alarms[2])
+    expect(alarms.map((alarm) => Stack.of(alarm).node.id)).toEqual(['OfBus', 'Shop', 'Shop', 'OfBus', 'OfTopic', 'Declared'])
+    expect(alarms[1].node.path).toBe('Shop/Outbox/DeadLettersAlarm-bus')
+    Template.fromStack(ofBus).resourcePropertiesCountIs('AWS::CloudWatch::Alarm', { Namespace: 'AWS/SQS' }, 2)
+  })
+
+  it('explain the cycle of a stack that subscribes afterwards', () => {
+    const { app, outbox, subscribe } = shop()
+    const consumer = new Stack(app, 'Consumer')
+    outbox.addDeadLetterAlarm('bus', new Queue(consumer, 'Dead'))
+    subscribe(consumer)
+    expect(() => app.synth()).toThrow(/for Consumer\/Dead .* Call it after the consumer's rule or subscription/)
+  })
 })
 
 it('an alarm for an unknown destination is refused', () => {
