@@ -171,7 +171,7 @@ describe('the alarms of dead-letter queues in several stacks', () => {
     const [unrelated, ofBus, ofTopic, declared] = ['Unrelated', 'OfBus', 'OfTopic', 'Declared'].map((id) => new Stack(app, id))
     subscribe(ofBus)
     topic.addSubscription(new SqsSubscription(new Queue(ofTopic, 'Queue')))
-    declared.addDependency(stack)
+    declared.addStackDependency(stack)
     const queues = [ofBus, unrelated, stack, ofBus, ofTopic, declared].map((one, index) => new Queue(one, `Dead${index}`))
     const alarms = queues.map((queue) => outbox.addDeadLetterAlarm('bus', queue))
     outbox.addDestination('mail', new Queue(unrelated, 'Mail'))
