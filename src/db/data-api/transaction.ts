@@ -97,6 +97,7 @@ export function joinTransaction(
   const { client, arns, clock } = connection
   const inTurn = createSerializer()
   let lost: SqlError | undefined
+  let committing: Promise<void> | undefined
   let commitSent = false
   let isShared = begunBy === 'another client'
   let proof: CommitProof | undefined
@@ -182,6 +183,12 @@ export function joinTransaction(
     }
   }
 
+  /** A commit takes its turn only after the unfinished calls, and a rollback in the caller's `finally` must not overtake it. */
+  const endInTurn = async (): Promise<TransactionEnd> => {
+    if (committing !== undefined) await Promise.allSettled([committing])
+    return inTurn(end)
+  }
+
   const tx: DataApiTransaction = {
     get transactionId() {
       isShared = true
@@ -204,16 +211,13 @@ export function joinTransaction(
         inTurn(() => execute(...statementOf(...call))),
       ),
 
-    commit: async (options) => {
-      await calls.finish()
-      await inTurn(() => commit(options))
-    },
+    commit: (options) => (committing = calls.finish().then(() => inTurn(() => commit(options)))),
 
     rollback: async () => {
-      await inTurn(end)
+      await endInTurn()
     },
 
-    end: () => inTurn(end),
+    end: endInTurn,
   }
   const calls = watchCalls(tx)
   return tx

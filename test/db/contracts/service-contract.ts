@@ -46,6 +46,13 @@ export function describeDataApiService(
       expect(await counts()).toEqual([1, 1])
     })
 
+    test('a rollback does not overtake a commit that is not awaited', async () => {
+      const tx = await database.begin()
+      await outbox.write(tx, [event])
+      await Promise.all([tx.commit(), tx.rollback()])
+      expect(await counts()).toEqual([0, 1])
+    })
+
     test('a transaction that another client has aborted does not count as committed, and only a shared one is checked', async () => {
       const statementsOf = async (work: (tx: DataApiTransaction) => Promise<unknown>) => {
         api.requests.length = 0
