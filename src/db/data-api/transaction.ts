@@ -11,6 +11,7 @@ import type {
   SqlStatement,
   SqlTransaction,
 } from '../../core/ports/index.js'
+import { failuresWithoutEffect } from '../shared/retry.js'
 import { createSerializer, lostBy } from '../shared/transaction.js'
 import type { Connection } from './connection.js'
 
@@ -120,7 +121,9 @@ export function joinTransaction(
     }
     try {
       const command = new RollbackTransactionCommand({ ...arns, transactionId })
-      const policy = { retryOn: resent, deadline: deadlineAfter(clock, rollbackLimitMs) }
+      // After an oversized result on MySQL, the service answers every rollback with an internal error.
+      const retryOn = lost?.kind === 'oversize' ? failuresWithoutEffect : resent
+      const policy = { retryOn, deadline: deadlineAfter(clock, rollbackLimitMs) }
       await connection.send((abortSignal) => client.send(command, { abortSignal }), policy)
       // The rollback succeeded, so a commit that is still in flight will find no transaction.
       state = 'rolled-back'

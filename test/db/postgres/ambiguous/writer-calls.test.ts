@@ -172,11 +172,15 @@ describe('a transaction that the database has ended', () => {
   })
 
   test('is not retried after an oversized response, and leaves nothing', async () => {
+    // Aurora MySQL answers every rollback of such a transaction in this way.
+    const fault = { kind: 'error-after', name: 'InternalServerErrorException', status: 500 } as const
+    service.server.inject({ operation: 'RollbackTransaction', fault })
     const placed = service.database.transaction(async (tx) => {
       await outbox.write(tx, [{ eventType: 'OrderCreated', payload: {}, idempotencyKey: 'a' }])
       await tx.execute(`SELECT repeat('x', 70000)`)
     })
     await expect(placed).rejects.toMatchObject({ code: 'Sql', kind: 'oversize' })
+    expect(service.server.requests.filter(({ operation }) => operation === 'RollbackTransaction')).toHaveLength(1)
     expect(await service.server.db.query('SELECT id FROM outbox.events')).toEqual([])
     expect(begun()).toBe(1)
   })
