@@ -52,9 +52,12 @@ export function createRelay(
       hardDeadline.remainingMs() - longestRequestTimeoutMs(settings) - END_OF_PASS_MS,
     )
     const loopAtStart = performance.eventLoopUtilization()
+    const opened = await publishers.open(telemetry, account)
+    // In this profile only a value can clear the alarm. It must fall into the same minute as a count that `open` has reported.
+    if (settings.profile === 'on-demand') telemetry.metric('DestinationsMissing', 0)
     const totals = await relayPass({
       store,
-      publishers: await publishers.open(telemetry, account),
+      publishers: opened,
       settings: { ...settings, profile: drain || settings.profile !== 'continuous' ? 'drain' : 'continuous', policy },
       clock: systemClock,
       random: systemRandom,

@@ -128,7 +128,11 @@ export function createFunctions({
     ...booking,
   })
   const withHelpers = toEnvironment(relaySettings, { ...relay, helperFunction: helper.name })
-  const rung = create(RELAY_FUNCTION, 'relay', { ...withHelpers, ...booking })
+  const rung = create(RELAY_FUNCTION, 'relay', {
+    ...withHelpers,
+    ...booking,
+    ...(hasWakeUps && { [relaySettings.profile.env]: 'on-demand' }),
+  })
   const scheduled = Array.from({ length: relays }, (_, index) => create(`relay-${index + 1}`, 'relay', withHelpers))
   const starters = new Map<string, (event: unknown) => Promise<void>>()
   // In an account each ring starts a relay. Here they share one process.

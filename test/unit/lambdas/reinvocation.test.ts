@@ -1,10 +1,17 @@
-import { expect, test, vi } from 'vitest'
+import { randomUUID } from 'node:crypto'
+import { type CreateScheduleCommand, SchedulerClient } from '@aws-sdk/client-scheduler'
+import type { Context } from 'aws-lambda'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { continueCleanup } from '../../../lambdas/cleanup/continuation.js'
 import type { Invoke } from '../../../lambdas/invoke.js'
 import { isWorthRestarting, parseFailureRecord, restartRelay } from '../../../lambdas/relay/restart.js'
+import { parseSettings } from '../../../src/config/parse.js'
+import { relaySettings } from '../../../src/config/settings.js'
 import { ringEvent } from '../../../src/core/model/invocation.js'
 import type { OutboxStore } from '../../../src/core/ports/index.js'
 import { CredentialsRefusedError } from '../../../src/db/direct/credentials.js'
+import { createRelay } from '../../../src/runtime/relay.js'
+import type { RelayTracing } from '../../../src/telemetry/tracing/relay-tracing.js'
 import { RecordingTelemetry } from '../../support/telemetry/recording-telemetry.js'
 
 const functionArn = 'arn:aws:lambda:us-east-1:111122223333:function:name'
@@ -53,6 +60,36 @@ test('a restart needs a slot from the database, and a doorbell invocation restar
   await restart(() => Promise.resolve(true))
   expect(invoke.mock.calls).toEqual([[functionArn, { ...ringEvent, restarted: true }, run.deadline]])
   expect(telemetry.logs.map(({ message }) => message)).toEqual(['restart-limit-reached', 'relay-restarted'])
+})
+
+test('a helper that has run a pass still books wake-ups that name the relay', async () => {
+  vi.stubEnv('POWERTOOLS_LOG_LEVEL', 'SILENT')
+  vi.stubEnv('OUTBOX_WAKE_UPS', JSON.stringify({ group: 'group', roleArn: 'role', monitorArn: 'monitor' }))
+  const send = vi.spyOn(SchedulerClient.prototype, 'send').mockResolvedValue()
+  onTestFinished(() => {
+    send.mockRestore()
+    vi.unstubAllEnvs()
+  })
+  const { handler } = await import('../../../lambdas/relay/index.js')
+  const helper = { invokedFunctionArn: `${functionArn}-helper`, getRemainingTimeInMillis: () => 60_000 } as Context
+  await expect(handler({ helperReservation: randomUUID() }, helper)).rejects.toThrow('OUTBOX_')
+  await handler(failure(undefined, {}, 'EventAgeExceeded', 0), helper)
+  const inputs = send.mock.calls.map(([command]) => (command as CreateScheduleCommand).input.Target?.Input)
+  expect(inputs).toEqual([JSON.stringify({ wakeUp: { relayArn: functionArn } })])
+})
+
+test.each([
+  ['on-demand', ['DestinationsMissing']],
+  ['drain', []],
+] as const)('a pass of %s reports %j when it begins, however it ends', async (profile, expected) => {
+  const { resourceArn: _cluster, secretArn: _secret, database: _database, destinations: _none, ...others } = relaySettings
+  const settings = { ...parseSettings(others, { OUTBOX_INSTALLATION: 'shop' }), destinations: {}, profile }
+  const telemetry = new RecordingTelemetry()
+  const metric = vi.spyOn(telemetry, 'metric')
+  const store = { recordPass: () => Promise.reject(new Error('down')) } as unknown as OutboxStore
+  const pass = createRelay({ settings, store, telemetry }, { observer: () => undefined } as unknown as RelayTracing)
+  await expect(pass({ ...run, drain: true, account: undefined })).rejects.toThrow('down')
+  expect(metric.mock.calls).toEqual(expected.map((name) => [name, 0]))
 })
 
 test.each([
