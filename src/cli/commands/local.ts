@@ -95,7 +95,7 @@ async function runLocal(command: readonly string[], options: LocalOptions, termi
     if (stop.aborted) return interrupted
     if (hasCommand) return await runCommand(command, withStack(terminal, stack), stop)
     if (options.json === true) writeJson(terminal, description)
-    else terminal.out(readyText(description, { detached: options.detach }))
+    else terminal.out(readyText(description, stack.environment, { detached: options.detach }))
     await aborted(stop)
     return exitCode.ok
   } finally {

@@ -1,9 +1,12 @@
 import { consoleAddress } from '../../local/console/place.js'
-import { stackEnvironment } from '../../local/setup/environment.js'
-import type { LocalStackDescription } from '../../local/stack.js'
+import type { LocalStack, LocalStackDescription } from '../../local/stack.js'
 
 /** Formats the stack's addresses and the export lines to paste into a shell. */
-export function readyText(stack: LocalStackDescription, { detached = false } = {}): string {
+export function readyText(
+  stack: LocalStackDescription,
+  environment: LocalStack['environment'],
+  { detached = false } = {},
+): string {
   const resources = [
     ['console', consoleAddress(stack)],
     ['database', stack.databaseUrl],
@@ -21,7 +24,7 @@ export function readyText(stack: LocalStackDescription, { detached = false } = {
     '',
     // A URL would take precedence, and commands meant for this stack would reach another database.
     'unset OUTBOX_DATABASE_URL',
-    ...Object.entries(stackEnvironment(stack)).map(([name, value]) => `export ${name}=${value}`),
+    ...Object.entries(environment).map(([name, value]) => `export ${name}=${value}`),
     '',
   ].join('\n')
 }
