@@ -7,6 +7,7 @@ import { type Cause, readCauses, readCausesOfOldest } from '../../store/monitor/
 import { type DestinationPace, readPaces } from '../../store/meta/destinations.js'
 import { databaseNowMs } from '../../store/monitor/doctor.js'
 import {
+  hasLiveLease,
   type Heartbeats,
   type MeasuredLoad,
   readHeartbeats,
@@ -33,6 +34,8 @@ export interface DeliveryState {
   readonly destinations: readonly Backlog[]
   readonly pauses: readonly OperatorPause[]
   readonly life: Readonly<Record<Pass['kind'], Heartbeats>>
+  /** This is present only while a relay holds events. */
+  readonly hasLiveLease?: true
   readonly causes: readonly Cause[]
   /** Compares the rejected events of the largest causes with accepted ones. This is present only if there are any. */
   readonly contrasts?: readonly Contrast[]
@@ -98,6 +101,7 @@ export async function readDeliveryState(database: SqlDatabase, schema: string): 
     unroutedTypes: destinations.some(({ destination }) => destination === '') ? await readTypes(database, schema, '') : [],
     scaling: await readSlotUse(database, schema).catch(nullIfUnreadable),
     horizonHolders: await store.horizonHolders(reportedHorizonAge).catch(nullIfUnreadable),
+    ...((await hasLiveLease(database, schema).catch(nullIfUnreadable)) && { hasLiveLease: true }),
     life: await readHeartbeats(database, schema),
     ...((await isServerReadOnly(database)) && { readOnly: true }),
     nowMs: await databaseNowMs(database),

@@ -1,8 +1,11 @@
+import { usesDebezium } from '../../core/model/debezium.js'
 import type { RelaySchedule } from '../../store/meta/schedule.js'
 import type { DeliveryState } from './delivery-state.js'
 import type { Diagnostic } from './diagnostic.js'
 
 const MIN_TICK_SECONDS = 60
+/** The longest pass that the settings allow ends within this time. */
+const MAX_PASS_MS = 900_000
 /** A pass may start this late, because Scheduler is precise to a minute and a paused cluster has to resume. */
 const START_DELAY_MS = 60_000
 /** In profile `on-demand`, the monitor rings the relay at least this often while events are due. */
@@ -27,12 +30,15 @@ export function longestRestMs({ schedule }: DeliveryState): number | undefined {
  * One missed pass is a problem only if events are late, so that `status` names the relay before the backlog alarms fire.
  */
 export function diagnoseRelay(state: DeliveryState, { areEventsLate }: { readonly areEventsLate: boolean }): Diagnostic | null {
-  const { ended, lastBeganMs, lastUnfinishedMs } = state.life.relay
+  const { ended, lastBeganMs, lastUnfinishedMs, longestMs } = state.life.relay
   const since = (atMs: number | null | undefined): number => state.nowMs - (atMs ?? -Infinity)
+  // A long pass leaves no heartbeat between its start and its end.
+  if (lastBeganMs !== ended?.beganMs && since(lastBeganMs) <= MAX_PASS_MS && isAtWork(state)) return null
+
   const restMs = longestRestMs(state)
   const plannedMs = restMs === undefined ? 1000 * scheduleOf(state).tickSeconds : WAKE_UP_INTERVAL_MS
-  // A process starts its next pass when the last one ends, however long that takes.
-  const intervalMs = Math.max(plannedMs, ended === null ? 0 : ended.atMs - ended.beganMs)
+  // A process starts its next pass when the last one ends, however long that takes. A restart cuts the last one short.
+  const intervalMs = Math.max(plannedMs, Math.min(longestMs ?? 0, MAX_PASS_MS))
   const silenceLimitMs = 3 * intervalMs + 2 * START_DELAY_MS
   const common = { lastEndedMs: ended?.atMs ?? null, heals: false, affected: null, actions: [] }
 
@@ -45,4 +51,11 @@ export function diagnoseRelay(state: DeliveryState, { areEventsLate }: { readonl
   const sinceEndMs = since(ended?.atMs ?? state.life.relay.firstBeganMs)
   const endLimitMs = ended === null ? silenceLimitMs : (areEventsLate ? 1 : 2) * intervalMs + START_DELAY_MS
   return isRecentPassUnfinished && sinceEndMs > endLimitMs ? { cause: 'relay-failing', ...common } : null
+}
+
+/** Tells whether a relay holds events, or has delivered some in the last minute. Debezium gets its events without a relay. */
+function isAtWork({ hasLiveLease, traffic, destinations }: DeliveryState): boolean {
+  const relayed = destinations.filter((one) => !usesDebezium(one)).map(({ destination }) => destination)
+  const delivering = traffic.destinations.filter(({ deliveredByMinute }) => (deliveredByMinute.at(-1) ?? 0) > 0)
+  return hasLiveLease === true || delivering.some(({ destination }) => relayed.includes(destination))
 }

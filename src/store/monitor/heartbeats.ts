@@ -14,6 +14,8 @@ export interface Heartbeats {
   readonly lastUnfinishedMs: number | null
   /** The mean interval between recent passes. It is null until there are two. */
   readonly everySeconds: number | null
+  /** The length of the longest recent pass. It is null if none of them has ended. */
+  readonly longestMs: number | null
   /** Describes the last pass that ended normally. */
   readonly ended: {
     readonly beganMs: number
@@ -35,6 +37,7 @@ const heartbeatsSql = (passes: string, { asText, milliseconds, millisecondsEach,
     ${milliseconds('unfinished.started_at', 'unfinished_ms')},
     ${milliseconds(`(SELECT MIN(p.started_at) FROM ${passes} p WHERE p.kind = k.kind)`, 'first_ms')},
     ${milliseconds('recent.newest', 'last_ms')},
+    recent.longest_ms,
     ${millisecondsEach('recent.oldest', 'recent.newest', 'NULLIF(recent.passes - 1, 0)')} AS every_ms
   FROM (SELECT 'relay' AS kind UNION ALL SELECT 'cleanup') k
   LEFT JOIN LATERAL (
@@ -54,9 +57,13 @@ const heartbeatsSql = (passes: string, { asText, milliseconds, millisecondsEach,
     LIMIT 1
   ) unfinished ON last_ended.started_at IS NULL OR unfinished.started_at > last_ended.started_at
   CROSS JOIN LATERAL (
-    SELECT MAX(r.started_at) AS newest, MIN(r.started_at) AS oldest, COUNT(*) AS passes
+    SELECT
+      MAX(r.started_at) AS newest,
+      MIN(r.started_at) AS oldest,
+      COUNT(*) AS passes,
+      MAX(${millisecondsEach('r.started_at', 'r.ended_at', '1')}) AS longest_ms
     FROM (
-      SELECT p.started_at
+      SELECT p.started_at, p.ended_at
       FROM ${passes} p
       WHERE p.kind = k.kind
       ORDER BY p.started_at DESC
@@ -81,6 +88,7 @@ export async function readHeartbeats(
         lastBeganMs: integerOrNull(row, 'last_ms'),
         lastUnfinishedMs: integerOrNull(row, 'unfinished_ms'),
         everySeconds: everyMs === null ? null : everyMs / 1000,
+        longestMs: integerOrNull(row, 'longest_ms'),
         ended:
           totals === null
             ? null
@@ -94,6 +102,12 @@ export async function readHeartbeats(
     ]
   })
   return Object.fromEntries(entries) as Record<Pass['kind'], Heartbeats>
+}
+
+export async function hasLiveLease(executor: SqlExecutor, schema: string): Promise<boolean> {
+  const { quoted, dialect } = await engineOf(executor)
+  const sql = `SELECT 1 AS found FROM ${quoted(schema)}.leases l WHERE l.until > ${dialect.now} LIMIT 1`
+  return (await executor.execute({ sql, repeatable: true })).rows.length > 0
 }
 
 /** What the last relay pass that sent requests to a destination has measured, and when that pass ended. */

@@ -31,6 +31,7 @@ const cause: Cause = {
 }
 const pass = (endedAgoMs: number, beganAgoMs = endedAgoMs): DeliveryState['life']['relay'] => ({
   ...{ firstBeganMs: nowMs - 9 * hour, lastBeganMs: nowMs - beganAgoMs, lastUnfinishedMs: null, everySeconds: 60 },
+  longestMs: 0,
   ended: { beganMs: nowMs - endedAgoMs, atMs: nowMs - endedAgoMs, version: '1.0.0', totals: {} },
 })
 const accessDenied = { seconds: 40, errorCode: 'AccessDenied', error: 'it says so.' }
