@@ -82,6 +82,7 @@ function erasureText({ filter: { by, undelivered = 0, done } }: AuditEntry): str
 
 /** Shows the filter of an action, as a link to the events that it changed. */
 function FilterLink({ entry: { id, action, events, filter } }: { readonly entry: AuditEntry }) {
+  if (action === 'reuse-name') return <>{Object.keys(filter.renames ?? {}).join(', ')}</>
   if (action === 'discard-refused') return <>{describeRefusedRows(filter)}</>
   if (action === 'send-refused') return <a href={`#/acts/${id}`}>{describeRefusedRows(filter)}</a>
   const { ids, aggregateId, orderingKey, eventType, destination, status, errorCode, fromMs, untilMs, to, again } = filter

@@ -36,3 +36,30 @@ export function unfinishedRenames(destinations: readonly Recorded[]): ReadonlyMa
   const isConfigured = (former: string): boolean => destinations.some(({ name, configured }) => configured && name === former)
   return new Map([...currentNames(destinations)].filter(([former]) => isConfigured(former)))
 }
+
+/** What `currentNames` returned just before a former name was used again, which ends what its row says about the rename. */
+export interface EarlierRenames {
+  readonly untilMs: number
+  readonly renames: ReadonlyMap<string, string>
+}
+
+/** A name's receipts belong to the `current` name of its first period that has not ended before them. */
+export interface NamePeriod {
+  readonly untilMs?: number
+  readonly current: string
+}
+
+/** Lists the periods of each name that has been renamed. They and `earlier` are in the order of time. */
+export function periodsOfNames(
+  destinations: readonly Recorded[],
+  earlier: readonly EarlierRenames[],
+): ReadonlyMap<string, readonly NamePeriod[]> {
+  const steps = [...earlier, { untilMs: undefined, renames: currentNames(destinations) }]
+  const periodsOf = (name: string): readonly NamePeriod[] =>
+    steps.flatMap(({ untilMs, renames }, index) => {
+      if (!renames.has(name)) return []
+      const current = steps.slice(index).reduce((known, step) => step.renames.get(known) ?? known, name)
+      return [{ ...(untilMs !== undefined && { untilMs }), current }]
+    })
+  return new Map(steps.flatMap(({ renames }) => [...renames.keys()]).map((name) => [name, periodsOf(name)]))
+}

@@ -1,11 +1,12 @@
 import { randomUUID } from 'node:crypto'
 import { inSchema } from '../../config/problem.js'
 import { deploymentActor } from '../../core/model/backlog.js'
-import { parseRecordedTarget, targetOfFormerName } from '../../core/model/former-name.js'
+import { currentNames, parseRecordedTarget, targetOfFormerName } from '../../core/model/former-name.js'
 import { destinationsOf, type Route, type Routing } from '../../core/model/route.js'
 import { readDestinations } from '../../store/meta/destinations.js'
 import { readRecordedRouting } from '../../store/routing/recorded-routing.js'
 import { addDestinationRow, configure, type StrandedEvents } from '../../store/routing/configure.js'
+import { recordEarlierRenames } from '../../store/routing/earlier-renames.js'
 import { type BacklogContext, moveBacklog, waitForOpenTransactions } from '../../store/routing/move-backlog.js'
 import { readOperatorPauses, setPaused } from '../../store/actions/pause.js'
 import { mayLift, MOVING, planPause, requestOfPause } from './destination-pauses.js'
@@ -33,6 +34,10 @@ export async function changeDestinations(context: BacklogContext, routing: Routi
   const moves = [...renames, ...findUnfinishedRenames(change, renames)]
   const pauses = await readOperatorPauses(database, schema, context)
   const plans = change.wanted.map((one) => ({ name: one.name, ...planPause(one, change, renames, pauses) }))
+
+  if (change.wanted.some(({ name }) => named(change.recorded, name)?.renamedTo !== undefined)) {
+    await recordEarlierRenames(fenced, schema, currentNames(await readDestinations(database, schema, context)), context)
+  }
 
   // The pauses come first, because the new routes and targets replace the evidence for them.
   for (const { name, lasting } of plans) {

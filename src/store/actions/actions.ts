@@ -1,8 +1,9 @@
-import { currentNames } from '../../core/model/former-name.js'
+import { periodsOfNames } from '../../core/model/former-name.js'
 import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 import { readDestinations, requireConfigured } from '../meta/destinations.js'
 import { type PagingOptions, QUEUE_PAGE_ROWS } from '../paging/keyset-pages.js'
 import { requireRoutines } from '../meta/schema-version.js'
+import { readEarlierRenames } from '../routing/earlier-renames.js'
 import { engineOf } from '../engine.js'
 import type { OperatorAction, ActionFilter, PlannedAction } from '../shared/engine-port.js'
 import { readAllRows } from '../paging/large-results.js'
@@ -82,8 +83,10 @@ async function checkAndComplete<Action extends PlannedAction>(
   await requireConfigured(executor, schema, planned, options)
   if (planned.action !== 'replay') return planned
   const { filter } = planned
-  const all = [...currentNames(await readDestinations(executor, schema, options))]
-  const renames = all.filter((names) => filter.destination === undefined || names.includes(filter.destination))
+  const earlier = await readEarlierRenames(executor, schema, options)
+  const renames = [...periodsOfNames(await readDestinations(executor, schema, options), earlier)].filter(([name, periods]) =>
+    [undefined, name, ...periods.map(({ current }) => current)].includes(filter.destination),
+  )
   return renames.length === 0 ? planned : { ...planned, filter: { ...filter, renames: Object.fromEntries(renames) } }
 }
 

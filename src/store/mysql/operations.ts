@@ -296,18 +296,21 @@ function withRenames(
   { destination, renames = {} }: ActionFilter,
   parameters: Record<string, SqlParameter>,
 ): { readonly currentName: string; readonly isAtDestination: string } {
-  const pairs = Object.entries(renames).map(([former, current], index) => {
+  const periods = Object.entries(renames).flatMap(([former, own]) => own.map((period) => ({ former, ...period })))
+  const cases = periods.map(({ former, current, untilMs }, index) => {
     Object.assign(parameters, { [`former_${index}`]: former, [`current_${index}`]: current })
-    return { former: `:former_${index}`, current: `:current_${index}` }
+    if (untilMs !== undefined) parameters[`until_${index}`] = untilMs
+    const isInPeriod = untilMs === undefined ? 'TRUE' : `s.at < ${dialect.timestamp(`:until_${index}`)}`
+    return `WHEN s.destination = :former_${index} AND ${isInPeriod} THEN :current_${index}`
   })
-  const cases = pairs.map(({ former, current }) => `WHEN ${former} THEN ${current}`)
-  const currentName = cases.length === 0 ? 's.destination' : `CASE s.destination ${cases.join(' ')} ELSE s.destination END`
+  const currentName = cases.length === 0 ? 's.destination' : `CASE ${cases.join(' ')} ELSE s.destination END`
   if (destination === undefined) return { currentName, isAtDestination: 'TRUE' }
   parameters['destination'] = destination
-  return {
-    currentName,
-    isAtDestination: `s.destination IN (${[':destination', ...pairs.map(({ former }) => former)].join(', ')})`,
-  }
+  const names = [':destination', ...periods.map((_, index) => `:former_${index}`)]
+  // A former name selects its own receipts, unless it is in use again.
+  const isFormer = periods.some(({ former, untilMs }) => former === destination && untilMs === undefined)
+  const isMeant = `${currentName} = :destination${isFormer ? ' OR s.destination = :destination' : ''}`
+  return { currentName, isAtDestination: `s.destination IN (${names.join(', ')}) AND (${isMeant})` }
 }
 
 /** Removes the fields that are not conditions on events. */

@@ -1,3 +1,4 @@
+import type { NamePeriod } from '../../core/model/former-name.js'
 import type { HorizonAge } from '../../core/model/horizon.js'
 import type {
   ClaimRequest,
@@ -53,8 +54,8 @@ export interface ActionFilter extends EventFilter {
    * to test its ordering key and aggregate. Otherwise the search begins with all events of the key or aggregate.
    */
   readonly part?: KeysetPage | undefined
-  /** Maps former names to current ones. A replay takes the history of a former name for that of its current name. */
-  readonly renames?: Readonly<Record<string, string>> | undefined
+  /** Has the periods of each former name. A replay takes the history of a period for that of its current name. */
+  readonly renames?: Readonly<Record<string, readonly NamePeriod[]>> | undefined
   /** Marks replayed messages, so that consumers with an inbox handle them again. */
   readonly again?: boolean | undefined
 }

@@ -207,6 +207,28 @@ describe('a renamed destination', () => {
     }
   })
 
+  test.each([
+    [['a q1 X', 'b q1 X', 'b q1 X, a q2 Y'], 'b', 'a'],
+    [['a q1 X', 'b q1 X', 'c q1 X', 'c q1 X, b q2 Y'], 'c', 'b'],
+    [['a q1 X', 'b q1 X', 'b q1 X, a q2 Y', 'c q1 X, d q2 Y', 'c q1 X, d q2 Y, a q3 Z'], 'c', 'd'],
+    [['a q1 X', 'b q1 X', 'a q1 X', 'a q1 X, b q2 Y'], 'a', 'b'],
+  ])('keeps its history when a former name is used again: %j', async (deployments, ofX, ofY) => {
+    const history = { X: [] as string[], Y: [] as string[] }
+    for (const description of deployments) {
+      await deploy(description)
+      for (const type of ['X', 'Y'] as const) if (description.includes(type)) history[type].push(...(await write(type, type)))
+      for (const name of routingOf(description).destinations) await drain(name)
+    }
+    for (const [filter, X, Y] of [
+      [{ destination: ofX }, history.X, []],
+      [{ destination: ofY }, [], history.Y],
+      [{}, history.X, history.Y],
+    ] as const) {
+      await act('replay', filter)
+      expect({ X: await drain(ofX), Y: await drain(ofY) }).toEqual({ X, Y })
+    }
+  })
+
   test('takes back a discard under its former name once', async () => {
     await deploy('a q1 X')
     const discarded = await write('X')

@@ -11,7 +11,8 @@
 --   part              {"after", "through"}, a page of the ids of queued events. With any page, even {}, the search does not
 --                     begin with all events of the aggregate or ordering key
 --   to                the target of a reroute or replay
---   renames           maps former names to current ones. A replay takes a former name's receipts for those of its current name
+--   renames           maps each former name to its periods, [{"untilMs", "current"}], of which the last may have no end. A
+--                     replay takes the receipts of a period for those of its current name
 --   replayId          leaves out what this replay has taken already
 CREATE OR REPLACE FUNCTION choose(p_action text, p_filter text, p_max_rows integer)
 RETURNS TABLE (event_id uuid, destination text, ordering_key text, failed boolean, since timestamptz, held_until timestamptz)
@@ -54,12 +55,22 @@ BEGIN
     RETURN QUERY
     -- NOT MATERIALIZED lets both uses follow an index, so one step of a replay does not read the whole history.
     WITH matching AS NOT MATERIALIZED (
-      SELECT
-        r.event_id, r.destination, COALESCE(f."to", f.renames ->> r.destination, r.destination) AS target, r.ordering_key, r.at,
-        r.seq
+      SELECT r.event_id, r.destination, COALESCE(f."to", named.current) AS target, r.ordering_key, r.at, r.seq
       FROM receipts r
+      CROSS JOIN LATERAL (
+        SELECT COALESCE(CASE WHEN f.renames -> r.destination IS NOT NULL THEN (
+          SELECT p.current
+          FROM jsonb_to_recordset(f.renames -> r.destination) AS p("untilMs" double precision, current text)
+          WHERE p."untilMs" IS NULL OR r.at < to_timestamp(p."untilMs" / 1000)
+          ORDER BY p."untilMs"
+          LIMIT 1
+        ) END, r.destination) AS current
+      ) named
       WHERE r.outcome = COALESCE(f.status, 'delivered')
-        AND (f.destination IS NULL OR r.destination = f.destination OR f.renames ->> r.destination = f.destination)
+        AND (f.destination IS NULL
+          OR named.current = f.destination
+          -- A former name selects its own receipts, unless it is in use again.
+          OR r.destination = f.destination AND f.renames -> f.destination -> -1 -> 'untilMs' IS NULL)
         AND (f."eventType" IS NULL OR r.event_type = f."eventType")
         AND (f."errorCode" IS NULL
           OR r.error_code = f."errorCode"
@@ -71,7 +82,7 @@ BEGIN
           SELECT 1
           FROM receipts later
           WHERE later.event_id = r.event_id
-            AND (later.destination = r.destination OR later.destination = f.renames ->> r.destination)
+            AND (later.destination = r.destination OR later.destination = named.current)
             AND later.at > r.at
           UNION ALL
           SELECT 1
