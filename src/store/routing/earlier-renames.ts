@@ -7,7 +7,8 @@ import { engineOf } from '../engine.js'
 import { nameOfEngine } from '../shared/engine-name.js'
 import { integer, text } from '../shared/row.js'
 
-const ACTION = 'reuse-name'
+/** Later releases read this from the audit log, so it must not change. */
+const REUSE_NAME = 'reuse-name'
 
 /** `renames` maps all former names to their current ones. */
 export async function recordEarlierRenames(
@@ -19,7 +20,7 @@ export async function recordEarlierRenames(
   const { quoted, dialect } = await engineOf(executor, options)
   const [events, none] = (await nameOfEngine(executor, options)) === 'mysql' ? ['events', '0'] : ['event_ids', `'{}'`]
   const sql = `INSERT INTO ${quoted(schema)}.audit (actor, action, reason, filter, request, ${events})
-    SELECT :actor, '${ACTION}', 'A former name is used again', CAST(:filter AS json), ${dialect.eventId(':request')}, ${none}
+    SELECT :actor, '${REUSE_NAME}', 'A former name is used again', CAST(:filter AS json), ${dialect.eventId(':request')}, ${none}
     FROM ${quoted(schema)}.meta
     WHERE NOT EXISTS (SELECT 1 FROM ${quoted(schema)}.audit a WHERE a.request = ${dialect.eventId(':request')})`
   const filter = JSON.stringify({ renames: Object.fromEntries(renames) })
@@ -37,7 +38,7 @@ export async function readEarlierRenames(
   const { quoted, dialect } = await engineOf(executor, options)
   const sql = `SELECT ${dialect.milliseconds('a.at', 'at_ms')}, ${dialect.asText('a.filter')} AS names
     FROM ${quoted(schema)}.audit a
-    WHERE a.action = '${ACTION}'
+    WHERE a.action = '${REUSE_NAME}'
     ORDER BY a.id`
   return (await executor.execute({ sql, repeatable: true }, options)).rows.map((row) => {
     const { renames } = JSON.parse(text(row, 'names')) as { readonly renames: Readonly<Record<string, string>> }

@@ -17,6 +17,7 @@ export async function readStoredTexts(folder: string): Promise<Facts> {
     'actor of a deployment': constant('deploymentActor'),
     'pause while a backlog moves': constant('MOVING'),
     'pause of a bus or topic without subscribers': constant('UNSUBSCRIBED'),
+    'audit action before a former name is reused': constant('REUSE_NAME'),
     'request id of a first pause': String(await call('requestOfPause', '<creation>', '<name>')),
     'target of a former name': formerName,
     'target of a former name, as it is read': JSON.stringify(await call('parseRecordedTarget', formerName)),
