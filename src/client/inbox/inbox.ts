@@ -1,5 +1,5 @@
 import { ConfigurationError, OutboxError } from '../../core/model/errors.js'
-import { beforeCommit, watchCalls } from '../../core/model/unfinished-calls.js'
+import { beforeCommit, endOfWork, watchCalls } from '../../core/model/unfinished-calls.js'
 import type { InboxCapabilities, InboxRecord, InboxScope } from '../../store/shared/inbox-port.js'
 import { requireSchema } from '../../store/shared/schema-name.js'
 import type { Driver } from '../../store/shared/writing-port.js'
@@ -182,6 +182,7 @@ export function inboxOf<Tx, Database>(
       const calls = watchCalls(tx as object)
       try {
         const value = await effect(tx)
+        endOfWork(tx as object)
         await calls.finish()
         return value
       } finally {
@@ -207,13 +208,17 @@ export function inboxOf<Tx, Database>(
   }
 
   return {
-    once: (tx, event, effect) =>
-      beforeCommit(
-        tx,
-        inProcessSpan({ event, consumer, queueArn: undefined }, async () =>
-          runOnce(tx, await sessionOf(driver, tx), event, effect, { ownsTransaction: false, wait: waitWithoutLimit }),
-        ),
-      ),
+    once(tx, event, effect) {
+      let hasBegun = false
+      const begin: typeof effect = (same) => {
+        hasBegun = true
+        return effect(same)
+      }
+      const work = inProcessSpan({ event, consumer, queueArn: undefined }, async () =>
+        runOnce(tx, await sessionOf(driver, tx), event, begin, { ownsTransaction: false, wait: waitWithoutLimit }),
+      )
+      return beforeCommit(tx, work, () => hasBegun)
+    },
     async handle(event, effect, options = {}) {
       const { queueArn, context } = options
       const result = await inProcessSpan({ event, consumer, queueArn }, () => runInNewTransaction(event, effect, options))

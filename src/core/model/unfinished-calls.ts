@@ -3,6 +3,8 @@
 const watched = new WeakMap<object, Set<Call<unknown>>>()
 /** These calls failed before anybody had awaited them. */
 const failed = new WeakSet<object>()
+/** For a call that runs the caller's own code, this says whether that code has begun. */
+const effects = new WeakMap<object, () => boolean>()
 
 /** This promise knows whether anybody has awaited it. */
 class Call<Value> extends Promise<Value> {
@@ -18,8 +20,11 @@ class Call<Value> extends Promise<Value> {
   }
 }
 
-/** Makes the commit of `tx` wait for `work`, if `watchCalls` has been called for it. */
-export function beforeCommit<Value>(tx: unknown, work: Promise<Value>): Promise<Value> {
+/**
+ * Makes the commit of `tx` wait for `work`, if `watchCalls` has been called for it. Once `hasEffectBegun`, the caller's commit
+ * may come from within `work`, and would wait for itself. Only a commit after `endOfWork` then waits.
+ */
+export function beforeCommit<Value>(tx: unknown, work: Promise<Value>, hasEffectBegun?: () => boolean): Promise<Value> {
   const calls = watched.get(tx as object)
   if (calls === undefined) return work
   const call: Call<Value> = new Call((resolve, reject) => {
@@ -37,7 +42,13 @@ export function beforeCommit<Value>(tx: unknown, work: Promise<Value>): Promise<
     )
   })
   calls.add(call)
+  if (hasEffectBegun !== undefined) effects.set(call, hasEffectBegun)
   return call
+}
+
+/** Says that the caller's function has returned, so the next commit of `tx` is our own. */
+export function endOfWork(tx: object): void {
+  for (const call of watched.get(tx) ?? []) effects.delete(call)
 }
 
 export interface WatchedCalls {
@@ -51,8 +62,9 @@ export function watchCalls(tx: object): WatchedCalls {
   const calls = new Set<Call<unknown>>()
   watched.set(tx, calls)
   const finish = async (): Promise<void> => {
+    const committing = [...calls].filter((call) => !failed.has(call) && effects.get(call)?.() === true)
     // This also visits the calls that are added meanwhile.
-    for (const call of calls) if (!(failed.has(call) && call.isAwaited)) await call
+    for (const call of calls) if (!committing.includes(call) && !(failed.has(call) && call.isAwaited)) await call
   }
   let failure: Promise<void> | undefined
   return {

@@ -1,6 +1,7 @@
 import type { Clock } from '../../core/model/clock.js'
 import { deadlineAfter } from '../../core/model/deadline.js'
 import { SqlError, type SqlFailureKind } from '../../core/model/errors.js'
+import { endOfWork } from '../../core/model/unfinished-calls.js'
 import type { SqlExecutor, SqlStatement } from '../../core/ports/index.js'
 import type { Connection } from './connection.js'
 import type { DataApiTransaction } from './transaction.js'
@@ -55,6 +56,7 @@ async function tryOnce<Value>(
     return { committed: false, retryable: failedTransiently(tx), error }
   }
 
+  endOfWork(tx)
   const lostBefore = tx.lostBy()
   const sentAtMs = clock.nowMs()
   try {

@@ -46,6 +46,30 @@ export function describeDataApiService(
       expect(await counts()).toEqual([1, 1])
     })
 
+    test(
+      "an effect may commit the caller's transaction, and our own commit waits for an effect",
+      { timeout: 10_000 },
+      async () => {
+        const inbox = createInbox({ database })
+        const tx = await database.begin()
+        await inbox.once(tx, 'e1', async () => {
+          await tx.execute(order(1))
+          await tx.commit()
+        })
+        await database.transaction(
+          (other) =>
+            new Promise<void>((leave) => {
+              void inbox.once(other, 'e2', async () => {
+                leave()
+                await new Promise((resolve) => setTimeout(resolve, 50))
+                await other.execute(order(2))
+              })
+            }),
+        )
+        expect(await counts()).toEqual([2, 0])
+      },
+    )
+
     test('a rollback does not overtake a commit that is not awaited', async () => {
       const tx = await database.begin()
       await outbox.write(tx, [event])
