@@ -5,6 +5,7 @@ import { schemaSql } from '../../../src/store/migrate/schema-sql.js'
 import { configure } from '../../../src/store/routing/configure.js'
 import { createOutboxStore } from '../../../src/store/relay/outbox-store.js'
 import type { EngineName } from '../../../src/store/shared/engine-name.js'
+import { schemaVersions } from '../../upgrade/support/releases.js'
 import { buildRelease } from '../releases/build-release.js'
 import type { SimulatedDatabase } from './database.js'
 import { openMysql } from './mysql.js'
@@ -35,6 +36,13 @@ export interface Lab {
 export async function openLab(engine: EngineName, url: string, product = current): Promise<Lab> {
   const open = engine === 'mysql' ? openMysql : openPostgres
   return { product, database: await open(url, product.schemaSql({ schema: 'outbox', engine })) }
+}
+
+/** Returns the current product on an outbox that the earlier release has installed, which its relays need on MySQL. */
+export async function upgradedProduct(): Promise<Product> {
+  const earlier = await loadProduct(EARLIER_RELEASE)
+  const from = schemaVersions[EARLIER_RELEASE]
+  return { ...current, schemaSql: (options) => `${earlier.schemaSql(options)}\n${schemaSql({ ...options, from })}` }
 }
 
 export async function loadProduct(commit: string): Promise<Product> {
