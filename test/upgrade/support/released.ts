@@ -24,6 +24,7 @@ export async function loadRelease(commit: ReleasedCommit) {
   // 0.1.0 has fewer folders.
   const load = (module: string): unknown =>
     require(`./${commit === '506ee93' ? module.replace(/client\/|migrate\/|queue\//, '') : module}.js`)
+  const storeFolder = schemaVersions[commit] < schemaVersions.b98c5c7c ? 'queue' : 'relay'
   return {
     schemaVersion: schemaVersions[commit],
     cli: path.join(folder, 'dist/esm/bin/outbox.js'),
@@ -31,7 +32,7 @@ export async function loadRelease(commit: ReleasedCommit) {
     library: { postgres: load('client/drivers/pg') as ClientLibrary, mysql: load('client/drivers/mysql2') as ClientLibrary },
     ...(load('local/stack') as { startLocalStack: typeof startLocalStack }),
     ...(load('store/migrate/migrator') as { migrate: typeof migrate; migrateInbox: typeof migrateInbox }),
-    ...(load('store/queue/outbox-store') as { createOutboxStore: typeof createOutboxStore }),
+    ...(load(`store/${storeFolder}/outbox-store`) as { createOutboxStore: typeof createOutboxStore }),
     ...(load('store/migrate/schema-sql') as { schemaSql: typeof schemaSql; inboxSql: typeof inboxSql }),
   }
 }

@@ -11,6 +11,7 @@ export const schemaVersions = {
   b8deb88: 20,
   '16d2283': 20,
   '12c022e5': 22,
+  b98c5c7c: 23,
 } as const
 
 export type ReleasedCommit = keyof typeof schemaVersions
