@@ -34,6 +34,10 @@ describe('a service with OUTBOX_RING_AFTER_COMMIT', () => {
   const write = (tx: DataApiTransaction) => createOutbox().write(tx, events)
   const stored = async () => (await query('SELECT id FROM outbox.events')).length
   const warn = vi.spyOn(process, 'emitWarning')
+  const outboxOfAnotherCopy = async () => {
+    vi.resetModules()
+    return (await import('../../src/client/drivers/data-api.js')).createOutbox()
+  }
 
   beforeEach(() => {
     warn.mockReset().mockReturnValue()
@@ -43,6 +47,22 @@ describe('a service with OUTBOX_RING_AFTER_COMMIT', () => {
 
   const cases: Record<string, readonly [rings: number, work: (database: DataApiDatabase) => Promise<unknown>]> = {
     'a transaction with two writes': [1, (database) => database.transaction((tx) => write(tx).then(() => write(tx)))],
+    'a write by another copy of the package': [
+      1,
+      async (database) => {
+        const outbox = await outboxOfAnotherCopy()
+        await database.transaction((tx) => outbox.write(tx, events))
+      },
+    ],
+    'a write through a Proxy of the transaction': [1, (database) => database.transaction((tx) => write(new Proxy(tx, {})))],
+    'an INSERT of its own': [
+      1,
+      (database) => database.transaction((tx) => tx.execute(`insert into outbox.events(event_type, payload) values ('T', '{}')`)),
+    ],
+    'a transaction that only reads events': [
+      0,
+      (database) => database.transaction((tx) => tx.execute('SELECT id FROM outbox.events')),
+    ],
     'a transaction without events': [0, (database) => database.transaction((tx) => tx.execute('SELECT 1'))],
     'a transaction that rolls back': [
       0,
@@ -100,6 +120,13 @@ describe('a service with OUTBOX_RING_AFTER_COMMIT', () => {
   test.each(Object.entries(cases))('rings as often as needed for %s', async (_, [times, work]) => {
     await work(createDataApiDatabase(target))
     expect(rings()).toEqual(rung(times))
+  })
+
+  test('waits for a write that another copy of the package began and nobody awaited, and rings for it', async () => {
+    const outbox = await outboxOfAnotherCopy()
+    await createDataApiDatabase(target).transaction((tx) => Promise.resolve(void outbox.write(tx, events)))
+    expect(await stored()).toBe(1)
+    expect(rings()).toEqual(rung(1))
   })
 
   test('rings only if the variable is "on", and refuses a value that it does not know', async () => {

@@ -1,6 +1,6 @@
 import { InvalidEventError } from '../../core/model/errors.js'
 import type { DataApiDatabase } from '../../db/data-api/database.js'
-import { hasTransactionId, markAsWriter, type DataApiTransaction } from '../../db/data-api/transaction.js'
+import { hasTransactionId, type DataApiTransaction } from '../../db/data-api/transaction.js'
 import type { ErasureProgress } from '../../core/model/erasure.js'
 import { ringAfterCommit } from '../doorbell/ring.js'
 import { eraseWith, type EraseOptions } from '../erasure/erase-events.js'
@@ -41,7 +41,6 @@ const driver: Driver<DataApiTransaction> = {
   },
   provenBy: (tx, proof) => tx.provenBy(proof),
   onWritten: (tx, trace, schema) => {
-    markAsWriter(tx)
     const proof = commitProofOf(trace, schema)
     if (proof !== undefined) tx.provenBy(proof)
   },

@@ -1,3 +1,5 @@
+import { processWide } from '../../core/model/process-wide.js'
+
 /** Knows the connections of a database that abandoned attempts still keep. */
 export class KeptConnections {
   #count = 0
@@ -19,7 +21,7 @@ export class KeptConnections {
   }
 }
 
-const ofDatabase = new WeakMap<object, KeptConnections>()
+const ofDatabase = processWide('kept-connections', () => new WeakMap<object, KeptConnections>())
 
 /** Several inboxes may share a database. */
 export function keptConnectionsOf(database: unknown): KeptConnections {

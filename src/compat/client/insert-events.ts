@@ -1,6 +1,6 @@
 import { InvalidEventError, SqlError } from '../../core/model/errors.js'
 import type { SqlRow, SqlStatement } from '../../core/ports/index.js'
-import { type DataApiTransaction, markAsWriter } from '../../db/data-api/transaction.js'
+import type { DataApiTransaction } from '../../db/data-api/transaction.js'
 import { quotedSchema } from '../../store/postgres/sql-name.js'
 import { commitProof, writing } from '../../store/postgres/writing.js'
 import type { NewEventRow } from '../../store/shared/writing-port.js'
@@ -44,7 +44,6 @@ export function createInsertEvents(legacySchema: string): InsertEvents {
     const { ids, trace } = await writing.insertEvents((statement) => execute(tx, onTable(statement)), rows, schema)
     const proof = commitProof(trace, schema)
     tx.provenBy({ ...proof, statement: onTable(proof.statement) })
-    markAsWriter(tx)
     knownTable = table
     return ids
   }

@@ -1,10 +1,13 @@
 // A caller may forget to await a write. Where the commit is ours, it must neither overtake that write nor ignore its failure.
+import { processWide } from './process-wide.js'
 
-const watched = new WeakMap<object, Set<Call<unknown>>>()
-/** These calls failed before anybody had awaited them. */
-const failed = new WeakSet<object>()
-/** For a call that runs the caller's own code, this says whether that code has begun. */
-const effects = new WeakMap<object, () => boolean>()
+const { watched, failed, effects } = processWide('unfinished-calls', () => ({
+  watched: new WeakMap<object, Set<Call<unknown>>>(),
+  /** These calls failed before anybody had awaited them. */
+  failed: new WeakSet<object>(),
+  /** For a call that runs the caller's own code, this says whether that code has begun. */
+  effects: new WeakMap<object, () => boolean>(),
+}))
 
 /** This promise knows whether anybody has awaited it. */
 class Call<Value> extends Promise<Value> {

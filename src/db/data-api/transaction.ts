@@ -14,6 +14,7 @@ import type {
 import { failuresWithoutEffect } from '../shared/retry.js'
 import { createSerializer, lostBy } from '../shared/transaction.js'
 import type { Connection } from './connection.js'
+import { writesEvents } from './writes-events.js'
 
 /** After this timeout the rollback is left to the service, which ends idle transactions after 3 minutes. */
 const rollbackLimitMs = 10_000
@@ -72,13 +73,6 @@ export const statementOf = (...[statement, more]: StatementCall): [SqlStatement,
     ? [{ sql: statement, parameters: more as Readonly<Record<string, SqlParameter>>, repeatable: false }, undefined]
     : [statement, more]
 
-const writers = new WeakSet<DataApiTransaction>()
-
-/** Notes that the transaction has written events, so that its commit rings the relay. */
-export function markAsWriter(tx: DataApiTransaction): void {
-  writers.add(tx)
-}
-
 /**
  * Wraps an open transaction. Its calls are serialized, because the service rejects concurrent ones. Any failure except
  * `not-executed` aborts it: the database may have rolled back, or the statement may still be running.
@@ -100,6 +94,7 @@ export function joinTransaction(
   let lost: SqlError | undefined
   let committing: Promise<void> | undefined
   let commitSent = false
+  let hasWrittenEvents = false
   let isShared = begunBy === 'another client'
   let proof: CommitProof | undefined
   let resetSql: string | undefined
@@ -137,6 +132,7 @@ export function joinTransaction(
   const execute = async (statement: SqlStatement, options: SqlCallOptions | undefined): Promise<SqlResult> => {
     requireOpen()
     resetSql = statement.resetBy ?? resetSql
+    hasWrittenEvents ||= writesEvents(statement.sql)
     try {
       return await connection.execute(statement, { transactionId, retryOn: ['not-executed'], deadline: options?.deadline })
     } catch (error) {
@@ -182,7 +178,7 @@ export function joinTransaction(
       throw isNotFound(error) && error.kind !== 'ambiguous' ? lostBy(error, 'nothing was committed') : error
     } finally {
       // A commit whose reply was lost may have succeeded, and whoever knows the transaction's id may have written events.
-      if (isShared || writers.has(tx)) await ring?.()
+      if (isShared || hasWrittenEvents) await ring?.()
     }
   }
 
