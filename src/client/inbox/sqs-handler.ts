@@ -10,7 +10,10 @@ type FailureListener = (error: unknown, message: FailedMessage) => void
 
 /** The options of `sqsHandler`. */
 export interface SqsHandlerOptions {
-  /** Receives each failure. Default: logs it with `console.error`, without the error's message, which may quote the payload. */
+  /**
+   * Receives each failure. Default: logs it with `console.error`, without the error's message, which may quote the payload. The
+   * default also logs each message that returns untried behind a failed one of its FIFO group.
+   */
   readonly onFailure?: FailureListener | undefined
   /**
    * Throws an `OutboxError` with the code `BatchFailed` if no message of a batch succeeds. The messages return to the queue
@@ -75,7 +78,7 @@ export function sqsHandler<Tx>(
           if (error instanceof OutboxError && error.code === 'HandlerTimedOut') timeout = error
           onFailure(error, { messageId, eventId: event?.id, eventType: event?.type })
         }
-      }
+      } else if (onFailure === logFailure) logUntried(record)
       if (group !== undefined) failedGroups.add(group)
       batchItemFailures.push({ itemIdentifier: messageId })
     }
@@ -131,6 +134,19 @@ function logFailure(error: unknown, { messageId, eventId, eventType }: FailedMes
   const what = eventId === undefined ? `Message ${messageId}` : `Event ${eventId} (${eventType})`
   // oxlint-disable-next-line no-console -- a Lambda function's log, unless the caller has another
   console.error(`${what} was not handled and will be redelivered: ${withoutValues(error)}`)
+}
+
+/** Such a message uses up an attempt, so it can become a dead letter without ever having failed. */
+function logUntried(record: SqsRecord): void {
+  let what = `Message ${record.messageId}`
+  try {
+    const { id, type } = fromSqs(record)
+    what = `Event ${id} (${type})`
+  } catch {
+    // The message fails by itself when its turn comes.
+  }
+  // oxlint-disable-next-line no-console -- as in logFailure
+  console.error(`${what} was not tried and will be redelivered: an earlier message of its FIFO group has failed`)
 }
 
 /** Our own messages name no values. Those of databases and their libraries do. */

@@ -1,6 +1,7 @@
-import { afterEach, describe, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { createInbox, sqsHandler, sqsRecordHandler, type AnyTransaction } from '../../../src/client/drivers/sql.js'
 import type { SqsBatch } from '../../../src/client/inbox/sqs-record.js'
+import { CANARY_EVENT_TYPE } from '../../../src/core/relay/canary.js'
 
 /** Every event is new to this database. */
 const query = vi.fn((_sql: string) => Promise.resolve([{ version: 'PostgreSQL', recorded: 1, markable: 1, present: 0 }]))
@@ -71,6 +72,53 @@ describe("sqsHandler's input", () => {
     const fifo = { eventSourceARN: 'arn:aws:sqs:us-east-1:111122223333:stock.fifo' }
     const batch = [message('a', fifo), message('b', { ...fifo, body: '' }), message('c', fifo)]
     expect(await deliver(batch)).toMatchObject({ handled: ['a'], failed: ['b', 'c'] })
+  })
+})
+
+describe("a consumer's log", () => {
+  const lines: string[] = []
+  beforeEach(() => {
+    lines.length = 0
+    const spies = (['warn', 'error'] as const).map((level) =>
+      vi.spyOn(console, level).mockImplementation((line: string) => lines.push(line)),
+    )
+    return () => spies.forEach((spy) => spy.mockRestore())
+  })
+  const ofType = (id: string, type: string) => message(id, { body: JSON.stringify({ specversion: '1.0', id, type }) })
+  const inGroup = (id: string, MessageGroupId: string, more: object = {}) =>
+    message(id, { eventSourceARN: 'arn:aws:sqs:us-east-1:111122223333:stock.fifo', attributes: { MessageGroupId }, ...more })
+  const batch = [inGroup('a', 'book'), inGroup('b', 'book'), inGroup('c', 'pen'), inGroup('d', 'book', { body: 'secret' })]
+  const handlers = { A: ({ id }: { id: string }) => (id === 'a' ? Promise.reject(new Error('no')) : Promise.resolve()) }
+
+  test('names each message that returns untried behind a failed one of its group', async () => {
+    await sqsHandler(inbox, handlers)(batch)
+    expect(lines).toEqual([
+      expect.stringMatching(/^Event a \(A\) was not handled/),
+      'Event b (A) was not tried and will be redelivered: an earlier message of its FIFO group has failed',
+      'Message d was not tried and will be redelivered: an earlier message of its FIFO group has failed',
+    ])
+  })
+
+  test('is replaced by onFailure, which receives only the message that failed', async () => {
+    const onFailure = vi.fn()
+    const { batchItemFailures } = await sqsHandler(inbox, handlers, { onFailure })(batch)
+    expect(batchItemFailures).toHaveLength(3)
+    expect(onFailure.mock.calls).toEqual([[new Error('no'), { messageId: 'a', eventId: 'a', eventType: 'A' }]])
+    expect(lines).toEqual([])
+  })
+
+  test.each([
+    ['sqsHandler', () => sqsHandler(inbox, handlers), (record: object) => [record]],
+    ['sqsHandler with onFailure', () => sqsHandler(inbox, handlers, expect.unreachable as never), (record: object) => [record]],
+    ['sqsRecordHandler', () => sqsRecordHandler(inbox, handlers), (record: object) => record],
+  ])('names the first event of each type that %s drops, but no canary', async (_, create, inputOf) => {
+    const handle = create()
+    for (const record of [ofType('b1', 'B'), ofType('k', CANARY_EVENT_TYPE), ofType('b2', 'B'), ofType('c1', 'C'), message('x')])
+      await handle(inputOf(record) as never)
+    expect(lines).toEqual([
+      expect.stringMatching(/^Event b1 \(B\) was dropped, because its type has no handler/),
+      expect.stringMatching(/^Event c1 \(C\) was dropped/),
+    ])
   })
 })
 
