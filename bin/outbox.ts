@@ -12,15 +12,17 @@ let goesOnAlone = false
 let hasLostOutput = false
 let afterCommand: (() => void) | undefined
 
-const stopSignal: Terminal['stopSignal'] = ({ detached = false, service = false } = {}) => {
+const stopSignal: Terminal['stopSignal'] = ({ detached = false, service = false, endsByItself = false } = {}) => {
   const controller = (stop ??= new AbortController())
   goesOnAlone = detached || (service && !process.stdout.isTTY)
   // A request that the service has given up on must not keep the process alive beyond its grace period.
   if (service) afterCommand = () => void setTimeout(() => process.exit(), 200).unref()
   // `on`, not `once`: a second Ctrl-C must not cut off the tidying up that the first one began
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => controller.abort(signal))
-  process.on('SIGHUP', () => goesOnAlone || controller.abort('SIGHUP'))
-  if (!detached && !service) void stopWithParent(controller)
+  // Node.js undoes what `nohup` has done about SIGHUP, so output that goes elsewhere than a terminal stands for it.
+  const ignoresHangup = goesOnAlone || (endsByItself && !process.stdout.isTTY)
+  process.on('SIGHUP', () => ignoresHangup || controller.abort('SIGHUP'))
+  if (!detached && !service && !endsByItself) void stopWithParent(controller)
   return controller.signal
 }
 

@@ -92,3 +92,19 @@ it('a local stack with --detach outlives its parent script, and stops on SIGTERM
   await closed
   await expect.poll(() => stillAlive(started)).toEqual([])
 })
+
+it('the demo runs to its end after its shell has exited and hung up', { timeout: 240_000 }, async () => {
+  const starter = await start(`node ${command} demo --json &`)
+  let totals = ''
+  starter.stdout!.setEncoding('utf8').on('data', (text: string) => (totals += text))
+  let said = ''
+  starter.stderr!.setEncoding('utf8').on('data', (text: string) => (said += text))
+  const closed = new Promise((resolve) => starter.once('close', resolve))
+  await expect.poll(() => said, { timeout: 120_000 }).toMatch(/COMMIT|interrupted/)
+
+  process.kill(-group, 'SIGHUP')
+  await closed
+  expect(said).toContain('Nothing was lost')
+  expect(JSON.parse(totals)).toMatchObject({ lost: 0 })
+  expect(await temporary.left()).toEqual(['service'])
+})

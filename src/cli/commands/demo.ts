@@ -55,7 +55,7 @@ async function runDemo(options: DemoCommandOptions, terminal: Terminal): Promise
     log: (line) => {
       if (options.verbose === true) terminal.err(`${line}\n`)
     },
-    stop: terminal.stopSignal(),
+    stop: terminal.stopSignal({ endsByItself: true }),
   })
   if (result === undefined) {
     terminal.err('outbox: interrupted; everything is stopped and removed\n')

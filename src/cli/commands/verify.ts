@@ -41,7 +41,7 @@ export function verifyCommand({ terminal, finish }: CommandContext): Command {
     )
     .action(async (options: VerifyOptions) => {
       const connection = readConnection(options, terminal)
-      const stop = terminal.stopSignal()
+      const stop = terminal.stopSignal({ endsByItself: true })
       const { verifyDatabase } = await import('../../operations/verify/verify-database.js')
       const timeoutMs = connection.timeoutSeconds * 1000
       const probe = (): Promise<void> => requireListener(connection.databaseOptions, process.env)

@@ -14,8 +14,13 @@ export interface Terminal {
   /**
    * Returns a signal that Ctrl-C and SIGTERM abort, instead of ending the process. Unless `detached` is set, the exit of the
    * parent process aborts it too. A `service` outlives its parent but not its terminal, and exits as soon as its command returns.
+   * A command that `endsByItself` outlives its parent too, because it cannot be left running by accident.
    */
-  readonly stopSignal: (options?: { readonly detached?: boolean; readonly service?: boolean }) => AbortSignal
+  readonly stopSignal: (options?: {
+    readonly detached?: boolean
+    readonly service?: boolean
+    readonly endsByItself?: boolean
+  }) => AbortSignal
 }
 
 /** Writes one JSON object as one line. */
