@@ -1,10 +1,13 @@
 import { describe, expect, it } from 'vitest'
-import { runOutbox, startOutbox } from '../support/commands/outbox-command.js'
+import { runOutbox, startOutbox, type Ended } from '../support/commands/outbox-command.js'
 
 const local = (script: string) => ['local', '--relays', '0', '--', process.execPath, '--input-type=module', '-e', script]
 
+/** The stack's own output is three lines, before that of the command. */
+const afterAddresses = (ended: Ended): Ended => ({ ...ended, err: ended.err.split('\n').slice(3).join('\n') })
+
 describe('outbox local -- command', () => {
-  it('runs the command with the stack in its environment, and writes nothing of its own', async () => {
+  it('runs the command with the stack in its environment, and writes only its addresses', async () => {
     const script = `
       import { ListQueuesCommand, SQSClient } from '@aws-sdk/client-sqs'
       import pg from 'pg'
@@ -16,9 +19,9 @@ describe('outbox local -- command', () => {
       const { QueueUrls } = await new SQSClient().send(new ListQueuesCommand({}))
       const hasQueue = QueueUrls.includes(QUEUE_URL_BUS_TARGET)
       console.log(JSON.stringify({ ...rows[0], hasQueue, OUTBOX_CLUSTER_ARN, OUTBOX_SECRET_ARN, OUTBOX_DATABASE, AWS_PROFILE }))
-      console.error('to stderr')`
+      console.error(process.env.AWS_ENDPOINT_URL, DATABASE_URL)`
     const { code, out, err } = await runOutbox(local(script), { AWS_PROFILE: 'production' })
-    expect(err).toBe('to stderr\n')
+    expect(err).toMatch(/^outbox: the local stack is ready at (\S+)\n {2}console {3}\1\S+\n {2}database {2}(\S+)\n\1 \2\n$/)
     expect(JSON.parse(out)).toEqual({
       events: 0,
       hasQueue: true,
@@ -30,7 +33,7 @@ describe('outbox local -- command', () => {
   })
 
   it("exits with the command's exit code", async () => {
-    expect(await runOutbox(local('process.exit(3)'))).toEqual({ code: 3, out: '', err: '' })
+    expect(afterAddresses(await runOutbox(local('process.exit(3)')))).toEqual({ code: 3, out: '', err: '' })
   })
 
   it.each([
@@ -45,11 +48,11 @@ describe('outbox local -- command', () => {
     const command = startOutbox(local(script))
     await command.seen('running')
     command.signal(signal, to)
-    expect(await command.ended).toEqual({ code: 7, out: 'running\ntidied up\n', err: '' })
+    expect(afterAddresses(await command.ended)).toEqual({ code: 7, out: 'running\ntidied up\n', err: '' })
   })
 
   it('reports a command that does not exist', async () => {
-    expect(await runOutbox(['local', '--relays', '0', '--', 'no-such-program', '--flag'])).toEqual({
+    expect(afterAddresses(await runOutbox(['local', '--relays', '0', '--', 'no-such-program', '--flag']))).toEqual({
       code: 2,
       out: '',
       err: 'outbox: the command cannot be started: spawn no-such-program ENOENT. Seen: no-such-program\n',

@@ -6,7 +6,7 @@ import type { LocalStack } from '../../local/stack.js'
 import type { EngineName } from '../../store/shared/engine-name.js'
 import { engineOption, integerBetween } from '../options/option.js'
 import { exitCode } from '../output/exit-code.js'
-import { readyText } from '../output/local-text.js'
+import { addressText, readyText } from '../output/local-text.js'
 import { withProgress } from '../output/progress.js'
 import { writeJson, type Terminal } from '../output/terminal.js'
 import { examples, jsonFlag, type CommandContext } from './command.js'
@@ -93,7 +93,10 @@ async function runLocal(command: readonly string[], options: LocalOptions, termi
   try {
     const { description } = stack
     if (stop.aborted) return interrupted
-    if (hasCommand) return await runCommand(command, withStack(terminal, stack), stop)
+    if (hasCommand) {
+      terminal.err(addressText(description))
+      return await runCommand(command, withStack(terminal, stack), stop)
+    }
     if (options.json === true) writeJson(terminal, description)
     else terminal.out(readyText(description, stack.environment, { detached: options.detach }))
     await aborted(stop)
