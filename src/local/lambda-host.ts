@@ -14,7 +14,8 @@ process.on('SIGINT', () => undefined)
 // The stack has ended, for whatever reason.
 process.on('disconnect', () => process.exit(0))
 
-function contextOf({ requestId, deadlineMs }: InvokeMessage) {
+function contextOf({ requestId, timeoutMs }: InvokeMessage) {
+  const deadlineMs = Date.now() + timeoutMs
   return {
     awsRequestId: requestId,
     functionName: env['AWS_LAMBDA_FUNCTION_NAME'],

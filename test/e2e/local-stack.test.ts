@@ -113,6 +113,20 @@ describe('receive', () => {
   })
 })
 
+describe('a test that fakes the date', () => {
+  afterEach(async () => {
+    vi.useRealTimers()
+    await clients.execute('TRUNCATE outbox.events, outbox.queue, outbox.receipts')
+  })
+
+  it.each(['2024-01-15', '2044-01-15'])('receives its event on %s', async (date) => {
+    await clients.execute(`INSERT INTO outbox.events (event_type, destination, payload) VALUES ('TrialEnded', 'bus', '{}')`)
+    vi.useFakeTimers({ toFake: ['Date'], now: new Date(date) })
+    expect((await stack.invoke('relay')).error).toBeNull()
+    expect((await stack.receive('bus')).Records.map((record) => fromSqs(record).type)).toEqual(['TrialEnded'])
+  })
+})
+
 describe('the console of the local stack', () => {
   let address: string
   let page: ConsolePage

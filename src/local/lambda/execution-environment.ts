@@ -145,7 +145,7 @@ export class ExecutionEnvironment {
       clearTimeout(timer)
       finish(error)
     }
-    const message: InvokeMessage = { requestId: running.requestId, event, deadlineMs: Date.now() + timeoutSeconds * 1000 }
+    const message: InvokeMessage = { requestId: running.requestId, event, timeoutMs: timeoutSeconds * 1000 }
     // If the process has already ended, its exit reports that.
     this.#child.send(message, () => undefined)
   }

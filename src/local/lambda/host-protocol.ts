@@ -2,8 +2,8 @@
 export interface InvokeMessage {
   readonly requestId: string
   readonly event: unknown
-  /** Epoch milliseconds at which the process is killed. */
-  readonly deadlineMs: number
+  /** The process is killed after this time. It is a duration, because a test may have faked the date of the stack's process. */
+  readonly timeoutMs: number
 }
 
 export interface FunctionError {

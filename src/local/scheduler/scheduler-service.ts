@@ -6,6 +6,9 @@ import type { LocalService, ServiceRequest, ServiceResponse } from '../shared/se
 /** A timer of Node.js that is longer than about 24 days fires at once. */
 const MAX_WAIT_MS = 2 ** 31 - 1
 
+/** The relay books its wake-ups by the real date, also after a test has faked the date of this process. */
+const realNow = Date.now
+
 const oneTimeSchedule = z.object({
   GroupName: z.string().default('default'),
   ScheduleExpression: z.string().regex(/^at\(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\)$/),
@@ -29,7 +32,7 @@ export function createScheduler(invoke: InvokeFunction): LocalService {
       timers.delete(key)
       invoke(nameOf(schedule.Target.Arn), event)
     }
-    const waitMs = Date.parse(`${schedule.ScheduleExpression.slice(3, -1)}Z`) - Date.now()
+    const waitMs = Date.parse(`${schedule.ScheduleExpression.slice(3, -1)}Z`) - realNow()
     timers.set(key, setTimeout(fire, Math.min(Math.max(0, waitMs), MAX_WAIT_MS)))
     return jsonAnswer('scheduler', { ScheduleArn: `arn:aws:scheduler:${REGION}:${ACCOUNT}:schedule/${key}` })
   }

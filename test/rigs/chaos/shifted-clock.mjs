@@ -9,7 +9,3 @@ globalThis.Date = new Proxy(RightDate, {
   apply: () => new RightDate(now()).toString(),
   get: (target, name) => (name === 'now' ? now : Reflect.get(target, name)),
 })
-
-process.prependListener('message', (message) => {
-  if (typeof message?.deadlineMs === 'number') message.deadlineMs += shiftMs
-})

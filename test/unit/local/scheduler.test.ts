@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { createScheduler } from '../../../src/local/scheduler/scheduler-service.js'
 import { startScheduler } from '../../../src/local/scheduler/scheduler.js'
 
 beforeEach(() => void vi.useFakeTimers())
@@ -37,3 +38,18 @@ it('the scheduler delays an invocation by its jitter, and drops it once it is st
   stop()
   expect(callsAt(600_000)).toBe(2)
 })
+
+it.each(['2024-01-15', '2044-01-15'])(
+  'a wake-up comes at its real time, although a test has set the date to %s',
+  async (date) => {
+    const inOneMinute = new Date(vi.getRealSystemTime() + 60_000).toISOString().slice(0, 19)
+    vi.setSystemTime(new Date(date))
+    const invoke = vi.fn()
+    const body = Buffer.from(JSON.stringify({ ScheduleExpression: `at(${inOneMinute})`, Target: { Arn: 'relay' } }))
+    await createScheduler(invoke).handle({ method: 'POST', path: '/schedules/wake-up', headers: {}, body })
+    vi.advanceTimersByTime(30_000)
+    expect(invoke).not.toHaveBeenCalled()
+    vi.advanceTimersByTime(30_000)
+    expect(invoke).toHaveBeenCalledOnce()
+  },
+)
