@@ -275,17 +275,20 @@ describe('outbox migrate', () => {
     expect(await statusWith({})).toContain('Action required')
   })
 
-  test('records the schedule that the file sets, and forgets it with a file that sets none', async () => {
+  test('records the schedule that the file sets, and with a file without a profile forgets only the default one', async () => {
     const scheduleWith = async (schedule: object): Promise<unknown> => {
-      await json(
-        'migrate',
-        ...owner,
-        ...(await config({ destinations: { queue: bus }, routes: [{ eventType: '*', to: 'queue' }], ...schedule })),
-      )
-      return (await json('status'))['schedule']
+      const file = await config({ destinations: { queue: bus }, routes: [{ eventType: '*', to: 'queue' }], ...schedule })
+      const { err } = await run('migrate', ...owner, ...file)
+      return [(await json('status'))['schedule'], /profile "(.*)" and its tick stay/.exec(err)?.[1]]
     }
-    expect(await scheduleWith({ profile: 'drain' })).toEqual({ profile: 'drain', tickSeconds: 600 })
-    expect(await scheduleWith({})).toBeNull()
+    const drain = { profile: 'drain', tickSeconds: 600 }
+    const onDemand = { profile: 'on-demand', tickSeconds: 86_400 }
+    expect(await scheduleWith({ profile: 'drain' })).toEqual([drain, undefined])
+    expect(await scheduleWith({})).toEqual([drain, 'drain'])
+    expect(await scheduleWith({ profile: 'on-demand' })).toEqual([onDemand, undefined])
+    expect(await scheduleWith({ tickMinutes: 60 })).toEqual([onDemand, 'on-demand'])
+    expect(await scheduleWith({ profile: 'continuous' })).toEqual([{ profile: 'continuous', tickSeconds: 60 }, undefined])
+    expect(await scheduleWith({})).toEqual([null, undefined])
   })
 
   test('creates an outbox in another schema, and then has nothing to do', async () => {

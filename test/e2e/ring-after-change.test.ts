@@ -164,36 +164,49 @@ describe('an operator of the profile on-demand', () => {
   })
   afterEach(() => record('drain'))
 
-  test('rings once after each command that changes the outbox, and after no other', async () => {
-    await query(
-      'CREATE TABLE IF NOT EXISTS old_outbox (id bigserial PRIMARY KEY, event_type text NOT NULL, payload jsonb NOT NULL)',
-    )
-    await rig.write('OrderPaid')
-    const asOwner = ['--secret-arn', api.secretArn]
-    const commands = [
-      [0, 'status'],
-      [0, 'doctor'],
-      [0, 'retry', '--all', '--dry-run'],
-      [0, 'erase', '--aggregate', 'c-1', '--dry-run'],
-      [0, 'refused'],
-      [0, 'adopt', '--table', 'old_outbox', '--dry-run', ...asOwner],
-      [1, 'retry', '--all', ...reason],
-      [1, 'discard', '--all', '--yes', ...reason],
-      [1, 'pause', 'queue', ...reason],
-      [1, 'resume', 'queue', ...reason],
-      [1, 'erase', '--aggregate', 'c-1', ...reason, ...asOwner],
-      [1, 'refused', 'send', '--all', ...reason],
-      [1, 'doctor', '--repair', ...reason],
-      [1, 'adopt', '--table', 'old_outbox', ...asOwner],
-      [1, 'adopt', '--table', 'old_outbox', '--undo', ...asOwner],
-      [1, 'migrate', ...asOwner],
-    ] as const
-    for (const [times, ...args] of commands) {
-      ringsBefore = services.invoked.length
-      const { err } = await rig.run(...args)
-      expect(rings(), `${args.join(' ')}: ${err}`).toEqual(rung(times))
-    }
-  })
+  const forget = () => query('UPDATE outbox.meta SET profile = NULL, tick_seconds = NULL')
+
+  test.each(['recorded', 'not recorded'])(
+    'rings once after each command that changes the outbox, and after no other, if the profile is %s',
+    async (profile) => {
+      if (profile === 'not recorded') await forget()
+      await query(
+        'CREATE TABLE IF NOT EXISTS old_outbox (id bigserial PRIMARY KEY, event_type text NOT NULL, payload jsonb NOT NULL)',
+      )
+      await rig.write('OrderPaid')
+      const asOwner = ['--secret-arn', api.secretArn]
+      const commands = [
+        [0, 'status'],
+        [0, 'doctor'],
+        [0, 'retry', '--all', '--dry-run'],
+        [0, 'erase', '--aggregate', 'c-1', '--dry-run'],
+        [0, 'refused'],
+        [0, 'adopt', '--table', 'old_outbox', '--dry-run', ...asOwner],
+        [1, 'retry', '--all', ...reason],
+        [1, 'send', '--all', ...reason],
+        [1, 'redrive', '--all', ...reason],
+        [1, 'reroute', '--all', '--to', 'bus', ...reason],
+        [1, 'release', '--all', ...reason],
+        [1, 'acknowledge', '--all', ...reason],
+        [1, 'replay', '--all', ...reason],
+        [1, 'discard', '--all', '--yes', ...reason],
+        [1, 'pause', 'queue', ...reason],
+        [1, 'resume', 'queue', ...reason],
+        [1, 'erase', '--aggregate', 'c-1', ...reason, ...asOwner],
+        [1, 'refused', 'send', '--all', ...reason],
+        [1, 'refused', 'discard', '--all', ...reason],
+        [1, 'doctor', '--repair', ...reason],
+        [1, 'adopt', '--table', 'old_outbox', ...asOwner],
+        [1, 'adopt', '--table', 'old_outbox', '--undo', ...asOwner],
+        [1, 'migrate', ...asOwner],
+      ] as const
+      for (const [times, ...args] of commands) {
+        ringsBefore = services.invoked.length
+        const { err } = await rig.run(...args)
+        expect(rings(), `${args.join(' ')}: ${err}`).toEqual(rung(times))
+      }
+    },
+  )
 
   test.each([
     ['', 'OUTBOX_RELAY_FUNCTION is not set'],
@@ -204,6 +217,15 @@ describe('an operator of the profile on-demand', () => {
       code: 0,
       err: `outbox: the relay was not woken: ${cause}. Due events and alarms wait for its next run, for up to 24 hours, unless you invoke its function\n`,
     })
+  })
+
+  test.each([
+    ['', ''],
+    ['nobody', expect.stringMatching(/^outbox: the relay was not woken: .* wait for its next run, unless you invoke/)],
+  ])('without a recorded profile, is told of a missed ring only if a function is named: "%s"', async (name, err: unknown) => {
+    await forget()
+    environment['OUTBOX_RELAY_FUNCTION'] = name
+    expect(await rig.run('resume', 'queue', ...reason)).toMatchObject({ code: 0, err })
   })
 
   test('rings no relay of another profile', async () => {
@@ -223,6 +245,8 @@ describe('an operator of the profile on-demand', () => {
       await page.call('now', {})
       await page.call('pause', { action: 'resume', destination: 'queue', reason: 'test', request: randomUUID() })
       expect(rings()).toEqual(rung(1))
+      await page.call('act', { action: 'send', filter: {}, maxRows: 1, reason: 'test', request: randomUUID() })
+      expect(rings()).toEqual(rung(2))
     } finally {
       stop.abort('SIGINT')
       await ended

@@ -138,6 +138,7 @@ async function run(given: MigrateOptions, { terminal, willChange }: CommandConte
           undecidedBuses: file?.undecidedBuses,
           backlogAgeSeconds: file?.backlogAgeSeconds,
           schedule: file?.schedule,
+          lacksProfile: file?.lacksProfile,
           settingDigests: file?.settingDigests,
           installation,
           takeOverFrom,

@@ -27,9 +27,10 @@ export function createRingRelay(connection: Connection, terminal: Terminal): () 
   return async () => {
     const deadline = deadlineAfter(systemClock, Math.min(READ_TIMEOUT_MS, 1000 * connection.timeoutSeconds))
     const read = withDatabase(connection, (database) => readSchedule(database, schema, { deadline }), [])
-    const schedule = await read.catch(() => undefined)
-    // The role outbox_eraser may not read the profile. A needless ring does no harm, so then the function's name decides.
-    if (schedule === undefined ? functionName === '' : schedule?.profile !== 'on-demand') return
+    const schedule = await read.catch(() => null)
+    // No profile may be recorded, and the role outbox_eraser may not read it. A needless ring does no harm, so then the
+    // function's name decides.
+    if (schedule === null ? functionName === '' : schedule.profile !== 'on-demand') return
 
     ring ??= createRing(loadLambdaSdk(), arn && regionOf(arn))
     const reason = await ring(functionName, RING_TIMEOUT_MS)

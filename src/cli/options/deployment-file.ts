@@ -28,6 +28,7 @@ export interface DeploymentFile {
   readonly undecidedBuses: readonly string[]
   readonly backlogAgeSeconds: number | undefined
   readonly schedule: RelaySchedule | undefined
+  readonly lacksProfile: boolean
   readonly settingDigests: SettingDigests
 }
 
@@ -98,6 +99,7 @@ export function deploymentParser(
       undecidedBuses: undecidedBuses({ destinations }),
       backlogAgeSeconds: alarms?.backlogAgeSeconds,
       schedule: scheduleIn(config),
+      lacksProfile: config.profile === undefined,
       settingDigests: digestSettings({ destinations, source: source ?? installation, ...retentionOf(config) }),
     }
   }

@@ -5,7 +5,7 @@ import { recordAlarmAge } from '../../store/routing/alarm-age.js'
 import { requireDebeziumLog, configureDebezium, renewDebeziumTrigger } from '../../store/debezium/configure-debezium.js'
 import { recordSettingDigests, type StrandedEvents } from '../../store/routing/configure.js'
 import { explainRefusedMigration, readLimitations } from '../../store/meta/privilege-advice.js'
-import { recordSchedule, type RelaySchedule } from '../../store/meta/schedule.js'
+import { readSchedule, recordSchedule, type RelaySchedule } from '../../store/meta/schedule.js'
 import type { MigrationContext } from '../../store/schema/port.js'
 import { migrate, type MigrationReport } from '../../store/migrate/migrator.js'
 import { makeUsers, readRoleNames, type RoleNames } from '../../store/migrate/users.js'
@@ -20,6 +20,8 @@ export interface InstallRequest extends UserClaim {
   readonly backlogAgeSeconds?: number | undefined
   /** The relay's schedule, if the caller knows it. It is recorded with the routes. */
   readonly schedule?: RelaySchedule | undefined
+  /** True if the caller's file sets no profile. A deployment may set one elsewhere, so a recorded one then stays. */
+  readonly lacksProfile?: boolean | undefined
   /** These are recorded with the routes too, so that a relay process can tell whether its file is the migrated one. */
   readonly settingDigests?: SettingDigests | undefined
   /** Reads the credentials of the functions' database users. It is called more than once, because they may rotate meanwhile. */
@@ -53,7 +55,7 @@ export async function installOutbox(context: MigrationContext, request: InstallR
   if (routing === undefined) await renewDebeziumTrigger(context)
   else await configureDebezium(context, routing.debezium ?? [], report.installation)
   if (routing !== undefined) await recordAlarmAge(fenced, schema, request.backlogAgeSeconds ?? null, context)
-  if (routing !== undefined) await recordSchedule(fenced, schema, request.schedule ?? null, context)
+  const scheduleWarnings = routing === undefined ? [] : await updateSchedule(context, request)
   if (routing?.creation !== undefined) await recordCreation(context, routing.creation)
   const { stranded, paused } = routing === undefined ? { stranded: [], paused: [] } : await changeDestinations(context, routing)
   const digests = { ...request.settingDigests, ...(routing?.creation !== undefined && { creation: routing.creation }) }
@@ -62,10 +64,30 @@ export async function installOutbox(context: MigrationContext, request: InstallR
     ...report,
     stranded,
     ...(paused.length > 0 && { paused }),
-    warnings: [...(report.warnings ?? []), ...logWarnings, ...userWarnings, ...paused, ...(await readLimitations(context))],
+    warnings: [
+      ...(report.warnings ?? []),
+      ...logWarnings,
+      ...userWarnings,
+      ...scheduleWarnings,
+      ...paused,
+      ...(await readLimitations(context)),
+    ],
     roles: await readRoleNames(context),
     users: users.map(({ role, name }) => ({ role, name })),
   }
+}
+
+/** Records the schedule, or returns a warning that the recorded one stays. */
+async function updateSchedule(context: MigrationContext, { schedule, lacksProfile }: InstallRequest): Promise<readonly string[]> {
+  const { database, schema, fenced = database } = context
+  const recorded = lacksProfile === true ? await readSchedule(database, schema, context) : null
+  // The default profile need not stay, and its tick would be wrong for a process that cron starts.
+  if (recorded !== null && recorded.profile !== 'continuous')
+    return [
+      `the recorded profile "${recorded.profile}" and its tick stay, because the file sets no profile. To change them, set profile`,
+    ]
+  await recordSchedule(fenced, schema, schedule ?? null, context)
+  return []
 }
 
 async function makeUsersAsRead(context: MigrationContext, { readUsers }: InstallRequest): Promise<readonly DatabaseUser[]> {
