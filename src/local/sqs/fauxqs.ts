@@ -1,7 +1,9 @@
 import { createRequire } from 'node:module'
 import { builtFile } from '../lambda/package-root.js'
 import type { ServiceRequest, ServiceResponse } from '../shared/service.js'
+import { answerMoveTask, recordDeadLetters } from './dead-letters.js'
 import type * as fauxqsPackage from './fauxqs-package.js'
+import { batchWholeGroups, countReturnedMessages } from './receiving.js'
 
 type FauxqsPackage = typeof fauxqsPackage
 
@@ -16,12 +18,17 @@ export async function createFauxqs(): Promise<Fauxqs> {
   const file = builtFile('local', 'fauxqs.cjs')
   const fauxqs = createRequire(file)(file) as FauxqsPackage
   allowAllCharactersOfSqs(fauxqs)
-  const app = fauxqs.buildApp({ logger: false, defaultRegion: 'us-east-1' })
+  const sqsStore = correctedStore(fauxqs)
+  // fauxqs creates the stores that are missing, although its type asks for all.
+  const app = fauxqs.buildApp({ logger: false, defaultRegion: 'us-east-1', stores: { sqsStore } as never })
   await app.ready()
   return {
     async handle({ headers, body }) {
       // without `authorization` every caller is in the default region; `host` makes the queue URLs of sqs.ts
       const { 'content-type': contentType = '', 'x-amz-target': target = '' } = headers
+      const operation = target.replace('AmazonSQS.', '')
+      if (operation === 'StartMessageMoveTask' || operation === 'ListMessageMoveTasks')
+        return answerMoveTask(sqsStore, operation, JSON.parse(body.toString()) as Record<string, unknown>)
       const answer = await app.inject({
         method: 'POST',
         url: '/',
@@ -37,6 +44,19 @@ export async function createFauxqs(): Promise<Fauxqs> {
     },
     stop: () => app.close(),
   }
+}
+
+/** fauxqs has no hook for its queues, so each one gets other methods when it is created. */
+function correctedStore({ SqsStore }: FauxqsPackage): fauxqsPackage.SqsStore {
+  return new (class extends SqsStore {
+    override createQueue(...settings: Parameters<fauxqsPackage.SqsStore['createQueue']>): fauxqsPackage.SqsQueue {
+      const queue = super.createQueue(...settings)
+      recordDeadLetters(queue)
+      countReturnedMessages(queue)
+      if (queue.isFifo()) batchWholeGroups(queue)
+      return queue
+    }
+  })()
 }
 
 /**

@@ -1,0 +1,76 @@
+import { randomUUID } from 'node:crypto'
+import { errorAnswer, jsonAnswer, text } from '../protocol/service-call.js'
+import type { ServiceResponse } from '../shared/service.js'
+import type { SqsMessage, SqsQueue, SqsStore } from './fauxqs-package.js'
+import { oldestFirst } from './receiving.js'
+
+/** The ARN of the queue from which SQS moved each dead letter. A message that was sent to a dead-letter queue has none. */
+const sources = new WeakMap<SqsMessage, string>()
+/** The move tasks of each dead-letter queue, newest first. */
+const tasks = new WeakMap<SqsQueue, readonly object[]>()
+
+/** Makes the dead letters of a queue look like those of SQS, and records where they came from. */
+export function recordDeadLetters(queue: SqsQueue): void {
+  const dequeue = queue.dequeue.bind(queue)
+  queue.dequeue = (most, visibilityTimeout, queueOf) =>
+    dequeue(most, visibilityTimeout, (arn) => {
+      const target = queueOf?.(arn)
+      if (target === undefined) return undefined
+      const enqueue = (message: SqsMessage): void => {
+        // fauxqs has counted the receive that moves the message, although it delivers nothing.
+        const deadLetter = { ...message, approximateReceiveCount: message.approximateReceiveCount - 1 }
+        if (target.isFifo()) deadLetter.messageDeduplicationId = message.messageId
+        sources.set(deadLetter, queue.arn)
+        append(target, deadLetter)
+      }
+      return { enqueue } as SqsQueue
+    })
+}
+
+/** Answers `StartMessageMoveTask` and `ListMessageMoveTasks`, which fauxqs lacks. A task ends before the response is sent. */
+export function answerMoveTask(store: SqsStore, operation: string, body: Readonly<Record<string, unknown>>): ServiceResponse {
+  const { SourceArn, DestinationArn, MaxResults = 1 } = body
+  const [from, to] = [SourceArn, DestinationArn].map((arn) => store.getQueueByArn(text(arn)))
+  if (from === undefined) return missing('SourceArn', SourceArn)
+  const earlier = tasks.get(from) ?? []
+  if (operation === 'ListMessageMoveTasks') return jsonAnswer('sqs', { Results: earlier.slice(0, Number(MaxResults)) })
+
+  if (!store.listQueues().some(({ attributes }) => attributes['RedrivePolicy']?.includes(JSON.stringify(from.arn)) === true))
+    return invalid('Source queue must be configured as a Dead Letter Queue.')
+  if (to === undefined && text(DestinationArn) !== '') return missing('DestinationArn', DestinationArn)
+  if (to !== undefined && to.isFifo() !== from.isFifo())
+    return invalid('The source queue and destination queue must be of the same queue type.')
+  tasks.set(from, [{ SourceArn, DestinationArn, StartedTimestamp: Date.now(), ...moveBack(store, from, to) }, ...earlier])
+  return jsonAnswer('sqs', { TaskHandle: randomUUID() })
+}
+
+/** Moves what a receive could take, and stops at the first message that has nowhere to go. */
+function moveBack(store: SqsStore, from: SqsQueue, to: SqsQueue | undefined): object {
+  from.processTimers()
+  const listOf = ({ messageGroupId = '' }: SqsMessage) => from.fifoMessages.get(messageGroupId) ?? from.messages
+  const waiting = from.inspectMessages().ready.filter(({ messageGroupId = '' }) => !from.fifoLockedGroups.has(messageGroupId))
+  const task = { Status: 'COMPLETED', ApproximateNumberOfMessagesToMove: waiting.length, ApproximateNumberOfMessagesMoved: 0 }
+  for (const message of waiting.sort(oldestFirst)) {
+    const target = to ?? store.getQueueByArn(sources.get(message) ?? '')
+    if (target === undefined) return { ...task, Status: 'FAILED', FailureReason: 'CouldNotDetermineMessageSource' }
+    listOf(message).splice(listOf(message).indexOf(message), 1)
+    const { approximateFirstReceiveTimestamp: _, ...kept } = message
+    append(target, { ...kept, messageId: randomUUID(), sentTimestamp: Date.now(), approximateReceiveCount: 0 })
+    task.ApproximateNumberOfMessagesMoved++
+  }
+  return task
+}
+
+function append(queue: SqsQueue, message: SqsMessage): void {
+  if (queue.isFifo()) message.sequenceNumber = queue.nextSequenceNumber()
+  queue.enqueue(message)
+}
+
+function missing(parameter: string, arn: unknown): ServiceResponse {
+  const message = `${parameter} is "${text(arn)}", but must be the ARN of a queue that exists.`
+  return errorAnswer('sqs', { name: 'ResourceNotFoundException', status: 404, message })
+}
+
+function invalid(message: string): ServiceResponse {
+  return errorAnswer('sqs', { name: 'InvalidParameterValue', status: 400, message })
+}

@@ -1,0 +1,222 @@
+// Each test names the source of its fact. "Recorded" is a check in `behavioral/` of aws/aws-emulator-evaluation-suite (4df2823), and
+// "LocalStack" is a test in its `tests/aws/services/sqs/` that is marked as validated on AWS.
+import { SQS, type Message } from '@aws-sdk/client-sqs'
+import { afterAll, describe, expect, it } from 'vitest'
+import { queueArn } from '../../../src/local/config/resources.js'
+import { sdkOptions, startTestServices } from '../../support/local-stack/local-services.js'
+
+const services = await startTestServices()
+const sqs = new SQS(sdkOptions(services.endpoint.url))
+afterAll(() => services.stop())
+
+type Order = 'fifo' | 'standard'
+const orders = ['standard', 'fifo'] as const
+let serial = 0
+
+/** In a FIFO queue, the first letter of a body is its group. */
+async function createQueue(order: Order, Attributes: Record<string, string> = {}) {
+  const QueueName = `queue-${++serial}${order === 'fifo' ? '.fifo' : ''}`
+  const { QueueUrl } = await sqs.createQueue({ QueueName, Attributes })
+  const receive = async (MaxNumberOfMessages = 10, VisibilityTimeout = 600) => {
+    const wanted = { QueueUrl, MaxNumberOfMessages, VisibilityTimeout, MessageAttributeNames: ['All'] }
+    return (await sqs.receiveMessage({ ...wanted, MessageSystemAttributeNames: ['All'] })).Messages ?? []
+  }
+  return {
+    arn: queueArn(QueueName),
+    receive,
+    /** The messages return at once, as if their visibility timeout had passed. */
+    fail: (most = 10) => receive(most, 0),
+    async send(bodies: string) {
+      for (const MessageBody of bodies.split(' ')) {
+        const ids = order === 'fifo' && { MessageGroupId: MessageBody[0], MessageDeduplicationId: MessageBody }
+        const MessageAttributes = { eventType: { DataType: 'String', StringValue: 'Placed' } }
+        await sqs.sendMessage({ QueueUrl, MessageBody, MessageAttributes, ...ids })
+      }
+    },
+    release: ({ ReceiptHandle }: Message) => sqs.changeMessageVisibility({ QueueUrl, ReceiptHandle, VisibilityTimeout: 0 }),
+    remove: ({ ReceiptHandle }: Message) => sqs.deleteMessage({ QueueUrl, ReceiptHandle }),
+    async counts() {
+      const { Attributes: all } = await sqs.getQueueAttributes({ QueueUrl, AttributeNames: ['All'] })
+      return { visible: Number(all?.ApproximateNumberOfMessages), hidden: Number(all?.ApproximateNumberOfMessagesNotVisible) }
+    },
+  }
+}
+
+async function withDeadLetters(order: Order, maxReceiveCount = 1) {
+  const dead = await createQueue(order)
+  const queue = await createQueue(order, { RedrivePolicy: JSON.stringify({ deadLetterTargetArn: dead.arn, maxReceiveCount }) })
+  /** Sends messages, and fails each until it is a dead letter. Returns their first deliveries. */
+  const kill = async (bodies: string) => {
+    const first: Message[] = []
+    for (const body of bodies.split(' ')) {
+      await queue.send(body)
+      first.push(...(await queue.fail()))
+      while ((await queue.fail()).length > 0);
+    }
+    return first
+  }
+  return { queue, dead, kill }
+}
+
+async function moveBack(SourceArn: string, DestinationArn?: string) {
+  await sqs.startMessageMoveTask({ SourceArn, DestinationArn })
+  const { Results = [] } = await sqs.listMessageMoveTasks({ SourceArn })
+  expect(Results).toHaveLength(1)
+  return Results[0]
+}
+
+const bodiesOf = (messages: readonly Message[]) => messages.map(({ Body }) => Body).join(' ')
+const countsOf = (messages: readonly Message[]) => messages.map(({ Attributes }) => Number(Attributes?.ApproximateReceiveCount))
+
+describe('a FIFO queue', () => {
+  // LocalStack: test_fifo_receive_message_group_id_ordering
+  it('fills a batch from one group before it adds others', async () => {
+    const queue = await createQueue('fifo')
+    await queue.send('a1 b1 a2 c1 a3 b2')
+    expect(bodiesOf(await queue.receive(4))).toBe('a1 a2 a3 b1')
+    expect(bodiesOf(await queue.receive())).toBe('c1')
+  })
+
+  // LocalStack: test_fifo_message_group_visibility_after_partial_delete
+  it('holds a group until none of its messages is in flight', async () => {
+    const queue = await createQueue('fifo')
+    await queue.send('a1 a2 a3')
+    const [first, second] = await queue.receive(2)
+    await queue.remove(first!)
+    expect(await queue.receive()).toEqual([])
+    await queue.remove(second!)
+    expect(bodiesOf(await queue.receive())).toBe('a3')
+  })
+
+  // Recorded: fifo_group_natural_visibility_expiry_keeps_group_held_and_redelivers_same_head
+  // LocalStack: test_fifo_messages_in_order_after_timeout
+  it('returns a batch in its order, whether it times out or is released', async () => {
+    const queue = await createQueue('fifo')
+    await queue.send('a1 a2 a3 a4')
+    expect(bodiesOf(await queue.fail(3))).toBe('a1 a2 a3')
+    const [first, second, third] = await queue.receive(3)
+    for (const message of [second, first, third]) await queue.release(message!)
+    const again = await queue.receive()
+    expect([bodiesOf(again), countsOf(again)]).toEqual(['a1 a2 a3 a4', [3, 3, 3, 1]])
+  })
+
+  // Recorded: fifo_group_blocked_by_a_poison_message_resumes_after_the_dlq_move
+  it('goes on with a group once its head is a dead letter', async () => {
+    const { queue, dead } = await withDeadLetters('fifo')
+    await queue.send('a1 a2')
+    await queue.fail(1)
+    const next = await queue.receive(1)
+    expect([bodiesOf(next), countsOf(next), bodiesOf(await dead.receive())]).toEqual(['a2', [1], 'a1'])
+  })
+
+  // This is inferred from the first test and from the count of receives below.
+  it('makes dead letters of the messages that are received with a failing head', async () => {
+    const { queue, dead } = await withDeadLetters('fifo', 2)
+    await queue.send('a1 a2 a3')
+    expect([await queue.fail(), await queue.fail(), await queue.fail()].map(bodiesOf)).toEqual(['a1 a2 a3', 'a1 a2 a3', ''])
+    expect(bodiesOf(await dead.receive())).toBe('a1 a2 a3')
+  })
+
+  // Recorded: fifo_dead_letter_queue_move_sets_dedup_id_to_original_message_id
+  it('gives a dead letter its message id as its deduplication id', async () => {
+    const { dead, kill } = await withDeadLetters('fifo')
+    const [message] = await kill('a1')
+    expect(await dead.receive()).toMatchObject([{ Attributes: { MessageDeduplicationId: message!.MessageId } }])
+  })
+
+  // AWS's guide: "Configure a dead-letter queue redrive". That the queue drops none as a duplicate is inferred from the last test.
+  it('puts messages that are moved back behind newer ones, oldest first', async () => {
+    const { queue, dead, kill } = await withDeadLetters('fifo')
+    await kill('a1 b1 a2')
+    await queue.send('a3')
+    await dead.fail()
+    await moveBack(dead.arn)
+    expect(bodiesOf(await queue.receive())).toBe('a3 a1 a2 b1')
+  })
+})
+
+describe.for(orders)('a dead letter of a %s queue', (order) => {
+  // Recorded: metrics_sqs_dlq_redrive_lands_in_dlq_own_series_not_its_sent_count
+  it('is made by the receive after the last attempt', async () => {
+    const { queue, dead } = await withDeadLetters(order, 2)
+    await queue.send('a1')
+    expect(countsOf([...(await queue.fail()), ...(await queue.fail())])).toEqual([1, 2])
+    expect(await dead.counts()).toEqual({ visible: 0, hidden: 0 })
+    expect(await queue.receive()).toEqual([])
+    expect(await dead.counts()).toEqual({ visible: 1, hidden: 0 })
+  })
+
+  // Recorded: dead_lettered_message_keeps_its_identity_and_names_its_source_queue
+  // LocalStack: test_dead_letter_queue_message_attributes
+  it('keeps its id, body and attributes, and its count goes on', async () => {
+    const { dead, kill } = await withDeadLetters(order)
+    const [{ MessageId, Body, MessageAttributes } = {}] = await kill('a1')
+    const Attributes = { ApproximateReceiveCount: '2' }
+    expect(await dead.receive()).toMatchObject([{ MessageId, Body, MessageAttributes, Attributes }])
+  })
+
+  // Recorded: metrics_sqs_depth_gauges_track_inflight_return_and_delete
+  it('counts as visible again after a look at it', async () => {
+    const { dead, kill } = await withDeadLetters(order)
+    await kill('a1 b1')
+    await dead.receive(1)
+    await dead.fail()
+    expect(await dead.counts()).toEqual({ visible: 1, hidden: 1 })
+  })
+
+  // Recorded: message_move_task_redrive_assigns_new_message_id_and_sent_timestamp
+  // LocalStack: test_move_task_workflow_with_default_destination
+  it('returns to its queue as a new message, with all its attempts', async () => {
+    const { queue, dead, kill } = await withDeadLetters(order)
+    const [old] = await kill('a1')
+    expect(await moveBack(dead.arn)).toEqual({
+      Status: 'COMPLETED',
+      SourceArn: dead.arn,
+      StartedTimestamp: expect.any(Number) as number,
+      ApproximateNumberOfMessagesToMove: 1,
+      ApproximateNumberOfMessagesMoved: 1,
+    })
+    const [moved] = await queue.fail()
+    const Attributes = { ApproximateReceiveCount: '1' }
+    expect(moved).toMatchObject({ Body: 'a1', MessageAttributes: old!.MessageAttributes, Attributes })
+    expect(moved!.MessageId).not.toBe(old!.MessageId)
+    expect(await dead.counts()).toEqual({ visible: 0, hidden: 0 })
+
+    await queue.fail()
+    expect(await moveBack(dead.arn)).toMatchObject({ Status: 'COMPLETED', ApproximateNumberOfMessagesMoved: 1 })
+  })
+
+  // Recorded: start_message_move_task_on_directly_sent_message_fails_could_not_determine_source
+  it('needs a destination if SQS did not put it there', async () => {
+    const { queue, dead } = await withDeadLetters(order)
+    await dead.send('a1')
+    expect(await moveBack(dead.arn)).toMatchObject({ Status: 'FAILED', FailureReason: 'CouldNotDetermineMessageSource' })
+    expect(await moveBack(dead.arn, queue.arn)).toMatchObject({ Status: 'COMPLETED', DestinationArn: queue.arn })
+    expect(bodiesOf(await queue.receive())).toBe('a1')
+  })
+
+  // This is inferred: by AWS's guide, a move task needs the permission to receive, and a receive takes no hidden message.
+  it('stays while it is in flight', async () => {
+    const { queue, dead, kill } = await withDeadLetters(order)
+    await kill('a1 a2 b1')
+    await dead.receive(1)
+    await moveBack(dead.arn)
+    expect(bodiesOf(await queue.receive())).toBe(order === 'fifo' ? 'b1' : 'a2 b1')
+  })
+})
+
+// Recorded: start_message_move_task_type_mismatch_rejected
+// LocalStack: test_source_needs_redrive_policy, test_destination_needs_to_exist
+it('a move is refused unless it leads from a dead-letter queue to a queue of the same type', async () => {
+  const { queue, dead, kill } = await withDeadLetters('fifo')
+  await kill('a1')
+  for (const [from, to, name, message] of [
+    [queue.arn, dead.arn, 'InvalidParameterValue', 'Dead Letter Queue'],
+    [dead.arn, (await createQueue('standard')).arn, 'InvalidParameterValue', 'same queue type'],
+    [dead.arn, queueArn('none'), 'ResourceNotFoundException', 'DestinationArn'],
+    [queueArn('none'), queue.arn, 'ResourceNotFoundException', 'SourceArn'],
+  ] as const)
+    await expect(moveBack(from, to)).rejects.toMatchObject({ name, message: expect.stringContaining(message) as string })
+  expect((await sqs.listMessageMoveTasks({ SourceArn: dead.arn })).Results).toEqual([])
+  expect(await dead.counts()).toEqual({ visible: 1, hidden: 0 })
+})
