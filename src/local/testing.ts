@@ -10,6 +10,7 @@ import type { ReceivedEvent } from '../core/model/received-event.js'
 import { cloudEvent } from '../destinations/shared/cloud-event.js'
 import { fifoIds } from '../destinations/shared/fifo.js'
 import type { NewEventRow } from '../store/shared/writing-port.js'
+import { warnOfUnknownOptions } from './shared/unknown-options.js'
 import type { SqsEvent, SqsEventRecord } from './sqs/lambda-event.js'
 
 /** An event that `outbox.write` has accepted. Its payload has been through JSON. */
@@ -82,6 +83,9 @@ export function sqsEvent(
     readonly order?: 'fifo' | 'standard' | undefined
   } = {},
 ): SqsEvent {
+  if (!Array.isArray(events))
+    throw new ConfigurationError('events', `events must be an array, such as [event], not a value of type ${typeof events}`)
+  warnOfUnknownOptions('sqsEvent', options, ['order'])
   const order: unknown = options.order ?? 'standard'
   if (order !== 'fifo' && order !== 'standard')
     throw new ConfigurationError('order', `order must be "fifo" or "standard", not ${JSON.stringify(order)}`)
@@ -107,6 +111,7 @@ export function sqsEvent(
 }
 
 function messageOf(event: NewEvent & { readonly id?: string }): Record<'body' | 'groupId' | 'deduplicationId', string> {
+  if (Object(event) !== event) requireEvents([event])
   const { id = nextEventId(), ...given } = event
   requireEvents([given])
   const { eventType, payload, eventVersion = 1, aggregateId = null, orderingKey = null, headers = null } = rowOf(given, id)

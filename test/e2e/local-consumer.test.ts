@@ -84,6 +84,33 @@ test('a FIFO group waits until its failing message is a dead letter, and a resta
   expect(report).toHaveBeenCalledWith(expect.stringContaining(`moves to ${QueueUrl}`))
 })
 
+test.for([
+  ['ordered', undefined, [1, 1, 1]],
+  ['ordered', 2, [2, 1]],
+  ['bus', undefined, [3]],
+  ['bus', 1, [1, 1, 1]],
+] as const)('a consumer of %s with the batchSize %s gets batches of %j', async ([from, batchSize, expected]) => {
+  const sizes: number[] = []
+  const name = `batches-${from}-${batchSize}`
+  const options: LocalConsumerOptions = {
+    ...{ name, from, batchSize, events: [name] },
+    handler: ({ Records }) => Promise.resolve(void sizes.push(Records.length)),
+  }
+  await (await startLocalConsumer(options)).stop()
+  await publish(...[1, 2, 3].map((payload) => ({ eventType: name, orderingKey: name, destination: from, payload })))
+  const consumer = await startLocalConsumer(options)
+  onTestFinished(() => consumer.stop())
+  await expect.poll(() => sizes).toEqual(expected)
+})
+
+test('a consumer with an unknown option runs, and warns of it', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+  onTestFinished(() => warn.mockRestore())
+  const options = { name: 'misspelt', from: 'bus', events: ['A'], maxReceiveCount: 1, batchSize: 1, maxRecieveCount: 2 }
+  await consume(options, {})
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('startLocalConsumer ignores "maxRecieveCount"'), 'OutboxWarning']])
+})
+
 test('a created queue has its dead-letter queue and visibility timeout, and a consumer can read it', async () => {
   await publish({ eventType: 'Bill', payload: 1, destination: 'billing' })
   const receive = async () => (await sqs.receiveMessage({ QueueUrl: stack.description.queues['billing'] })).Messages?.length ?? 0
@@ -121,6 +148,9 @@ test.for([
   [{ events: undefined }, 'at least one event type'],
   [{ from: 'billing' }, 'events must be left out'],
   [{ maxReceiveCount: 0 }, 'maxReceiveCount is 0'],
+  [{ events: 'A' as never }, 'events is "A", but must be an array'],
+  [{ events: [null as never] }, 'events is [null], but must name at least one event type'],
+  [{ batchSize: 11 }, 'batchSize is 11, but must be an integer from 1 to 10'],
 ] as const)('a consumer with %j is refused', async ([wrong, message]) => {
   const options = { name: 'a', from: 'bus', events: ['A'], handler: () => Promise.resolve() }
   await expect(startLocalConsumer({ ...options, ...wrong })).rejects.toThrow(message)

@@ -2,6 +2,7 @@ import type { LambdaContext } from '../../client/inbox/time-limit.js'
 import { refuse, show } from '../../config/problem.js'
 import { systemClock } from '../../db/shared/system-clock.js'
 import { ACCOUNT, nameOf, REGION } from '../protocol/service-call.js'
+import { warnOfUnknownOptions } from '../shared/unknown-options.js'
 import { recordOf, type SqsEvent, type SqsEventRecord } from '../sqs/lambda-event.js'
 import type { ReceivedMessage } from '../sqs/sqs.js'
 import { subscribe, type ConsumerQueue, type Subscription } from './subscribe.js'
@@ -10,6 +11,8 @@ import { subscribe, type ConsumerQueue, type Subscription } from './subscribe.js
 export interface LocalConsumerOptions extends Subscription {
   /** The Lambda handler, such as the result of `sqsHandler`. It fails messages by returning `batchItemFailures`, or by throwing. */
   handler(event: SqsEvent, context: LambdaContext): Promise<unknown>
+  /** The most messages in one invocation, from 1 to 10. The default is 1 on a FIFO queue, and 10 on a standard one. */
+  readonly batchSize?: number | undefined
 }
 
 /** A consumer that polls until you stop it. */
@@ -41,7 +44,7 @@ export async function startLocalConsumer(options: LocalConsumerOptions): Promise
   const endpoint = process.env['AWS_ENDPOINT_URL']
   if (endpoint === undefined || !/^http:\/\/(127\.0\.0\.1|localhost):\d+\/?$/.test(endpoint))
     refuse('AWS_ENDPOINT_URL', `is ${show(endpoint)}, but must name a local stack. Run: outbox local -- <your command>`)
-  if (typeof options.handler !== 'function') refuse('handler', `is of type ${typeof options.handler}, but must be a function`)
+  checkOptions(options)
   const queue = await subscribe(endpoint, options)
 
   const stopped = new AbortController()
@@ -71,6 +74,15 @@ export async function startLocalConsumer(options: LocalConsumerOptions): Promise
   return consumer
 }
 
+function checkOptions(options: LocalConsumerOptions): void {
+  if (Object(options) !== options) refuse('options', `is ${show(options)}, but must be an object with name, from and handler`)
+  warnOfUnknownOptions('startLocalConsumer', options, ['name', 'from', 'events', 'handler', 'maxReceiveCount', 'batchSize'])
+  if (typeof options.handler !== 'function') refuse('handler', `is of type ${typeof options.handler}, but must be a function`)
+  const { batchSize = 1 } = options
+  if (!(Number.isInteger(batchSize) && batchSize >= 1 && batchSize <= 10))
+    refuse('batchSize', `is ${show(batchSize)}, but must be an integer from 1 to 10`)
+}
+
 /** A watcher reloads with SIGTERM. If that interrupted a handler, the Data API would keep its transaction for three minutes. */
 function finishBatches(): void {
   const endsProcess = process.listenerCount('SIGTERM') === 1
@@ -84,7 +96,8 @@ async function handleBatch(queue: ConsumerQueue, options: LocalConsumerOptions):
   const { sqs, url: QueueUrl } = queue
   const { Messages = [] } = await sqs.receiveMessage({
     QueueUrl,
-    MaxNumberOfMessages: 10,
+    // In a FIFO batch, the messages behind a failing one use up their attempts with it.
+    MaxNumberOfMessages: options.batchSize ?? (QueueUrl.endsWith('.fifo') ? 1 : 10),
     VisibilityTimeout: VISIBILITY_SECONDS,
     MessageSystemAttributeNames: ['All'],
     MessageAttributeNames: ['All'],

@@ -37,6 +37,8 @@ export async function subscribe(endpoint: string, subscription: Subscription): P
     refuse('name', `is ${show(name)}, but must have 1 to 50 letters, digits, - or _`)
   if (wanted !== undefined && !(Number.isInteger(wanted) && wanted >= 1 && wanted <= 1_000))
     refuse('maxReceiveCount', `is ${show(wanted)}, but must be an integer from 1 to 1000`)
+  const events: unknown = subscription.events ?? []
+  if (!Array.isArray(events)) refuse('events', `is ${show(events)}, but must be an array, such as ['OrderPlaced']`)
 
   // A stack without a consumer does not pay for loading these.
   const [{ SQS }, { SNS }, { EventBridge }] = await Promise.all([
@@ -55,7 +57,7 @@ export async function subscribe(endpoint: string, subscription: Subscription): P
     refuse('from', `is ${show(from)}, but must be a bus, topic or queue of the local stack: ${allowed.join(', ')}`)
   }
   const isQueue = queues.includes(source)
-  const types = (subscription.events ?? []).map((one) => (typeof one === 'string' ? one : one.type))
+  const types = events.map((one: { readonly type?: unknown } | undefined) => one?.type ?? one)
   if (isQueue && types.length > 0) refuse('events', `must be left out, because the queue ${from} has no filter`)
   if (!isQueue && (types.length === 0 || types.some((type) => typeof type !== 'string' || type.includes('*'))))
     refuse('events', `is ${show(types)}, but must name at least one event type, without wildcards`)

@@ -45,3 +45,16 @@ test.for([
   await sqsHandler(inbox, failing, () => undefined)(sqsEvent(events, { order: kind }))
   expect(seen).toEqual(expected)
 })
+
+test('sqsEvent says what is wrong with its events, and warns of the options that it ignores', () => {
+  const event = orderPlaced(order)
+  expect(() => sqsEvent(event as never)).toThrow('events must be an array, such as [event], not a value of type object')
+  expect(() => sqsEvent([undefined as never])).toThrow('must be an object, not')
+
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+  onTestFinished(() => warn.mockRestore())
+  for (const options of [{ fifo: true }, 'fifo', { order: 'fifo' }, undefined])
+    expect(sqsEvent([event], options as never).Records).toHaveLength(1)
+  const warning = ['sqsEvent ignores "fifo". Its options are { order }', 'OutboxWarning']
+  expect(warn.mock.calls).toEqual([warning, warning])
+})
