@@ -6,6 +6,7 @@ import { requireRoutines } from '../meta/schema-version.js'
 import { readEarlierRenames } from '../routing/earlier-renames.js'
 import { engineOf } from '../engine.js'
 import type { OperatorAction, ActionFilter, PlannedAction } from '../shared/engine-port.js'
+import { requireKnownFields } from '../shared/filter-fields.js'
 import { readAllRows } from '../paging/large-results.js'
 import { integer, integerOrNull, single, text } from '../shared/row.js'
 import { chooseIds, filterOfBatch, pagesOf } from './action-pages.js'
@@ -79,6 +80,7 @@ async function checkAndComplete<Action extends PlannedAction>(
   planned: Action,
   options?: SqlCallOptions,
 ): Promise<Action> {
+  requireKnownFields(planned.filter)
   await requireRoutines(executor, schema, 'an action on events', options)
   await requireConfigured(executor, schema, planned, options)
   if (planned.action !== 'replay') return planned
@@ -266,6 +268,7 @@ export async function countQueued(
   filter: ActionFilter,
   options?: PagingOptions,
 ): Promise<readonly QueuedEvents[]> {
+  requireKnownFields(filter)
   const { operations } = await engineOf(executor, options)
   const counts = new Map<string, QueuedEvents>()
   for await (const page of pagesOf(executor, schema, { filter }, options)) {

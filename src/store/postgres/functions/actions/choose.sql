@@ -14,6 +14,9 @@
 --   renames           maps each former name to its periods, [{"untilMs", "current"}], of which the last may have no end. A
 --                     replay takes the receipts of a period for those of its current name
 --   replayId          leaves out what this replay has taken already
+--   again             only for the audit log, because replay() gets it as an argument
+--
+-- search.ts has the same conditions for lists and for MySQL. test/db/queue/filter-fields.test.ts compares the two.
 CREATE OR REPLACE FUNCTION choose(p_action text, p_filter text, p_max_rows integer)
 RETURNS TABLE (event_id uuid, destination text, ordering_key text, failed boolean, since timestamptz, held_until timestamptz)
 LANGUAGE plpgsql
@@ -30,14 +33,29 @@ DECLARE
   v_through  uuid;
   -- Each row's event must be looked up, to test its aggregate and its ordering key.
   v_looks_up boolean;
+  v_fields   text[];
+  v_unknown  text;
 BEGIN
   SELECT *
   INTO f
   FROM json_to_record(CAST(p_filter AS json)) AS r(
     ids uuid[], "aggregateId" text, "orderingKey" text, "eventType" text, destination text, "errorCode" text, status text,
     "fromMs" double precision, "untilMs" double precision, "periodFromMs" double precision, "to" text, "replayId" uuid,
-    part json, renames jsonb
+    part json, renames jsonb, again json
   );
+
+  -- If a field were ignored, an action would change more events than its caller has chosen.
+  v_fields := ARRAY(SELECT json_object_keys(to_json(f)));
+
+  SELECT field
+  INTO v_unknown
+  FROM json_object_keys(CAST(p_filter AS json)) AS field
+  WHERE field <> ALL (v_fields);
+
+  IF FOUND THEN
+    RAISE EXCEPTION 'the filter has the unknown field "%". It must be one of %', v_unknown, array_to_string(v_fields, ', ')
+      USING ERRCODE = 'invalid_parameter_value';
+  END IF;
 
   v_looks_up := f."aggregateId" IS NOT NULL OR f."orderingKey" IS NOT NULL;
 

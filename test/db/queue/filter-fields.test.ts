@@ -1,0 +1,100 @@
+// Lists and actions apply a filter with separate code, and on PostgreSQL the actions' is in choose.sql.
+import { beforeEach, describe, expect, test } from 'vitest'
+import { countQueued, previewAction } from '../../../src/store/actions/actions.js'
+import { listEvents } from '../../../src/store/list/events.js'
+import type { EventFilter } from '../../../src/store/shared/engine-port.js'
+import { actionFilterFields, eventFilterFields } from '../../../src/store/shared/filter-fields.js'
+import { nextEventId } from '../../../src/client/writer/event-id.js'
+import { startQueueRig } from '../../support/database/queue-rig.js'
+
+const rig = await startQueueRig('filter_fields')
+const { act, query, executor, dialect } = rig
+
+const [first, second, third] = [nextEventId(), nextEventId(), nextEventId()]
+const HOUR_MS = 3_600_000
+const hoursAgo = (hours: number) => `${dialect.now} - ${dialect.ms(hours * HOUR_MS)}`
+
+/** Each value matches the first event alone, or all events but the first. For a new field, the first event must differ too. */
+const samples: EventFilter = {
+  ids: [first],
+  aggregateId: 'order-1',
+  orderingKey: 'key-1',
+  eventType: 'First',
+  destination: 'a',
+  status: 'failed',
+  errorCode: 'Denied',
+  fromMs: Date.now() - HOUR_MS,
+  untilMs: Date.now() - HOUR_MS,
+}
+const filterBy = (field: string): EventFilter => ({ [field]: samples[field as keyof EventFilter] })
+
+beforeEach(async () => {
+  await rig.clear(['a', 'b'], [{ eventType: '*', to: 'b' }])
+  await query(`INSERT INTO outbox.events (id, event_type, aggregate_id, ordering_key, destination, payload) VALUES
+    ('${first}', 'First', 'order-1', 'key-1', 'a', '{}'),
+    ('${second}', 'Other', 'order-2', 'key-2', 'b', '{}'),
+    ('${third}', 'Other', NULL, NULL, 'b', '{}')`)
+  await query(`UPDATE outbox.queue SET failed_at = ${hoursAgo(2)}, next_at = NULL, last_error_code = 'Denied'
+    WHERE event_id = '${first}'`)
+})
+
+/** Lists the ids that match, and fails unless the filter tells the events apart. */
+async function listSome(filter: EventFilter): Promise<string[]> {
+  const ids = (await listEvents(executor, 'outbox', { ...filter, limit: 10 })).map(({ id }) => id).sort()
+  expect([[first], [second, third]], 'the list, by a value in `samples`').toContainEqual(ids)
+  return ids
+}
+
+const queuedIds = async () =>
+  (await query<{ id: string }>('SELECT event_id AS id FROM outbox.queue ORDER BY 1')).map(({ id }) => id)
+
+describe.each(eventFilterFields)('a filter by %s', (field) => {
+  test('discards the events that it lists', async () => {
+    const filter = filterBy(field)
+    const listed = await listSome(filter)
+    // A large queue is read in pages, for which some fields have a second condition.
+    for (const options of [{}, { pageRows: 1 }])
+      expect((await previewAction(executor, 'outbox', { action: 'discard', filter }, options)).sample).toEqual(listed)
+    expect(await act('discard', filter)).toBe(listed.length)
+    expect(await queuedIds()).toEqual([first, second, third].filter((id) => !listed.includes(id)))
+  })
+
+  test('replays the events that it lists', async () => {
+    await act('discard', {})
+    await query(`UPDATE outbox.receipts SET at = ${hoursAgo(2)} WHERE event_id = '${first}'`)
+    if (field === 'status') await query(`UPDATE outbox.receipts SET outcome = 'delivered' WHERE event_id <> '${first}'`)
+    const filter: EventFilter = { ...filterBy(field), status: 'discarded' }
+    const listed = await listSome(filter)
+    expect(await act('replay', filter)).toBe(listed.length)
+    expect(await queuedIds()).toEqual(listed)
+  })
+})
+
+describe('a filter with an unknown field', () => {
+  const filter = { destination: 'b', tenant: 'acme' }
+  const refusal = /the filter has the unknown field "tenant". It must be one of ids, aggregateId, /
+
+  test('is refused by an action, its preview and its count', async () => {
+    await expect(act('discard', filter)).rejects.toThrow(refusal)
+    await expect(previewAction(executor, 'outbox', { action: 'replay', filter })).rejects.toThrow(refusal)
+    await expect(countQueued(executor, 'outbox', filter)).rejects.toThrow(refusal)
+    expect(await queuedIds()).toHaveLength(3)
+  })
+
+  test
+    .runIf(rig.engine === 'postgres')
+    .each([
+      `act('discard', $1, 10, 'test', 'test', gen_random_uuid())`,
+      `replay($1, 10, gen_random_uuid(), false, 'test', 'test', gen_random_uuid())`,
+    ])('is refused by the function %s, which a later release may call', async (call) => {
+    await expect(query(`SELECT outbox.${call}`, [JSON.stringify(filter)])).rejects.toThrow(refusal)
+    expect(await queuedIds()).toHaveLength(3)
+  })
+})
+
+test.runIf(rig.engine === 'postgres')('choose.sql accepts the fields of this release and of all earlier ones', async () => {
+  const released = `ids aggregateId orderingKey eventType destination status errorCode fromMs untilMs
+    to replayId again periodFromMs part renames`.split(/\s+/)
+  const filter = Object.fromEntries([...released, ...actionFilterFields].map((field) => [field, null]))
+  expect(await query(`SELECT 1 FROM outbox.choose('discard', $1, 10)`, [JSON.stringify(filter)])).toHaveLength(3)
+})
