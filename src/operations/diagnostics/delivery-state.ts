@@ -96,7 +96,7 @@ export async function readDeliveryState(database: SqlDatabase, schema: string): 
     ...(backlogged.length > 0 && { loads: await readLoads(database, schema, backlogged) }),
     traffic: await readTraffic(database, schema),
     alarmAgeSeconds: await readAlarmAge(database, schema).catch(nullIfUnreadable),
-    schedule: isCurrent ? await readSchedule(database, schema).catch(nullIfUnreadable) : null,
+    schedule: await readSchedule(database, schema).catch(nullIfUnreadable),
     paces: (isCurrent ? await readPaces(database, schema).catch(nullIfUnreadable) : null) ?? [],
     unroutedTypes: destinations.some(({ destination }) => destination === '') ? await readTypes(database, schema, '') : [],
     scaling: await readSlotUse(database, schema).catch(nullIfUnreadable),
