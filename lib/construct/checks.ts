@@ -1,4 +1,5 @@
-import { Stack, Token } from 'aws-cdk-lib'
+import { Stack, Token, TokenComparison } from 'aws-cdk-lib'
+import type { ITopic } from 'aws-cdk-lib/aws-sns'
 import type { Construct } from 'constructs'
 import { destinationName } from '../../src/config/destinations.js'
 import { refuse, whatItMustBe } from '../../src/config/problem.js'
@@ -24,6 +25,14 @@ export function checkDestinationRegion(scope: Construct, name: string, destinati
     `is ${destination.arn}, in ${destination.region}, but the cluster and the relay are in ${region}. ` +
       `Name one in ${region}; an EventBridge rule can forward to another region`,
   )
+}
+
+/** @throws ConfigurationError if the topic is in another region than its alarms, which CloudWatch would refuse to create. */
+export function checkAlarmTopicRegion(scope: Construct, prop: string, topic: ITopic | undefined): void {
+  const { region } = Stack.of(scope)
+  if (topic === undefined || Token.compareStrings(topic.env.region, region) !== TokenComparison.DIFFERENT) return
+  if (isLookupPending(scope)) return
+  refuse(prop, `is in ${topic.env.region}, but must be in ${region}, because an alarm can notify only a topic of its own region`)
 }
 
 /** @throws ConfigurationError if there is no destination, a route names an unknown one, or several destinations have no routes. */

@@ -4,6 +4,7 @@ import { Alias } from 'aws-cdk-lib/aws-kms'
 import { FifoThroughputScope, Topic } from 'aws-cdk-lib/aws-sns'
 import { DeduplicationScope, FifoThroughputLimit, Queue, QueueEncryption, type QueueProps } from 'aws-cdk-lib/aws-sqs'
 import { Construct } from 'constructs'
+import { warnOfExpiringAttempts } from '../shared/warnings.js'
 
 export interface CreatedQueueProps {
   /** @default - a standard queue */
@@ -14,6 +15,8 @@ export interface CreatedQueueProps {
   readonly visibilityTimeout: Duration
   /** How long a message is kept for its consumers, 1 minute to 14 days. */
   readonly retention: Duration
+  /** An outbox that has this queue as a destination alarms when a message is older. By default it does not. */
+  readonly lagThreshold?: Duration | undefined
 }
 
 /**
@@ -23,9 +26,12 @@ export interface CreatedQueueProps {
 export class CreatedQueue extends Construct {
   readonly queue: Queue
   readonly deadLetterQueue: Queue
+  readonly lagThreshold: Duration | undefined
 
   constructor(scope: Construct, id: string, props: CreatedQueueProps) {
     super(scope, id)
+    this.lagThreshold = props.lagThreshold
+    warnOfExpiringAttempts(this, props.maxReceiveCount, props.visibilityTimeout.toSeconds(), props.retention)
     const sealed: QueueProps = {
       encryption: QueueEncryption.SQS_MANAGED,
       enforceSSL: true,

@@ -13,7 +13,15 @@ import { refuse } from '../../src/config/problem.js'
 import type { UserRole } from '../../src/core/model/database-user.js'
 import { ConfigurationError } from '../../src/core/model/errors.js'
 import { Canary } from './canary.js'
-import { checkDestinationName, checkDestinationRegion, checkRouting, refuseOnDemand, refuseSecretEnv } from './checks.js'
+import {
+  checkAlarmTopicRegion,
+  checkDestinationName,
+  checkDestinationRegion,
+  checkRouting,
+  refuseOnDemand,
+  refuseSecretEnv,
+} from './checks.js'
+import { CreatedQueue } from './created-destinations.js'
 import { DeadLetterAlarms } from './dead-letter-alarms.js'
 import { dataApiProblems, instancesOf, scalingOf, type OutboxPlace, placeOf } from './cluster.js'
 import { admitRelay } from './cross-account.js'
@@ -30,6 +38,7 @@ import {
   createAlarms,
   createBacklogAlarm,
   createDebeziumAlarms,
+  createLagAlarm,
   createLateDeliveryAlarm,
 } from '../monitoring/alarms.js'
 import { OutboxDashboard } from '../monitoring/dashboard.js'
@@ -145,6 +154,7 @@ export class OutboxRelay extends MeasuredOutbox {
       users.rotateBy(migrate.function, props.passwordRotation ?? Duration.days(stackSettings.passwordRotation.default), migration)
     }
 
+    checkAlarmTopicRegion(this, 'alarms.topic', props.alarms?.topic)
     this.alarmTopic = alarmTopicOf(this, 'AlarmTopic', props.alarms ?? {})
     const { profile, tick, backlogAge, tuning } = timing
     const { runbookUrl, relayErrors } = props.alarms ?? {}
@@ -220,6 +230,12 @@ export class OutboxRelay extends MeasuredOutbox {
     if (this.#props.profile === 'on-demand') {
       const lateAlarm = createLateDeliveryAlarm(alarmScope, name, this.#alarmProps)
       this.#dashboard?.addAlarm(lateAlarm)
+    }
+    const created = destination.resource?.node.scope
+    if (created instanceof CreatedQueue && created.lagThreshold !== undefined) {
+      const { queue, lagThreshold } = created
+      const lagAlarm = createLagAlarm(alarmScope, name, { queue, lagThreshold }, this.#alarmProps)
+      this.#dashboard?.addAlarm(lagAlarm)
     }
     const canaryAlarm = this.#canary?.watch(name, destination, alarmScope)
     if (canaryAlarm !== undefined) this.#dashboard?.addCanary(name, canaryAlarm)

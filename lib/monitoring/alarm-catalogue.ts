@@ -100,6 +100,13 @@ export const alarmCatalogue = {
       'test events through destination <destination> are late or missing. The bus may be accepting real events without delivering them',
     firstCommand: logsOf('canary'),
   },
+  consumerLag: {
+    section: 'Consumer lag',
+    meaning:
+      '<consumer> has left a message in its queue for more than <lag threshold>. ' +
+      'It has stopped or is too slow, or a failing event holds an ordering key',
+    firstCommand: 'aws sqs get-queue-attributes --queue-url "<queue URL>" --attribute-names All',
+  },
   deadLetters: {
     section: 'Dead letters',
     meaning:

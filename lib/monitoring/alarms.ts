@@ -1,4 +1,4 @@
-import { Duration } from 'aws-cdk-lib'
+import { Aws, Duration } from 'aws-cdk-lib'
 import { type Alarm, type Metric, Stats } from 'aws-cdk-lib/aws-cloudwatch'
 import type { IFunction } from 'aws-cdk-lib/aws-lambda'
 import type { ILogGroup } from 'aws-cdk-lib/aws-logs'
@@ -20,6 +20,7 @@ export type InstallationAlarms = Readonly<
       AlarmName,
       | 'backlogAge'
       | 'canaryMissing'
+      | 'consumerLag'
       | 'deadLetters'
       | 'debeziumLogDown'
       | `replicationSlot${string}`
@@ -33,6 +34,12 @@ export type InstallationAlarms = Readonly<
 export interface WatchedFunction {
   readonly function: IFunction
   readonly logGroup: ILogGroup
+}
+
+/** A consumer's queue, and how long a message may wait in it. */
+export interface WatchedQueue {
+  readonly queue: IQueue
+  readonly lagThreshold: Duration
 }
 
 export interface BacklogAlarmProps extends AlarmOptions, Cadence {
@@ -140,9 +147,32 @@ export function createDeadLetterAlarm(scope: Construct, destination: string, que
   return createAlarm(scope, { ...deadLetterSpec(queue, `the consumer of destination ${destination}`), destination }, options)
 }
 
-/** Creates the same alarm for a `ConsumerQueue`, which belongs to no installation. Its description begins "Outbox consumer". */
-export function createConsumerAlarm(scope: Construct, queue: IQueue, options: Pick<AlarmOptions, 'topic' | 'runbookUrl'>): Alarm {
-  return createAlarm(scope, deadLetterSpec(queue, scope.node.path), { ...options, installation: 'consumer', schema: 'outbox' })
+/** Creates the alarm on the age of the messages in a destination's queue. */
+export function createLagAlarm(scope: Construct, destination: string, watched: WatchedQueue, options: AlarmOptions): Alarm {
+  return createAlarm(scope, { ...lagSpec(watched, `the consumer of destination ${destination}`), destination }, options)
+}
+
+/** Creates the same two alarms for a `ConsumerQueue`, which belongs to no installation. They begin "Outbox consumer". */
+export function createConsumerAlarms(
+  scope: Construct,
+  watched: WatchedQueue & { readonly deadLetterQueue: IQueue },
+  given: Pick<AlarmOptions, 'topic' | 'runbookUrl'>,
+): Readonly<Record<'deadLetters' | 'consumerLag', Alarm>> {
+  const options = { ...given, installation: 'consumer', schema: 'outbox' }
+  return {
+    deadLetters: createAlarm(scope, deadLetterSpec(watched.deadLetterQueue, scope.node.path), options),
+    consumerLag: createAlarm(scope, lagSpec(watched, scope.node.path), options),
+  }
+}
+
+/** An idle queue reports an age of 0, and after six hours nothing, so missing data is fine. */
+function lagSpec({ queue, lagThreshold }: WatchedQueue, consumer: string): AlarmSpec {
+  const metric = queue.metricApproximateAgeOfOldestMessage({ statistic: Stats.MAXIMUM, period: Duration.minutes(1) })
+  const threshold = lagThreshold.toSeconds()
+  // A reference to the queue's own URL would take a nested stack of alarms beyond its 200 parameters.
+  const url = `https://sqs.${Aws.REGION}.${Aws.URL_SUFFIX}/${Aws.ACCOUNT_ID}/${queue.queueName}`
+  const said = { consumer, 'lag threshold': `${threshold} s`, 'queue URL': url }
+  return { name: 'consumerLag', said, ...lasting, metric, threshold, silence: 'fine' }
 }
 
 function deadLetterSpec(queue: IQueue, consumer: string): AlarmSpec {

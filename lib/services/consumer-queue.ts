@@ -1,4 +1,4 @@
-import { Duration, Resource, Stack, Token, TokenComparison } from 'aws-cdk-lib'
+import { Duration, Resource, Token } from 'aws-cdk-lib'
 import type { Alarm } from 'aws-cdk-lib/aws-cloudwatch'
 import { type IEventBus, Rule } from 'aws-cdk-lib/aws-events'
 import { SqsQueue } from 'aws-cdk-lib/aws-events-targets'
@@ -11,10 +11,16 @@ import { z } from 'zod'
 import { checked } from '../../src/config/checked.js'
 import { refuse, show } from '../../src/config/problem.js'
 import { isV2Bus } from '../construct/bus-v2.js'
+import { checkAlarmTopicRegion } from '../construct/checks.js'
 import { CreatedQueue } from '../construct/created-destinations.js'
-import { functionOfCdk, topicOfCdk } from '../construct/setting-props.js'
+import { duration, functionOfCdk, topicOfCdk } from '../construct/setting-props.js'
 import { alarmTopicOf } from '../monitoring/alarm-topic.js'
-import { createConsumerAlarm } from '../monitoring/alarms.js'
+import { createConsumerAlarms } from '../monitoring/alarms.js'
+import { atSynthesis } from '../shared/resource-policy.js'
+import { warnOfUnchosenHold } from '../shared/warnings.js'
+import { checkFilterSize, checkPlaces, refuseAlias, warnOfThrottling } from './consumer-checks.js'
+
+const RETENTION = Duration.days(14)
 
 /** The properties of `ConsumerQueue`. */
 export interface ConsumerQueueProps {
@@ -28,17 +34,30 @@ export interface ConsumerQueueProps {
         readonly type: string
       }
   )[]
-  /** A function of the same stack that runs `sqsHandler`. */
+  /** A function of the same stack that runs `sqsHandler`. It cannot be an alias or a version. */
   readonly handler: LambdaFunction
-  /** The topic that is notified while there are dead letters, such as `outbox.alarmTopic`. */
+  /** The topic that both alarms notify, such as `outbox.alarmTopic`. */
   readonly alarmTopic: ITopic
   /** `fifo` keeps the order of each ordering key, and needs a FIFO topic. The default is `fifo` for such a topic. */
   readonly order?: 'fifo' | 'standard'
-  /** The number of attempts after which a message becomes a dead letter, from 1 to 1000. The default is 5. */
+  /**
+   * The number of attempts after which a message becomes a dead letter, from 1 to 1000. The default is 5. On a FIFO queue, a
+   * failing event holds its ordering key until then, and synthesis warns unless you choose a number.
+   */
   readonly maxReceiveCount?: number
+  /**
+   * The maximum number of messages in one invocation, from 1 to 10. The default is 10, and 1 on a FIFO queue, where the messages
+   * of a batch can become dead letters with a failing one of their ordering key.
+   */
+  readonly batchSize?: number
+  /**
+   * The age of the oldest message above which `lagAlarm` fires, from a minute to less than 14 days. The default is ten minutes or
+   * 18 times the handler's timeout, whichever is longer.
+   */
+  readonly lagThreshold?: Duration
   /** The number of batches that are handled at once, from 2 to 1000. It limits the load on the database. The default is 5. */
   readonly maxConcurrency?: number
-  /** The URL of your copy of the runbook, to which the alarm links. The default is its path in the package. */
+  /** The URL of your copy of the runbook, to which the alarms link. The default is its path in the package. */
   readonly runbookUrl?: string
 }
 
@@ -54,12 +73,14 @@ const propsSchema = z.strictObject({
   alarmTopic: topicOfCdk,
   order: z.enum(['fifo', 'standard']).optional(),
   maxReceiveCount: z.int().min(1).max(1000).optional(),
+  batchSize: z.int().min(1).max(10).optional(),
+  lagThreshold: duration.optional(),
   maxConcurrency: z.int().min(2).max(1000).optional(),
   runbookUrl: z.string().optional(),
 } satisfies Record<keyof ConsumerQueueProps, z.ZodType>)
 
 /**
- * Brings events to a function through a queue, with a dead-letter queue and its alarm. It creates everything in its own stack.
+ * Brings events to a function through a queue, with a dead-letter queue and two alarms. It creates everything in its own stack.
  *
  * @example
  * new ConsumerQueue(this, 'StockQueue', { from: bus, events: [orderPlaced], handler: stock, alarmTopic: outbox.alarmTopic })
@@ -71,25 +92,32 @@ export class ConsumerQueue extends Construct {
   readonly deadLetterQueue: IQueue
   /** Fires while the dead-letter queue holds a message. */
   readonly alarm: Alarm
+  /** Fires while messages wait too long, because the consumer has stopped or is too slow, or a failing event holds their key. */
+  readonly lagAlarm: Alarm
 
   /** @throws ConfigurationError naming the property, the value seen and the value allowed. */
   constructor(scope: Construct, id: string, props: ConsumerQueueProps) {
     super(scope, id)
+    refuseAlias((props as ConsumerQueueProps | undefined)?.handler)
     checked(propsSchema, props, 'the properties of ConsumerQueue')
-    checkPlaces(Stack.of(this), props)
     const { from, handler, maxReceiveCount = 5, maxConcurrency = 5, runbookUrl } = props
+    checkPlaces(this, from, handler)
+    checkAlarmTopicRegion(this, 'alarmTopic', props.alarmTopic)
     const types = [...new Set(props.events.map(typeOf))]
+    checkFilterSize(this, from, types)
+    // AWS recommends six times the function's timeout. Five attempts must also outlast the three minutes for which the Data API
+    // keeps the locks of a function that has crashed.
+    const visibilitySeconds = Math.max(60, 6 * timeoutSecondsOf(handler))
 
     const { queue, deadLetterQueue } = new CreatedQueue(this, 'Default', {
       order: orderOf(props),
       maxReceiveCount,
-      // AWS recommends six times the function's timeout. Five attempts must also outlast the three minutes for which the Data API
-      // keeps the locks of a function that has crashed.
-      visibilityTimeout: Duration.seconds(Math.max(60, 6 * timeoutSecondsOf(handler))),
-      retention: Duration.days(14),
+      visibilityTimeout: Duration.seconds(visibilitySeconds),
+      retention: RETENTION,
     })
     this.queue = queue
     this.deadLetterQueue = deadLetterQueue
+    if (queue.fifo && props.maxReceiveCount === undefined) warnOfUnchosenHold(this, maxReceiveCount, visibilitySeconds)
 
     const filter =
       'topicArn' in from
@@ -114,11 +142,17 @@ export class ConsumerQueue extends Construct {
       eventSourceArn: queue.queueArn,
       // Without this, Lambda would delete the messages that failed.
       reportBatchItemFailures: true,
+      // On a FIFO queue, the messages behind a failing one in its batch use up their attempts without being tried.
+      batchSize: props.batchSize ?? (queue.fifo ? 1 : 10),
       maxConcurrency,
     })
+    atSynthesis(this, () => warnOfThrottling(this, handler))
 
     const topic = alarmTopicOf(this, 'AlarmTopic', { topic: props.alarmTopic })
-    this.alarm = createConsumerAlarm(this, deadLetterQueue, { topic, runbookUrl })
+    const lagThreshold = lagThresholdOf(props, visibilitySeconds)
+    const alarms = createConsumerAlarms(this, { queue, deadLetterQueue, lagThreshold }, { topic, runbookUrl })
+    this.alarm = alarms.deadLetters
+    this.lagAlarm = alarms.consumerLag
   }
 }
 
@@ -129,15 +163,16 @@ function typeOf(event: ConsumerQueueProps['events'][number], index: number): str
   return refuse(`events[${index}]`, `must be an event type without wildcards, or a result of defineEvent. Seen: ${show(event)}`)
 }
 
-function checkPlaces(stack: Stack, { from, handler }: ConsumerQueueProps): void {
-  // The function's policy names the queue, and the mapping names the function.
-  if (Stack.of(handler) !== stack)
-    refuse('handler', `is ${handler.node.path}, but must be in the stack ${stack.node.path}. Create the ConsumerQueue beside it`)
-  if ('topicArn' in from) return
-  // A rule names its bus without the account and region, so it would silently match on another bus of that name.
-  for (const part of ['region', 'account'] as const)
-    if (Token.compareStrings(from.env[part], stack[part]) === TokenComparison.DIFFERENT)
-      refuse('from', `is a bus in ${part} ${from.env[part]}, but must be in ${stack[part]}. Forward its events to a bus there`)
+/** The default outlasts the first attempts of a message, so that a retry which succeeds wakes nobody. */
+function lagThresholdOf({ lagThreshold }: ConsumerQueueProps, visibilitySeconds: number): Duration {
+  if (lagThreshold === undefined) return Duration.seconds(Math.max(600, 3 * visibilitySeconds))
+  const seconds = lagThreshold.isUnresolved() ? NaN : lagThreshold.toSeconds({ integral: false })
+  if (seconds >= 60 && seconds < RETENTION.toSeconds()) return Duration.seconds(Math.round(seconds))
+  const seen = lagThreshold.isUnresolved() ? 'known only at deployment' : lagThreshold.toHumanString()
+  return refuse(
+    'lagThreshold',
+    `is ${seen}, but must be at least a minute, and less than the 14 days for which a message is kept`,
+  )
 }
 
 /** SNS also delivers from a FIFO topic to a standard queue, so a wrong guess would lose the order in silence. */

@@ -35,6 +35,36 @@ export function warnOfUnorderedFifo(
   )
 }
 
+/** Only the consumer's owner knows whether a late event is worse than one that is handled out of order. */
+export function warnOfUnchosenHold(scope: Construct, maxReceiveCount: number, visibilitySeconds: number): void {
+  const minutes = Math.round((maxReceiveCount * visibilitySeconds) / 60)
+  warn(
+    scope,
+    'fifoWithoutMaxReceiveCount',
+    `The queue is FIFO, but a failing event holds its ordering key for only ${maxReceiveCount} attempts, or ${minutes} minutes. ` +
+      'It then becomes a dead letter, and the later events of its key overtake it. Set maxReceiveCount to silence this warning. ' +
+      `For example, ${Math.ceil((6 * 3600) / visibilitySeconds)} attempts hold the key for six hours`,
+  )
+}
+
+/** The other half of the retention is for the time that a message waits, such as behind a failing one of its key. */
+export function warnOfExpiringAttempts(
+  scope: Construct,
+  maxReceiveCount: number,
+  visibilitySeconds: number,
+  retention: Duration,
+): void {
+  const fitting = Math.floor(retention.toSeconds() / 2 / visibilitySeconds)
+  if (maxReceiveCount <= fitting) return
+  warn(
+    scope,
+    'attemptsOutlastRetention',
+    `maxReceiveCount is ${maxReceiveCount} and the attempts are ${visibilitySeconds} s apart, so they take more than half of ` +
+      `the retention of ${retention.toHumanString()}. SQS deletes an expired message without a dead letter. ` +
+      `Set maxReceiveCount to at most ${fitting}`,
+  )
+}
+
 /** This is a warning and not an error, because rows may name their destinations. */
 export function warnOfMissingRoutes(scope: Construct, destinations: readonly string[], routes: readonly Route[] = []): void {
   const advice = withoutRoutes(routing(destinations, routes))

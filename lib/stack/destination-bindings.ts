@@ -85,6 +85,7 @@ function queueOf(scope: Construct, id: string, { queueArn, keyArn, create }: Des
     maxReceiveCount: chosen.maxReceiveCount,
     visibilityTimeout: Duration.seconds(chosen.visibilityTimeoutSeconds),
     retention: Duration.days(chosen.retentionDays),
+    lagThreshold: chosen.lagThresholdSeconds === undefined ? undefined : Duration.seconds(chosen.lagThresholdSeconds),
   }).queue
 }
 

@@ -21,8 +21,10 @@ const valueOf = (id: string, type: string): string => id.padEnd(lengths[type] ??
 const bytes = (value: unknown): number => Buffer.byteLength(typeof value === 'string' ? value : JSON.stringify(value))
 
 const everything = { routes: manyRoutes(), cluster: { create: {}, database: 'orders' }, relays: 8, canary: 'on', dashboard: 'on' }
-const created = (type: string) => (): Stack =>
-  exampleStack({ ...everything, destinations: manyDestinations(() => ({ type, create: {} })) })
+const created =
+  (type: string, create = {}) =>
+  (): Stack =>
+    exampleStack({ ...everything, destinations: manyDestinations(() => ({ type, create })) })
 
 function addedOneByOne(): Stack {
   const stack = otherStack()
@@ -33,7 +35,7 @@ function addedOneByOne(): Stack {
 }
 
 it.each([
-  ['created queues', created('sqs'), 210],
+  ['created queues', created('sqs', { lagThresholdSeconds: 600 }), 310],
   ['created buses', created('eventbridge'), 210],
   ['queues with a key each, added to the construct', addedOneByOne, 110],
 ])('1,000 routes to 100 %s stay within the quotas of AWS', (_, create, alarmCount) => {

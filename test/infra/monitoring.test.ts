@@ -24,9 +24,10 @@ const alarmsOf = (from = template) =>
     ([id, resource]) => [nameOf(id), resource as Resource & { readonly Properties: AlarmProperties }] as const,
   )
 const alarms = alarmsOf()
-/** The alarms on dead letters and on the replication slot, and those of `on-demand`, have their own test files. */
+/** The alarms on consumers and on the replication slot, and those of `on-demand`, have their own test files. */
 const relayAlarms = Object.keys(alarmCatalogue).filter(
   (name) =>
+    name !== 'consumerLag' &&
     name !== 'deadLetters' &&
     name !== 'debeziumLogDown' &&
     !name.startsWith('replicationSlot') &&

@@ -89,7 +89,9 @@ describe('two consumers in another stack than the outbox', () => {
   })
 
   it('each have an alarm that names the consumer and links to the runbook', () => {
-    const [first, second] = Object.values(resourcesOf(template, 'AWS::CloudWatch::Alarm')).map((one) => JSON.stringify(one))
+    const [first, second] = ['Stock', 'Picks'].map((id) =>
+      JSON.stringify(resource(template, 'AWS::CloudWatch::Alarm', `${id}QueueDeadLetters`)),
+    )
     expect(first).toMatch(/Consumers\/StockQueue.*StockQueueDeadLetters.*example\.com\/runbook#dead-letters/)
     expect(second).toMatch(/"AlarmActions":.*AlarmTopic.*runbook\.md, section \\"Dead letters/)
   })

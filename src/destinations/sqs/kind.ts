@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { ConfigurationError } from '../../core/model/errors.js'
 import { attributeOptionsOf, attributeProperties, refuseGroupOnFifo } from '../shared/attribute-options.js'
 import { arn, property, requireArnOrCreate, checkKeyArn, destinationKeyArn, order } from '../shared/config-property.js'
 import { isAccessDenied, plainCode } from '../shared/fault-codes.js'
@@ -34,6 +35,11 @@ const configSchema = z.strictObject({
         'The message retention period',
         String(queueDefaults.retentionDays),
       ),
+      lagThresholdSeconds: property(
+        z.number().int().min(60).max(1_209_600),
+        'The alarm [Consumer lag](runbook.md#consumer-lag) fires when a message has waited longer. It must be less than the retention',
+        'no such alarm',
+      ),
     }),
     'A new queue, with a dead-letter queue. Both are retained when the stack is deleted',
     'required without `queueArn`',
@@ -53,6 +59,7 @@ export const sqs = defineKind({
   checkConfig(config, path) {
     requireArnOrCreate(path, config, 'queueArn')
     checkKeyArn(path, config)
+    checkLagThreshold(`${path}.create.lagThresholdSeconds`, config.create)
     if (config.create?.order === 'fifo' || isFifo(config.queueArn ?? '')) refuseGroupOnFifo(path, config)
   },
   toSettings: ({ type, queueArn, ...config }) =>
@@ -71,6 +78,15 @@ export const sqs = defineKind({
       ? { kind: 'permission', advice: "grant sqs:SendMessage to the relay's role, and check the queue policy" }
       : undefined,
 })
+
+function checkLagThreshold(path: string, create: z.output<typeof configSchema>['create']): void {
+  const retentionSeconds = (create?.retentionDays ?? queueDefaults.retentionDays) * 86_400
+  if (create?.lagThresholdSeconds === undefined || create.lagThresholdSeconds < retentionSeconds) return
+  throw new ConfigurationError(
+    path,
+    `${path} is ${create.lagThresholdSeconds}, but must be less than the retention of ${retentionSeconds} s, or the alarm can never fire`,
+  )
+}
 
 function queueUrlOf(queueArn: string): string {
   const [, partition, , region = '', account = '', name = ''] = queueArn.split(':')

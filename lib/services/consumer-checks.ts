@@ -1,0 +1,78 @@
+// The checks of a ConsumerQueue against the limits of AWS. Each refuses a stack that cannot deploy, and warns of one that may.
+import { Stack, Token, TokenComparison } from 'aws-cdk-lib'
+import type { IEventBus } from 'aws-cdk-lib/aws-events'
+import { CfnEventSourceMapping, type CfnFunction, type Function as LambdaFunction } from 'aws-cdk-lib/aws-lambda'
+import type { ITopic } from 'aws-cdk-lib/aws-sns'
+import { Construct } from 'constructs'
+import { refuse } from '../../src/config/problem.js'
+import { isLookupPending } from '../construct/lookups.js'
+import { warn } from '../shared/warnings.js'
+
+const MAX_FILTER_VALUES = 150
+/** An account can raise its quota for the size of a rule's pattern, up to the limit of the API. */
+const PATTERN_CHARACTERS = { quota: 2048, limit: 4096 } as const
+
+/** Explains the refusal of an alias or a version, which the schema of the props would only call "not a function". */
+export function refuseAlias(handler: unknown): void {
+  if (!Construct.isConstruct(handler) || !('lambda' in handler) || 'addEnvironment' in handler) return
+  refuse(
+    'handler',
+    `is the alias or version ${handler.node.path}, but must be the function itself. ` +
+      'To invoke an alias, connect a queue of your own with SqsEventSource and reportBatchItemFailures',
+  )
+}
+
+export function checkPlaces(scope: Construct, from: IEventBus | ITopic, handler: LambdaFunction): void {
+  const stack = Stack.of(scope)
+  // The function's policy names the queue, and the mapping names the function.
+  if (Stack.of(handler) !== stack)
+    refuse('handler', `is ${handler.node.path}, but must be in the stack ${stack.node.path}. Create the ConsumerQueue beside it`)
+  const part = (['region', 'account'] as const).find(
+    (one) => Token.compareStrings(from.env[one], stack[one]) === TokenComparison.DIFFERENT,
+  )
+  if (part === undefined || isLookupPending(scope)) return
+  // A rule names its bus without the account and region, so it would silently match on another bus of that name.
+  if (!('topicArn' in from))
+    refuse('from', `is a bus in ${part} ${from.env[part]}, but must be in ${stack[part]}. Forward its events to a bus there`)
+  if (part === 'region')
+    warn(
+      scope,
+      'topicInOtherRegion',
+      `from is a topic in ${from.env.region}, but the dead-letter queue is in ${stack.region}. SNS needs both in one region, ` +
+        `so it may refuse the subscription, or drop the events that it cannot deliver. Deploy the consumer in ${from.env.region}`,
+    )
+}
+
+export function checkFilterSize(scope: Construct, from: IEventBus | ITopic, types: readonly string[]): void {
+  const advice = 'Divide them among several ConsumerQueues'
+  if ('topicArn' in from) {
+    if (types.length > MAX_FILTER_VALUES)
+      refuse('events', `has ${types.length} types, but the filter of a topic holds at most ${MAX_FILTER_VALUES}. ${advice}`)
+    return
+  }
+  const { quota, limit } = PATTERN_CHARACTERS
+  const { length } = JSON.stringify({ 'detail-type': types.filter((type) => !Token.isUnresolved(type)) })
+  const problem = `has ${types.length} types, which make a pattern of ${length} characters, but EventBridge allows`
+  if (length > limit) refuse('events', `${problem} at most ${limit}. ${advice}`)
+  if (length > quota) warn(scope, 'largeEventPattern', `events ${problem} ${quota} by default. ${advice}, or raise that quota`)
+}
+
+/** Counts every event source of the function, because they share its concurrency. Call it at synthesis. */
+export function warnOfThrottling(scope: Construct, handler: LambdaFunction): void {
+  const reserved = (handler.node.defaultChild as CfnFunction | undefined)?.reservedConcurrentExecutions
+  if (reserved === undefined || Token.isUnresolved(reserved)) return
+  const needed = Stack.of(scope)
+    .node.findAll()
+    .filter((one) => CfnEventSourceMapping.isCfnEventSourceMapping(one))
+    .filter(({ functionName }) => functionName === handler.functionName)
+    .map(({ scalingConfig }) => (scalingConfig as CfnEventSourceMapping.ScalingConfigProperty | undefined)?.maximumConcurrency)
+    .reduce((sum: number, one = 0) => sum + (Token.isUnresolved(one) ? 0 : one), 0)
+  if (reserved >= needed) return
+  warn(
+    scope,
+    'reservedConcurrencyTooLow',
+    `${handler.node.path} has a reserved concurrency of ${reserved}, but the maxConcurrency of its queues adds up to ${needed}. ` +
+      'Each throttled invocation uses up an attempt, so healthy events can become dead letters. ' +
+      `Set reservedConcurrentExecutions to at least ${needed}, or lower maxConcurrency`,
+  )
+}

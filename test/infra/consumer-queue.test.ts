@@ -1,0 +1,205 @@
+import { CfnParameter, Duration, Fn, type Stack } from 'aws-cdk-lib'
+import { Annotations, Match, Template } from 'aws-cdk-lib/assertions'
+import { EventBus } from 'aws-cdk-lib/aws-events'
+import { type CfnFunction, Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambda'
+import { Topic } from 'aws-cdk-lib/aws-sns'
+import { StringParameter } from 'aws-cdk-lib/aws-ssm'
+import { describe, expect, it } from 'vitest'
+import { ConsumerQueue, OutboxRelay } from '../../lib/index.js'
+import { type AlarmDefinition, watch } from '../support/deployment/alarm-evaluator.js'
+import { exampleStack, exampleTemplate, otherStack, propsOf, resource, resourcesOf, warningIdsOf } from './synthesis.js'
+
+const functionIn = (stack, changes = {}, id = 'Stock') =>
+  new LambdaFunction(stack, id, {
+    runtime: Runtime.NODEJS_24_X,
+    handler: 'index.handler',
+    code: Code.fromInline('exports.handler = () => {}'),
+    timeout: Duration.seconds(30),
+    ...changes,
+  })
+
+const addQueue = (stack, changes = {}, id = 'Queue') =>
+  new ConsumerQueue(stack, id, {
+    from: new EventBus(stack, `${id}Bus`),
+    events: ['OrderPlaced'],
+    handler: functionIn(stack, {}, `${id}Handler`),
+    alarmTopic: new Topic(stack, `${id}Alarms`),
+    ...changes,
+  })
+
+/** Synthesises a stack with one consumer, whose props `changesIn` overrides. */
+function consumer(changesIn: (stack: Stack) => object = () => ({})) {
+  const stack = otherStack()
+  const queue = addQueue(stack, changesIn(stack))
+  return { stack, queue, template: Template.fromStack(stack) }
+}
+
+const fifo = (stack) => ({ from: new Topic(stack, 'Ordered', { fifo: true }) })
+const topicIn = (stack, region, account = '111122223333') =>
+  Topic.fromTopicArn(stack, 'Imported', `arn:aws:sns:${region}:${account}:orders`)
+const withTimeout = (stack, seconds) => ({ handler: functionIn(stack, { timeout: Duration.seconds(seconds) }) })
+const reserving = (stack, reservedConcurrentExecutions) => ({ handler: functionIn(stack, { reservedConcurrentExecutions }) })
+/** Each of these types takes 32 characters of a pattern, and the pattern has 17 more. */
+const types = (length) => ({ events: Array.from({ length }, (_, index) => `Order${index}`.padEnd(29, 'x')) })
+const lagAlarmIn = (template, prefix = 'Queue') =>
+  resource(template, 'AWS::CloudWatch::Alarm', `${prefix}ConsumerLagAlarm`).Properties as unknown as AlarmDefinition
+const warningsOf = (stack) =>
+  Annotations.fromStack(stack)
+    .findWarning('*', Match.stringLikeRegexp('aurora-outbox-relay:'))
+    .map(({ entry }) => entry.data)
+
+describe('the alarm Consumer lag', () => {
+  const { stack, queue, template } = consumer()
+  const alarm = lagAlarmIn(template)
+
+  it('watches the age of the queue itself, and names the consumer and the runbook', () => {
+    expect(alarm).toMatchObject({
+      Namespace: 'AWS/SQS',
+      MetricName: 'ApproximateAgeOfOldestMessage',
+      Dimensions: [{ Name: 'QueueName', Value: stack.resolve(queue.queue.queueName) }],
+      AlarmActions: [{ Ref: expect.stringMatching(/^QueueAlarms/) }],
+    })
+    expect(JSON.stringify(alarm)).toMatch(/shop\/Queue .*600 s.*aws sqs get-queue-attributes.*section \\"Consumer lag/)
+    expect([queue.alarm.node.id, queue.lagAlarm.node.id]).toEqual(['DeadLettersAlarm', 'ConsumerLagAlarm'])
+  })
+
+  it.each<[string, (minute: number) => number | undefined, string[]]>([
+    ['fires when the consumer stops, and clears once it has caught up', (at) => (at < 30 ? at * 60 : 0), ['OK', 'ALARM', 'OK']],
+    ['fires when the consumer falls behind', (at) => at * 20, ['OK', 'ALARM']],
+    ['ignores an idle queue, which stops reporting', (at) => (at < 20 ? 0 : undefined), ['OK']],
+    ['ignores a message that succeeds at its fourth attempt', (at) => (at <= 10 ? at * 60 : 0), ['OK']],
+  ])('%s', (_, ageAt, states) => {
+    const values = Array.from({ length: 60 }, (__, minute) => ({ atSeconds: minute * 60, value: ageAt(minute) }))
+    const reported = values.filter((one): one is { atSeconds: number; value: number } => one.value !== undefined)
+    expect(watch(alarm, reported, { from: 60, to: 3600, extra: 2 }).slice(1)).toEqual(states)
+  })
+
+  it('allows three attempts of a slow handler, unless the props choose a threshold', () => {
+    expect(lagAlarmIn(consumer((one) => withTimeout(one, 120)).template).Threshold).toBe(2160)
+    expect(lagAlarmIn(consumer(() => ({ lagThreshold: Duration.minutes(2) })).template).Threshold).toBe(120)
+  })
+
+  it('exists for a created queue only if its settings give a threshold', () => {
+    const destinations = { mail: { type: 'sqs', create: { lagThresholdSeconds: 900 } }, plain: { type: 'sqs', create: {} } }
+    const created = exampleTemplate({ destinations, routes: [], dashboard: 'on' })
+    expect(lagAlarmIn(created, 'Outbox')).toMatchObject({
+      Threshold: 900,
+      Dimensions: [{ Value: { 'Fn::GetAtt': [expect.stringMatching(/^DestinationmailQueue/), 'QueueName'] } }],
+      AlarmActions: [{ Ref: expect.stringMatching(/^OutboxAlarmTopic/) }],
+    })
+    expect(JSON.stringify(resourcesOf(created, 'AWS::CloudWatch::Dashboard'))).toContain('OutboxConsumerLagAlarmmail')
+  })
+
+  it('cannot have a threshold that no message of a created queue reaches', () => {
+    const destinations = { mail: { type: 'sqs', create: { lagThresholdSeconds: 86_400, retentionDays: 1 } } }
+    expect(() => exampleStack({ destinations, routes: [] })).toThrow(
+      'destinations.mail.create.lagThresholdSeconds is 86400, but must be less than the retention of 86400 s',
+    )
+  })
+})
+
+it.each<[string, (stack: Stack) => object, number]>([
+  ['a standard queue', () => ({}), 10],
+  ['a FIFO queue', fifo, 1],
+  ['a standard queue behind a FIFO topic', (stack) => ({ ...fifo(stack), order: 'standard' }), 10],
+  ['a FIFO queue with a batchSize', (stack) => ({ ...fifo(stack), batchSize: 4 }), 4],
+])('the batches of %s have the size that fits it', (_, changesIn, size) => {
+  const { Properties } = resource(consumer(changesIn).template, 'AWS::Lambda::EventSourceMapping', 'Queue')
+  expect(Properties.BatchSize).toBe(size)
+})
+
+it.each<[string, (stack: Stack) => object, RegExp]>([
+  ['a FIFO queue without maxReceiveCount', fifo, /5 attempts, or 15 minutes.* 120 .*six hours.*fifoWithoutMaxReceiveCount/],
+  [
+    'attempts that outlast half of the retention',
+    (stack) => ({ ...withTimeout(stack, 900), maxReceiveCount: 113 }),
+    /maxReceiveCount is 113.*5400 s.*14 days.*at most 112.*attemptsOutlastRetention/,
+  ],
+  ['a reserved concurrency of 4', (stack) => reserving(stack, 4), /of 4, .*adds up to 5.*reservedConcurrencyTooLow/],
+  ['a reserved concurrency of 0', (stack) => reserving(stack, 0), /of 0, .*reservedConcurrencyTooLow/],
+  ['a pattern above the default quota', () => types(64), /64 types.* 2065 characters.*2048 by default.*largeEventPattern/],
+  [
+    'a topic in another region',
+    (stack) => ({ from: topicIn(stack, 'us-east-1') }),
+    /topic in us-east-1, but the dead-letter queue is in eu-central-1.*topicInOtherRegion/,
+  ],
+])('synthesis warns of %s', (_, changesIn, warning) => {
+  expect(warningsOf(consumer(changesIn).stack)).toEqual([expect.stringMatching(warning)])
+})
+
+it.each<[string, (stack: Stack) => object]>([
+  ['a FIFO queue that chooses the default', (stack) => ({ ...fifo(stack), maxReceiveCount: 5 })],
+  ['attempts that take half of the retention', (stack) => ({ ...withTimeout(stack, 900), maxReceiveCount: 112 })],
+  ['a reserved concurrency that equals maxConcurrency', (stack) => reserving(stack, 5)],
+  [
+    'a reserved concurrency that is known only at deployment',
+    (stack) => reserving(stack, new CfnParameter(stack, 'Reserved', { type: 'Number' }).valueAsNumber),
+  ],
+  ['63 types on a bus', () => types(63)],
+  ['150 types on a topic', (stack) => ({ from: new Topic(stack, 'Topic'), ...types(150) })],
+  ['a topic of another account', (stack) => ({ from: topicIn(stack, 'eu-central-1', '444455556666') })],
+  [
+    'a topic whose ARN is known only at deployment',
+    (stack) => ({ from: Topic.fromTopicArn(stack, 'Imported', Fn.importValue('orders')), order: 'standard' }),
+  ],
+])('synthesis accepts %s without a warning', (_, changesIn) => {
+  expect(warningIdsOf(consumer(changesIn).stack)).toEqual([])
+})
+
+it('the queues of one function share its reserved concurrency, which the app may set later', () => {
+  const stack = otherStack()
+  const handler = functionIn(stack)
+  for (const id of ['First', 'Second']) addQueue(stack, { handler }, id)
+  addQueue(stack, {}, 'Unrelated')
+  const deployed = handler.node.defaultChild as CfnFunction
+  deployed.reservedConcurrentExecutions = 9
+  const warning = expect.stringContaining('of 9, but the maxConcurrency of its queues adds up to 10')
+  expect(warningsOf(stack)).toEqual([warning, warning])
+})
+
+it("synthesis warns if a created queue's attempts outlast half of its retention", () => {
+  const queue = (maxReceiveCount) => ({ type: 'sqs', create: { maxReceiveCount, visibilityTimeoutSeconds: 3600 } })
+  const stack = exampleStack({ destinations: { fits: queue(48), long: queue(49) }, routes: [{ eventType: '*', to: 'fits' }] })
+  expect(warningsOf(stack)).toEqual([expect.stringMatching(/maxReceiveCount is 49.*4 days.*at most 48/)])
+})
+
+it.each<[string, (stack: Stack) => object]>([
+  ['batchSize must be at most 10. Seen: 11', () => ({ batchSize: 11 })],
+  ['batchSize must be at least 1. Seen: 0', () => ({ batchSize: 0 })],
+  ['lagThreshold must be a Duration', () => ({ lagThreshold: 600 })],
+  ['lagThreshold is 59 seconds, but must be at least a minute', () => ({ lagThreshold: Duration.seconds(59) })],
+  ['lagThreshold is 14 days, but must be', () => ({ lagThreshold: Duration.days(14) })],
+  ['events has 128 types, which make a pattern of 4113 characters, but EventBridge allows at most 4096', () => types(128)],
+  [
+    'events has 151 types, but the filter of a topic holds at most 150',
+    (stack) => ({ from: new Topic(stack, 'Topic'), ...types(151) }),
+  ],
+  [
+    'from is a bus in region us-east-1, but must be in eu-central-1',
+    (stack) => ({ from: EventBus.fromEventBusArn(stack, 'Imported', 'arn:aws:events:us-east-1:111122223333:event-bus/shop') }),
+  ],
+  ['alarmTopic is in us-east-1, but must be in eu-central-1', (stack) => ({ alarmTopic: topicIn(stack, 'us-east-1') })],
+  [
+    'handler is the alias or version shop/Stock/Aliaslive, but must be the function itself',
+    (stack) => ({ handler: functionIn(stack).addAlias('live') }),
+  ],
+  ['handler is the alias or version shop/Stock/CurrentVersion', (stack) => ({ handler: functionIn(stack).currentVersion })],
+])('synthesis refuses: %s', (message, changesIn) => {
+  expect(() => consumer(changesIn)).toThrow(message)
+})
+
+it("the outbox's alarm topic must be in its region too", () => {
+  const stack = otherStack()
+  const props = propsOf(stack, { alarms: { topic: topicIn(stack, 'us-east-1') } })
+  expect(() => new OutboxRelay(stack, 'Outbox', props)).toThrow('alarms.topic is in us-east-1, but must be in eu-central-1')
+})
+
+it('the default of a pending lookup may be in any region', () => {
+  const lookUp = (stack, service, name) =>
+    StringParameter.valueFromLookup(stack, `/shop/${service}`, `arn:aws:${service}:us-east-1:111122223333:${name}`)
+  const { template } = consumer((stack) => ({
+    from: EventBus.fromEventBusArn(stack, 'Bus', lookUp(stack, 'events', 'event-bus/shop')),
+    alarmTopic: Topic.fromTopicArn(stack, 'Topic', lookUp(stack, 'sns', 'alarms')),
+  }))
+  expect(Object.keys(resourcesOf(template, 'AWS::CloudWatch::Alarm'))).toHaveLength(2)
+})
