@@ -25,13 +25,18 @@ export function warnOfUnorderedFifo(
   { fifo }: { readonly fifo: boolean },
   routes: readonly Route[],
 ): void {
+  const own = routes.filter((route) => destinationsOf(route).includes(name))
   // `onFailure` is about later events of an ordering key, so whoever sets it writes one
-  if (!fifo || routes.some((route) => destinationsOf(route).includes(name) && route.onFailure !== undefined)) return
+  if (!fifo || own.some(({ onFailure }) => onFailure !== undefined)) return
+  // A destination that the routes leave out, such as one for replays, must not be advised to take their events.
+  if (own.length === 0 && routes.length > 0) return
+  const { eventType, to } = own[0] ?? { eventType: '*', to: name }
+  const example = `{ eventType: '${eventType}', to: ${typeof to === 'string' ? `'${to}'` : `['${to.join("', '")}']`}, onFailure: 'block' }`
   Annotations.of(scope).addWarningV2(
     id('fifoWithoutOrderingKey'),
     `destinations.${name} is FIFO, which keeps order only among events with the same ordering key. Write one with each event. ` +
       `Then set onFailure on its route, to silence this warning: should the later events of a key wait for one that failed ("block"), ` +
-      `or overtake it ("skip")? For example routes: [{ eventType: '*', to: '${name}', onFailure: 'block' }]`,
+      `or overtake it ("skip")? For example routes: [${example}]`,
   )
 }
 

@@ -238,4 +238,18 @@ describe('a warning', () => {
         `or overtake it ("skip")? For example routes: [{ eventType: '*', to: 'shipping', onFailure: 'block' }] [ack: aurora-outbox-relay:fifoWithoutOrderingKey]`,
     ])
   })
+
+  it('never advises a route that would take events from another destination to a FIFO one', () => {
+    const stack = otherStack()
+    const routes = [
+      { eventType: 'Order*', to: ['bus', 'shipping'] },
+      { eventType: '*', to: 'bus' },
+    ]
+    const outbox = new OutboxRelay(stack, 'Outbox', propsOf(stack, { routes }))
+    for (const name of ['shipping', 'replays'])
+      outbox.addDestination(name, Queue.fromQueueArn(stack, name, `arn:aws:sqs:eu-central-1:111122223333:${name}.fifo`))
+    expect(warnings(stack)).toEqual([
+      expect.stringContaining("[{ eventType: 'Order*', to: ['bus', 'shipping'], onFailure: 'block' }]"),
+    ])
+  })
 })
