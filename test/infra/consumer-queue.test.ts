@@ -9,7 +9,7 @@ import { ConsumerQueue, OutboxRelay } from '../../lib/index.js'
 import { type AlarmDefinition, watch } from '../support/deployment/alarm-evaluator.js'
 import { exampleStack, exampleTemplate, otherStack, propsOf, resource, resourcesOf, warningIdsOf } from './synthesis.js'
 
-const functionIn = (stack, changes = {}, id = 'Stock') =>
+const functionIn = (stack: Stack, changes = {}, id = 'Stock') =>
   new LambdaFunction(stack, id, {
     runtime: Runtime.NODEJS_24_X,
     handler: 'index.handler',
@@ -18,7 +18,7 @@ const functionIn = (stack, changes = {}, id = 'Stock') =>
     ...changes,
   })
 
-const addQueue = (stack, changes = {}, id = 'Queue') =>
+const addQueue = (stack: Stack, changes = {}, id = 'Queue') =>
   new ConsumerQueue(stack, id, {
     from: new EventBus(stack, `${id}Bus`),
     events: ['OrderPlaced'],
@@ -34,16 +34,18 @@ function consumer(changesIn: (stack: Stack) => object = () => ({})) {
   return { stack, queue, template: Template.fromStack(stack) }
 }
 
-const fifo = (stack) => ({ from: new Topic(stack, 'Ordered', { fifo: true }) })
-const topicIn = (stack, region, account = '111122223333') =>
+const fifo = (stack: Stack) => ({ from: new Topic(stack, 'Ordered', { fifo: true }) })
+const topicIn = (stack: Stack, region: string, account = '111122223333') =>
   Topic.fromTopicArn(stack, 'Imported', `arn:aws:sns:${region}:${account}:orders`)
-const withTimeout = (stack, seconds) => ({ handler: functionIn(stack, { timeout: Duration.seconds(seconds) }) })
-const reserving = (stack, reservedConcurrentExecutions) => ({ handler: functionIn(stack, { reservedConcurrentExecutions }) })
+const withTimeout = (stack: Stack, seconds: number) => ({ handler: functionIn(stack, { timeout: Duration.seconds(seconds) }) })
+const reserving = (stack: Stack, reservedConcurrentExecutions: number) => ({
+  handler: functionIn(stack, { reservedConcurrentExecutions }),
+})
 /** Each of these types takes 32 characters of a pattern, and the pattern has 17 more. */
-const types = (length) => ({ events: Array.from({ length }, (_, index) => `Order${index}`.padEnd(29, 'x')) })
-const lagAlarmIn = (template, prefix = 'Queue') =>
+const types = (length: number) => ({ events: Array.from({ length }, (_, index) => `Order${index}`.padEnd(29, 'x')) })
+const lagAlarmIn = (template: Template, prefix = 'Queue') =>
   resource(template, 'AWS::CloudWatch::Alarm', `${prefix}ConsumerLagAlarm`).Properties as unknown as AlarmDefinition
-const warningsOf = (stack) =>
+const warningsOf = (stack: Stack) =>
   Annotations.fromStack(stack)
     .findWarning('*', Match.stringLikeRegexp('aurora-outbox-relay:'))
     .map(({ entry }) => entry.data)
@@ -56,8 +58,8 @@ describe('the alarm Consumer lag', () => {
     expect(alarm).toMatchObject({
       Namespace: 'AWS/SQS',
       MetricName: 'ApproximateAgeOfOldestMessage',
-      Dimensions: [{ Name: 'QueueName', Value: stack.resolve(queue.queue.queueName) }],
-      AlarmActions: [{ Ref: expect.stringMatching(/^QueueAlarms/) }],
+      Dimensions: [{ Name: 'QueueName', Value: stack.resolve(queue.queue.queueName) as unknown }],
+      AlarmActions: [{ Ref: expect.stringMatching(/^QueueAlarms/) as unknown }],
     })
     expect(JSON.stringify(alarm)).toMatch(/shop\/Queue .*600 s.*aws sqs get-queue-attributes.*section \\"Consumer lag/)
     expect([queue.alarm.node.id, queue.lagAlarm.node.id]).toEqual(['DeadLettersAlarm', 'ConsumerLagAlarm'])
@@ -85,7 +87,7 @@ describe('the alarm Consumer lag', () => {
     expect(lagAlarmIn(created, 'Outbox')).toMatchObject({
       Threshold: 900,
       Dimensions: [{ Value: { 'Fn::GetAtt': [expect.stringMatching(/^DestinationmailQueue/), 'QueueName'] } }],
-      AlarmActions: [{ Ref: expect.stringMatching(/^OutboxAlarmTopic/) }],
+      AlarmActions: [{ Ref: expect.stringMatching(/^OutboxAlarmTopic/) as unknown }],
     })
     expect(JSON.stringify(resourcesOf(created, 'AWS::CloudWatch::Dashboard'))).toContain('OutboxConsumerLagAlarmmail')
   })
@@ -153,12 +155,12 @@ it('the queues of one function share its reserved concurrency, which the app may
   addQueue(stack, {}, 'Unrelated')
   const deployed = handler.node.defaultChild as CfnFunction
   deployed.reservedConcurrentExecutions = 9
-  const warning = expect.stringContaining('of 9, but the maxConcurrency of its queues adds up to 10')
+  const warning: unknown = expect.stringContaining('of 9, but the maxConcurrency of its queues adds up to 10')
   expect(warningsOf(stack)).toEqual([warning, warning])
 })
 
 it("synthesis warns if a created queue's attempts outlast half of its retention", () => {
-  const queue = (maxReceiveCount) => ({ type: 'sqs', create: { maxReceiveCount, visibilityTimeoutSeconds: 3600 } })
+  const queue = (maxReceiveCount: number) => ({ type: 'sqs', create: { maxReceiveCount, visibilityTimeoutSeconds: 3600 } })
   const stack = exampleStack({ destinations: { fits: queue(48), long: queue(49) }, routes: [{ eventType: '*', to: 'fits' }] })
   expect(warningsOf(stack)).toEqual([expect.stringMatching(/maxReceiveCount is 49.*4 days.*at most 48/)])
 })
@@ -195,7 +197,7 @@ it("the outbox's alarm topic must be in its region too", () => {
 })
 
 it('the default of a pending lookup may be in any region', () => {
-  const lookUp = (stack, service, name) =>
+  const lookUp = (stack: Stack, service: string, name: string) =>
     StringParameter.valueFromLookup(stack, `/shop/${service}`, `arn:aws:${service}:us-east-1:111122223333:${name}`)
   const { template } = consumer((stack) => ({
     from: EventBus.fromEventBusArn(stack, 'Bus', lookUp(stack, 'events', 'event-bus/shop')),
