@@ -38,8 +38,6 @@ export interface CanaryProps extends AlarmOptions {
 export class Canary {
   /** The alarms, by destination name. */
   readonly alarms = new Map<string, Alarm>()
-  /** The rules that return the test events. */
-  readonly rules: Rule[] = []
   #made: { readonly canary: RelayFunction; readonly schedule: Schedule } | undefined
 
   constructor(
@@ -81,7 +79,6 @@ export class Canary {
       age: timing.backlogAge,
       after: [schedule, rule],
     })
-    this.rules.push(rule)
     this.alarms.set(name, alarm)
     return alarm
   }

@@ -4,7 +4,10 @@ import { Alias } from 'aws-cdk-lib/aws-kms'
 import { FifoThroughputScope, Topic } from 'aws-cdk-lib/aws-sns'
 import { DeduplicationScope, FifoThroughputLimit, Queue, QueueEncryption, type QueueProps } from 'aws-cdk-lib/aws-sqs'
 import { Construct } from 'constructs'
+import { targetOf } from '../../src/destinations/kinds.js'
 import { warnOfExpiringAttempts } from '../shared/warnings.js'
+import type { OutboxDestination } from './destination.js'
+import { resourceBehind } from './resource-behind.js'
 
 export interface CreatedQueueProps {
   /** @default - a standard queue */
@@ -89,6 +92,17 @@ export class CreatedBus extends EventBus {
     this.hasExplicitNaming = naming !== undefined
     this.applyRemovalPolicy(RemovalPolicy.RETAIN_ON_UPDATE_OR_DELETE)
   }
+}
+
+/**
+ * Returns the names of the destinations whose bus or topic the app creates. Whenever such a target is replaced, the new one may
+ * accept events before it has subscribers. The app's own subscribers are no exception, because they may be deployed after the relay.
+ */
+export function findCreatedBusesAndTopics(destinations: ReadonlyMap<string, OutboxDestination>): readonly string[] {
+  const types = new Set<string | undefined>(['AWS::Events::EventBus', 'AWS::EventsV2::EventBus', 'AWS::SNS::Topic'])
+  return [...destinations]
+    .filter(([, { settings }]) => types.has(resourceBehind(targetOf(settings))?.cfnResourceType))
+    .map(([name]) => name)
 }
 
 /** The name includes part of the stack's id, so that a recreated stack does not collide with the retained bus. */

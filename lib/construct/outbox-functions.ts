@@ -134,7 +134,7 @@ export class OutboxFunctions {
   /**
    * Passes the current destinations to the relay, the monitor and the migration.
    *
-   * @param unsubscribed the names of those whose bus or topic has no subscriber in the app, which is known only at synthesis.
+   * @param unsubscribed the names of those whose bus or topic the app creates, so that a new one may have no subscribers yet.
    */
   configure(destinations: ReadonlyMap<string, OutboxDestination>, unsubscribed?: readonly string[]): void {
     const entries = [...destinations]

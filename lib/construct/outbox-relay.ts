@@ -21,7 +21,7 @@ import {
   refuseOnDemand,
   refuseSecretEnv,
 } from './checks.js'
-import { CreatedQueue } from './created-destinations.js'
+import { CreatedQueue, findCreatedBusesAndTopics } from './created-destinations.js'
 import { DeadLetterAlarms } from './dead-letter-alarms.js'
 import { dataApiProblems, instancesOf, scalingOf, type OutboxPlace, placeOf } from './cluster.js'
 import { admitRelay } from './cross-account.js'
@@ -52,7 +52,6 @@ import { OutboxFunctions } from './outbox-functions.js'
 import type { DirectOutboxRelayProps, OutboxRelayBaseProps, OutboxRelayProps } from './outbox-relay-props.js'
 import { checkProps, checkSecret } from './props-schema.js'
 import { tick as createTick, tickExpression } from './schedules.js'
-import { findUnsubscribed } from './subscribers.js'
 import { resolveTiming, type Timing } from './timing.js'
 import { checkEndpoints } from './vpc-endpoints.js'
 import { atSynthesis } from '../shared/resource-policy.js'
@@ -329,9 +328,9 @@ export class OutboxRelay extends MeasuredOutbox {
     ])
   }
 
-  /** Tells the migration which targets would have no subscribers after a replacement, and shows what it has paused. */
+  /** Tells the migration which targets may have no subscribers after a replacement, and shows what it has paused. */
   #guardUnsubscribed(migration: CustomResource): void {
-    const unsubscribed = findUnsubscribed(this, this.#destinations, this.#canary?.rules ?? [])
+    const unsubscribed = findCreatedBusesAndTopics(this.#destinations)
     if (unsubscribed.length === 0) return
     this.#functions.configure(this.#destinations, unsubscribed)
     new CfnOutput(this, 'PausedDestinations', {

@@ -20,7 +20,7 @@ export interface Routing {
   readonly routes: readonly Route[]
   /** Shows operators the URL, ARN or name behind each destination. An omitted destination keeps its stored value. */
   readonly targets?: Readonly<Record<string, string>> | undefined
-  /** Names the destinations whose bus or topic the deployment creates without subscribing anything to it. */
+  /** Names the destinations whose bus or topic the deployment creates, so that a new one may have no subscribers yet. */
   readonly unsubscribed?: readonly string[] | undefined
   /** Says that the relay has these destinations already, as in a rollback. Otherwise it may still use the previous ones. */
   readonly isInEffect?: boolean | undefined

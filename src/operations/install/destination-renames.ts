@@ -6,7 +6,7 @@ export interface WantedDestination {
   readonly target: string | null
   /** The patterns of the routes that lead to it. */
   readonly eventTypes: readonly string[]
-  /** Whether the deployment creates this bus or topic, and subscribes nothing to it. */
+  /** Whether the deployment creates this bus or topic, so that a new one may have no subscribers yet. */
   readonly isUnsubscribed: boolean
 }
 
