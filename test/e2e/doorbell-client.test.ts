@@ -1,6 +1,8 @@
 import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest'
 import { createDoorbell } from '../../src/client/doorbell/doorbell.js'
+import { createOutbox } from '../../src/client/drivers/sql.js'
+import { doorbellState } from '../../src/core/model/invocation.js'
 import { holdTimers, type HeldTimers } from '../support/relay/held-timers.js'
 import { sdkOptions, startTestServices, type TestServices } from '../support/local-stack/local-services.js'
 
@@ -95,6 +97,62 @@ describe('the doorbell', () => {
       expect.stringContaining('OUTBOX_RELAY_FUNCTION is not set'),
       expect.stringContaining('ECONNREFUSED'),
     ])
+  })
+})
+
+describe('the doorbell with OUTBOX_RING_AFTER_COMMIT', () => {
+  const timeout = holdTimers(3000)
+  beforeEach(() => void vi.stubEnv('OUTBOX_RING_AFTER_COMMIT', 'on'))
+
+  it('has time for a later call that takes 700 ms', async () => {
+    const doorbell = createDoorbell()
+    await doorbell.ring()
+    const before = services.invoked.length
+    services.faults.set({ rules: [{ service: 'lambda', fault: { kind: 'latency', ms: 700 } }] })
+    await doorbell.ring()
+    expect(services.invoked).toHaveLength(before + 1)
+  })
+
+  it("tries once more after throttling, even if the SDK's retries are off", async () => {
+    vi.stubEnv('AWS_MAX_ATTEMPTS', '1')
+    const before = services.invoked.length
+    services.faults.set({ rules: [{ service: 'lambda', times: 1, fault: { kind: 'throttle' } }] })
+    await createDoorbell().ring()
+    expect(services.invoked).toHaveLength(before + 1)
+  })
+
+  it('coalesces the rings behind a call that hangs, and does not let them wait for it', async () => {
+    services.faults.set({ rules: [{ service: 'lambda', times: 1, fault: { kind: 'latency', ms: 5000 } }] })
+    const before = calls()
+    const doorbell = createDoorbell()
+    const first = doorbell.ring()
+    await expect.poll(calls, { interval: 5 }).toBe(before + 1)
+    await Promise.all(Array.from({ length: 99 }, () => doorbell.ring()))
+    expect([calls() - before, warnings]).toEqual([2, []])
+    timeout.expire()
+    await first
+    await expect.poll(() => warnings).toEqual([expect.stringContaining('within 3000 ms')])
+  })
+
+  it('warns of each ring that fails', async () => {
+    const doorbell = createDoorbell({ functionName: 'nobody' })
+    await doorbell.ring()
+    await doorbell.ring()
+    await expect.poll(() => warnings).toHaveLength(2)
+  })
+
+  it.each([
+    ['warns once if the process has none', 'on', () => undefined, 1],
+    ['is silent if the process has one', 'on', createDoorbell, 0],
+    ['is silent without the variable', '', () => undefined, 0],
+  ])('a writer that cannot ring %s', async (_, variable, prepare, expected) => {
+    vi.stubEnv('OUTBOX_RING_AFTER_COMMIT', variable)
+    Object.assign(doorbellState(), { exists: false, isChecked: false })
+    prepare()
+    const tx = { query: () => Promise.resolve({ rows: [{ version: '8.4.0' }] }) }
+    for (const eventType of ['A', 'B']) await createOutbox().write(tx, [{ eventType, payload: {} }])
+    await new Promise(setImmediate)
+    expect(warnings).toEqual(Array(expected).fill(expect.stringContaining('this database client does not ring the relay')))
   })
 })
 

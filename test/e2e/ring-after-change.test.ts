@@ -28,7 +28,7 @@ beforeEach(() => {
 })
 
 describe('a service with OUTBOX_RING_AFTER_COMMIT', () => {
-  const firstTimeout = holdTimers(2000)
+  const timeout = holdTimers(3000)
   const target = { resourceArn: api.resourceArn, secretArn: api.secretArn, database: api.database }
   const events = [{ eventType: 'OrderPaid', payload: {} }]
   const write = (tx: DataApiTransaction) => createOutbox().write(tx, events)
@@ -142,14 +142,16 @@ describe('a service with OUTBOX_RING_AFTER_COMMIT', () => {
     await createDataApiDatabase(target).transaction(write)
 
     services.faults.set({ rules: [{ service: 'lambda', fault: { kind: 'latency', ms: 5000 } }] })
+    const calls = () => services.calls()['lambda.Invoke'] ?? 0
+    const before = calls()
     const committing = createDataApiDatabase(target).transaction(write)
-    await expect.poll(() => firstTimeout.pending()).toHaveLength(1)
+    await expect.poll(calls).toBe(before + 1)
     expect(await stored()).toBe(2)
-    firstTimeout.expire()
+    timeout.expire()
     expect(await committing).toHaveLength(1)
     expect(warn.mock.calls).toEqual([
       [expect.stringContaining('Function not found: nobody'), 'DoorbellWarning'],
-      [expect.stringContaining('did not answer within 2000 ms'), 'DoorbellWarning'],
+      [expect.stringContaining('did not answer within 3000 ms'), 'DoorbellWarning'],
     ])
   })
 })

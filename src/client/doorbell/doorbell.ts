@@ -11,7 +11,8 @@ export interface DoorbellOptions {
 export interface Doorbell {
   /**
    * Wakes the relay. Call it after the commit. It resolves when Lambda has accepted the call, or when the call times out:
-   * after 500 ms, or 2 s for the first one. A ring may first wait for one call that is in flight.
+   * after 500 ms, or 2 s for the first one. A ring may first wait for one call that is in flight. If
+   * `OUTBOX_RING_AFTER_COMMIT` is `on`, a ring has 3 s in all, including that wait and one retry.
    *
    * It never rejects. A failure becomes a process warning, and the events wait for the relay's next scheduled run.
    */

@@ -1,13 +1,17 @@
 import type * as Lambda from '@aws-sdk/client-lambda'
 import { sharedCall } from '../../core/model/concurrency.js'
 import { ConfigurationError } from '../../core/model/errors.js'
-import { ringEvent } from '../../core/model/invocation.js'
+import { doorbellState, ringEvent } from '../../core/model/invocation.js'
 import { explainMissingPackage } from '../../core/model/optional-package.js'
 
 /** Lambda accepts an asynchronous invocation in far less time than this. */
 const TIMEOUT_MS = 500
 /** The first call also loads credentials and connects, which is slow in a function with little memory and therefore little CPU. */
 const FIRST_TIMEOUT_MS = 2_000
+/** In `on-demand` a lost ring may cost a day, so there is time for a new connection and for a retry. */
+const ON_DEMAND_LIMIT_MS = 3_000
+
+const VARIABLE = 'OUTBOX_RING_AFTER_COMMIT'
 
 type LambdaSdk = Pick<typeof Lambda, 'InvokeCommand' | 'LambdaClient'>
 
@@ -24,10 +28,13 @@ export async function loadLambdaSdk(): Promise<LambdaSdk> {
   }
 }
 
-/** The region defaults to the AWS SDK's configuration. */
-export function createRing(loading: Promise<LambdaSdk>, region?: string): Ring {
+/** The region and the number of attempts default to the AWS SDK's configuration. */
+export function createRing(loading: Promise<LambdaSdk>, region?: string, maxAttempts?: number): Ring {
   const connecting = loading.then(({ InvokeCommand, LambdaClient }) => {
-    const client = new LambdaClient(region === undefined ? {} : { region })
+    const client = new LambdaClient({
+      ...(region !== undefined && { region }),
+      ...(maxAttempts !== undefined && { maxAttempts }),
+    })
     // The relay serves all writers, so it must not inherit this invocation's counter for Lambda's recursive loop detection.
     client.middlewareStack.removeByTag('RECURSION_DETECTION')
     return (FunctionName: string, abortSignal: AbortSignal): Promise<unknown> => {
@@ -63,6 +70,32 @@ export function createRing(loading: Promise<LambdaSdk>, region?: string): Ring {
 
 /** Returns the ring of a service: its calls are coalesced and brief, and a failure becomes a process warning. */
 export function serviceRing(functionName: string | undefined, loading: Promise<LambdaSdk>): () => Promise<void> {
+  doorbellState().exists = true
+  return process.env[VARIABLE] === 'on' ? onDemandRing(functionName, loading) : briefRing(functionName, loading)
+}
+
+/** Nothing makes up for a lost ring soon, so each one is reported. */
+function onDemandRing(functionName: string | undefined, loading: Promise<LambdaSdk>): () => Promise<void> {
+  const ring = createRing(loading, undefined, 2)
+  let inFlight: Promise<void> | undefined
+  let next: Promise<void> | undefined
+  const start = (timeoutMs: number): Promise<void> => {
+    const call = ring(functionName, timeoutMs).then((reason) => {
+      if (inFlight === call) inFlight = undefined
+      if (reason !== null) warnOfFailure(reason)
+    })
+    return (inFlight = call)
+  }
+  // Rings share the next call as in `sharedCall`, but a call that hangs must not use up their time.
+  const startNext = async (): Promise<void> => {
+    await Promise.race([inFlight, new Promise((resolve) => setTimeout(resolve, TIMEOUT_MS))])
+    next = undefined
+    await start(ON_DEMAND_LIMIT_MS - TIMEOUT_MS)
+  }
+  return () => next ?? (inFlight === undefined ? start(ON_DEMAND_LIMIT_MS) : (next = startNext()))
+}
+
+function briefRing(functionName: string | undefined, loading: Promise<LambdaSdk>): () => Promise<void> {
   const ring = createRing(loading)
   let isSilent = false
   let isFirstCall = true
@@ -71,12 +104,16 @@ export function serviceRing(functionName: string | undefined, loading: Promise<L
     isFirstCall = false
     const reason = await ring(functionName, timeoutMs)
     // Warn once for each outage, not for each event.
-    if (reason !== null && !isSilent) {
-      const warning = `The relay was not woken: ${reason}. Events wait for the next scheduled run of the relay`
-      process.emitWarning(warning, 'DoorbellWarning')
-    }
+    if (reason !== null && !isSilent) warnOfFailure(reason)
     isSilent = reason !== null
   })
+}
+
+function warnOfFailure(reason: string): void {
+  process.emitWarning(
+    `The relay was not woken: ${reason}. Events wait for the next scheduled run of the relay`,
+    'DoorbellWarning',
+  )
 }
 
 /**
@@ -84,9 +121,8 @@ export function serviceRing(functionName: string | undefined, loading: Promise<L
  * at once, so that the first commit does not wait for that.
  */
 export function ringAfterCommit(): (() => Promise<void>) | undefined {
-  const name = 'OUTBOX_RING_AFTER_COMMIT'
-  const value = process.env[name] ?? ''
+  const value = process.env[VARIABLE] ?? ''
   if (value === 'on') return serviceRing(process.env['OUTBOX_RELAY_FUNCTION'], loadLambdaSdk())
   if (value === '' || value === 'off') return undefined
-  throw new ConfigurationError(name, `${name} must be "on" or "off", not ${JSON.stringify(value)}`)
+  throw new ConfigurationError(VARIABLE, `${VARIABLE} must be "on" or "off", not ${JSON.stringify(value)}`)
 }

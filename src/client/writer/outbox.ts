@@ -3,6 +3,7 @@ import type { Driver, NewEventRow, Run } from '../../store/shared/writing-port.j
 import { writingOn } from '../../store/writing.js'
 import { requireSchema } from '../../store/shared/schema-name.js'
 import { nextEventId } from './event-id.js'
+import { warnOfMissingDoorbell } from './missing-doorbell.js'
 import type { NewEvent } from './new-event.js'
 import { withActiveTrace } from './trace-headers.js'
 import { requireEvents, rowOf } from './validate-event.js'
@@ -48,6 +49,7 @@ export function outboxOf<Tx>(driver: Driver<Tx>, { schema = 'outbox' }: OutboxOp
     const record = globals[RECORDERS]?.get(tx as object)
     if (record !== undefined) return record(rows)
     const writing = writingOn[await driver.engineOf(tx)]
+    warnOfMissingDoorbell()
     const run: Run = (statement) => driver.run(tx, statement)
     const single = rows.length === 1 ? rows[0] : undefined
     const insert = single && driver.plainInsert?.(single, writing.quotedSchema(schema))

@@ -1,0 +1,15 @@
+import { doorbellState } from '../../core/model/invocation.js'
+
+/** Warns once in each process if the deployment expects a ring after each commit, and nothing in the process can ring. */
+export function warnOfMissingDoorbell(): void {
+  const state = doorbellState()
+  if (state.exists || state.isChecked) return
+  state.isChecked = true
+  // The writer also runs where there is no `process`.
+  if (typeof process === 'undefined' || process.env['OUTBOX_RING_AFTER_COMMIT'] !== 'on') return
+  process.emitWarning(
+    'OUTBOX_RING_AFTER_COMMIT is "on", but this database client does not ring the relay. Call createDoorbell() when the service ' +
+      'starts, and its ring() after each commit. Otherwise events wait for the next scheduled run of the relay',
+    'DoorbellWarning',
+  )
+}
