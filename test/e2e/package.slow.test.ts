@@ -124,7 +124,7 @@ describe("the package's imports", () => {
         (name) => [`${kind}/src/${name}.js`, [dataApi, lambda]] as const,
       ),
       ...['pg', 'mysql2', 'prisma', 'sql'].map((name) => [`${kind}/src/client/drivers/${name}.js`, []] as const),
-      [`${kind}/src/client/drivers/drizzle.js`, ['drizzle-orm']] as const,
+      [`${kind}/src/client/drivers/drizzle.js`, ['drizzle-orm', lambda]] as const,
       [`${kind}/src/client/drivers/kysely.js`, ['kysely']] as const,
       [`${kind}/src/client/doorbell/doorbell.js`, [lambda]] as const,
       [`${kind}/lib/index.js`, ['aws-cdk-lib', 'constructs', 'fastest-levenshtein', 'semver', 'zod']] as const,

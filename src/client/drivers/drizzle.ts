@@ -9,6 +9,7 @@ import { isInTransaction } from './mysql2-status.js'
 import { noTransaction } from './no-transaction.js'
 import { withOwnOutcome } from './outcome.js'
 import { onOwnConnection } from './own-connection.js'
+import { ringOnCommit } from './ring-on-commit.js'
 import { warnOfRetries } from './sdk-retries.js'
 import { taggedDriver } from './tagged.js'
 
@@ -40,6 +41,7 @@ const createDriver = () =>
     requireOpen: async (tx) => {
       if (!('rollback' in tx)) throw noTransaction(instead)
       const client = clientOf(tx)
+      ringOnCommit(client)
       // The statements that this client has run so far had no guard, and those of the next process will have none either.
       if (guardRetries(client)) warnOfRetries(await client.config.maxAttempts())
       await refuseIdleConnection(client, instead, isInTransaction)
@@ -49,6 +51,8 @@ const createDriver = () =>
 
 /**
  * Creates an outbox writer for Drizzle. Throws `ConfigurationError` for an invalid schema name.
+ *
+ * On the RDS Data API, a commit that has written events rings the relay if `OUTBOX_RING_AFTER_COMMIT` is `on`.
  *
  * @example
  * const outbox = createOutbox()
@@ -69,6 +73,7 @@ export const createOutbox = (options?: OutboxOptions): Outbox<DrizzleTransaction
 export const createInbox = <Tx extends DrizzleTransaction>(options: InboxOptions<DrizzleDatabase<Tx>>): PrunableInbox<Tx> => {
   const inbox = inboxOf<Tx, DrizzleDatabase<Tx>>(createDriver(), options, inTransaction, cutOff)
   guardRetries(clientOf(options.database))
+  ringOnCommit(clientOf(options.database))
   return inbox
 }
 

@@ -9,14 +9,8 @@ const requestTimeoutMs = 50_000
 export type RdsDataClientOptions = Pick<RDSDataClientConfig, 'endpoint' | 'region' | 'credentials'>
 
 /**
- * Creates a client for `createDataApiDatabase`. It disables the SDK's retries, which would resend a statement whose outcome is
- * unknown. The connection timeout is 3 s and the request timeout 50 s.
- *
- * The endpoint, region and credentials default to the AWS SDK's configuration, including `AWS_ENDPOINT_URL` and
- * `AWS_ENDPOINT_URL_RDS_DATA`.
- *
- * @example
- * const database = createDataApiDatabase({ client: createRdsDataClient({ region: 'eu-west-1' }), ...arns })
+ * Creates a client without the SDK's retries, which would resend a statement whose outcome is unknown. Services get the variant in
+ * `src/client/drivers/data-api-client.ts`.
  */
 export function createRdsDataClient(options: RdsDataClientOptions = {}): RDSDataClient {
   return new RDSDataClient({

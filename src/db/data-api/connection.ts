@@ -7,6 +7,7 @@ import { requireUsableClient } from './client.js'
 import type { Target } from './advice.js'
 import { classifyFailure } from './classify.js'
 import { encodeParameters, decodeRows } from './codec.js'
+import { OWN_CALL } from './middleware.js'
 import { type CommonDatabaseOptions, deadlineOfCall } from '../shared/handle.js'
 import { callWithRetries, transientFailures, type Sent } from '../shared/retry.js'
 
@@ -46,7 +47,9 @@ export function connect(
   target: Target,
   { clock, random, explainFailure, ...common }: ConnectionOptions,
 ): Connection {
-  const { database, ...arns } = target
+  const { database, resourceArn, secretArn } = target
+  // Every command's input begins with these members, and the SDK does not send a symbol.
+  const arns = { resourceArn, secretArn, [OWN_CALL]: true }
 
   const send: Connection['send'] = async (call, { retryOn, deadline }) => {
     await requireUsableClient(client)

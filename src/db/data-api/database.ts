@@ -10,6 +10,7 @@ import { createRdsDataClient, type RdsDataClientOptions } from './client.js'
 import { connect, type ExplainFailure } from './connection.js'
 import { joinTransaction, type DataApiTransaction } from './transaction.js'
 import { runUnitOfWork, type UnitOfWorkOptions } from './unit-of-work.js'
+import { writesEvents } from './writes-events.js'
 
 /** The options of `createDataApiDatabase`. */
 export interface DataApiDatabaseOptions extends CommonDatabaseOptions {
@@ -78,10 +79,12 @@ export function createDataApiDatabase(
     serverVersion: (callOptions) => connection.serverVersion(callOptions),
 
     execute: (statement: SqlStatement, callOptions?: SqlCallOptions) =>
-      connection.execute(statement, {
-        retryOn: statement.repeatable ? transientFailures : failuresWithoutEffect,
-        deadline: callOptions?.deadline,
-      }),
+      connection
+        .execute(statement, {
+          retryOn: statement.repeatable ? transientFailures : failuresWithoutEffect,
+          deadline: callOptions?.deadline,
+        })
+        .finally(ring !== undefined && writesEvents(statement.sql) ? ring : undefined),
 
     begin: async (callOptions) => {
       // A retry is safe: a transaction whose id was lost holds no lock, and times out after 3 idle minutes.

@@ -1,0 +1,48 @@
+import type { RDSDataClient } from '@aws-sdk/client-rds-data'
+import { deadlineAfter } from '../../core/model/deadline.js'
+import { createRdsDataClient as create, type RdsDataClientOptions } from '../../db/data-api/client.js'
+import { addMiddlewareOnce, OWN_CALL, type Middleware } from '../../db/data-api/middleware.js'
+import { systemClock, systemRandom } from '../../db/shared/system-clock.js'
+import { ringOnCommit } from './ring-on-commit.js'
+
+/** A resume takes about 15 s, and 30 s or more after a pause of a day. */
+const RESUME_LIMIT_MS = 60_000
+
+/**
+ * Creates a client for `createDataApiDatabase` or for Drizzle. It disables the SDK's retries, which would resend a statement whose
+ * outcome is unknown. The connection timeout is 3 s and the request timeout 50 s.
+ *
+ * A call waits up to 60 s for a cluster that resumes, unless `createDataApiDatabase` sends it with a deadline of its own. If
+ * `OUTBOX_RING_AFTER_COMMIT` is `on`, a commit that has written events rings the relay.
+ *
+ * The endpoint, region and credentials default to the AWS SDK's configuration, including `AWS_ENDPOINT_URL` and
+ * `AWS_ENDPOINT_URL_RDS_DATA`.
+ *
+ * @example
+ * const db = drizzle(createRdsDataClient({ region: 'eu-west-1' }), { resourceArn, secretArn, database })
+ */
+export function createRdsDataClient(options?: RdsDataClientOptions): RDSDataClient {
+  const client = create(options)
+  ringOnCommit(client)
+  addMiddlewareOnce(client, { name: 'resume', step: 'initialize' }, () => waitForResume)
+  return client
+}
+
+const waitForResume: Middleware = (next) => async (call) => {
+  // A cluster with an open transaction is awake.
+  if (call.input[OWN_CALL] === true || call.input.transactionId) return next(call)
+  const deadline = deadlineAfter(systemClock, RESUME_LIMIT_MS)
+  for (;;) {
+    try {
+      return await next(call)
+    } catch (error) {
+      const waitMs = 1_000 * (1 + systemRandom.next())
+      if (!isResuming(error as Error) || waitMs >= deadline.remainingMs()) throw error
+      await systemClock.sleep(waitMs)
+    }
+  }
+}
+
+/** The Data API sends either error while a cluster resumes, and has then not run the call. */
+const isResuming = ({ name, message }: Error): boolean =>
+  name === 'DatabaseResumingException' || (name === 'ThrottlingException' && message.includes('insufficient resources'))

@@ -1,0 +1,151 @@
+import { randomUUID } from 'node:crypto'
+import { RDSDataClient } from '@aws-sdk/client-rds-data'
+import { sql } from 'drizzle-orm'
+import { drizzle } from 'drizzle-orm/aws-data-api/pg'
+import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import * as dataApi from '../../src/client/drivers/data-api.js'
+import { createInbox, createOutbox, type DrizzleTransaction } from '../../src/client/drivers/drizzle.js'
+import { systemClock } from '../../src/db/shared/system-clock.js'
+import { inboxSql } from '../../src/store/migrate/schema-sql.js'
+import { operatorRig } from '../support/commands/operator-rig.js'
+
+const { api, services, query } = await operatorRig()
+const target = { resourceArn: api.resourceArn, secretArn: api.secretArn, database: api.database }
+const events = [{ eventType: 'OrderPaid', payload: {} }]
+const write = (tx: DrizzleTransaction) => createOutbox().write(tx, events)
+const insert = `INSERT INTO outbox.events (event_type, payload) VALUES ('OrderPaid', '{}')`
+const stored = async () => (await query('SELECT id FROM outbox.events')).length
+const sent = (operation: string) => api.requests.filter((request) => request.operation === operation).length
+
+beforeEach(() => {
+  services.invoked.length = 0
+  api.requests.length = 0
+  vi.stubEnv('AWS_ENDPOINT_URL_LAMBDA', services.endpoint.url)
+  vi.stubEnv('AWS_REGION', 'us-east-1')
+  vi.stubEnv('OUTBOX_RING_AFTER_COMMIT', 'on')
+  vi.stubEnv('OUTBOX_RELAY_FUNCTION', 'relay')
+})
+
+function serviceOn(client: RDSDataClient) {
+  return { db: drizzle(client, target), database: dataApi.createDataApiDatabase({ ...target, client }) }
+}
+type Service = ReturnType<typeof serviceOn>
+
+describe.each([
+  ['its own client', () => new RDSDataClient({ maxAttempts: 1, cacheMiddleware: true })],
+  ['createRdsDataClient()', () => dataApi.createRdsDataClient()],
+])('Drizzle with %s', (_, createClient) => {
+  const cases: Record<string, readonly [rings: number, work: (service: Service) => Promise<unknown>]> = {
+    'two writes, after the commit': [
+      1,
+      ({ db }) =>
+        db.transaction(async (tx) => {
+          await write(tx)
+          await write(tx)
+          expect(services.invoked).toEqual([])
+        }),
+    ],
+    'a write in a savepoint': [1, ({ db }) => db.transaction((tx) => tx.transaction(write))],
+    'a rollback': [0, ({ db }) => db.transaction((tx) => write(tx).then(() => tx.rollback())).catch(String)],
+    'the one of two concurrent transactions that writes': [
+      1,
+      ({ db }) => db.transaction((tx) => write(tx).then(() => db.transaction((other) => other.execute(sql`SELECT 1`)))),
+    ],
+    'a commit whose response is lost': [
+      1,
+      async ({ db }) => {
+        api.inject({ operation: 'CommitTransaction', fault: { kind: 'drop-reply' } })
+        await db.transaction(write).catch(String)
+        expect(await stored()).toBe(1)
+      },
+    ],
+    "the one of two consumer's handlers that writes": [
+      1,
+      async ({ db }) => {
+        await api.db.query(inboxSql({ schema: 'outbox' }))
+        const inbox = createInbox({ consumer: 'stock', database: db })
+        await inbox.handle(randomUUID(), (tx) => tx.execute(sql`SELECT 1`))
+        await inbox.handle(randomUUID(), write)
+      },
+    ],
+    'writes by two copies of the package': [
+      1,
+      async ({ db }) => {
+        vi.resetModules()
+        const copy = await import('../../src/client/drivers/drizzle.js')
+        await db.transaction((tx) => write(tx).then(() => copy.createOutbox().write(tx, events)))
+      },
+    ],
+    'a write, and then an INSERT outside a transaction': [2, ({ db }) => db.transaction(write).then(() => db.execute(insert))],
+    'a write, and then a transaction and a statement of /data-api on the same client': [
+      3,
+      async ({ db, database }) => {
+        await db.transaction(write)
+        await database.transaction((tx) => dataApi.createOutbox().write(tx, events))
+        await database.execute({ sql: insert, repeatable: false })
+      },
+    ],
+  }
+
+  test.each(Object.entries(cases))('rings as often as needed for %s', async (_, [rings, work]) => {
+    await work(serviceOn(createClient()))
+    expect(services.invoked).toHaveLength(rings)
+  })
+
+  test('does not ring without OUTBOX_RING_AFTER_COMMIT', async () => {
+    vi.stubEnv('OUTBOX_RING_AFTER_COMMIT', '')
+    await serviceOn(createClient()).db.transaction(write)
+    expect([await stored(), services.invoked.length]).toEqual([1, 0])
+  })
+
+  test('commits and warns if the ring fails', async () => {
+    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+    onTestFinished(() => warn.mockRestore())
+    vi.stubEnv('OUTBOX_RELAY_FUNCTION', 'nobody')
+    await serviceOn(createClient()).db.transaction(write)
+    expect(await stored()).toBe(1)
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('Function not found: nobody'), 'DoorbellWarning']])
+  })
+})
+
+describe('createRdsDataClient() while the cluster resumes', () => {
+  const fail = (name: string, times: number, message = 'Please wait') =>
+    api.inject({ operation: 'BeginTransaction', times, fault: { kind: 'error', name, message } })
+
+  /** Makes each wait pass at once, and returns a function that says how long they were together. */
+  function skipWaits() {
+    let nowMs = 0
+    const now = vi.spyOn(systemClock, 'nowMs').mockImplementation(() => nowMs)
+    const sleep = vi.spyOn(systemClock, 'sleep').mockImplementation((ms) => Promise.resolve(void (nowMs += ms)))
+    onTestFinished(() => [now, sleep].forEach((spy) => spy.mockRestore()))
+    return () => nowMs
+  }
+
+  test('waits for the cluster, and writes once', async () => {
+    skipWaits()
+    fail('DatabaseResumingException', 4)
+    fail('ThrottlingException', 1, 'The request was throttled because of insufficient resources on the database.')
+    await serviceOn(dataApi.createRdsDataClient()).db.transaction(write)
+    expect([sent('BeginTransaction'), await stored(), services.invoked.length]).toEqual([6, 1, 1])
+  })
+
+  test("throws the SDK's error after a minute", async () => {
+    const waitedMs = skipWaits()
+    fail('DatabaseResumingException', 100)
+    const { db } = serviceOn(dataApi.createRdsDataClient())
+    await expect(db.transaction(write)).rejects.toMatchObject({ name: 'DatabaseResumingException' })
+    expect(waitedMs()).toBeGreaterThanOrEqual(58_000)
+    expect(waitedMs()).toBeLessThanOrEqual(60_000)
+  })
+
+  test.each(['ThrottlingException', 'InternalServerErrorException'])('does not repeat a call after a %s', async (name) => {
+    fail(name, 1)
+    await expect(serviceOn(dataApi.createRdsDataClient()).db.transaction(write)).rejects.toMatchObject({ name })
+  })
+
+  test('leaves the waiting to /data-api, whose deadline holds', async () => {
+    fail('DatabaseResumingException', 100)
+    const database = dataApi.createDataApiDatabase({ ...target, client: dataApi.createRdsDataClient(), defaultDeadlineMs: 900 })
+    await expect(database.begin()).rejects.toMatchObject({ kind: 'not-executed', errorName: 'DatabaseResumingException' })
+  })
+})
