@@ -1,0 +1,24 @@
+"""The order service: a Lambda function that saves an order and its event in one transaction."""
+
+from typing import Any
+
+from aws_lambda_powertools.utilities.typing import LambdaContext
+
+from outbox import Transaction, transaction, write_event
+
+
+def place_order(tx: Transaction, order_id: str, sku: str, quantity: int) -> None:
+    # The caller chooses the id, so a repeated request or transaction finds the order, and writes no second event.
+    inserted = tx.execute(
+        "INSERT INTO orders (id, sku, quantity) VALUES (CAST(:id AS uuid), :sku, :quantity) ON CONFLICT DO NOTHING",
+        id=order_id,
+        sku=sku,
+        quantity=quantity,
+    )
+    if inserted == 1:
+        write_event(tx, "OrderPlaced", {"orderId": order_id, "sku": sku, "quantity": quantity}, ordering_key=order_id)
+
+
+def handler(order: dict[str, Any], context: LambdaContext) -> dict[str, str]:
+    transaction(lambda tx: place_order(tx, order["orderId"], order["sku"], order["quantity"]), context)
+    return {"orderId": order["orderId"]}

@@ -1,0 +1,137 @@
+"""Transactions, events and the inbox through the RDS Data API, on Aurora PostgreSQL. Copy this file, and change it as you like."""
+
+import contextlib
+import json
+import os
+import random
+import re
+import time
+from collections.abc import Callable
+from typing import Any, TypeVar
+
+import boto3
+from aws_lambda_powertools.utilities.typing import LambdaContext
+from botocore.config import Config
+from botocore.exceptions import ClientError, ConnectionError, HTTPClientError
+
+Result = TypeVar("Result")
+
+CLUSTER = {"resourceArn": os.environ["OUTBOX_CLUSTER_ARN"], "secretArn": os.environ["OUTBOX_SECRET_ARN"]}
+DATABASE = os.environ["OUTBOX_DATABASE"]
+TIMEOUT_SECONDS = 5
+
+# By default, boto3 resends a statement whose response was lost, and the statement then runs twice.
+timeouts = Config(connect_timeout=2, read_timeout=TIMEOUT_SECONDS)
+rds = boto3.client("rds-data", config=timeouts.merge(Config(retries={"total_max_attempts": 1})))
+# A rollback may run twice. If it did not arrive, the transaction would keep its locks for three minutes.
+retrying_rds = boto3.client("rds-data", config=timeouts.merge(Config(retries={"mode": "standard"})))
+
+TRANSIENT_ERRORS = {
+    "DatabaseResumingException",
+    "StatementTimeoutException",
+    "ThrottlingException",
+    "TransactionNotFoundException",
+}
+TRANSIENT_SQLSTATES = {"40001", "40P01", "55P03"}  # a serialization failure, a deadlock and a lock timeout
+
+
+class DatabaseError(Exception):
+    """Names a failure without the database's message, which can quote a payload."""
+
+    def __init__(self, name: str, *, is_transient: bool) -> None:
+        super().__init__(name)
+        self.is_transient = is_transient
+
+
+def call(operation: Callable[..., Any], **arguments: Any) -> Any:
+    try:
+        return operation(**CLUSTER, **arguments)
+    except (ConnectionError, HTTPClientError) as error:
+        raise DatabaseError(type(error).__name__, is_transient=True) from None
+    except ClientError as error:
+        code, status = error.response["Error"]["Code"], error.response["ResponseMetadata"]["HTTPStatusCode"]
+        if sqlstates := re.findall(r"SQLState: (\w{5})", str(error)):
+            raise DatabaseError(f"SQLSTATE {sqlstates[-1]}", is_transient=sqlstates[-1] in TRANSIENT_SQLSTATES) from None
+        raise DatabaseError(code, is_transient=code in TRANSIENT_ERRORS or status == 429 or status >= 500) from None
+
+
+def to_field(value: str | int | None) -> dict[str, Any]:
+    if value is None:
+        return {"isNull": True}
+    return {"longValue": value} if isinstance(value, int) else {"stringValue": value}
+
+
+class Transaction:
+    def __init__(self) -> None:
+        self.id: str = call(rds.begin_transaction, database=DATABASE)["transactionId"]
+        self.failure: DatabaseError | None = None
+
+    def execute(self, sql: str, **values: str | int | None) -> int:
+        """Runs a statement, and returns how many rows it has changed. With RETURNING, the Data API reports 0."""
+        if self.failure:
+            raise self.failure
+        parameters = [{"name": name, "value": to_field(value)} for name, value in values.items()]
+        try:
+            result = call(rds.execute_statement, database=DATABASE, transactionId=self.id, sql=sql, parameters=parameters)
+        except DatabaseError as error:
+            self.failure = error
+            raise
+        return int(result["numberOfRecordsUpdated"])
+
+    def commit(self) -> None:
+        # After an error that the caller has caught, the Data API would report a commit and keep nothing.
+        if self.failure:
+            raise self.failure
+        call(rds.commit_transaction, transactionId=self.id)
+
+    def rollback(self) -> None:
+        with contextlib.suppress(DatabaseError):
+            call(retrying_rds.rollback_transaction, transactionId=self.id)
+
+
+def transaction(work: Callable[[Transaction], Result], context: LambdaContext) -> Result:
+    """Runs `work` in a transaction, and again after a transient failure, while the function has time left.
+
+    A commit whose response was lost may have succeeded. `work` must therefore notice that it has already been committed, as an
+    INSERT with ON CONFLICT DO NOTHING does, and `is_first_time`.
+    """
+    attempt = 0
+    failure = DatabaseError("the function has too little time left", is_transient=True)
+    # There must be time for a statement that times out, and for the rollback.
+    while context.get_remaining_time_in_millis() > 2 * TIMEOUT_SECONDS * 1000:
+        tx = None
+        try:
+            tx = Transaction()
+            result = work(tx)
+            tx.commit()
+            return result
+        except Exception as error:
+            if tx:
+                tx.rollback()
+            if not (isinstance(error, DatabaseError) and error.is_transient):
+                raise
+            failure = error
+        attempt += 1
+        time.sleep(random.uniform(0, min(0.05 * 2**attempt, 2)))
+    raise failure
+
+
+def write_event(tx: Transaction, event_type: str, payload: dict[str, Any], ordering_key: str | None = None) -> None:
+    """Writes an event. Call it last, because other writers of the ordering key wait until the commit."""
+    tx.execute(
+        "INSERT INTO outbox.events (event_type, ordering_key, payload) VALUES (:type, :key, CAST(:payload AS json))",
+        type=event_type,
+        key=ordering_key,
+        payload=json.dumps(payload, ensure_ascii=False, allow_nan=False),
+    )
+
+
+def is_first_time(tx: Transaction, consumer: str, event: dict[str, Any]) -> bool:
+    """Records a CloudEvent in the inbox, and returns False if this consumer has already handled it."""
+    inserted = tx.execute(
+        "INSERT INTO outbox.inbox_events (consumer, event_id, replay_id) VALUES (:consumer, :id, :replay) ON CONFLICT DO NOTHING",
+        consumer=consumer,
+        id=event["id"],
+        replay=event.get("replayid", ""),
+    )
+    return inserted == 1

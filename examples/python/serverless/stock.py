@@ -1,0 +1,40 @@
+"""A consumer: a Lambda function behind an EventBridge rule and an SQS queue, which takes each order from the stock once."""
+
+from typing import Any
+
+from aws_lambda_powertools import Logger
+from aws_lambda_powertools.utilities.batch import BatchProcessor, EventType, process_partial_response
+from aws_lambda_powertools.utilities.batch.types import PartialItemFailureResponse
+from aws_lambda_powertools.utilities.data_classes.sqs_event import SQSRecord
+from aws_lambda_powertools.utilities.typing import LambdaContext
+
+from outbox import Transaction, is_first_time, transaction
+
+logger = Logger(service="stock")
+# Behind a FIFO queue, use SqsFifoPartialProcessor(skip_group_on_error=True), so that no event overtakes one that has failed.
+processor = BatchProcessor(event_type=EventType.SQS)
+
+
+def take_from_stock(tx: Transaction, event: dict[str, Any]) -> None:
+    if not is_first_time(tx, "stock", event):
+        return
+    order = event["data"]
+    sql = "UPDATE stock SET available = available - :quantity WHERE sku = :sku"
+    if tx.execute(sql, quantity=order["quantity"], sku=order["sku"]) == 0:
+        raise LookupError("the stock has no such article")
+
+
+def handle_record(record: SQSRecord, lambda_context: LambdaContext) -> None:
+    event: dict[str, Any] = {}
+    try:
+        # A bus puts the CloudEvent into `detail`. The relay sends it to a queue as the whole body.
+        event = record.json_body.get("detail", record.json_body)
+        if event["type"] == "OrderPlaced":
+            transaction(lambda tx: take_from_stock(tx, event), lambda_context)
+    except Exception:
+        logger.exception("The message returns to the queue", message_id=record.message_id, event_id=event.get("id"))
+        raise
+
+
+def handler(batch: dict[str, Any], context: LambdaContext) -> PartialItemFailureResponse:
+    return process_partial_response(event=batch, record_handler=handle_record, processor=processor, context=context)

@@ -1,0 +1,182 @@
+"""Tests both functions on the local stack: npx --no-install aurora-outbox-relay local --relays 0 -- pytest"""
+
+import json
+import os
+import time
+import uuid
+from pathlib import Path
+from urllib.request import Request, urlopen
+
+import boto3
+import pytest
+
+import orders
+import outbox
+import stock
+
+sqs = boto3.client("sqs")
+QUEUE_URL = os.environ["QUEUE_URL_BUS_TARGET"]
+
+
+class Context:
+    """Stands for the context of a function with a timeout of 30 seconds."""
+
+    def __init__(self, seconds=30):
+        self.end = time.monotonic() + seconds
+
+    def get_remaining_time_in_millis(self):
+        return int(1000 * (self.end - time.monotonic()))
+
+
+def control(method, path, body=None):
+    request = Request(f"{os.environ['AWS_ENDPOINT_URL']}/_local/{path}", json.dumps(body or {}).encode(), method=method)
+    with urlopen(request) as response:
+        return json.load(response)
+
+
+def fail_once(operation, fault, match=None):
+    rule = {"service": "rds-data", "operation": operation, "fault": fault, "times": 1}
+    control("PUT", "faults", {"rules": [rule | ({"match": match} if match else {})]})
+
+
+def hits():
+    return control("GET", "faults")["rules"][0]["hits"]
+
+
+def query(sql):
+    result = outbox.rds.execute_statement(**outbox.CLUSTER, database=outbox.DATABASE, sql=sql, formatRecordsAs="JSON")
+    return json.loads(result.get("formattedRecords", "[]"))
+
+
+def available():
+    return query("SELECT available FROM stock")[0]["available"]
+
+
+def place(quantity=2, sku="book"):
+    order = {"orderId": str(uuid.uuid4()), "sku": sku, "quantity": quantity}
+    orders.handler(order, Context())
+    return order
+
+
+def deliver():
+    """Runs the relay, and returns the records with which SQS would invoke the consumer."""
+    assert control("POST", "invoke/relay")["error"] is None
+    messages = sqs.receive_message(QueueUrl=QUEUE_URL, MaxNumberOfMessages=10).get("Messages", [])
+    for message in messages:
+        sqs.delete_message(QueueUrl=QUEUE_URL, ReceiptHandle=message["ReceiptHandle"])
+    return [{"messageId": message["MessageId"], "body": message["Body"]} for message in messages]
+
+
+def consume(records):
+    """Returns the ids of the messages that return to the queue."""
+    return [failure["itemIdentifier"] for failure in stock.handler({"Records": records}, Context())["batchItemFailures"]]
+
+
+def event_in(record):
+    return json.loads(record["body"])["detail"]
+
+
+@pytest.fixture(autouse=True)
+def shop():
+    control("DELETE", "faults")
+    query("DROP TABLE IF EXISTS orders, stock")
+    for statement in Path(__file__).with_name("schema.sql").read_text().splitlines():
+        query(statement)
+    query("INSERT INTO stock VALUES ('book', 100)")
+
+
+def test_an_order_is_taken_from_the_stock():
+    order = place()
+    records = deliver()
+    assert [event_in(record)["data"] for record in records] == [order]
+    assert consume(records) == []
+    assert available() == 98
+
+
+def test_a_refused_order_has_no_event():
+    with pytest.raises(outbox.DatabaseError, match="^SQLSTATE 23514$"):
+        place(quantity=0)
+    assert deliver() == []
+
+
+LOST, THROTTLED = {"kind": "drop-reply"}, {"kind": "throttle"}
+STEPS = [("BeginTransaction", None), ("CommitTransaction", None)]
+
+
+@pytest.mark.parametrize("fault", [LOST, THROTTLED], ids=["lost", "throttled"])
+@pytest.mark.parametrize(
+    ("operation", "match"), [*STEPS, ("ExecuteStatement", "INTO orders"), ("ExecuteStatement", "outbox.events")]
+)
+def test_an_order_has_one_event_whichever_call_fails(operation, match, fault):
+    fail_once(operation, fault, match)
+    order = place()
+    assert hits() == 1
+    assert query("SELECT id FROM orders") == [{"id": order["orderId"]}]
+    assert [event_in(record)["data"] for record in deliver()] == [order]
+
+
+@pytest.mark.parametrize("fault", [LOST, THROTTLED], ids=["lost", "throttled"])
+@pytest.mark.parametrize(
+    ("operation", "match"), [*STEPS, ("ExecuteStatement", "inbox_events"), ("ExecuteStatement", "UPDATE stock")]
+)
+def test_an_event_has_one_effect_whichever_call_fails(operation, match, fault):
+    place()
+    records = deliver()
+    fail_once(operation, fault, match)
+    assert consume(records) == []
+    assert hits() == 1
+    assert available() == 98
+
+
+def test_an_order_waits_for_a_cluster_that_resumes():
+    fail_once("BeginTransaction", {"kind": "resuming", "seconds": 1})
+    place()
+    assert hits() >= 1
+    assert len(deliver()) == 1
+
+
+def test_a_duplicate_has_no_second_effect():
+    place()
+    control("PUT", "faults", {"rules": [{"service": "events", "fault": LOST, "times": 1}]})
+    records = []
+    for _ in range(50):
+        records += deliver()
+        if len(records) == 2:
+            break
+        time.sleep(0.2)
+    assert len(records) == 2
+    assert event_in(records[0])["id"] == event_in(records[1])["id"]
+    assert consume(records) == []
+    assert available() == 98
+
+
+def test_only_the_failing_message_returns_and_it_succeeds_later(caplog):
+    place(quantity=500)
+    place(quantity=2)
+    records = deliver()
+    [large] = [record for record in records if event_in(record)["data"]["quantity"] == 500]
+    assert consume(records) == [large["messageId"]]
+    assert available() == 98
+    assert [(line.event_id, str(line.exc_info[1])) for line in caplog.records] == [(event_in(large)["id"], "SQLSTATE 23514")]
+
+    query("UPDATE stock SET available = 500")
+    assert consume([large]) == []
+    assert available() == 0
+
+
+def test_a_transaction_fails_although_its_error_was_caught():
+    def work(tx):
+        outbox.write_event(tx, "OrderPlaced", {})
+        with pytest.raises(outbox.DatabaseError):
+            tx.execute("UPDATE stock SET available = -1")
+
+    with pytest.raises(outbox.DatabaseError, match="23514"):
+        outbox.transaction(work, Context())
+
+
+def test_a_transaction_gives_up_before_the_function_ends():
+    control("PUT", "faults", {"rules": [{"service": "rds-data", "fault": THROTTLED}]})
+    context = Context(seconds=2 * outbox.TIMEOUT_SECONDS + 1)
+    with pytest.raises(outbox.DatabaseError, match="Throttling"):
+        outbox.transaction(lambda tx: None, context)
+    assert context.get_remaining_time_in_millis() > 0
