@@ -30,6 +30,8 @@ export interface Handlers extends Outboxes {
     environment?: Readonly<Record<string, string>>,
     commit?: string,
   ) => Promise<() => Promise<Usage>>
+  /** Counts the calls that the Data API and SQS have received. */
+  readonly countCalls: () => Promise<number>
 }
 
 /** Starts the local Data API and an SQS endpoint, which the built handlers reach with the real AWS SDK. */
@@ -39,9 +41,11 @@ export async function startHandlers(tools: BenchTools): Promise<Handlers> {
   await query('DROP SCHEMA outbox CASCADE')
   for (const schema of ['outbox', 'released'] as const) await install('postgres', databaseUrl, schema)
   stack.faults.set({ rules: [{ service: 'rds-data', fault: { kind: 'latency', ms: CALL_MS } }] })
-  const sqs = await startSqs(tools)
+  let requests = 0
+  const sqs = await startSqs(tools, () => (requests += 1))
   return {
     ...(await openOutboxes('postgres', databaseUrl, tools)),
+    countCalls: async () => requests + ((await stack.state()).calls['rds-data.ExecuteStatement'] ?? 0),
     async startRelay(schema, environment, commit = schema === 'outbox' ? undefined : RELEASE.commit) {
       const folder = commit === undefined ? root : await buildRelease(commit)
       const child = fork(new URL('handler-process.mjs', import.meta.url), [`${folder}/dist/lambdas/relay/index.mjs`], {
@@ -74,8 +78,9 @@ export async function startHandlers(tools: BenchTools): Promise<Handlers> {
 }
 
 /** Accepts every message and stores none, so that it takes little CPU from the relay. */
-async function startSqs(tools: BenchTools): Promise<string> {
+async function startSqs(tools: BenchTools, onRequest: () => void): Promise<string> {
   const server = createServer((request, response) => {
+    onRequest()
     void Promise.all([json(request), pause(REQUEST_MS)]).then(([body]) => {
       const { Entries = [] } = body as { readonly Entries?: readonly { readonly Id: string }[] }
       response.setHeader('content-type', 'application/x-amz-json-1.0')
