@@ -100,8 +100,9 @@ stage_chaos() {
 }
 
 stage_clients() {
-  need node-24 mysql-8.4 kafka rabbitmq
+  need node-24 mysql-8.4 kafka rabbitmq python-example
   check vitest --project brokers
+  check npm run --silent local -- --relays 0 -- "$tools/python-example/bin/pytest" --quiet examples/python/serverless
   # This is a project of its own, because Prisma is larger than all other dependencies together.
   check npm install --prefix test/external/orm --no-package-lock --ignore-scripts --no-audit --no-fund
   check npm test --prefix test/external/orm

@@ -2,7 +2,7 @@
 tools="${TMPDIR:-/tmp}/outbox-tools"
 
 # The tools of the stages in stages.sh.
-TOOLS=(node-24 mysql-8.4 postgres-18 actionlint rabbitmq kafka php chromium python ministack opentofu promtool amtool kubernetes-validate)
+TOOLS=(node-24 mysql-8.4 postgres-18 actionlint rabbitmq kafka php chromium python python-example ministack opentofu promtool amtool kubernetes-validate)
 
 # Installs each tool unless it is there, and makes it available to the current stage. The stage ends if that fails.
 need() {
@@ -18,6 +18,7 @@ need() {
       rabbitmq) fetch rabbitmq > /dev/null ;;
       # MiniStack needs another version of botocore than boto3 does.
       python) python_packages python boto3==1.44.8 cfn-lint==1.58.0 && export OUTBOX_PYTHON="$tools/python/bin/python" ;;
+      python-example) python_packages "$tool" --requirement examples/python/serverless/requirements.txt ;;
       # Without cbor2, MiniStack cannot answer the AWS provider about alarms.
       ministack) python_packages ministack ministack==1.5.33 cbor2==6.3.0 && export OUTBOX_MINISTACK="$tools/ministack/bin/ministack" ;;
       opentofu)
