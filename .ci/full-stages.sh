@@ -71,7 +71,7 @@ stage_examples() {
 stage_simulation() {
   need mysql-8.4
   for engine in postgres mysql; do
-    check npm run --silent simulate -- --engine "$engine" --seed "$(random_seed)" goals cross on-demand
+    check npm run --silent simulate -- --engine "$engine" --seed "$(random_seed)" goals cross on-demand stream
     # Two releases take different paths from the same seed, so their ratios are recorded for one seed.
     check npm run --silent simulate -- --engine "$engine" --seed 1 compared
   done

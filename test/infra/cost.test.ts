@@ -137,3 +137,19 @@ describe('an installation with two destinations', () => {
     expect(rows.find((row) => row.startsWith(`| ${name} |`))).toBe(`| ${[name, ...cells].join(' | ')} |`)
   })
 })
+
+it('a steady stream has the documented cost, by the calls that the simulator counts', () => {
+  const countAt100 = (row: string) =>
+    Number(
+      new RegExp(`^\\| ${row} a second \\| \\d+ \\| \\d+ \\| (\\d+)`, 'm').exec(
+        readFileSync('docs/reference/performance.md', 'utf8'),
+      )?.[1],
+    )
+  const perSecond = { dataApi: countAt100('Data API calls') * prices.dataApiCall, sqs: countAt100('requests to SQS') * 0.4e-6 }
+  const perMillion = (dollars: number) => ((dollars / 100) * 1e6).toFixed(2)
+  const perMonth = (dollars: number) => (dollars * 60 * MINUTES_PER_MONTH).toFixed(0)
+  const page = readFileSync('docs/reference/cost.md', 'utf8')
+  expect(page).toContain(`| Data API, for the relay | 0.01 | ${perMillion(perSecond.dataApi)} |`)
+  expect(page).toContain(`a quarter more) | 0.04 | ${perMillion(perSecond.sqs)} |`)
+  expect(page).toContain(`${perMonth(perSecond.dataApi)} for the Data API and ${perMonth(perSecond.sqs)} for the queue`)
+})

@@ -2,7 +2,7 @@ import { SqlError } from '../../../src/core/model/errors.js'
 import type { SqlExecutor, SqlResult, SqlStatement } from '../../../src/core/ports/index.js'
 import type { SimulatedClock } from './clock.js'
 
-/** The SQL fails with this state where it would sleep. */
+/** The SQL fails with this state where it would sleep, and with a message such as "would sleep 0.025 s". */
 export const WOULD_SLEEP = 'SIM01'
 /** A claim that waits looks again after this time, unless the database has changed before. */
 const POLL_MS = 250

@@ -5,16 +5,17 @@ import { replaceInScript, tablesOfRun, WOULD_SLEEP, type SimulatedDatabase } fro
 /** `SET timestamp` moves every clock of a session but these, which the simulator replaces in the script. */
 const REAL_TIME = [
   ['SYSDATE(6)', 'NOW(6)'],
-  ['OR SLEEP(v_poll_seconds)', 'OR simulated_sleep()'],
+  ['OR SLEEP(v_poll_seconds)', 'OR simulated_sleep(v_poll_seconds)'],
   ['performance_schema.global_status server', `(SELECT 'Uptime' AS variable_name, 1000000 AS variable_value) server`],
 ] as const
 
 const SIMULATED_SLEEP = `
-  CREATE FUNCTION outbox.simulated_sleep()
+  CREATE FUNCTION outbox.simulated_sleep(p_seconds DECIMAL(4, 3))
   RETURNS BOOLEAN
   NO SQL
   BEGIN
-    SIGNAL SQLSTATE '${WOULD_SLEEP}';
+    DECLARE v_message TEXT DEFAULT CONCAT('would sleep ', p_seconds, ' s');
+    SIGNAL SQLSTATE '${WOULD_SLEEP}' SET MESSAGE_TEXT = v_message;
     RETURN TRUE;
   END`
 

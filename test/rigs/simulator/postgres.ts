@@ -16,7 +16,7 @@ const SIMULATED_TIME = `
   CREATE FUNCTION simulated.pg_postmaster_start_time() RETURNS timestamptz IMMUTABLE LANGUAGE sql
     AS $$ SELECT timestamptz 'epoch' $$;
   CREATE FUNCTION simulated.pg_sleep(double precision) RETURNS void LANGUAGE plpgsql
-    AS $$ BEGIN RAISE SQLSTATE '${WOULD_SLEEP}'; END $$`
+    AS $$ BEGIN RAISE 'would sleep % s', $1 USING ERRCODE = '${WOULD_SLEEP}'; END $$`
 
 const SET_TIME = `
   SELECT setval('simulated.clock_microseconds_seq', greatest(last_value, $1))

@@ -12,9 +12,10 @@ import { playStory, stories } from './on-demand.js'
 import { judge, type Limits } from './rules.js'
 import { parseScenario } from './scenario.js'
 import { simulate } from './simulate.js'
+import { playStream, streams } from './stream.js'
 
 const USAGE =
-  'npm run simulate -- [--engine postgres|mysql] [--seed 1] [--earlier] [--trace] goals|compared|cross|sample|on-demand|<scenario>...'
+  'npm run simulate -- [--engine postgres|mysql] [--seed 1] [--earlier] [--trace] goals|compared|cross|sample|on-demand|stream|<scenario>...'
 
 /** No run needs its commits after a crash of the server. */
 const MYSQL_SETTINGS = ['--innodb-flush-log-at-trx-commit=0', '--innodb-doublewrite=OFF']
@@ -23,7 +24,8 @@ interface Job {
   readonly name: string
   readonly limits?: Limits | undefined
   readonly isCompared?: true
-  readonly story?: (typeof stories)[number]
+  /** Runs in place of the scenario of that name. */
+  readonly play?: (lab: Lab) => Promise<{ readonly figures: object; readonly problems: readonly string[] }>
 }
 
 const { values: options, positionals } = parseArgs({
@@ -54,7 +56,14 @@ async function inLab(product: Product | undefined, work: (lab: Lab) => Promise<v
 }
 
 function jobsOf(word: string): readonly Job[] {
-  if (word === 'on-demand') return stories.map((story) => ({ name: `${story.title}:`, story }))
+  if (word === 'on-demand')
+    return stories.map((story) => ({ name: `${story.title}:`, play: (lab) => playStory(lab, story, seed) }))
+  if (word === 'stream') {
+    return streams.map((stream) => ({
+      name: `${stream.rate} events a second, with ${stream.memoryMiB} MiB:`,
+      play: (lab) => playStream(lab, stream, seed),
+    }))
+  }
   if (word === 'goals') return goals.flatMap(({ quick, more, limits }) => [quick, ...more].map((name) => ({ name, limits })))
   if (word === 'compared') {
     return comparedScenarios.map((name) => ({ name, limits: { longestDelay: Infinity, ...exceptions[name] }, isCompared: true }))
@@ -74,8 +83,8 @@ async function runScenario(lab: Lab, { name, limits, isCompared }: Job, earlierL
 async function runJobs(lab: Lab, jobs: readonly Job[], earlierLab?: Lab): Promise<void> {
   let failed = 0
   for (const job of jobs) {
-    const { name, story } = job
-    const { figures, problems } = await (story === undefined ? runScenario(lab, job, earlierLab) : playStory(lab, story, seed))
+    const { name, play } = job
+    const { figures, problems } = await (play?.(lab) ?? runScenario(lab, job, earlierLab))
     const shown = Object.entries(figures).flatMap(([figure, value]) => (value === 0 ? [] : [`${figure}=${value}`]))
     console.log([`${name} ${shown.join(' ')}`, ...problems].join('\n  FAILED: '))
     if (problems.length > 0) failed += 1

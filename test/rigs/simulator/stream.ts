@@ -1,0 +1,178 @@
+// Measures the default deployment in a steady stream: the time from a commit to the queue, and the calls that this takes.
+// Other scenarios write twice a second and give the relay no CPU, which is too coarse for milliseconds.
+import { SqlError } from '../../../src/core/model/errors.js'
+import type { Publisher, SqlExecutor, SqlResult, SqlStatement } from '../../../src/core/ports/index.js'
+import { SimulatedClock } from './clock.js'
+import { CpuShare } from './cpu-share.js'
+import { WOULD_SLEEP, type SimulatedDatabase } from './database.js'
+import { SimulatedDestination } from './destination.js'
+import { DESTINATION, Fleet } from './fleet.js'
+import type { Lab, Product } from './lab.js'
+import { seeded } from './random.js'
+import { parseScenario } from './scenario.js'
+import type { WrittenEvent } from './service.js'
+
+/** These two durations are assumed, as in the benchmarks. */
+const CALL_MS = 15
+const REQUEST_MS = 20
+/** The benchmark `call-cpu` measures the first, and `cpu` the second. */
+const CALL_CPU_MS = 1.9
+const EVENT_CPU_MS = 0.16
+/** Events flow for this long before and after those that are measured. */
+const MARGIN_MS = 2000
+
+export interface Stream {
+  /** The events that are committed in a second, each by itself and at a random time. */
+  readonly rate: number
+  readonly memoryMiB: number
+  /** The events are measured from the second tick on, for this long. Whole minutes include each overlap of two passes. */
+  readonly seconds: number
+  /** The highest allowed figures. They are about a fifth above those in performance.md, from which cost.md has its prices. */
+  readonly limits: Partial<StreamFigures>
+}
+
+export interface StreamFigures {
+  readonly medianMs: number
+  readonly p99Ms: number
+  readonly callsPerSecond: number
+  readonly requestsPerSecond: number
+}
+
+export const streams: readonly Stream[] = [
+  { rate: 1, memoryMiB: 256, seconds: 600, limits: { medianMs: 42, callsPerSecond: 5 } },
+  { rate: 10, memoryMiB: 256, seconds: 60, limits: { medianMs: 45, callsPerSecond: 28, requestsPerSecond: 11 } },
+  { rate: 100, memoryMiB: 256, seconds: 60, limits: { medianMs: 61, callsPerSecond: 46, requestsPerSecond: 29 } },
+  { rate: 300, memoryMiB: 256, seconds: 60, limits: { medianMs: 150, callsPerSecond: 32, requestsPerSecond: 47 } },
+  { rate: 300, memoryMiB: 512, seconds: 60, limits: { medianMs: 60, callsPerSecond: 44, requestsPerSecond: 52 } },
+]
+
+/** The Data API, in which a waiting claim polls as often as its SQL says. */
+class PollingExecutor implements SqlExecutor {
+  readonly callsAtMs: number[] = []
+  #changes = 0
+
+  constructor(
+    private readonly database: SimulatedDatabase,
+    private readonly clock: SimulatedClock,
+  ) {}
+
+  serverVersion(): Promise<string> {
+    return this.database.session.serverVersion()
+  }
+
+  async execute(statement: SqlStatement): Promise<SqlResult> {
+    this.callsAtMs.push(this.clock.nowMs())
+    const waitMs = statement.parameters?.['wait_ms']
+    const thereMs = Math.floor(CALL_MS / 2)
+    const result = await (typeof waitMs === 'number' ? this.#poll(thereMs, statement, waitMs) : this.change(thereMs, statement))
+    await this.clock.sleep(CALL_MS - thereMs)
+    return result
+  }
+
+  /** Runs a statement after `ms`, whose effect the next poll sees. */
+  async change(ms: number, statement: SqlStatement): Promise<SqlResult> {
+    const result = await this.#run(ms, statement)
+    this.#changes += 1
+    return result
+  }
+
+  async #poll(firstMs: number, statement: SqlStatement, waitMs: number): Promise<SqlResult> {
+    const untilMs = this.clock.nowMs() + firstMs + waitMs
+    const leftMs = (): number => Math.max(0, untilMs - this.clock.nowMs())
+    let pauseMs: number | undefined
+    for (let afterMs = firstMs; ; afterMs = 1) {
+      const parameters = { ...statement.parameters, wait_ms: Math.max(0, leftMs() - afterMs) }
+      try {
+        return await this.#run(afterMs, { ...statement, parameters })
+      } catch (error) {
+        if (!(error instanceof SqlError && error.sqlState === WOULD_SLEEP)) throw error
+        // The SQL chooses its pause once, when the claim begins.
+        pauseMs ??= Math.round(1000 * Number(/sleep (\S+) s/.exec(error.message)?.[1]))
+        if (!(pauseMs > 0)) throw error
+      }
+      // A poll takes a millisecond. It need not run while nothing has changed.
+      const seen = this.#changes
+      await this.clock.sleep(Math.min(pauseMs, leftMs()))
+      while (seen === this.#changes && leftMs() > 0) await this.clock.sleep(Math.min(pauseMs + 1, leftMs()))
+    }
+  }
+
+  #run(ms: number, statement: SqlStatement): Promise<SqlResult> {
+    return this.clock.after(ms, async () => {
+      await this.database.setTime(this.clock.epochMs())
+      return this.database.session.execute(statement)
+    })
+  }
+}
+
+/** Gives each pass the CPU of an invocation, which its calls and its requests use. */
+function onLambda(product: Product, executor: SqlExecutor, memoryMiB: number): Product {
+  const relayPass: Product['relayPass'] = (options) => {
+    const cpu = new CpuShare(options.clock, memoryMiB)
+    const calling: SqlExecutor = {
+      serverVersion: () => executor.serverVersion(),
+      execute: (statement) => cpu.around(CALL_CPU_MS, () => executor.execute(statement)),
+    }
+    const sending = (publisher: Publisher): Publisher => ({
+      ...publisher,
+      publish: (messages, ...rest) =>
+        cpu.around(CALL_CPU_MS + EVENT_CPU_MS * messages.length, () => publisher.publish(messages, ...rest)),
+    })
+    const publishers = new Map([...options.publishers].map(([name, publisher]) => [name, sending(publisher)]))
+    return product.relayPass({ ...options, publishers, store: product.createOutboxStore(calling, { schema: 'outbox' }) })
+  }
+  return { ...product, relayPass }
+}
+
+export async function playStream(
+  lab: Lab,
+  { rate, memoryMiB, seconds, limits }: Stream,
+  seed: number,
+): Promise<{ readonly figures: StreamFigures; readonly problems: readonly string[] }> {
+  const [fromMs, toMs] = [60_000, 60_000 + seconds * 1000]
+  const scenario = parseScenario(`none/backlog0/size=10/host=ticks/latency=${REQUEST_MS}`)
+  const clock = new SimulatedClock()
+  const executor = new PollingExecutor(lab.database, clock)
+  const events = new Map<string, WrittenEvent>()
+  const destination = new SimulatedDestination(scenario, events, clock, seeded(seed, 'destination'))
+  const product = onLambda(lab.product, executor, memoryMiB)
+  const fleet = new Fleet([{ name: 'relay', product }], { scenario, seed, clock, executor, destination })
+
+  const random = seeded(seed, 'service')
+  const commit = async (atMs: number): Promise<void> => {
+    const id = random.uuid()
+    const sql = `INSERT INTO outbox.events (id, event_type, payload) VALUES ('${id}', 'Usual', '{}')`
+    events.set(id, { id, isBad: false, writtenMs: Math.ceil(atMs), previous: undefined, acceptedMs: Infinity, copies: 0 })
+    await executor.change(atMs - clock.nowMs(), { sql, repeatable: false })
+  }
+  const play = async (): Promise<void> => {
+    await product.configure(executor, 'outbox', { destinations: [DESTINATION], routes: [{ eventType: '*', to: DESTINATION }] })
+    fleet.start()
+    const commits: Promise<void>[] = []
+    for (let atMs = fromMs - MARGIN_MS; atMs < toMs + MARGIN_MS; atMs -= (1000 * Math.log(1 - random.next())) / rate) {
+      if (atMs - clock.nowMs() > 100) await clock.sleep(atMs - clock.nowMs() - 50)
+      commits.push(commit(atMs))
+    }
+    await Promise.all(commits)
+    await fleet.stop()
+  }
+  await lab.database.reset(seeded(seed, 'database').next())
+  await clock.run(play())
+
+  const isMeasured = (atMs: number): boolean => atMs >= fromMs && atMs < toMs
+  const measured = [...events.values()].filter(({ writtenMs }) => isMeasured(writtenMs))
+  const waits = measured.map(({ writtenMs, acceptedMs }) => acceptedMs - writtenMs).sort((a, b) => a - b)
+  const perSecond = (times: readonly number[]): number => Number((times.filter(isMeasured).length / seconds).toFixed(1))
+  const figures: StreamFigures = {
+    medianMs: waits[Math.floor(waits.length / 2)] ?? Infinity,
+    p99Ms: waits[Math.floor(waits.length * 0.99)] ?? Infinity,
+    callsPerSecond: perSecond(executor.callsAtMs),
+    requestsPerSecond: perSecond(destination.requests.map(({ startedMs }) => startedMs)),
+  }
+  const exceeded = Object.entries(limits).flatMap(([name, limit]) => {
+    const value = figures[name as keyof StreamFigures]
+    return value > limit ? [`${name} is ${value}, and may be at most ${limit}`] : []
+  })
+  const wrong = measured.filter(({ copies }) => copies !== 1).length
+  return { figures, problems: wrong === 0 ? exceeded : [...exceeded, `${wrong} events did not arrive exactly once`] }
+}
