@@ -1,5 +1,7 @@
 import { ConsumerQueue, DataApiUser } from 'aurora-outbox-relay/cdk'
-import { type App, Stack } from 'aws-cdk-lib'
+import { type App, Duration, Stack } from 'aws-cdk-lib'
+import { TreatMissingData } from 'aws-cdk-lib/aws-cloudwatch'
+import { SnsAction } from 'aws-cdk-lib/aws-cloudwatch-actions'
 import { orderPlaced } from '../src/events.js'
 import { addFunction } from './function.js'
 import type { ShopStack } from './shop-stack.js'
@@ -9,6 +11,21 @@ export class WarehouseStack extends Stack {
     super(app, id)
     const handler = addFunction(this, 'Picks', 'warehouse.ts')
     new DataApiUser(this, 'PicksUser', { cluster, role: 'shop_warehouse', inbox: 'on' }).attachTo(handler)
-    new ConsumerQueue(this, 'PicksQueue', { from: ordered, order: 'fifo', events: [orderPlaced], handler, alarmTopic })
+    new ConsumerQueue(this, 'PicksQueue', {
+      from: ordered,
+      order: 'fifo',
+      events: [orderPlaced],
+      handler,
+      alarmTopic,
+      maxReceiveCount: 120,
+    })
+
+    const errors = handler.metricErrors({ period: Duration.minutes(15) }).createAlarm(handler, 'Errors', {
+      alarmDescription: 'The warehouse keeps failing. Fix it within six hours, or later orders overtake the failing ones.',
+      threshold: 2,
+      evaluationPeriods: 1,
+      treatMissingData: TreatMissingData.NOT_BREACHING,
+    })
+    errors.addAlarmAction(new SnsAction(alarmTopic))
   }
 }

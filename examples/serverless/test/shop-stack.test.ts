@@ -1,12 +1,15 @@
 import { App } from 'aws-cdk-lib'
-import { Template } from 'aws-cdk-lib/assertions'
+import { Match, Template } from 'aws-cdk-lib/assertions'
 import { expect, test } from 'vitest'
 import { ShopStack } from '../lib/shop-stack.js'
+import { WarehouseStack } from '../lib/warehouse-stack.js'
 import * as events from '../src/events.js'
 
 // This context skips the bundling of the functions.
 const app = new App({ context: { 'aws:cdk:bundling-stacks': [] } })
-const template = Template.fromStack(new ShopStack(app, 'Shop'))
+const shop = new ShopStack(app, 'Shop')
+const warehouse = Template.fromStack(new WarehouseStack(app, 'Warehouse', shop))
+const template = Template.fromStack(shop)
 
 test('both services are updated after the migration', () => {
   const functions = Object.entries(template.findResources('AWS::Lambda::Function'))
@@ -22,4 +25,14 @@ test("the consumer's rule matches every event that the shop defines", () => {
   const [, rule] = Object.entries(template.findResources('AWS::Events::Rule')).find(([id]) => id.startsWith('StockQueue')) ?? []
 
   expect(new Set(rule?.Properties.EventPattern['detail-type'])).toEqual(new Set(types))
+})
+
+test('a failing order holds its article in the warehouse for six hours, and raises an alarm meanwhile', () => {
+  const [queue] = Object.values(warehouse.findResources('AWS::SQS::Queue', { Properties: { RedrivePolicy: Match.anyValue() } }))
+  const [alarm] = Object.values(warehouse.findResources('AWS::CloudWatch::Alarm', { Properties: { MetricName: 'Errors' } }))
+  const secondsBetweenAttempts = Number(queue?.Properties.VisibilityTimeout)
+
+  expect(queue?.Properties.RedrivePolicy.maxReceiveCount * secondsBetweenAttempts).toBeGreaterThanOrEqual(6 * 3600)
+  expect(alarm?.Properties.Period / secondsBetweenAttempts).toBeGreaterThan(Number(alarm?.Properties.Threshold))
+  expect(alarm?.Properties.AlarmActions).toHaveLength(1)
 })

@@ -12,3 +12,13 @@ test('lists the orders for an article once each, in the order in which they were
   expect(await shop.warehouse(batch)).toEqual({ batchItemFailures: [] })
   expect(await shop.query('SELECT quantity FROM picks ORDER BY position')).toEqual([3, 1, 2].map((quantity) => ({ quantity })))
 })
+
+test('fails the invocation while it cannot handle an order, so that its alarm sees an error', async () => {
+  await shop.putOrder(randomUUID(), { sku: 'book', quantity: 1 })
+  const batch = await shop.deliver('ordered')
+
+  await shop.query('REVOKE INSERT ON picks FROM shop_warehouse')
+  await expect(shop.warehouse(batch)).rejects.toMatchObject({ code: 'BatchFailed' })
+  await shop.query('GRANT INSERT ON picks TO shop_warehouse')
+  expect(await shop.warehouse(batch)).toEqual({ batchItemFailures: [] })
+})
