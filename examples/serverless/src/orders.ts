@@ -3,7 +3,8 @@ import type { LambdaFunctionURLEvent } from 'aws-lambda'
 import * as z from 'zod'
 import { orderPlaced, orderSchema } from './events.js'
 
-const database = createDataApiDatabase({ defaultDeadlineMs: 8_000 })
+// A call may wait for a cluster that resumes, and still fails before the function's timeout of 30 seconds.
+const database = createDataApiDatabase({ defaultDeadlineMs: 25_000 })
 const outbox = createOutbox()
 
 /** Handles `PUT /orders/<id>`. The client chooses the id, so it can repeat a request whose response it did not get. */

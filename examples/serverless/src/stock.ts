@@ -1,7 +1,7 @@
 import { createDataApiDatabase, createInbox, sqsHandler } from 'aurora-outbox-relay/data-api'
 import { orderPlaced } from './events.js'
 
-const database = createDataApiDatabase({ defaultDeadlineMs: 8_000 })
+const database = createDataApiDatabase({ defaultDeadlineMs: 25_000 })
 // A record must outlive every copy of its event, and the queues keep a message for 14 days.
 const inbox = createInbox({ consumer: 'stock', database, retentionDays: 30 })
 

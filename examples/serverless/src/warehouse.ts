@@ -1,7 +1,7 @@
 import { createDataApiDatabase, createInbox, sqsHandler } from 'aurora-outbox-relay/data-api'
 import { orderPlaced } from './events.js'
 
-const database = createDataApiDatabase({ defaultDeadlineMs: 8_000 })
+const database = createDataApiDatabase({ defaultDeadlineMs: 25_000 })
 const inbox = createInbox({ consumer: 'warehouse', database, retentionDays: 30 })
 
 /** Appends each order to the list of picks, so that the first order for an article is served first. */
