@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { errorAnswer, jsonAnswer, text } from '../protocol/service-call.js'
+import { errorAnswer, jsonAnswer, nameOf, text } from '../protocol/service-call.js'
 import type { ServiceResponse } from '../shared/service.js'
 import type { SqsMessage, SqsQueue, SqsStore } from './fauxqs-package.js'
 import { oldestFirst } from './receiving.js'
@@ -35,13 +35,24 @@ export function answerMoveTask(store: SqsStore, operation: string, body: Readonl
   const earlier = tasks.get(from) ?? []
   if (operation === 'ListMessageMoveTasks') return jsonAnswer('sqs', { Results: earlier.slice(0, Number(MaxResults)) })
 
-  if (!store.listQueues().some(({ attributes }) => attributes['RedrivePolicy']?.includes(JSON.stringify(from.arn)) === true))
-    return invalid('Source queue must be configured as a Dead Letter Queue.')
+  if (sourceQueuesOf(store, from).length === 0) return invalid('Source queue must be configured as a Dead Letter Queue.')
   if (to === undefined && text(DestinationArn) !== '') return missing('DestinationArn', DestinationArn)
   if (to !== undefined && to.isFifo() !== from.isFifo())
     return invalid('The source queue and destination queue must be of the same queue type.')
   tasks.set(from, [{ SourceArn, DestinationArn, StartedTimestamp: Date.now(), ...moveBack(store, from, to) }, ...earlier])
   return jsonAnswer('sqs', { TaskHandle: randomUUID() })
+}
+
+/** Answers `ListDeadLetterSourceQueues`, which fauxqs lacks too. */
+export function answerSourceQueues(store: SqsStore, queueUrl: unknown): ServiceResponse {
+  const queue = store.listQueues().find(({ arn }) => nameOf(arn) === nameOf(queueUrl))
+  if (queue === undefined)
+    return errorAnswer('sqs', { name: 'QueueDoesNotExist', status: 400, message: 'The queue does not exist.' })
+  return jsonAnswer('sqs', { queueUrls: sourceQueuesOf(store, queue).map(({ arn }) => nameOf(arn)) })
+}
+
+function sourceQueuesOf(store: SqsStore, { arn }: SqsQueue): readonly SqsQueue[] {
+  return store.listQueues().filter(({ attributes }) => attributes['RedrivePolicy']?.includes(JSON.stringify(arn)) === true)
 }
 
 /** Moves what a receive could take, and stops at the first message that has nowhere to go. */

@@ -137,6 +137,7 @@ function outward(operation: string, asked: Record<string, unknown>, host: string
   const body = JSON.parse(answer.body.toString()) as Record<string, unknown>
   const url = (inner: unknown) => `http://${host}/${ACCOUNT}/${nameOf(inner)}`
   if (operation === 'CreateQueue' || operation === 'GetQueueUrl') return jsonAnswer('sqs', { QueueUrl: url(body['QueueUrl']) })
+  if (Array.isArray(body['queueUrls'])) return jsonAnswer('sqs', { queueUrls: body['queueUrls'].map(url) })
   if (operation === 'ListQueues' && Array.isArray(body['QueueUrls'])) {
     return jsonAnswer('sqs', { ...body, QueueUrls: body['QueueUrls'].map(url) })
   }
