@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs'
 import { randomUUID } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
 import { ann, operatorRig } from '../support/commands/operator-rig.js'
@@ -345,6 +346,35 @@ describe('outbox replay', () => {
     expect(await json('replay', '--type', 'Both', '--destination', 'queue', '--reason', 'r')).toMatchObject({ events: 1 })
     expect(await claim('queue')).toMatchObject([{ id, again: false }])
     expect(await claim('bus')).toEqual([])
+  })
+
+  test.each([
+    ['arn:aws:events:us-east-1:111122223333:event-bus/shop', ['--all'], true],
+    ['shop', ['--destination', 'bus', '--again'], true],
+    ['arn:aws:sns:us-east-1:111122223333:shop.fifo', ['--destination', 'queue', '--to', 'bus'], true],
+    ['kafka://broker:9092/shop', ['--type', 'Both'], true],
+    ['shop', ['--type', 'OrderPaid'], false],
+    ['shop', ['--destination', 'bus', '--to', 'queue'], false],
+    ['https://partner.example.com', ['--all'], false],
+  ])('with the target %s and %j says that every subscriber gets it: %s', async (target, flags, isSaid) => {
+    const queueUrl = 'https://sqs.us-east-1.amazonaws.com/111122223333/billing'
+    await rig.query(`UPDATE outbox.destinations SET target = CASE name WHEN 'bus' THEN '${target}' ELSE '${queueUrl}' END`)
+    await write('Both')
+    await write('OrderPaid')
+    await deliver('queue')
+    await deliver('bus')
+    for (const mode of [['--dry-run'], ['--reason', 'r']]) {
+      const { code, err } = await run('replay', ...flags, ...mode)
+      expect(code).toBe(0)
+      expect(err.match(/every subscriber of "\w+"/g)).toEqual(isSaid ? ['every subscriber of "bus"'] : null)
+    }
+  })
+
+  test('to a consumer that is no destination is refused with a link to the procedure', async () => {
+    const { code, err } = await run('replay', '--all', '--to', 'stock', '--dry-run')
+    const [, page = '', anchor = ''] = /It must be one of bus, queue\. To replay to one .*, see (\S+)#(\S+)\n$/.exec(err) ?? []
+    expect(code).toBe(2)
+    expect(readFileSync(page, 'utf8').toLowerCase()).toContain(`\n## ${anchor.replaceAll('-', ' ')}\n`)
   })
 
   test('marks the messages with --again, and resumes by its replay id', async () => {

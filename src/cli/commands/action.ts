@@ -1,6 +1,6 @@
 import { Command, Option } from 'commander'
 import { ConfigurationError } from '../../core/model/errors.js'
-import type { ActionDescription } from '../../operations/actions/catalogue.js'
+import { type ActionDescription, replayToOneConsumer } from '../../operations/actions/catalogue.js'
 import { runRetry } from '../../operations/actions/retry.js'
 import { type ActionReport, executeOrPreview } from '../../operations/actions/execute.js'
 import { resolveFilter } from '../../operations/input/event-ids.js'
@@ -95,7 +95,7 @@ export function actionCommand(definition: ActionCommand, { terminal, finish, wil
             '',
           ].join('\n'),
         )
-      // The JSON has the same facts as the hints.
+      // The JSON has the same counts as the hints.
       const messages = options.json === true ? [] : hints(definition, filter, report, { more, dryRun, limit: options.limit })
       for (const hint of messages) terminal.err(`outbox: ${hint}\n`)
       // Scripts repeat an action while it exits with 0, so skipped events show only in `more`, `held` and the hints.
@@ -107,7 +107,7 @@ export function actionCommand(definition: ActionCommand, { terminal, finish, wil
 function hints(
   { action, among, except }: ActionCommand,
   filter: ActionFilter,
-  { result, queues, isUnfinished, hasLeftovers }: ActionReport,
+  { result, queues, isUnfinished, hasLeftovers, shared }: ActionReport,
   { more, dryRun, limit }: { readonly more: boolean; readonly dryRun: boolean; readonly limit: number },
 ): string[] {
   const { nowMs, queued, held, heldUntilMs, skipped } = queues
@@ -138,6 +138,10 @@ function hints(
     action === 'release' && result.events > 0 && !dryRun
       ? 'the ordering keys are unblocked; the failed events stay until you retry, reroute, discard or acknowledge them'
       : '',
+    ...shared.map(
+      (name) =>
+        `every subscriber of "${name}" gets the replay, even one that is newer than the events. To reach only one, see ${replayToOneConsumer}`,
+    ),
     action === 'replay' && status === 'delivered' && result.events > 0 && filter.to === undefined && filter.again !== true
       ? 'an inbox skips those that its consumer has already handled; add --again only to repeat their effect'
       : '',

@@ -106,3 +106,11 @@ export const pauseDescriptions: Readonly<Record<PauseIntent['action'], string>> 
   pause: 'Stop delivering to a destination until it is resumed. Its events wait, in order.',
   resume: 'Deliver to a paused destination again.',
 }
+
+/** The manual's procedure for a replay that must reach only one of the consumers behind a bus or topic. */
+export const replayToOneConsumer = 'docs/guide/repair-a-consumer.md#replay-to-one-consumer'
+
+/** Tells a bus, topic or exchange from a queue or webhook, whose target is a URL. The database does not record the type. */
+export function hasSubscribers(target: string | null): boolean {
+  return target !== null && !/^https?:\/\//.test(target)
+}

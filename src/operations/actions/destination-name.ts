@@ -3,16 +3,22 @@ import { ConfigurationError } from '../../core/model/errors.js'
 import type { SqlExecutor } from '../../core/ports/index.js'
 import { readDestinations } from '../../store/meta/destinations.js'
 import { countQueued } from '../../store/actions/actions.js'
+import { type EventIntent, replayToOneConsumer } from './catalogue.js'
 
 /**
  * Checks the target of a reroute or replay.
  *
  * @throws ConfigurationError if it is not configured
  */
-export async function requireTarget(executor: SqlExecutor, schema: string, to: string | undefined): Promise<void> {
+export async function requireTarget(
+  executor: SqlExecutor,
+  schema: string,
+  { action, filter: { to } }: EventIntent,
+): Promise<void> {
   if (to === undefined) return
   const names = (await readDestinations(executor, schema)).flatMap(({ name, configured }) => (configured ? [name] : []))
-  if (!names.includes(to)) throw unknown('--to', to, names, 'which is not configured')
+  const advice = action === 'replay' ? `. To replay to one consumer of a bus or topic, see ${replayToOneConsumer}` : ''
+  if (!names.includes(to)) throw unknown('--to', to, names, 'which is not configured', advice)
 }
 
 /** @throws ConfigurationError unless the outbox has this destination, or had it once */
@@ -33,8 +39,8 @@ export async function requireKnown(executor: SqlExecutor, schema: string, destin
   throw unknown('--destination', destination, names, 'which does not exist')
 }
 
-function unknown(flag: string, name: string, names: readonly string[], why: string): ConfigurationError {
+function unknown(flag: string, name: string, names: readonly string[], why: string, advice = ''): ConfigurationError {
   const meant = nearest(name, names)
   const hint = meant === undefined ? '' : ` Did you mean "${meant}"?`
-  return new ConfigurationError(flag, `${flag} is "${name}", ${why}.${hint} It must be one of ${names.join(', ')}`)
+  return new ConfigurationError(flag, `${flag} is "${name}", ${why}.${hint} It must be one of ${names.join(', ')}${advice}`)
 }

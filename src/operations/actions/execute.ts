@@ -4,9 +4,11 @@ import type { SqlDatabase, SqlExecutor } from '../../core/ports/index.js'
 import { databaseNowMs } from '../../store/monitor/doctor.js'
 import { requireRoutines, requireVersion } from '../../store/meta/schema-version.js'
 import { type ActionPreview, countQueued, previewAction, type QueuedEvents, applyAction } from '../../store/actions/actions.js'
+import { readAuditedDestinations } from '../../store/actions/audit-log.js'
+import { readDestinations } from '../../store/meta/destinations.js'
 import { setPaused } from '../../store/actions/pause.js'
 import type { ActionName, OperatorAction, PauseChange } from '../../store/shared/engine-port.js'
-import type { EventIntent } from './catalogue.js'
+import { type EventIntent, hasSubscribers } from './catalogue.js'
 import { requireKnown, requireTarget, requireDestination } from './destination-name.js'
 import { countSkipped, queuesInFlight } from './skipped.js'
 import { refuseDuringRename } from './unfinished-rename.js'
@@ -30,6 +32,8 @@ export interface ActionReport {
   readonly hasLeftovers: boolean
   /** True if the action ended below its limit, and left events unchanged because they were in flight. */
   readonly isUnfinished: boolean
+  /** The destinations of a replay that pass each event on to all their subscribers. */
+  readonly shared: readonly string[]
   readonly queues: {
     readonly nowMs: number
     /** Counts the queued events that match the filter, or all queued events if none does. */
@@ -51,7 +55,7 @@ export async function executeOrPreview(
 ): Promise<ActionReport> {
   // The count comes first, and could take long on a schema that the action would then refuse.
   await requireRoutines(database, schema, 'an action on events')
-  await requireTarget(database, schema, filter.to)
+  await requireTarget(database, schema, { action, filter })
   const nowMs = await databaseNowMs(database)
   const queued = await countQueued(database, schema, filter)
   const result =
@@ -70,6 +74,8 @@ export async function executeOrPreview(
   return {
     result,
     isUnfinished: isBelowLimit && left.some((one) => wasSkipped(action, one, after === null ? null : nowMs)),
+    // A failure of this lookup must not fail a committed replay either.
+    shared: action === 'replay' && result.events > 0 ? await findSharedTargets(database, schema, result).catch(() => []) : [],
     hasLeftovers: after !== null && left.some((one) => one.pending + one.failed > one.held),
     queues: {
       nowMs,
@@ -97,6 +103,18 @@ function wasSkipped(action: ActionName, count: QueuedEvents, beganMs: number | n
 async function executeForReport(database: SqlDatabase, schema: string, action: OperatorAction): Promise<ActionReport['result']> {
   const { actor, reason, request } = action
   return { events: await executeAction(database, schema, action), actor, reason, request }
+}
+
+/** Lists the buses and topics to which a replay has sent events, or would send them. */
+async function findSharedTargets(
+  database: SqlDatabase,
+  schema: string,
+  { destinations, request = '' }: ActionReport['result'],
+): Promise<readonly string[]> {
+  const reached =
+    destinations?.map(({ destination }) => destination) ?? (await readAuditedDestinations(database, schema, request))
+  const known = await readDestinations(database, schema)
+  return known.filter(({ name, target }) => reached.includes(name) && hasSubscribers(target)).map(({ name }) => name)
 }
 
 const firstSchemaWithPause = 5

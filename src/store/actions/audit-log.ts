@@ -103,3 +103,17 @@ export async function readAuditedEventIds(
   const { rows } = await executor.execute({ sql, parameters: { audit_id: auditId }, repeatable: true })
   return rows.map((row) => text(row, 'id'))
 }
+
+/** Lists the destinations at which a request changed events. */
+export async function readAuditedDestinations(
+  executor: SqlExecutor,
+  schema: string,
+  request: string,
+): Promise<readonly string[]> {
+  const { quoted, dialect } = await engineOf(executor)
+  const sql = `SELECT DISTINCT t.destination
+    FROM ${dialect.auditedEvents(quoted(schema))}
+    WHERE ${dialect.isListed('a.request', ':requests')}`
+  const { rows } = await executor.execute({ sql, parameters: { requests: JSON.stringify([request]) }, repeatable: true })
+  return rows.map((row) => text(row, 'destination'))
+}

@@ -103,6 +103,18 @@ test('the drawer traps the focus, and Escape restores it', async () => {
   expect(await page.evaluate('document.activeElement.textContent')).toBe('Replay…')
 })
 
+test('a replay to a bus says that every subscriber gets it, and one to a queue does not', async () => {
+  await open('#/events?status=delivered&destination=bus')
+  await page.getByRole('button', { name: 'Replay…' }).click()
+  const warning = page.getByText('Every subscriber of bus gets the replay')
+  await warning.waitFor()
+  await page.getByRole('dialog').getByRole('combobox').first().selectOption('billing')
+  await page.getByRole('dialog').getByRole('listitem').filter({ hasText: 'billing' }).waitFor()
+  expect(await page.getByText('Every subscriber').count()).toBe(0)
+  await page.keyboard.press('Escape')
+  await page.getByRole('dialog').waitFor({ state: 'detached' })
+})
+
 test('a drawer stays open if it is opened right after a change of page', async () => {
   await open('#/acts')
   await page.getByRole('heading', { name: 'Audit log' }).waitFor()

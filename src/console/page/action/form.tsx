@@ -1,9 +1,9 @@
 import { useState } from 'preact/hooks'
-import { describeAction } from '../../../operations/actions/catalogue.js'
+import { describeAction, hasSubscribers, replayToOneConsumer } from '../../../operations/actions/catalogue.js'
 import { commandLine } from '../../../operations/format/command-line.js'
 import type { Calls, Intent } from '../../contract.js'
 import { eventAddress } from '../shared/address.js'
-import { useMayWrite, useSchemaFlag } from '../shared/outbox.js'
+import { useMayWrite, useOutbox, useSchemaFlag } from '../shared/outbox.js'
 import { countText, numberText, destinationLabel } from '../shared/format.js'
 import { CommandLine } from '../shared/components.js'
 import { labelsOf } from './labels.js'
@@ -27,10 +27,14 @@ interface Props {
 export function Form({ intent, preview, reason, setReason, begin }: Props) {
   const { events, keys, destinations, sample, filter, overtaking, held, skipped } = preview
   const mayWrite = useMayWrite()
+  const { now } = useOutbox()
   const [typed, setTyped] = useState('')
   const [rate, setRate] = useState(rates[1] ?? null)
   const { action } = intent
   const { except } = describeAction(intent)
+  const shared = (action === 'replay' ? destinations : []).filter(({ destination }) =>
+    now?.destinations.some((one) => one.destination === destination && hasSubscribers(one.target)),
+  )
   const needsTypedCount = events > 1 && (action === 'discard' || action === 'replay')
   const isValid = reason.trim() !== '' && (!needsTypedCount || typed.replaceAll(/[,.\s]/g, '') === String(events))
   const command =
@@ -70,6 +74,12 @@ export function Form({ intent, preview, reason, setReason, begin }: Props) {
             {countText(overtaking, 'later event')} will overtake {events === 1 ? 'it' : 'them'}.
           </strong>{' '}
           So will new events of the same key. A later retry arrives out of order.
+        </p>
+      )}
+      {shared.length > 0 && (
+        <p class="error-banner">
+          <strong>Every subscriber of {shared.map(({ destination }) => destination).join(' and ')} gets the replay,</strong> even
+          one that is newer than the events. To reach only one, see {replayToOneConsumer}.
         </p>
       )}
       <ul class="receivers">

@@ -1,0 +1,49 @@
+import mysql from 'mysql2/promise'
+import pg from 'pg'
+import { afterAll, beforeAll, expect, inject, test } from 'vitest'
+import * as onMysql from '../../src/client/drivers/mysql2.js'
+import * as onPg from '../../src/client/drivers/pg.js'
+import { inboxSql } from '../../src/store/migrate/schema-sql.js'
+import { blocksBelow, filledIn } from '../support/commands/manual-steps.js'
+import { mysqlConnection } from '../support/database/mysql-connection.js'
+import { freshDatabase } from '../support/database/postgres.js'
+import { mysqlQueueRig, queueRig } from '../support/database/queue-rig.js'
+
+const [query = ''] = blocksBelow('docs/guide/repair-a-consumer.md', '### Find all events that a consumer lacks', 'sql')
+const [letGo = ''] = blocksBelow('docs/reference/runbook.md', '### A message can never succeed', 'sql')
+
+const mysqlUrl = inject('mysqlUrl') as string | undefined
+const url = mysqlUrl ?? (await freshDatabase('repair')).url()
+const rig = mysqlUrl === undefined ? queueRig(url) : mysqlQueueRig(url)
+const pool = mysqlUrl === undefined ? new pg.Pool({ connectionString: url }) : mysql.createPool(url)
+afterAll(() => pool.end())
+
+const effect = () => Promise.resolve()
+const handle = (consumer: string, id: string) =>
+  pool instanceof pg.Pool
+    ? onPg.createInbox({ consumer, database: pool }).handle(id, effect)
+    : onMysql.createInbox({ consumer, database: pool }).handle(id, effect)
+
+beforeAll(async () => {
+  await rig.reset(['bus'], [{ eventType: '*', to: 'bus' }])
+  const sql = inboxSql({ schema: 'outbox', engine: rig.engine })
+  await (pool instanceof pg.Pool ? pool.query(sql) : mysqlConnection(url).run(sql))
+})
+
+test("the manual's query lists the events of a consumer's types and time that its inbox lacks", async () => {
+  const [handled, ofAnother, tooOld] = await rig.write('OrderPlaced', null, 3)
+  const [missed] = await rig.write('OrderCancelled')
+  await rig.write('InvoiceSent')
+  await rig.query(`UPDATE outbox.events SET created_at = '2020-01-01' WHERE id = '${tooOld}'`)
+  await handle('stock', handled!)
+  await handle('billing', ofAnother!)
+
+  const rows = await rig.query<{ id: string }>(filledIn(query, { date: '2021-01-01' }))
+  expect(rows.map(({ id }) => id).sort()).toEqual([ofAnother, missed].sort())
+})
+
+test("the runbook's record makes one consumer skip an event", async () => {
+  const [id = ''] = await rig.write('InvoiceSent')
+  await rig.query(filledIn(letGo, { consumer: 'warehouse', 'event id': id }))
+  expect([await handle('warehouse', id), await handle('stock', id)]).toMatchObject([{ handled: false }, { handled: true }])
+})

@@ -1,0 +1,214 @@
+import { SQS } from '@aws-sdk/client-sqs'
+import { afterAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
+import { runCli } from '../../src/cli/main.js'
+import { createDataApiDatabase, createInbox, createOutbox, sqsHandler } from '../../src/client/drivers/data-api.js'
+import { startLocalConsumer } from '../../src/local/consumer/consumer.js'
+import { fakeTerminal } from '../support/commands/fake-terminal.js'
+import { blocksBelow, commandsBelow, filledIn, wordsOf } from '../support/commands/manual-steps.js'
+import { longTimeouts } from '../support/commands/relay-process.js'
+import { sdkOptions } from '../support/local-stack/local-services.js'
+import { startTestStack } from '../support/local-stack/test-stack.js'
+
+// Each test ends an incident with the commands and the SQL of these two pages.
+const guide = 'docs/guide/repair-a-consumer.md'
+const runbook = 'docs/reference/runbook.md'
+type Values = Readonly<Record<string, string | undefined>>
+
+const [entry = ''] = blocksBelow(guide, '## Replay to one consumer', 'json')
+const forReplays = JSON.parse(`{ ${entry}, ${entry.replaceAll('stock', 'warehouse').replace('-consumer', '$&.fifo')} }`) as object
+const destinations = {
+  bus: { type: 'eventbridge', create: {} },
+  ordered: { type: 'sns', create: { order: 'fifo' } },
+  ...forReplays,
+} as const
+const config = { destinations, routes: [{ eventType: '*', to: ['bus', 'ordered'] }], relay: longTimeouts }
+const { stack, connect } = await startTestStack({ relays: 0, config })
+const [owner, database] = [await connect(), createDataApiDatabase()]
+const sqs = new SQS(sdkOptions(stack.description.endpoint))
+const log = vi.spyOn(console, 'error')
+let date = ''
+
+beforeEach(async () => {
+  for (const [name, value] of Object.entries(stack.environment)) vi.stubEnv(name, value)
+  log.mockReset().mockReturnValue()
+  for (const QueueUrl of (await sqs.listQueues({})).QueueUrls ?? []) await sqs.purgeQueue({ QueueUrl })
+  date = new Date().toISOString()
+})
+afterAll(() => {
+  vi.unstubAllEnvs()
+  log.mockRestore()
+})
+
+const relay = async () => expect((await stack.invoke('relay')).error).toBeNull()
+
+/** Writes and delivers events of one key. A name such as `OrderPlaced 1` begins with the type. */
+async function publish(...names: string[]) {
+  const events = names.map((name) => ({
+    eventType: name.split(' ')[0]!,
+    aggregateId: name.endsWith(' 42') ? 'order-42' : 'other',
+    orderingKey: 'book',
+    payload: { name },
+  }))
+  await database.transaction((tx) => createOutbox().write(tx, events))
+  await relay()
+  const { rows } = await owner.query<{ id: string; name: string }>(
+    `SELECT id, payload::json ->> 'name' AS name FROM outbox.events`,
+  )
+  return names.map((name) => rows.findLast((row) => row.name === name)!.id)
+}
+
+async function consume(
+  name: string,
+  from: string,
+  { events = ['OrderPlaced', 'OrderCancelled'], maxReceiveCount = 100, fails = /^$/ } = {},
+) {
+  const effects: string[] = []
+  const handle = ({ data }: { data: unknown }) => {
+    const event = (data as { name: string }).name
+    return fails.test(event) ? Promise.reject(new TypeError('a bug')) : Promise.resolve(effects.push(event))
+  }
+  const handler = sqsHandler(createInbox({ consumer: name, database }), { OrderPlaced: handle, OrderCancelled: handle })
+  const consumer = await startLocalConsumer({ name, from, events, maxReceiveCount, handler })
+  onTestFinished(() => consumer.stop())
+  return { ...consumer, effects }
+}
+
+async function outbox(command = '', values: Values = {}) {
+  const [program, ...args] = wordsOf(filledIn(command, { date, ...values }))
+  const terminal = fakeTerminal({ environment: stack.environment })
+  const code = await runCli(args, terminal)
+  expect([program, code], terminal.errText()).toEqual(['outbox', 0])
+  return terminal.outText() + terminal.errText()
+}
+
+/** Makes the call of an `aws sqs` command. The AWS CLI derives its operations and flags from the same names as the SDK. */
+function aws(operation: keyof SQS, command = '', values: Values = {}) {
+  const camel = (name: string) => name.replaceAll(/-+(\w)/g, (_, letter: string) => letter.toUpperCase())
+  const [start = '', ...flags] = filledIn(command, values).split(/ (?=--)/)
+  expect(camel(start)).toBe(`aws sqs ${operation}`)
+  const input = flags.map(wordsOf).map(([flag = '', ...words]) => {
+    return [camel(flag), flag.endsWith('-names') ? words : /^\d+$/.test(words[0]!) ? Number(words[0]) : words[0]] as const
+  })
+  return (sqs[operation] as (input: object) => Promise<Answer>)(Object.fromEntries(input))
+}
+interface Answer {
+  Messages: { Body: string; ReceiptHandle: string }[]
+  queueUrls: string[]
+  Attributes: Record<string, string>
+  Results: { Status: string }[]
+}
+
+const logOf = (id = '') => log.mock.calls.map(([line]) => String(line)).filter((line) => line.includes(id))
+const countOf = async (QueueUrl: string) =>
+  (await sqs.getQueueAttributes({ QueueUrl, AttributeNames: ['All'] })).Attributes?.ApproximateNumberOfMessages
+
+test('a new consumer gets earlier events, and another subscriber of its bus gets none of them', async () => {
+  const earlier = ['OrderPlaced 1', 'OrderCancelled 1']
+  await publish(...earlier, 'InvoiceSent 1')
+  const [stock, billing] = [await consume('stock', 'bus'), await consume('billing', 'bus')]
+  await publish('OrderPlaced 2')
+  await expect.poll(() => stock.effects).toEqual(['OrderPlaced 2'])
+  const dropped = vi.spyOn(console, 'warn').mockReturnValue()
+  onTestFinished(() => dropped.mockRestore())
+
+  for (const command of commandsBelow(guide, '## Replay to one consumer')) expect(await outbox(command)).toMatch(/^4 events/)
+  await relay()
+  await publish('OrderPlaced 3')
+
+  await expect.poll(() => stock.effects.toSorted()).toEqual([...earlier, 'OrderPlaced 2', 'OrderPlaced 3'].sort())
+  await expect.poll(() => billing.effects).toEqual(['OrderPlaced 2', 'OrderPlaced 3'])
+  expect(dropped.mock.calls).toEqual([[expect.stringContaining('(InvoiceSent) was dropped')]])
+})
+
+test('a new FIFO consumer gets earlier and new events in order', async () => {
+  const [pause, replay, status, resume] = commandsBelow(guide, '### Keep the order on a FIFO queue')
+  const earlier = ['OrderPlaced 4', 'OrderCancelled 4', 'OrderPlaced 5']
+  await publish(...earlier)
+  await outbox(pause)
+  const { effects } = await consume('warehouse', 'ordered')
+  await publish('OrderCancelled 5')
+
+  await outbox(replay)
+  expect(await outbox(status)).toMatch(/^warehouse +3 /m)
+  await relay()
+  expect(await outbox(status)).toMatch(/^warehouse +0 /m)
+  await outbox(resume)
+  await relay()
+
+  await expect.poll(() => effects).toEqual([...earlier, 'OrderCancelled 5'])
+})
+
+test('an order that never arrived is found, and replayed to the consumer that lacks it', async () => {
+  const [list, show, replay] = commandsBelow(guide, '## An event never arrived')
+  const [query = ''] = blocksBelow(guide, '### Find all events that a consumer lacks', 'sql')
+  const lacking = async () => (await owner.query<{ id: string }>(filledIn(query, { date }))).rows.map(({ id }) => id)
+  const { effects } = await consume('stock', 'bus', { events: ['OrderPlaced'] })
+  const [, id] = await publish('OrderPlaced 41', 'OrderCancelled 42')
+
+  expect(await outbox(list)).toMatch(new RegExp(`^${id} .* bus +delivered`, 'm'))
+  expect(await outbox(show, { 'event id': id })).not.toContain('stock')
+  await expect.poll(lacking).toEqual([id])
+  await outbox(replay, { 'event id': id })
+  await relay()
+
+  await expect.poll(lacking).toEqual([])
+  expect(effects).toEqual(['OrderPlaced 41', 'OrderCancelled 42'])
+})
+
+test('a FIFO consumer that is rolled back continues in order, and an event that it cannot handle is let go', async () => {
+  const [letGo = ''] = blocksBelow(runbook, '### A message can never succeed', 'sql')
+  const broken = await consume('picks', 'ordered', { fails: /./ })
+  const [first, bad] = await publish('OrderPlaced 6', 'OrderPlaced bad', 'OrderCancelled 6')
+  await expect.poll(() => logOf(first)).not.toEqual([])
+  await broken.stop()
+  await publish('OrderPlaced 7')
+
+  const { effects, deadLetterQueueUrl } = await consume('picks', 'ordered', { fails: /bad/ })
+  await expect.poll(() => logOf(bad)).toContainEqual(expect.stringContaining('was not handled'))
+  expect(effects).toEqual(['OrderPlaced 6'])
+  await owner.query(filledIn(letGo, { consumer: 'picks', 'event id': bad }))
+
+  await expect.poll(() => effects).toEqual(['OrderPlaced 6', 'OrderCancelled 6', 'OrderPlaced 7'])
+  expect(await countOf(deadLetterQueueUrl)).toBe('0')
+})
+
+test.each([
+  ['bus', (body: { detail: { id: string } }) => body.detail.id],
+  ['ordered', (body: { id: string }) => body.id],
+])('the dead letters behind "%s" are traced, deleted or moved back, until none is left', async (from, idIn) => {
+  const [look, search, findQueue, ofQueue, ofDeadLetters, move, listTasks] = commandsBelow(runbook, '## Dead letters')
+  const [receive, remove] = commandsBelow(runbook, '### A message can never succeed')
+  const broken = await consume(`mail-${from}`, from, { fails: /./, maxReceiveCount: 1 })
+  const QueueUrl = broken.deadLetterQueueUrl
+  const values: Record<string, string | undefined> = { 'dead-letter queue URL': QueueUrl }
+  const [id = ''] = await publish(`OrderPlaced ${from}`)
+  await expect.poll(() => countOf(QueueUrl)).toBe('1')
+  await broken.stop()
+
+  const { Messages } = await aws('receiveMessage', look, values)
+  expect(idIn(JSON.parse(Messages[0]!.Body) as never)).toBe(id)
+  expect(search).toContain(`--filter-pattern '"<event id>"'`)
+  expect(logOf(id)).toEqual([expect.stringContaining('was not handled')])
+
+  // The first is what a bus or topic could not deliver, and the second holds no event.
+  const undelivered = Messages[0]!.Body.replaceAll(id, crypto.randomUUID()).replace(`OrderPlaced ${from}`, 'undelivered')
+  for (const [index, MessageBody] of [undelivered, 'no event'].entries()) {
+    const group = from === 'ordered' && { MessageGroupId: `key-${index}`, MessageDeduplicationId: `message-${index}` }
+    await sqs.sendMessage({ QueueUrl, MessageBody, ...group })
+  }
+  for (const { Body, ReceiptHandle } of (await aws('receiveMessage', receive, values)).Messages) {
+    if (Body === 'no event') await aws('deleteMessage', remove, { ...values, 'receipt handle': ReceiptHandle })
+    // This stands in for the minute that the reader waits.
+    else await sqs.changeMessageVisibility({ QueueUrl, ReceiptHandle, VisibilityTimeout: 0 })
+  }
+
+  const { effects } = await consume(`mail-${from}`, from)
+  values['queue URL'] = (await aws('listDeadLetterSourceQueues', findQueue, values)).queueUrls.join()
+  values['queue ARN'] = (await aws('getQueueAttributes', ofQueue, values)).Attributes['QueueArn']
+  values['dead-letter queue ARN'] = (await aws('getQueueAttributes', ofDeadLetters, values)).Attributes['QueueArn']
+  await aws('startMessageMoveTask', move, values)
+
+  expect((await aws('listMessageMoveTasks', listTasks, values)).Results).toMatchObject([{ Status: 'COMPLETED' }])
+  expect((await aws('getQueueAttributes', ofDeadLetters, values)).Attributes['ApproximateNumberOfMessages']).toBe('0')
+  await expect.poll(() => effects.toSorted()).toEqual([`OrderPlaced ${from}`, 'undelivered'])
+})

@@ -1,0 +1,55 @@
+import { runInNewContext } from 'node:vm'
+import { Stack } from 'aws-cdk-lib'
+import { Template } from 'aws-cdk-lib/assertions'
+import { EventBus } from 'aws-cdk-lib/aws-events'
+import { Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambda'
+import { Topic } from 'aws-cdk-lib/aws-sns'
+import { Queue } from 'aws-cdk-lib/aws-sqs'
+import { expect, it } from 'vitest'
+import { ConsumerQueue, OutboxRelay } from '../../lib/index.js'
+import { blocksBelow, filledIn } from '../support/commands/manual-steps.js'
+import { statementsWith } from './network-support.js'
+import { otherStack, propsOf, warningIdsOf } from './synthesis.js'
+
+const [inSameStack = '', inOtherStack = ''] = blocksBelow('docs/guide/repair-a-consumer.md', '## Replay to one consumer', 'ts')
+const warehouseArn = 'arn:aws:sqs:eu-central-1:111122223333:warehouse.fifo'
+
+/** Creates an outbox with a consumer of its bus in the same stack, and a consumer of its FIFO topic in another. */
+function shopWithConsumers() {
+  const stack = otherStack()
+  const [bus, ordered] = [new EventBus(stack, 'Orders'), new Topic(stack, 'Ordered', { fifo: true })]
+  const routes = [{ eventType: '*', to: ['bus', 'ordered'], onFailure: 'block' }] as const
+  const outbox = new OutboxRelay(stack, 'Outbox', propsOf(stack, { destinations: { bus, ordered }, routes }))
+  const consumer = (scope: Stack, from: EventBus | Topic) => {
+    const handler = new LambdaFunction(scope, 'Handler', {
+      runtime: Runtime.NODEJS_24_X,
+      handler: 'a.b',
+      code: Code.fromInline('//'),
+    })
+    // The tutorial's consumers wait for a migration that waits for the outbox.
+    handler.node.addDependency(outbox)
+    const { alarmTopic } = outbox
+    return new ConsumerQueue(scope, 'Consumer', { from, events: ['OrderPlaced'], handler, alarmTopic, maxReceiveCount: 100 })
+  }
+  const warehouse = new Stack(stack.node.root, 'warehouse', { env: { account: stack.account, region: stack.region } })
+  return { stack, outbox, stockQueue: consumer(stack, bus), picksQueue: consumer(warehouse, ordered) }
+}
+
+it("the guide's destinations let the relay send to each consumer's queue, without a cycle or a warning about routes", () => {
+  const { stack, outbox, stockQueue } = shopWithConsumers()
+  const steps = `(function () { ${inSameStack}; ${filledIn(inOtherStack, { 'queue ARN': warehouseArn })} }).call(stack)`
+  runInNewContext(steps, { stack, outbox, stockQueue, Queue })
+
+  const granted = JSON.stringify(statementsWith(Template.fromStack(stack), 'OutboxRelay', 'sqs:SendMessage'))
+  expect(granted).toContain(warehouseArn)
+  expect(granted).toContain(JSON.stringify(stack.resolve(stockQueue.queue.queueArn)))
+  const without = shopWithConsumers().stack
+  Template.fromStack(without)
+  expect(warningIdsOf(stack)).toEqual(warningIdsOf(without))
+})
+
+it('a reference to the queue of another stack makes the cycle that the guide warns of', () => {
+  const { stack, outbox, picksQueue } = shopWithConsumers()
+  outbox.addDestination('warehouse', picksQueue.queue)
+  expect(() => Template.fromStack(stack)).toThrow(/cyclic/)
+})
