@@ -1,8 +1,9 @@
 import { spawnSync } from 'node:child_process'
 import { expect, test } from 'vitest'
 
-// `npm run types` checks only the source. These files assert what the public types accept and reject, so they need the compiler.
+// These files assert what the public types accept and reject. `npm run types` checks only the first, and with TypeScript 7.
 const files = [
+  'test/types/services.ts',
   'test/unit/client/define-event.test.ts',
   'test/e2e/sqs-handler.test.ts',
   'test/infra/direct-connection.slow.test.ts',

@@ -32,7 +32,9 @@ export interface DataApiDatabaseOptions extends CommonDatabaseOptions {
 export interface DataApiDatabase extends SqlDatabase {
   /** Runs one statement in a transaction of its own. The type argument describes a row, and is not checked. */
   execute<Row = SqlRow>(statement: SqlStatement, options?: SqlCallOptions): Promise<SqlResult<NoInfer<Row>>>
-  execute(statement: SqlStatement, options?: SqlCallOptions): Promise<SqlResult>
+  // A stub with fixed rows fits only overloads, and gets the types of its parameters only if their type parameters are the same.
+  // `ReturnType` reads the last overload, with `unknown` for `Row`.
+  execute<Row = SqlRow>(statement: SqlStatement, options?: SqlCallOptions): Promise<SqlResult<unknown extends Row ? SqlRow : Row>>
   /** Begins a transaction that you must end yourself. `transaction` does that for you, and retries. */
   begin(options?: SqlCallOptions): Promise<DataApiTransaction>
   /** Joins a transaction that another client began on the same cluster with `BeginTransaction`. */

@@ -41,16 +41,16 @@ export interface DataApiTransaction extends SqlTransaction {
    */
   readonly transactionId: string
   /**
-   * Runs one statement with `:name` parameters. Strings are sent as text and integers as bigint, so cast other types.
+   * Runs one statement with `:name` parameters. Strings are sent as text and integers as bigint, so cast other types. The type
+   * argument describes a row, and is not checked.
    *
    * @example
    * await tx.execute('INSERT INTO orders (id, total) VALUES (CAST(:id AS uuid), :total)', { id, total: 42 })
    */
-  execute(sql: string, parameters?: Readonly<Record<string, SqlParameter>>): Promise<SqlResult>
-  /** The type argument describes a row, and is not checked. */
-  execute<Row>(sql: string, parameters?: Readonly<Record<string, SqlParameter>>): Promise<SqlResult<Row>>
+  execute<Row = SqlRow>(sql: string, parameters?: Readonly<Record<string, SqlParameter>>): Promise<SqlResult<NoInfer<Row>>>
   execute<Row = SqlRow>(statement: SqlStatement, options?: SqlCallOptions): Promise<SqlResult<NoInfer<Row>>>
-  execute(statement: SqlStatement, options?: SqlCallOptions): Promise<SqlResult>
+  // `DataApiDatabase` has the reason for this overload.
+  execute<Row = SqlRow>(statement: SqlStatement, options?: SqlCallOptions): Promise<SqlResult<unknown extends Row ? SqlRow : Row>>
   /** Returns the error that aborted the transaction, if there was one. */
   lostBy(): SqlError | undefined
   /** Rolls back if the transaction is still open, and returns how it ended. It never throws. */

@@ -7,7 +7,7 @@ import { drizzle as drizzleOnPostgresJs } from 'drizzle-orm/postgres-js'
 import { CamelCasePlugin, Kysely, PostgresDialect } from 'kysely'
 import pg from 'pg'
 import postgres from 'postgres'
-import { afterAll, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import { createDataApiDatabase } from '../../../src/client/drivers/data-api.js'
 import * as onPg from '../../../src/client/drivers/pg.js'
 import * as onSql from '../../../src/client/drivers/sql.js'
@@ -134,8 +134,6 @@ const postgresJsDriver = (sql: postgres.Sql): DriverUnderTest<postgres.Transacti
   nonTransactions: [sql],
 })
 const postgresJs = connectPostgresJs()
-const postgresJsInbox = onSql.createInbox({ database: postgresJs })
-expectTypeOf(postgresJsInbox).toEqualTypeOf<onSql.PrunableInbox<postgres.TransactionSql>>()
 const postgresJsOptions = {
   'the transform camel': { transform: postgres.camel },
   'the transform pascal': { transform: postgres.pascal },

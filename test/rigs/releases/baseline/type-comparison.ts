@@ -11,6 +11,9 @@ const isObject = (type: ts.Type): boolean =>
   type.isIntersection() ? type.types.every(isObject) : (type.flags & ts.TypeFlags.Object) !== 0
 const membersOf = (type: ts.Type): readonly ts.Type[] => (type.isUnion() ? type.types : [type])
 const hasFlags = (type: ts.Type, flags: ts.SymbolFlags): boolean => ((type.getSymbol()?.flags ?? 0) & flags) !== 0
+/** `NoInfer<Row>` has the values of `Row`. The checker would find it incompatible even with its own copy in another release. */
+const withoutNoInfer = (type: ts.Type): ts.Type =>
+  type.flags & ts.TypeFlags.Substitution ? (type as ts.SubstitutionType).baseType : type
 
 function isFromLibrary(symbol: ts.Symbol | undefined): boolean {
   return symbol?.declarations?.[0]?.getSourceFile().fileName.includes('/node_modules/') === true
@@ -56,7 +59,7 @@ export class TypeComparison {
   #compare(before: ts.Type, now: ts.Type, direction: Direction): string[] {
     if (before === now || this.#stack.some((pair) => pair.before === before && pair.now === now)) return []
     this.#stack.push({ before, now })
-    const problems = this.#compareByKind(before, now, direction)
+    const problems = this.#compareByKind(withoutNoInfer(before), withoutNoInfer(now), direction)
     this.#stack.pop()
     return problems
   }

@@ -1,0 +1,62 @@
+// Services have written this code against released types. It never runs: `npm run types` compiles it.
+/* oxlint-disable typescript/no-unnecessary-type-parameters, typescript/unbound-method -- only the types matter here */
+import type postgres from 'postgres'
+import { expectTypeOf, vi } from 'vitest'
+import type { DataApiDatabase, DataApiTransaction, SqlResult, SqlRow } from '../../src/client/drivers/data-api.js'
+import * as onSql from '../../src/client/drivers/sql.js'
+
+declare const database: DataApiDatabase
+declare const tx: DataApiTransaction
+declare const sql: postgres.Sql
+declare const log: (value: unknown) => void
+
+const statement = { sql: 'SELECT id FROM orders', repeatable: true }
+const result = { rows: [{ id: 1n }], updatedRows: 0, repeated: false }
+const accept = <Type>(_value: Type): void => undefined
+
+// Wrappers and stubs get the types of their parameters from ours.
+accept<DataApiDatabase>({ ...database, execute: (given, options) => database.execute(given, options) })
+accept<DataApiDatabase>({ ...database, execute: (given) => Promise.resolve({ ...result, rows: [{ sql: given.sql }] }) })
+accept<DataApiDatabase>({ ...database, execute: (...call) => database.execute(...call) })
+accept<DataApiDatabase['execute']>(async (given, options) => {
+  const answer = await database.execute(given, options)
+  log(answer.rows[0]?.['id'])
+  return answer
+})
+accept<DataApiTransaction>({
+  ...tx,
+  execute: (given, more) => {
+    log([typeof given === 'string' ? given : given.sql, more])
+    return Promise.resolve(result)
+  },
+})
+
+// So do mocks, and types that a service derives from ours.
+accept<DataApiDatabase>({ ...database, execute: vi.fn<DataApiDatabase['execute']>().mockResolvedValue(result) })
+vi.spyOn(database, 'execute').mockImplementation((given) => Promise.resolve({ ...result, updatedRows: given.sql.length }))
+vi.spyOn(tx, 'execute').mockResolvedValue(result)
+expectTypeOf<ReturnType<DataApiDatabase['execute']>>().toEqualTypeOf<Promise<SqlResult>>()
+expectTypeOf<ReturnType<DataApiTransaction['execute']>>().toEqualTypeOf<Promise<SqlResult>>()
+
+// A row is a SqlRow unless the call names its type.
+expectTypeOf((await database.execute(statement)).rows).toEqualTypeOf<readonly SqlRow[]>()
+expectTypeOf((await tx.execute(statement)).rows).toEqualTypeOf<readonly SqlRow[]>()
+expectTypeOf((await tx.execute(statement.sql)).rows).toEqualTypeOf<readonly SqlRow[]>()
+
+interface Order {
+  readonly id: bigint
+}
+expectTypeOf((await database.execute<Order>(statement)).rows).toEqualTypeOf<readonly Order[]>()
+expectTypeOf((await tx.execute<Order>(statement)).rows).toEqualTypeOf<readonly Order[]>()
+expectTypeOf((await tx.execute<Order>(statement.sql, { id: 1 })).rows).toEqualTypeOf<readonly Order[]>()
+accept<DataApiDatabase>({
+  ...database,
+  execute: <Row>(...call: Parameters<DataApiDatabase['execute']>) => database.execute<Row>(...call),
+})
+const selectOrders = database.execute<Order>
+expectTypeOf((await selectOrders(statement)).rows).toEqualTypeOf<readonly Order[]>()
+expectTypeOf<ReturnType<typeof database.execute<Order>>>().toEqualTypeOf<Promise<SqlResult<Order>>>()
+expectTypeOf<ReturnType<typeof tx.execute<Order>>>().toEqualTypeOf<Promise<SqlResult<Order>>>()
+
+// An inbox gives its handlers the transactions of the library.
+expectTypeOf(onSql.createInbox({ database: sql })).toEqualTypeOf<onSql.PrunableInbox<postgres.TransactionSql>>()
