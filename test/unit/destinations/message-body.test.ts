@@ -59,7 +59,7 @@ describe('the format binary', () => {
     const publisher = openPublisher(await loadConnect(destination.type), { ...destination, format: 'binary', maxBytes: 10_000 })
     const context = {
       store: { readPayload: () => Promise.resolve(null) },
-      settings: { policy: { maxAttempts: 1, retryBaseMs: 1, retryCapMs: 1 } },
+      settings: { policy: { maxAttempts: 1, baseMs: 1, capMs: 1 } },
       random: () => 0,
       telemetry: new RecordingTelemetry(),
     }
