@@ -1,6 +1,7 @@
 import { OutboxError } from '../../core/model/errors.js'
 import type { ReceivedEvent } from '../../core/model/received-event.js'
 import { eventHandler } from './event-handler.js'
+import { withoutValues } from './failure-text.js'
 import type { EventHandlerList, EventHandlers } from './handler-lookup.js'
 import type { HandleOptions, Inbox } from './inbox.js'
 import { fromSqs, recordsOf, type SqsBatch, type SqsRecord } from './sqs-record.js'
@@ -147,18 +148,4 @@ function logUntried(record: SqsRecord): void {
   }
   // oxlint-disable-next-line no-console -- as in logFailure
   console.error(`${what} was not tried and will be redelivered: an earlier message of its FIFO group has failed`)
-}
-
-/** Our own messages name no values. Those of databases and their libraries do. */
-function withoutValues(error: unknown): string {
-  if (error instanceof OutboxError) return `${error.name}: ${error.message}`
-  if (!(error instanceof Error)) return `a value of type ${typeof error} was thrown`
-  const names = [error, error.cause].filter((one) => one instanceof Error).map(nameOf)
-  const places = /(\n +at .*)*$/.exec(error.stack ?? '')?.[0] ?? ''
-  return `${names.join(', caused by ')} (its message may quote the payload: use sqsHandler's onFailure option to see it)${places}`
-}
-
-function nameOf(error: Error): string {
-  const { code } = error as { readonly code?: unknown }
-  return typeof code === 'string' || typeof code === 'number' ? `${error.name} ${code}` : error.name
 }

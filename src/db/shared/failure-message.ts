@@ -44,7 +44,8 @@ function withoutValues(message: string, sqlState: string | undefined): string {
   const primary = firstLine
     .replace(/\s+/g, ' ')
     .replace(/^ERROR: /, '')
-    .replace(/entry '.*' for key/i, 'entry for key')
+    // MySQL quotes a value in other classes too, and the value may go on in the next line.
+    .replace(/\b(entry|value):? '(?:.*'(?= for (?:key|column|function)\b)|.*)/i, '$1')
     .replace(/;? ?\b(Detail|Hint|Where|Context|Position|Query|SQLState|Error code): .*$/i, '')
   return (sqlState?.startsWith('22') === true ? primary.replace(/[:"'].*$/, '') : primary).slice(0, 500).trimEnd()
 }

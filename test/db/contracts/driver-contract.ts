@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import {
   OutboxError,
+  sqsHandler,
   type Inbox,
   type InboxOptions,
   type NewEvent,
@@ -215,6 +216,21 @@ export function describeDriver<Tx>(
       await expect(failing).rejects.toThrow('out of stock')
       expect([await count('orders'), await count('outbox.inbox')]).toEqual([0, 0])
       expect(await inbox.handle('e1', (tx) => driver.run(tx, order(1)))).toMatchObject({ handled: true })
+    })
+
+    test("the default log has a failed statement's SQLSTATE or MySQL's number, and none of its values", async () => {
+      const log = vi.spyOn(console, 'error').mockImplementation(() => undefined)
+      onTestFinished(() => log.mockRestore())
+      const statements = ['SELECT secret FROM orders', "INSERT INTO orders (id) VALUES ('secret\n    at secret')"]
+      const batch = statements.map((_, index) => ({
+        messageId: `m${index}`,
+        body: JSON.stringify({ specversion: '1.0', id: String(index), type: 'A' }),
+      }))
+      await sqsHandler(inbox, { A: ({ id }, tx) => driver.run(tx, statements[Number(id)]!) })({ Records: batch })
+      const [unknownColumn, wrongValue] = log.mock.calls.map(([line]) => String(line))
+      expect(unknownColumn).toMatch(/ (42703|42S22|1054)\b/)
+      expect(wrongValue).toMatch(/ (22P02|HY000|1366)\b/)
+      expect(wrongValue).not.toContain('secret')
     })
 
     test('a handler that throws while a part of it is still running leaves nothing', async ({ skip }) => {

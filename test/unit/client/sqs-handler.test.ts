@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { SqlError } from '../../../src/core/model/errors.js'
 import { createInbox, sqsHandler, sqsRecordHandler, type AnyTransaction } from '../../../src/client/drivers/sql.js'
 import type { SqsBatch } from '../../../src/client/inbox/sqs-record.js'
 import { CANARY_EVENT_TYPE } from '../../../src/core/relay/canary.js'
@@ -97,6 +98,19 @@ describe("a consumer's log", () => {
       'Event b (A) was not tried and will be redelivered: an earlier message of its FIFO group has failed',
       'Message d was not tried and will be redelivered: an earlier message of its FIFO group has failed',
     ])
+  })
+
+  const raised = new SqlError('permanent', 'no credit for secret', { errorName: 'DatabaseErrorException', sqlState: 'P0001' })
+  const circular = new Error('secret')
+  circular.cause = circular
+  test.for([
+    ["the error of a service's trigger", raised, 'SqlError Sql P0001 ('],
+    ['an error that the handler has wrapped', new Error('secret', { cause: new Error('secret', { cause: raised }) }), 'P0001 ('],
+    ['a circle of causes', circular, 'Error, caused by Error'],
+  ] as const)('has the codes of %s, and not its message', async ([, error, expected]) => {
+    await sqsHandler(inbox, { A: () => Promise.reject(error) })([ofType('a', 'A')])
+    expect(lines).toEqual([expect.stringContaining(expected)])
+    expect(lines[0]).not.toContain('secret')
   })
 
   test('is replaced by onFailure, which receives only the message that failed', async () => {

@@ -1,0 +1,37 @@
+// Words a handler's error for the default log, without any text that may quote the payload.
+import { OutboxError, SqlError } from '../../core/model/errors.js'
+import { fieldsOf } from './message-content.js'
+
+const MAX_CAUSES = 5
+/** With these SQLSTATEs, a service's own trigger or procedure has chosen the message. */
+const RAISED_BY_SERVICE = /^(P0|45)/
+/** The Data API has the server's codes only at the end of its message. */
+const CODES_OF_DATA_API = /(?:Error code: ([1-9]\d*); )?SQLState: ([0-9A-Z]{5})$/
+
+/** Our own messages name no values. Those of databases and their libraries do. */
+export function withoutValues(error: unknown): string {
+  if (!(error instanceof Error)) return `a value of type ${typeof error} was thrown`
+  const isRaised = error instanceof SqlError && RAISED_BY_SERVICE.test(error.sqlState ?? '')
+  if (error instanceof OutboxError && !isRaised) return `${error.name}: ${error.message}`
+  const chain = [error]
+  for (let cause = causeOf(error); cause instanceof Error && chain.length <= MAX_CAUSES; cause = causeOf(cause)) chain.push(cause)
+  // The stack begins with the message, whose last lines may look like frames.
+  const places = /(\n +at .*)*$/.exec(error.stack?.replace(error.message, '') ?? '')?.[0] ?? ''
+  const advice = "its message may quote the payload: use sqsHandler's onFailure option to see it"
+  return `${chain.map(nameOf).join(', caused by ')} (${advice})${places}`
+}
+
+/** Sequelize and Prisma have their own names for the driver's error. */
+function causeOf(error: Error): unknown {
+  const { cause, parent, meta } = fieldsOf(error)
+  return cause ?? parent ?? fieldsOf(meta)['driverAdapterError']
+}
+
+/** Returns the error's name and codes. The `code` of pg is the SQLSTATE, and Prisma's adapters keep theirs in a plain object. */
+function nameOf(error: Error): string {
+  const { code, sqlState, $metadata, cause } = fieldsOf(error)
+  const { originalCode, state } = error.name === 'DriverAdapterError' ? fieldsOf(cause) : {}
+  const inMessage = $metadata === undefined ? [] : (CODES_OF_DATA_API.exec(error.message)?.slice(1) ?? [])
+  const codes = [code, sqlState, originalCode, state, ...inMessage]
+  return [error.name, ...codes.filter((one) => typeof one === 'string' || typeof one === 'number')].join(' ')
+}
