@@ -2,7 +2,7 @@
 // by itself. The connection may also be stuck in a statement, or lead to a server that a failover has made read-only. So it is
 // closed, unless it is still in a transaction after the rollback: that one is somebody else's, usually a test's.
 import { fieldsOf } from '../inbox/message-content.js'
-import { abandoned, closeConnection } from './cut-off.js'
+import { abandoned, closeConnection, refuseStatement } from './cut-off.js'
 import { IN_TRANSACTION } from './mysql2-status.js'
 
 type Work<Tx, Value> = (tx: Tx) => Promise<Value>
@@ -71,6 +71,8 @@ function allowOnlyRollback(connection: PooledConnection): Failure {
   const replaced = ['query', 'execute'].map((name) => [name, Object.getOwnPropertyDescriptor(connection, name)] as const)
   let decided: 'keep' | 'close' | undefined
   let onTimeout: (error: Error) => void = () => undefined
+  let onDecided: () => void = () => undefined
+  const decision = new Promise<void>((resolve) => (onDecided = resolve))
   const timer = setTimeout(() => {
     end('close')
     onTimeout(abandoned())
@@ -81,6 +83,7 @@ function allowOnlyRollback(connection: PooledConnection): Failure {
     clearTimeout(timer)
     for (const [name, own] of replaced) Reflect[own ? 'defineProperty' : 'deleteProperty'](connection, name, own ?? {})
     if (outcome === 'close') closeConnection(connection)
+    onDecided()
     return (decided = outcome)
   }
   const isInTransaction = async (): Promise<boolean> => {
@@ -100,15 +103,17 @@ function allowOnlyRollback(connection: PooledConnection): Failure {
     // A closed connection of mysql2 never answers.
     return Promise.race([decide(), new Promise((_, reject) => (onTimeout = reject))]).finally(() => end('close'))
   }
+  // The statement may be the library's own, such as a rollback to a savepoint, after whose failure it releases the connection.
+  const refuse = () => decision.then(refuseStatement)
   const onlyRollback: Query = (statement, ...more) => {
     const { text, sql = text ?? statement } = fieldsOf(statement)
     const send = () => query(statement, ...more)
     if (isRollingBack) return /^(rollback|release)\b/i.test(String(sql)) ? send() : Promise.reject(abandoned())
-    return /^rollback$/i.test(String(sql)) ? rollBack(send) : Promise.reject(abandoned())
+    return /^rollback$/i.test(String(sql)) ? rollBack(send) : refuse()
   }
 
   const canTell = connection.getTransactionStatus !== undefined || connection.connection?.handlePacket !== undefined
-  if (canTell) Object.assign(connection, { query: onlyRollback, execute: () => Promise.reject(abandoned()) })
+  if (canTell) Object.assign(connection, { query: onlyRollback, execute: refuse })
   else end('close')
   return { rollBack, end }
 }

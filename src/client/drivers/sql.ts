@@ -116,7 +116,14 @@ function inTransaction<Value>(database: unknown, work: (tx: never) => Promise<Va
     const { databaseConnection, transactionDepth } = fieldsOf(queryRunner)
     return transactionDepth === 1 && queryRunner !== fieldsOf(database)['queryRunner'] ? databaseConnection : undefined
   }
-  return onOwnConnection((guarded) => withOwnOutcome((run) => begin(database, run), guarded), connectionOf, work)
+  // TypeORM would commit only the nested transaction, report success, and return the connection with ours still open.
+  const checked = async (tx: never): Promise<Value> => {
+    const isOwn = connectionOf(tx) !== undefined
+    const value = await work(tx)
+    if (!isOwn || Number(fieldsOf(fieldsOf(tx)['queryRunner'])['transactionDepth']) <= 1) return value
+    throw new ConfigurationError('handler', 'the handler has returned while a nested transaction was open: await each one')
+  }
+  return onOwnConnection((guarded) => withOwnOutcome((run) => begin(database, run), guarded), connectionOf, checked)
 }
 
 type Begin = (work: (tx: never) => Promise<unknown>) => PromiseLike<unknown>

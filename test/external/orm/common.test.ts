@@ -97,6 +97,31 @@ async function describeTypeorm({ engine, title, asRoot, connection, driverOption
   for (const [name, options] of Object.entries(rowOptions)) if (usable.includes(name)) changed[name] = await connect(options)
   describeDriver(`TypeORM on ${title}`, asRoot, driverOf(typeorm), { rowOptions: eachOf(changed, driverOf) })
 
+  const withOneConnection = await connect(engine === 'postgres' ? { max: 1 } : { connectionLimit: 1 })
+  test.for([
+    ['throws', () => Promise.reject(new Error('out of stock')), 'out of stock'],
+    ['returns', () => Promise.resolve(), 'a nested transaction was open'],
+  ] as const)(
+    `TypeORM on ${title}: a handler that %s beside an open nested transaction fails, and the next request does not`,
+    async ([, end, message]) => {
+      await asRoot.query('DELETE FROM orders')
+      let bystander: Promise<unknown> | undefined
+      const handled = onSql.createInbox({ database: withOneConnection }).handle('nested', async (manager) => {
+        await new Promise<void>((leave) => {
+          void manager.transaction(async (nested) => {
+            await nested.query('INSERT INTO orders (id) VALUES (1)')
+            bystander = withOneConnection.transaction((other) => other.query('INSERT INTO orders (id) VALUES (2)'))
+            await new Promise(() => setTimeout(leave, 50))
+          })
+        })
+        await end()
+      })
+      await expect(handled).rejects.toThrow(message)
+      await bystander
+      expect((await asRoot.query('SELECT id FROM orders')).map(({ id }) => Number(id))).toEqual([2])
+    },
+  )
+
   test(`TypeORM on ${title}: the repository and the query runner of a transaction write in it`, async () => {
     const placed = typeorm.transaction(async (manager) => {
       for (const tx of [manager.getRepository(Order), manager.queryRunner!])
