@@ -71,6 +71,9 @@ const byText: readonly (readonly [RegExp, Classification])[] = [
   [/communications link failure/i, ['ambiguous', 'backoff']],
 ]
 
+/** The message of these SQLSTATEs has a caller's values or words, which must not be taken for the service's. */
+const quotingValues = /^(22|23|45|P0)/
+
 /** With these codes, the request never reached a server. */
 const unreachable = new Set(['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN', 'EHOSTUNREACH', 'ENETUNREACH'])
 
@@ -94,15 +97,29 @@ export function classifyFailure(thrown: unknown, target: Target): Failure {
   return { error, pace }
 }
 
-/** The Data API reports the server's codes only inside the message text. */
+const ERROR_NUMBER = /^Database error code:\s*(\d+)|Error code:\s*(\d+)(?:;\s*SQLState:\s*\w{5})?\s*$/i
+
+/** With these SQLSTATEs, the server has refused the login or the connection. */
+const beforeStatement = /^(28...|53300|57P03)$/
+
+/** Corrects the failure of a statement that commits as it goes. The server's error has undone only the last part. */
+export function withPartsCommitted(failure: Failure): Failure {
+  const { error } = failure
+  if (error.sqlState === undefined || beforeStatement.test(error.sqlState)) return failure
+  if (error.kind === 'permanent') return { error, pace: 'never' }
+  const message = `the statement may have committed a part of its work before it failed with ${error.message}`
+  return { error: new SqlError('ambiguous', message, error), pace: 'never' }
+}
+
+/** The Data API reports the server's codes only at the end of its message, after any values that the server quotes. */
 function codesIn({ name, message }: ErrorDetails): ServerErrorCodes {
   // It omits the SQLSTATE of PostgreSQL's statement_timeout, whether that is its own or the caller's.
   if (name === 'StatementTimeoutException' && message.includes('canceling statement due to statement timeout')) {
     return { sqlState: '57014', errorNumber: undefined }
   }
-  const errorNumber = /Error code:\s*(\d+)/i.exec(message)?.[1]
+  const [, atStart, errorNumber = atStart] = ERROR_NUMBER.exec(message) ?? []
   return {
-    sqlState: /SQLState:\s*([A-Z0-9]{5})/i.exec(message)?.[1]?.toUpperCase(),
+    sqlState: /^[^]*SQLState:\s*([A-Z0-9]{5})/i.exec(message)?.[1]?.toUpperCase(),
     errorNumber: errorNumber === undefined ? undefined : Number(errorNumber),
   }
 }
@@ -145,6 +162,7 @@ function classify(details: ErrorDetails, codes: ServerErrorCodes): Classificatio
   if (signatureNames.has(details.name) && (details.isClockCorrected === true || details.message.includes('Signature expired')))
     return ['not-executed', 'briefly']
   if (genericNames.has(details.name)) {
+    if (quotingValues.test(codes.sqlState ?? '')) return classifyServerError(codes)
     return byText.find(([pattern]) => pattern.test(details.message))?.[1] ?? classifyServerError(codes)
   }
   if (details.name === 'StatementTimeoutException' && codes.sqlState === '57014') return classifyServerError(codes)

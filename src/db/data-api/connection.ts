@@ -5,9 +5,10 @@ import type { SqlFailureKind } from '../../core/model/errors.js'
 import type { SqlCallOptions, SqlResult, SqlStatement } from '../../core/ports/index.js'
 import { requireUsableClient } from './client.js'
 import type { Target } from './advice.js'
-import { classifyFailure } from './classify.js'
+import { classifyFailure, withPartsCommitted } from './classify.js'
 import { encodeParameters, decodeRows } from './codec.js'
 import { OWN_CALL } from './middleware.js'
+import { mayCommitInParts, returnsChangedRows } from './statement-kind.js'
 import { type CommonDatabaseOptions, deadlineOfCall } from '../shared/handle.js'
 import { callWithRetries, transientFailures, type Sent } from '../shared/retry.js'
 
@@ -18,6 +19,8 @@ interface CallPolicy {
   /** The call is retried after these kinds of failure. */
   readonly retryOn: readonly SqlFailureKind[]
   readonly deadline: Deadline | undefined
+  /** True if the call may have had an effect although the server reports an error. */
+  readonly commitsInParts?: boolean
 }
 
 /** Sends calls with retries to one cluster and database, as the user of one secret. */
@@ -51,7 +54,7 @@ export function connect(
   // Every command's input begins with these members, and the SDK does not send a symbol.
   const arns = { resourceArn, secretArn, [OWN_CALL]: true }
 
-  const send: Connection['send'] = async (call, { retryOn, deadline }) => {
+  const send: Connection['send'] = async (call, { retryOn, deadline, commitsInParts = false }) => {
     await requireUsableClient(client)
     return callWithRetries(call, {
       clock,
@@ -59,7 +62,10 @@ export function connect(
       deadline: deadlineOfCall(clock, deadline, common),
       retryOn,
       attemptTimeoutMs,
-      classify: (thrown) => classifyFailure(thrown, target),
+      classify: (thrown) => {
+        const failure = classifyFailure(thrown, target)
+        return commitsInParts ? withPartsCommitted(failure) : failure
+      },
       onStall: common.onStall,
     })
   }
@@ -75,17 +81,17 @@ export function connect(
       ...(statement.continueAfterTimeout === true ? { continueAfterTimeout: true } : {}),
       ...(transactionId === undefined ? {} : { transactionId }),
     })
+    const commitsInParts = transactionId === undefined && !statement.repeatable && mayCommitInParts(statement.sql)
     try {
       const { answer, repeated } = await send<ExecuteStatementCommandOutput>(
         (abortSignal) => client.send(command, { abortSignal }),
-        policy,
+        { ...policy, commitsInParts },
       )
       const rows = decodeRows(answer)
-      return {
-        rows,
-        updatedRows: returnsChangedRows(statement.sql) ? rows.length : (answer.numberOfRecordsUpdated ?? 0),
-        repeated,
-      }
+      const counted = answer.numberOfRecordsUpdated ?? 0
+      // The service counts nothing if a statement returns rows. Any other count is its own, whatever the text suggests.
+      const isUncounted = counted === 0 && rows.length > 0 && (await returnsChangedRows(statement.sql, () => isMysql(policy)))
+      return { rows, updatedRows: isUncounted ? rows.length : counted, repeated }
     } catch (error) {
       await explainFailure?.(error, statement.sql, connection)
       throw error
@@ -106,20 +112,9 @@ export function connect(
     return version
   }
 
+  /** The statement has run already, so this must not fail it. */
+  const isMysql = async (options: SqlCallOptions) => /^\d/.test(await serverVersion(options).catch(() => ''))
+
   const connection: Connection = { client, clock, random, arns, database, send, execute, serverVersion }
   return connection
-}
-
-/** Matches PostgreSQL's comments, strings and quoted names. */
-const NOT_CODE = /--.*|\/\*[^]*?\*\/|\be'(?:[^'\\]|\\[^]|'')*'|'[^']*'|"[^"]*"|(\$(?:[a-z_]\w*)?\$)[^]*?\1/gi
-
-/** The service counts no updated rows for a statement that returns rows. With `RETURNING`, there is one for each. */
-function returnsChangedRows(sql: string): boolean {
-  if (!/returning/i.test(sql)) return false
-  let depth = 0
-  const outermost = sql
-    .replace(NOT_CODE, ' ')
-    .split(/([()])/)
-    .filter((part) => (depth += part === '(' ? 1 : part === ')' ? -1 : 0) === 0)
-  return /^\s*(with\b[^]*)?\b(insert|update|delete|merge)\b[^]*\breturning\b/i.test(outermost.join(' '))
 }

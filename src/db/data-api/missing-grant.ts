@@ -1,7 +1,7 @@
 // A service that lacks a permission is told the statement that grants it.
 import { deadlineAfter } from '../../core/model/deadline.js'
 import { SqlError } from '../../core/model/errors.js'
-import type { Connection, ExplainFailure } from './connection.js'
+import type { ExplainFailure } from './connection.js'
 
 const LOOKUP_MS = 1_000
 const GENERAL_ADVICE = /grant it the outbox role for this operation.*$/
@@ -12,7 +12,14 @@ const DENIED_ON_MYSQL = /: (SELECT|INSERT|UPDATE|DELETE|execute)\b[\w ]* command
 /** The login of a `DataApiUser` is named after its role, to which the privileges belong. Any other user is its own grantee. */
 const granteeSql = {
   postgres: `
-    SELECT quote_ident(COALESCE(min(CAST(rolname AS text)), CAST(current_user AS text))) AS grantee
+    SELECT quote_ident(COALESCE(min(CAST(rolname AS text)), CAST(current_user AS text))) AS grantee,
+      EXISTS (
+        SELECT FROM pg_class events, pg_namespace home, pg_roles writer
+        WHERE events.relname = 'events' AND home.oid = events.relnamespace AND writer.rolname = 'outbox_writer'
+          AND :unnamed IN ('schema ' || home.nspname, 'table events')
+          AND has_any_column_privilege(writer.oid, events.oid, 'INSERT')
+          AND NOT pg_has_role(writer.oid, 'USAGE')
+      ) AS lacks_writer
     FROM pg_roles
     WHERE pg_has_role(oid, 'MEMBER')
       AND rolname <> current_user
@@ -27,17 +34,18 @@ const granteeSql = {
 
 export const addMissingGrant: ExplainFailure = async (error, sql, connection) => {
   if (!(error instanceof SqlError) || !GENERAL_ADVICE.test(error.message) || sql.includes(' AS grantee')) return
-  const engine = error.errorNumber === undefined ? 'postgres' : 'mysql'
-  const grant = missingGrant(error.message, sql, connection.database)
-  if (grant === undefined) return
-  const grantee = await granteeOf(connection, granteeSql[engine])
-  error.message = error.message.replace(GENERAL_ADVICE, () => `run GRANT ${grant} TO ${grantee}`)
-}
-
-async function granteeOf(connection: Connection, sql: string): Promise<string> {
+  const guessed = missingGrant(error.message, sql, connection.database)
+  // A service's trigger may write the event. On MySQL, it would do so with the privileges of its definer.
+  const [, kind, name] = DENIED_ON_POSTGRES.exec(error.message) ?? []
+  const unnamed = name === undefined || sql.split(/\W+/).includes(name) ? '' : `${kind} ${name}`
+  if (guessed === undefined && unnamed === '') return
+  const lookUp =
+    error.errorNumber === undefined ? { sql: granteeSql.postgres, parameters: { unnamed } } : { sql: granteeSql.mysql }
   const policy = { retryOn: [], deadline: deadlineAfter(connection.clock, LOOKUP_MS) }
-  const result = await connection.execute({ sql, repeatable: true }, policy).catch(() => undefined)
-  return String(result?.rows[0]?.['grantee'] ?? '<its role>')
+  const found = (await connection.execute({ ...lookUp, repeatable: true }, policy).catch(() => undefined))?.rows[0]
+  const grant = found?.['lacks_writer'] === true ? 'outbox_writer' : guessed
+  if (grant === undefined) return
+  error.message = error.message.replace(GENERAL_ADVICE, () => `run GRANT ${grant} TO ${found?.['grantee'] ?? '<its role>'}`)
 }
 
 /** Returns what stands between GRANT and TO, or undefined if the message and the statement do not show it. */

@@ -1,5 +1,5 @@
 import { RDSData } from '@aws-sdk/client-rds-data'
-import { afterAll, beforeEach, describe, expect, expectTypeOf, onTestFinished, test } from 'vitest'
+import { afterAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import {
   createDataApiDatabase,
   createInbox,
@@ -108,9 +108,72 @@ export function describeDataApiService(
       ['WITH written AS (INSERT INTO orders VALUES (1) RETURNING id) SELECT id FROM written', 0],
       ["WITH n AS (SELECT 1) SELECT 'update orders returning id' AS text FROM n -- update returning", 0],
     ] as const)('%s updates %i rows', async ([sql, updatedRows]) => {
-      const result = await database.transaction((tx) => tx.execute<{ id: bigint }>(sql))
-      expectTypeOf(result.rows).toEqualTypeOf<readonly { id: bigint }[]>()
+      const result = await database.transaction((tx) => tx.execute(sql))
       expect(result.updatedRows).toBe(updatedRows)
+    })
+
+    const deadlock = isMysql ? "SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213" : "RAISE USING ERRCODE = '40P01'"
+    const timeout = isMysql
+      ? "SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 3024"
+      : "RAISE 'canceling statement due to statement timeout' USING ERRCODE = '57014'"
+    test.for([
+      ['a timeout', timeout, ''],
+      ['a deadlock', deadlock, '-- UPDATE\n'],
+      ['a deadlock', deadlock, isMysql ? '/* /* */ ' : '/* /* */ SELECT */ '],
+    ] as const)('a procedure that has committed a part before %s is not called again (%#)', async ([, failure, comment]) => {
+      const home = isMysql ? `${api.database}.` : ''
+      const body = `BEGIN INSERT INTO ${home}orders SELECT count(*) FROM ${home}orders; COMMIT; ${failure}; END`
+      await owner.query(`CREATE PROCEDURE ${home}charge() ${isMysql ? body : `LANGUAGE plpgsql AS $$ ${body} $$`}`)
+      onTestFinished(async () => {
+        await owner.query(`DROP PROCEDURE ${home}charge`)
+      })
+      const impatient = createDataApiDatabase({ client, ...target, defaultDeadlineMs: 5_000 })
+      const error = await impatient
+        .execute({ sql: `${comment}CALL charge()`, repeatable: false })
+        .catch((thrown: unknown) => thrown)
+      expect(await counts()).toEqual([1, 0])
+      expect(error).toMatchObject({ kind: 'ambiguous', message: expect.stringContaining('may have committed a part') as string })
+    })
+
+    test.for([
+      { sql: `/* call */ ${order(1)}`, repeatable: false, message: 'deadlock detected; SQLState: 40001' },
+      { sql: isMysql ? 'DO 1' : "DO 'BEGIN END'", repeatable: true, message: 'deadlock detected; SQLState: 40001' },
+      { sql: isMysql ? 'DO 1' : "DO 'BEGIN END'", repeatable: false, message: 'too many connections; SQLState: 53300' },
+    ])('$sql with repeatable $repeatable is sent again after $message', async ({ message, ...statement }) => {
+      api.requests.length = 0
+      api.inject({ match: statement.sql, fault: { kind: 'error', name: 'DatabaseErrorException', message } })
+      await database.execute(statement)
+      expect(api.requests).toHaveLength(2)
+    })
+
+    test.runIf(!isMysql)('a user whose trigger writes the event is told to get the role outbox_writer', async () => {
+      const login = `triggering_${api.database.slice(-8)}`
+      await owner.query(`
+        CREATE ROLE ${login} LOGIN;
+        CREATE SCHEMA audit;
+        CREATE TABLE audit.events (event_type text, payload text);
+        CREATE TABLE refunds (schema_name text);
+        GRANT INSERT ON refunds TO ${login};
+        CREATE FUNCTION announce() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+          EXECUTE format('INSERT INTO %I.events (event_type, payload) VALUES (''A'', ''{}'')', NEW.schema_name);
+          RETURN NEW;
+        END $$;
+        CREATE TRIGGER announce AFTER INSERT ON refunds FOR EACH ROW EXECUTE FUNCTION announce()`)
+      onTestFinished(async () => {
+        await owner.query(`DROP TABLE refunds; DROP SCHEMA audit CASCADE; DROP OWNED BY ${login}; DROP ROLE ${login}`)
+      })
+      const refund = (schema: string) =>
+        createDataApiDatabase({ client, ...targetOf(login) }).transaction((tx) =>
+          tx.execute('INSERT INTO refunds VALUES (:schema)', { schema }),
+        )
+      await expect(refund('audit')).rejects.toThrow(`run GRANT USAGE ON SCHEMA "audit" TO ${login}`)
+      await expect(refund('outbox')).rejects.toThrow(`run GRANT outbox_writer TO ${login}`)
+      // A consumer has this privilege for its inbox.
+      await owner.query(`GRANT USAGE ON SCHEMA outbox TO ${login}`)
+      await expect(refund('outbox')).rejects.toThrow(`run GRANT outbox_writer TO ${login}`)
+      await owner.query(`GRANT outbox_writer TO ${login}`)
+      await refund('outbox')
+      expect(await counts()).toEqual([0, 1])
     })
 
     test('a write whose ids would not fit into one response succeeds, and so does its repetition', async () => {

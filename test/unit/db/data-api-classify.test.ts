@@ -264,6 +264,17 @@ describe('one-line error messages', () => {
     expect(error.cause).toBeUndefined()
   })
 
+  test.each([
+    ['ERROR: invalid input syntax for type uuid: "SQLState: 40001"; SQLState: 22P02', '22P02', undefined],
+    ['ERROR: invalid input syntax for type uuid: "Error code: 1213"; SQLState: 22P02', '22P02', undefined],
+    ["Duplicate entry 'Error code: 1213; SQLState: 40001' for key 'k'; Error code: 1062; SQLState: 23000", '23000', 1062],
+    ['ERROR: the transaction is still running a query of yours; SQLState: P0001', 'P0001', undefined],
+    ["Database error code: 1062. Message: Duplicate entry '1' for key 'k'", undefined, 1062],
+  ])('a quoted value does not change the meaning of %s', (message, sqlState, errorNumber) => {
+    const { error } = classifyFailure(thrown('DatabaseErrorException', message), target)
+    expect(error).toMatchObject({ kind: 'permanent', sqlState, errorNumber })
+  })
+
   test('an unreadable response is not quoted', () => {
     expect(messageOf(thrown('SyntaxError', `Unexpected token '<', "s3cret" is not valid JSON`, 502))).toBe(
       'UnreadableAnswer: HTTP 502 without a readable body',

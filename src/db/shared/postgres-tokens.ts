@@ -1,0 +1,46 @@
+/**
+ * One token of PostgreSQL's grammar, as far as it matters here: what a colon may hide in (strings with and without
+ * backslashes, quoted names, comments, dollar quotes), casts, and names, which swallow a `$` or an `e` inside of them.
+ */
+const TOKEN =
+  /(?<skip>[eE]'(?:[^'\\]|\\[^]|'')*'|'[^']*'|"[^"]*"|::|[A-Za-z_\u0080-\uffff][\w$\u0080-\uffff]*)|(?<comment>--[^\n]*|\/\*)|(?<space>\s+)|(?<dollar>\$(?:[A-Za-z_\u0080-\uffff][\w\u0080-\uffff]*)?\$)|:(?<name>[A-Za-z_]\w*|\d+)|(?<stray>\$\d+)|[^]/gy
+
+export interface Token {
+  /** Of a string in dollar quotes, this is only the opening quote. */
+  readonly text: string
+  readonly start: number
+  /** The name, if the token has the form of a parameter. */
+  readonly name: string | undefined
+  /** True for `$1` and the like. */
+  readonly isPlaceholder: boolean
+}
+
+/** Returns the tokens of a statement, without its comments and whitespace. */
+export function postgresTokens(sql: string): Token[] {
+  const tokens: Token[] = []
+  TOKEN.lastIndex = 0
+  for (let match = TOKEN.exec(sql); match !== null; match = TOKEN.exec(sql)) {
+    const { comment, space, dollar, name, stray } = match.groups ?? {}
+    if (comment === '/*') TOKEN.lastIndex = endOfComment(sql, TOKEN.lastIndex)
+    if (dollar !== undefined) TOKEN.lastIndex = endAfter(sql, dollar, TOKEN.lastIndex)
+    if (comment === undefined && space === undefined)
+      tokens.push({ text: match[0], start: match.index, name, isPlaceholder: stray !== undefined })
+  }
+  return tokens
+}
+
+function endAfter(sql: string, mark: string, from: number): number {
+  const found = sql.indexOf(mark, from)
+  return found === -1 ? sql.length : found + mark.length
+}
+
+/** Comments nest in PostgreSQL. */
+function endOfComment(sql: string, from: number): number {
+  const marks = /\/\*|\*\//g
+  marks.lastIndex = from
+  for (let depth = 1, mark = marks.exec(sql); mark !== null; mark = marks.exec(sql)) {
+    depth += mark[0] === '/*' ? 1 : -1
+    if (depth === 0) return marks.lastIndex
+  }
+  return sql.length
+}

@@ -1,0 +1,36 @@
+import fc from 'fast-check'
+import { expect, inject, test } from 'vitest'
+import { KEYWORDS, statements } from '../rigs/statements.js'
+import { startTestDataApi } from '../support/database/data-api.js'
+import { startMysqlDataApi } from '../support/database/mysql.js'
+
+// A service writes its event only if `updatedRows` says that something has changed, so a wrong count loses events.
+
+const isMysql = (inject('mysqlUrl') as string | undefined) !== undefined
+const api = await (isMysql ? startMysqlDataApi() : startTestDataApi())
+const query = (sql: string) => ('db' in api ? api.db.query(sql) : api.query(sql))
+const items = isMysql ? `${api.database}.items` : 'items'
+const database = api.databaseAs()
+
+const columns = KEYWORDS.map((word) => `${isMysql ? `\`${word}\`` : `"${word}"`} varchar(200) DEFAULT ''`)
+await query(`CREATE TABLE ${items} (id int PRIMARY KEY, is_changed int DEFAULT 0, ${columns.join(', ')})`)
+const major = Number(/\d+/.exec(await database.serverVersion())?.[0])
+const dialect = isMysql ? 'mysql' : major >= 17 ? 'postgres-17' : 'postgres'
+
+const seed = Number(process.env['OUTBOX_SEED'] ?? 1)
+const numRuns = Number(process.env['OUTBOX_LIBRARY_PLANS'] ?? 300)
+const timeout = 120_000 + numRuns * 200
+
+test(`updatedRows is the number of rows that a statement has changed (OUTBOX_SEED=${seed})`, { timeout }, async () => {
+  const property = fc.asyncProperty(statements(dialect), async (statement) => {
+    await query(`DELETE FROM ${items}`)
+    await query(`INSERT INTO ${items} (id) VALUES (1), (2)`)
+
+    const { updatedRows } = await database.execute({ ...statement, repeatable: false })
+
+    const written = (await query(`SELECT id FROM ${items} WHERE is_changed = 1`)).length
+    const deleted = 2 - (await query(`SELECT id FROM ${items} WHERE id <= 2`)).length
+    expect(updatedRows).toBe(written + deleted)
+  })
+  await fc.assert(property, { seed, numRuns })
+})
