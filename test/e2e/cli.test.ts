@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { CreateSecretCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { inboxSql } from '../../src/store/migrate/schema-sql.js'
 import { ann, operatorRig } from '../support/commands/operator-rig.js'
 import { runOutbox } from '../support/commands/outbox-command.js'
 import { retryAfter, delivered, failed, unsent } from '../support/database/queue-rig.js'
@@ -185,7 +186,7 @@ describe('outbox show', () => {
     const history = out
       .trimEnd()
       .split('\n\n')
-      .at(-1)!
+      .at(-2)!
       .split('\n')
       .map((line) => line.replace(/^\S+ \S+ +/, ''))
     expect(history).toEqual([
@@ -202,6 +203,37 @@ describe('outbox show', () => {
     })
     expect(await json('show', id, '--payload')).toMatchObject({ event: { id }, destinations: [{ destination: 'bus' }], payload })
     expect(await query("SELECT actor FROM outbox.audit WHERE action <> 'reroute'")).toEqual([{ actor: ann }, { actor: ann }])
+  })
+
+  test('names the consumers that have handled an event, and says where its view ends', async () => {
+    const [id = ''] = await write('OrderPaid')
+    const consumers = async () => {
+      const { code, out } = await run('show', id)
+      expect(code).toBe(0)
+      return out.trimEnd().split('\n\n').at(-1)
+    }
+    expect(await consumers()).toBe("This view ends at the destination, because no inbox was found in the outbox's schema.")
+
+    await query(inboxSql({ schema: 'outbox' }))
+    expect(await consumers()).toMatch(/^The inbox .* has no record of this event.* this view ends at the destination\.$/)
+
+    await query(
+      `INSERT INTO outbox.inbox_events VALUES ($2, $1, '', '2026-01-01 10:00Z'), ('mail', $1, 'r-1', '2026-01-01 12:00Z')`,
+      [id, 'stock\u001b[2J'],
+    )
+    await query(`INSERT INTO outbox.inbox VALUES ($1, '', '2026-01-01 11:00Z')`, [id])
+    expect((await consumers())?.split('\n')).toEqual([
+      expect.stringMatching(/^2026-01-01 10:00:00Z {2}handled by "stock\\\w+\[2J"$/),
+      '2026-01-01 11:00:00Z  handled by the consumer without a name',
+      '2026-01-01 12:00:00Z  handled again by "mail" (replay r-1)',
+      expect.stringContaining('has no other record of this event'),
+    ])
+    expect(await json('show', id)).toMatchObject({
+      inbox: { access: 'readable', handled: [{ replayId: null }, { consumer: null }, { consumer: 'mail', replayId: 'r-1' }] },
+    })
+
+    await query('REVOKE SELECT ON outbox.inbox, outbox.inbox_events FROM outbox_operator')
+    expect(await consumers()).toMatch(/^This view ends at the destination, because you may not read .*outbox migrate --inbox/)
   })
 
   test('lists a failure in the history before any action, and labels a retry as such', async () => {

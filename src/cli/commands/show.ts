@@ -4,6 +4,7 @@ import { maxCountedEvents } from '../../core/model/backlog.js'
 import { handedToDebezium, statusLabel } from '../../core/model/debezium.js'
 import { displayName } from '../../operations/actions/catalogue.js'
 import { printable, printableJson } from '../../operations/format/escape.js'
+import { handlingText, inboxNote } from '../../operations/format/inbox-text.js'
 import { resolveEventId } from '../../operations/input/event-ids.js'
 import { databaseNowMs } from '../../store/monitor/doctor.js'
 import { readEventDetails, type EventDetails, type Step } from '../../store/list/event-history.js'
@@ -29,7 +30,7 @@ const maxTerminalBytes = 256 * 1024
 /** Creates `outbox show`. */
 export function showCommand({ terminal, finish }: CommandContext): Command {
   const command = new Command('show')
-    .description('Show the history of one event: deliveries, failures and operator actions.')
+    .description('Show the history of one event: deliveries, failures, operator actions and consumers.')
     .addArgument(new Argument('<id>', "the event's id").argParser(eventId))
     .option(
       '--payload',
@@ -101,7 +102,7 @@ async function printPayload(
   return isFound
 }
 
-function detailLines({ event, destinations, history }: EventDetails, nowMs: number): string[] {
+function detailLines({ event, destinations, history, inbox }: EventDetails, nowMs: number): string[] {
   const fields: readonly (readonly [name: string, value: string | null])[] = [
     ['id', event.id],
     ['type', `${event.eventType}, version ${event.eventVersion}`],
@@ -133,6 +134,10 @@ function detailLines({ event, destinations, history }: EventDetails, nowMs: numb
     ...(places.length === 0 ? [lost] : fieldLines(places)),
     '',
     ...fieldLines([[formatTimestamp(event.createdAtMs), 'written'], ...steps]),
+    '',
+    // These are apart from the history, because a consumer's record is often older than the relay's receipt.
+    ...fieldLines(inbox.handled.map((one) => [formatTimestamp(one.atMs), handlingText(one)])),
+    printable(inboxNote(inbox)),
   ]
 }
 

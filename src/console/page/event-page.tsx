@@ -1,5 +1,6 @@
 import { maxCountedEvents } from '../../core/model/backlog.js'
 import { failedAsInvalid } from '../../core/model/retry-policy.js'
+import { handlingText, inboxNote } from '../../operations/format/inbox-text.js'
 import type { EventDetails } from '../../store/list/event-history.js'
 import type { EventStatus } from '../../store/list/status.js'
 import { ActionButtons } from './action/buttons.js'
@@ -31,7 +32,7 @@ export function EventPage({ id }: { readonly id: string }) {
 }
 
 function EventView({ details }: { readonly details: EventDetails }) {
-  const { event, destinations } = details
+  const { event, destinations, inbox } = details
   const { id, eventType, eventVersion, aggregateType, aggregateId, orderingKey, payloadBytes } = event
   const facts = [
     ['Version', String(eventVersion)],
@@ -97,6 +98,18 @@ function EventView({ details }: { readonly details: EventDetails }) {
           />
         </section>
       ))}
+      <section aria-label="Consumers">
+        <h2>Consumers</h2>
+        {inbox.handled.map((one) => (
+          <p key={handlingText(one)}>
+            {capitalized(handlingText(one))}{' '}
+            <small>
+              <Ago atMs={one.atMs} />
+            </small>
+          </p>
+        ))}
+        <p class="none">{inboxNote(inbox)}</p>
+      </section>
       <Timeline details={details} />
       <Payload event={event} />
     </>

@@ -25,11 +25,13 @@ export function headlineOf(now: Overview | null, error: string | null): Headline
   if (healing > 0) return { tone: 'warn', text: 'No action required', more: `${heal}. ${heartbeat}` }
   if (now.checks.length === 0) return { tone: 'unknown', text: 'Nothing was checked', more: heartbeat }
   const due = now.destinations.reduce((sum, one) => sum + one.due, 0)
-  const text = due === 0 ? 'No backlog' : 'All on time'
+  const text = due === 0 ? 'No backlog in the outbox' : 'All on time in the outbox'
+  // The console cannot see a consumer's queue, so good news must say how far it reaches.
+  const more = `${heartbeat} Consumers' queues and dead letters are not checked here.`.trim()
   const known = now.destinations.reduce((sum, one) => sum + one.acknowledged, 0)
   return known === 0
-    ? { tone: 'good', text, more: heartbeat }
-    : { tone: 'warn', text: `${text} but ${countText(known, 'acknowledged event')}`, more: heartbeat }
+    ? { tone: 'good', text, more }
+    : { tone: 'warn', text: `${text} but ${countText(known, 'acknowledged event')}`, more }
 }
 
 /** Says when the last relay pass ended. A relay that has a problem gets a card instead. */

@@ -3,6 +3,7 @@ import { engineOf } from '../engine.js'
 import { readAllRows } from '../paging/large-results.js'
 import { integer, integerOrNull, text, textOrNull } from '../shared/row.js'
 import { requireRoutines } from '../meta/schema-version.js'
+import { readInbox, type InboxView } from './inbox-records.js'
 import { eventStatus, type EventStatus } from './status.js'
 
 /** Describes an event as it was written, without its payload. */
@@ -48,9 +49,10 @@ export interface EventDetails {
   })[]
   /** The oldest entry comes first. */
   readonly history: readonly Step[]
+  readonly inbox: InboxView
 }
 
-/** Reads an event with its statuses and history. Returns null if it does not exist. */
+/** Reads an event with its statuses, its history and its records in the inbox. Returns null if it does not exist. */
 export async function readEventDetails(
   executor: SqlExecutor,
   schema: string,
@@ -61,9 +63,10 @@ export async function readEventDetails(
   const { reports } = await engineOf(executor, options)
   const [event] = (await executor.execute(reports.event(schema, id), options)).rows
   if (event === undefined) return null
-  const [statuses, steps] = await Promise.all([
+  const [statuses, steps, inbox] = await Promise.all([
     readAllRows(executor, reports.statuses(schema, id), ['destination'], options),
     readAllRows(executor, reports.history(schema, id), ['at', 'what', 'destination'], options),
+    readInbox(executor, schema, id, options),
   ])
   return {
     event: {
@@ -92,5 +95,6 @@ export async function readEventDetails(
       to: textOrNull(row, 'sent_to'),
       selectedStatus: textOrNull(row, 'selected_status'),
     })),
+    inbox,
   }
 }

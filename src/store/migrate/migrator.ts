@@ -93,6 +93,7 @@ export async function migrate(database: SqlDatabase, options: MigrateOptions): P
     result = await converge(target, definition, { catalogue, recorded }).catch((error: unknown) => {
       throw withAlteredTables(error, target, catalogue)
     })
+    await shareInbox(target)
   }
 
   await placement?.recordServiceDatabase(database, schema, options)
@@ -141,10 +142,19 @@ export async function migrateInbox(
       planFile(statements, await readCatalogue(target, executor), true),
     )
   }
+  await shareInbox(target)
   const catalogue = await readCatalogue(target)
   const indexes = await buildIndexes(target, catalogue)
   const problems = [...findAlteredTables(engine, schema, target.statements, catalogue), ...indexes.problems]
   return { schema, applied: pending.map(({ name }) => name), problems: unlessEmpty(problems) }
+}
+
+/** Lets operators read the inbox, if the schema has both an outbox and an inbox. */
+async function shareInbox({ context, engine: { migration } }: MigrationTarget): Promise<void> {
+  const grants = migration.inboxGrants?.(context.schema)
+  if (grants === undefined) return
+  const { rows } = await context.database.execute({ sql: grants.pending, repeatable: true }, context)
+  if (rows.length > 0) await migration.run(context, 'the grants on the inbox', () => Promise.resolve([grants.apply]))
 }
 
 const unlessEmpty = <Item>(items: readonly Item[]): readonly Item[] | undefined => (items.length === 0 ? undefined : items)

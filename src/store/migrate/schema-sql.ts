@@ -5,7 +5,7 @@ import { raiseSchemaVersion } from './converge.js'
 import { describeFiles } from './installed-schema.js'
 import { isInstalledIn } from '../shared/manifest.js'
 import { orderFunctions } from '../schema/plan.js'
-import type { SchemaFile, ScriptStep } from '../schema/port.js'
+import type { MigrationEngine, SchemaFile, ScriptStep } from '../schema/port.js'
 import { plainStatement } from '../schema/statements.js'
 import { allFiles, readInboxMigrations, readManifest, readSchemaDefinition } from '../schema-files.js'
 
@@ -39,7 +39,7 @@ export function schemaSql({ schema, engine: engineName = 'postgres', from }: Scr
   const wanted = describeFiles(engine, allFiles(definition))
   // A new outbox has no routines of earlier releases.
   const applicable = wanted.grants.filter(({ ifExists }) => ifExists !== true || from !== undefined)
-  const grants = migration.grantStatements(schema, { ...wanted, grants: applicable })
+  const grants = [...migration.grantStatements(schema, { ...wanted, grants: applicable }), ...shareInbox(migration, schema)]
   const steps: readonly ScriptStep[] = [
     ...(from === undefined
       ? [{ name: 'migrations', statements: migration.bootstrap(schema, new Map()).map(plainStatement) }]
@@ -66,7 +66,12 @@ export function inboxSql({ schema, engine = 'postgres', from }: ScriptOptions): 
     name: file.name,
     statements: migration.describe(file),
   }))
-  return migration.script(schema, steps, from === undefined ? 'install' : 'upgrade', [])
+  const grants = shareInbox(migration, schema).map((sql) => ({ name: 'grants to operators', statements: [plainStatement(sql)] }))
+  return migration.script(schema, [...steps, ...grants], from === undefined ? 'install' : 'upgrade', [])
+}
+
+function shareInbox({ inboxGrants }: MigrationEngine, schema: string): readonly string[] {
+  return inboxGrants === undefined ? [] : [inboxGrants(schema).apply]
 }
 
 function migrationsAfter(migrations: readonly SchemaFile[], from: number | undefined, oldest: number): readonly SchemaFile[] {

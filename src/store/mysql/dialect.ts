@@ -13,6 +13,7 @@ export const dialect: SqlDialect = {
   asText: (column) => `CAST(${column} AS CHAR)`,
   jsonText: (column, field) => `(${column} ->> '$.${field}') COLLATE utf8mb4_0900_bin`,
   eventTypes: (outbox) => `SELECT DISTINCT event_type FROM ${outbox}.events`,
+  consumers: (outbox) => `SELECT DISTINCT consumer FROM ${outbox}.inbox_events`,
   discardDestinations: (outbox) => `SELECT /*+ INDEX(r receipts_outcome) */ r.destination
     FROM ${outbox}.receipts r
     WHERE r.outcome = 'discarded'

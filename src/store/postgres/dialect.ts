@@ -23,6 +23,7 @@ export const dialect: SqlDialect = {
   asText: (column) => `CAST(${column} AS text)`,
   jsonText: (column, field) => `${column} ->> '${field}'`,
   eventTypes: (outbox) => distinct('event_type', `${outbox}.events`, 'true'),
+  consumers: (outbox) => distinct('consumer', `${outbox}.inbox_events`, 'true'),
   discardDestinations: (outbox) => distinct('destination', `${outbox}.receipts`, "outcome = 'discarded'"),
   // With = in place of ANY, the planner could take the order from receipts_at, and read the receipts of all destinations.
   receiptsWithOutcome: (outcome, destination) => ({

@@ -5,6 +5,7 @@ import { migrationTransaction, nameOfFiles } from '../schema/migration-transacti
 import { boolean, text } from '../shared/row.js'
 import { describe, readCatalogue, tables } from './catalogue.js'
 import { grantRole, grantStatements, login, readMemberships, readPermissions } from './grants.js'
+import { inboxGrants } from './inbox-grants.js'
 import { becomeOwner, migrationSession } from './migration-session.js'
 import { buildIndex, indexStatements, requiredState, restoreColumn } from './repairs.js'
 import { recordFiles, script } from './script.js'
@@ -34,6 +35,7 @@ export const migration: MigrationEngine = {
   restoreColumn,
   readPermissions,
   grantStatements,
+  inboxGrants,
   login,
   grantRole,
   readMemberships,

@@ -79,6 +79,11 @@ export interface MigrationEngine {
   completeFirstInstallation?(context: MigrationContext): Promise<unknown>
   /** Returns an optional change that the migration leaves to the operator, or null if there is none. */
   suggestChange?(context: MigrationContext): Promise<{ readonly reason: string; readonly sql: string } | null>
+  /**
+   * Lets operators read an inbox in the outbox's schema, on an engine where their role does not cover the whole schema. The query
+   * `pending` returns a row if the statement `apply` would change anything.
+   */
+  readonly inboxGrants?: (schema: string) => { readonly pending: string; readonly apply: string }
   /** Selects the `name` of the schema's tables and views. */
   tables(schema: string): SqlStatement
   /** Reads the objects with these names, and the columns, indexes and triggers of those that are tables. */

@@ -29,6 +29,8 @@ export interface SqlDialect {
   readonly jsonText: (column: string, field: string) => string
   /** Selects each distinct `event_type`, with one index lookup for each. */
   readonly eventTypes: (outbox: string) => string
+  /** Selects each distinct `consumer` of the inbox, with one index lookup for each. */
+  readonly consumers: (outbox: string) => string
   /** Selects each distinct `destination` of the discards, with one index lookup for each. */
   readonly discardDestinations: (outbox: string) => string
   readonly receiptsWithOutcome: (outcome: 'delivered' | 'discarded', destination: string) => ReceiptRange

@@ -109,6 +109,26 @@ describe("the console's pages", () => {
     await expectVisible(page, '12 later events will overtake it.')
   })
 
+  test("an event's page names the consumers that have handled it, and says where its view ends", async () => {
+    const id = await refusedId()
+    await incident.query(`INSERT INTO outbox.inbox_events (consumer, event_id) VALUES ('<b>stock</b>', '${id}')`)
+    const consumers = (await open(`#/event/${id}`)).getByRole('region', { name: 'Consumers' })
+    expect(await consumers.innerText()).toMatch(/Handled by "<b>stock<\/b>" .*\s+.*this view ends at the destination/)
+  })
+
+  test('a healthy overview says that it does not cover consumers', async () => {
+    const page = await open('#/events')
+    await page.route('**/api/now', async (route) => {
+      const { answer, requests } = (await (await route.fetch()).json()) as { answer: object; requests: number }
+      const checks = [{ name: 'failed', ok: true, text: 'none' }]
+      await route.fulfill({ json: { answer: { ...answer, checks, destinations: [] }, requests } })
+    })
+    await page.goto(`${console}#/`)
+    await page.reload()
+    await page.getByRole('heading', { name: 'No backlog in the outbox' }).waitFor()
+    expect(await page.locator('.headline').innerText()).toContain("Consumers' queues and dead letters are not checked here.")
+  })
+
   test('filters accept typed input, and an invalid one is rejected rather than ignored', async () => {
     const page = await open(`#/event/ ${(await refusedId()).toUpperCase()}`)
     await expectVisible(page, 'History')

@@ -1,0 +1,94 @@
+// Operators may read an inbox in the outbox's schema, however the two were installed. MySQL needs no grant for that.
+import { afterAll, describe, expect, test } from 'vitest'
+import { readInbox } from '../../../src/store/list/inbox-records.js'
+import { migrate, migrateInbox } from '../../../src/store/migrate/migrator.js'
+import { inboxSql, schemaSql } from '../../../src/store/migrate/schema-sql.js'
+import { migratorRig } from '../../support/database/migrator-rig.js'
+
+const { api, emptySchema, installed, within } = await migratorRig()
+const { query } = api.db
+
+const consumer = `consumer_${api.database}`
+const owner = `owner_${api.database}`
+await installed()
+await query(`CREATE ROLE ${consumer} LOGIN; CREATE ROLE ${owner} LOGIN CREATEROLE;
+  GRANT CREATE ON DATABASE ${api.database} TO ${owner}`)
+afterAll(() => query(`DROP OWNED BY ${consumer}, ${owner} CASCADE; DROP ROLE ${consumer}, ${owner}`))
+
+const runAs = async (user: string | undefined, script: string) => (await api.db.connect(user)).query(script)
+const ways = {
+  'the migration': {
+    outbox: (schema: string, user?: string) => migrate(api.databaseAs(user), within(schema)),
+    inbox: (schema: string, user?: string) => migrateInbox(api.databaseAs(user), within(schema)),
+  },
+  'the printed script': {
+    outbox: (schema: string, user?: string) => runAs(user, schemaSql({ schema })),
+    inbox: (schema: string, user?: string) => runAs(user, inboxSql({ schema })),
+  },
+}
+
+/** Lists the privileges on the inbox of all but its owner. */
+async function privileges(schema: string): Promise<string[]> {
+  const rows = await query<{ held: string }>(
+    `SELECT concat_ws(' ', pg_get_userbyid(g.grantee), g.privilege_type, c.relname) AS held
+     FROM pg_class c, aclexplode(c.relacl) g
+     WHERE c.relnamespace = to_regnamespace($1) AND c.relname LIKE 'inbox%' AND g.grantee <> c.relowner`,
+    [schema],
+  )
+  return rows.map(({ held }) => held).sort()
+}
+const ownRole = (schema: string) => `outbox_operator.${api.database}.${schema}`
+const mayRead = (...roles: string[]) => roles.flatMap((role) => [`${role} SELECT inbox`, `${role} SELECT inbox_events`]).sort()
+
+describe.each(Object.entries(ways))('%s lets operators read the inbox', (_, install) => {
+  test.each([
+    ['inbox', 'outbox'],
+    ['outbox', 'inbox'],
+  ] as const)('if the %s comes before the %s', async (first, second) => {
+    const schema = emptySchema()
+    await install[first](schema)
+    expect(await privileges(schema)).toEqual([])
+    await install[second](schema)
+    expect(await privileges(schema)).toEqual(mayRead('outbox_operator', ownRole(schema)))
+  })
+
+  test("only by the outbox's own role if the shared roles are switched off", async () => {
+    const schema = await installed()
+    await install.inbox(schema)
+    await query(`UPDATE ${schema}.meta SET shared_roles = FALSE`)
+    await migrate(api.databaseAs(), within(schema))
+    expect(await privileges(schema)).toEqual(mayRead(ownRole(schema)))
+
+    await query(`DROP TABLE ${schema}.inbox, ${schema}.inbox_events`)
+    await install.inbox(schema)
+    expect(await privileges(schema)).toEqual(mayRead(ownRole(schema)))
+  })
+
+  test("of another owner once that owner has run it, and the outbox's migration succeeds before", async () => {
+    const schema = emptySchema()
+    await runAs(owner, `CREATE SCHEMA ${schema}; GRANT USAGE, CREATE ON SCHEMA ${schema} TO ${consumer}`)
+    await query(`GRANT CREATE ON DATABASE ${api.database} TO ${consumer}`)
+    await install.inbox(schema, consumer)
+    await install.outbox(schema, owner)
+    expect(await privileges(schema)).toEqual([])
+    expect(await readInbox(api.databaseAs(owner), schema, 'any')).toMatchObject({ access: 'denied' })
+
+    await install.inbox(schema, consumer)
+    expect(await privileges(schema)).toEqual(mayRead('outbox_operator', ownRole(schema)))
+  })
+})
+
+test("the outbox's upgrade script lets operators read an inbox that an earlier release has installed", async () => {
+  const schema = await installed()
+  await query(inboxSql({ schema }))
+  await query(`REVOKE ALL ON ${schema}.inbox, ${schema}.inbox_events FROM outbox_operator, "${ownRole(schema)}"`)
+  await runAs(undefined, schemaSql({ schema, from: 23 }))
+  expect(await privileges(schema)).toEqual(mayRead('outbox_operator', ownRole(schema)))
+})
+
+test("an inbox among a consumer's own tables is shared with nobody, even if one of them is named receipts", async () => {
+  const schema = emptySchema()
+  await query(`CREATE SCHEMA ${schema}; CREATE TABLE ${schema}.receipts (); GRANT SELECT ON ${schema}.receipts TO PUBLIC`)
+  await migrateInbox(api.databaseAs(), within(schema))
+  expect(await privileges(schema)).toEqual([])
+})
