@@ -9,6 +9,7 @@ import { playStory, stories } from '../rigs/simulator/on-demand.js'
 import { judge } from '../rigs/simulator/rules.js'
 import { ONSET_MS, parseScenario } from '../rigs/simulator/scenario.js'
 import { simulate, type World } from '../rigs/simulator/simulate.js'
+import { playStream, streams } from '../rigs/simulator/stream.js'
 import { freshDatabase } from '../support/database/postgres.js'
 
 // Promises 6, 9 and 20, with real relay passes in simulated time. `npm run simulate` runs all scenarios.
@@ -38,6 +39,11 @@ for (const story of stories.filter(({ isQuick }) => isQuick)) {
     expect((await playStory(lab, story, seed)).problems).toEqual([])
   })
 }
+
+test('the default deployment keeps its latency and its calls at 10 events a second', async () => {
+  const stream = streams.find(({ rate }) => rate === 10)!
+  expect((await playStream(lab, stream, seed)).problems).toEqual([])
+})
 
 test('a seed repeats a run exactly, and another seed does not', async () => {
   const scenario = parseScenario('500/outage2/rate=0/backlog=30/relays=2/keys=20/host=drain')

@@ -21,6 +21,7 @@ const current = { relayPass, createOutboxStore, configure, schemaSql }
 
 /** An installed outbox, on which simulations run one after another. */
 export interface Lab {
+  readonly engine: EngineName
   readonly database: SimulatedDatabase
   readonly product: Product
 }
@@ -35,7 +36,7 @@ export interface Lab {
  */
 export async function openLab(engine: EngineName, url: string, product = current): Promise<Lab> {
   const open = engine === 'mysql' ? openMysql : openPostgres
-  return { product, database: await open(url, product.schemaSql({ schema: 'outbox', engine })) }
+  return { engine, product, database: await open(url, product.schemaSql({ schema: 'outbox', engine })) }
 }
 
 /** Returns the current product on an outbox that the earlier release has installed, which its relays need on MySQL. */

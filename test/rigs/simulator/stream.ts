@@ -29,6 +29,8 @@ export interface Stream {
   readonly seconds: number
   /** The highest allowed figures. They are about a fifth above those in performance.md, from which cost.md has its prices. */
   readonly limits: Partial<StreamFigures>
+  /** On MySQL, a claim that waits takes two calls, so these limits are higher. */
+  readonly onMysql?: Partial<StreamFigures>
 }
 
 export interface StreamFigures {
@@ -39,9 +41,27 @@ export interface StreamFigures {
 }
 
 export const streams: readonly Stream[] = [
-  { rate: 1, memoryMiB: 256, seconds: 600, limits: { medianMs: 42, callsPerSecond: 5 } },
-  { rate: 10, memoryMiB: 256, seconds: 60, limits: { medianMs: 45, callsPerSecond: 28, requestsPerSecond: 11 } },
-  { rate: 100, memoryMiB: 256, seconds: 60, limits: { medianMs: 61, callsPerSecond: 46, requestsPerSecond: 29 } },
+  {
+    rate: 1,
+    memoryMiB: 256,
+    seconds: 600,
+    limits: { medianMs: 42, callsPerSecond: 5 },
+    onMysql: { medianMs: 64, callsPerSecond: 7.5 },
+  },
+  {
+    rate: 10,
+    memoryMiB: 256,
+    seconds: 60,
+    limits: { medianMs: 45, callsPerSecond: 28, requestsPerSecond: 11 },
+    onMysql: { medianMs: 61, callsPerSecond: 36 },
+  },
+  {
+    rate: 100,
+    memoryMiB: 256,
+    seconds: 60,
+    limits: { medianMs: 61, callsPerSecond: 46, requestsPerSecond: 29 },
+    onMysql: { callsPerSecond: 54 },
+  },
   { rate: 300, memoryMiB: 256, seconds: 60, limits: { medianMs: 150, callsPerSecond: 32, requestsPerSecond: 47 } },
   { rate: 300, memoryMiB: 512, seconds: 60, limits: { medianMs: 60, callsPerSecond: 44, requestsPerSecond: 52 } },
 ]
@@ -126,7 +146,7 @@ function onLambda(product: Product, executor: SqlExecutor, memoryMiB: number): P
 
 export async function playStream(
   lab: Lab,
-  { rate, memoryMiB, seconds, limits }: Stream,
+  { rate, memoryMiB, seconds, limits, onMysql }: Stream,
   seed: number,
 ): Promise<{ readonly figures: StreamFigures; readonly problems: readonly string[] }> {
   const [fromMs, toMs] = [60_000, 60_000 + seconds * 1000]
@@ -169,7 +189,7 @@ export async function playStream(
     callsPerSecond: perSecond(executor.callsAtMs),
     requestsPerSecond: perSecond(destination.requests.map(({ startedMs }) => startedMs)),
   }
-  const exceeded = Object.entries(limits).flatMap(([name, limit]) => {
+  const exceeded = Object.entries({ ...limits, ...(lab.engine === 'mysql' && onMysql) }).flatMap(([name, limit]) => {
     const value = figures[name as keyof StreamFigures]
     return value > limit ? [`${name} is ${value}, and may be at most ${limit}`] : []
   })
