@@ -53,7 +53,7 @@ export function explainFailed(diagnostic: DiagnosticOf<'events-failed'>, age: st
   const [first] = actions
   const one = first !== undefined && 'ids' in first.filter ? `event ${diagnostic.eventId}` : null
   const [them, they] = count <= 1 ? ['it', 'it is'] : one === null ? ['them', 'they are'] : [one, 'it is']
-  const discard = `discard ${them}, because ${they} invalid for this destination, and have the service write valid events`
+  const discard = `discard ${them}, because ${they} invalid for this destination, and have the service write valid events, with new idempotency keys if it uses any`
   return { evidence, advice: first?.action === 'discard' ? discard : advice }
 }
 

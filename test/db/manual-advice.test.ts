@@ -1,0 +1,75 @@
+// These tests follow advice of the manual that loses an event or an effect if one of its steps is left out.
+import { readFileSync } from 'node:fs'
+import { RDSData } from '@aws-sdk/client-rds-data'
+import { afterAll, expect, inject, test } from 'vitest'
+import { createOutbox } from '../../src/client/drivers/data-api.js'
+import { inboxSql } from '../../src/store/migrate/schema-sql.js'
+import { blocksBelow, filledIn } from '../support/commands/manual-steps.js'
+import { startTestDataApi } from '../support/database/data-api.js'
+import { mysqlConnection } from '../support/database/mysql-connection.js'
+import { startMysqlDataApi } from '../support/database/mysql.js'
+import { failed, ids, mysqlQueueRig, queueRig } from '../support/database/queue-rig.js'
+
+const mysqlUrl = inject('mysqlUrl') as string | undefined
+const api = await (mysqlUrl === undefined ? startTestDataApi() : startMysqlDataApi())
+const rig = 'pgUrl' in api ? queueRig(api.pgUrl) : mysqlQueueRig(mysqlUrl!)
+await rig.reset(['topic', 'bus'], [{ eventType: '*', to: ['topic', 'bus'] }])
+const inbox = inboxSql({ schema: 'outbox', engine: rig.engine })
+await ('db' in api ? api.db.query(inbox) : mysqlConnection(mysqlUrl!).run(inbox))
+
+const textBelow = (document: string, heading: string) =>
+  readFileSync(document, 'utf8').split(`\n${heading}\n`)[1]!.split('\n## ')[0]!
+
+test("a discarded event's replacement arrives with a new idempotency key, and only at the destination that it names", async () => {
+  expect(textBelow('docs/reference/runbook.md', '## Failed events')).toMatch(/new idempotency key[^]*name the `destination`/)
+  const write = (fields: object) =>
+    api.databaseAs().transaction((tx) => createOutbox().write(tx, [{ eventType: 'InvoiceIssued', payload: {}, ...fields }]))
+  const original = await write({ idempotencyKey: 'invoice-7' })
+  await rig.settle('topic', await rig.claim('topic'), failed)
+  expect(await rig.act('discard', { destination: 'topic' })).toBe(1)
+
+  expect(await write({ idempotencyKey: 'invoice-7', destination: 'topic' })).toEqual(original)
+  const replacement = await write({ idempotencyKey: 'invoice-7-corrected', destination: 'topic' })
+
+  expect([ids(await rig.claim('topic')), ids(await rig.claim('bus'))]).toEqual([replacement, original])
+})
+
+const guide = ['docs/guide/consume-once.md', '## Plain SQL, from any language'] as const
+const record = blocksBelow(...guide, 'sql').find((sql) => sql.includes(rig.engine === 'mysql' ? '-- MySQL' : '-- PostgreSQL'))!
+// A reader whom the guide does not send to the settings keeps the SDK's default.
+const settings = textBelow(...guide).includes('writing.md#the-sdks-retries')
+  ? textBelow('docs/reference/writing.md', "### The SDK's retries")
+  : ''
+const maxAttempts = Number(/new RDSDataClient\(\{ maxAttempts: (\d+) \}\)/.exec(settings)?.[1] ?? 3)
+const client = new RDSData({ ...api.clientConfig, maxAttempts })
+afterAll(() => client.destroy())
+
+const cluster = { resourceArn: api.resourceArn, secretArn: api.secretArn }
+const target = { ...cluster, database: api.database }
+await client.executeStatement({ ...target, sql: 'CREATE TABLE effects (event_id varchar(50))' })
+
+/** Returns true if the message may be deleted. */
+async function deliver(id: string): Promise<boolean> {
+  const { transactionId } = await client.beginTransaction(target)
+  const execute = (sql: string) => client.executeStatement({ ...target, transactionId, sql })
+  try {
+    const { numberOfRecordsUpdated } = await execute(filledIn(record, { 'event id': id }))
+    if (numberOfRecordsUpdated === 1) await execute(`INSERT INTO effects VALUES ('${id}')`)
+    await client.commitTransaction({ ...cluster, transactionId })
+    return true
+  } catch {
+    await client.rollbackTransaction({ ...cluster, transactionId }).catch(() => undefined)
+    return false
+  }
+}
+
+test.for([
+  ['the record', { match: 'inbox_events' }],
+  ['the effect', { match: 'INTO effects' }],
+  ['the commit', { operation: 'CommitTransaction' }],
+] as const)('the inbox in plain SQL applies an effect once if the response to %s is lost', async ([id, call]) => {
+  api.inject({ ...call, fault: { kind: 'drop-reply' } })
+  expect((await deliver(id)) || (await deliver(id))).toBe(true)
+  const { records } = await client.executeStatement({ ...target, sql: `SELECT 1 FROM effects WHERE event_id = '${id}'` })
+  expect(records).toHaveLength(1)
+})
