@@ -3,11 +3,13 @@ import pg from 'pg'
 import { afterAll, beforeAll, expect, inject, test } from 'vitest'
 import * as onMysql from '../../src/client/drivers/mysql2.js'
 import * as onPg from '../../src/client/drivers/pg.js'
+import type { SqlDatabase } from '../../src/core/ports/index.js'
+import { executeOrPreview } from '../../src/operations/actions/execute.js'
 import { inboxSql } from '../../src/store/migrate/schema-sql.js'
 import { blocksBelow, filledIn } from '../support/commands/manual-steps.js'
 import { mysqlConnection } from '../support/database/mysql-connection.js'
 import { freshDatabase } from '../support/database/postgres.js'
-import { mysqlQueueRig, queueRig } from '../support/database/queue-rig.js'
+import { delivered, mysqlQueueRig, queueRig } from '../support/database/queue-rig.js'
 
 const [query = ''] = blocksBelow('docs/guide/repair-a-consumer.md', '### Find all events that a consumer lacks', 'sql')
 const [letGo = ''] = blocksBelow('docs/reference/runbook.md', '### A message can never succeed', 'sql')
@@ -46,4 +48,13 @@ test("the runbook's record makes one consumer skip an event", async () => {
   const [id = ''] = await rig.write('InvoiceSent')
   await rig.query(filledIn(letGo, { consumer: 'warehouse', 'event id': id }))
   expect([await handle('warehouse', id), await handle('stock', id)]).toMatchObject([{ handled: false }, { handled: true }])
+})
+
+test('a replay without a destination reports the bus that it has reached', async () => {
+  await rig.query(`UPDATE outbox.destinations SET target = 'shop' WHERE name = 'bus'`)
+  const ids = await rig.write('InvoiceSent')
+  await rig.settle('bus', await rig.claim('bus'), delivered)
+  const execution = { actor: 'ann', reason: 'test', maxRows: 1 }
+  const report = await executeOrPreview(rig.executor as SqlDatabase, 'outbox', { action: 'replay', filter: { ids } }, execution)
+  expect(report).toMatchObject({ result: { events: 1 }, shared: ['bus'] })
 })
