@@ -46,8 +46,9 @@ export async function receiveAsEvent(sqs: Sqs, queueName: string): Promise<SqsEv
 
 export function recordOf(message: ReceivedMessage, queueName: string): SqsEventRecord {
   const messageAttributes = Object.entries(message.MessageAttributes ?? {}).map(
-    ([name, { DataType, StringValue, BinaryValue }]) => {
-      const value = BinaryValue === undefined ? { stringValue: StringValue } : { binaryValue: BinaryValue }
+    ([name, { DataType, StringValue = '', BinaryValue }]) => {
+      const base64 = BinaryValue instanceof Uint8Array ? Buffer.from(BinaryValue).toString('base64') : BinaryValue
+      const value = base64 === undefined ? { stringValue: StringValue } : { binaryValue: base64 }
       return [name, { ...value, stringListValues: [], binaryListValues: [], dataType: DataType }] as const
     },
   )

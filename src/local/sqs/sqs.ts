@@ -25,8 +25,9 @@ export interface ReceivedMessage {
   readonly Body: string
   readonly MD5OfBody: string
   readonly Attributes: unknown
+  /** The protocol has bytes in base64, which the SDK decodes. */
   readonly MessageAttributes?: Readonly<
-    Record<string, { readonly DataType: string; readonly StringValue?: string; readonly BinaryValue?: string }>
+    Record<string, { readonly DataType: string; readonly StringValue?: string; readonly BinaryValue?: string | Uint8Array }>
   >
 }
 
