@@ -29,7 +29,7 @@ export function openOutbox(
     store,
     async requireSchema(deadline) {
       const check = await readSchemaCheck(store, { relayVersion, installation, schema }, { deadline })
-      if (!check.ok) throw new SchemaError(check.reason)
+      if (!check.ok) throw new SchemaError(check.reason, { cause: check.cause })
       const found = await checkPlacement(database, schema, { deadline })
       for (const problem of found) if (!warnings.includes(problem)) telemetry.log('connection-doubtful', { problem })
       warnings = found

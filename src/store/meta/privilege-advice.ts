@@ -6,14 +6,13 @@ import type { PrivilegeAdvisor, PrivilegeContext } from '../shared/engine-port.j
 /** MySQL's error for a statement that needs a global privilege, which no role of the outbox has. */
 const GLOBAL_PRIVILEGE_DENIED = 1227
 
-/** This is the advice of code that knows only that a permission is missing. */
+/** This is the advice of code that knows only that a permission is missing. If it is not found, the message has both. */
 const GENERAL_ADVICE =
   /[;:] (?:the user of .* lacks a permission|if it belongs to the outbox|grant it outbox_|grant USAGE|migrate as an).*$/
 
 function isDenial(error: unknown): boolean {
   if (error instanceof SqlError) return isPermissionDenied(error)
-  if (!(error instanceof OutboxError)) return false
-  return error.cause === undefined ? GENERAL_ADVICE.test(error.message) : isDenial(error.cause)
+  return error instanceof OutboxError && isDenial(error.cause)
 }
 
 /** Throws the error of a migration again. If privileges were missing, it then has the statements that grant all of them. */

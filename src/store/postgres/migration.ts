@@ -1,4 +1,4 @@
-import { SchemaError } from '../../core/model/errors.js'
+import { SchemaError, SqlError } from '../../core/model/errors.js'
 import type { SqlResult } from '../../core/ports/index.js'
 import type { MigrationEngine } from '../schema/port.js'
 import { migrationTransaction, nameOfFiles } from '../schema/migration-transaction.js'
@@ -77,6 +77,7 @@ export const migration: MigrationEngine = {
         // PostgreSQL would skip the schema in the search path and create temporary tables.
         throw new SchemaError(
           `${name}: could not be applied because of permission denied for schema ${outbox}; grant USAGE and CREATE on it to the user that migrates`,
+          { cause: new SqlError('permanent', 'permission denied', { errorName: 'DatabaseError', sqlState: '42501' }) },
         )
       }
       for (const sql of await plan(transaction)) await execute(sql)

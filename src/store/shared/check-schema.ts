@@ -6,7 +6,7 @@ import { schemaVersion } from './generated.js'
 
 export { schemaVersion }
 
-export type SchemaCheck = { readonly ok: true } | { readonly ok: false; readonly reason: string }
+export type SchemaCheck = { readonly ok: true } | { readonly ok: false; readonly reason: string; readonly cause?: SqlError }
 
 /** What a handler is, and what it expects. */
 export interface SchemaExpectation {
@@ -59,9 +59,8 @@ export async function readSchemaCheck(
     if (!(error instanceof SqlError)) throw error
     if (isMissingOutbox(error)) return checkSchema(null, expectation)
     if (!isPermissionDenied(error)) throw error
-    return refuse(
-      `the database user may not read the outbox in schema "${expectation.schema}": grant it outbox_relay, outbox_cleanup, outbox_monitor or outbox_operator`,
-    )
+    const reason = `the database user may not read the outbox in schema "${expectation.schema}": grant it outbox_relay, outbox_cleanup, outbox_monitor or outbox_operator`
+    return { ok: false, reason, cause: error }
   }
 }
 
