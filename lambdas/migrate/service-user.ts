@@ -58,12 +58,13 @@ const setUp = answeringCloudFormation(
 export async function serviceUserHandler(event: unknown, invocation: Context): Promise<unknown> {
   const secretArn = isDeploymentRequest(event) ? event.ResourceProperties?.['LoginOf'] : undefined
   if (!isDeploymentRequest(event) || typeof secretArn !== 'string') return setUp(event, invocation)
-  const name = loginName(readSettings().role, secretArn)
+  const { role } = readSettings()
+  const name = loginName(role, secretArn)
   const isDelete = event.RequestType === 'Delete'
   // If a creation got no response, its rollback has an id that CloudFormation has made up.
   const id = isDelete ? event.PhysicalResourceId : name
   try {
-    if (isDelete && id === name) await asMaster(DROP_MS, (context) => dropServiceLogin(context, name))
+    if (isDelete && id === name) await asMaster(DROP_MS, (context) => dropServiceLogin(context, { role, name }))
     return undefined
   } finally {
     // An error still fails the invocation, which leaves it in the log.

@@ -1,8 +1,15 @@
+import { readFileSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import { createOutbox } from '../../src/client/drivers/data-api.js'
+import { deadlineAfter } from '../../src/core/model/deadline.js'
+import { usingDatabase } from '../../src/db/open-database.js'
+import { systemClock } from '../../src/db/shared/system-clock.js'
+import { installServiceUser, loginName } from '../../src/operations/install/service-user.js'
+import { newPassword } from '../../src/secrets/login.js'
 import type { PlayedStack } from '../support/deployment/cloudformation-player.js'
 import { newServiceTeam, type ServiceTeam } from '../support/deployment/service-team.js'
 import { type ServiceApp, type ShopApp, startShopAccount } from '../support/deployment/shop-account.js'
+import { sdkOptions } from '../support/local-stack/local-services.js'
 
 const account = await startShopAccount()
 type Team = Awaited<ReturnType<typeof account.newTeam>>
@@ -396,17 +403,107 @@ test('a DataApiUser refuses the master as its role, and names the statement that
   expect(await team.logins()).toEqual([])
 })
 
-test.runIf(isPostgres)('a DataApiUser locks a login that owns a table when it is destroyed', async () => {
+test('what a login has created works for the login that replaces it, from its first moment', async () => {
   const team = await newServiceTeam(account)
+  const { role, database } = team.app
+  const [first, second] = [team.newStack(), team.newStack()]
+  await team.asMaster(`CREATE ROLE ${role}`)
+  await team.asMaster(
+    isPostgres
+      ? `GRANT CREATE ON DATABASE ${database} TO ${role}`
+      : `GRANT SELECT, INSERT, CREATE, ALTER, CREATE VIEW, TRIGGER ON ${database}.* TO ${role}`,
+  )
+  await team.deploy(first)
+  const [oldLogin] = await team.logins()
+  const as = (stack: PlayedStack, sql: string) => team.query(sql, team.serviceOf(stack))
+  const schema = isPostgres ? 'own' : database
+  if (isPostgres) await as(first, 'CREATE SCHEMA own')
+  await as(first, `CREATE TABLE ${schema}.notes (id serial, note varchar(9))`)
+  await as(first, `CREATE VIEW ${schema}.texts AS SELECT note FROM ${schema}.notes`)
+  if (isPostgres) await as(first, `CREATE FUNCTION own.one() RETURNS integer LANGUAGE sql AS 'SELECT 1'`)
+
+  // An upgrade neither locks the tables nor changes their owner.
+  expect(await team.deploy(first, { release: 'next' })).toBeUndefined()
+  const owners = `SELECT tableowner::text AS owner FROM pg_tables WHERE schemaname = 'own'`
+  if (isPostgres) expect(await team.asMaster(owners)).toEqual([{ owner: oldLogin }])
+
+  expect(await team.deploy(second)).toBeUndefined()
+  await as(second, `ALTER TABLE ${schema}.notes ADD COLUMN author varchar(9)`)
+  await as(second, `INSERT INTO ${schema}.notes (note) VALUES ('new')`)
+  await as(first, `INSERT INTO ${schema}.notes (note) VALUES ('old')`)
+  await as(first, `CREATE TABLE ${schema}.late (id integer)`)
+  await first.deploy({})
+
+  expect(await as(second, `SELECT note FROM ${schema}.texts ORDER BY note`)).toEqual([{ note: 'new' }, { note: 'old' }])
+  expect(await as(second, `SELECT id FROM ${schema}.late`)).toEqual([])
+  expect(await team.logins()).toEqual([expect.not.stringMatching(oldLogin!)])
+  // The master has borrowed the privileges of the old login only for one transaction.
+  if (isPostgres) expect(await team.asMaster(`SELECT pg_has_role('${role}', 'USAGE') AS held`)).toEqual([{ held: false }])
+})
+
+test.runIf(isPostgres)(
+  'a login whose objects cannot pass to its role is not replaced, and is locked when destroyed',
+  async () => {
+    const team = await newServiceTeam(account)
+    const stack = team.newStack()
+    await team.deploy(stack)
+    await team.asMaster(`GRANT CREATE ON SCHEMA public TO ${team.app.role}`)
+    await team.query(`CREATE FUNCTION one() RETURNS integer LANGUAGE sql AS 'SELECT 1'`, team.serviceOf(stack))
+    await team.asMaster(`REVOKE CREATE ON SCHEMA public FROM PUBLIC, ${team.app.role}`)
+
+    expect(await team.deploy(stack, { id: 'Stock' })).toContain(`grant "${team.app.role}" CREATE on the schemas`)
+    expect(await team.isNew(stack, 'first')).toBe(true)
+    await stack.deploy({})
+
+    expect(await team.logins()).toEqual([])
+    expect(await team.asMaster('SELECT one() AS one')).toEqual([{ one: 1 }])
+  },
+)
+
+test('users that are set up at the same time, in several databases of a cluster, do not fail each other', async () => {
+  const team = await newServiceTeam(account)
+  const databases = [team.app.database, `${team.name}_second`, `${team.name}_third`]
+  for (const name of databases.slice(1)) await team.createDatabase(name)
+  const { endpoint, resourceArn } = account.local.description
+  const place = {
+    kind: 'data-api',
+    clientOptions: sdkOptions(endpoint),
+    resourceArn,
+    secretArn: team.app.masterSecretArn,
+  } as const
+  // The functions' processes would start too far apart to meet, so this calls what they call.
+  const setUp = (database: string, role: string, index: number) =>
+    usingDatabase({ ...place, database }, (opened) =>
+      installServiceUser(
+        { database: opened, schema: team.app.schema!, clock: systemClock, deadline: deadlineAfter(systemClock, 90_000) },
+        { role, name: loginName(role, database + index), password: newPassword(), hasInbox: true, timeoutSeconds: 30 },
+      ),
+    )
+
+  // The first round also races for the inboxes.
+  for (const role of [`${team.name}_a`, `${team.name}_b`])
+    await Promise.all([...databases, ...databases].map((database, index) => setUp(database, role, index)))
+
+  expect(await team.logins()).toHaveLength(12)
+})
+
+// This is the last test, because the other teams' writers lose their role.
+test('a migration that runs before the outbox exists grants outbox_writer as the manual says', async () => {
+  const team = await newServiceTeam(account)
+  const { role, database } = team.app
+  await team.query(isPostgres ? 'ALTER ROLE outbox_writer RENAME TO earlier_writer' : 'DROP ROLE outbox_writer')
+  const section = readFileSync('docs/reference/construct.md', 'utf8').split('### Migrations that run before the outbox')[1]!
+  const [postgres, mysql] = [...section.matchAll(/```sql\n([^]*?);\n```/g)].map(([, sql]) => sql!.split(';\n'))
+  await team.asMaster(`CREATE ROLE ${role}`)
+  // A second stage of the cluster finds the role.
+  for (const _ of ['first stage', 'second stage'])
+    for (const sql of (isPostgres ? postgres : mysql)!) await team.asMaster(sql.replace('shop_orders', role))
+
+  const schema = `${team.name}_outbox`
+  expect(await account.outbox('migrate', '--database', database, '--schema', schema)).toMatchObject({ code: 0 })
   const stack = team.newStack()
-  await team.deploy(stack)
-  await team.asMaster(`GRANT CREATE ON SCHEMA public TO ${team.app.role}`)
-  await team.query('CREATE TABLE notes (text text)', team.serviceOf(stack))
+  expect(await team.deploy(stack, { inbox: 'off' })).toBeUndefined()
 
-  await stack.deploy({})
-
-  expect(await team.logins()).toEqual([])
-  expect(await team.asMaster(`SELECT tablename::text AS name FROM pg_tables WHERE schemaname = 'public'`)).toEqual([
-    { name: 'notes' },
-  ])
+  const events = [{ eventType: 'OrderChanged', payload: {} }]
+  expect(await team.serviceOf(stack).transaction((tx) => createOutbox({ schema }).write(tx, events))).toHaveLength(1)
 })

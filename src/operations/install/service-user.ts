@@ -28,6 +28,6 @@ export async function installServiceUser(context: MigrationContext, login: Servi
 }
 
 /** Removes a login, and leaves its role, the role's privileges and every row. */
-export async function dropServiceLogin(context: MigrationContext, name: string): Promise<void> {
-  await (await engineOf(context.database, context)).migration.dropServiceLogin(context, name)
+export async function dropServiceLogin(context: MigrationContext, login: Pick<ServiceLogin, 'role' | 'name'>): Promise<void> {
+  await (await engineOf(context.database, context)).migration.dropServiceLogin(context, login)
 }

@@ -1,9 +1,9 @@
 import type { ServiceLogin } from '../../core/model/database-user.js'
 import { SchemaError } from '../../core/model/errors.js'
 import type { MigrationContext } from '../schema/port.js'
-import { single, text } from '../shared/row.js'
+import { integer, single, text } from '../shared/row.js'
 import { quotedSchema } from './sql-name.js'
-import { admitToDatabase, run, setPassword } from './users.js'
+import { admitToDatabase, createAccount, identifiedBy, run, setPassword } from './users.js'
 
 export async function makeServiceLogin(context: MigrationContext, login: ServiceLogin): Promise<void> {
   const { database, schema, deadline } = context
@@ -12,8 +12,10 @@ export async function makeServiceLogin(context: MigrationContext, login: Service
   if (text(single((await database.execute({ sql, repeatable: true }, { deadline })).rows), 'me') === login.role)
     throw new SchemaError(`the role "${login.role}" is the master user: give the service its own role`)
 
-  await run(context, `CREATE ROLE IF NOT EXISTS ${role}`, 'CREATE USER')
   await setPassword(context, name, login)
+  // A role is a locked account, and the Data API probably cannot run CREATE ROLE, which MySQL cannot prepare.
+  // A password policy applies to locked accounts too, and it has just accepted this password.
+  await createAccount(context, role, `${identifiedBy(login)} PASSWORD EXPIRE ACCOUNT LOCK`)
   await run(context, `GRANT ${role} TO ${name}`, 'ROLE_ADMIN')
   await run(context, `SET DEFAULT ROLE ${role} TO ${name}`, 'CREATE USER')
   await admitToDatabase(context, name)
@@ -22,6 +24,13 @@ export async function makeServiceLogin(context: MigrationContext, login: Service
   await run(context, `GRANT ${privileges} ON ${quotedSchema(schema)}.inbox_events TO ${role}`, `${privileges}, GRANT OPTION`)
 }
 
-export function dropServiceLogin(context: MigrationContext, name: string): Promise<void> {
-  return run(context, `DROP USER IF EXISTS '${name}'@'%'`, 'CREATE USER')
+/** A view, routine, trigger or event runs as the user who created it, and fails without that user. So such a login is locked. */
+export async function dropServiceLogin(context: MigrationContext, { name }: Pick<ServiceLogin, 'name'>): Promise<void> {
+  const { database, deadline } = context
+  const counts = ['views', 'routines', 'triggers', 'events'].map(
+    (table) => `(SELECT COUNT(*) FROM information_schema.${table} WHERE definer = '${name}@%')`,
+  )
+  const { rows } = await database.execute({ sql: `SELECT ${counts.join(' + ')} AS objects`, repeatable: true }, { deadline })
+  const account = `USER IF EXISTS '${name}'@'%'`
+  await run(context, integer(single(rows), 'objects') > 0 ? `ALTER ${account} ACCOUNT LOCK` : `DROP ${account}`, 'CREATE USER')
 }

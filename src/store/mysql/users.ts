@@ -7,6 +7,7 @@ import { roleScope } from './grants.js'
 import { integer, single, text } from '../shared/row.js'
 
 const ER_NOT_VALID_PASSWORD = 1819
+const ER_CANNOT_USER_REFERENCED_AS_DEFINER = 4006
 /** Every migration sets the same password again, which a server's limits on reuse would refuse. */
 const ALLOW_REUSE = 'PASSWORD HISTORY 0 PASSWORD REUSE INTERVAL 0 DAY'
 
@@ -34,12 +35,27 @@ export async function admitToDatabase(context: MigrationContext, name: string): 
   await run(context, `GRANT SHOW VIEW ON \`${text(single(rows), 'name')}\`.* TO ${name}`, 'SHOW VIEW, GRANT OPTION')
 }
 
+/** Returns the clause that sets a password. The statements on users take no parameters. */
+export function identifiedBy({ password }: Pick<DatabaseUser, 'password'>): string {
+  return `IDENTIFIED BY '${password.replaceAll(/[\\']/g, '\\$&')}' ${ALLOW_REUSE}`
+}
+
+/** Creates a user or a role unless it exists. `name` is quoted. */
+export async function createAccount(context: MigrationContext, name: string, options: string): Promise<void> {
+  try {
+    await run(context, `CREATE USER IF NOT EXISTS ${name} ${options}`, 'CREATE USER')
+  } catch (error) {
+    if (!(error instanceof SqlError) || error.errorNumber !== ER_CANNOT_USER_REFERENCED_AS_DEFINER) throw error
+    // MySQL refuses the name of a view's or a routine's definer even if that account exists, which this empty change proves.
+    await run(context, `ALTER USER ${name}`, 'CREATE USER').catch(() => Promise.reject(error))
+  }
+}
+
 /** Creates the user if it is missing. `name` is quoted. */
 export async function setPassword(context: MigrationContext, name: string, user: DatabaseUser | ServiceLogin): Promise<void> {
-  // These statements take no parameters.
-  const login = `IDENTIFIED BY '${user.password.replaceAll(/[\\']/g, '\\$&')}' ${ALLOW_REUSE}`
+  const login = identifiedBy(user)
   try {
-    await run(context, `CREATE USER IF NOT EXISTS ${name} ${login}`, 'CREATE USER')
+    await createAccount(context, name, login)
     await run(context, `ALTER USER ${name} ${login}`, 'CREATE USER')
   } catch (cause) {
     if (!(cause instanceof SqlError) || cause.errorNumber !== ER_NOT_VALID_PASSWORD) throw cause

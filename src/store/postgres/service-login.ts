@@ -7,6 +7,8 @@ import { scramVerifier } from './scram.js'
 import { quotedSchema } from './sql-name.js'
 import { changingUsers, run } from './users.js'
 
+type LoginOfRole = Pick<ServiceLogin, 'role' | 'name'>
+
 export function makeServiceLogin(context: MigrationContext, login: ServiceLogin): Promise<void> {
   const [role, name] = [`"${login.role}"`, `"${login.name}"`]
   return changingUsers(context, async (transaction) => {
@@ -20,7 +22,9 @@ export function makeServiceLogin(context: MigrationContext, login: ServiceLogin)
     const mayCreate = `as a superuser, ALTER ROLE ${text(seen, 'me')} CREATEROLE`
     const mayAlter = (one: string): string => `as whoever made it, GRANT ${one} TO ${text(seen, 'me')} WITH ADMIN OPTION`
 
-    if (!boolean(seen, 'has_role')) await run(context, transaction, `CREATE ROLE ${role}`, mayCreate)
+    // Our lock covers one database, so a set-up in another database of the cluster may create the role first.
+    const createRole = `DO 'BEGIN CREATE ROLE ${role}; EXCEPTION WHEN duplicate_object OR unique_violation THEN NULL; END'`
+    if (!boolean(seen, 'has_role')) await run(context, transaction, createRole, mayCreate)
     const password = `ROLE ${name} LOGIN PASSWORD '${scramVerifier(login.password)}'`
     if (boolean(seen, 'has_login')) await run(context, transaction, `ALTER ${password}`, mayAlter(name))
     else await run(context, transaction, `CREATE ${password}`, mayCreate)
@@ -38,6 +42,8 @@ export function makeServiceLogin(context: MigrationContext, login: ServiceLogin)
       if (await isMissing())
         throw new SchemaError(`user ${text(seen, 'me')} may not grant this. Create the role, and as the owner, run: ${grant}`)
     }
+    // The functions switch to a new login before the old one is dropped.
+    if (!boolean(seen, 'has_login')) await reassignToRole(context, transaction, login)
   })
 }
 
@@ -59,14 +65,42 @@ function privilegesOf({ schema }: MigrationContext, { role, hasInbox }: ServiceL
   return hasInbox ? [connect, ...inbox] : [connect]
 }
 
-/** A login that has created a table cannot be dropped, so it is locked. */
-export function dropServiceLogin(context: MigrationContext, name: string): Promise<void> {
+/** A login that still owns an object, for example in another database, cannot be dropped, so it is locked. */
+export async function dropServiceLogin(context: MigrationContext, login: LoginOfRole): Promise<void> {
   const sql = `DO 'BEGIN
-    DROP ROLE IF EXISTS "${name}";
+    DROP ROLE IF EXISTS "${login.name}";
   EXCEPTION WHEN dependent_objects_still_exist THEN
-    ALTER ROLE "${name}" NOLOGIN PASSWORD NULL;
+    ALTER ROLE "${login.name}" NOLOGIN PASSWORD NULL;
   END'`
-  return changingUsers(context, (transaction) => run(context, transaction, sql))
+  try {
+    await changingUsers(context, (transaction) => reassignToRole(context, transaction, login))
+  } finally {
+    await changingUsers(context, (transaction) => run(context, transaction, sql))
+  }
+}
+
+/** Makes the role the owner of what its logins have created in this database, so that each of its logins can use it. */
+async function reassignToRole(context: MigrationContext, transaction: SqlTransaction, login: LoginOfRole): Promise<void> {
+  const sql = `SELECT CAST(u.rolname AS text) AS name, pg_has_role(u.oid, 'USAGE') AS is_member
+    FROM pg_roles u
+    JOIN pg_auth_members m ON m.member = u.oid AND m.roleid = to_regrole(quote_ident(:role))
+    JOIN pg_shdepend owned ON owned.refobjid = u.oid AND owned.deptype = 'o'
+    JOIN pg_database d ON d.oid = owned.dbid AND d.datname = current_database()
+    WHERE u.rolname ~ :pattern
+    GROUP BY u.oid, u.rolname`
+  // The names of a role's logins differ only in the hash at their end.
+  const parameters = { role: login.role, pattern: `^${login.name.replace(/[^_]+$/, (hash) => `[0-9a-f]{${hash.length}}`)}$` }
+  const { rows } = await transaction.execute({ sql, parameters, repeatable: true }, { deadline: context.deadline })
+  for (const row of rows) {
+    const owner = `"${text(row, 'name')}"`
+    const reassign = `REASSIGN OWNED BY ${owner} TO "${login.role}"`
+    // Aurora's master is no superuser, and needs the owner's privileges. No other session sees this membership.
+    const statements = boolean(row, 'is_member')
+      ? [reassign]
+      : [`GRANT ${owner} TO CURRENT_USER`, reassign, `REVOKE ${owner} FROM CURRENT_USER`]
+    const advice = `grant "${login.role}" CREATE on the schemas in which ${owner} owns objects, or as a member of both, run ${reassign}`
+    for (const statement of statements) await run(context, transaction, statement, advice)
+  }
 }
 
 async function select({ deadline }: MigrationContext, transaction: SqlTransaction, columns: string): Promise<SqlRow> {

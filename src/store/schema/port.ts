@@ -127,7 +127,8 @@ export interface MigrationEngine {
   checkUser(context: MigrationContext, user: DatabaseUser): Promise<void>
   /** Creates a service's role and login unless they exist, sets the password, and grants what the role lacks. */
   makeServiceLogin(context: MigrationContext, login: ServiceLogin): Promise<void>
-  dropServiceLogin(context: MigrationContext, name: string): Promise<void>
+  /** Drops a login, or locks it if an object still needs it. What it has created keeps working for the role's other logins. */
+  dropServiceLogin(context: MigrationContext, login: Pick<ServiceLogin, 'role' | 'name'>): Promise<void>
   /**
    * Renders steps as a script for the database's own client. The script of an upgrade can be repeated, and drops those of
    * `releasedTriggers` that it replaces.

@@ -79,3 +79,16 @@ it('only the passwords that the policy refuses are replaced, and a previous logi
   await expectLogin(previous)
   expect(await loginOf('cleanup')).toEqual(accepted)
 })
+
+it('the role of a DataApiUser is created under the policy, and nobody can log in as it', async () => {
+  await execute(`INSTALL COMPONENT 'file://component_validate_password'`).catch(() => 'The previous test has installed it.')
+  await expect(execute('CREATE USER without_password ACCOUNT LOCK')).rejects.toThrow('policy')
+
+  const { SecretString = '' } = await secrets.send(
+    new GetSecretValueCommand({ SecretId: await stack.createUser({ role: 'shop_stock' }) }),
+  )
+
+  const login = JSON.parse(SecretString) as Login
+  await expectLogin(login)
+  await expect(expectLogin({ ...login, username: 'shop_stock' })).rejects.toThrow('locked')
+})

@@ -64,7 +64,7 @@ export async function newServiceTeam(account: Account) {
     async logins(): Promise<readonly string[]> {
       const sql = isPostgres
         ? 'SELECT rolname::text AS name FROM pg_roles WHERE rolcanlogin'
-        : 'SELECT user AS name FROM mysql.user'
+        : "SELECT user AS name FROM mysql.user WHERE account_locked = 'N'"
       const names = (await query(sql)).map(({ name }) => String(name))
       return names.filter((name) => name.startsWith(`${team.name}_`) && /_[\da-f]{8}$/.test(name)).sort()
     },
