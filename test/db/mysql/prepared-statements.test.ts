@@ -1,0 +1,232 @@
+// Aurora's Data API probably prepares every statement, which the local one does not (docs/reference/verified.md). So each test
+// lets one part of the product work on a local stack, and then asks MySQL to prepare every statement that the part has sent.
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { createConnection } from 'mysql2/promise'
+import { afterAll, afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
+import { createProgram, runCli } from '../../../src/cli/main.js'
+import {
+  createDataApiDatabase,
+  createInbox,
+  createOutbox,
+  createRdsDataClient,
+  eraseEvents,
+} from '../../../src/client/drivers/data-api.js'
+import type { CallName } from '../../../src/console/contract.js'
+import { handleCall } from '../../../src/console/handlers.js'
+import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { parseSqlText } from '../../../src/db/mysql2/sql-text.js'
+import { usingDatabase } from '../../../src/db/open-database.js'
+import { systemClock } from '../../../src/db/shared/system-clock.js'
+import { startMysql } from '../../../src/local/mysql/server.js'
+import { dropServiceLogin, installServiceUser } from '../../../src/operations/install/service-user.js'
+import { newPassword } from '../../../src/secrets/login.js'
+import { fakeTerminal } from '../../support/commands/fake-terminal.js'
+import { longTimeouts } from '../../support/commands/relay-process.js'
+import { MYSQL_FOR_DEBEZIUM } from '../../support/destinations/kafka-connect.js'
+import { sdkOptions } from '../../support/local-stack/local-services.js'
+import { startTestStack } from '../../support/local-stack/test-stack.js'
+
+const config = {
+  destinations: { bus: { type: 'eventbridge', create: {} }, queue: { type: 'sqs', create: {} } },
+  routes: [{ eventType: '*', to: 'queue', onFailure: 'block' }],
+  relay: longTimeouts,
+} as const
+// With a binary log, the checks for Debezium run too.
+const server = await startMysql({ settings: MYSQL_FOR_DEBEZIUM })
+afterAll(() => server.stop())
+const options = { engine: 'mysql', mysqlUrl: server.url(''), relays: 0, periods: { monitor: 3600 }, inbox: 'off' } as const
+const { stack } = await startTestStack({ ...options, config })
+const { environment } = stack
+const { endpoint, resourceArn, secretArn, database: name, databaseUrl } = stack.description
+const place = { resourceArn, secretArn, database: name }
+const database = createDataApiDatabase({ ...place, client: createRdsDataClient(sdkOptions(endpoint)) })
+const mysql = await createConnection(databaseUrl)
+afterAll(() => mysql.end())
+
+// The stack asks for the faults of every request, so this sees those of its functions too.
+const requests = vi.spyOn(stack.faults, 'plan')
+beforeEach(() => {
+  requests.mockClear()
+  for (const [variable, value] of Object.entries(environment)) vi.stubEnv(variable, value)
+})
+afterEach(() => vi.unstubAllEnvs())
+
+/** Error 1064 means a parameter in a place where MySQL allows none. Other errors are about objects that are gone by now. */
+const cannotPrepare = new Set([1295, 1064])
+
+/** Returns the statements of this test that MySQL cannot prepare. */
+async function unprepared(): Promise<readonly string[]> {
+  const calls = requests.mock.calls.map(([call]) => call).filter(({ operation }) => operation.endsWith('ExecuteStatement'))
+  const statements = new Set(calls.map(({ request }) => (JSON.parse(request.body.toString()) as { sql: string }).sql))
+  if (statements.size === 0) throw new Error('No statement was sent through the Data API.')
+  const refused: string[] = []
+  for (const sql of statements) {
+    const text = parseSqlText(sql).pieces.join('?')
+    await mysql.prepare(text).then(
+      () => mysql.unprepare(text),
+      ({ errno }: { errno: number }) => cannotPrepare.has(errno) && refused.push(sql),
+    )
+  }
+  return refused
+}
+
+async function outbox(line: string): Promise<void> {
+  const terminal = fakeTerminal({ environment })
+  const code = await runCli(line.split(' '), terminal)
+  // These two commands exit with 1 if they find a problem.
+  if (code > (/^(status|doctor)/.test(line) ? 1 : 0)) throw new Error(`outbox ${line}: ${terminal.errText()}`)
+}
+
+const write = (count: number) =>
+  database.transaction((tx) =>
+    createOutbox().write(
+      tx,
+      Array.from({ length: count }, () => ({ eventType: 'OrderPlaced', aggregateId: 'order', orderingKey: 'key', payload: {} })),
+    ),
+  )
+
+test('MySQL prepares what DataApiUser sends', async () => {
+  const login = { role: 'shop', name: 'shop_0123abcd', password: newPassword(), hasInbox: true, timeoutSeconds: 30 }
+  await usingDatabase({ kind: 'data-api', ...place }, async (opened) => {
+    const context = { database: opened, schema: 'outbox', clock: systemClock, deadline: deadlineAfter(systemClock, 60_000) }
+    await installServiceUser(context, login)
+    await dropServiceLogin(context, login)
+    await installServiceUser(context, login)
+    await mysql.query(`CREATE DEFINER = ${login.name} VIEW own_view AS SELECT 1`)
+    await dropServiceLogin(context, login)
+  })
+
+  expect(await unprepared()).toEqual([])
+})
+
+test('MySQL prepares what the library sends', async () => {
+  await outbox('migrate --inbox')
+  await write(1)
+  await write(3)
+  const repeated = [{ eventType: 'OrderPaid', idempotencyKey: 'once', payload: {} }]
+  for (const inbox of [createInbox({ database, consumer: 'stock' }), createInbox({ database })]) {
+    for (const id of ['first', 'first', 'second']) await inbox.handle({ id }, (tx) => createOutbox().write(tx, repeated))
+    await expect(inbox.handle({ id: 'failing' }, () => Promise.reject(new Error('no stock')))).rejects.toThrow('no stock')
+    await database.transaction((tx) => inbox.once(tx, { id: 'third' }, () => Promise.resolve()))
+    await inbox.prune({ olderThanDays: 30 })
+  }
+  await eraseEvents(database, { aggregateId: 'order', actor: 'support', reason: 'asked' })
+
+  expect(await unprepared()).toEqual([])
+})
+
+test('MySQL prepares what the relay and the other functions send', async () => {
+  await write(2)
+  // A payload of this size is read in pieces.
+  await database.transaction((tx) => createOutbox().write(tx, [{ eventType: 'Large', payload: { text: 'x'.repeat(900_000) } }]))
+  for (const handler of ['canary', 'monitor', 'relay', 'cleanup', 'monitor', 'migrate'] as const)
+    expect((await stack.invoke(handler)).error).toBeNull()
+
+  expect(await unprepared()).toEqual([])
+})
+
+const action = (words: string) => [`${words} --dry-run`, `${words} --reason test`]
+const commands: Readonly<Record<string, (id: string) => readonly string[]>> = {
+  migrate: () => ['migrate', 'migrate --inbox --schema consumer'],
+  status: () => ['status'],
+  list: () => ['list', 'list --status failed --key list --oldest', 'list --status delivered --from 1h --type OrderPlaced'],
+  show: (id) => [`show ${id}`, `show ${id} --payload`],
+  retry: (id) => action(`retry --id ${id}`),
+  send: () => action('send --type Later'),
+  redrive: () => action('redrive --destination queue'),
+  reroute: (id) => action(`reroute --id ${id} --to bus`),
+  release: () => action('release --key release'),
+  acknowledge: (id) => action(`acknowledge --id ${id}`),
+  discard: (id) => action(`discard --id ${id}`),
+  replay: () => action('replay --type OrderPlaced'),
+  pause: () => ['pause --destination bus --reason test'],
+  resume: () => ['resume --destination bus --reason test'],
+  erase: (id) => [...action('erase --containing somebody'), ...action(`erase --id ${id}`)],
+  doctor: () => ['doctor', 'doctor --repair --reason test'],
+  metrics: () => ['metrics --once'],
+}
+
+test.each(Object.entries(commands))('MySQL prepares what outbox %s sends', async (key, linesFor) => {
+  // The first event fails, because SQS allows no such character in an attribute. It blocks the second.
+  const [id] = await database.transaction((tx) =>
+    createOutbox().write(tx, [
+      { eventType: 'Invalid\uFFFF', orderingKey: key, payload: {} },
+      { eventType: 'OrderPlaced', orderingKey: key, payload: { name: 'somebody' } },
+      { eventType: 'Later', availableAt: new Date('2100-01-01'), payload: {} },
+    ]),
+  )
+  await stack.invoke('relay')
+  requests.mockClear()
+  for (const line of linesFor(id!)) await outbox(line)
+
+  expect(await unprepared()).toEqual([])
+})
+
+test('MySQL prepares what outbox console reads beyond the other commands', async () => {
+  const [id] = await write(1)
+  const calls = {
+    now: {},
+    groups: { filter: {} },
+    findEvent: { text: id },
+    acts: { search: 'test', limit: 10 },
+    auditedEvents: { auditId: 1, limit: 10 },
+    outcome: { requests: [id] },
+  }
+  await usingDatabase({ kind: 'data-api', ...place }, async (opened) => {
+    const context = { database: opened, databaseName: name, schema: 'outbox', actor: 'ann', mayWrite: false }
+    for (const [call, request] of Object.entries(calls)) await handleCall(context, call as CallName, request)
+  })
+
+  expect(await unprepared()).toEqual([])
+})
+
+test('outbox adopt needs a direct connection, and outbox refused does not', async () => {
+  await mysql.query('CREATE TABLE messages (id SERIAL, event_type TEXT, payload TEXT)')
+  await outbox('adopt --table messages')
+  expect(await unprepared()).toContainEqual(expect.stringMatching(/^CREATE .*TRIGGER/))
+
+  requests.mockClear()
+  await mysql.query("INSERT INTO messages (event_type, payload) VALUES ('Broken', '{'), ('', '{}')")
+  for (const line of [
+    'refused',
+    'refused show --row 1 --payload',
+    ...action('refused send --row 2 --set event_type=Mended'),
+    ...action('refused discard --all'),
+    'doctor',
+  ])
+    await outbox(line)
+
+  expect(await unprepared()).toEqual([])
+})
+
+test('MySQL prepares what the commands and a relay process send for a Debezium destination', async () => {
+  const folder = mkdtempSync(path.join(tmpdir(), 'outbox-prepared-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const file = path.join(folder, 'outbox.json')
+  writeFileSync(file, JSON.stringify({ installation: 'local', destinations: { cdc: { type: 'debezium', topic: 'orders' } } }))
+  await outbox('discard --destination queue --reason test')
+  await outbox(`migrate --config ${file}`)
+  // The migration creates a trigger, and so needs a direct connection.
+  const ofMigration = await unprepared()
+  expect(ofMigration.filter((sql) => !/^(CREATE|DROP) TRIGGER/.test(sql))).toEqual([])
+
+  requests.mockClear()
+  await write(1)
+  for (const line of ['debezium', 'debezium --sql', `run --once --config ${file}`, 'status', 'doctor']) await outbox(line)
+  expect((await stack.invoke('monitor')).error).toBeNull()
+
+  expect(await unprepared()).toEqual([])
+})
+
+test('every command is tried, or has a reason not to be', () => {
+  const others = {
+    tried: ['adopt', 'refused', 'console', 'debezium', 'run'],
+    createsRoutines: ['verify'],
+    startsItsOwnDataApi: ['local', 'demo'],
+  }
+  const all = createProgram({ terminal: fakeTerminal() } as never).commands.map((command) => command.name())
+
+  expect(all.sort()).toEqual([...Object.keys(commands), ...Object.values(others).flat()].sort())
+})
