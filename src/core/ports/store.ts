@@ -53,8 +53,8 @@ export interface Claim {
   readonly events: readonly ClaimedEvent[]
 }
 
-/** Opens a destination's circuit for `pauseMs`, so that all relays back off. Its fields are the JSON that `settle` takes. */
-export interface Pause extends Refusal {
+/** Opens a destination's circuit for `pauseMs`, so that all relays back off. `settle` takes its fields as the JSON `pause`. */
+export interface Backoff extends Refusal {
   /** Repeats `failures` of the last claim. */
   readonly failures: number
   readonly pauseMs: number
@@ -71,9 +71,9 @@ export type DestinationMode = 'up' | 'recovering' | 'probing' | 'backing_off' | 
 export interface Report {
   readonly destination: string
   readonly outcomes: readonly (readonly [ClaimedEvent, Outcome])[]
-  readonly pause: Pause | null
+  readonly pause: Backoff | null
   /** The relay's count, and the backoff that starts if the failures of all relays together open the circuit. */
-  readonly consecutiveFailures?: { readonly count: number; readonly pause: Pause }
+  readonly consecutiveFailures?: { readonly count: number; readonly pause: Backoff }
 }
 
 export interface Settlement {

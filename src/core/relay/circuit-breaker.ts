@@ -3,7 +3,7 @@ import type { ClaimedEvent } from '../model/event.js'
 import { RETRY_AFTER } from '../model/outcome.js'
 import { outagePauseMs, pauseMs, type RetryDelays } from '../model/retry-delays.js'
 import { isThrottled, isUnavailable, rejectionOf, retryAfterMsOf, type Failure } from '../model/retry-policy.js'
-import type { DestinationMode, Pause, Report, Telemetry } from '../ports/index.js'
+import type { Backoff, DestinationMode, Report, Telemetry } from '../ports/index.js'
 import type { MessageAnswer } from './bisect.js'
 
 /**
@@ -84,7 +84,7 @@ export class CircuitBreaker {
   #reversedAtMs = -Infinity
   #newestFirstUntilMs = -Infinity
   /** The next settlement opens the circuit with this backoff. */
-  #pause: Pause | null = null
+  #pause: Backoff | null = null
   #sentSinceRelease = Infinity
   #loggedAtMs = -Infinity
 
@@ -215,7 +215,7 @@ export class CircuitBreaker {
     this.#lastFailure = null
   }
 
-  #pauseFor(failure: Failure): Pause {
+  #pauseFor(failure: Failure): Backoff {
     const { settings, random } = this.context
     const failures = this.#openings
     const { code, reason } = rejectionOf(failure)

@@ -1,11 +1,11 @@
 import type { Clock } from '../model/clock.js'
-import type { Pause, Report, Settlement, Telemetry } from '../ports/index.js'
+import type { Backoff, Report, Settlement, Telemetry } from '../ports/index.js'
 
 /** Counts the work of a relay pass. `delivered`, `retried` and `failed` include only what the database confirmed. */
 export type RelayPassTotals = Record<'claims' | 'claimed' | 'delivered' | 'retried' | 'failed' | 'leaseLost', number>
 
 /** Returns the backoff that a report has asked for, or that its consecutive failures have led to. */
-export function backoffOf({ destination, pause, consecutiveFailures }: Report, { modes }: Settlement): Pause | null {
+export function backoffOf({ destination, pause, consecutiveFailures }: Report, { modes }: Settlement): Backoff | null {
   return pause ?? (modes.get(destination) === 'backing_off' ? (consecutiveFailures?.pause ?? null) : null)
 }
 

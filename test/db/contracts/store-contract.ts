@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { ClaimedEvent } from '../../../src/core/model/event.js'
 import type { Outcome } from '../../../src/core/model/outcome.js'
-import type { ClaimRequest, OutboxStore, Pause } from '../../../src/core/ports/index.js'
+import type { Backoff, ClaimRequest, OutboxStore } from '../../../src/core/ports/index.js'
 import type { NewEventRow } from '../../../src/store/shared/writing-port.js'
 import { cleanUpOnce } from '../../support/database/queue-rig.js'
 
@@ -44,7 +44,7 @@ const retried = (delayMs: number, error = 'boom'): Outcome => ({ kind: 'retry', 
 export function describeOutboxStore(name: string, { store, write, letTimePass, empty }: StoreUnderTest): void {
   const claim = async (request: Partial<ClaimRequest> = {}) =>
     (await store.claim(claimRequest(request))).flatMap(({ events }) => events)
-  const settle = async (outcomes: readonly (readonly [ClaimedEvent, Outcome])[], pause: Pause | null = null) =>
+  const settle = async (outcomes: readonly (readonly [ClaimedEvent, Outcome])[], pause: Backoff | null = null) =>
     (await store.settle([{ destination: 'queue', outcomes, pause }])).lost
   const backlog = async () => (await store.backlog()).find(({ destination }) => destination === 'queue')
 

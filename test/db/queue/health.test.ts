@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { ClaimedEvent } from '../../../src/core/model/event.js'
 import type { Outcome } from '../../../src/core/model/outcome.js'
-import type { Pause } from '../../../src/core/ports/index.js'
+import type { Backoff } from '../../../src/core/ports/index.js'
 import { retryAfter, delivered, failed, ids, startQueueRig, unsent } from '../../support/database/queue-rig.js'
 
 // Promise 20: what claims and settlements do so that an acceptable event does not wait behind rejected ones.
@@ -12,14 +12,14 @@ const { write, claim, settle, act, query, dialect } = rig
 beforeEach(() => rig.clear(['a'], [{ eventType: '*', to: 'a' }]))
 
 const rejected = (delayMs = 0): Outcome => ({ kind: 'retry', delayMs, charge: false, rejected: true, errorCode: 'X', error: 'x' })
-const throttled = (failures = 0): Pause => ({ failures, pauseMs: 0, code: 'X', reason: 'x' })
-const unavailable = (failures = 0): Pause => ({ ...throttled(failures), missed: true })
-const rejecting = (failures = 0): Pause => ({ ...unavailable(failures), rejecting: true })
+const throttled = (failures = 0): Backoff => ({ failures, pauseMs: 0, code: 'X', reason: 'x' })
+const unavailable = (failures = 0): Backoff => ({ ...throttled(failures), missed: true })
+const rejecting = (failures = 0): Backoff => ({ ...unavailable(failures), rejecting: true })
 const failures = async () => (await query<{ failures: number }>(`SELECT failures FROM outbox.destinations WHERE name = 'a'`))[0]
 const withId = (events: readonly ClaimedEvent[], id: string | undefined) => events.filter((event) => event.id === id)
 
 /** Leaves the destination at the end of a pause, with all its events as they were. */
-async function pause(report: Pause): Promise<void> {
+async function pause(report: Backoff): Promise<void> {
   await settle('a', await claim('a', { maxRows: 1 }), unsent, report)
 }
 

@@ -4,7 +4,7 @@ import { afterAll, inject } from 'vitest'
 import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import type { ClaimedEvent } from '../../../src/core/model/event.js'
 import type { Outcome } from '../../../src/core/model/outcome.js'
-import type { ClaimLimits, OutboxStore, Pause, Suspects } from '../../../src/core/ports/index.js'
+import type { Backoff, ClaimLimits, OutboxStore, Suspects } from '../../../src/core/ports/index.js'
 import type { Route } from '../../../src/core/model/route.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import { configure } from '../../../src/store/routing/configure.js'
@@ -62,7 +62,7 @@ export interface QueueCalls extends TestConnection {
     destination: string,
     events: readonly ClaimedEvent[],
     outcome: Outcome,
-    pause?: Pause | null,
+    pause?: Backoff | null,
   ) => Promise<string[]>
   /** One act of an operator; returns how many events it changed. */
   readonly act: (action: string, filter: object, options?: Partial<OperatorAction>) => Promise<number>
