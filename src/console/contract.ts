@@ -1,6 +1,7 @@
 import type { Backlog } from '../core/model/backlog.js'
 import type { ErasureProgress, ErasureSelector } from '../core/model/erasure.js'
 import type { EventIntent } from '../operations/actions/catalogue.js'
+import type { AwakeWarning } from '../operations/actions/keeps-awake.js'
 import type { DestinationThroughput } from '../operations/diagnostics/throughput.js'
 import type { Check } from '../operations/format/checks.js'
 import type { ErasurePreview } from '../store/erasure/erasure.js'
@@ -33,7 +34,7 @@ export interface Calls {
   /** Returns a payload, or its first `maxBytes`, and records that in the audit log. */
   payload: { request: { readonly id: string; readonly maxBytes?: number | undefined }; answer: { readonly payload: string } }
   /** Previews an action. Its batches must use the returned filter, which excludes later failures and deliveries. */
-  preview: { request: Intent; answer: ActionPreview & Skipped & { readonly filter: ActionFilter } }
+  preview: { request: Intent; answer: ActionPreview & Skipped & AwakeWarning & { readonly filter: ActionFilter } }
   /**
    * Executes one batch of an action, and is refused unless `mayWrite`. The page repeats it with new request ids until it
    * returns 0 or the previewed count is reached.

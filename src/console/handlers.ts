@@ -6,6 +6,7 @@ import type { SqlDatabase } from '../core/ports/index.js'
 import { boundFilter, requireBound } from '../operations/actions/bound-filter.js'
 import { findAdoptedTables, resolveSelector } from '../operations/actions/erase.js'
 import { executeAction, executePause } from '../operations/actions/execute.js'
+import { findAwakeWarning } from '../operations/actions/keeps-awake.js'
 import { countSkipped, queuesInFlight } from '../operations/actions/skipped.js'
 import { readDeliveryState } from '../operations/diagnostics/delivery-state.js'
 import { findVersionProblem } from '../operations/diagnostics/schema-version.js'
@@ -64,7 +65,8 @@ const handlers: Handlers = {
     const preview = await previewAction(database, schema, { action, filter: bound })
     const queued = await countQueued(database, schema, bound)
     const held = queuesInFlight({ action, filter }, queued).reduce((sum, one) => sum + one.held, 0)
-    return { ...preview, held, skipped: countSkipped({ action, filter }, queued, preview.events), filter: bound }
+    const warning = await findAwakeWarning(database, schema, { action, filter: bound })
+    return { ...preview, ...warning, held, skipped: countSkipped({ action, filter }, queued, preview.events), filter: bound }
   },
   act: async ({ database, schema, actor }, batch) => {
     requireBound(batch.action, batch.filter)

@@ -328,6 +328,18 @@ test('an event counts once for each of its destinations, and the command says so
   expect((await run('discard', '--all', '--reason', 'r')).out).toBe(`2 events discarded${counted}\n`)
 })
 
+test('acknowledge says in the profile on-demand that retries keep the cluster awake, and what ends that', async () => {
+  await query(`UPDATE outbox.meta SET profile = 'on-demand', tick_seconds = 86400`)
+  await write('OrderPaid')
+  await settle('queue', await claim('queue'), retryAfter(60_000))
+  expect(await json('acknowledge', '--all', '--dry-run')).toMatchObject({ events: 1, keepsClusterAwake: ['queue'] })
+  const { code, out, err } = await run('acknowledge', '--all', '--reason', 'known')
+  expect({ code, out }).toEqual({ code: 0, out: '1 event acknowledged\n' })
+  expect(err).toMatch(
+    /events at "queue" are still retried, which keeps the cluster awake.*discard them or pause their destination/,
+  )
+})
+
 test('acknowledge excludes an event from the alarms, and it is still delivered', async () => {
   const [id] = await write('OrderPaid')
   await json('acknowledge', '--id', id!, '--reason', 'known')

@@ -1,6 +1,6 @@
 import { Command, Option } from 'commander'
 import { ConfigurationError } from '../../core/model/errors.js'
-import { type ActionDescription, replayToOneConsumer } from '../../operations/actions/catalogue.js'
+import { type ActionDescription, keepsAwakeText, replayToOneConsumer } from '../../operations/actions/catalogue.js'
 import { runRetry } from '../../operations/actions/retry.js'
 import { type ActionReport, executeOrPreview } from '../../operations/actions/execute.js'
 import { resolveFilter } from '../../operations/input/event-ids.js'
@@ -138,6 +138,7 @@ function hints(
     action === 'release' && result.events > 0 && !dryRun
       ? 'the ordering keys are unblocked; the failed events stay until you retry, reroute, discard or acknowledge them'
       : '',
+    result.keepsClusterAwake === undefined ? '' : keepsAwakeText(result.keepsClusterAwake),
     ...shared.map(
       (name) =>
         `every subscriber of "${name}" gets the replay, even one that is newer than the events. To reach only one, see ${replayToOneConsumer}`,

@@ -102,6 +102,15 @@ export const eventActions: Readonly<Record<ActionName, ActionDescription>> = {
   },
 }
 
+/** Says that acknowledged events keep the cluster awake, and what ends that. */
+export function keepsAwakeText(destinations: readonly string[]): string {
+  const names = destinations.map((name) => `"${name}"`).join(', ')
+  return (
+    `acknowledged events at ${names} are still retried, which keeps the cluster awake without an alarm. ` +
+    'That ends when they are delivered, or when you discard them or pause their destination'
+  )
+}
+
 export const pauseDescriptions: Readonly<Record<PauseIntent['action'], string>> = {
   pause: 'Stop delivering to a destination until it is resumed. Its events wait, in order.',
   resume: 'Deliver to a paused destination again.',

@@ -10,6 +10,7 @@ import { setPaused } from '../../store/actions/pause.js'
 import type { ActionName, OperatorAction, PauseChange } from '../../store/shared/engine-port.js'
 import { type EventIntent, hasSubscribers } from './catalogue.js'
 import { requireKnown, requireTarget, requireDestination } from './destination-name.js'
+import { type AwakeWarning, findAwakeWarning } from './keeps-awake.js'
 import { countSkipped, queuesInFlight } from './skipped.js'
 import { refuseDuringRename } from './unfinished-rename.js'
 
@@ -18,7 +19,7 @@ export type Execution = Pick<OperatorAction, 'actor' | 'reason' | 'maxRows'>
 
 /** Describes what an action changed or would change, and the state of the affected queues. */
 export interface ActionReport {
-  readonly result: {
+  readonly result: AwakeWarning & {
     readonly events: number
     readonly sample?: readonly string[]
     readonly destinations?: ActionPreview['destinations']
@@ -58,6 +59,7 @@ export async function executeOrPreview(
   await requireTarget(database, schema, { action, filter })
   const nowMs = await databaseNowMs(database)
   const queued = await countQueued(database, schema, filter)
+  const warning = await findAwakeWarning(database, schema, { action, filter })
   const result =
     execution === null
       ? await previewAction(database, schema, { action, filter })
@@ -72,7 +74,7 @@ export async function executeOrPreview(
   if (isNothing) await requireKnown(database, schema, filter.destination)
   const isBelowLimit = execution !== null && result.events < execution.maxRows
   return {
-    result,
+    result: { ...result, ...warning },
     isUnfinished: isBelowLimit && left.some((one) => wasSkipped(action, one, after === null ? null : nowMs)),
     // A failure of this lookup must not fail a committed replay either.
     shared: action === 'replay' && result.events > 0 ? await findSharedTargets(database, schema, result).catch(() => []) : [],

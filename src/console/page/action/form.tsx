@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks'
-import { describeAction, hasSubscribers, replayToOneConsumer } from '../../../operations/actions/catalogue.js'
+import { describeAction, hasSubscribers, keepsAwakeText, replayToOneConsumer } from '../../../operations/actions/catalogue.js'
 import { commandLine } from '../../../operations/format/command-line.js'
 import type { Calls, Intent } from '../../contract.js'
 import { eventAddress } from '../shared/address.js'
 import { useMayWrite, useOutbox, useSchemaFlag } from '../shared/outbox.js'
-import { countText, numberText, destinationLabel } from '../shared/format.js'
+import { capitalized, countText, numberText, destinationLabel } from '../shared/format.js'
 import { CommandLine } from '../shared/components.js'
 import { labelsOf } from './labels.js'
 import { ReasonField } from './reason.js'
@@ -25,7 +25,7 @@ interface Props {
 
 /** Shows the preview of an action, and asks for a reason and a confirmation. */
 export function Form({ intent, preview, reason, setReason, begin }: Props) {
-  const { events, keys, destinations, sample, filter, overtaking, held, skipped } = preview
+  const { events, keys, destinations, sample, filter, overtaking, held, skipped, keepsClusterAwake } = preview
   const mayWrite = useMayWrite()
   const { now } = useOutbox()
   const [typed, setTyped] = useState('')
@@ -82,6 +82,7 @@ export function Form({ intent, preview, reason, setReason, begin }: Props) {
           one that is newer than the events. To reach only one, see {replayToOneConsumer}.
         </p>
       )}
+      {keepsClusterAwake !== undefined && <p class="error-banner">{capitalized(keepsAwakeText(keepsClusterAwake))}.</p>}
       <ul class="receivers">
         {destinations.map((one) => (
           <li key={one.destination}>

@@ -1,0 +1,39 @@
+import type { SqlExecutor, SqlParameter } from '../../core/ports/index.js'
+import { engineOf } from '../engine.js'
+import { readAllRows } from '../paging/large-results.js'
+import { inPage } from '../shared/dialect.js'
+import type { EventFilter } from '../shared/engine-port.js'
+import { text } from '../shared/row.js'
+import { conditionsFor } from '../shared/search.js'
+import { pagesOf } from './action-pages.js'
+
+/** Lists the destinations at which relays will try a matching event again. An event behind an open circuit counts too. */
+export async function findRetriedDestinations(
+  executor: SqlExecutor,
+  schema: string,
+  filter: EventFilter,
+): Promise<readonly string[]> {
+  const { quoted, dialect } = await engineOf(executor)
+  const outbox = quoted(schema)
+  const names = new Set<string>()
+  for await (const page of pagesOf(executor, schema, { filter: { ...filter, status: 'pending' } })) {
+    const parameters: Record<string, SqlParameter> = {}
+    // An event without next_at waits for an earlier event of its key.
+    const sql = `SELECT d.name
+      FROM ${outbox}.destinations d
+      JOIN (
+        SELECT s.destination, MAX(s.tries + s.crashes) AS tries
+        FROM ${outbox}.queue s
+        WHERE s.next_at IS NOT NULL
+          AND ${conditionsFor(page, parameters, dialect).ofQueue(outbox)}
+          AND ${inPage('s', page.part, parameters, dialect.queueOrder)}
+        GROUP BY s.destination
+      ) waiting ON waiting.destination = d.name
+      WHERE d.configured
+        AND ${dialect.destinationMode(schema, 'd')} <> 'paused'
+        AND (waiting.tries > 0 OR d.failures > 0)
+      ORDER BY d.name`
+    for (const row of await readAllRows(executor, { sql, parameters, repeatable: true }, ['name'])) names.add(text(row, 'name'))
+  }
+  return [...names]
+}

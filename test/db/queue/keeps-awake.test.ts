@@ -1,0 +1,90 @@
+// An acknowledgement must warn of exactly those events for which the monitor keeps booking wake-ups.
+import { randomUUID } from 'node:crypto'
+import { beforeEach, expect, test } from 'vitest'
+import { findAwakeWarning } from '../../../src/operations/actions/keeps-awake.js'
+import { setPaused } from '../../../src/store/actions/pause.js'
+import { recordSchedule } from '../../../src/store/meta/schedule.js'
+import type { ActionFilter } from '../../../src/store/shared/engine-port.js'
+import { failed, retryAfter, startQueueRig } from '../../support/database/queue-rig.js'
+
+const rig = await startQueueRig('keeps_awake')
+const { write, claim, settle, act, executor, store } = rig
+
+const warning = (filter: ActionFilter = {}) => findAwakeWarning(executor, 'outbox', { action: 'acknowledge', filter })
+const reject = async (delayMs = 60_000) => {
+  await write('Order', 'k', 2)
+  await settle('a', await claim('a', { maxRows: 1 }), retryAfter(delayMs))
+}
+
+beforeEach(async () => {
+  await rig.clear(['a', 'b'], [{ eventType: 'Order', to: 'a' }])
+  await recordSchedule(executor, 'outbox', { profile: 'on-demand', tickSeconds: 86_400 })
+})
+
+const retried: Record<string, () => Promise<unknown>> = {
+  'waits for its retry': () => reject(),
+  'is due for its retry': () => reject(0),
+  'has crashed a relay': async () => {
+    await write('Order')
+    await claim('a', { leaseMs: 1 })
+    await expect.poll(() => claim('a').then(() => rig.query('SELECT 1 FROM outbox.queue WHERE crashes > 0'))).toHaveLength(1)
+  },
+  'waits for a destination that is down': async () => {
+    await write('Order')
+    await settle('a', await claim('a'), retryAfter(0, false), {
+      failures: 0,
+      pauseMs: 60_000,
+      code: 'X',
+      reason: 'x',
+      missed: true,
+    })
+  },
+}
+
+test.each(Object.keys(retried))('an event that %s keeps the cluster awake, also once it is acknowledged', async (name) => {
+  await retried[name]!()
+  expect(await warning()).toEqual({ keepsClusterAwake: ['a'] })
+  await act('acknowledge', {})
+  expect(await store.nextWorkMs()).not.toBeNull()
+})
+
+const resting: Record<string, () => Promise<unknown>> = {
+  'has failed, and blocks another': async () => {
+    await write('Order', 'k', 2)
+    await settle('a', await claim('a', { maxRows: 1 }), failed)
+    await claim('a')
+  },
+  'has no route': async () => {
+    await write('Unrouted')
+    await claim('a')
+  },
+  'was discarded': async () => {
+    await reject()
+    await act('discard', {})
+  },
+  'is at a paused destination': async () => {
+    await reject()
+    await setPaused(executor, 'outbox', { action: 'pause', destination: 'a', actor: 'x', reason: 'x', request: randomUUID() })
+  },
+}
+
+test.each(Object.keys(resting))('an event that %s lets the cluster pause', async (name) => {
+  await resting[name]!()
+  expect(await warning()).toEqual({})
+  expect(await store.nextWorkMs()).toBeNull()
+})
+
+test('there is no warning of new or scheduled events, or of those that the filter leaves out', async () => {
+  await write('Order', null, 1, { destination: 'b' })
+  await write('Order', null, 1, { inMs: 3_600_000 })
+  expect(await warning()).toEqual({})
+  await reject()
+  expect(await warning({ destination: 'b' })).toEqual({})
+  expect(await warning({ status: 'failed' })).toEqual({})
+})
+
+test.each([null, { profile: 'continuous', tickSeconds: 60 }])('there is no warning with the schedule %j', async (schedule) => {
+  await reject()
+  await recordSchedule(executor, 'outbox', schedule)
+  expect(await warning()).toEqual({})
+})
