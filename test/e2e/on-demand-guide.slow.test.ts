@@ -1,0 +1,116 @@
+// Follows docs/guide/on-demand.md with the tutorial's application, and with a service on Drizzle.
+import { randomUUID } from 'node:crypto'
+import { readFile, symlink, writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import { App, type Stack } from 'aws-cdk-lib'
+import { Template } from 'aws-cdk-lib/assertions'
+import { sql } from 'drizzle-orm'
+import { drizzle } from 'drizzle-orm/aws-data-api/pg'
+import { afterAll, expect, test, vi } from 'vitest'
+import { createDataApiDatabase, createRdsDataClient } from '../../src/client/drivers/data-api.js'
+import { createOutbox, type NewEvent } from '../../src/client/drivers/drizzle.js'
+import { startLocalConsumer, startLocalStack } from '../../src/local/index.js'
+import { createTmpdir } from '../support/commands/leftovers.js'
+import { longTimeouts } from '../support/commands/relay-process.js'
+
+vi.mock('aurora-outbox-relay/cdk', () => import('../../lib/index.js'))
+vi.mock('aurora-outbox-relay/data-api', () => import('../../src/client/drivers/data-api.js'))
+
+interface Environment {
+  Variables: { OUTBOX_PROFILE?: 'on-demand'; OUTBOX_RING_AFTER_COMMIT?: string; OUTBOX_RELAY_FUNCTION?: { Ref: string } }
+}
+
+const example = path.resolve('examples/serverless')
+const temporary = await createTmpdir()
+afterAll(() => temporary.remove())
+
+/** Applies each `diff` block of the guide to the tutorial's stack, and synthesizes that. */
+async function switchedShop(): Promise<Template> {
+  const guide = await readFile('docs/guide/on-demand.md', 'utf8')
+  let source = await readFile(`${example}/lib/shop-stack.ts`, 'utf8')
+  for (const [, diff = ''] of guide.matchAll(/^```diff\n([^]*?)^```/gm)) {
+    const before = diff.replaceAll(/^\+.*\n/gm, '').replaceAll(/^[ -]/gm, '')
+    if (source.split(before).length !== 2) throw new Error(`the tutorial's stack does not have this exactly once:\n${before}`)
+    source = source.replace(before, diff.replaceAll(/^-.*\n/gm, '').replaceAll(/^[ +]/gm, ''))
+  }
+  const file = path.join(temporary.directory, 'shop-stack.ts')
+  await symlink(path.resolve('node_modules'), path.join(temporary.directory, 'node_modules'))
+  await writeFile(file, source.replaceAll(" from '.", ` from '${example}/lib/.`))
+  const { ShopStack } = (await import(file)) as { ShopStack: new (app: App, id: string) => Stack }
+  const app = new App({ outdir: path.join(temporary.directory, 'cdk.out'), context: { 'aws:cdk:bundling-stacks': [] } })
+  return Template.fromStack(new ShopStack(app, 'Shop'))
+}
+
+const template = await switchedShop()
+const functions = template.findResources('AWS::Lambda::Function') as Record<string, { Properties: { Environment: Environment } }>
+/** A logical id ends with a hash of eight characters. */
+const variablesOf = (id = '') =>
+  Object.entries(functions).find(([name]) => [name, name.slice(0, -8)].includes(id))?.[1].Properties.Environment.Variables ?? {}
+const relay = variablesOf('Orders').OUTBOX_RELAY_FUNCTION
+const profile = variablesOf(relay?.Ref).OUTBOX_PROFILE
+
+const DAY = 86_400
+const config = JSON.parse(await readFile(`${example}/outbox.json`, 'utf8')) as object
+const stack = await startLocalStack({
+  config: { ...config, profile, relay: longTimeouts },
+  port: 0,
+  relays: 0,
+  inbox: 'off',
+  periods: { monitor: DAY, cleanup: DAY },
+})
+const { resourceArn, secretArn, database } = stack.description
+for (const [name, value] of Object.entries(stack.environment)) vi.stubEnv(name, value)
+
+/** A handler reads its environment when it is loaded, and rings only if the template says so. */
+async function load(id: string, file: string, secret: string) {
+  vi.stubEnv('OUTBOX_SECRET_ARN', secret)
+  vi.stubEnv('OUTBOX_RING_AFTER_COMMIT', variablesOf(id).OUTBOX_RING_AFTER_COMMIT)
+  return ((await import(`${example}/src/${file}`)) as { handler: (event?: object) => Promise<unknown> }).handler
+}
+const migrate = await load('Migrate', 'migration/handler.ts', secretArn)
+await migrate()
+const stock = await load('Stock', 'stock.ts', await stack.createUser({ role: 'shop_stock', inbox: 'on' }))
+const ordersSecret = await stack.createUser({ role: 'shop_orders' })
+const orders = await load('Orders', 'orders.ts', ordersSecret)
+const { orderPlaced } = (await import(`${example}/src/events.ts`)) as { orderPlaced: (order: object) => NewEvent }
+const consumer = await startLocalConsumer({ name: 'stock', from: 'bus', events: ['OrderPlaced'], handler: stock })
+afterAll(async () => {
+  await consumer.stop()
+  await stack.stop()
+})
+
+const master = createDataApiDatabase({ resourceArn, secretArn, database })
+const available = async () =>
+  Number((await master.execute({ sql: 'SELECT * FROM stock', repeatable: true })).rows[0]?.['available'])
+const resumeFor = (seconds: number) =>
+  stack.faults.set({ rules: [{ service: 'rds-data', fault: { kind: 'resuming', seconds } }] })
+
+test("the guide's steps let the cluster pause, and the order service and operators ring", () => {
+  template.hasResourceProperties('AWS::RDS::DBCluster', { ServerlessV2ScalingConfiguration: { MinCapacity: 0 } })
+  expect(profile).toBe('on-demand')
+  template.hasOutput('RelayFunction', { Value: relay })
+})
+
+test("an order that the tutorial's service gets while the cluster resumes takes effect without a tick", async () => {
+  const before = await available()
+  resumeFor(10)
+  const request = { rawPath: `/orders/${randomUUID()}`, requestContext: { http: { method: 'PUT' } } }
+  expect(await orders({ ...request, body: '{"sku": "book", "quantity": 2}' })).toMatchObject({ statusCode: 201 })
+  await expect.poll(available, { timeout: 25_000, interval: 200 }).toBe(before - 2)
+}, 60_000)
+
+test('an order that a service on Drizzle gets while the cluster resumes takes effect without a tick', async () => {
+  const before = await available()
+  const rings = async () => (await stack.state()).calls['lambda.Invoke'] ?? 0
+  const ringsBefore = await rings()
+  const db = drizzle(createRdsDataClient(), { resourceArn, secretArn: ordersSecret, database })
+  const order = { orderId: randomUUID(), sku: 'book', quantity: 3 }
+  resumeFor(2)
+  await db.transaction(async (tx) => {
+    await tx.execute(sql`INSERT INTO orders (id, sku, quantity) VALUES (${order.orderId}::uuid, 'book', 3)`)
+    await createOutbox().write(tx, [orderPlaced(order)])
+  })
+  // A wake-up that the previous test has booked could also deliver the event.
+  expect(await rings()).toBeGreaterThan(ringsBefore)
+  await expect.poll(available, { timeout: 25_000, interval: 200 }).toBe(before - 3)
+}, 60_000)
