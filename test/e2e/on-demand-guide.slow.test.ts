@@ -103,7 +103,7 @@ test('an order that a service on Drizzle gets while the cluster resumes takes ef
   const before = await available()
   const rings = async () => (await stack.state()).calls['lambda.Invoke'] ?? 0
   const ringsBefore = await rings()
-  const db = drizzle(createRdsDataClient(), { resourceArn, secretArn: ordersSecret, database })
+  const db = drizzle({ client: createRdsDataClient(), resourceArn, secretArn: ordersSecret, database })
   const order = { orderId: randomUUID(), sku: 'book', quantity: 3 }
   resumeFor(2)
   await db.transaction(async (tx) => {

@@ -19,7 +19,7 @@ const RESUME_LIMIT_MS = 60_000
  * `AWS_ENDPOINT_URL_RDS_DATA`.
  *
  * @example
- * const db = drizzle(createRdsDataClient({ region: 'eu-west-1' }), { resourceArn, secretArn, database })
+ * const db = drizzle({ client: createRdsDataClient({ region: 'eu-west-1' }), resourceArn, secretArn, database })
  */
 export function createRdsDataClient(options?: RdsDataClientOptions): RDSDataClient {
   const client = create(options)

@@ -12,6 +12,14 @@ export const mutantsOfTheDoorbell: readonly Mutant[] = [
     killers: [{ file: 'test/e2e/doorbell-client.test.ts', test: 'coalesces a hundred rings into two calls' }],
   },
   {
+    name: 'leave-drizzle-without-a-ring',
+    breaks: 'in on-demand, an event that Drizzle commits waits for the daily tick',
+    file: 'src/client/drivers/drizzle.ts',
+    find: '      ringOnCommit(client)\n',
+    replace: '',
+    killers: [{ file: 'test/e2e/drizzle-on-demand.test.ts', test: 'commits and warns if the ring fails' }],
+  },
+  {
     name: 'let-a-woken-relay-stay',
     breaks: 'each ring starts a relay that runs for a minute',
     file: 'lambdas/relay/index.ts',
