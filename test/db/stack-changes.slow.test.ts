@@ -476,7 +476,7 @@ test('users that are set up at the same time, in several databases of a cluster,
     usingDatabase({ ...place, database }, (opened) =>
       installServiceUser(
         { database: opened, schema: team.app.schema!, clock: systemClock, deadline: deadlineAfter(systemClock, 90_000) },
-        { role, name: loginName(role, database + index), password: newPassword(), hasInbox: true, timeoutSeconds: 30 },
+        { role, name: loginName(role, `${database}${index}`), password: newPassword(), hasInbox: true, timeoutSeconds: 30 },
       ),
     )
 

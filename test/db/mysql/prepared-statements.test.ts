@@ -19,7 +19,9 @@ import { deadlineAfter } from '../../../src/core/model/deadline.js'
 import { parseSqlText } from '../../../src/db/mysql2/sql-text.js'
 import { usingDatabase } from '../../../src/db/open-database.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
+import type { Faults } from '../../../src/local/faults/faults.js'
 import { startMysql } from '../../../src/local/mysql/server.js'
+import type { ServiceCall } from '../../../src/local/protocol/service-call.js'
 import { dropServiceLogin, installServiceUser } from '../../../src/operations/install/service-user.js'
 import { newPassword } from '../../../src/secrets/login.js'
 import { fakeTerminal } from '../../support/commands/fake-terminal.js'
@@ -46,7 +48,7 @@ const mysql = await createConnection(databaseUrl)
 afterAll(() => mysql.end())
 
 // The stack asks for the faults of every request, so this sees those of its functions too.
-const requests = vi.spyOn(stack.faults, 'plan')
+const requests = vi.spyOn(stack.faults as Faults, 'plan')
 beforeEach(() => {
   requests.mockClear()
   for (const [variable, value] of Object.entries(environment)) vi.stubEnv(variable, value)
@@ -58,7 +60,9 @@ const cannotPrepare = new Set([1295, 1064])
 
 /** Returns the statements of this test that MySQL cannot prepare. */
 async function unprepared(): Promise<readonly string[]> {
-  const calls = requests.mock.calls.map(([call]) => call).filter(({ operation }) => operation.endsWith('ExecuteStatement'))
+  const calls = requests.mock.calls
+    .map(([call]) => call as unknown as ServiceCall)
+    .filter(({ operation }) => operation.endsWith('ExecuteStatement'))
   const statements = new Set(calls.map(({ request }) => (JSON.parse(request.body.toString()) as { sql: string }).sql))
   if (statements.size === 0) throw new Error('No statement was sent through the Data API.')
   const refused: string[] = []
@@ -66,7 +70,7 @@ async function unprepared(): Promise<readonly string[]> {
     const text = parseSqlText(sql).pieces.join('?')
     await mysql.prepare(text).then(
       () => mysql.unprepare(text),
-      ({ errno }: { errno: number }) => cannotPrepare.has(errno) && refused.push(sql),
+      (error: unknown) => cannotPrepare.has((error as { errno: number }).errno) && refused.push(sql),
     )
   }
   return refused
