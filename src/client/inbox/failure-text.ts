@@ -11,14 +11,18 @@ const CODES_OF_DATA_API = /(?:Error code: ([1-9]\d*); )?SQLState: ([0-9A-Z]{5})$
 /** Our own messages name no values. Those of databases and their libraries do. */
 export function withoutValues(error: unknown): string {
   if (!(error instanceof Error)) return `a value of type ${typeof error} was thrown`
-  const isRaised = error instanceof SqlError && RAISED_BY_SERVICE.test(error.sqlState ?? '')
-  if (error instanceof OutboxError && !isRaised) return `${error.name}: ${error.message}`
   const chain = [error]
   for (let cause = causeOf(error); cause instanceof Error && chain.length <= MAX_CAUSES; cause = causeOf(cause)) chain.push(cause)
-  // The stack begins with the message, whose last lines may look like frames.
-  const places = /(\n +at .*)*$/.exec(error.stack?.replace(error.message, '') ?? '')?.[0] ?? ''
+  const names = chain.map(nameOf)
+  // The message of a SqlError has its codes already.
+  if (error instanceof SqlError && !RAISED_BY_SERVICE.test(error.sqlState ?? '')) return `${error.name}: ${error.message}`
+  if (error instanceof OutboxError && !(error instanceof SqlError))
+    return [`${error.name}: ${error.message}`, ...names.slice(1)].join(', caused by ')
+  // The stack includes the message, whose last lines may look like frames.
+  const frames = /(\n +at .*)*$/.exec(error.stack ?? '')?.[0].split('\n') ?? []
+  const places = frames.filter((frame) => !chain.some(({ message }) => message.includes(frame)))
   const advice = "its message may quote the payload: use sqsHandler's onFailure option to see it"
-  return `${chain.map(nameOf).join(', caused by ')} (${advice})${places}`
+  return [`${names.join(', caused by ')} (${advice})`, ...places].join('\n')
 }
 
 /** Sequelize and Prisma have their own names for the driver's error. */

@@ -227,7 +227,7 @@ export function describeDriver<Tx>(
         body: JSON.stringify({ specversion: '1.0', id: String(index), type: 'A' }),
       }))
       await sqsHandler(inbox, { A: ({ id }, tx) => driver.run(tx, statements[Number(id)]!) })({ Records: batch })
-      const [unknownColumn, wrongValue] = log.mock.calls.map(([line]) => String(line))
+      const [unknownColumn, wrongValue] = log.mock.calls.map(([line]) => String(line)).filter((line) => line.startsWith('Event'))
       expect(unknownColumn).toMatch(/ (42703|42S22|1054)\b/)
       expect(wrongValue).toMatch(/ (22P02|HY000|1366)\b/)
       expect(wrongValue).not.toContain('secret')

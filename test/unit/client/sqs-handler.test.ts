@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { SqlError } from '../../../src/core/model/errors.js'
+import { OutboxError, SqlError } from '../../../src/core/model/errors.js'
 import { createInbox, sqsHandler, sqsRecordHandler, type AnyTransaction } from '../../../src/client/drivers/sql.js'
 import type { SqsBatch } from '../../../src/client/inbox/sqs-record.js'
 import { CANARY_EVENT_TYPE } from '../../../src/core/relay/canary.js'
@@ -106,6 +106,11 @@ describe("a consumer's log", () => {
   test.for([
     ["the error of a service's trigger", raised, 'SqlError Sql P0001 ('],
     ['an error that the handler has wrapped', new Error('secret', { cause: new Error('secret', { cause: raised }) }), 'P0001 ('],
+    [
+      'the cause of an error of ours',
+      new OutboxError('Configuration', 'no table', { cause: raised }),
+      'no table, caused by SqlError Sql P0001',
+    ],
     ['a circle of causes', circular, 'Error, caused by Error'],
   ] as const)('has the codes of %s, and not its message', async ([, error, expected]) => {
     await sqsHandler(inbox, { A: () => Promise.reject(error) })([ofType('a', 'A')])
