@@ -27,6 +27,23 @@ const actions = ['lambda:InvokeFunction']
 /** The relay that each function rings after its commits. */
 const rungRelays = new WeakMap<IGrantable, IFunction>()
 
+/** The outboxes on which `grantWrite` was called. */
+const outboxesWithWriters = new WeakSet<IConstruct>()
+
+/** Warns at synthesis unless `grantWrite` has been called, which has a warning of its own for a writer that cannot ring. */
+export function expectRingingWriter(outbox: IConstruct): void {
+  atSynthesis(outbox, () => {
+    if (outboxesWithWriters.has(outbox)) return
+    warn(
+      outbox,
+      'nothingRings',
+      'profile is "on-demand", but no service of this app rings the relay, so events may wait for the next tick, by default until ' +
+        'midnight UTC. Call grantWrite for each function that writes events. Services outside this app must ring the doorbell ' +
+        'themselves. See docs/guide/on-demand.md',
+    )
+  })
+}
+
 /**
  * Lets a service use the database and invoke the relay, wherever in the app the service is.
  *
@@ -34,6 +51,7 @@ const rungRelays = new WeakMap<IGrantable, IFunction>()
  */
 export function grantWrite(outbox: WrittenOutbox, grantee: IGrantable, userSecret: ISecret): Grant {
   const { construct, clusterArn } = outbox
+  outboxesWithWriters.add(construct)
   const principal = Construct.isConstruct(grantee.grantPrincipal) ? grantee.grantPrincipal : construct
   const database = databasePermissions(clusterArn, userSecret, [...transactionCalls, 'rds-data:BatchExecuteStatement'])
     .map(({ actions, resources: resourceArns, conditions }) =>
@@ -67,7 +85,15 @@ export function grantWrite(outbox: WrittenOutbox, grantee: IGrantable, userSecre
 
 function invokeByArn(outbox: WrittenOutbox, grantee: IGrantable): Grant {
   ringAfterCommit(outbox, grantee)
+  exportRelayName(outbox, grantee)
   return Grant.addToPrincipal({ grantee, actions, resourceArns: [outbox.relay.functionArn] })
+}
+
+/** A function imports the name only in `on-demand`, but CloudFormation refuses a change of profile that drops an export in use. */
+function exportRelayName({ relay }: WrittenOutbox, grantee: IGrantable): void {
+  if (!('addEnvironment' in grantee)) return
+  const [from, to] = [relay, grantee as LambdaFunction].map((one) => stacksAround(one).at(-1))
+  if (from !== to && from?.environment === to?.environment) from?.exportValue(relay.functionName)
 }
 
 function ringAfterCommit(outbox: WrittenOutbox, grantee: IGrantable): void {
@@ -91,7 +117,7 @@ function warnOfMissedRings({ construct, needsRing }: WrittenOutbox, grantee: IGr
     construct,
     'writerMustRing',
     `${Construct.isConstruct(grantee) ? grantee.node.path : 'The grantee'} ${reason}, so grantWrite cannot make it ring after a commit. ` +
-      'In profile "on-demand" its events wait for the next tick, unless it rings the doorbell itself. See docs/reference/construct.md',
+      'In profile "on-demand" its events wait for the next tick, unless it rings the doorbell itself. See docs/guide/on-demand.md',
   )
 }
 

@@ -27,7 +27,7 @@ import { dataApiProblems, instancesOf, scalingOf, type OutboxPlace, placeOf } fr
 import { admitRelay } from './cross-account.js'
 import { upgradeProps } from './deprecated-props.js'
 import { OutboxDestination, type OutboxTarget } from './destination.js'
-import { grantWrite } from './grant-write.js'
+import { expectRingingWriter, grantWrite } from './grant-write.js'
 import { checkInstallationName, installationNameOf, warnOfSharedName } from './installation.js'
 import { isLookupPending, withoutDummies } from './lookups.js'
 import { migrateAtDeploy, refuseMigrationProps } from './migration.js'
@@ -121,6 +121,7 @@ export class OutboxRelay extends MeasuredOutbox {
     const timing = resolveTiming(props)
     if (props.proxy !== undefined) refuseOnDemand(props.profile, 'proxy', 'its connections keep the cluster from pausing')
     warnOfSleeplessCluster(this, timing, scalingOf(props))
+    if (props.profile === 'on-demand') expectRingingWriter(this)
     if (place.engine === 'mysql') warnOfMysqlMigration(this, props)
     warnOfUnmatchedEvents(this, props.routes ?? [])
     for (const mistake of findLikelyMistakes({ ...props, installation })) warn(this, mistake.id, mistake.message)

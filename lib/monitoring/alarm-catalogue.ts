@@ -94,6 +94,12 @@ export const alarmCatalogue = {
       'the monitor repeatedly fails or times out. Retries and scheduled events may wait, and the backlog alarms cannot fire',
     firstCommand: logsOf('monitor'),
   },
+  monitorThrottled: {
+    section: 'Monitor throttled',
+    meaning:
+      'Lambda had no concurrency for the monitor. Retries and scheduled events may wait, and the backlog alarms cannot fire',
+    firstCommand: 'aws lambda get-account-settings',
+  },
   canaryMissing: {
     section: 'Canary missing',
     meaning:
@@ -135,7 +141,13 @@ export const alarmCatalogue = {
 export type AlarmName = keyof typeof alarmCatalogue
 
 /** Only the profile `on-demand` has these alarms. */
-export const onDemandAlarms = ['lateDelivery', 'wakeUpsFailed', 'wakeUpsDropped', 'monitorErrors'] as const satisfies AlarmName[]
+export const onDemandAlarms = [
+  'lateDelivery',
+  'wakeUpsFailed',
+  'wakeUpsDropped',
+  'monitorErrors',
+  'monitorThrottled',
+] as const satisfies AlarmName[]
 
 /** The path of the runbook, in both the package and the repository. */
 export const runbook = 'docs/reference/runbook.md'

@@ -61,6 +61,8 @@ export function onDemandConditions(
     cleanupOverdue: acrossTick(usual.cleanupOverdue, tick, usual.cleanupOverdue.periods[0]),
     relayErrors: { ...usual.relayErrors, ...errors },
     monitorErrors: { ...errors, threshold: 0, metric: monitor.metricErrors({ period: MINUTE }) },
+    // Lambda counts a throttled invocation as no error. One must be enough, because a monitor that has not run books no other.
+    monitorThrottled: { ...state(monitor.metricThrottles({ statistic: Stats.SUM, period: HOUR })), silence: 'fine' },
     wakeUpsFailed: state(outboxMetric('WakeUpsFailed', installation, { statistic: Stats.MAXIMUM, period: MINUTE })),
     // A booking succeeds even if its role may not invoke the monitor. Scheduler reports only errors, so a gap must clear this one.
     wakeUpsDropped: { ...state(wakeUps.metricTargetErrors({ statistic: Stats.SUM, period: HOUR })), silence: 'fine' },

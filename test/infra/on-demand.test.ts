@@ -64,6 +64,15 @@ describe('the alarms', () => {
     expect(statesOf(name, at(value, 0, DAY))).toBe('OK,ALARM')
   })
 
+  it('MonitorThrottled watches the monitor, and stays while Lambda retries every five minutes', () => {
+    expect(propertiesOf('AWS::CloudWatch::Alarm', 'OutboxMonitorThrottled')).toMatchObject({
+      MetricName: 'Throttles',
+      Dimensions: [{ Value: { Ref: expect.stringMatching(/^OutboxMonitorFunction/) as string } }],
+    })
+    const retries = Array.from({ length: 72 }, (_, index) => HOUR + index * 5 * MINUTE)
+    expect(statesOf('MonitorThrottled', at(1, ...retries))).toBe('OK,ALARM,OK')
+  })
+
   it.each(['BacklogAge', 'UnroutedAge', 'FailedEvents', 'RefusedRows', 'DestinationsMissing', 'WakeUpsFailed'])(
     '%s fires on one measurement, and stays until the next',
     (name) => {
@@ -76,6 +85,7 @@ describe('the alarms', () => {
   it.each([
     ['LateDelivery', at(150_000, HOUR), at(301_000, HOUR)],
     ['WakeUpsDropped', [], at(1, HOUR)],
+    ['MonitorThrottled', at(0, HOUR), at(1, HOUR)],
     ['MonitorErrors', at(1, HOUR), at(1, HOUR, HOUR + 2 * MINUTE, HOUR + 4 * MINUTE)],
     ['RelayErrors', at(1, HOUR), at(1, HOUR, HOUR + 3 * MINUTE, HOUR + 6 * MINUTE)],
   ])('%s tells a harmless event from a fault', (name, harmless, fault) => {

@@ -1,0 +1,75 @@
+import { Annotations, NestedStack, Stack } from 'aws-cdk-lib'
+import { Template } from 'aws-cdk-lib/assertions'
+import { Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambda'
+import { describe, expect, it } from 'vitest'
+import type { Profile } from '../../src/config/settings.js'
+import { DataApiUser, OutboxRelay } from '../../lib/index.js'
+import { otherStack, propsOf, warningIdsOf } from './synthesis.js'
+
+function addFunction(scope: Stack): LambdaFunction {
+  const code = Code.fromInline('exports.handler = () => {}')
+  return new LambdaFunction(scope, 'Orders', { runtime: Runtime.NODEJS_24_X, handler: 'index.handler', code })
+}
+
+describe('synthesis warns that nothing rings', () => {
+  it.each([
+    ['on-demand', 'does nothing', true],
+    ['on-demand', 'calls grantWrite', false],
+    ['on-demand', 'acknowledges it', false],
+    ['drain', 'does nothing', false],
+  ] as const)('in %s, if the app %s: %s', (profile, step, isWarned) => {
+    const stack = otherStack()
+    const props = propsOf(stack, { profile })
+    const outbox = new OutboxRelay(stack, 'Outbox', props)
+    const { secret } = new DataApiUser(stack, 'User', { cluster: props.cluster, role: 'shop_orders' })
+    if (step === 'calls grantWrite') outbox.grantWrite(addFunction(stack), secret)
+    if (step === 'acknowledges it') Annotations.of(outbox).acknowledgeWarning('aurora-outbox-relay:nothingRings')
+
+    Template.fromStack(stack)
+
+    expect(warningIdsOf(stack).includes('nothingRings')).toBe(isWarned)
+  })
+})
+
+type Nested = 'nothing' | 'the outbox' | 'the service'
+
+/** Returns what the outbox's stack exports, and what the stack of a service imports. */
+function synthesise(profile: Profile, nested: Nested) {
+  const shop = otherStack()
+  const billing = new Stack(shop.node.root, 'billing', { env: { account: shop.account, region: shop.region } })
+  const ofOutbox = nested === 'the outbox' ? new NestedStack(shop, 'Events') : shop
+  const ofService = nested === 'the service' ? new NestedStack(billing, 'Service') : billing
+  const props = propsOf(ofOutbox, { profile })
+  const service = addFunction(ofService)
+  const user = new DataApiUser(ofService, 'User', { cluster: props.cluster, role: 'billing' })
+  user.attachTo(service)
+  new OutboxRelay(ofOutbox, 'Outbox', props).grantWrite(service, user.secret)
+
+  const outputs = Object.values(Template.fromStack(shop).findOutputs('*')) as { Export?: { Name: string } }[]
+  const imports = JSON.stringify(Template.fromStack(ofService)).match(/(?<="Fn::ImportValue":")[^"]+/g)
+  return { exports: outputs.flatMap((one) => one.Export?.Name ?? []), imports: [...new Set(imports)].sort() }
+}
+
+/** These are the exports that a service imports from an outbox of 0.6.0 in `on-demand`. In the other profiles it imports the first. */
+const released = {
+  flat: [
+    'shop:ExportsOutputFnGetAttOutboxRelayFunctionC944674BArnFF6A39FD',
+    'shop:ExportsOutputRefOutboxRelayFunctionC944674B7EC313B5',
+  ],
+  nested: ['Arn998F4A83', 'Ref2CA90A69'].map(
+    (ending) =>
+      `shop:ExportsOutputFnGetAttEventsNestedStackEventsNestedStackResourceB0DC4B0DOutputsshopEventsOutboxRelayFunction4C4871D5${ending}`,
+  ),
+}
+
+it.each([
+  ['nothing', released.flat],
+  ['the service', released.flat],
+  ['the outbox', released.nested],
+] as const)('with %s in a nested stack, no change of profile or release removes an export that is in use', (nested, earlier) => {
+  const apps = (['on-demand', 'drain', 'continuous'] as const).map((profile) => synthesise(profile, nested))
+  const inUse = [...earlier, ...apps.flatMap(({ imports }) => imports)]
+
+  expect(apps.map(({ imports }) => imports.length)).toEqual([2, 1, 1])
+  for (const { exports } of apps) expect(inUse.filter((name) => !exports.includes(name))).toEqual([])
+})
