@@ -1,6 +1,8 @@
 import { InvalidEventError } from '../../core/model/errors.js'
+import { processWide } from '../../core/model/process-wide.js'
+import type { SqlStatement } from '../../core/ports/index.js'
 import type { DataApiDatabase } from '../../db/data-api/database.js'
-import { hasTransactionId, type DataApiTransaction } from '../../db/data-api/transaction.js'
+import { hasTransactionId, internalsOf, type DataApiTransaction } from '../../db/data-api/transaction.js'
 import type { ErasureProgress } from '../../core/model/erasure.js'
 import { ringAfterCommit } from '../doorbell/ring.js'
 import { eraseWith, type EraseOptions } from '../erasure/erase-events.js'
@@ -25,6 +27,9 @@ export type { EraseOptions } from '../erasure/erase-events.js'
 /** The Data API limits a request to 4 MiB. This leaves room for the ARNs and the SQL. */
 const maxParametersBytes = 4 * 1_024 * 1_024 - 16_384
 
+/** After a deadlock of another client on MySQL, an event of a consumer would commit by itself unless it required its record. */
+const records = processWide('data-api-records', () => new WeakMap<DataApiTransaction, SqlStatement>())
+
 const driver: Driver<DataApiTransaction> = {
   engineOf: (tx) => {
     if (!hasTransactionId(tx))
@@ -41,6 +46,9 @@ const driver: Driver<DataApiTransaction> = {
     return (await tx.execute(statement)).rows
   },
   provenBy: (tx, proof) => tx.provenBy(proof),
+  onRecorded: (tx, record) => void records.set(tx, record),
+  recordOf: (tx) => records.get(tx),
+  checkIfJoined: async (tx) => internalsOf(tx)?.checkIfJoined(),
   onWritten: (tx, trace, schema) => {
     const proof = commitProofOf(trace, schema)
     if (proof !== undefined) tx.provenBy(proof)

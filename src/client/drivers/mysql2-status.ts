@@ -3,13 +3,23 @@ import type { Connection, ResultSetHeader } from 'mysql2/promise'
 /** The server reports these status flags in every OK packet. */
 export const IN_TRANSACTION = 1
 const AUTOCOMMIT = 2
+const DEADLOCK = 1213
 
 /** These members of mysql2's inner connection are not documented, and older versions lack `serverStatus`. */
 interface InnerConnection {
   readonly serverStatus: number
   /** The command that is running, if any. */
   readonly _command: unknown
-  handlePacket(packet?: { isError?(): boolean }): void
+  /** The commands that wait for it. */
+  readonly _commands?: { peekBack(): unknown; pop(): unknown; unshift(command: unknown): unknown }
+  handlePacket(packet?: Packet): void
+  query(sql: string, done: () => void): unknown
+}
+
+interface Packet {
+  readonly buffer?: Buffer
+  readonly offset?: number
+  isError?(): boolean
 }
 
 interface ErrorCount {
@@ -17,6 +27,8 @@ interface ErrorCount {
   sent: number
   /** The value of `sent` when the server was last asked for its status. */
   checked?: number
+  /** Runs before the statement's caller learns of a deadlock. */
+  onDeadlock?: (() => void) | undefined
 }
 
 const errorCounts = new WeakMap<InnerConnection, ErrorCount>()
@@ -50,8 +62,26 @@ export async function askServer(tx: Connection): Promise<boolean> {
   return isOpen(serverStatus)
 }
 
+/**
+ * A deadlock rolls the transaction back, and each later statement of a handler would then commit by itself. Until the returned
+ * function is called, they run in a new transaction instead, which the inbox rolls back because it lacks the event's record.
+ * This does nothing unless `connection` is one of mysql2.
+ */
+export function containDeadlocks(connection: object): () => void {
+  const inner = innerConnectionOf(connection) ?? innerConnectionOf({ connection })
+  if (inner === undefined) return () => undefined
+  const errors = errorCounts.get(inner) ?? countErrors(inner)
+  errors.onDeadlock = () => {
+    const command = inner.query('ROLLBACK AND CHAIN', () => undefined)
+    // It must come before the statements that are already waiting, as under `Promise.all`.
+    const waiting = inner._commands
+    if (waiting !== undefined && waiting.peekBack() === command) waiting.unshift(waiting.pop())
+  }
+  return () => (errors.onDeadlock = undefined)
+}
+
 /** Returns undefined if this version of mysql2 lacks one of the members. */
-function innerConnectionOf(tx: Connection): InnerConnection | undefined {
+function innerConnectionOf(tx: object): InnerConnection | undefined {
   const { connection } = tx as { readonly connection?: Partial<InnerConnection> }
   const isUsable = typeof connection?.serverStatus === 'number' && typeof connection.handlePacket === 'function'
   return isUsable && '_command' in connection ? (connection as InnerConnection) : undefined
@@ -63,8 +93,13 @@ function countErrors(inner: InnerConnection): ErrorCount {
   const handlePacket = inner.handlePacket.bind(inner)
   inner.handlePacket = (packet) => {
     if (packet !== undefined && packet.isError?.() !== false) errors.sent++
+    if (isDeadlock(packet)) errors.onDeadlock?.()
     handlePacket(packet)
   }
   errorCounts.set(inner, errors)
   return errors
 }
+
+/** An error's number follows the byte that marks its packet. mysql2's own method would consume the packet. */
+const isDeadlock = (packet: Packet | undefined): boolean =>
+  packet?.isError?.() === true && packet.offset !== undefined && packet.buffer?.readUInt16LE(packet.offset + 1) === DEADLOCK

@@ -4,7 +4,7 @@ import { plainInsert } from '../../store/writing.js'
 import { eraseWith, type EraseOptions } from '../erasure/erase-events.js'
 import { inboxOf, type InboxOptions, type PrunableInbox } from '../inbox/inbox.js'
 import { outboxOf, type Outbox, type OutboxOptions } from '../writer/outbox.js'
-import { isInTransaction, wasInTransaction } from './mysql2-status.js'
+import { containDeadlocks, isInTransaction, wasInTransaction } from './mysql2-status.js'
 import { numbered, taggedDriver } from './tagged.js'
 import { closeConnection, cutOffConnection } from './cut-off.js'
 import { noTransaction } from './no-transaction.js'
@@ -62,7 +62,8 @@ async function inTransaction<Value>(pool: Pool, work: (connection: Connection) =
   const isNested = wasInTransaction(connection)
   try {
     await connection.beginTransaction()
-    const value = await work(connection)
+    const stopContaining = containDeadlocks(connection)
+    const value = await work(connection).finally(stopContaining)
     await connection.commit()
     connection.release()
     return value

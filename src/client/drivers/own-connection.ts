@@ -3,7 +3,7 @@
 // closed, unless it is still in a transaction after the rollback: that one is somebody else's, usually a test's.
 import { fieldsOf } from '../inbox/message-content.js'
 import { abandoned, closeConnection, refuseStatement } from './cut-off.js'
-import { IN_TRANSACTION } from './mysql2-status.js'
+import { containDeadlocks, IN_TRANSACTION } from './mysql2-status.js'
 
 type Work<Tx, Value> = (tx: Tx) => Promise<Value>
 type Query = (statement: unknown, ...more: unknown[]) => Promise<unknown>
@@ -38,8 +38,9 @@ export async function onOwnConnection<Tx, Value>(
     return await begin(async (tx) => {
       connection = asPooled(connectionOf(tx))
       connection?.on('error', ignore)
+      const stopContaining = connection && containDeadlocks(connection)
       try {
-        return await work(tx)
+        return await work(tx).finally(stopContaining)
       } catch (error) {
         if (connection !== undefined) failure = allowOnlyRollback(connection)
         throw error

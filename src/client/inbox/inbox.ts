@@ -155,8 +155,11 @@ export function inboxOf<Tx, Database>(
   ): Promise<Handled<Value>> {
     const { store, run } = session
     const { record, isNew } = await wait((maxWaitMs) => recordEvent(session, event, queueArn, maxWaitMs))
-    // Another instance may write the same record. It proves the effect, but nothing else that a caller's transaction did.
-    if (ownsTransaction) driver.provenBy?.(tx, { statement: store.selectStatement(record, '1 AS handled'), byRow: true })
+    const ownRecord = isNew ? store.ownRecordStatement?.(record) : undefined
+    // The record of another instance proves the effect, but nothing else that a caller's transaction did.
+    const statement = ownRecord ?? (ownsTransaction ? store.selectStatement(record, '1 AS handled') : undefined)
+    if (statement !== undefined) driver.provenBy?.(tx, { statement, byRow: true })
+    if (ownsTransaction && ownRecord !== undefined) driver.onRecorded?.(tx, ownRecord)
     if (!isNew) {
       await detector.checkSkipped(session, record)
       return { handled: false }
@@ -165,6 +168,7 @@ export function inboxOf<Tx, Database>(
     // An effect that swallows an error may continue after the database rolled back, and the commit would not report that.
     if (driver.provenBy === undefined && !(await store.isStillRecorded(run, record)))
       throw new OutboxError('TransactionOver', 'the transaction ended before the handler did: the event will be redelivered')
+    await driver.checkIfJoined?.(tx)
     return { handled: true, value }
   }
 

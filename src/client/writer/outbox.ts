@@ -55,7 +55,7 @@ export function outboxOf<Tx>(driver: Driver<Tx>, { schema = 'outbox' }: OutboxOp
     const insert = single && driver.plainInsert?.(single, writing.quotedSchema(schema))
     try {
       if (insert !== undefined) return await run(insert).then(() => rows.map(({ id }) => id))
-      const { ids, trace } = await writing.insertEvents(run, rows, schema)
+      const { ids, trace } = await writing.insertEvents(run, rows, schema, driver.recordOf?.(tx))
       driver.onWritten?.(tx, trace, schema)
       return ids
     } catch (error) {

@@ -56,6 +56,8 @@ const signatureNames = new Set([
   'SignatureDoesNotMatch',
 ])
 
+const missingSavepoint = /\bSAVEPOINT \S+ does not exist/
+
 /** Errors with these names are classified by their message. The first matching pattern wins. */
 const genericNames = new Set([
   'DatabaseErrorException',
@@ -69,6 +71,8 @@ const byText: readonly (readonly [RegExp, Classification])[] = [
   // An earlier call, whose response was lost, is still running. This one never started.
   [/transaction is still running a query/i, ['not-executed', 'backoff']],
   [/communications link failure/i, ['ambiguous', 'backoff']],
+  // MySQL gives this the number of a missing function. If a deadlock has discarded the savepoint, later statements have committed.
+  [missingSavepoint, ['permanent', 'never']],
 ]
 
 /** The message of these SQLSTATEs has a caller's values or words, which must not be taken for the service's. */
@@ -87,7 +91,8 @@ export function classifyFailure(thrown: unknown, target: Target): Failure {
   const details = detailsOf(thrown)
   const codes = codesIn(details)
   const [kind, pace] = classify(details, codes)
-  const message = failureMessage(details.name, codes.sqlState, details.message, adviceFor(details.name, codes, target))
+  const advice = missingSavepoint.test(details.message) ? undefined : adviceFor(details.name, codes, target)
+  const message = failureMessage(details.name, codes.sqlState, details.message, advice)
   const error = new SqlError(kind, message, {
     errorName: details.name,
     ...codes,

@@ -1,6 +1,7 @@
 import { CommitTransactionCommand, RollbackTransactionCommand } from '@aws-sdk/client-rds-data'
 import { deadlineAfter } from '../../core/model/deadline.js'
 import { ConfigurationError, SqlError, type SqlFailureKind } from '../../core/model/errors.js'
+import { processWide } from '../../core/model/process-wide.js'
 import { beforeCommit, watchCalls } from '../../core/model/unfinished-calls.js'
 import type {
   CommitProof,
@@ -14,6 +15,7 @@ import type {
 import { failuresWithoutEffect } from '../shared/retry.js'
 import { createSerializer, lostBy } from '../shared/transaction.js'
 import type { Connection } from './connection.js'
+import { Proofs, type CommitLookups } from './proofs.js'
 import { writesEvents } from './writes-events.js'
 
 /** After this timeout the rollback is left to the service, which ends idle transactions after 3 minutes. */
@@ -73,6 +75,17 @@ export const statementOf = (...[statement, more]: StatementCall): [SqlStatement,
     ? [{ sql: statement, parameters: more as Readonly<Record<string, SqlParameter>>, repeatable: false }, undefined]
     : [statement, more]
 
+/** These methods are no part of `DataApiTransaction`, because services implement that type in their wrappers and stubs. */
+interface Internals {
+  lookups(): CommitLookups
+  /** Throws if the transaction is aborted and another client began it. That client's commit would report success. */
+  checkIfJoined(): Promise<void>
+}
+
+const internals = processWide('data-api-transactions', () => new WeakMap<DataApiTransaction, Internals>())
+
+export const internalsOf = (tx: DataApiTransaction): Internals | undefined => internals.get(tx)
+
 /**
  * Wraps an open transaction. Its calls are serialized, because the service rejects concurrent ones. Any failure except
  * `not-executed` aborts it: the database may have rolled back, or the statement may still be running.
@@ -91,12 +104,12 @@ export function joinTransaction(
     )
   const { client, arns, clock } = connection
   const inTurn = createSerializer()
+  const proofs = new Proofs()
+  if (begunBy === 'another client') proofs.noteSharing()
   let lost: SqlError | undefined
   let committing: Promise<void> | undefined
   let commitSent = false
   let hasWrittenEvents = false
-  let isShared = begunBy === 'another client'
-  let proof: CommitProof | undefined
   let resetSql: string | undefined
   let state: 'open' | 'rolling-back' | 'committed' | 'rolled-back' | 'gone' = 'open'
 
@@ -129,40 +142,50 @@ export function joinTransaction(
     return state
   }
 
+  const send = (statement: SqlStatement, options: SqlCallOptions | undefined): Promise<SqlResult> =>
+    connection.execute(statement, { transactionId, retryOn: ['not-executed'], deadline: options?.deadline })
+
+  const failWith = async (error: unknown): Promise<never> => {
+    if (!(error instanceof SqlError) || error.kind === 'not-executed' || error.errorName === 'InvalidParameter') throw error
+    lost = error
+    // After a deadlock on MySQL, each further statement of another client would commit by itself.
+    if (error.kind === 'rolled-back' && begunBy === 'us') await end()
+    throw error.kind === 'ambiguous' || isNotFound(error) ? lostBy(error, 'the transaction was aborted') : error
+  }
+
   const execute = async (statement: SqlStatement, options: SqlCallOptions | undefined): Promise<SqlResult> => {
     requireOpen()
     resetSql = statement.resetBy ?? resetSql
     hasWrittenEvents ||= writesEvents(statement.sql)
-    try {
-      return await connection.execute(statement, { transactionId, retryOn: ['not-executed'], deadline: options?.deadline })
-    } catch (error) {
-      if (!(error instanceof SqlError) || error.kind === 'not-executed' || error.errorName === 'InvalidParameter') throw error
-      lost = error
-      throw error.kind === 'ambiguous' || isNotFound(error) ? lostBy(error, 'the transaction was aborted') : error
-    }
+    proofs.noteStatement(statement.sql)
+    return send(statement, options).catch(failWith)
   }
 
   /**
    * The service reports a commit even if a statement of another client has aborted the transaction. PostgreSQL then refuses any
    * statement. MySQL goes on after a deadlock has rolled it back, so there only a row that we wrote shows it.
    */
-  const requireNotAborted = async (options: SqlCallOptions | undefined): Promise<void> => {
-    const own = proof !== undefined && !/^PostgreSQL/i.test(await connection.serverVersion(options)) ? proof : undefined
+  const requireNotAborted = async (options?: SqlCallOptions): Promise<void> => {
+    const abort = (message: string, sqlState?: string): SqlError =>
+      (lost ??= new SqlError('permanent', message, { errorName: 'TransactionAborted', sqlState }))
+    const cause = 'a statement that another client sent with this transactionId has failed'
+    const usesProofs = !proofs.isEmpty && !/^PostgreSQL/i.test(await connection.serverVersion(options))
     try {
-      const { rows } = await execute(own?.statement ?? { sql: 'SELECT 1 AS alive', repeatable: true }, options)
-      if (own === undefined || rows.length > 0) return
+      const query = (statement: SqlStatement) => send(statement, options)
+      if (!usesProofs) await query({ sql: 'SELECT 1 AS alive', repeatable: true })
+      if (!usesProofs || !(await proofs.wasRolledBackOnMysql(query))) return
     } catch (error) {
       // The other client may have committed, which the answer to our commit and the proof will show.
-      if (isNotFound(lost)) return void (lost = undefined)
-      if (lost?.sqlState !== IN_FAILED_TRANSACTION) throw error
+      if (isNotFound(error)) return
+      if ((error as Partial<SqlError>).sqlState !== IN_FAILED_TRANSACTION) return failWith(error)
+      throw abort(`nothing was committed, because ${cause}`, IN_FAILED_TRANSACTION)
     }
-    const message = 'nothing was committed, because a statement that another client sent with this transactionId has failed'
-    throw (lost = new SqlError('permanent', message, { errorName: 'TransactionAborted', sqlState: lost?.sqlState }))
+    throw abort(`the transaction was rolled back, because ${cause}. Later statements may have committed by themselves`)
   }
 
   const commit = async (options: SqlCallOptions | undefined): Promise<void> => {
     requireOpen()
-    if (isShared) await requireNotAborted(options)
+    if (proofs.isShared) await requireNotAborted(options)
     const command = new CommitTransactionCommand({ ...arns, transactionId })
     try {
       await connection.send((abortSignal) => client.send(command, { abortSignal }), {
@@ -178,7 +201,7 @@ export function joinTransaction(
       throw isNotFound(error) && error.kind !== 'ambiguous' ? lostBy(error, 'nothing was committed') : error
     } finally {
       // A commit whose reply was lost may have succeeded, and whoever knows the transaction's id may have written events.
-      if (isShared || hasWrittenEvents) await ring?.()
+      if (proofs.isShared || hasWrittenEvents) await ring?.()
     }
   }
 
@@ -190,17 +213,15 @@ export function joinTransaction(
 
   const tx: DataApiTransaction = {
     get transactionId() {
-      isShared = true
+      proofs.noteSharing()
       return transactionId
     },
 
     lostBy: () => lost,
 
-    provenBy: (another) => {
-      if (proof === undefined || another.byRow) proof = another
-    },
+    provenBy: (proof) => proofs.add(proof),
 
-    proof: () => proof?.statement,
+    proof: () => proofs.lookups().statements.at(-1),
 
     serverVersion: (options) => connection.serverVersion(options),
 
@@ -219,6 +240,12 @@ export function joinTransaction(
     end: endInTurn,
   }
   const calls = watchCalls(tx)
+  internals.set(tx, {
+    lookups: () => proofs.lookups(),
+    checkIfJoined: async () => {
+      if (begunBy === 'another client') await inTurn(async () => state === 'open' && requireNotAborted())
+    },
+  })
   return tx
 }
 

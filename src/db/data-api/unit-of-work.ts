@@ -2,9 +2,10 @@ import type { Clock } from '../../core/model/clock.js'
 import { deadlineAfter } from '../../core/model/deadline.js'
 import { SqlError, type SqlFailureKind } from '../../core/model/errors.js'
 import { endOfWork } from '../../core/model/unfinished-calls.js'
-import type { SqlExecutor, SqlStatement } from '../../core/ports/index.js'
+import type { SqlExecutor } from '../../core/ports/index.js'
 import type { Connection } from './connection.js'
-import type { DataApiTransaction } from './transaction.js'
+import type { CommitLookups } from './proofs.js'
+import { internalsOf, type DataApiTransaction } from './transaction.js'
 
 /** The options of `DataApiDatabase.transaction`. */
 export interface UnitOfWorkOptions {
@@ -71,7 +72,7 @@ async function tryOnce<Value>(
     if (!isInDoubt) return { committed: false, retryable: failedTransiently(tx), error }
     // A successful rollback proves that the commit did not happen.
     if (end === 'rolled-back') return { committed: false, retryable: true, error: nothingCommitted(error) }
-    const outcome = await lookUp(database, clock, tx.proof(), sentAtMs)
+    const outcome = await lookUp(database, clock, internalsOf(tx)?.lookups(), sentAtMs)
     if (outcome === 'committed') return { committed: true, value }
     // If the transaction has ended and its row is missing, the row cannot appear later.
     if (outcome === 'aborted' || (outcome === 'no row' && end === 'gone')) {
@@ -81,25 +82,28 @@ async function tryOnce<Value>(
   }
 }
 
-/** The outcome is `unknown` if there is no proof, the lookup failed or came too late, or the transaction is still running. */
+/** The outcome is `unknown` if no proof is certain, the lookup failed or came too late, or the transaction is still running. */
 type CommitOutcome = 'committed' | 'aborted' | 'no row' | 'unknown'
 
 async function lookUp(
   database: SqlExecutor,
   clock: Clock,
-  proof: SqlStatement | undefined,
+  lookups: CommitLookups | undefined,
   sentAtMs: number,
 ): Promise<CommitOutcome> {
-  if (proof === undefined) return 'unknown'
+  if (lookups === undefined) return 'unknown'
   const deadline = deadlineAfter(clock, inProgressLimitMs)
   try {
     for (;;) {
-      const [row] = (await database.execute(proof)).rows
-      if (row === undefined) return 'no row'
-      if (!('outcome' in row) || row['outcome'] === 'committed') return 'committed'
-      if (row['outcome'] === 'aborted') return 'aborted'
-      if (row['outcome'] === 'absent') return clock.nowMs() - sentAtMs < absentLimitMs ? 'aborted' : 'unknown'
-      if (row['outcome'] !== 'in progress' || deadline.remainingMs() <= 0) return 'unknown'
+      let outcome: unknown
+      for (const statement of lookups.statements) {
+        const [row] = (await database.execute(statement)).rows
+        outcome = row === undefined ? 'no row' : 'outcome' in row ? row['outcome'] : 'committed'
+        if (outcome === 'committed' || outcome === 'aborted') return outcome
+      }
+      if (lookups.isAbsenceProof && outcome === 'no row') return outcome
+      if (lookups.isAbsenceProof && outcome === 'absent') return clock.nowMs() - sentAtMs < absentLimitMs ? 'aborted' : 'unknown'
+      if (outcome !== 'in progress' || deadline.remainingMs() <= 0) return 'unknown'
       await clock.sleep(inProgressPauseMs)
     }
   } catch {

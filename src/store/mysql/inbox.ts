@@ -13,6 +13,7 @@ export const inboxStore: InboxStore = {
   endOtherSession,
   isStillRecorded,
   selectStatement,
+  ownRecordStatement,
   canStoreQueue,
   prune,
 }
@@ -23,6 +24,18 @@ function tableOf(scope: InboxScope): string {
 
 function selectStatement(record: InboxRecord, columns: string): SqlStatement {
   return selectRecord(tableOf(record), record, columns)
+}
+
+/** After a deadlock, another instance may have inserted the same record. */
+function selectOwn(record: InboxRecord, columns: string): SqlStatement {
+  const { sql, parameters } = selectStatement(record, columns)
+  return { sql: `${sql} AND call_id = :call_id`, parameters: { ...parameters, call_id: record.callId }, repeatable: true }
+}
+
+/** `FOR SHARE` waits for a commit that is in progress. */
+function ownRecordStatement(record: InboxRecord): SqlStatement {
+  const statement = selectOwn(record, '1 AS handled')
+  return { ...statement, sql: `${statement.sql} FOR SHARE` }
 }
 
 async function insert(run: Run, record: InboxRecord): Promise<InsertResult> {
@@ -67,7 +80,7 @@ async function endOtherSession(run: Run, { id, askedAtMs }: BusySession): Promis
 }
 
 async function isStillRecorded(run: Run, record: InboxRecord): Promise<boolean> {
-  return flagIn(await run(selectStatement(record, 'count(*) AS recorded')), 'recorded')
+  return flagIn(await run(selectOwn(record, 'count(*) AS recorded')), 'recorded')
 }
 
 async function canStoreQueue(run: Run, schema: string): Promise<boolean> {

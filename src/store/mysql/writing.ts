@@ -1,4 +1,4 @@
-import { InvalidEventError } from '../../core/model/errors.js'
+import { InvalidEventError, OutboxError } from '../../core/model/errors.js'
 import type { CommitProof, SqlRow, SqlStatement } from '../../core/ports/index.js'
 import { eventsJson } from '../shared/events-json.js'
 import type { NewEventRow, Run, Writing } from '../shared/writing-port.js'
@@ -14,12 +14,15 @@ const MAX_JSON_DEPTH = 100
 export const writing: Writing = {
   quotedSchema,
   explainRefusal,
-  async insertEvents(run, events, schema) {
-    const sql = `SELECT ${quotedSchema(schema)}.write_events(:events) AS written`
+  async insertEvents(run, events, schema, condition) {
+    const onlyIf = condition === undefined ? '' : ` FROM DUAL WHERE EXISTS (${condition.sql})`
+    const sql = `SELECT ${quotedSchema(schema)}.write_events(:events) AS written${onlyIf}`
     const unique = withoutRepeats(events).sort(byOrderingKey)
     const json = asAscii(eventsJson(unique))
     await requirePacketFits(run, json)
-    await run({ sql, parameters: { events: json }, repeatable: true })
+    const written = await run({ sql, parameters: { ...condition?.parameters, events: json }, repeatable: true })
+    if (condition !== undefined && written.length === 0)
+      throw new OutboxError('TransactionOver', 'the transaction was rolled back before this write, which has stored nothing')
     const keyed = unique.filter(({ idempotencyKey }) => idempotencyKey !== undefined)
     const rowByKey = new Map<string | undefined, SqlRow>()
     while (keyed.length > 0) {

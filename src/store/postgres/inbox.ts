@@ -135,17 +135,13 @@ async function canMarkCall(run: Run, schema: string): Promise<boolean> {
 
 /**
  * Reads the table only if the setting cannot answer. Under SERIALIZABLE a read takes a predicate lock on a whole index page,
- * which makes consumers of unrelated events fail.
+ * which makes consumers of unrelated events fail. A statement that merely names the table fails under a role that an effect has set.
  */
 async function isStillRecorded(run: Run, record: InboxRecord): Promise<boolean> {
+  const sql = `SELECT ${asFlag(`current_setting(${LATEST_CALL}, true) = :call_id`)} AS recorded`
+  if (flagIn(await run({ sql, parameters: { call_id: record.callId }, repeatable: true }), 'recorded')) return true
   const lookup = selectStatement(record, '1')
-  const sql = `
-    SELECT CASE
-      WHEN current_setting(${LATEST_CALL}, true) = :call_id THEN 1
-      WHEN EXISTS (${lookup.sql}) THEN 1
-      ELSE 0
-    END AS recorded`
-  return flagIn(await run({ sql, parameters: { ...lookup.parameters, call_id: record.callId }, repeatable: true }), 'recorded')
+  return flagIn(await run({ ...lookup, sql: `SELECT ${asFlag(`EXISTS (${lookup.sql})`)} AS recorded` }), 'recorded')
 }
 
 async function canStoreQueue(run: Run, schema: string): Promise<boolean> {

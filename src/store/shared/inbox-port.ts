@@ -71,6 +71,8 @@ export interface InboxStore {
   isStillRecorded(run: Run, record: InboxRecord): Promise<boolean>
   /** Builds the statement that selects `columns` of a record. */
   selectStatement(record: InboxRecord, columns: string): SqlStatement
+  /** Builds a query that finds a record only if this call inserted it. PostgreSQL's table does not say who did. */
+  readonly ownRecordStatement?: (record: InboxRecord) => SqlStatement
   /** Returns whether the unnamed inbox has been migrated to have `queue_arn`, and this user may write and read it. */
   canStoreQueue(run: Run, schema: string): Promise<boolean>
   /** Deletes the oldest records, and returns their number. */

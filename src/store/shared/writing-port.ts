@@ -54,12 +54,19 @@ export interface Driver<Tx> {
   onWritten?(tx: Tx, trace: TransactionTrace, schema: string): void
   /** Hands the proof to a library that can check the outcome of a commit whose response was lost. */
   provenBy?(tx: Tx, proof: CommitProof): void
+  /** Tells such a library which query finds the record that `inbox.handle` has written. */
+  onRecorded?(tx: Tx, record: SqlStatement): void
+  /** Returns that query, which a write then takes as its condition. */
+  recordOf?(tx: Tx): SqlStatement | undefined
+  /** Such a library checks the transaction before its own commit. This makes it check one that somebody else will commit. */
+  checkIfJoined?(tx: Tx): Promise<void>
 }
 
 /** The writer's SQL for one database engine. `run` executes in the service's open transaction. */
 export interface Writing {
   quotedSchema(schema: string): string
-  insertEvents(run: Run, events: readonly NewEventRow[], schema: string): Promise<WrittenEvents>
+  /** An engine that goes on after a rollback writes nothing, and throws, unless the query `condition` finds a row. */
+  insertEvents(run: Run, events: readonly NewEventRow[], schema: string, condition?: SqlStatement): Promise<WrittenEvents>
   /** Returns a clearer error if the engine has refused an event that the writer's validation allows. */
   explainRefusal?(error: unknown, events: readonly NewEventRow[]): Error | undefined
 }

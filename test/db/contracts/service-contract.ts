@@ -94,7 +94,7 @@ export function describeDataApiService(
         await tx.execute(order(1))
         await client.executeStatement({ ...target, transactionId: tx.transactionId, sql }).catch(() => undefined)
       })
-      await expect(aborted).rejects.toThrow('nothing was committed, because a statement that another client sent')
+      await expect(aborted).rejects.toThrow('because a statement that another client sent with this transactionId has failed')
       expect(await counts()).toEqual([0, 2])
     })
 
