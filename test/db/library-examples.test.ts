@@ -1,0 +1,116 @@
+import { expect, onTestFinished, test } from 'vitest'
+import type { DataApiTransaction } from '../../src/client/drivers/data-api.js'
+import { PlanDatabase } from '../rigs/library/database.js'
+import { driversOf, type Driver, type DriverName } from '../rigs/library/drivers.js'
+
+// The generated plans of library.test.ts contain none of these transactions, and do not count calls.
+
+const database = await PlanDatabase.start()
+const drivers = await driversOf(database)
+const isMysql = database.engine === 'mysql'
+const named = (...names: DriverName[]) => drivers.filter(({ name }) => names.includes(name))
+const [dataApi] = named('/data-api') as [Driver<DataApiTransaction>]
+const bySecondClient = (tx: DataApiTransaction) => (sql: string) => dataApi.sendBySecondClient!(tx, sql)
+
+let lastId = 0
+const insertRow = (id: number) => `INSERT INTO marks VALUES (${id}, 'row')`
+const eventsOf = (id: number) => [{ eventType: 'event', aggregateId: String(id), payload: {} }]
+
+test('a warm write and a warm message take no more calls of the Data API than they need', async () => {
+  const callsOf = async (run: (id: number) => Promise<unknown>) => {
+    await run(++lastId)
+    database.api.requests.length = 0
+    await run(++lastId)
+    return database.api.requests.length
+  }
+  const work = (id: number, sharesId: boolean) => async (tx: DataApiTransaction) => {
+    await (sharesId ? bySecondClient(tx)(insertRow(id)) : tx.execute(insertRow(id)))
+    await dataApi.outbox.write(tx, eventsOf(id))
+  }
+  const { inbox } = dataApi
+  // The begin, the caller's statement, the write and the commit.
+  const write = 4
+  const record = isMysql ? 2 : 1
+  for (const sharesId of [false, true]) {
+    const check = sharesId ? 1 : 0
+    expect({
+      write: await callsOf((id) => dataApi.transaction(work(id, sharesId))),
+      handle: await callsOf((id) => inbox.handle(`message/${id}`, work(id, sharesId))),
+      once: await callsOf((id) => dataApi.transaction((tx) => inbox.once(tx, `a/${id}`, work(id, sharesId)))),
+    }).toEqual({ write: write + check, handle: write + record + check, once: write + record + check })
+  }
+})
+
+test.runIf(!isMysql).for(drivers)('an effect may set a role that cannot read the inbox, with $name', async (driver) => {
+  const id = ++lastId
+  await driver.inbox.handle(`message/${id}`, async (tx) => {
+    await driver.send(tx, insertRow(id))
+    await driver.send(tx, 'SET LOCAL ROLE pg_signal_backend')
+  })
+  expect(await database.storedBy(id)).toEqual(['row', 'record of message'])
+})
+
+test.runIf(isMysql)('a lost commit is not repeated if a procedure has undone the event', async () => {
+  const id = ++lastId
+  const outside = (sql: string) => database.sdk.executeStatement({ ...database.target, sql })
+  await outside('CREATE PROCEDURE begin_part() SAVEPOINT part')
+  await outside('CREATE PROCEDURE undo_part() ROLLBACK TO part')
+  onTestFinished(() => dataApi.stopLosing())
+  const committed = dataApi.transaction(async (tx) => {
+    await tx.execute(insertRow(id))
+    await tx.execute('CALL begin_part()')
+    await dataApi.outbox.write(tx, eventsOf(id))
+    await tx.execute('CALL undo_part()')
+    dataApi.lose('commit', 'response')
+  })
+  await expect(committed).rejects.toMatchObject({ kind: 'ambiguous' })
+  expect(await database.storedBy(id)).toEqual(['row'])
+})
+
+test.runIf(isMysql)("another client's deadlock is noticed in a session whose autocommit is off", async () => {
+  const id = ++lastId
+  const committed = dataApi.transaction(async (tx) => {
+    const send = bySecondClient(tx)
+    await send('SET autocommit = 0')
+    await dataApi.outbox.write(tx, eventsOf(id))
+    await database.fail('deadlock', send).catch(() => send(insertRow(id)))
+  })
+  await expect(committed).rejects.toMatchObject({ errorName: 'TransactionAborted' })
+  expect(await database.storedBy(id)).toEqual([])
+})
+
+test.runIf(isMysql).for(named('/data-api', 'Kysely'))(
+  "the record of another instance does not hide a handler's deadlock, with $name",
+  async (driver) => {
+    const id = ++lastId
+    const handled = driver.inbox.handle(`message/${id}`, async (tx) => {
+      const send = (sql: string) => driver.sendBySecondClient?.(tx, sql) ?? driver.send(tx, sql)
+      await database.fail('deadlock', send).catch(() => driver.inbox.handle(`message/${id}`, () => Promise.resolve()))
+    })
+    await expect(handled).rejects.toThrow(/transaction (was rolled back|ended before)/)
+  },
+)
+
+test.runIf(isMysql).for(named('mysql2', 'Drizzle'))(
+  'a statement that waits behind a deadlock does not commit by itself, with $name',
+  async (driver) => {
+    const id = ++lastId
+    const handled = driver.inbox.handle(`message/${id}`, (tx) =>
+      database.fail('deadlock', async (sql) => {
+        const answers = await Promise.allSettled([driver.send(tx, sql), driver.send(tx, insertRow(id))])
+        return answers.map(({ status }) => status)
+      }),
+    )
+    await expect(handled).rejects.toMatchObject({ code: 'TransactionOver' })
+    expect(await database.storedBy(id)).toEqual([])
+  },
+)
+
+test('an effect of inbox.once may commit the transaction that it has joined', async () => {
+  const id = ++lastId
+  const { sdk, target, api } = database
+  const { transactionId = '' } = await sdk.beginTransaction(target)
+  const commit = () => sdk.commitTransaction({ ...target, transactionId })
+  const result = await dataApi.inbox.once(api.databaseAs().joinTransaction(transactionId), `a/${id}`, commit)
+  expect([result.handled, await database.storedBy(id)]).toEqual([true, ['record of a']])
+})

@@ -1,0 +1,34 @@
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { PlanDatabase } from '../rigs/library/database.js'
+import { driversOf } from '../rigs/library/drivers.js'
+import { plans } from '../rigs/library/plans.js'
+import { play } from '../rigs/library/player.js'
+import { brokenRules, describeCall } from '../rigs/library/rules.js'
+
+// Generated transactions of services and consumers run through each driver. docs/contributing/testing.md explains the parts.
+
+const database = await PlanDatabase.start()
+const drivers = await driversOf(database)
+
+const seed = Number(process.env['OUTBOX_SEED'] ?? 1)
+const planCount = Number(process.env['OUTBOX_LIBRARY_PLANS'] ?? 500)
+const shrinkMs = Number(process.env['OUTBOX_MODEL_SHRINK_SECONDS'] ?? 120) * 1000
+
+for (const [index, driver] of drivers.entries()) {
+  const numRuns = Math.ceil(planCount * driver.share)
+  const timeout = shrinkMs + 30_000 + numRuns * 1_000
+
+  test(`generated transactions keep every rule with ${driver.name} (OUTBOX_SEED=${seed})`, { timeout }, async () => {
+    let shrinkUntilMs = Infinity
+    const property = fc.asyncProperty(plans, async (plan) => {
+      if (Date.now() > shrinkUntilMs) return
+      const calls = await play(database, driver, plan)
+      const broken = brokenRules(calls)
+      if (broken.length > 0) shrinkUntilMs = Math.min(shrinkUntilMs, Date.now() + shrinkMs)
+      expect(broken, calls.map(describeCall).join('\n')).toEqual([])
+    })
+    // Each driver gets other plans.
+    await fc.assert(property, { seed: seed + index, numRuns, plugins: [fc.unbiased()], includeErrorInReport: true })
+  })
+}

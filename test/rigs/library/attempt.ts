@@ -1,0 +1,156 @@
+// Each row, event and inbox record has a mark, such as "event 3 of attempt 1", by which the rules recognise it in the database.
+import { setTimeout as sleep } from 'node:timers/promises'
+import { EXISTING_KEY, type PlanDatabase } from './database.js'
+import type { Driver } from './drivers.js'
+import { placesIn, type Loss, type Plan, type Sender, type Step, type Trouble } from './plans.js'
+
+export interface Game {
+  readonly database: PlanDatabase
+  readonly driver: Driver
+  readonly plan: Plan
+  /** Separates the rows of this plan from those of all others. */
+  readonly id: number
+}
+
+/** Runs a plan's steps once, as the caller's function, and notes what the caller has seen. */
+export class Attempt {
+  /** The marks of the steps that succeeded and were not rolled back to a savepoint. A commit must store exactly these. */
+  kept: string[]
+  /** The errors that the caller got. */
+  readonly errors: unknown[] = []
+  /** The marks that were kept when a deadlock struck. */
+  keptAtDeadlock: readonly string[] | undefined
+  /** The marks of the records for which `inbox.once` has returned `handled: true` although a deadlock struck in its effect. */
+  readonly handledDespiteDeadlock: string[] = []
+  /** The events for which `inbox.once` ran the effect although it had their record, or skipped it although it had none. */
+  readonly misjudged: string[] = []
+  /** Whether the caller's function has returned. */
+  hasReturned = false
+  /** Whether a call was lost after that, which may have been the commit. */
+  mayHaveLostCommit = false
+
+  #marks = 0
+  #placesToTrouble: number
+  #pendingLoss: Loss | undefined
+
+  constructor(
+    private readonly game: Game,
+    private readonly tx: unknown,
+    private readonly number: number,
+    private readonly trouble: Trouble,
+  ) {
+    this.kept = game.plan.role === 'consumer' ? ['record of message'] : []
+    this.#placesToTrouble = 'at' in trouble ? trouble.at % placesIn(game.plan.steps) : Infinity
+  }
+
+  async run(): Promise<void> {
+    const { trouble } = this
+    await this.#runSteps(this.game.plan.steps).catch((error: unknown) => {
+      this.errors.push(error)
+      throw error
+    })
+    if (trouble.kind === 'caller throws') throw new Error('the caller throws')
+    this.hasReturned = true
+    this.mayHaveLostCommit = trouble.kind === 'lost commit' || this.#pendingLoss !== undefined
+    if (trouble.kind === 'lost commit') this.game.driver.lose('commit', trouble.loss)
+    else this.#loseNextCallIfDue()
+  }
+
+  async #runSteps(steps: readonly Step[]): Promise<void> {
+    for (const step of steps) {
+      await this.#passPlace()
+      if (step.kind === 'statement') await this.#insertRow(step).catch(this.#catchIfPlanned)
+      else if (step.kind === 'write') await this.#write(step).catch(this.#catchIfPlanned)
+      else if (step.kind === 'savepoint') await this.#inSavepoint(step)
+      else await this.#once(step)
+    }
+    await this.#passPlace()
+  }
+
+  async #insertRow({ by }: Step & { kind: 'statement' }): Promise<void> {
+    const mark = this.#newMark('row')
+    await this.#sendStep(by, `INSERT INTO marks VALUES (${this.game.id}, '${mark}')`)
+    this.kept.push(mark)
+  }
+
+  async #write({ events, key, isOrdered }: Step & { kind: 'write' }): Promise<void> {
+    const { driver, id } = this.game
+    const marks = Array.from({ length: events }, () => this.#newMark('event'))
+    const idempotencyKey = { none: undefined, new: `${id}/${marks[0]}`, existing: EXISTING_KEY }[key]
+    const common = { aggregateId: String(id), payload: {}, ...(isOrdered && { orderingKey: String(id) }) }
+    this.#loseNextCallIfDue()
+    await driver.outbox.write(
+      this.tx,
+      marks.map((eventType, index) => ({ ...common, eventType, ...(index === 0 && { idempotencyKey }) })),
+    )
+    this.kept.push(...marks.slice(key === 'existing' ? 1 : 0))
+  }
+
+  async #inSavepoint({ by, steps, end }: Step & { kind: 'savepoint' }): Promise<void> {
+    const name = `s${++this.#marks}`
+    const keptBefore = [...this.kept]
+    await this.#sendStep(by, `SAVEPOINT ${name}`)
+    try {
+      await this.#runSteps(steps)
+      if (end === 'release') {
+        await this.#sendStep(by, `RELEASE SAVEPOINT ${name}`)
+        return
+      }
+    } catch (error) {
+      this.errors.push(error)
+    }
+    await this.#sendStep(by, `ROLLBACK TO SAVEPOINT ${name}`)
+    this.kept = keptBefore
+  }
+
+  /** The caller never ignores an error of `inbox.once`, because the manual says to roll back. */
+  async #once({ event, steps }: Step & { kind: 'once' }): Promise<void> {
+    const mark = `record of ${event}`
+    const isNew = !this.kept.includes(mark)
+    const hadDeadlock = this.keptAtDeadlock !== undefined
+    this.#loseNextCallIfDue()
+    const { handled } = await this.game.driver.inbox.once(this.tx, `${event}/${this.game.id}`, () => {
+      this.kept.push(mark)
+      return this.#runSteps(steps)
+    })
+    if (handled !== isNew && !hadDeadlock) this.misjudged.push(event)
+    if (handled && !hadDeadlock && this.keptAtDeadlock !== undefined) this.handledDespiteDeadlock.push(mark)
+  }
+
+  async #passPlace(): Promise<void> {
+    const { trouble } = this
+    if (this.#placesToTrouble-- !== 0) return
+    if (trouble.kind === 'lost call') this.#pendingLoss = trouble.loss
+    if (trouble.kind === 'deadline' && trouble.stalls) await sleep(trouble.ms)
+    if (trouble.kind === 'deadlock') this.keptAtDeadlock = [...this.kept]
+    if ('by' in trouble)
+      await this.game.database.fail(trouble.kind, (sql) => this.#send(trouble.by, sql)).catch(this.#catchIfPlanned)
+  }
+
+  #sendStep(by: Sender, sql: string): Promise<unknown> {
+    return this.#send(this.game.plan.usesSecondClient ? by : 'driver', sql)
+  }
+
+  #send(by: Sender, sql: string): Promise<unknown> {
+    const { driver } = this.game
+    if (by === 'second client' && driver.sendBySecondClient !== undefined) return driver.sendBySecondClient(this.tx, sql)
+    this.#loseNextCallIfDue()
+    return driver.send(this.tx, sql)
+  }
+
+  #loseNextCallIfDue(): void {
+    if (this.#pendingLoss !== undefined) this.game.driver.lose('next', this.#pendingLoss)
+    this.#pendingLoss = undefined
+  }
+
+  /** A caller whose own client commits cannot ignore a lost call, because it would not know what it commits. */
+  readonly #catchIfPlanned = (error: unknown): void => {
+    const { plan, driver } = this.game
+    if (!plan.catchesErrors || (driver.name === 'joinTransaction' && this.trouble.kind === 'lost call')) throw error
+    this.errors.push(error)
+  }
+
+  #newMark(kind: 'row' | 'event'): string {
+    return `${kind} ${++this.#marks} of attempt ${this.number}`
+  }
+}

@@ -1,0 +1,122 @@
+// The database on which plans are played. It causes their troubles without a real wait, and shows what they have stored.
+import { RDSData } from '@aws-sdk/client-rds-data'
+import { afterAll, inject } from 'vitest'
+import { inboxSql, schemaSql } from '../../../src/store/migrate/schema-sql.js'
+import type { EngineName } from '../../../src/store/shared/engine-name.js'
+import { startTestDataApi, type ServedDataApi } from '../../support/database/data-api.js'
+import { startMysqlServiceDatabase, type MysqlDataApi } from '../../support/database/mysql.js'
+import type { Loss } from './plans.js'
+
+export const CONSUMER = 'plans'
+export const EXISTING_KEY = 'existing'
+/** The events that a plan can record in the inbox: that of `inbox.handle`, and those of `inbox.once`. */
+const INBOX_EVENTS = ['message', 'a', 'b']
+
+export type Send = (sql: string) => Promise<unknown>
+
+interface Session {
+  query(sql: string): Promise<unknown>
+}
+
+const lockRow = (id: number): string => `SELECT id FROM locks WHERE id = ${id} FOR UPDATE`
+
+export class PlanDatabase {
+  /** This client of the AWS SDK is the caller's own, and does not retry. */
+  readonly sdk: RDSData
+  readonly target: { readonly resourceArn: string; readonly secretArn: string; readonly database: string }
+
+  private constructor(
+    readonly engine: EngineName,
+    readonly api: ServedDataApi,
+    readonly url: string,
+    /** Reads through a connection that no plan uses. */
+    private readonly query: (sql: string) => Promise<readonly Record<string, unknown>[]>,
+    private readonly rival: Session,
+  ) {
+    this.sdk = new RDSData({ ...api.clientConfig, maxAttempts: 1 })
+    this.target = { resourceArn: api.resourceArn, secretArn: api.secretArn, database: api.database }
+    afterAll(() => this.sdk.destroy())
+  }
+
+  /** Starts one on the engine of the running project. It is removed after the file's last test. */
+  static async start(): Promise<PlanDatabase> {
+    const mysqlUrl = inject('mysqlUrl') as string | undefined
+    const { engine, api, url, query, connect } = await (mysqlUrl === undefined ? onPostgres() : onMysql(mysqlUrl))
+    for (const sql of [
+      'CREATE TABLE marks (plan integer, mark varchar(100))',
+      'CREATE INDEX marks_by_plan ON marks (plan)',
+      'CREATE INDEX events_by_plan ON outbox.events (aggregate_id)',
+      'CREATE TABLE ballast (n integer)',
+      'CREATE TABLE locks (id integer PRIMARY KEY)',
+      'INSERT INTO locks VALUES (1), (2), (3), (4)',
+      `INSERT INTO outbox.events (event_type, payload, idempotency_key) VALUES ('Earlier', '{}', '${EXISTING_KEY}')`,
+    ])
+      await query(sql)
+    const holder = await connect()
+    for (const sql of ['BEGIN', lockRow(3)]) await holder.query(sql)
+    return new PlanDatabase(engine, api, url, query, await connect())
+  }
+
+  /** Returns the marks of a plan's rows, events and inbox records, from one snapshot. */
+  async storedBy(planId: number): Promise<string[]> {
+    const text = this.engine === 'mysql' ? 'char' : 'text'
+    const rows = await this.query(`
+      SELECT CAST(mark AS ${text}) AS mark FROM marks WHERE plan = ${planId}
+      UNION ALL
+      SELECT CAST(event_type AS ${text}) FROM outbox.events WHERE aggregate_id = '${planId}'
+      UNION ALL
+      SELECT CAST(CONCAT('record of ', event_id) AS ${text}) FROM outbox.inbox_events
+      WHERE consumer = '${CONSUMER}' AND event_id IN (${INBOX_EVENTS.map((event) => `'${event}/${planId}'`).join(', ')})`)
+    return rows.map(({ mark }) => String(mark).replace(`/${planId}`, ''))
+  }
+
+  /** Sends statements of which the last one fails. */
+  async fail(kind: 'duplicate key' | 'locked row' | 'deadlock', send: Send): Promise<unknown> {
+    if (kind === 'duplicate key') return send('INSERT INTO locks VALUES (4)')
+    if (kind === 'locked row') return send(`${lockRow(3)} NOWAIT`)
+    // PostgreSQL would look for a real deadlock only after a second.
+    if (this.engine === 'postgres') return send('SELECT raise_deadlock()')
+    // MySQL rolls back the transaction that has changed fewer rows, whichever of them closes the cycle.
+    await send(lockRow(1))
+    for (const sql of ['BEGIN', `INSERT INTO ballast VALUES ${'(1), '.repeat(200)}(1)`, lockRow(2)]) await this.rival.query(sql)
+    const rivalEnds = this.rival.query(lockRow(1)).finally(() => this.rival.query('ROLLBACK'))
+    return send(lockRow(2)).finally(() => rivalEnds)
+  }
+
+  /** Makes the Data API lose its next call, or its next commit. */
+  loseOnDataApi(call: 'next' | 'commit', loss: Loss): void {
+    const endTransaction = () =>
+      this.sdk.rollbackTransaction({ ...this.target, transactionId: String(this.api.requests.at(-1)?.body['transactionId']) })
+    this.api.inject({
+      ...(call === 'commit' && { operation: 'CommitTransaction' }),
+      fault:
+        loss === 'response'
+          ? { kind: 'drop-reply' }
+          : { kind: 'reset', ...(loss === 'transaction' && { meanwhile: endTransaction }) },
+    })
+  }
+}
+
+async function onPostgres() {
+  const api = await startTestDataApi()
+  const query = (sql: string) => api.db.query(sql)
+  await query(schemaSql({ schema: 'outbox' }))
+  await query(inboxSql({ schema: 'outbox' }))
+  await query(`CREATE FUNCTION raise_deadlock() RETURNS integer LANGUAGE plpgsql
+    AS $$ BEGIN RAISE 'deadlock detected' USING errcode = '40P01'; END $$`)
+  const connect = async (): Promise<Session> => {
+    const client = await api.db.connect()
+    afterAll(() => client.end())
+    return client
+  }
+  return { engine: 'postgres' as const, api, url: api.pgUrl, query, connect }
+}
+
+async function onMysql(serverUrl: string) {
+  const api = (await startMysqlServiceDatabase()).api as MysqlDataApi
+  const connect = () => api.connect({ database: api.database })
+  const reader = await connect()
+  const query = async (sql: string) => (await reader.query(sql))[0] as Record<string, unknown>[]
+  const url = Object.assign(new URL(serverUrl), { pathname: `/${api.database}` }).href
+  return { engine: 'mysql' as const, api, url, query, connect }
+}

@@ -1,0 +1,87 @@
+// A plan is one transaction of a service or a consumer, with one trouble. More troubles would end most plans too early.
+import fc from 'fast-check'
+
+/** The second client is one of the AWS SDK that shares the `transactionId`. A driver without one sends its statements too. */
+export type Sender = 'driver' | 'second client'
+
+export type Step =
+  /** The caller inserts a row of its own. */
+  | { readonly kind: 'statement'; readonly by: Sender }
+  /** `key` is the idempotency key of the first event. */
+  | { readonly kind: 'write'; readonly events: number; readonly key: 'none' | 'new' | 'existing'; readonly isOrdered: boolean }
+  /** After an error in `steps`, the caller rolls back to the savepoint and continues. */
+  | { readonly kind: 'savepoint'; readonly by: Sender; readonly steps: readonly Step[]; readonly end: 'release' | 'roll back' }
+  /** `steps` are the effect of `inbox.once`. */
+  | { readonly kind: 'once'; readonly event: 'a' | 'b'; readonly steps: readonly Step[] }
+
+/** What gets lost of a call. A failover loses the request together with its transaction. */
+export type Loss = 'response' | 'request' | 'transaction'
+
+/** A trouble strikes the first attempt. `at` chooses a place before a step or at the end of a list of steps. */
+export type Trouble =
+  | { readonly kind: 'none' }
+  | { readonly kind: 'duplicate key' | 'locked row' | 'deadlock'; readonly at: number; readonly by: Sender }
+  /** The driver's next call is lost. */
+  | { readonly kind: 'lost call'; readonly at: number; readonly loss: Loss }
+  | { readonly kind: 'lost commit'; readonly loss: Loss }
+  /** A handler that `stalls` waits until the deadline has passed, and then continues. */
+  | { readonly kind: 'deadline'; readonly at: number; readonly ms: number; readonly stalls: boolean }
+  | { readonly kind: 'caller throws' }
+
+export interface Plan {
+  /** A consumer's steps are the effect of `inbox.handle`. Its event is delivered again if that throws. */
+  readonly role: 'service' | 'consumer'
+  readonly steps: readonly Step[]
+  readonly trouble: Trouble
+  /** Whether the caller catches the error of a statement or a write, and continues. */
+  readonly catchesErrors: boolean
+  /** Without this, the driver sends all steps. */
+  readonly usesSecondClient: boolean
+}
+
+const { constant, constantFrom, record } = fc
+const weighted = <Value>(...choices: (readonly [number, fc.Arbitrary<Value>])[]): fc.Arbitrary<Value> =>
+  fc.oneof({ withCrossShrink: true }, ...choices.map(([weight, arbitrary]) => ({ weight, arbitrary })))
+
+const by = constantFrom<Sender>('driver', 'second client')
+const at = fc.nat(30)
+const loss = constantFrom<Loss>('response', 'response', 'response', 'request', 'transaction')
+
+const statement = record({ kind: constant('statement'), by })
+const write = record({
+  kind: constant('write'),
+  events: constantFrom(1, 1, 2),
+  key: constantFrom('none', 'none', 'new', 'existing'),
+  isOrdered: fc.boolean(),
+})
+
+function stepsOf(depth: number, maxLength: number): fc.Arbitrary<Step[]> {
+  if (depth === 0) return fc.array(weighted<Step>([1, statement], [1, write]), { minLength: 1, maxLength })
+  const steps = stepsOf(depth - 1, 2)
+  const savepoint = record({ kind: constant('savepoint'), by, steps, end: constantFrom('release', 'roll back', 'roll back') })
+  const once = record({ kind: constant('once'), event: constantFrom('a', 'b'), steps })
+  return fc.array(weighted<Step>([3, statement], [4, write], [2 * depth, savepoint], [1, once]), { minLength: 1, maxLength })
+}
+
+const trouble = weighted<Trouble>(
+  [1, constant({ kind: 'none' })],
+  [1, constant({ kind: 'caller throws' })],
+  [2, record({ kind: constantFrom('duplicate key', 'locked row'), at, by })],
+  [5, record({ kind: constant('deadlock'), at, by })],
+  [2, record({ kind: constant('lost call'), at, loss })],
+  [5, record({ kind: constant('lost commit'), loss })],
+  [1, record({ kind: constant('deadline'), at, ms: fc.integer({ min: 2, max: 80 }), stalls: fc.boolean() })],
+)
+
+/** Only a consumer has a deadline. */
+export const plans: fc.Arbitrary<Plan> = record({
+  role: constantFrom('service', 'service', 'consumer'),
+  steps: stepsOf(2, 3),
+  trouble,
+  catchesErrors: constantFrom(false, true, true),
+  usesSecondClient: fc.boolean(),
+}).map((plan) => (plan.trouble.kind === 'deadline' ? { ...plan, role: 'consumer' } : plan))
+
+/** Counts the places at which a trouble can strike. */
+export const placesIn = (steps: readonly Step[]): number =>
+  steps.reduce((count, step) => count + 1 + ('steps' in step ? placesIn(step.steps) : 0), 1)

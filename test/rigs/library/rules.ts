@@ -1,0 +1,107 @@
+// What the library promises about a transaction. docs/reference/writing.md and consuming.md state the same exceptions.
+import { SqlError } from '../../../src/core/model/errors.js'
+import type { Attempt } from './attempt.js'
+import type { Step } from './plans.js'
+import type { Call } from './player.js'
+
+/** Each rule returns whether a call has kept it. */
+type Rules = Readonly<Record<string, (call: Call) => boolean>>
+
+const rules: Rules = {
+  'either nothing is stored, or exactly what one attempt has kept': (call) =>
+    call.stored.length === 0 || allAttempts(call).some((attempt) => attempt.hasReturned && isStored(attempt, call)),
+
+  'nothing is stored twice': ({ stored }) =>
+    new Set(stored.map((mark) => mark.replace(/ of attempt \d+/, ''))).size === stored.length,
+
+  // On PostgreSQL, the caller's own commit after a caught error reports success and stores nothing.
+  'where the library commits, success means stored': (call) =>
+    call.error !== undefined ||
+    !libraryCommits(call) ||
+    isStored(lastOf(call.isSkippedAsDuplicate ? allAttempts(call) : call.attempts), call),
+
+  'an error means not stored, unless the outcome is open': (call) =>
+    call.error === undefined || call.stored.length === 0 || isOutcomeOpen(call),
+
+  'if nothing failed in the last attempt, it commits': (call) => {
+    const last = lastOf(call.attempts)
+    if (call.isSkippedAsDuplicate || isOutcomeOpen(call) || call.trouble.kind === 'caller throws') return true
+    return (last !== undefined && last.errors.length > 0) || (call.error === undefined && isStored(last, call))
+  },
+
+  'nothing fails without a trouble': ({ trouble, attempts }) =>
+    attempts.slice(trouble.kind === 'none' ? 0 : 1).every(({ errors }) => errors.length === 0) || trouble.kind === 'deadline',
+
+  'the inbox skips an event if and only if it has a record': ({ attempts, isSkippedAsDuplicate, earlier }) =>
+    attempts.every(({ misjudged }) => misjudged.length === 0) && (!isSkippedAsDuplicate || earlier !== undefined),
+
+  'a commit is ambiguous only if no event or record can show its outcome': (call) => {
+    if (!isAmbiguous(call.error)) return true
+    const hasProof = lastOf(call.attempts)?.kept.some((mark) => mark.startsWith('event') || mark === 'record of message')
+    // An event that is missing after a failover shows nothing if a savepoint may have undone it.
+    const mayBeUndone = call.plan.role === 'service' && call.stored.length === 0 && mayUndo(call.plan.steps)
+    return hasProof === false || mayBeUndone
+  },
+}
+
+/** MySQL has rolled back, and each later statement has committed by itself, so these rules replace the others. */
+const rulesAfterUnseenDeadlock: Rules = {
+  'what came before the deadlock is not stored': ({ attempts: [first], stored }) =>
+    !stored.some((mark) => !mark.startsWith('record') && first?.keptAtDeadlock?.includes(mark)),
+
+  'the library does not run the function again': ({ attempts }) => attempts.length === 1,
+
+  'the inbox does not report success': ({ plan, attempts: [first], error }) =>
+    error !== undefined || (plan.role === 'service' && first?.handledDespiteDeadlock.length === 0),
+
+  '/data-api does not report success if the deadlock has undone an event': ({ driver, attempts: [first], error }) =>
+    driver.name !== '/data-api' || error !== undefined || !first?.keptAtDeadlock?.some((mark) => mark.startsWith('event')),
+
+  "/data-api stores no event of a consumer's effect": ({ driver, plan, stored }) =>
+    driver.name !== '/data-api' || plan.role === 'service' || !stored.some((mark) => mark.startsWith('event')),
+}
+
+/** Returns the rules that the calls of a plan have broken. */
+export function brokenRules(calls: readonly Call[]): string[] {
+  const broken = (all: Rules, call: Call) => Object.entries(all).flatMap(([name, isKept]) => (isKept(call) ? [] : [name]))
+  const [first] = calls
+  if (first !== undefined && hadUnseenDeadlock(first)) return broken(rulesAfterUnseenDeadlock, first)
+  return calls.flatMap((call) => broken(rules, call))
+}
+
+/** The library sees the errors of `/data-api`, and those of a connection of mysql2 that the inbox has taken from a pool. */
+function hadUnseenDeadlock({ database, driver, plan, trouble, attempts: [first] }: Call): boolean {
+  if (database.engine !== 'mysql' || trouble.kind !== 'deadlock' || first?.keptAtDeadlock === undefined) return false
+  if (driver.name === '/data-api') return trouble.by === 'second client'
+  return plan.role === 'service' || driver.name === 'Kysely'
+}
+
+function isOutcomeOpen({ driver, attempts, error }: Call): boolean {
+  const isLostByAnotherLibrary = driver.name !== '/data-api' && lastOf(attempts)?.mayHaveLostCommit === true
+  return isLostByAnotherLibrary || isAmbiguous(error) || (error as { code?: unknown } | undefined)?.code === 'HandlerTimedOut'
+}
+
+const libraryCommits = ({ driver, plan }: Call): boolean => driver.name === '/data-api' || plan.role === 'consumer'
+const isAmbiguous = (error: unknown): boolean => error instanceof SqlError && error.kind === 'ambiguous'
+const allAttempts = ({ earlier, attempts }: Call): readonly Attempt[] => [...(earlier?.attempts ?? []), ...attempts]
+const lastOf = (attempts: readonly Attempt[]): Attempt | undefined => attempts.at(-1)
+
+const isStored = (attempt: Attempt | undefined, { stored }: Call): boolean =>
+  attempt?.kept.toSorted().join() === stored.toSorted().join()
+
+const mayUndo = (steps: readonly Step[]): boolean =>
+  steps.some(
+    (step) =>
+      step.kind === 'savepoint' || ('by' in step && step.by === 'second client') || ('steps' in step && mayUndo(step.steps)),
+  )
+
+/** Tells what happened, for the message of a failure. */
+export function describeCall({ attempts, error, isSkippedAsDuplicate, stored }: Call): string {
+  const outcome =
+    error === undefined ? (isSkippedAsDuplicate ? 'skipped a duplicate' : 'returned') : `threw ${(error as Error).message}`
+  return [
+    ...attempts.map(({ kept, errors }) => `An attempt kept [${kept.join(', ')}], and got [${errors.map(String).join('; ')}].`),
+    `The call ${outcome}.`,
+    `The database has [${stored.join(', ')}].`,
+  ].join('\n')
+}
