@@ -3,7 +3,7 @@ import type { DataApiTransaction } from '../../src/client/drivers/data-api.js'
 import { PlanDatabase } from '../rigs/library/database.js'
 import { driversOf, type Driver, type DriverName } from '../rigs/library/drivers.js'
 
-// The generated plans of library.test.ts contain none of these transactions, and do not count calls.
+// The generated plans of library.test.ts rarely or never contain these transactions, and do not count calls.
 
 const database = await PlanDatabase.start()
 const drivers = await driversOf(database)
@@ -113,4 +113,13 @@ test('an effect of inbox.once may commit the transaction that it has joined', as
   const commit = () => sdk.commitTransaction({ ...target, transactionId })
   const result = await dataApi.inbox.once(api.databaseAs().joinTransaction(transactionId), `a/${id}`, commit)
   expect([result.handled, await database.storedBy(id)]).toEqual([true, ['record of a']])
+})
+
+test('inbox.once fails if its effect has aborted the transaction that it has joined', async () => {
+  const [joined] = named('joinTransaction') as [Driver<DataApiTransaction>]
+  const id = ++lastId
+  const committed = joined.transaction((tx) =>
+    joined.inbox.once(tx, `a/${id}`, () => database.fail('deadlock', bySecondClient(tx)).catch(() => undefined)),
+  )
+  await expect(committed).rejects.toMatchObject({ errorName: 'TransactionAborted' })
 })

@@ -19,6 +19,7 @@ import { mutantsOfSilentFaults } from './silent-faults.js'
 import { mutantsOfTheConsole } from './console.js'
 import { mutantsOfTheDoorbell } from './doorbell.js'
 import { mutantsOfTheQueue } from './queue.js'
+import { mutantsOfTransactions } from './transactions.js'
 import { mutantsOfWaiting } from './waiting.js'
 import { mutantsOfWebhooks } from './webhooks.js'
 import { mutantsOfWriters } from './writers.js'
@@ -49,6 +50,7 @@ export const mutants: readonly Mutant[] = [
   ...mutantsOfTheModel,
   ...mutantsOfTheSimulator,
   ...mutantsOfWriters,
+  ...mutantsOfTransactions,
   ...mutantsOfAdoption,
   ...mutantsOfConsumers,
   ...mutantsOfTheDoorbell,

@@ -7,6 +7,8 @@ export interface Killer {
   readonly file: string
   /** Part of its name, as the file spells it. */
   readonly test: string
+  /** Makes a file for both engines run on MySQL, although the changed code is not in MySQL's store. */
+  readonly engine?: 'mysql'
 }
 
 /** An edit of one source file. */
@@ -50,12 +52,12 @@ export function withTwin(mutant: Mutant): readonly Mutant[] {
 export const tierOf = (file: string): string => file.split('/')[1] ?? ''
 
 /** The vitest project that runs a killer. A file for both engines runs on the engine whose code was changed. */
-export function projectOf(change: Change, { file }: Killer): string {
+export function projectOf(change: Change, { file, engine }: Killer): string {
   const [, tier = '', folder = ''] = file.split('/')
   if (tier === 'upgrade') return folder.startsWith('mysql') ? 'upgrade-mysql' : tier
   if (tier !== 'db') return ['browser', 'chaos', 'brokers'].includes(folder) ? folder : tier
   if (folder === 'postgres' || folder === 'mysql') return folder
-  return change.file.startsWith('src/store/mysql/') ? 'mysql' : 'postgres'
+  return engine ?? (change.file.startsWith('src/store/mysql/') ? 'mysql' : 'postgres')
 }
 
 /**

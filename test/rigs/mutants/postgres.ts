@@ -281,4 +281,12 @@ export const mutantsOfPostgres: readonly Mutant[] = [
     replace: 'IF false THEN',
     killers: [{ file: 'test/db/adoption/trigger.slow.test.ts', test: 'leaves the id, the row count and the warnings' }],
   },
+  {
+    name: 'read-the-inbox-after-every-effect',
+    breaks: 'a handler that sets a role without a privilege on the inbox always fails',
+    file: 'src/store/postgres/inbox.ts',
+    find: "'recorded')) return true",
+    replace: "'recorded') && false) return true",
+    killers: [{ file: 'test/db/library-examples.test.ts', test: 'an effect may set a role that cannot read the inbox' }],
+  },
 ]

@@ -1,0 +1,100 @@
+import type { Killer, Mutant } from './mutant.js'
+
+const PROOFS = 'src/db/data-api/proofs.ts'
+const TRANSACTION = 'src/db/data-api/transaction.ts'
+const PLANS: readonly Killer[] = [
+  { file: 'test/db/library.test.ts', test: 'generated transactions keep every rule', engine: 'mysql' },
+]
+const example = (test: string): readonly Killer[] => [{ file: 'test/db/library-examples.test.ts', test, engine: 'mysql' }]
+
+/** What savepoints, deadlocks and second clients do to a transaction of the library. */
+export const mutantsOfTransactions: readonly Mutant[] = [
+  {
+    name: 'repeat-a-commit-whose-event-was-undone',
+    breaks: 'a transaction commits twice if a savepoint has undone its event and the response to its commit is lost',
+    file: PROOFS,
+    find: 'isAbsenceProof: certain !== undefined',
+    replace: 'isAbsenceProof: true',
+    killers: PLANS,
+  },
+  {
+    name: 'look-for-savepoints-by-their-keyword',
+    breaks: 'a savepoint in a procedure goes unnoticed, so a lost commit is repeated',
+    file: PROOFS,
+    find: '!WITHOUT_SAVEPOINTS.test(sql)',
+    replace: '/savepoint/i.test(sql)',
+    killers: example('a lost commit is not repeated if a procedure has undone the event'),
+  },
+  {
+    name: 'check-the-last-proof-for-an-abort',
+    breaks: "a write after another client's deadlock hides that the transaction was rolled back",
+    file: PROOFS,
+    find: 'const [first] = this.#best()',
+    replace: 'const first = this.#best().at(-1)',
+    killers: PLANS,
+  },
+  {
+    name: 'take-a-savepoint-for-an-abort',
+    breaks: 'a shared transaction is refused although it has only rolled back to a savepoint',
+    file: PROOFS,
+    find: '=== TRANSACTION_IN_PROGRESS) return true',
+    replace: '=== TRANSACTION_IN_PROGRESS) return false',
+    killers: PLANS,
+  },
+  {
+    name: 'take-a-new-transaction-for-the-old-one',
+    breaks: 'without autocommit, the statements after a deadlock are committed as if they were the whole transaction',
+    file: PROOFS,
+    find: ".includes('0')",
+    replace: ".includes('never')",
+    killers: example('deadlock is noticed in a session whose autocommit is off'),
+  },
+  {
+    name: 'leave-the-id-usable-after-a-deadlock',
+    breaks: 'the statements of a second client commit by themselves after our deadlock, and again with the retry',
+    file: TRANSACTION,
+    find: "&& begunBy === 'us') await end()",
+    replace: '&& false) await end()',
+    killers: PLANS,
+  },
+  {
+    name: 'retry-after-a-missing-savepoint',
+    breaks: "a transaction is run again although its statements have committed since another client's deadlock",
+    file: 'src/db/data-api/classify.ts',
+    find: "[missingSavepoint, ['permanent', 'never']]",
+    replace: "[missingSavepoint, ['rolled-back', 'never']]",
+    killers: PLANS,
+  },
+  {
+    name: 'write-without-the-record',
+    breaks: "a handler's event is published although another client's deadlock has undone the handler's effect",
+    file: 'src/client/drivers/data-api.ts',
+    find: 'recordOf: (tx) => records.get(tx)',
+    replace: 'recordOf: () => undefined',
+    killers: PLANS,
+  },
+  {
+    name: 'believe-an-effect-in-a-joined-transaction',
+    breaks: 'inbox.once reports success although a deadlock has undone its record, and the commit does too',
+    file: 'src/client/inbox/inbox.ts',
+    find: '    await driver.checkIfJoined?.(tx)\n',
+    replace: '',
+    killers: example('inbox.once fails if its effect has aborted the transaction that it has joined'),
+  },
+  {
+    name: 'take-the-record-of-another-instance',
+    breaks: 'a handler counts as successful after its deadlock, because another instance has recorded the event since',
+    file: 'src/store/mysql/inbox.ts',
+    find: 'AND call_id = :call_id`',
+    replace: 'AND :call_id IS NOT NULL`',
+    killers: example('the record of another instance does not hide'),
+  },
+  {
+    name: 'let-statements-commit-after-a-deadlock',
+    breaks: "a handler's statements after a deadlock on mysql2 commit by themselves, and again with the redelivery",
+    file: 'src/client/drivers/mysql2-status.ts',
+    find: 'waiting.unshift(waiting.pop())',
+    replace: 'waiting.peekBack()',
+    killers: example('a statement that waits behind a deadlock does not commit by itself'),
+  },
+]
