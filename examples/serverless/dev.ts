@@ -11,7 +11,7 @@ import { handler as warehouse } from './src/warehouse.js'
 
 await migrate()
 await startLocalConsumer({ name: 'stock', from: 'bus', events: [orderPlaced], handler: stock })
-await startLocalConsumer({ name: 'warehouse', from: 'ordered', events: [orderPlaced], handler: warehouse })
+await startLocalConsumer({ name: 'warehouse', from: 'ordered', events: [orderPlaced], handler: warehouse, maxReceiveCount: 120 })
 
 // This stands in for the function's URL.
 const port = Number(process.env.PORT ?? 3000)
