@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import type { DataApiTransaction } from '../../src/client/drivers/data-api.js'
-import { PlanDatabase } from '../rigs/library/database.js'
-import { driversOf, type Driver, type DriverName } from '../rigs/library/drivers.js'
+import { PlanDatabase } from '../support/library/database.js'
+import { driversOf, type Driver, type DriverName } from '../support/library/drivers.js'
 
 // The generated plans of library.test.ts rarely or never contain these transactions, and do not count calls.
 

@@ -1,10 +1,10 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { PlanDatabase } from '../rigs/library/database.js'
-import { driversOf } from '../rigs/library/drivers.js'
-import { plans } from '../rigs/library/plans.js'
-import { play } from '../rigs/library/player.js'
-import { brokenRules, describeCall } from '../rigs/library/rules.js'
+import { PlanDatabase } from '../support/library/database.js'
+import { driversOf } from '../support/library/drivers.js'
+import { plans } from '../support/library/plans.js'
+import { play } from '../support/library/player.js'
+import { brokenRules, describeCall } from '../support/library/rules.js'
 
 // Generated transactions of services and consumers run through each driver. docs/contributing/testing.md explains the parts.
 

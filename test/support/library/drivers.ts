@@ -17,7 +17,7 @@ import type { Clock } from '../../../src/core/model/clock.js'
 import { systemClock } from '../../../src/db/shared/system-clock.js'
 import type { DriverUnderTest } from '../../db/contracts/driver-contract.js'
 import { dataApiDriver, drizzleDriver, kyselyDriver } from '../../db/contracts/driver-libraries.js'
-import { startTcpProxy } from '../../support/network/tcp-proxy.js'
+import { startTcpProxy } from '../network/tcp-proxy.js'
 import { CONSUMER, type PlanDatabase } from './database.js'
 import type { Loss } from './plans.js'
 
