@@ -4,18 +4,22 @@ import { postgresTokens } from '../shared/postgres-tokens.js'
 /** Matches the first word, unless something precedes it that PostgreSQL and MySQL read differently. */
 const FIRST_WORD = /^(?:[\s(]|--.*\r?\n|#.*\r?\n|\/\*(?!!)(?:(?!\/\*|\*\/)[^])*\*\/)*([a-z]+)/i
 
-/** Matches an outline whose main statement changes rows, after a `WITH` clause if it has one. */
-const CHANGE =
-  /^(with .*? as (not )?(materialized )?\( \) (search .*? set \S+ )?(cycle .*? using \S+ )?)?(insert|update|delete|merge)( |$)/i
+const CHANGE = /^(insert|update|delete|merge)\b/i
+/** Matches the outline of a `WITH` clause, and captures the first token of the main statement. */
+const AFTER_WITH =
+  /^with .*? as (?:not )?(?:materialized )?\( \) (?:search .*? set \S+ )?(?:cycle .*? using \S+ )?(?!,|search|cycle)(\S+)/i
+const QUERY = /^(select|values|table|\()$/i
 
 /**
- * Says whether the rows that a statement has returned are rows that it has changed. Only PostgreSQL has such statements. The
- * guess matters only if there are rows, so it can never hide a count that the service has reported.
+ * Says whether the rows that a statement has returned are rows that it has changed. Only PostgreSQL has such statements. In doubt
+ * the answer is yes, because nobody relies on the count of a query, and a change that counts 0 may lose its event.
  */
 export async function returnsChangedRows(sql: string, isMysql: () => Promise<boolean>): Promise<boolean> {
   if (!/returning/i.test(sql)) return false
   if (CHANGE.test(FIRST_WORD.exec(sql)?.[1] ?? '')) return true
-  return CHANGE.test(outlineOf(sql)) && !(await isMysql())
+  const outline = outlineOf(sql)
+  const isChange = /^with /i.test(outline) ? !QUERY.test(AFTER_WITH.exec(outline)?.[1] ?? '') : CHANGE.test(outline)
+  return isChange && !(await isMysql())
 }
 
 /** Returns PostgreSQL's tokens outside of parentheses, with one space between them and none within. */

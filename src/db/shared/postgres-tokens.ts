@@ -3,7 +3,7 @@
  * backslashes, quoted names, comments, dollar quotes), casts, and names, which swallow a `$` or an `e` inside of them.
  */
 const TOKEN =
-  /(?<skip>[eE]'(?:[^'\\]|\\[^]|'')*'|'[^']*'|"[^"]*"|::|[A-Za-z_\u0080-\uffff][\w$\u0080-\uffff]*)|(?<comment>--[^\n]*|\/\*)|(?<space>\s+)|(?<dollar>\$(?:[A-Za-z_\u0080-\uffff][\w\u0080-\uffff]*)?\$)|:(?<name>[A-Za-z_]\w*|\d+)|(?<stray>\$\d+)|[^]/gy
+  /(?<skip>[eE]'(?:[^'\\]|\\[^]|'')*'|'[^']*'|(?:"[^"]*")+|::|[A-Za-z_\u0080-\uffff][\w$\u0080-\uffff]*)|(?<comment>--[^\n]*|\/\*)|(?<space>\s+)|(?<dollar>\$(?:[A-Za-z_\u0080-\uffff][\w\u0080-\uffff]*)?\$)|:(?<name>[A-Za-z_]\w*|\d+)|(?<stray>\$\d+)|[^]/gy
 
 export interface Token {
   /** Of a string in dollar quotes, this is only the opening quote. */
