@@ -78,6 +78,10 @@ stage_templates() {
   check cfn_lint "$scratch"/assembly/*.template.json
   check node scripts/handlers-from-cdk-out.mjs "$scratch/assembly" "$scratch/handlers"
   OUTBOX_HANDLERS="$scratch/handlers" check vitest --project e2e test/e2e/{local-stack.slow,sdk-clients,sns}.test.ts
+
+  node -p 'JSON.stringify({ ...require("./examples/config/existing-cluster.json"), profile: "on-demand", canary: "on", dashboard: "on", alarms: {} })' > "$scratch/on-demand.json"
+  check npm run --silent synth -- -c config="$scratch/on-demand.json" --output "$scratch/on-demand"
+  check cfn_lint "$scratch"/on-demand/*.template.json
 }
 
 stage_deploy() {
