@@ -3,7 +3,9 @@ import type { ActionName } from '../../../src/store/shared/engine-port.js'
 import { entryName } from '../ledger/ledger.js'
 import type { ChaosSql } from './engine/sql.js'
 import type { EventResponse } from './responses.js'
-import type { Delivered } from './consumers.js'
+import type { Delivered } from './consumers/consumers.js'
+import { effectName, type QueuedMessage } from './consumers/effects.js'
+import type { ConsumerFault } from './consumers/faults.js'
 import type { Scenario } from './scenarios.js'
 import type { UnrelatedWrite } from './unrelated-writers.js'
 import type { WriteResults } from './writers.js'
@@ -89,10 +91,15 @@ export interface Evidence {
   readonly unrelatedWrites: readonly UnrelatedWrite[]
   /** By entry. */
   readonly delivered: ReadonlyMap<string, Delivered>
-  /** The effects that consumers should have had. Each is an entry and the id of its replay, if any. */
-  readonly effects: ReadonlySet<string>
-  /** How often each effect happened. */
+  /** What the consumers' queues have held. */
+  readonly messages: readonly QueuedMessage[]
+  /** How often each effect happened, in the order in which they first did. */
   readonly applied: ReadonlyMap<string, number>
+  /** The number of batches that held two or more messages of one key. */
+  readonly keyBatches: number
+  /** The number of dead letters that were moved back. */
+  readonly deadLetters: number
+  readonly consumerFaults: Readonly<Record<ConsumerFault, number>>
   /** The number of receipts of each entry, with one for each replay. */
   readonly recorded: ReadonlyMap<string, number>
   readonly deliveries: readonly Delivery[]
@@ -106,7 +113,7 @@ export interface Evidence {
   readonly acts: readonly ActionResult[]
   /** Actions after the healing, each on one event that was prepared for it. */
   readonly probes: readonly ActionResult[]
-  /** Relay processes that ended although nobody told them to. */
+  /** Relay processes that ended although nobody told them to, and consumers that threw. */
   readonly crashes: readonly string[]
   readonly settled: readonly SettledEvent[]
   /** Events that were past retention after the healing. The rig then waited for a cleanup. */
@@ -170,7 +177,7 @@ export async function readDatabase({ query, sql }: ChaosDatabase): Promise<FromD
        FROM chaos.receipts WHERE outcome = 'delivered' GROUP BY event_id, destination`,
   )
   const applied = await query<{ entry: string; replay_id: string; times: number }>(
-    'SELECT entry, replay_id, count(*) AS times FROM chaos.applied GROUP BY entry, replay_id',
+    'SELECT entry, replay_id, count(*) AS times FROM chaos.applied GROUP BY entry, replay_id ORDER BY min(nr)',
   )
   const entries = async (text: string) => {
     const rows = await query<{ id: string; destination: string }>(text)
@@ -194,7 +201,7 @@ export async function readDatabase({ query, sql }: ChaosDatabase): Promise<FromD
     committed,
     settled,
     deliveries,
-    applied: new Map(applied.map(({ entry, replay_id: replayId, times }) => [`${entry} ${replayId}`, times])),
+    applied: new Map(applied.map(({ entry, replay_id: replayId, times }) => [effectName(entry, replayId), times])),
     recorded: new Map(recorded.map(({ id, destination, times }) => [entryName(id, destination), times])),
     failed: await entries('SELECT event_id AS id, destination FROM outbox.queue WHERE failed_at IS NOT NULL'),
     abandoned: await entries(`SELECT event_id AS id, destination FROM chaos.receipts WHERE outcome IN ('discarded', 'rerouted')`),

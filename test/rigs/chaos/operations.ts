@@ -55,6 +55,20 @@ export function operationsOf({ seed, seconds }: Pick<ChaosOptions, 'seed' | 'sec
   }
 }
 
+/** The other writers hardly ever bring two events of a key into one batch of a consumer, so this one writes several at once. */
+export function burstsOf({ seed, seconds }: Pick<ChaosOptions, 'seed' | 'seconds'>): readonly Operation[] {
+  const random = randomOf(seed, 'bursts')
+  return Array.from({ length: seconds }, (_, number) => {
+    const one = fifoEvent(`burst-${random.integer(1, 3)}`)
+    const events = Array.from({ length: random.integer(2, 8) }, () => one)
+    return { atMs: (number + random.next()) * 1000, number, by: 'sql', end: 'commit', events, holdMs: 0, idempotent: false }
+  })
+}
+
+export function fifoEvent(key: string, eventType = 'Moved'): PlannedEvent {
+  return { eventType, key, destination: 'fifo', payloadBytes: 40, availableInMs: null, createdOffMs: null }
+}
+
 function operation(random: Random, atMs: number, number: number): Operation {
   const by = random.pick(['writer', 'sql'] as const)
   const isLong = random.chance(0.008)

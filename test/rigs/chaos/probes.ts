@@ -1,8 +1,10 @@
 import { nextEventId } from '../../../src/client/writer/event-id.js'
 import type { SqlExecutor } from '../../../src/core/ports/index.js'
 import type { LocalStack } from '../../../src/local/stack.js'
+import { batchSize } from './consumers/consumers.js'
+import { consumerFaults, eventTypeOf } from './consumers/faults.js'
 import type { ActionResult, ChaosDatabase } from './evidence.js'
-import { payloadOf, unsendableBytes, type PlannedEvent } from './operations.js'
+import { fifoEvent, payloadOf, unsendableBytes, type PlannedEvent } from './operations.js'
 import { operate } from './operators.js'
 import type { Scenario } from './scenarios.js'
 import { insertSql } from './writers.js'
@@ -66,6 +68,16 @@ export async function runProbes({ scenario, faults, database, plain, until }: Pr
     acts.push(await operate(database, { action, filter, maxRows: 10 }))
   }
   return acts
+}
+
+/** Writes a batch of one key for each fault of a consumer, whose second event suffers that fault. */
+export async function writeKeyBatches({ plain }: Pick<ProbeOptions, 'plain'>): Promise<void> {
+  for (const fault of consumerFaults) {
+    for (let place = 0; place < batchSize; place++) {
+      const event = fifoEvent(fault, eventTypeOf(place === 1 ? fault : 'nothing'))
+      await plain.query(insertSql(nextEventId(), event, payloadOf(event, 0, 0)))
+    }
+  }
 }
 
 /** Counts the events that cleanup may delete now. If there are any, it waits until cleanup has deleted one. */

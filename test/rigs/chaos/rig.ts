@@ -2,13 +2,11 @@ import { setMaxListeners } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { BenchTools } from '../../../bench/support/run.js'
 import { startBenchStack } from '../../../bench/support/stack.js'
-import { deadlineAfter } from '../../../src/core/model/deadline.js'
-import { systemClock } from '../../../src/db/shared/system-clock.js'
 import type { DataApiDatabase } from '../../../src/db/data-api/database.js'
 import type { LocalStack } from '../../../src/local/stack.js'
-import { migrateInbox } from '../../../src/store/migrate/migrator.js'
 import { readResponses, type EventResponse } from './responses.js'
-import { Consumers, inboxOf } from './consumers.js'
+import { Consumers } from './consumers/consumers.js'
+import { ConsumerFaults } from './consumers/faults.js'
 import { chaosSql } from './engine/sql.js'
 import { chaosDatabase, readCounts, readDatabase, readGauges } from './evidence.js'
 import type { ActionResult, ChaosDatabase, Evidence, GaugeReading } from './evidence.js'
@@ -16,11 +14,11 @@ import { Injector } from './injector.js'
 import { MetricSums } from './metrics.js'
 import { unblockKeys, operate, redriveTransientFailures } from './operators.js'
 import type { ChaosOptions } from './options.js'
-import { operationsOf, routes } from './operations.js'
-import { awaitCleanup, runProbes, type ProbeOptions } from './probes.js'
+import { burstsOf, operationsOf, routes } from './operations.js'
+import { awaitCleanup, runProbes, writeKeyBatches, type ProbeOptions } from './probes.js'
 import { prepareRelays } from './relays.js'
 import { scenarios } from './scenarios.js'
-import { destinations, runTimeline, scheduleOf } from './schedule.js'
+import { runTimeline, scheduleOf } from './schedule.js'
 import { openLog, waitFor } from './script.js'
 import { runUnrelatedWriters } from './unrelated-writers.js'
 import { runWriters, type WriteResults } from './writers.js'
@@ -66,13 +64,14 @@ export async function runChaos(options: ChaosOptions, tools: BenchTools): Promis
   const connections = await stack.databaseServer.open(stack.description.database)
   tools.atEnd(() => connections.close())
   await sql.install(connections, stack.databaseServer)
-  await createInboxes(database)
   const plain = chaosDatabase(connections, sql)
   const { clockShiftsMs } = schedule
   const { fleet, proxy, crashes } = await prepareRelays({ runtime, stack, plain, config, clockShiftsMs, log }, tools)
   const injector = new Injector(stack, fleet, proxy)
-  const consumers = new Consumers(stack.description, database)
+  const consumers = new Consumers(stack.description, new ConsumerFaults(seed, scenario.consumers))
+  await consumers.prepare()
   tools.atEnd(() => consumers.stop())
+  consumers.start()
 
   fleet.start()
   // On a busy machine, a short run could be over before there is a socket to break.
@@ -80,6 +79,7 @@ export async function runChaos(options: ChaosOptions, tools: BenchTools): Promis
     await waitFor('the start of the relays', 180, () => Promise.resolve(proxy.open() + crashes.length > 0))
   tools.say('writing and breaking')
   const operations = Array.from({ length: writers }, (_, writer) => operationsOf({ seed, seconds }, writer))
+  operations.push(burstsOf({ seed, seconds }))
   const stop = new AbortController()
   // Every writer listens to this signal.
   setMaxListeners(0, stop.signal)
@@ -147,14 +147,19 @@ export async function runChaos(options: ChaosOptions, tools: BenchTools): Promis
     plain,
     until: (what, holds) => waitFor(what, healSeconds, holds),
   }
-  const probes = await runProbes(probing)
+  // The FIFO consumer pauses, so that it finds whole batches of a key.
+  const pausing = probing.until('the FIFO consumer', () => consumers.isIdle('fifo')).then(() => consumers.stop('fifo'))
+  const [probes] = await Promise.all([runProbes(probing), pausing.then(() => writeKeyBatches(probing))])
   await drain(database, plain, healSeconds)
+  consumers.start()
   const expired = await awaitCleanup(probing, retentionSeconds)
   await fleet.stop()
   const gauges = [...stoppedGauges, ...(await compareGauges(stack, plain))]
   tools.say('healing: the consumers')
-  await waitFor('the consumers', healSeconds, async () => (await consumers.waiting()) === 0)
+  // On a busy machine, even a consumer without faults can run out of time until its messages are dead letters again.
+  await waitFor('the consumers', healSeconds, async () => (await consumers.isIdle()) && (await consumers.moveBack()) === 0)
   await consumers.stop()
+  tools.say(`faults of consumers: ${JSON.stringify(consumers.evidence.consumerFaults)}`)
 
   await countDeadlocks()
 
@@ -167,22 +172,14 @@ export async function runChaos(options: ChaosOptions, tools: BenchTools): Promis
     unrelatedWrites,
     acts,
     probes,
-    crashes,
+    crashes: [...crashes, ...consumers.crashes],
     responses,
-    delivered: consumers.delivered,
-    effects: consumers.effects,
+    ...consumers.evidence,
     ...(await readDatabase(plain)),
     gauges,
     counts: await readCounts(plain, (metric) => metrics.get(metric)),
     faultsInjected: injector.total,
     deadlocks,
-  }
-}
-
-async function createInboxes(database: DataApiDatabase): Promise<void> {
-  for (const destination of destinations) {
-    const options = { schema: inboxOf(destination), clock: systemClock, deadline: deadlineAfter(systemClock, 180_000) }
-    await migrateInbox(database, options)
   }
 }
 

@@ -7,6 +7,8 @@ export interface Scenario {
   readonly processes: boolean
   /** The database is killed and recovers. */
   readonly databaseCrashes: boolean
+  /** Consumers fail, run out of time, die inside a transaction and lose their responses. */
+  readonly consumers: boolean
   /** Operators redrive, discard, release and replay. */
   readonly operators: boolean
   /** Some events are charged an attempt: entries are refused beside accepted ones. */
@@ -19,6 +21,7 @@ export const scenarios = {
     faults: ['destinations', 'database'],
     processes: true,
     databaseCrashes: true,
+    consumers: true,
     operators: true,
     charges: true,
   },
@@ -27,6 +30,7 @@ export const scenarios = {
     faults: ['database'],
     processes: false,
     databaseCrashes: true,
+    consumers: false,
     operators: true,
     charges: false,
   },
@@ -35,6 +39,7 @@ export const scenarios = {
     faults: ['destinations'],
     processes: false,
     databaseCrashes: false,
+    consumers: false,
     operators: true,
     charges: true,
   },
@@ -43,6 +48,16 @@ export const scenarios = {
     faults: [],
     processes: true,
     databaseCrashes: false,
+    consumers: false,
+    operators: true,
+    charges: false,
+  },
+  consumers: {
+    doc: 'consumers that fail, run out of time, die and lose their responses, and nothing else',
+    faults: [],
+    processes: false,
+    databaseCrashes: false,
+    consumers: true,
     operators: true,
     charges: false,
   },
@@ -51,6 +66,7 @@ export const scenarios = {
     faults: [],
     processes: false,
     databaseCrashes: false,
+    consumers: false,
     operators: false,
     charges: false,
   },

@@ -23,6 +23,14 @@ export const mutantsOfConsumers: readonly Mutant[] = [
     killers: [{ file: OF_HANDLER, test: 'holds back later messages of its FIFO group' }],
   },
   {
+    name: 'ignore-a-failed-group',
+    breaks: 'a message takes effect although an earlier one of its key has failed in the same batch',
+    file: HANDLER,
+    find: '!failedGroups.has(group)',
+    replace: 'true',
+    killers: [{ file: 'test/e2e/chaos/consumers.slow.test.ts', test: 'takes effect once at each consumer, in key order' }],
+  },
+  {
     name: 'guess-an-unreadable-result',
     breaks: 'a result that the inbox cannot read counts as a duplicate, so the event is lost',
     file: 'src/store/shared/inbox-answer.ts',

@@ -1,3 +1,4 @@
+import type { QueuedMessage } from '../../rigs/chaos/consumers/effects.js'
 import type { EventResponse } from '../../rigs/chaos/responses.js'
 import type { CommittedEvent, Delivery, Evidence, SettledEvent } from '../../rigs/chaos/evidence.js'
 import { scenarios } from '../../rigs/chaos/scenarios.js'
@@ -13,6 +14,7 @@ export const committed = (id: string, nr: number, options: Partial<CommittedEven
   rerouted: false,
   ...options,
 })
+export const queued = (effect: string): QueuedMessage => ({ effect, wasDead: false })
 export const settled = (id: string, options: Partial<SettledEvent> = {}): SettledEvent => ({
   id,
   destination: 'queue',
@@ -68,7 +70,10 @@ export const good: Evidence = {
     ['c at queue', { firstSentMs: 900, messages: 1 }],
     ['c at topic', { firstSentMs: 1500, messages: 1 }],
   ]),
-  effects: new Set(['a at queue ', 'a at queue r1', 'b at queue ', 'c at queue ', 'c at topic ']),
+  messages: ['a at queue ', 'a at queue r1', 'b at queue ', 'c at queue ', 'c at topic '].map(queued),
+  keyBatches: 1,
+  deadLetters: 1,
+  consumerFaults: { error: 1, timeout: 1, death: 1, 'lost-response': 1, poison: 5 },
   applied: new Map([
     ['a at queue ', 1],
     ['a at queue r1', 1],

@@ -2,7 +2,8 @@ import { describe, expect, it } from 'vitest'
 import type { EventResponse } from '../../rigs/chaos/responses.js'
 import type { Evidence, ActionResult, SettledEvent } from '../../rigs/chaos/evidence.js'
 import { judge } from '../../rigs/chaos/oracles.js'
-import { response, committed, good, settled } from './good-run.js'
+import { scenarios } from '../../rigs/chaos/scenarios.js'
+import { response, committed, good, queued, settled } from './good-run.js'
 
 const act = (action: ActionResult['action'], options: Partial<ActionResult> = {}): ActionResult => ({
   action,
@@ -31,6 +32,9 @@ describe('the oracles of the chaos rig', () => {
         charged: 2,
         wronglyCharged: 0,
         failed: 1,
+        effectsOutOfOrder: 0,
+        keyBatches: 1,
+        deadLetters: 1,
         faultsInjected: 2,
         deadlocks: 0,
         unrelatedWrites: 1,
@@ -55,7 +59,7 @@ describe('the oracles of the chaos rig', () => {
       {
         delivered: without(good.delivered, 'c at topic'),
         recorded: without(good.recorded, 'c at topic'),
-        effects: new Set([...good.effects].filter((effect) => effect !== 'c at topic ')),
+        messages: good.messages.filter(({ effect }) => effect !== 'c at topic '),
         applied: without(good.applied, 'c at topic '),
       },
       { lost: 1 },
@@ -116,7 +120,7 @@ describe('the oracles of the chaos rig', () => {
       'a delivery of what was rolled back',
       {
         delivered: new Map([...good.delivered, ['x at queue', { firstSentMs: 1, messages: 1 }]]),
-        effects: new Set([...good.effects, 'x at queue ']),
+        messages: [...good.messages, queued('x at queue ')],
         applied: new Map([...good.applied, ['x at queue ', 1]]),
       },
       {},
@@ -197,6 +201,9 @@ describe('the oracles of the chaos rig', () => {
     ['an action that leaves its prepared event alone', { probes: [act('send')] }, {}, /send changed 0 events, not 1/],
     ['an action that changes more than its event', { probes: [act('discard', { events: 2 })] }, {}, /discard changed 2 events/],
     ['a relay process that crashes', { crashes: ['process-1 ended by itself'] }, {}, /ended by itself/],
+    ['a run in which no batch held two messages of a key', { keyBatches: 0 }, { keyBatches: 0 }, /no batch held two/],
+    ['a run without a dead letter', { deadLetters: 0 }, { deadLetters: 0 }, /no consumer met this fault: dead letter/],
+    ['a run in which no consumer died', { consumerFaults: { ...good.consumerFaults, death: 0 } }, {}, /this fault: death/],
     ['a cleanup that deletes nothing', { expired: 20, deleted: 0 }, {}, /deleted none of 20 events/],
   ])('report %s', (_, changes, figures, violation) => {
     const verdict = judged(changes)
@@ -228,14 +235,41 @@ describe('the oracles of the chaos rig', () => {
     expect(judged({ ...changes, delivered: early }).violations).toEqual([])
   })
 
+  // A message is its event and its key, with a ! if it has been a dead letter.
+  it.each([
+    ['effects in the order of the queue', 'ak bk ck', 'a b c', []],
+    ['an effect that overtakes', 'ak bk ck', 'a c b', ['c']],
+    ['effects of different keys', 'ak bl ck', 'b a c', []],
+    ['a dead letter that takes effect last', 'ak! bk ck', 'b c a', []],
+    ['an effect that overtakes behind a dead letter', 'ak! bk ck', 'c b a', ['c']],
+    ['an effect that overtakes across a dead letter', 'ak bk! ck', 'c a b', ['c']],
+    ['a late duplicate', 'ak bk ak ck', 'a b c', []],
+    ['an overtaken event whose duplicate is a dead letter', 'ak bk ak! ck', 'b a c', ['b']],
+    ['a dead letter whose duplicate has its effect', 'ak! bk ak ck', 'b a c', []],
+  ])('judge the order at a FIFO consumer of %s', (_, queue, effects, overtaking) => {
+    const messages = queue.split(' ').map((message, sequenceNumber) => ({
+      effect: `${message[0]} at queue `,
+      fifo: { group: message[1]!, sequenceNumber },
+      wasDead: message.endsWith('!'),
+    }))
+    const applied = new Map(effects.split(' ').map((id) => [`${id} at queue `, 1]))
+    const { violations, figures } = judged({ messages: messages.toReversed(), applied })
+    expect(violations.map((line) => /^order: event (\w) .* took effect before/.exec(line)?.[1])).toEqual(overtaking)
+    expect(figures.effectsOutOfOrder).toBe(overtaking.length)
+  })
+
+  it('require no fault of a consumer in a scenario without them', () => {
+    expect(judged({ scenario: scenarios.destinations, deadLetters: 0 }).violations).toEqual([])
+  })
+
   it('require no order between destinations', () => {
     const other = [committed('a', 1), committed('b', 2, { destination: 'topic' }), ...good.committed.slice(2)]
     const delivered = new Map([...without(good.delivered, 'b at queue'), ['b at topic', { firstSentMs: 1, messages: 1 }]])
     const renamed = (place: string) => place.replace('b at queue', 'b at topic')
-    const effects = new Set([...good.effects].map(renamed))
+    const messages = good.messages.map(({ effect }) => queued(renamed(effect)))
     const applied = new Map([...good.applied].map(([effect, times]) => [renamed(effect), times]))
     const recorded = new Map([...good.recorded].map(([place, times]) => [renamed(place), times]))
-    expect(judged({ committed: other, delivered, effects, applied, recorded }).violations).toEqual([])
+    expect(judged({ committed: other, delivered, messages, applied, recorded }).violations).toEqual([])
   })
 
   it('accept that an operator removed an event', () => {

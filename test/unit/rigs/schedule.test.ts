@@ -113,7 +113,10 @@ describe('the chaos rig’s command line', () => {
     [['--relays', 'many'], '--relays is "many"; allowed: a whole number from 1 to 64'],
     [['--seed', '-1'], "Option '--seed' argument is ambiguous"],
     [['--runtime', 'both', '--relays', '1'], 'allowed with --runtime both: 2 or more'],
-    [['--scenario', 'flood'], '--scenario is "flood"; allowed: mixed, database, destinations, processes, calm, snapshot'],
+    [
+      ['--scenario', 'flood'],
+      '--scenario is "flood"; allowed: mixed, database, destinations, processes, consumers, calm, snapshot',
+    ],
   ])('refuses %s', (args, message) => {
     expect(() => readChaosOptions(args, 1)).toThrow(message)
   })

@@ -45,7 +45,7 @@ CREATE TABLE chaos.written (
 CREATE TRIGGER outbox.chaos_written AFTER INSERT ON outbox.events FOR EACH ROW
   INSERT INTO chaos.written (event_id, ordering_key, scheduled) VALUES (NEW.id, NEW.ordering_key, NEW.available_at IS NOT NULL)
 //
-CREATE TABLE chaos.applied (entry VARCHAR(255) NOT NULL, replay_id VARCHAR(255) NOT NULL)
+CREATE TABLE chaos.applied (nr BIGINT AUTO_INCREMENT PRIMARY KEY, entry VARCHAR(255) NOT NULL, replay_id VARCHAR(255) NOT NULL)
 //
 CREATE TABLE chaos.queued (event_id CHAR(36) NOT NULL, destination VARCHAR(255) NOT NULL, skips INT NOT NULL, rerouted INT NOT NULL, KEY (event_id))
 //

@@ -47,7 +47,7 @@ ${trigger(
 )}
 
 -- What the consumers did: their effect, which nothing but the inbox keeps from happening twice.
-CREATE TABLE chaos.applied (entry text NOT NULL, replay_id text NOT NULL);
+CREATE TABLE chaos.applied (nr bigint GENERATED ALWAYS AS IDENTITY, entry text NOT NULL, replay_id text NOT NULL);
 
 -- Where each event goes; "rerouted": by an operator.
 CREATE TABLE chaos.queued (event_id uuid NOT NULL, destination text NOT NULL, skips integer NOT NULL, rerouted integer NOT NULL);

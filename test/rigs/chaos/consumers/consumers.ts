@@ -1,0 +1,180 @@
+import { SQS } from '@aws-sdk/client-sqs'
+import { setTimeout as pause } from 'node:timers/promises'
+import { deadLettersOf, queueArn, redrivePolicy } from '../../../../src/local/config/resources.js'
+import { nameOf } from '../../../../src/local/protocol/service-call.js'
+import { recordOf, type SqsEventRecord } from '../../../../src/local/sqs/lambda-event.js'
+import type { ReceivedMessage } from '../../../../src/local/sqs/sqs.js'
+import type { LocalStackDescription } from '../../../../src/local/stack.js'
+import { entryName } from '../../ledger/ledger.js'
+import type { Evidence } from '../evidence.js'
+import { effectName, type QueuedMessage } from './effects.js'
+import { functionTimeoutMs, type ConsumerFaults } from './faults.js'
+import { Instance } from './instance.js'
+
+/** How often, and when first, an event was delivered to a destination. */
+export interface Delivered {
+  /** When its first message was accepted, by the queue's clock: one clock for all queues. */
+  readonly firstSentMs: number
+  readonly messages: number
+}
+
+export const batchSize = 10
+const maxReceiveCount = 5
+const maxConcurrency = 4
+const visibilitySeconds = functionTimeoutMs / 1000 + 4
+/** A failed message is released after this time, as if its visibility timeout had passed. */
+const retryMs = 100
+
+/** What the rig needs of a message's CloudEvent. */
+interface Received {
+  readonly id: string
+  readonly type: string
+  readonly replayid?: string
+}
+
+interface Queue {
+  readonly destination: string
+  readonly url: string
+  readonly deadLetterUrl: string
+}
+
+/** Plays Lambda's event source mapping for a consumer at each destination, and records what their queues held. */
+export class Consumers {
+  /** By entry. */
+  readonly delivered = new Map<string, Delivered>()
+  /** By the id of the message. */
+  readonly #messages = new Map<string, QueuedMessage>()
+  readonly #effects = new Set<string>()
+  readonly #crashes: string[] = []
+  readonly #sqs: SQS
+  readonly #queues: Queue[] = []
+  /** The function that stops the pollers of each destination. */
+  readonly #running = new Map<string, () => Promise<unknown>>()
+  #keyBatches = 0
+  #deadLetters = 0
+  #isMovingBack = false
+
+  constructor(
+    private readonly stack: LocalStackDescription,
+    private readonly faults: ConsumerFaults,
+  ) {
+    const { endpoint, region } = stack
+    const credentials = { accessKeyId: 'local', secretAccessKey: 'local' }
+    this.#sqs = new SQS({ endpoint, region, credentials, useQueueUrlAsEndpoint: false, md5: false })
+  }
+
+  get evidence(): Pick<Evidence, 'delivered' | 'messages' | 'keyBatches' | 'deadLetters' | 'consumerFaults'> {
+    return {
+      delivered: this.delivered,
+      messages: [...this.#messages.values()],
+      keyBatches: this.#keyBatches,
+      deadLetters: this.#deadLetters,
+      consumerFaults: this.faults.counts,
+    }
+  }
+
+  /** The errors that `sqsHandler` has thrown, although it should only report failures. */
+  get crashes(): readonly string[] {
+    return this.#crashes
+  }
+
+  /** Gives each queue a dead-letter queue. */
+  async prepare(): Promise<void> {
+    for (const [name, url] of Object.entries(this.stack.queues)) {
+      const { QueueUrl: deadLetterUrl = '' } = await this.#sqs.createQueue({ QueueName: deadLettersOf(nameOf(url)) })
+      const RedrivePolicy = redrivePolicy(nameOf(url), maxReceiveCount)
+      await this.#sqs.setQueueAttributes({ QueueUrl: url, Attributes: { RedrivePolicy } })
+      // "bus-target" has what came to the bus, "topic-subscriber" what came to the topic
+      this.#queues.push({ destination: name.replace(/-(target|subscriber)$/, ''), url, deadLetterUrl })
+    }
+  }
+
+  /** Starts the consumers that are not running. */
+  start(): void {
+    for (const queue of this.#queues.filter(({ destination }) => !this.#running.has(destination))) {
+      const stop = new AbortController()
+      const pollers = Promise.all(Array.from({ length: maxConcurrency }, () => this.#poll(queue, stop.signal)))
+      this.#running.set(queue.destination, () => (stop.abort(), pollers))
+    }
+  }
+
+  /** Stops one consumer or all. It waits for their long polls, which would take messages even after an abort. */
+  async stop(only?: string): Promise<void> {
+    const stopping = [...this.#running].filter(([destination]) => destination === (only ?? destination))
+    for (const [destination] of stopping) this.#running.delete(destination)
+    await Promise.all(stopping.map(([, stop]) => stop()))
+  }
+
+  /** Whether the queue of one consumer, or of all, is empty. */
+  async isIdle(only?: string): Promise<boolean> {
+    const queues = this.#queues.filter(({ destination }) => destination === (only ?? destination))
+    return (await Promise.all(queues.map(({ url }) => this.#count(url)))).every((count) => count === 0)
+  }
+
+  /** Fixes the consumers, moves their dead letters back as the runbook does, and returns their number. The queues must be idle. */
+  async moveBack(): Promise<number> {
+    this.faults.fix()
+    this.#isMovingBack = true
+    const before = this.#deadLetters
+    for (const { url, deadLetterUrl } of this.#queues) {
+      this.#deadLetters += await this.#count(deadLetterUrl)
+      await this.#sqs.startMessageMoveTask({ SourceArn: queueArn(nameOf(deadLetterUrl)), DestinationArn: queueArn(nameOf(url)) })
+    }
+    return this.#deadLetters - before
+  }
+
+  async #count(QueueUrl: string): Promise<number> {
+    const { Attributes: all } = await this.#sqs.getQueueAttributes({ QueueUrl, AttributeNames: ['All'] })
+    return Number(all?.ApproximateNumberOfMessages) + Number(all?.ApproximateNumberOfMessagesNotVisible)
+  }
+
+  async #poll({ destination, url: QueueUrl }: Queue, stop: AbortSignal): Promise<void> {
+    // If a call to the queue is lost, its messages return after their visibility timeout.
+    const lost = () => pause(50)
+    let instance: Instance | undefined
+    while (!stop.aborted) {
+      const wanted = { QueueUrl, MaxNumberOfMessages: batchSize, WaitTimeSeconds: 1, VisibilityTimeout: visibilitySeconds }
+      const received = await this.#sqs.receiveMessage({ ...wanted, MessageSystemAttributeNames: ['All'] }).catch(lost)
+      const records = (received?.Messages ?? []).map((message) => recordOf(message as ReceivedMessage, nameOf(QueueUrl)))
+      if (records.length === 0) continue
+      const groups = records.flatMap(({ attributes }) => attributes.MessageGroupId ?? [])
+      if (new Set(groups).size < groups.length) this.#keyBatches += 1
+
+      const invocation = this.faults.plan(records.map((record) => this.#note(record, destination)))
+      if (instance?.isDead !== false) instance = new Instance(this.stack, destination)
+      const failedIds = await instance.invoke(records, invocation).catch((error: unknown) => {
+        this.#crashes.push(`the consumer of ${destination} threw ${String(error)}`)
+        return records.map(({ messageId }) => messageId)
+      })
+
+      const entries = records.map(({ messageId: Id, receiptHandle: ReceiptHandle }) => ({ Id, ReceiptHandle }))
+      const handled = entries.filter(({ Id }) => !failedIds.includes(Id))
+      const failed = entries.filter(({ Id }) => failedIds.includes(Id)).map((entry) => ({ ...entry, VisibilityTimeout: 0 }))
+      if (handled.length > 0) await this.#sqs.deleteMessageBatch({ QueueUrl, Entries: handled }).catch(lost)
+      if (failed.length === 0) continue
+      await pause(retryMs)
+      await this.#sqs.changeMessageVisibilityBatch({ QueueUrl, Entries: failed }).catch(lost)
+    }
+  }
+
+  /** A message that comes again, because it has failed or was moved back, is no second delivery. */
+  #note({ messageId, body, attributes }: SqsEventRecord, destination: string): { effect: string; type: string } {
+    const received = JSON.parse(body) as Received & { readonly detail?: Received }
+    const { id, type, replayid = '' } = received.detail ?? received
+    const entry = entryName(id, destination)
+    const effect = effectName(entry, replayid)
+    const { MessageGroupId: group, MessageDeduplicationId: deduplicationId = '', SequenceNumber, SentTimestamp } = attributes
+    // A FIFO dead letter has its earlier message id as its deduplication id.
+    const dead = this.#messages.get(deduplicationId)
+    if (dead !== undefined) this.#messages.set(deduplicationId, { ...dead, wasDead: true })
+    if (this.#messages.has(messageId) || (this.#isMovingBack && this.#effects.has(effect))) return { effect, type }
+
+    this.#effects.add(effect)
+    const fifo = group === undefined ? undefined : { group, sequenceNumber: Number(SequenceNumber) }
+    this.#messages.set(messageId, { effect, fifo, wasDead: false })
+    const sentMs = Number(SentTimestamp)
+    const { firstSentMs, messages } = this.delivered.get(entry) ?? { firstSentMs: sentMs, messages: 0 }
+    this.delivered.set(entry, { firstSentMs: Math.min(firstSentMs, sentMs), messages: messages + 1 })
+    return { effect, type }
+  }
+}

@@ -1,0 +1,77 @@
+import { randomOf, type Random } from '../random.js'
+
+/** A `poison` event fails every attempt until the consumer is fixed. The other faults hit one invocation. */
+export const consumerFaults = ['error', 'timeout', 'death', 'lost-response', 'poison'] as const
+export type ConsumerFault = (typeof consumerFaults)[number]
+
+/** An event of this type suffers the fault for certain, and is never poisoned by chance. */
+export const eventTypeOf = (fault: ConsumerFault | 'nothing'): string => `Suffers.${fault}`
+
+/** What goes wrong in one invocation. */
+export interface Invocation {
+  readonly timeoutMs: number
+  /** Returns the fault that hits the handler of an event now, before or after its statement. */
+  readonly strike: (effect: string, moment: 'before' | 'after') => ConsumerFault | undefined
+  readonly timedOut: () => void
+  readonly losesResponse: () => boolean
+}
+
+export const functionTimeoutMs = 8_000
+const faultyInvocations = 0.2
+const poisonEvents = 0.01
+
+/** Plans the faults of the consumers' functions, and counts those that happened. */
+export class ConsumerFaults {
+  readonly counts = Object.fromEntries(consumerFaults.map((fault) => [fault, 0])) as Record<ConsumerFault, number>
+  readonly #struck = new Set<string>()
+  readonly #random: Random
+
+  constructor(
+    private readonly seed: number,
+    private isOn: boolean,
+  ) {
+    this.#random = randomOf(seed, 'consumers')
+  }
+
+  /** Deploys a consumer without faults. */
+  fix(): void {
+    this.isOn = false
+  }
+
+  plan(batch: readonly { readonly effect: string; readonly type: string }[]): Invocation {
+    const random = this.#random
+    const victims = new Map<string, ConsumerFault>()
+    if (this.isOn) {
+      for (const { effect, type } of batch) {
+        const certain = consumerFaults.find((fault) => eventTypeOf(fault) === type)
+        if (certain === 'poison' || (certain !== undefined && !this.#struck.has(effect))) victims.set(effect, certain)
+        else if (!type.startsWith('Suffers') && randomOf(this.seed, effect).chance(poisonEvents)) victims.set(effect, 'poison')
+      }
+      if (victims.size === 0 && random.chance(faultyInvocations))
+        victims.set(random.pick(batch).effect, random.weighted({ error: 5, timeout: 2, death: 1, 'lost-response': 2 }))
+    }
+    const victimsOf = (fault: ConsumerFault) => [...victims.keys()].filter((effect) => victims.get(effect) === fault)
+    const count = (fault: ConsumerFault, effects: readonly string[]): boolean => {
+      for (const effect of effects) {
+        this.#struck.add(effect)
+        // Each victim counts once, although a timeout is reported for the rest of its batch too.
+        if (fault !== 'poison') victims.delete(effect)
+      }
+      this.counts[fault] += effects.length
+      return effects.length > 0
+    }
+    const chosenMoment = random.pick(['before', 'after'] as const)
+    return {
+      // A short timeout also ends invocations in a statement or a commit, before they reach their victim.
+      timeoutMs: victimsOf('timeout').length > 0 ? random.integer(200, 1_200) : functionTimeoutMs,
+      strike: (effect, moment) => {
+        const fault = victims.get(effect)
+        if (fault === undefined || fault === 'lost-response' || moment !== chosenMoment) return undefined
+        count(fault, [effect])
+        return fault
+      },
+      timedOut: () => void count('timeout', victimsOf('timeout')),
+      losesResponse: () => count('lost-response', victimsOf('lost-response')),
+    }
+  }
+}
