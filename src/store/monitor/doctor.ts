@@ -3,7 +3,7 @@ import { engineOf } from '../engine.js'
 import type { Repair } from '../shared/engine-port.js'
 import { executeReadCommitted } from '../shared/read-committed.js'
 import { boolean, integer, integerOrNull, single, text, textOrNull } from '../shared/row.js'
-import { isSchemaBehind } from '../meta/schema-version.js'
+import { readMeta } from '../meta/meta.js'
 import { countInPages, type PagingOptions } from '../paging/keyset-pages.js'
 
 /** Describes the health of the queue's tables. */
@@ -36,9 +36,13 @@ export interface RepairPage {
   readonly lost: number
 }
 
+/** Earlier schemas have only `doctor`, which a later MySQL outbox may lack. */
+const FIRST_SCHEMA_WITH_TABLE_HEALTH = 22
+
 export async function readQueueHealth(executor: SqlExecutor, schema: string, options?: PagingOptions): Promise<QueueHealth> {
   const { reports, quoted, dialect } = await engineOf(executor, options)
-  const source = (await isSchemaBehind(executor, schema, options)) ? 'doctor' : 'table_health'
+  const { schemaVersion } = await readMeta(executor, schema, options)
+  const source = schemaVersion < FIRST_SCHEMA_WITH_TABLE_HEALTH ? 'doctor' : 'table_health'
   const row = single((await executor.execute(reports.health(schema, source), options)).rows)
   const isOrphan = dialect.notExists(`${quoted(schema)}.events e WHERE e.id = q.event_id`)
   const orphans = await countInPages(executor, schema, isOrphan, options)

@@ -6,6 +6,8 @@ import * as mysqlDriver from '../../../src/client/drivers/mysql2.js'
 import * as pgDriver from '../../../src/client/drivers/pg.js'
 import { handleCall } from '../../../src/console/handlers.js'
 import { usingDatabase } from '../../../src/db/open-database.js'
+import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
+import { readQueueHealth } from '../../../src/store/monitor/doctor.js'
 import { schemaVersion } from '../../../src/store/shared/check-schema.js'
 import { fakeTerminal } from '../../support/commands/fake-terminal.js'
 import { freshDatabase } from '../../support/database/postgres.js'
@@ -55,4 +57,13 @@ test("a service's erasure says to migrate an old schema", async () => {
   const options = { orderingKey: 'jane', actor: 'job', reason: 'asked', schema: SCHEMA }
   const erasing = pool instanceof pg.Pool ? pgDriver.eraseEvents(pool, options) : mysqlDriver.eraseEvents(pool, options)
   await expect(erasing).rejects.toThrow(/run "outbox migrate", and grant .*outbox_eraser/)
+})
+
+test("the reports read the profile and the tables' health of schema version 23, which has no routine doctor on MySQL", async () => {
+  await rig.reset(['a'], [{ eventType: '*', to: 'a' }])
+  await rig.query(`UPDATE outbox.meta SET schema_version = 23, profile = 'on-demand', tick_seconds = 86400`)
+  await usingDatabase({ kind: 'direct', url }, async (database) => {
+    expect((await readDeliveryState(database, 'outbox')).schedule).toEqual({ profile: 'on-demand', tickSeconds: 86_400 })
+    expect(await readQueueHealth(database, 'outbox')).toMatchObject({ triggerOn: true })
+  })
 })
