@@ -122,7 +122,7 @@ module.exports = {
         pathNot: [
           '^src/console/page/',
           '^src/core/model/retry-(policy|delays)\\.ts$',
-          '^src/operations/(format/(command-line|diagnostic-text|erasure-text|escape|indent-json|text)|input/\\w+|actions/catalogue|diagnostics/throughput)\\.ts$',
+          '^src/operations/(format/(command-line|diagnostic-text|erasure-text|escape|inbox-text|indent-json|text)|input/\\w+|actions/catalogue|diagnostics/throughput)\\.ts$',
           '^src/core/model/(backlog|debezium)\\.ts$',
           '^node_modules/preact/',
         ],
