@@ -447,16 +447,17 @@ test.runIf(isPostgres)(
     const team = await newServiceTeam(account)
     const stack = team.newStack()
     await team.deploy(stack)
-    await team.asMaster(`GRANT CREATE ON SCHEMA public TO ${team.app.role}`)
-    await team.query(`CREATE FUNCTION one() RETURNS integer LANGUAGE sql AS 'SELECT 1'`, team.serviceOf(stack))
-    await team.asMaster(`REVOKE CREATE ON SCHEMA public FROM PUBLIC, ${team.app.role}`)
+    await team.asMaster('CREATE SCHEMA shop')
+    await team.asMaster(`GRANT USAGE, CREATE ON SCHEMA shop TO ${team.app.role}`)
+    await team.query(`CREATE FUNCTION shop.one() RETURNS integer LANGUAGE sql AS 'SELECT 1'`, team.serviceOf(stack))
+    await team.asMaster(`REVOKE CREATE ON SCHEMA shop FROM ${team.app.role}`)
 
     expect(await team.deploy(stack, { id: 'Stock' })).toContain(`grant "${team.app.role}" CREATE on the schemas`)
     expect(await team.isNew(stack, 'first')).toBe(true)
     await stack.deploy({})
 
     expect(await team.logins()).toEqual([])
-    expect(await team.asMaster('SELECT one() AS one')).toEqual([{ one: 1 }])
+    expect(await team.asMaster('SELECT shop.one() AS one')).toEqual([{ one: 1 }])
   },
 )
 
