@@ -1,5 +1,5 @@
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core'
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { startConsole } from '../../../src/console/server.js'
 import { withDataApi } from '../../../src/local/setup/database.js'
 import { accessibilityErrors, copyWith, startBrowser } from '../../support/console/browser.js'
@@ -127,6 +127,18 @@ describe("the console's pages", () => {
     await page.reload()
     await page.getByRole('heading', { name: 'No backlog in the outbox' }).waitFor()
     expect(await page.locator('.headline').innerText()).toContain("Consumers' queues and dead letters are not checked here.")
+  })
+
+  test('the preview of an acknowledgement says in the profile on-demand that retries keep the cluster awake', async () => {
+    const [{ profile } = {}] = await incident.query('SELECT profile FROM outbox.meta')
+    await incident.query(`UPDATE outbox.meta SET profile = 'on-demand'`)
+    onTestFinished(async () => {
+      await incident.query(`UPDATE outbox.meta SET profile = '${String(profile)}'`)
+    })
+    const page = await open('#/events?status=pending&destination=billing')
+    await page.getByRole('button', { name: 'Acknowledge' }).click()
+    const warning = await page.getByText('keeps the cluster awake').innerText()
+    expect(warning).toMatch(/^Acknowledged events at "billing" are still retried.*pause their destination\.$/)
   })
 
   test('filters accept typed input, and an invalid one is rejected rather than ignored', async () => {
