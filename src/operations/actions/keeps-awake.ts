@@ -1,7 +1,7 @@
 import type { SqlExecutor } from '../../core/ports/index.js'
 import { findRetriedDestinations } from '../../store/actions/retried-events.js'
 import { readSchedule } from '../../store/meta/schedule.js'
-import { nullIfUnreadable } from '../diagnostics/delivery-state.js'
+import { nullIfUnreadable } from '../../store/shared/check-schema.js'
 import type { EventIntent } from './catalogue.js'
 
 /** Warns that an acknowledgement ends an event's alarm, but not the wake-ups for its retries. */

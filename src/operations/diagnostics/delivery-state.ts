@@ -1,6 +1,5 @@
 import { areCountsLimited, type Backlog, pausedByOperator } from '../../core/model/backlog.js'
 import { type ReplicationSlot, usesDebezium } from '../../core/model/debezium.js'
-import { SqlError } from '../../core/model/errors.js'
 import { type HorizonHolder, reportedHorizonAge } from '../../core/model/horizon.js'
 import type { BrokenAdoption, Pass, SqlDatabase } from '../../core/ports/index.js'
 import { type Cause, readCauses, readCausesOfOldest } from '../../store/monitor/causes.js'
@@ -17,6 +16,7 @@ import {
 } from '../../store/monitor/heartbeats.js'
 import { readGroups } from '../../store/list/queued-groups.js'
 import { readRefusedGroups, type RefusedGroup } from '../../store/adoption/refused-rows.js'
+import { nullIfUnreadable } from '../../store/shared/check-schema.js'
 import { readSchedule, type RelaySchedule } from '../../store/meta/schedule.js'
 import { isServerReadOnly } from '../../store/meta/server.js'
 import { readTraffic, type Traffic } from '../../store/monitor/traffic.js'
@@ -124,10 +124,4 @@ function findCauses(database: SqlDatabase, schema: string, backlogs: readonly Ba
 async function readTypes(database: SqlDatabase, schema: string, destination: string): Promise<readonly string[]> {
   const groups = await readGroups(database, schema, { destination })
   return [...new Set(groups.flatMap(({ eventType }) => (eventType === null ? [] : [eventType])))]
-}
-
-/** Lets a report go on without an optional part. SQLSTATE class 42 covers missing objects and missing privileges. */
-export function nullIfUnreadable(error: unknown): null {
-  if (error instanceof SqlError && error.sqlState?.startsWith('42') === true) return null
-  throw error
 }

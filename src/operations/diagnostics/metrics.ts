@@ -12,7 +12,7 @@ import { isSchemaBehind } from '../../store/meta/schema-version.js'
 import { createOutboxStore } from '../../store/relay/outbox-store.js'
 import { readHeartbeats } from '../../store/monitor/heartbeats.js'
 import { type Sample, prometheusText, withZeros } from '../../telemetry/prometheus.js'
-import { nullIfUnreadable } from './delivery-state.js'
+import { nullIfUnreadable } from '../../store/shared/check-schema.js'
 
 /** A paused cluster takes 30 s to resume. */
 const limitMs = 60_000

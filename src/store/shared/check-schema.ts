@@ -72,6 +72,12 @@ export const isMissingOutbox = (error: SqlError): boolean => missing.includes(er
 
 export const isPermissionDenied = (error: SqlError): boolean => denied.includes(error.errorNumber ?? error.sqlState)
 
+/** Lets a report go on without an optional part. SQLSTATE class 42 covers missing objects and missing privileges. */
+export function nullIfUnreadable(error: unknown): null {
+  if (error instanceof SqlError && error.sqlState?.startsWith('42') === true) return null
+  throw error
+}
+
 const refuse = (reason: string): SchemaCheck => ({ ok: false, reason })
 
 /** Compares versions by major, minor and patch. A suffix such as `-dev` or MySQL's `-log` is ignored. */
