@@ -406,6 +406,16 @@ describe('outbox replay', () => {
     expect(await go()).toEqual({ code: 3, out: '', err: `outbox: replay ${replayId} is complete: nothing is left of it\n` })
   })
 
+  test('names the time for which a relative --from stood, so that a repetition skips nothing', async () => {
+    await write('OrderPaid', null, 3)
+    await deliver('queue')
+    const beforeMs = Date.now()
+    const { err } = await run('replay', '--from', '1h', '--limit', '2', '--reason', 'r')
+    const [, from = ''] = /\. If --from is relative, replace it with (\S+Z)\n$/.exec(err) ?? []
+    expect(Date.parse(from) + 3_600_000).toBeGreaterThanOrEqual(beforeMs)
+    expect(Date.parse(from) + 3_600_000).toBeLessThanOrEqual(Date.now())
+  })
+
   test('restores discarded events on request', async () => {
     const [id] = await writeFailed('OrderPaid')
     await json('discard', '--id', id!, '--reason', 'r')

@@ -163,7 +163,10 @@ function continuation(
     ...(needsBound ? [`--until ${new Date(nowMs + 1).toISOString()}`] : []),
     ...(action === 'replay' ? [`--replay-id ${filter.replayId ?? result.request ?? ''}`] : []),
   ]
-  return flags.length === 0 ? '' : ` with ${flags.join(' ')}`
+  // A relative time moves on, past the oldest events that are left.
+  const from =
+    filter.fromMs === undefined ? '' : `. If --from is relative, replace it with ${new Date(filter.fromMs).toISOString()}`
+  return `${flags.length === 0 ? '' : ` with ${flags.join(' ')}`}${from}`
 }
 
 function readActionFilter(action: string, options: ActionOptions): ActionFilter {
