@@ -8,6 +8,7 @@ import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-
 import { previewNotes } from '../../../src/operations/format/erasure-text.js'
 import { readQueueHealth } from '../../../src/store/monitor/doctor.js'
 import { readEventDetails } from '../../../src/store/list/event-history.js'
+import { schemaVersion } from '../../../src/store/shared/check-schema.js'
 import { pagesOf } from '../../../src/store/actions/action-pages.js'
 import { applyAction, countQueued, previewAction } from '../../../src/store/actions/actions.js'
 import { configure } from '../../../src/store/routing/configure.js'
@@ -256,9 +257,10 @@ describe('an action on a queue in pages', () => {
   test.runIf(rig.engine === 'postgres')("uses only an earlier release's routines on its schema, as doctor does", async () => {
     await rig.write('Other', null, 3, { destination: 'a' })
     await rig.query('DELETE FROM outbox.events')
-    await rig.query('UPDATE outbox.meta SET schema_version = schema_version - 1')
+    // This is the last released version without pages and table_health.
+    await rig.query('UPDATE outbox.meta SET schema_version = 20')
     onTestFinished(async () => {
-      await rig.query('UPDATE outbox.meta SET schema_version = schema_version + 1')
+      await rig.query(`UPDATE outbox.meta SET schema_version = ${schemaVersion}`)
     })
     const execute = vi.fn(dataApi.execute.bind(dataApi))
     const executor = { ...dataApi, execute }
