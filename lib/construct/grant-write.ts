@@ -91,8 +91,8 @@ function invokeByArn(outbox: WrittenOutbox, grantee: IGrantable): Grant {
 
 /** A function imports the name only in `on-demand`, but CloudFormation refuses a change of profile that drops an export in use. */
 function exportRelayName({ relay }: WrittenOutbox, grantee: IGrantable): void {
-  if (!('addEnvironment' in grantee)) return
-  const [from, to] = [relay, grantee as LambdaFunction].map((one) => stacksAround(one).at(-1))
+  if (!('addEnvironment' in grantee) || !Construct.isConstruct(grantee)) return
+  const [from, to] = [relay, grantee].map((one) => stacksAround(one).at(-1))
   if (from !== to && from?.environment === to?.environment) from?.exportValue(relay.functionName)
 }
 

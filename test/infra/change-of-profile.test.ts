@@ -31,6 +31,20 @@ describe('synthesis warns that nothing rings', () => {
   })
 })
 
+it('grantWrite accepts a wrapper of a function that is no construct', () => {
+  const stack = otherStack()
+  const props = propsOf(stack, { profile: 'on-demand' })
+  const { secret } = new DataApiUser(stack, 'User', { cluster: props.cluster, role: 'shop_orders' })
+  const service = addFunction(stack)
+  const wrapper = { grantPrincipal: service.grantPrincipal, addEnvironment: service.addEnvironment.bind(service) }
+  new OutboxRelay(stack, 'Outbox', props).grantWrite(wrapper, secret)
+
+  const Environment = { Variables: { OUTBOX_RING_AFTER_COMMIT: 'on' } }
+  expect(
+    Object.keys(Template.fromStack(stack).findResources('AWS::Lambda::Function', { Properties: { Environment } })),
+  ).toHaveLength(1)
+})
+
 type Nested = 'nothing' | 'the outbox' | 'the service'
 
 /** Returns what the outbox's stack exports, and what the stack of a service imports. */
