@@ -6,7 +6,8 @@ import { roleScope } from './grants.js'
 
 /**
  * An operator's role may read the inbox exactly if it may read `receipts`, which follows `meta.shared_roles` without the privilege
- * to read that table. Tables of another owner are left alone.
+ * to read that table. Tables of another owner are left alone, and so is a service's own table of that name, which
+ * has no `replay_id`.
  */
 export const inboxGrants: NonNullable<MigrationEngine['inboxGrants']> = (schema) => {
   const pending = `SELECT CASE WHEN wanted THEN 'GRANT SELECT ON ' ELSE 'REVOKE SELECT ON ' END
@@ -14,6 +15,7 @@ export const inboxGrants: NonNullable<MigrationEngine['inboxGrants']> = (schema)
       || CASE WHEN wanted THEN ' TO ' ELSE ' FROM ' END || quote_ident(r.rolname) AS change
     FROM pg_namespace n
     JOIN pg_class inbox ON inbox.relnamespace = n.oid AND inbox.relname IN ('inbox', 'inbox_events')
+    JOIN pg_attribute ours ON ours.attrelid = inbox.oid AND ours.attname = 'replay_id'
     JOIN pg_class receipts ON receipts.relnamespace = n.oid AND receipts.relname = 'receipts'
     JOIN pg_roles r ON r.rolname IN ('outbox_operator', 'outbox_operator.' || ${roleScope(schema)})
     CROSS JOIN has_table_privilege(r.oid, receipts.oid, 'SELECT') AS wanted

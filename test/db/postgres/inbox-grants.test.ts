@@ -92,3 +92,10 @@ test("an inbox among a consumer's own tables is shared with nobody, even if one 
   await migrateInbox(api.databaseAs(), within(schema))
   expect(await privileges(schema)).toEqual([])
 })
+
+test("a service's own table named inbox in the outbox's schema is shared with nobody", async () => {
+  const schema = await installed()
+  await query(`CREATE TABLE ${schema}.inbox (event_id text PRIMARY KEY, body text)`)
+  await migrate(api.databaseAs(), within(schema))
+  expect(await privileges(schema)).toEqual([])
+})
