@@ -43,10 +43,11 @@ test('a warm write and a warm message take no more calls of the Data API than th
 
 test.runIf(!isMysql).for(drivers)('an effect may set a role that cannot read the inbox, with $name', async (driver) => {
   const id = ++lastId
-  await driver.inbox.handle(`message/${id}`, async (tx) => {
+  const handled = driver.inbox.handle(`message/${id}`, async (tx) => {
     await driver.send(tx, insertRow(id))
     await driver.send(tx, 'SET LOCAL ROLE pg_signal_backend')
   })
+  await expect(handled).resolves.toMatchObject({ handled: true })
   expect(await database.storedBy(id)).toEqual(['row', 'record of message'])
 })
 
