@@ -21,7 +21,7 @@ const pool = mysqlUrl === undefined ? new pg.Pool({ connectionString: url }) : m
 afterAll(() => pool.end())
 
 const effect = () => Promise.resolve()
-const handle = (consumer: string, id: string) =>
+const handle = (consumer: string | undefined, id: string) =>
   pool instanceof pg.Pool
     ? onPg.createInbox({ consumer, database: pool }).handle(id, effect)
     : onMysql.createInbox({ consumer, database: pool }).handle(id, effect)
@@ -48,6 +48,13 @@ test("the runbook's record makes one consumer skip an event", async () => {
   const [id = ''] = await rig.write('InvoiceSent')
   await rig.query(filledIn(letGo, { consumer: 'warehouse', 'event id': id }))
   expect([await handle('warehouse', id), await handle('stock', id)]).toMatchObject([{ handled: false }, { handled: true }])
+})
+
+test("the runbook's variant makes a consumer without a name skip an event", async () => {
+  const [id = ''] = await rig.write('InvoiceSent')
+  const row = rig.engine === 'mysql' ? `(event_id, call_id) VALUES ('${id}', '')` : `(event_id) VALUES ('${id}')`
+  await rig.query(`INSERT INTO outbox.inbox ${row}`)
+  expect(await handle(undefined, id)).toMatchObject({ handled: false })
 })
 
 test('a replay without a destination reports the bus that it has reached', async () => {
