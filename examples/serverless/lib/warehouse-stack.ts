@@ -21,7 +21,9 @@ export class WarehouseStack extends Stack {
     })
 
     const errors = handler.metricErrors({ period: Duration.minutes(15) }).createAlarm(handler, 'Errors', {
-      alarmDescription: 'The warehouse keeps failing. Fix it within six hours, or later orders overtake the failing ones.',
+      alarmDescription:
+        'The warehouse keeps failing. Fix it within six hours, or later orders overtake the failing ones. ' +
+        'See docs/reference/runbook.md of aurora-outbox-relay, section "A FIFO consumer fails".',
       threshold: 2,
       evaluationPeriods: 1,
       treatMissingData: TreatMissingData.NOT_BREACHING,
