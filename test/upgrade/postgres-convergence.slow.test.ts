@@ -111,6 +111,18 @@ test('an edited function and an invalid index are repaired, and an index that ca
   expect(await converge(schema)).toMatchObject({ restored: ['index events_idempotency_key'], problems: undefined })
 })
 
+test.each(['CREATE', 'DROP'])('an invalid index is repaired although its %s meets a lock timeout', async (command) => {
+  const schema = await install()
+  await query(`UPDATE pg_index SET indisvalid = false WHERE indexrelid = to_regclass('${schema}.receipts_error')`)
+  const message = 'ERROR: canceling statement due to lock timeout; SQLState: 55P03'
+  api.inject({
+    match: `${command} INDEX CONCURRENTLY`,
+    times: 2,
+    fault: { kind: 'error', name: 'DatabaseErrorException', message },
+  })
+  expect(await converge(schema, api.databaseAs())).toMatchObject({ restored: ['index receipts_error'], problems: undefined })
+})
+
 test.each(['migrator', 'script'])(
   "an upgrade by another user's %s gives new objects to the owner of the outbox",
   async (tool) => {

@@ -13,18 +13,27 @@ export const indexStatements: MigrationEngine['indexStatements'] = (schema, { ta
 export const buildIndex: MigrationEngine['buildIndex'] = async (context, statements) => {
   // A second concurrent build would deadlock with the first.
   await waitForBuilds(context)
-  for (const sql of statements) {
-    try {
-      await context.database.execute({ sql, repeatable: false, continueAfterTimeout: true }, context)
-    } catch (error) {
-      if (!(error instanceof SqlError) || error.kind !== 'ambiguous') throw error
-      await waitForBuilds(context)
-    }
-  }
+  for (const sql of statements) await runConcurrently(context, sql)
 }
 
 /** This much of the deadline is left for the rest of the migration. */
 const RESERVE_MS = 30_000
+/** After a lock timeout, a deadlock or a cancellation, the statement has ended, and both of ours can safely be sent again. */
+const INTERRUPTED = ['55P03', '40P01', '57014']
+
+async function runConcurrently(context: MigrationContext, sql: string): Promise<void> {
+  for (;;) {
+    try {
+      await context.database.execute({ sql, repeatable: false, continueAfterTimeout: true }, context)
+      return
+    } catch (error) {
+      if (!(error instanceof SqlError) || error.kind !== 'ambiguous') throw error
+      if (!INTERRUPTED.includes(error.sqlState ?? '')) return waitForBuilds(context)
+      if (context.deadline.remainingMs() < RESERVE_MS) throw error
+      await context.clock.sleep(1_000)
+    }
+  }
+}
 
 async function waitForBuilds({ database, schema, clock, deadline }: MigrationContext): Promise<void> {
   const sql = `SELECT p.pid
