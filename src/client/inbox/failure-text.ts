@@ -20,7 +20,7 @@ export function withoutValues(error: unknown): string {
     return [`${error.name}: ${error.message}`, ...names.slice(1)].join(', caused by ')
   // The stack includes the message, whose last lines may look like frames.
   const frames = /(\n +at .*)*$/.exec(error.stack ?? '')?.[0].split('\n') ?? []
-  const places = frames.filter((frame) => !chain.some(({ message }) => message.includes(frame)))
+  const places = frames.filter((frame) => !chain.some(({ message }: { message: unknown }) => String(message).includes(frame)))
   const advice = "its message may quote the payload: use sqsHandler's onFailure option to see it"
   return [`${names.join(', caused by ')} (${advice})`, ...places].join('\n')
 }

@@ -111,6 +111,7 @@ describe("a consumer's log", () => {
       new OutboxError('Configuration', 'no table', { cause: raised }),
       'no table, caused by SqlError Sql P0001',
     ],
+    ['an error whose message is no text', Object.assign(new Error('no'), { code: 'E1', message: { secret: 1 } }), 'Error E1 ('],
     ['a circle of causes', circular, 'Error, caused by Error'],
   ] as const)('has the codes of %s, and not its message', async ([, error, expected]) => {
     await sqsHandler(inbox, { A: () => Promise.reject(error) })([ofType('a', 'A')])
