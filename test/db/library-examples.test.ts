@@ -1,6 +1,8 @@
-import { expect, onTestFinished, test } from 'vitest'
-import type { DataApiTransaction } from '../../src/client/drivers/data-api.js'
-import { PlanDatabase } from '../support/library/database.js'
+import mysql from 'mysql2/promise'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { createDataApiDatabase, createInbox, type DataApiTransaction } from '../../src/client/drivers/data-api.js'
+import * as onMysql2 from '../../src/client/drivers/mysql2.js'
+import { CONSUMER, PlanDatabase } from '../support/library/database.js'
 import { driversOf, type Driver, type DriverName } from '../support/library/drivers.js'
 
 // The generated plans of library.test.ts rarely or never contain these transactions, and do not count calls.
@@ -106,6 +108,60 @@ test.runIf(isMysql).for(named('mysql2', 'Drizzle'))(
     expect(await database.storedBy(id)).toEqual([])
   },
 )
+
+test.runIf(isMysql)('no statement commits after a deadlock in a version of mysql2 that keeps no serverStatus', async () => {
+  const id = ++lastId
+  const pool = mysql.createPool(database.url)
+  onTestFinished(() => pool.end())
+  pool.pool.on('connection', (inner) => Object.defineProperty(inner, 'serverStatus', { get: () => undefined, set: vi.fn() }))
+  const handled = onMysql2
+    .createInbox({ database: pool, consumer: CONSUMER })
+    .handle(`message/${id}`, (tx) => database.fail('deadlock', (sql) => tx.query(sql)).catch(() => tx.query(insertRow(id))))
+  await expect(handled).rejects.toMatchObject({ code: 'TransactionOver' })
+  expect(await database.storedBy(id)).toEqual([])
+  const idle = await pool.getConnection()
+  await expect(onMysql2.createOutbox().write(idle, eventsOf(id))).rejects.toThrow('beginTransaction')
+})
+
+test('a transaction can write after a handler has failed within one of its savepoints', async () => {
+  const id = ++lastId
+  await dataApi.transaction(async (tx) => {
+    const inSavepoint = async <Value>(work: (tx: DataApiTransaction) => Promise<Value>) => {
+      await tx.execute('SAVEPOINT part')
+      return work(tx).finally(() => tx.execute('ROLLBACK TO SAVEPOINT part'))
+    }
+    const inbox = createInbox({ database: { ...database.api.databaseAs(), transaction: inSavepoint }, consumer: CONSUMER })
+    await expect(inbox.handle(`message/${id}`, () => Promise.reject(new Error('no stock')))).rejects.toThrow('no stock')
+    await dataApi.outbox.write(tx, eventsOf(id))
+  })
+  expect(await database.storedBy(id)).toEqual(['event'])
+})
+
+test.for(['response', 'transaction'] as const)(
+  'a commit that loses its %s is looked up through a wrapper of tx',
+  async (loss) => {
+    const id = ++lastId
+    const wrapped = database.api.databaseAs()
+    const begin = wrapped.begin.bind(wrapped)
+    wrapped.begin = async () => new Proxy(await begin(), {})
+    onTestFinished(() => dataApi.stopLosing())
+    dataApi.lose('commit', loss)
+    await wrapped.transaction((tx) => dataApi.outbox.write(tx, eventsOf(id)))
+    expect(await database.storedBy(id)).toEqual(['event'])
+  },
+)
+
+test("a service's test can compare the inputs that its client receives", async () => {
+  const { sdk, target } = database
+  const { resourceArn, secretArn } = target
+  const send = vi.spyOn(sdk, 'send')
+  onTestFinished(() => send.mockRestore())
+  const transactionId = await createDataApiDatabase({ ...target, client: sdk }).transaction((tx) =>
+    Promise.resolve(tx.transactionId),
+  )
+  const inputs = send.mock.calls.map(([command]) => command.input)
+  expect([inputs[0], inputs.at(-1)]).toEqual([target, { resourceArn, secretArn, transactionId }])
+})
 
 test('an effect of inbox.once may commit the transaction that it has joined', async () => {
   const id = ++lastId

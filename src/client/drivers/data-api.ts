@@ -2,7 +2,7 @@ import { InvalidEventError } from '../../core/model/errors.js'
 import { processWide } from '../../core/model/process-wide.js'
 import type { SqlStatement } from '../../core/ports/index.js'
 import type { DataApiDatabase } from '../../db/data-api/database.js'
-import { hasTransactionId, internalsOf, type DataApiTransaction } from '../../db/data-api/transaction.js'
+import { checkIfJoined, hasTransactionId, type DataApiTransaction } from '../../db/data-api/transaction.js'
 import type { ErasureProgress } from '../../core/model/erasure.js'
 import { ringAfterCommit } from '../doorbell/ring.js'
 import { eraseWith, type EraseOptions } from '../erasure/erase-events.js'
@@ -46,9 +46,12 @@ const driver: Driver<DataApiTransaction> = {
     return (await tx.execute(statement)).rows
   },
   provenBy: (tx, proof) => tx.provenBy(proof),
-  onRecorded: (tx, record) => void records.set(tx, record),
+  requireRecord: (tx, record) => {
+    records.set(tx, record)
+    return () => records.delete(tx)
+  },
   recordOf: (tx) => records.get(tx),
-  checkIfJoined: async (tx) => internalsOf(tx)?.checkIfJoined(),
+  checkIfJoined,
   onWritten: (tx, trace, schema) => {
     const proof = commitProofOf(trace, schema)
     if (proof !== undefined) tx.provenBy(proof)

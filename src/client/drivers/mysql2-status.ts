@@ -7,7 +7,7 @@ const DEADLOCK = 1213
 
 /** These members of mysql2's inner connection are not documented, and older versions lack `serverStatus`. */
 interface InnerConnection {
-  readonly serverStatus: number
+  readonly serverStatus?: number
   /** The command that is running, if any. */
   readonly _command: unknown
   /** The commands that wait for it. */
@@ -41,7 +41,7 @@ const errorCounts = new WeakMap<InnerConnection, ErrorCount>()
  */
 export async function isInTransaction(tx: Connection): Promise<boolean> {
   const inner = innerConnectionOf(tx)
-  if (inner === undefined) return askServer(tx)
+  if (inner?.serverStatus === undefined) return askServer(tx)
 
   const errors = errorCounts.get(inner) ?? countErrors(inner)
   const { sent } = errors
@@ -80,11 +80,10 @@ export function containDeadlocks(connection: object): () => void {
   return () => (errors.onDeadlock = undefined)
 }
 
-/** Returns undefined if this version of mysql2 lacks one of the members. */
+/** Returns undefined if this version of mysql2 lacks one of the required members. */
 function innerConnectionOf(tx: object): InnerConnection | undefined {
   const { connection } = tx as { readonly connection?: Partial<InnerConnection> }
-  const isUsable = typeof connection?.serverStatus === 'number' && typeof connection.handlePacket === 'function'
-  return isUsable && '_command' in connection ? (connection as InnerConnection) : undefined
+  return typeof connection?.handlePacket === 'function' && '_command' in connection ? (connection as InnerConnection) : undefined
 }
 
 /** mysql2 passes an error only to the statement's caller, so this looks at the packets on their way. It changes none. */

@@ -159,12 +159,17 @@ export function inboxOf<Tx, Database>(
     // The record of another instance proves the effect, but nothing else that a caller's transaction did.
     const statement = ownRecord ?? (ownsTransaction ? store.selectStatement(record, '1 AS handled') : undefined)
     if (statement !== undefined) driver.provenBy?.(tx, { statement, byRow: true })
-    if (ownsTransaction && ownRecord !== undefined) driver.onRecorded?.(tx, ownRecord)
     if (!isNew) {
       await detector.checkSkipped(session, record)
       return { handled: false }
     }
-    const value = await effect(tx)
+    const release = ownsTransaction && ownRecord !== undefined ? driver.requireRecord?.(tx, ownRecord) : undefined
+    let value: Value
+    try {
+      value = await effect(tx)
+    } finally {
+      release?.()
+    }
     // An effect that swallows an error may continue after the database rolled back, and the commit would not report that.
     if (driver.provenBy === undefined && !(await store.isStillRecorded(run, record)))
       throw new OutboxError('TransactionOver', 'the transaction ended before the handler did: the event will be redelivered')

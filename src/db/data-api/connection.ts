@@ -28,7 +28,8 @@ export interface Connection {
   readonly client: RDSDataClient
   readonly clock: Clock
   readonly random: Random
-  readonly arns: { readonly resourceArn: string; readonly secretArn: string }
+  /** Returns a command's input, which has these members and the ARNs. */
+  readonly inputWith: <Members>(members: Members) => Members & Pick<Target, 'resourceArn' | 'secretArn'>
   readonly database: string
   send<Answer>(call: (abortSignal: AbortSignal) => Promise<Answer>, policy: CallPolicy): Promise<Sent<Answer>>
   execute(statement: SqlStatement, policy: CallPolicy & { readonly transactionId?: string }): Promise<SqlResult>
@@ -51,8 +52,9 @@ export function connect(
   { clock, random, explainFailure, ...common }: ConnectionOptions,
 ): Connection {
   const { database, resourceArn, secretArn } = target
-  // Every command's input begins with these members, and the SDK does not send a symbol.
-  const arns = { resourceArn, secretArn, [OWN_CALL]: true }
+  // The mark is not enumerable, because a service's tests may compare the inputs that its client receives.
+  const inputWith: Connection['inputWith'] = (members) =>
+    Object.defineProperty({ resourceArn, secretArn, ...members }, OWN_CALL, { value: true })
 
   const send: Connection['send'] = async (call, { retryOn, deadline, commitsInParts = false }) => {
     await requireUsableClient(client)
@@ -71,16 +73,17 @@ export function connect(
   }
 
   const execute: Connection['execute'] = async (statement, { transactionId, ...policy }) => {
-    const command = new ExecuteStatementCommand({
-      ...arns,
-      database,
-      sql: statement.sql,
-      parameters: encodeParameters(statement.parameters),
-      includeResultMetadata: true,
-      resultSetOptions: { longReturnType: 'STRING' },
-      ...(statement.continueAfterTimeout === true ? { continueAfterTimeout: true } : {}),
-      ...(transactionId === undefined ? {} : { transactionId }),
-    })
+    const command = new ExecuteStatementCommand(
+      inputWith({
+        database,
+        sql: statement.sql,
+        parameters: encodeParameters(statement.parameters),
+        includeResultMetadata: true,
+        resultSetOptions: { longReturnType: 'STRING' },
+        ...(statement.continueAfterTimeout === true ? { continueAfterTimeout: true } : {}),
+        ...(transactionId === undefined ? {} : { transactionId }),
+      }),
+    )
     const commitsInParts = transactionId === undefined && !statement.repeatable && mayCommitInParts(statement.sql)
     try {
       const { answer, repeated } = await send<ExecuteStatementCommandOutput>(
@@ -115,6 +118,6 @@ export function connect(
   /** The statement has run already, so this must not fail it. */
   const isMysql = async (options: SqlCallOptions) => /^\d/.test(await serverVersion(options).catch(() => ''))
 
-  const connection: Connection = { client, clock, random, arns, database, send, execute, serverVersion }
+  const connection: Connection = { client, clock, random, inputWith, database, send, execute, serverVersion }
   return connection
 }

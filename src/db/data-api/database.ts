@@ -90,7 +90,7 @@ export function createDataApiDatabase(
 
     begin: async (callOptions) => {
       // A retry is safe: a transaction whose id was lost holds no lock, and times out after 3 idle minutes.
-      const command = new BeginTransactionCommand({ ...connection.arns, database })
+      const command = new BeginTransactionCommand(connection.inputWith({ database }))
       const policy = { retryOn: transientFailures, deadline: callOptions?.deadline }
       const { answer } = await connection.send((abortSignal) => client.send(command, { abortSignal }), policy)
       if (answer.transactionId === undefined) {

@@ -16,6 +16,12 @@ export interface CommitLookups {
   readonly isAbsenceProof: boolean
 }
 
+/** A service's wrapper of a transaction passes on only what `proof()` returns, so that statement must lead to the others. */
+const lookupsByProof = new WeakMap<SqlStatement, CommitLookups>()
+
+export const lookupsOf = (proof: SqlStatement): CommitLookups =>
+  lookupsByProof.get(proof) ?? { statements: [proof], isAbsenceProof: false }
+
 interface Entry extends CommitProof {
   readonly mayFollowSavepoint: boolean
   mayBeUndone: boolean
@@ -49,13 +55,13 @@ export class Proofs {
     this.#noteSavepoints()
   }
 
-  lookups(): CommitLookups {
+  proof(): SqlStatement | undefined {
     const entries = this.#best()
     const certain = entries.findLast(({ mayBeUndone }) => !mayBeUndone)
-    return {
-      statements: (certain ? [certain] : entries).map(({ statement }) => statement),
-      isAbsenceProof: certain !== undefined,
-    }
+    const statements = (certain ? [certain] : entries).map(({ statement }) => statement)
+    const last = statements.at(-1)
+    if (last !== undefined) lookupsByProof.set(last, { statements, isAbsenceProof: certain !== undefined })
+    return last
   }
 
   /** Tells whether MySQL has rolled the transaction back since its first proof. A later row may have committed by itself. */

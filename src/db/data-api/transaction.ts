@@ -15,7 +15,7 @@ import type {
 import { failuresWithoutEffect } from '../shared/retry.js'
 import { createSerializer, lostBy } from '../shared/transaction.js'
 import type { Connection } from './connection.js'
-import { Proofs, type CommitLookups } from './proofs.js'
+import { Proofs } from './proofs.js'
 import { writesEvents } from './writes-events.js'
 
 /** After this timeout the rollback is left to the service, which ends idle transactions after 3 minutes. */
@@ -75,16 +75,13 @@ export const statementOf = (...[statement, more]: StatementCall): [SqlStatement,
     ? [{ sql: statement, parameters: more as Readonly<Record<string, SqlParameter>>, repeatable: false }, undefined]
     : [statement, more]
 
-/** These methods are no part of `DataApiTransaction`, because services implement that type in their wrappers and stubs. */
-interface Internals {
-  lookups(): CommitLookups
-  /** Throws if the transaction is aborted and another client began it. That client's commit would report success. */
-  checkIfJoined(): Promise<void>
+/** The check is no method of `DataApiTransaction`, because services implement that type in their wrappers and stubs. */
+const checksOfJoined = processWide('joined-transactions', () => new WeakMap<DataApiTransaction, () => Promise<unknown>>())
+
+/** Throws if the transaction is aborted and another client began it. That client's commit would report success. */
+export async function checkIfJoined(tx: DataApiTransaction): Promise<void> {
+  await checksOfJoined.get(tx)?.()
 }
-
-const internals = processWide('data-api-transactions', () => new WeakMap<DataApiTransaction, Internals>())
-
-export const internalsOf = (tx: DataApiTransaction): Internals | undefined => internals.get(tx)
 
 /**
  * Wraps an open transaction. Its calls are serialized, because the service rejects concurrent ones. Any failure except
@@ -102,7 +99,7 @@ export function joinTransaction(
       'transactionId',
       `transactionId must be the id that BeginTransaction returned, not ${JSON.stringify(transactionId)}`,
     )
-  const { client, arns, clock } = connection
+  const { client, inputWith, clock } = connection
   const inTurn = createSerializer()
   const proofs = new Proofs()
   if (begunBy === 'another client') proofs.noteSharing()
@@ -128,7 +125,7 @@ export function joinTransaction(
       await connection.execute({ sql: resetSql, repeatable: true }, policy).catch(() => undefined)
     }
     try {
-      const command = new RollbackTransactionCommand({ ...arns, transactionId })
+      const command = new RollbackTransactionCommand(inputWith({ transactionId }))
       // After an oversized result on MySQL, the service answers every rollback with an internal error.
       const retryOn = lost?.kind === 'oversize' ? failuresWithoutEffect : resent
       const policy = { retryOn, deadline: deadlineAfter(clock, rollbackLimitMs) }
@@ -186,7 +183,7 @@ export function joinTransaction(
   const commit = async (options: SqlCallOptions | undefined): Promise<void> => {
     requireOpen()
     if (proofs.isShared) await requireNotAborted(options)
-    const command = new CommitTransactionCommand({ ...arns, transactionId })
+    const command = new CommitTransactionCommand(inputWith({ transactionId }))
     try {
       await connection.send((abortSignal) => client.send(command, { abortSignal }), {
         retryOn: resent,
@@ -221,7 +218,7 @@ export function joinTransaction(
 
     provenBy: (proof) => proofs.add(proof),
 
-    proof: () => proofs.lookups().statements.at(-1),
+    proof: () => proofs.proof(),
 
     serverVersion: (options) => connection.serverVersion(options),
 
@@ -240,12 +237,7 @@ export function joinTransaction(
     end: endInTurn,
   }
   const calls = watchCalls(tx)
-  internals.set(tx, {
-    lookups: () => proofs.lookups(),
-    checkIfJoined: async () => {
-      if (begunBy === 'another client') await inTurn(async () => state === 'open' && requireNotAborted())
-    },
-  })
+  if (begunBy === 'another client') checksOfJoined.set(tx, () => inTurn(async () => state === 'open' && requireNotAborted()))
   return tx
 }
 

@@ -2,10 +2,10 @@ import type { Clock } from '../../core/model/clock.js'
 import { deadlineAfter } from '../../core/model/deadline.js'
 import { SqlError, type SqlFailureKind } from '../../core/model/errors.js'
 import { endOfWork } from '../../core/model/unfinished-calls.js'
-import type { SqlExecutor } from '../../core/ports/index.js'
+import type { SqlExecutor, SqlStatement } from '../../core/ports/index.js'
 import type { Connection } from './connection.js'
-import type { CommitLookups } from './proofs.js'
-import { internalsOf, type DataApiTransaction } from './transaction.js'
+import { lookupsOf } from './proofs.js'
+import type { DataApiTransaction } from './transaction.js'
 
 /** The options of `DataApiDatabase.transaction`. */
 export interface UnitOfWorkOptions {
@@ -72,7 +72,7 @@ async function tryOnce<Value>(
     if (!isInDoubt) return { committed: false, retryable: failedTransiently(tx), error }
     // A successful rollback proves that the commit did not happen.
     if (end === 'rolled-back') return { committed: false, retryable: true, error: nothingCommitted(error) }
-    const outcome = await lookUp(database, clock, internalsOf(tx)?.lookups(), sentAtMs)
+    const outcome = await lookUp(database, clock, tx.proof(), sentAtMs)
     if (outcome === 'committed') return { committed: true, value }
     // If the transaction has ended and its row is missing, the row cannot appear later.
     if (outcome === 'aborted' || (outcome === 'no row' && end === 'gone')) {
@@ -88,10 +88,11 @@ type CommitOutcome = 'committed' | 'aborted' | 'no row' | 'unknown'
 async function lookUp(
   database: SqlExecutor,
   clock: Clock,
-  lookups: CommitLookups | undefined,
+  proof: SqlStatement | undefined,
   sentAtMs: number,
 ): Promise<CommitOutcome> {
-  if (lookups === undefined) return 'unknown'
+  if (proof === undefined) return 'unknown'
+  const lookups = lookupsOf(proof)
   const deadline = deadlineAfter(clock, inProgressLimitMs)
   try {
     for (;;) {

@@ -54,8 +54,8 @@ export interface Driver<Tx> {
   onWritten?(tx: Tx, trace: TransactionTrace, schema: string): void
   /** Hands the proof to a library that can check the outcome of a commit whose response was lost. */
   provenBy?(tx: Tx, proof: CommitProof): void
-  /** Tells such a library which query finds the record that `inbox.handle` has written. */
-  onRecorded?(tx: Tx, record: SqlStatement): void
+  /** Tells such a library which query finds the record of `inbox.handle`, until the returned function is called. */
+  requireRecord?(tx: Tx, record: SqlStatement): () => void
   /** Returns that query, which a write then takes as its condition. */
   recordOf?(tx: Tx): SqlStatement | undefined
   /** Such a library checks the transaction before its own commit. This makes it check one that somebody else will commit. */

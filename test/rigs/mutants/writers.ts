@@ -17,7 +17,7 @@ export const mutantsOfWriters: readonly Mutant[] = [
     name: 'swallow-an-ambiguous-commit',
     breaks: 'a commit without an answer is reported as committed, without a look',
     file: UNIT_OF_WORK,
-    find: 'const outcome = await lookUp(database, clock, internalsOf(tx)?.lookups(), sentAtMs)\n',
+    find: 'const outcome = await lookUp(database, clock, tx.proof(), sentAtMs)\n',
     replace: "const outcome = 'committed' as CommitOutcome\n",
     killers: AMBIGUOUS,
   },
