@@ -112,6 +112,8 @@ export async function startLocalStack(options: LocalStackOptions = {}): Promise<
     started.push(() => page.stop())
 
     const relays = options.relays ?? 1
+    if (isOnDemand && relays > 0)
+      log('configuration: a relay runs all the time, which hides a missing ring. To run it on demand, start with --relays 0')
     const functions = (late.functions = createFunctions({
       endpointUrl: services.endpoint.url,
       resourceArn,

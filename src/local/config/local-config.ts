@@ -61,6 +61,6 @@ function localConfig(json: unknown): LocalConfig {
     schedule: scheduleIn(config),
     retentionSeconds: retentionDays === undefined ? undefined : Math.round(retentionDays * 86_400),
     failedRetentionSeconds: failedRetentionDays === undefined ? undefined : Math.round(failedRetentionDays * 86_400),
-    ignored: findStackProperties(config),
+    ignored: findStackProperties(config).filter((name) => name !== 'profile' || config.profile !== 'on-demand'),
   }
 }

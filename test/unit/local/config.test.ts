@@ -31,6 +31,11 @@ describe('the configuration file of a deployment, in the local stack', () => {
     })
   })
 
+  it('does not list the profile "on-demand" as ignored, because services ring in it', () => {
+    expect(readLocalConfig({ profile: 'on-demand', relays: 2 }).ignored).toEqual(['relays'])
+    expect(readLocalConfig({ profile: 'drain' }).ignored).toEqual(['profile'])
+  })
+
   const sqs = { type: 'sqs', create: {} }
   it.each<[string, unknown, string]>([
     ['is not JSON', '{', 'the file is not JSON ('],
