@@ -15,6 +15,7 @@ from botocore.config import Config
 from botocore.exceptions import ClientError, ConnectionError, HTTPClientError
 
 Result = TypeVar("Result")
+Value = str | int | bool | None
 
 CLUSTER = {"resourceArn": os.environ["OUTBOX_CLUSTER_ARN"], "secretArn": os.environ["OUTBOX_SECRET_ARN"]}
 DATABASE = os.environ["OUTBOX_DATABASE"]
@@ -55,10 +56,22 @@ def call(operation: Callable[..., Any], **arguments: Any) -> Any:
         raise DatabaseError(code, is_transient=code in TRANSIENT_ERRORS or status == 429 or status >= 500) from None
 
 
-def to_field(value: str | int | None) -> dict[str, Any]:
-    if value is None:
-        return {"isNull": True}
-    return {"longValue": value} if isinstance(value, int) else {"stringValue": value}
+def to_field(value: Value) -> dict[str, Any]:
+    match value:
+        case None:
+            return {"isNull": True}
+        case bool():
+            return {"booleanValue": value}
+        case int():
+            return {"longValue": value}
+        case str():
+            return {"stringValue": value}
+    # The error of boto3 would quote the value.
+    raise TypeError(f"a parameter is a {type(value).__name__}: pass a string, and cast it in the SQL")
+
+
+def from_field(field: dict[str, Any]) -> Any:
+    return None if field.get("isNull") else next(iter(field.values()))
 
 
 class Transaction:
@@ -66,17 +79,27 @@ class Transaction:
         self.id: str = call(rds.begin_transaction, database=DATABASE)["transactionId"]
         self.failure: DatabaseError | None = None
 
-    def execute(self, sql: str, **values: str | int | None) -> int:
-        """Runs a statement, and returns how many rows it has changed. With RETURNING, the Data API reports 0."""
+    def execute(self, sql: str, **values: Value) -> int:
+        """Runs a statement, and returns how many rows it has changed. With RETURNING, the Data API reports 0, so use `query`."""
+        return int(self._run(sql, values)["numberOfRecordsUpdated"])
+
+    def query(self, sql: str, **values: Value) -> list[dict[str, Any]]:
+        """Runs a statement, and returns its rows."""
+        result = self._run(sql, values, includeResultMetadata=True)
+        names = [column["label"] for column in result["columnMetadata"]]
+        return [dict(zip(names, map(from_field, record), strict=True)) for record in result["records"]]
+
+    def _run(self, sql: str, values: dict[str, Value], **options: Any) -> Any:
         if self.failure:
             raise self.failure
         parameters = [{"name": name, "value": to_field(value)} for name, value in values.items()]
         try:
-            result = call(rds.execute_statement, database=DATABASE, transactionId=self.id, sql=sql, parameters=parameters)
+            return call(
+                rds.execute_statement, database=DATABASE, transactionId=self.id, sql=sql, parameters=parameters, **options
+            )
         except DatabaseError as error:
             self.failure = error
             raise
-        return int(result["numberOfRecordsUpdated"])
 
     def commit(self) -> None:
         # After an error that the caller has caught, the Data API would report a commit and keep nothing.

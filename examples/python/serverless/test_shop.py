@@ -174,6 +174,19 @@ def test_a_transaction_fails_although_its_error_was_caught():
         outbox.transaction(work, Context())
 
 
+def test_a_query_sees_the_changes_of_its_transaction():
+    def work(tx):
+        tx.execute("UPDATE stock SET available = 7")
+        return tx.query("SELECT available, :flag AS flag FROM stock WHERE sku = :sku", flag=True, sku="book")
+
+    assert outbox.transaction(work, Context()) == [{"available": 7, "flag": True}]
+
+
+def test_a_refused_parameter_is_not_quoted():
+    with pytest.raises(TypeError, match="^a parameter is a float: pass a string, and cast it in the SQL$"):
+        place(quantity=19.9)
+
+
 def test_a_transaction_gives_up_before_the_function_ends():
     control("PUT", "faults", {"rules": [{"service": "rds-data", "fault": THROTTLED}]})
     context = Context(seconds=2 * outbox.TIMEOUT_SECONDS + 1)
