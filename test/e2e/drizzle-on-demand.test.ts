@@ -92,6 +92,13 @@ describe.each([
     expect(services.invoked).toHaveLength(rings)
   })
 
+  test('rings once for each commit if each request wraps the client in a Proxy', async () => {
+    const client = createClient()
+    await drizzle(new Proxy(client, {}), target).transaction(write)
+    await drizzle(new Proxy(client, {}), target).transaction(write)
+    expect(services.invoked).toHaveLength(2)
+  })
+
   test('does not ring without OUTBOX_RING_AFTER_COMMIT', async () => {
     vi.stubEnv('OUTBOX_RING_AFTER_COMMIT', '')
     await serviceOn(createClient()).db.transaction(write)

@@ -31,10 +31,11 @@ interface Placement {
 export function addMiddlewareOnce(client: unknown, { name, step }: Placement, create: () => Middleware | undefined): boolean {
   if ((client as Partial<SdkClient> | undefined)?.config?.serviceId !== 'RDS Data') return false
   const sdk = client as SdkClient
-  const clients = processWide(`middleware.${name}`, () => new WeakSet<SdkClient>())
-  if (clients.has(sdk)) return false
+  // A Proxy of a client is another object, but has the same stack.
+  const stacks = processWide(`middleware.${name}`, () => new WeakSet())
+  if (stacks.has(sdk.middlewareStack)) return false
   const middleware = create()
-  clients.add(sdk)
+  stacks.add(sdk.middlewareStack)
   if (middleware !== undefined) sdk.middlewareStack.add(middleware, { step, priority: 'low' })
   sdk.handlers = undefined
   return true
