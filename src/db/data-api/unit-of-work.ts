@@ -132,9 +132,10 @@ function nothingCommitted(error: SqlError): SqlError {
 }
 
 function inDoubt(error: SqlError): SqlError {
-  if (error.kind === 'ambiguous') return error
-  const answer = error.cause instanceof SqlError ? error.cause : error
-  return wrapError('ambiguous', 'whether the transaction was committed could not be looked up', answer)
+  const what = 'the transaction may have been committed, so check before you repeat it'
+  if (error.kind !== 'ambiguous') return wrapError('ambiguous', what, error.cause instanceof SqlError ? error.cause : error)
+  const { errorName, sqlState, errorNumber, cause } = error
+  return new SqlError('ambiguous', `${what}: ${error.message}`, { errorName, sqlState, errorNumber, cause })
 }
 
 function wrapError(kind: SqlFailureKind, what: string, error: SqlError): SqlError {
