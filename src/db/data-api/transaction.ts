@@ -252,6 +252,6 @@ function isNotFound(error: unknown): boolean {
   if (!(error instanceof SqlError)) return false
   return (
     ['TransactionNotFoundException', 'NotFoundException'].includes(error.errorName) ||
-    /transaction \S+ is not found/i.test(error.message)
+    (error.kind !== 'permanent' && /transaction \S+ is not found/i.test(error.message))
   )
 }

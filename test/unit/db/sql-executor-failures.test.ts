@@ -197,6 +197,13 @@ describe('inside a transaction', () => {
     await expect(tx.execute(insert)).rejects.toMatchObject({ kind: 'transaction-lost' })
   })
 
+  test("a service's own error is not taken for an expired transaction", async () => {
+    const message = 'ERROR: Transaction 42 is not found; SQLState: P0001'
+    const database = await databaseThat(begun, { error: 'DatabaseErrorException', status: 400, message })
+    const tx = await database.begin()
+    await expect(tx.execute(insert)).rejects.toMatchObject({ kind: 'permanent', sqlState: 'P0001' })
+  })
+
   test('nothing is sent after the transaction has ended', async () => {
     const database = await databaseThat(begun, done)
     const tx = await database.begin()
