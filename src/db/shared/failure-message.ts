@@ -38,12 +38,16 @@ export function failureMessage(
   return advice === undefined ? summary : `${summary}; ${advice}`
 }
 
+/** A column's default cannot raise an error on MySQL, so an unfinished outbox gives its reason as an invalid value. */
+const INSTALLATION_GATE = /Incorrect string value: '(the outbox is being installed[a-z, ]*)' for function uuid_to_bin/
+
 /** Databases repeat rows and values in Detail, Hint, Where and, for data exceptions (class 22), behind the message's colon. */
 function withoutValues(message: string, sqlState: string | undefined): string {
   const firstLine = message.trim().split(/[\r\n]/, 1)[0] ?? ''
   const primary = firstLine
     .replace(/\s+/g, ' ')
     .replace(/^ERROR: /, '')
+    .replace(INSTALLATION_GATE, '$1')
     // MySQL quotes a value in other classes too, and the value may go on in the next line.
     .replace(/\b(entry|value):? '(?:.*'(?= for (?:key|column|function)\b)|.*)/i, '$1')
     .replace(/;? ?\b(Detail|Hint|Where|Context|Position|Query|SQLState|Error code): .*$/i, '')
