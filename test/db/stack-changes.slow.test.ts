@@ -101,6 +101,7 @@ const changes: Readonly<Record<string, Change>> = {
   'a bus is replaced together with its rule': {
     from: { target: { busName: 'first', rule: 'in the app' } },
     to: { target: { busName: 'second', rule: 'in the app' } },
+    waits: { success: () => account.outbox('resume', '--destination', 'orders', '--reason', 'the rule is deployed') },
   },
   'a stack with a bus is destroyed and deployed again': { ...replacedBus, as: 'recreated stack' },
   'a destination is removed and added again': {
