@@ -264,11 +264,11 @@ export function testTwoReleases(engine: EngineName) {
   })
 
   test.each(releasesToTest(['506ee93', '095ff58']))(
-    `the writer and inbox of %s work on a new installation, and its relay ${engine === 'mysql' ? 'and migration refuse it' : 'and command line do too'}`,
+    `the writer and inbox of %s work on a new installation, and its relay ${engine === 'mysql' ? 'and migration refuse it if they are older than 0.6.0' : 'and command line do too'}`,
     async (commit) => {
       const released = await loadRelease(commit)
       const site = await startSite(engine, released, commit === '095ff58' ? startKeptStack : startLocalStack)
-      const isRefused = engine === 'mysql'
+      const isRefused = engine === 'mysql' && schemaVersions[commit] < schemaVersions.b98c5c7c
       const refusal = /needs (relay )?0\.6\.0 or later/
       const outcomes = isRefused
         ? [
