@@ -1,4 +1,4 @@
-import { App, type Environment } from 'aws-cdk-lib'
+import { Annotations, App, type Environment } from 'aws-cdk-lib'
 import { OutboxRelayStack, parseStackConfig } from '../lib/index.js'
 import { useConfigFile } from '../src/config/file/read.js'
 import { ConfigurationError } from '../src/core/model/errors.js'
@@ -11,11 +11,19 @@ function callersEnvironment(): Environment {
 function synthesise(app: App, json: unknown): void {
   const config = parseStackConfig(json)
   // a stack's name takes neither "_" nor a leading digit
-  new OutboxRelayStack(app, `outbox-relay-${config.installation.replaceAll('_', '-')}`, {
+  const stack = new OutboxRelayStack(app, `outbox-relay-${config.installation.replaceAll('_', '-')}`, {
     config,
     // an existing cluster decides; a new one comes to where the caller's credentials lead, known or not
     ...(config.cluster.create !== undefined ? { env: callersEnvironment() } : {}),
   })
+  if (config.profile === 'on-demand') {
+    // This app has no services, and a file cannot acknowledge the warning, at which `cdk --strict` would stop.
+    Annotations.of(stack).acknowledgeWarning('aurora-outbox-relay:nothingRings')
+    Annotations.of(stack).addInfo(
+      'profile is "on-demand", so each service must ring the doorbell after its commits. Otherwise its events wait for the next ' +
+        'tick, by default until midnight UTC. See docs/guide/on-demand.md',
+    )
+  }
   app.synth()
 }
 

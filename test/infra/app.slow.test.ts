@@ -100,6 +100,18 @@ describe('npx cdk synth', () => {
       expect(JSON.parse(manifest)).not.toHaveProperty('missing')
     },
   )
+
+  it('passes --strict in the profile on-demand, and says that services must ring', { timeout: 300_000 }, async () => {
+    const file = path.join(folder, 'on-demand.json')
+    const cluster = { create: { minCapacity: 0 }, database: 'shop' }
+    const destinations = { work: { type: 'sqs', create: {} } }
+    writeFileSync(file, JSON.stringify({ installation: 'shop', profile: 'on-demand', cluster, destinations }))
+
+    const { code, stderr } = await synth('on-demand', '--strict', '-c', `config=${file}`)
+
+    expect(code, stderr).toBe(0)
+    expect(stderr).toContain('each service must ring')
+  })
 })
 
 describe('the app', { timeout: 300_000 }, () => {
