@@ -6,6 +6,7 @@ import type { LocalStack } from '../../local/stack.js'
 import type { EngineName } from '../../store/shared/engine-name.js'
 import { engineOption, integerBetween } from '../options/option.js'
 import { exitCode } from '../output/exit-code.js'
+import { withoutPasswords } from '../output/failure.js'
 import { addressText, readyText } from '../output/local-text.js'
 import { withProgress } from '../output/progress.js'
 import { writeJson, type Terminal } from '../output/terminal.js'
@@ -94,7 +95,8 @@ async function runLocal(command: readonly string[], options: LocalOptions, termi
     const { description } = stack
     if (stop.aborted) return interrupted
     if (hasCommand) {
-      terminal.err(addressText(description))
+      // This often ends up in the log of a CI job, and the password of somebody's own server may be a secret.
+      terminal.err(withoutPasswords(addressText(description), options.mysqlUrl === undefined ? [] : [description.databaseUrl]))
       return await runCommand(command, withStack(terminal, stack), stop)
     }
     if (options.json === true) writeJson(terminal, description)

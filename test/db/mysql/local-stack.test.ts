@@ -2,9 +2,10 @@ import { chmod, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import mysql from 'mysql2/promise'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { stackEnvironment } from '../../../src/local/setup/environment.js'
 import { findMysqld } from '../../../src/local/mysql/mysqld.js'
+import { startMysql } from '../../../src/local/mysql/server.js'
 import type { LocalStackDescription, LocalState } from '../../../src/local/stack.js'
 import { backlogOf, outboxClients } from '../../support/local-stack/outbox-clients.js'
 import { discardLocalProcesses, startLocalProcess } from '../../support/local-stack/local-process.js'
@@ -70,5 +71,13 @@ describe.skipIf(!hasMysqld)('a local stack on MySQL (needs mysqld on the PATH)',
     expect(backlogOf(state)).toEqual({ due: 1, failed: 0 })
     expect(await second.end('SIGTERM')).toEqual({ code: 0, signal: null })
     expect(await second.leftovers()).toEqual([])
+  })
+
+  it('prints no password of --mysql-url while it runs a command', { timeout: 400_000 }, async () => {
+    const server = await startMysql()
+    onTestFinished(() => server.stop())
+    const { code, err } = await runOutbox(['local', '--relays', '0', '--mysql-url', server.url(''), '--', 'true'])
+    expect(err).toContain(`database  mysql://root:***@127.0.0.1:${server.port}/service`)
+    expect(code).toBe(0)
   })
 })
