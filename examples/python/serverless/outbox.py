@@ -26,6 +26,11 @@ timeouts = Config(connect_timeout=2, read_timeout=TIMEOUT_SECONDS)
 rds = boto3.client("rds-data", config=timeouts.merge(Config(retries={"total_max_attempts": 1})))
 # A rollback may run twice. If it did not arrive, the transaction would keep its locks for three minutes.
 retrying_rds = boto3.client("rds-data", config=timeouts.merge(Config(retries={"mode": "standard"})))
+# The Data API refuses a rollback while a statement runs, so the database must give up before boto3 does.
+SET_TIMEOUTS = (
+    f"SELECT set_config('lock_timeout', '{TIMEOUT_SECONDS - 2}s', true),"
+    f" set_config('statement_timeout', '{TIMEOUT_SECONDS - 1}s', true)"
+)
 
 TRANSIENT_ERRORS = {
     "DatabaseResumingException",
@@ -125,6 +130,7 @@ def transaction(work: Callable[[Transaction], Result], context: LambdaContext) -
         tx = None
         try:
             tx = Transaction()
+            tx.query(SET_TIMEOUTS)
             result = work(tx)
             tx.commit()
             return result

@@ -2,6 +2,7 @@
 
 import json
 import os
+import threading
 import time
 import uuid
 from pathlib import Path
@@ -133,6 +134,16 @@ def test_an_order_waits_for_a_cluster_that_resumes():
     place()
     assert hits() >= 1
     assert len(deliver()) == 1
+
+
+def test_a_long_wait_for_a_lock_leaves_no_transaction_open():
+    place()
+    records = deliver()
+    other = outbox.Transaction()
+    other.execute("UPDATE stock SET available = 50")
+    threading.Timer(outbox.TIMEOUT_SECONDS + 2, other.commit).start()
+    assert consume(records) == []
+    assert available() == 48
 
 
 def test_a_duplicate_has_no_second_effect():
