@@ -157,6 +157,9 @@ def write_event(tx: Transaction, event_type: str, payload: dict[str, Any], order
 
 def is_first_time(tx: Transaction, consumer: str, event: dict[str, Any]) -> bool:
     """Records a CloudEvent in the inbox, and returns False if this consumer has already handled it."""
+    # EventBridge's envelope has an id too, but each duplicate gets a new one.
+    if "specversion" not in event:
+        raise ValueError("the inbox needs the CloudEvent, without an envelope")
     inserted = tx.execute(
         "INSERT INTO outbox.inbox_events (consumer, event_id, replay_id) VALUES (:consumer, :id, :replay) ON CONFLICT DO NOTHING",
         consumer=consumer,

@@ -24,11 +24,18 @@ def take_from_stock(tx: Transaction, event: dict[str, Any]) -> None:
         raise LookupError("the stock has no such article")
 
 
+def cloud_event_in(record: SQSRecord) -> dict[str, Any]:
+    # The relay sends the CloudEvent to a queue as the whole body. A bus puts it into `detail`.
+    match record.json_body:
+        case ({"specversion": _} as event) | {"detail": {"specversion": _} as event}:
+            return event
+    raise ValueError("the message has no CloudEvent")
+
+
 def handle_record(record: SQSRecord, lambda_context: LambdaContext) -> None:
     event: dict[str, Any] = {}
     try:
-        # A bus puts the CloudEvent into `detail`. The relay sends it to a queue as the whole body.
-        event = record.json_body.get("detail", record.json_body)
+        event = cloud_event_in(record)
         if event["type"] == "OrderPlaced":
             transaction(lambda tx: take_from_stock(tx, event), lambda_context)
     except Exception:

@@ -175,6 +175,30 @@ def test_only_the_failing_message_returns_and_it_succeeds_later(caplog):
     assert available() == 0
 
 
+def test_a_message_without_a_cloud_event_returns(caplog):
+    place()
+    [record] = deliver()
+    payload = {"id": "private", "type": "express"}
+    bodies = {"from a queue": payload, "from a bus": {"detail": payload}, "text": {"detail": "private"}}
+    others = [{"messageId": name, "body": json.dumps(body)} for name, body in bodies.items()]
+    assert consume([record, *others]) == list(bodies)
+    assert [(line.message_id, line.event_id) for line in caplog.records] == [(name, None) for name in bodies]
+
+
+def test_an_event_with_a_header_named_detail_is_no_envelope():
+    place()
+    [record] = deliver()
+    assert consume([record | {"body": json.dumps(event_in(record) | {"detail": "gift"})}]) == []
+    assert available() == 98
+
+
+def test_the_inbox_refuses_an_envelope():
+    place()
+    [record] = deliver()
+    with pytest.raises(ValueError, match="CloudEvent"):
+        outbox.transaction(lambda tx: outbox.is_first_time(tx, "stock", json.loads(record["body"])), Context())
+
+
 def test_a_transaction_fails_although_its_error_was_caught():
     def work(tx):
         outbox.write_event(tx, "OrderPlaced", {})
