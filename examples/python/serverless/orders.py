@@ -17,6 +17,10 @@ def place_order(tx: Transaction, order_id: str, sku: str, quantity: int) -> None
     )
     if inserted == 1:
         write_event(tx, "OrderPlaced", {"orderId": order_id, "sku": sku, "quantity": quantity}, ordering_key=order_id)
+        return
+    saved = tx.query("SELECT sku, quantity FROM orders WHERE id = CAST(:id AS uuid)", id=order_id)
+    if saved != [{"sku": sku, "quantity": quantity}]:
+        raise ValueError("this order conflicts with another order")
 
 
 def handler(order: dict[str, Any], context: LambdaContext) -> dict[str, str]:

@@ -100,6 +100,14 @@ def test_a_refused_order_has_no_event():
     assert deliver() == []
 
 
+def test_a_repeated_order_succeeds_but_another_with_its_id_is_refused():
+    order = place()
+    orders.handler(order, Context())
+    with pytest.raises(ValueError, match="another order"):
+        orders.handler(order | {"quantity": 3}, Context())
+    assert [event_in(record)["data"] for record in deliver()] == [order]
+
+
 LOST, THROTTLED = {"kind": "drop-reply"}, {"kind": "throttle"}
 STEPS = [("BeginTransaction", None), ("CommitTransaction", None)]
 
