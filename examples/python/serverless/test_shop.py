@@ -156,7 +156,7 @@ def test_a_long_wait_for_a_lock_leaves_no_transaction_open():
 
 def test_a_duplicate_has_no_second_effect():
     place()
-    control("PUT", "faults", {"rules": [{"service": "events", "fault": LOST, "times": 1}]})
+    control("PUT", "faults", {"rules": [{"service": "events", "operation": "PutEvents", "fault": LOST, "times": 1}]})
     records = []
     for _ in range(50):
         records += deliver()
