@@ -12,7 +12,7 @@ import { freshDatabase } from '../support/database/postgres.js'
 import { delivered, mysqlQueueRig, queueRig } from '../support/database/queue-rig.js'
 
 const [query = ''] = blocksBelow('docs/guide/repair-a-consumer.md', '### Find all events that a consumer lacks', 'sql')
-const [letGo = ''] = blocksBelow('docs/reference/runbook.md', '### A message can never succeed', 'sql')
+const [letGo = '', takeBack = ''] = blocksBelow('docs/reference/runbook.md', '### A message can never succeed', 'sql')
 
 const mysqlUrl = inject('mysqlUrl') as string | undefined
 const url = mysqlUrl ?? (await freshDatabase('repair')).url()
@@ -48,6 +48,13 @@ test("the runbook's record makes one consumer skip an event", async () => {
   const [id = ''] = await rig.write('InvoiceSent')
   await rig.query(filledIn(letGo, { consumer: 'warehouse', 'event id': id }))
   expect([await handle('warehouse', id), await handle('stock', id)]).toMatchObject([{ handled: false }, { handled: true }])
+})
+
+test("the runbook's deletion lets one consumer handle the event again", async () => {
+  const [id = ''] = await rig.write('InvoiceSent')
+  await handle('stock', id)
+  for (const sql of [letGo, takeBack]) await rig.query(filledIn(sql, { consumer: 'warehouse', 'event id': id }))
+  expect([await handle('warehouse', id), await handle('stock', id)]).toMatchObject([{ handled: true }, { handled: false }])
 })
 
 test("the runbook's variant makes a consumer without a name skip an event", async () => {
