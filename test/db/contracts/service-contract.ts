@@ -123,13 +123,13 @@ export function describeDataApiService(
     ] as const)('a procedure that has committed a part before %s is not called again (%#)', async ([, failure, comment]) => {
       const home = isMysql ? `${api.database}.` : ''
       const body = `BEGIN INSERT INTO ${home}orders SELECT count(*) FROM ${home}orders; COMMIT; ${failure}; END`
-      await owner.query(`CREATE PROCEDURE ${home}charge() ${isMysql ? body : `LANGUAGE plpgsql AS $$ ${body} $$`}`)
+      await owner.query(`CREATE PROCEDURE ${home}charge_in_parts() ${isMysql ? body : `LANGUAGE plpgsql AS $$ ${body} $$`}`)
       onTestFinished(async () => {
-        await owner.query(`DROP PROCEDURE ${home}charge`)
+        await owner.query(`DROP PROCEDURE ${home}charge_in_parts`)
       })
       const impatient = createDataApiDatabase({ client, ...target, defaultDeadlineMs: 5_000 })
       const error = await impatient
-        .execute({ sql: `${comment}CALL charge()`, repeatable: false })
+        .execute({ sql: `${comment}CALL charge_in_parts()`, repeatable: false })
         .catch((thrown: unknown) => thrown)
       expect(await counts()).toEqual([1, 0])
       expect(error).toMatchObject({ kind: 'ambiguous', message: expect.stringContaining('may have committed a part') as string })
