@@ -221,7 +221,9 @@ export function describeDriver<Tx>(
     test("the default log has a failed statement's SQLSTATE or MySQL's number, and none of its values", async () => {
       const log = vi.spyOn(console, 'error').mockImplementation(() => undefined)
       onTestFinished(() => log.mockRestore())
-      const statements = ['SELECT secret FROM orders', "INSERT INTO orders (id) VALUES ('secret\n    at secret')"]
+      // Without this hint, a MySQL server that is not strict would store the value as 0.
+      const strict = "/*+ SET_VAR(sql_mode = 'STRICT_ALL_TABLES') */"
+      const statements = ['SELECT secret FROM orders', `INSERT ${strict} INTO orders (id) VALUES ('secret\n    at secret')`]
       const batch = statements.map((_, index) => ({
         messageId: `m${index}`,
         body: JSON.stringify({ specversion: '1.0', id: String(index), type: 'A' }),
