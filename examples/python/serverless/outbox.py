@@ -1,6 +1,5 @@
 """Transactions, events and the inbox through the RDS Data API, on Aurora PostgreSQL. Copy this file, and change it as you like."""
 
-import contextlib
 import json
 import os
 import random
@@ -113,8 +112,15 @@ class Transaction:
         call(rds.commit_transaction, transactionId=self.id)
 
     def rollback(self) -> None:
-        with contextlib.suppress(DatabaseError):
-            call(retrying_rds.rollback_transaction, transactionId=self.id)
+        # A statement whose connection broke may still be running, and the Data API refuses a rollback until it has ended.
+        for _ in range(TIMEOUT_SECONDS):
+            try:
+                call(retrying_rds.rollback_transaction, transactionId=self.id)
+                return
+            except DatabaseError as error:
+                if str(error) != "DatabaseErrorException":
+                    return
+            time.sleep(1)
 
 
 def transaction(work: Callable[[Transaction], Result], context: LambdaContext) -> Result:

@@ -10,6 +10,7 @@ from urllib.request import Request, urlopen
 
 import boto3
 import pytest
+from botocore.config import Config
 
 import orders
 import outbox
@@ -150,6 +151,17 @@ def test_a_long_wait_for_a_lock_leaves_no_transaction_open():
     other = outbox.Transaction()
     other.execute("UPDATE stock SET available = 50")
     threading.Timer(outbox.TIMEOUT_SECONDS + 2, other.commit).start()
+    assert consume(records) == []
+    assert available() == 48
+
+
+def test_a_connection_that_ends_during_a_statement_leaves_no_transaction_open(monkeypatch):
+    place()
+    records = deliver()
+    other = outbox.Transaction()
+    other.execute("UPDATE stock SET available = 50")
+    threading.Timer(2, other.commit).start()
+    monkeypatch.setattr(outbox, "rds", boto3.client("rds-data", config=outbox.rds.meta.config.merge(Config(read_timeout=1))))
     assert consume(records) == []
     assert available() == 48
 
