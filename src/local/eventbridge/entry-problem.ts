@@ -65,11 +65,11 @@ function detailProblem(detail: string): string | undefined {
 /** Depth and integers are read from the text: JSON.parse would have rounded a large integer already. */
 function tokenProblem(json: string): string | undefined {
   let depth = 0
-  for (const [token] of json.matchAll(/"[^"\\]*(?:\\.[^"\\]*)*"|[{[]|[}\]]|-?\d[\d.eE+-]*/g)) {
+  for (const { 0: token, index } of json.matchAll(/"[^"\\]*(?:\\.[^"\\]*)*"|[{[]|[}\]]|-?\d[\d.eE+-]*/g)) {
     if (token === '{' || token === '[') depth += 1
     else if (token === '}' || token === ']') depth -= 1
     else if (/^-?\d+$/.test(token) && isBeyondInt64(token))
-      return `Detail is malformed: ${token.slice(0, 40)} is no 64-bit integer.`
+      return `Detail is malformed: the integer at position ${index} does not fit into 64 bits.`
     if (depth > MAX_DEPTH) return `Detail is malformed: more than ${MAX_DEPTH} levels.`
   }
   return undefined

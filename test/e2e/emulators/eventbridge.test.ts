@@ -65,6 +65,11 @@ describe('PutEvents', () => {
     expect(delivered.map((body) => (JSON.parse(body) as { detail: unknown }).detail)).toEqual([{ n: 1 }, { n: 3 }])
   })
 
+  it("does not quote a refused integer, because the reason reaches the relay's log", async () => {
+    const answer = await put({ ...good, Detail: '{"card":92233720368547758080}' })
+    expect(answer.Entries![0]!.ErrorMessage).toBe('Detail is malformed: the integer at position 8 does not fit into 64 bits.')
+  })
+
   it('accepts the largest and smallest 64-bit integers, and digits inside strings', async () => {
     const detail = '{"max":9223372036854775807,"min":-9223372036854775808,"text":"99999999999999999999\\"99999999999999999999"}'
     expect((await put({ ...good, Detail: detail })).FailedEntryCount).toBe(0)
