@@ -28,11 +28,14 @@ stage_quick() {
 }
 
 stage_static() {
-  need mysql-8.4 actionlint
+  need mysql-8.4 actionlint python-example
   for script in lint types imports unused; do check npm run --silent "$script"; done
   check npm run --silent schema -- --check
   check npx tsx scripts/transcripts.ts --check
   check actionlint .github/workflows/*.yml
+  check "$tools/python-example/bin/ruff" check --no-cache examples/python
+  # boto3 has no types.
+  check "$tools/python-example/bin/mypy" --strict --ignore-missing-imports --cache-dir "$scratch" --exclude test_ examples/python/serverless
 }
 
 stage_slow() {

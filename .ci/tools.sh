@@ -18,7 +18,7 @@ need() {
       rabbitmq) fetch rabbitmq > /dev/null ;;
       # MiniStack needs another version of botocore than boto3 does.
       python) python_packages python boto3==1.44.8 cfn-lint==1.58.0 && export OUTBOX_PYTHON="$tools/python/bin/python" ;;
-      python-example) python_packages "$tool" --requirement examples/python/serverless/requirements.txt ;;
+      python-example) python_packages "$tool" --requirement examples/python/serverless/requirements.txt ruff==0.17.8 mypy==2.5.0 ;;
       # Without cbor2, MiniStack cannot answer the AWS provider about alarms.
       ministack) python_packages ministack ministack==1.5.33 cbor2==6.3.0 && export OUTBOX_MINISTACK="$tools/ministack/bin/ministack" ;;
       opentofu)

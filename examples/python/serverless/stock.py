@@ -28,7 +28,7 @@ def cloud_event_in(record: SQSRecord) -> dict[str, Any]:
     # The relay sends the CloudEvent to a queue as the whole body. A bus puts it into `detail`.
     match record.json_body:
         case ({"specversion": _} as event) | {"detail": {"specversion": _} as event}:
-            return event
+            return dict(event)
     raise ValueError("the message has no CloudEvent")
 
 
