@@ -43,7 +43,7 @@ BEGIN
       '$.value', REGEXP_REPLACE(JSON_VALUE(v_selector, '$.value'), c_padding, ''),
       '$.aggregateType', REGEXP_REPLACE(JSON_VALUE(v_selector, '$.aggregateType'), c_padding, '')
     );
-    SET v_fingerprint = LEFT(SHA2(CONCAT(v_request, v_selector), 256), 8);
+    SET v_fingerprint = LEFT(SHA2(CONCAT(v_request, CONVERT(v_selector USING utf8mb4)), 256), 8);
     IF (
       CHAR_LENGTH(p_actor) BETWEEN 1 AND 255
       AND CHAR_LENGTH(TRIM(p_reason)) BETWEEN 1 AND 500

@@ -24,7 +24,7 @@ BEGIN
   INSERT INTO passes (id, kind, version)
   VALUES (p_id, p_kind, p_version)
   ON DUPLICATE KEY UPDATE
-    totals = IF(ended_at IS NULL, p_totals, totals),
+    totals = IF(ended_at IS NULL, CAST(p_totals AS JSON), totals),
     ended_at = IF(ended_at IS NULL AND p_totals IS NOT NULL, v_now, ended_at);
 
   RETURN 1;
