@@ -4,7 +4,7 @@ import { exitCode } from '../src/cli/output/exit-code.js'
 import type { Terminal } from '../src/cli/output/terminal.js'
 import { keepHeapSmall } from '../src/cli/small-heap.js'
 
-// Seven lines about Node.js 20 from the SDK, whose version this package pins: nothing that its user could act on.
+// On Node.js 20, the SDK would add a warning of seven lines to the output of every command.
 process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true'
 
 let stop: AbortController | undefined
