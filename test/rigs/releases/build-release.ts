@@ -63,7 +63,8 @@ async function resolveCommit(revision: string): Promise<string> {
 
 async function extractCommit(commit: string, folder: string): Promise<void> {
   const archive = path.join(folder, 'sources.tar')
-  await run('git', ['archive', '--output', archive, commit], { cwd: root })
+  // Earlier commits have no attribute that keeps their line endings from following the developer's settings.
+  await run('git', ['-c', 'core.autocrlf=false', '-c', 'core.eol=lf', 'archive', '--output', archive, commit], { cwd: root })
   await run('tar', ['-xf', archive, '-C', folder])
   await rm(archive)
 }
