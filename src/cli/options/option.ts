@@ -12,6 +12,18 @@ export function integerBetween(min: number, max: number): (text: string) => numb
   }
 }
 
+/** Reads a `--limit` that is an integer up to `max`, or `all`, for which it returns Infinity. */
+export function limitUpTo(max: number): (text: string) => number {
+  return (text) => {
+    if (text.trim().toLowerCase() === 'all') return Infinity
+    try {
+      return integerBetween(1, max)(text)
+    } catch {
+      throw new InvalidArgumentError(`It must be an integer from 1 to ${max}, or all.`)
+    }
+  }
+}
+
 /** Creates an option that takes one of some lower-case words, typed in any case. */
 export function choiceOption(flags: string, description: string, choices: readonly string[]): Option {
   return new Option(flags, description).choices(choices).argParser((text) => {

@@ -22,7 +22,7 @@ export function tableLines<Row>(columns: readonly Column<Row>[], rows: readonly 
     columns.map(({ title }) => printable(title)),
     ...rows.map((row) => columns.map(({ value }) => printable(value(row)))),
   ]
-  const widths = columns.map((_, index) => Math.max(...cells.map((line) => line[index]?.length ?? 0)))
+  const widths = columns.map((_, index) => cells.reduce((width, line) => Math.max(width, line[index]?.length ?? 0), 0))
   return cells.map((line) =>
     line
       .map((cell, index) => {

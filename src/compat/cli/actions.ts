@@ -4,7 +4,7 @@ import { readActor } from '../../cli/commands/actor.js'
 import { type CommandContext, withDatabase } from '../../cli/commands/command.js'
 import { readConnection, type ConnectionOptions } from '../../cli/options/connection.js'
 import { exitCode } from '../../cli/output/exit-code.js'
-import { filterFlags, readFilter, type FilterOptions } from '../../cli/options/filter.js'
+import { filterFlags, flagOf, readFilter, type FilterOptions } from '../../cli/options/filter.js'
 import { integerBetween, readReason } from '../../cli/options/option.js'
 import { writeJson, type Terminal } from '../../cli/output/terminal.js'
 import { countOf } from '../../cli/output/text.js'
@@ -76,7 +76,15 @@ async function runAction(action: LegacyAction, options: ActionOptions, context: 
   const { terminal, finish, willChange } = context
   const connection = readConnection(options, terminal)
   if (options.all === undefined && filterFlags.every((flag) => options[flag] === undefined))
-    throw new ConfigurationError('--all', `${action} has no filter. Give --all, or at least one of --${filterFlags.join(', --')}`)
+    throw new ConfigurationError(
+      '--all',
+      `${action} has no filter. Give --all, or at least one of ${filterFlags.map(flagOf).join(', ')}`,
+    )
+  if (options.limit === Infinity)
+    throw new ConfigurationError(
+      '--limit',
+      '--limit all cannot be used with --yes, --rate, --event-type or --error-code, which are deprecated',
+    )
   const { to, again, replayId, status = action === 'discard' ? 'failed' : undefined } = options
   const filter = { ...readFilter(options), status, to, again, replayId }
   const reason = options.dryRun === true ? undefined : readReason(options.reason)

@@ -1,5 +1,5 @@
 import { Option, type Command } from 'commander'
-import { filterFlags, readFilter, type FilterOptions } from '../../cli/options/filter.js'
+import { filterFlags, flagOf, readFilter, type FilterOptions } from '../../cli/options/filter.js'
 import { writeJson, type Terminal } from '../../cli/output/terminal.js'
 import { shortened, tableLines, type Column } from '../../cli/output/text.js'
 import { ConfigurationError } from '../../core/model/errors.js'
@@ -61,7 +61,9 @@ export function addListFlags(command: Command, terminal: Terminal): void {
 async function printList<Row>(list: LegacyList<Row>, command: Command, terminal: Terminal): Promise<void> {
   const options = command.opts<FilterOptions & { limit: number; json?: true }>()
   const unsupported = filterFlags.find((flag) => options[flag] !== undefined && !list.filters.includes(flag))
-  if (unsupported !== undefined) throw new ConfigurationError(list.flag, `${list.flag} cannot be used with --${unsupported}`)
+  if (unsupported !== undefined)
+    throw new ConfigurationError(list.flag, `${list.flag} cannot be used with ${flagOf(unsupported)}`)
+  if (options.limit === Infinity) throw new ConfigurationError(list.flag, `${list.flag} cannot be used with --limit all`)
   const result = await withSource(command, terminal, async (source) => ({
     found: await list.find(source, readFilter(options), options.limit + 1),
     nowMs: await databaseNowMs(source.database),

@@ -1,10 +1,11 @@
 import type { ErasureProgress } from '../../core/model/erasure.js'
 import type { SqlExecutor, SqlParameter, SqlRow } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
-import type { ActionFilter } from '../shared/engine-port.js'
+import type { ActionFilter, OperatorAction } from '../shared/engine-port.js'
 import { readAllRows, readLongText } from '../paging/large-results.js'
 import { integer, integerOrNull, single, text, textOrNull } from '../shared/row.js'
 import type { PagingOptions } from '../paging/keyset-pages.js'
+import type { ActionCounts, DestinationCounts } from './actions.js'
 import type { RefusedRowFilter } from '../adoption/refused-rows.js'
 
 /** Describes one entry of the audit log. */
@@ -104,16 +105,27 @@ export async function readAuditedEventIds(
   return rows.map((row) => text(row, 'id'))
 }
 
-/** Lists the destinations at which a request changed events. */
-export async function readAuditedDestinations(
+/** Counts the events that a request changed at each destination, and for a reroute also at those that they left. */
+export async function readAuditedCounts(
   executor: SqlExecutor,
   schema: string,
-  request: string,
-): Promise<readonly string[]> {
+  { action, filter, request }: Pick<OperatorAction, 'action' | 'filter' | 'request'>,
+): Promise<Omit<ActionCounts, 'events'>> {
   const { quoted, dialect } = await engineOf(executor)
-  const sql = `SELECT DISTINCT t.destination
-    FROM ${dialect.auditedEvents(quoted(schema))}
-    WHERE ${dialect.isListed('a.request', ':requests')}`
-  const { rows } = await executor.execute({ sql, parameters: { requests: JSON.stringify([request]) }, repeatable: true })
-  return rows.map((row) => text(row, 'destination'))
+  const outbox = quoted(schema)
+  const audited = `${dialect.auditedEvents(outbox)} WHERE ${dialect.isListed('a.request', ':requests')}`
+  const count = async (rows: string): Promise<DestinationCounts> => {
+    const sql = `SELECT c.destination, COUNT(*) AS events FROM ${rows} GROUP BY c.destination ORDER BY c.destination`
+    const statement = { sql, parameters: { requests: JSON.stringify([request]) }, repeatable: true }
+    const counts = await readAllRows(executor, statement, ['destination'])
+    return counts.map((row) => ({ destination: text(row, 'destination'), events: integer(row, 'events') }))
+  }
+  // The audit log has only a reroute's target. The limit makes this one lookup for each event.
+  const left = `(SELECT DISTINCT a.id, t.event_id FROM ${audited}) moved
+    CROSS JOIN LATERAL (
+      SELECT r.destination FROM ${outbox}.receipts r WHERE r.event_id = moved.event_id AND r.act_id = moved.id LIMIT 1000
+    ) c`
+  if (action !== 'reroute') return { destinations: await count(`(SELECT t.destination FROM ${audited}) c`) }
+  const sources = await count(left)
+  return { destinations: [{ destination: filter.to ?? '', events: sources.reduce((sum, one) => sum + one.events, 0) }], sources }
 }

@@ -2,7 +2,7 @@ import type { SqlExecutor, SqlParameter, SqlRow } from '../../core/ports/index.j
 import { engineOf } from '../engine.js'
 import type { EventSearch } from '../shared/engine-port.js'
 import { readAllRows } from '../paging/large-results.js'
-import { listedTablesOf } from './list-searches.js'
+import { ALL_ROWS, listedTablesOf } from './list-searches.js'
 import { directionOf, matchesAtOnce } from './list-sql.js'
 import { integerOrNull, text } from '../shared/row.js'
 import { type PageReader, searchInPages } from './list-pages.js'
@@ -10,9 +10,13 @@ import type { PagingOptions } from '../paging/keyset-pages.js'
 import { isSchemaBehind, requireRoutines } from '../meta/schema-version.js'
 import { eventStatus, type EventStatus } from './status.js'
 
+/** In a list without a limit, every entry of a page may be a row of the result. */
+const PAGE_ROWS_OF_ALL = 5000
+
 /**
  * Lists the matching events by the time of writing, with one row for each destination.
  *
+ * @param options its `onPage` gets the rows of each statement. Several statements may find the same row.
  * @example
  * await listEvents(database, 'outbox', { status: 'failed', eventType: 'OrderCreated', limit: 20 })
  */
@@ -20,7 +24,7 @@ export async function listEvents(
   executor: SqlExecutor,
   schema: string,
   search: EventSearch,
-  options?: PagingOptions,
+  options?: PagingOptions & { readonly onPage?: (events: readonly EventStatus[]) => void },
 ): Promise<readonly EventStatus[]> {
   await requireRoutines(executor, schema, 'listing events', options)
   const { reports, quoted, dialect } = await engineOf(executor, options)
@@ -31,19 +35,22 @@ export async function listEvents(
     search,
     read: async (statement) => (await executor.execute(statement, options)).rows,
     isSchemaBehind: () => isSchemaBehind(executor, schema, options),
-    readStatuses: (chosen, parameters) => {
+    readStatuses: async (chosen, parameters) => {
       const sql = `${reports.list(schema, chosen)}
         ORDER BY ${sortColumnOf(search)} ${direction}, e.id ${direction}, s.destination
         LIMIT ${search.limit}`
-      return readAllRows(executor, { sql, parameters, repeatable: true }, ['id', 'destination'], options)
+      const rows = await readAllRows(executor, { sql, parameters, repeatable: true }, ['id', 'destination'], options)
+      options?.onPage?.(rows.map(eventStatus))
+      return rows
     },
   }
   const parameters: Record<string, SqlParameter> = {}
   const chosen = matchesAtOnce(reader, parameters)
   if (chosen !== undefined) return (await reader.readStatuses(chosen, parameters)).map(eventStatus)
 
-  const rows: SqlRow[] = []
-  for (const table of listedTablesOf(search)) rows.push(...(await searchInPages(table, reader, options?.pageRows)))
+  const pageRows = options?.pageRows ?? (search.limit === ALL_ROWS ? PAGE_ROWS_OF_ALL : undefined)
+  let rows: readonly SqlRow[] = []
+  for (const table of listedTablesOf(search)) rows = rows.concat(await searchInPages(table, reader, pageRows))
   return firstOf(rows, search).map(eventStatus)
 }
 

@@ -60,8 +60,8 @@ export async function searchInPages(
 
   async function* scanPath(path: AccessPath): Scan {
     const ranges = await path()
-    const found: SqlRow[] = []
-    for (const range of ranges) found.push(...(yield* scanRange(range)))
+    let found: readonly SqlRow[] = []
+    for (const range of ranges) found = found.concat(yield* scanRange(range))
     if (ranges.length < 2 || !isTimed(search)) return found
     // Of a period, the first receipts count, whichever ranges they are in.
     return found.toSorted((a, b) => sign * (integer(a, 'since_ms') - integer(b, 'since_ms'))).slice(0, search.limit)

@@ -1,7 +1,15 @@
 // Builds the queries that choose the rows of a list. Each selects `id` and `destination`, where null stands for all destinations.
 import type { SqlParameter, SqlStatement } from '../../core/ports/index.js'
 import type { EventSearch } from '../shared/engine-port.js'
-import { type IndexRange, type ListContext, outcomesOf, type ListedTable, listedTablesOf } from './list-searches.js'
+import {
+  ALL_ROWS,
+  countIndexed,
+  type IndexRange,
+  type ListContext,
+  outcomesOf,
+  type ListedTable,
+  listedTablesOf,
+} from './list-searches.js'
 import { conditionsFor } from '../shared/search.js'
 
 type Parameters = Record<string, SqlParameter>
@@ -22,12 +30,13 @@ const hintOf = (range: IndexRange): string => `/*+ INDEX(${aliasOf(range)} ${ran
 /** Returns the query for a filter whose cost follows from the limit or from its ids, and nothing for any other filter. */
 export function matchesAtOnce(context: ListContext, parameters: Parameters): string | undefined {
   const { outbox, dialect, search } = context
-  const { limit, ids } = search
+  const { limit, ids, eventVersion } = search
   const { ofEvent } = conditionsFor(search, parameters, dialect)
   const tables = listedTablesOf(search)
-  if (ids !== undefined || (tables.includes('events') && ofEvent.length === 1))
+  const fitsIndex = tables.includes('events') && countIndexed(search) <= 1 && eventVersion === undefined && limit !== ALL_ROWS
+  if (ids !== undefined || (fitsIndex && countIndexed(search) === 1))
     return tables.map((table) => `(${matchesOfEvents(table, context, parameters, all(ofEvent), limit)})`).join(' UNION ALL ')
-  if (!tables.includes('events') || ofEvent.length > 0) return undefined
+  if (!fitsIndex) return undefined
 
   const direction = directionOf(search)
   const byTime = `e.created_at ${direction}, e.id ${direction}`
@@ -38,6 +47,7 @@ export function matchesAtOnce(context: ListContext, parameters: Parameters): str
       SELECT e.id, e.created_at
       FROM ${outbox}.events e
       WHERE e.event_type = t.event_type
+        AND ${all(ofEvent)}
       ORDER BY e.event_type ${direction}, ${byTime}
       LIMIT ${limit}
     ) e
@@ -158,8 +168,11 @@ function inPage({ dialect, search }: ListContext, range: IndexRange, page: Range
     ]
   }
   const [beyond, upTo] = search.order === 'oldest' ? ['>', '<='] : ['<', '>=']
-  const period = position === 's.at' ? { fromMs: search.fromMs, untilMs: search.untilMs } : {}
-  const inPeriod = conditionsFor(period, parameters, dialect).inReceipts()
+  const { fromMs, untilMs, writtenFromMs, writtenUntilMs } = search
+  const inPeriod =
+    position === 'e.created_at'
+      ? conditionsFor({ writtenFromMs, writtenUntilMs }, parameters, dialect).ofEvent
+      : conditionsFor(position === 's.at' ? { fromMs, untilMs } : {}, parameters, dialect).inReceipts()
   return all([condition, ...inPeriod, ...compare(beyond, 'after'), ...compare(upTo, 'through')])
 }
 

@@ -43,6 +43,7 @@ export const operations: Engine['operations'] = {
     sql: `SELECT
         c.event_id AS id,
         COALESCE(CAST(:to AS text), c.destination) AS destination,
+        c.destination AS source,
         c.ordering_key,
         c.ordinality AS place
       FROM ${quotedSchema(schema)}.choose(:action, :filter, CAST(:max_rows AS integer)) WITH ORDINALITY c`,
