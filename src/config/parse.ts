@@ -49,6 +49,8 @@ function parseOne(setting: Setting<unknown>, text: string | undefined): unknown 
     return where + issue.message
   })
   const redacted = redactJson(text)
-  const seen = redacted.length > 200 ? `${redacted.slice(0, 200)}...` : redacted
+  const shortened = redacted.length > 200 ? `${redacted.slice(0, 200)}...` : redacted
+  // Quotes reveal a trailing space or carriage return. JSON would be hard to read with its own quotes escaped.
+  const seen = /^[[{]/.test(text) ? shortened : JSON.stringify(shortened)
   throw new ConfigurationError(setting.env, `${setting.env} is wrong: ${problems.join('; ')}. Seen: ${seen}`)
 }

@@ -91,7 +91,7 @@ describe('a usage error', () => {
 
   it('names the flag when the flag is wrong, and the variable when the variable is', async () => {
     expect((await run(['status', '--cluster-arn', 'orders'])).err).toMatch(
-      /^outbox: --cluster-arn is wrong: must be the ARN .* Seen: orders\n$/,
+      /^outbox: --cluster-arn is wrong: must be the ARN .* Seen: "orders"\n$/,
     )
     expect((await run(['status'], { ...environment, OUTBOX_SCHEMA: 'A b' })).err).toMatch(
       /^outbox: OUTBOX_SCHEMA \(or --schema\) is wrong/,

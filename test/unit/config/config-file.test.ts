@@ -76,6 +76,23 @@ describe('a configuration file', () => {
     })
   })
 
+  it.each(['${STAGE}', 'token-private/${STAGE}/events', '${STAGE:-private}', '${STAGE?}'])(
+    'warns of the placeholder in %s without repeating the value, and leaves it as written',
+    (eventType) => {
+      const routes = [{ eventType, to: 'bus' }]
+      const { config, warnings } = read(JSON.stringify({ routes }, null, 2))
+      expect(config).toEqual({ routes })
+      expect(warnings).toEqual([
+        expect.stringContaining(':4:7: warning: routes[0].eventType contains ${STAGE}, which is used as'),
+      ])
+      expect(warnings[0]).not.toContain('private')
+    },
+  )
+
+  it.each(['$STAGE', '{STAGE}', '${aws:username}', '${}'])('does not take %s for a placeholder', (eventType) => {
+    expect(read(JSON.stringify({ routes: [{ eventType, to: 'bus' }] })).warnings).toEqual([])
+  })
+
   it('counts the warnings after the first 20', () => {
     expect(read(`{${'"relays": 1,'.repeat(101)}}`).warnings.slice(20)).toEqual([': warning: and 80 more'])
   })

@@ -1,0 +1,20 @@
+import { z } from 'zod'
+
+/** Matches `${NAME}`, also with a default or a message after the name, as Compose and shells write them. */
+const PLACEHOLDER = /\$\{([A-Za-z_]\w{0,99})(?:\}|:?[-?])/
+
+/** Returns a warning for each string that seems to expect a variable. It does not repeat the string, which can hold a secret. */
+export function findPlaceholders(
+  value: unknown,
+  path: readonly (string | number)[] = [],
+): readonly { readonly setting: string; readonly message: string }[] {
+  if (typeof value === 'object' && value !== null) {
+    const members = Array.isArray(value) ? [...value.entries()] : Object.entries(value)
+    return members.flatMap(([key, member]) => findPlaceholders(member, [...path, key]))
+  }
+  const name = typeof value === 'string' ? PLACEHOLDER.exec(value)?.[1] : undefined
+  if (name === undefined) return []
+  const setting = z.core.toDotPath(path)
+  const message = `${setting} contains \${${name}}, which is used as it is written, because variables are not filled in. Write the value itself, or generate the file`
+  return [{ setting, message }]
+}
