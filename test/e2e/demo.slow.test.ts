@@ -1,10 +1,13 @@
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import type { LocalStackDescription } from '../../src/local/stack.js'
+import { DEVELOPERS_SHELL } from '../support/commands/developers-shell.js'
 import { startOutbox, type RunningCommand } from '../support/commands/outbox-command.js'
 import { descendantsOf, createTmpdir, stillAlive, type Tmpdir, type Process } from '../support/commands/leftovers.js'
 
 /** The demo takes 35 s on two cores that have nothing else to do. */
 const timeoutMs = 240_000
+/** From Node.js 24 on, `fetch` follows these. */
+const unreachableProxy = { NODE_USE_ENV_PROXY: '1', HTTP_PROXY: 'http://127.0.0.1:1' }
 
 let temporary: Tmpdir
 const running: RunningCommand[] = []
@@ -24,7 +27,7 @@ afterAll(async () => {
 })
 
 const start = (...args: string[]): RunningCommand => {
-  const command = startOutbox(args, { TMPDIR: temporary.directory })
+  const command = startOutbox(args, { ...DEVELOPERS_SHELL, ...unreachableProxy, TMPDIR: temporary.directory })
   running.push(command)
   return command
 }

@@ -1,3 +1,6 @@
+import { once } from 'node:events'
+import { Agent, type IncomingMessage, request } from 'node:http'
+import { json } from 'node:stream/consumers'
 import { systemClock } from '../../db/shared/system-clock.js'
 import type { PlainSql } from '../server/contract.js'
 
@@ -28,10 +31,17 @@ export function startConsumer(queueUrl: string, database: PlainSql): Consumer {
   let last: ReturnType<Consumer['last']>
   let place = 0
 
+  // Node.js's own agent, like `fetch`, can send even a request for this machine to the proxy of HTTP_PROXY.
+  const agent = new Agent({ keepAlive: true })
   const sqs = async (operation: string, body: object): Promise<unknown> => {
     const headers = { 'content-type': 'application/x-amz-json-1.0', 'x-amz-target': `AmazonSQS.${operation}` }
-    const request = { method: 'POST', headers, body: JSON.stringify({ QueueUrl: queueUrl, ...body }), signal }
-    return (await fetch(queueUrl, request)).json()
+    const sent = request(queueUrl, { method: 'POST', headers, agent, signal }).end(
+      JSON.stringify({ QueueUrl: queueUrl, ...body }),
+    )
+    // Once the response has begun, reading it reports the error.
+    sent.on('error', () => undefined)
+    const [response] = (await once(sent, 'response')) as [IncomingMessage]
+    return json(response)
   }
 
   const receiveSome = async (): Promise<void> => {
@@ -67,6 +77,7 @@ export function startConsumer(queueUrl: string, database: PlainSql): Consumer {
     stop: async () => {
       stopping.abort()
       await receiving
+      agent.destroy()
     },
   }
 }

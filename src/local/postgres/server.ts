@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { loadPg, openPostgres } from './client.js'
+import { loadPg, LOCAL_CONNECTION, openPostgres } from './client.js'
 import type { LocalDatabaseServer } from '../server/contract.js'
 import type { ServerProgram } from '../server/program.js'
 import { startServer, type ServerOptions, type StartedServer } from '../server/start.js'
@@ -94,7 +94,7 @@ const program = (passwordsOf: readonly string[], binDirectory: string | undefine
 
   async dataDirectoryAt(port) {
     const { Client } = await loadPg()
-    const client = new Client({ host: '127.0.0.1', port, user: 'postgres', database: 'postgres', ssl: false })
+    const client = new Client({ ...LOCAL_CONNECTION, host: '127.0.0.1', port, user: 'postgres', database: 'postgres' })
     client.on('error', () => undefined)
     await client.connect()
     try {

@@ -30,6 +30,7 @@ export interface StartedServer extends Pick<LocalDatabaseServer, 'stop' | 'crash
  * @throws OutboxError `DatabaseFailed`; the message says what to do.
  */
 export async function startServer(program: ServerProgram, options: ServerOptions): Promise<StartedServer> {
+  if (process.platform === 'win32') throw failed('the local database needs Linux or macOS, so on Windows run this in WSL')
   const identity = await identityFor(options.dataDirectory)
   const temporary = await mkdtemp(join(await temporaryRoot(identity), ownedBy(process.pid)))
   const dataDirectory = resolve(options.dataDirectory ?? join(temporary, 'data'))

@@ -1,4 +1,5 @@
-import { readFileSync, readdirSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { existsSync, readFileSync, readdirSync } from 'node:fs'
 import { chmod, mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -51,7 +52,26 @@ export function stillAlive(processes: readonly Process[]): readonly Process[] {
   return processes.filter(({ pid, startTime }) => all.some((one) => one.pid === pid && one.startTime === startTime))
 }
 
-function allProcesses(): readonly Stat[] {
+/** macOS has no /proc, and a small Linux image has no `ps`. */
+const allProcesses = (): readonly Stat[] => (existsSync('/proc/self/stat') ? listedInProc() : listedByPs())
+
+function listedByPs(): readonly Stat[] {
+  const columns = ['pid', 'ppid', 'stat', 'lstart', 'ucomm'].flatMap((name) => ['-o', `${name}=`])
+  const listed = execFileSync('ps', ['-A', ...columns], { encoding: 'utf8', env: { PATH: process.env.PATH, LC_ALL: 'C' } })
+  return listed
+    .trim()
+    .split('\n')
+    .flatMap((line) => {
+      // The start has five words, as in "Mon Nov 30 10:00:00 2026".
+      const [pid, parent, state = '', ...words] = line.trim().split(/\s+/)
+      if (state.startsWith('Z')) return []
+      return [
+        { pid: Number(pid), parent: Number(parent), startTime: words.slice(0, 5).join(' '), command: words.slice(5).join(' ') },
+      ]
+    })
+}
+
+function listedInProc(): readonly Stat[] {
   return readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name))
     .flatMap((name) => {

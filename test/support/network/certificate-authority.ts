@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { randomUUID } from 'node:crypto'
+import { generateKeyPairSync, randomInt, randomUUID } from 'node:crypto'
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { isIP } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -21,35 +21,37 @@ export interface CertificateAuthority extends Certificate {
   remove(): Promise<void>
 }
 
-/** Creates a certificate authority in a temporary directory. It needs OpenSSL 3 on the PATH. */
+const openssl = (...args: readonly string[]) => promisify(execFile)('openssl', args)
+
+/** Creates a certificate authority in a temporary directory. It needs `openssl`, and uses only what macOS's LibreSSL has too. */
 export async function createCertificateAuthority(): Promise<CertificateAuthority> {
   const directory = await mkdtemp(path.join(tmpdir(), 'outbox-ca-'))
   // The system's configuration would add extensions of its own.
   const config = path.join(directory, 'openssl.cnf')
   await writeFile(config, '[req]\ndistinguished_name = name\n[name]\n')
 
-  const create = async (commonName: string, options: readonly string[]): Promise<Certificate> => {
+  const create = async (commonName: string, extensions: readonly string[], issuer?: Certificate): Promise<Certificate> => {
     const base = path.join(directory, randomUUID())
     const [certFile, keyFile] = [`${base}.crt`, `${base}.key`]
-    await promisify(execFile)('openssl', [
-      ...['req', '-x509', '-config', config, '-days', '2', '-subj', `/CN=${commonName}`, '-out', certFile],
-      ...['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes', '-keyout', keyFile],
-      ...options,
-    ])
-    return { certFile, keyFile, cert: await readFile(certFile, 'utf8'), key: await readFile(keyFile, 'utf8') }
+    const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' })
+    const key = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString()
+    await writeFile(keyFile, key, { mode: 0o600 })
+    await writeFile(`${base}.ext`, extensions.join('\n'))
+    await openssl('req', '-new', '-config', config, '-key', keyFile, '-subj', `/CN=${commonName}`, '-out', `${base}.csr`)
+    await openssl(
+      ...['x509', '-req', '-in', `${base}.csr`, '-extfile', `${base}.ext`, '-sha256', '-days', '2', '-out', certFile],
+      ...['-set_serial', String(randomInt(1, 2 ** 47))],
+      ...(issuer === undefined ? ['-signkey', keyFile] : ['-CA', issuer.certFile, '-CAkey', issuer.keyFile]),
+    )
+    return { certFile, keyFile, cert: await readFile(certFile, 'utf8'), key }
   }
 
-  const root = await create(path.basename(directory), [
-    '-addext',
-    'basicConstraints=critical,CA:TRUE',
-    '-addext',
-    'keyUsage=keyCertSign',
-  ])
+  const root = await create(path.basename(directory), ['basicConstraints=critical,CA:TRUE', 'keyUsage=keyCertSign'])
   return {
     ...root,
     issue(names = ['localhost', '127.0.0.1']) {
       const altNames = names.map((name) => `${isIP(name) === 0 ? 'DNS' : 'IP'}:${name}`).join(',')
-      return create(names[0]!, ['-CA', root.certFile, '-CAkey', root.keyFile, '-addext', `subjectAltName=${altNames}`])
+      return create(names[0]!, [`subjectAltName=${altNames}`], root)
     },
     remove: () => rm(directory, { recursive: true, force: true }),
   }

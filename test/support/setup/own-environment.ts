@@ -1,0 +1,34 @@
+import { devNull } from 'node:os'
+import * as settings from '../../../src/config/settings.js'
+
+/** These variables would send a client elsewhere, or change what it does or prints. */
+const OF_OTHER_PROGRAMS = [
+  /^(AWS|CDK|OTEL|POWERTOOLS|MYSQL)_/,
+  /^PG[A-Z]/,
+  /^(DATABASE_URL|NODE_USE_ENV_PROXY|NODE_TLS_REJECT_UNAUTHORIZED|_X_AMZN_TRACE_ID)$/,
+  /^(https?|all|no)_proxy$/i,
+]
+/** The product reads these beside its settings. The tests' own variables, such as OUTBOX_SEED, stay. */
+const OF_THE_PRODUCT = /^OUTBOX_(RELAY_FUNCTION$|RING_AFTER_COMMIT$|SERVICE_USER$|SECRET_|SETTINGS_)/
+
+const settingVariables = new Set(
+  Object.values(settings).flatMap((group) =>
+    Object.values(group).map((setting) => (setting as Partial<settings.Setting<unknown>>).env),
+  ),
+)
+
+/** Removes what a developer's shell says about AWS, databases, proxies and an outbox, so that tests reach only their own servers. */
+export function isolateEnvironment(environment: NodeJS.ProcessEnv): void {
+  for (const name of Object.keys(environment)) {
+    if (settingVariables.has(name) || [OF_THE_PRODUCT, ...OF_OTHER_PROGRAMS].some((pattern) => pattern.test(name)))
+      delete environment[name]
+  }
+  Object.assign(environment, {
+    AWS_CONFIG_FILE: devNull,
+    AWS_SHARED_CREDENTIALS_FILE: devNull,
+    AWS_EC2_METADATA_DISABLED: 'true',
+    CDK_DISABLE_VERSION_CHECK: '1',
+    // On Node.js 20, each process would print this warning of seven lines.
+    AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true',
+  })
+}
