@@ -12,7 +12,7 @@ need() {
       node-24) bin=$(flock "$tools/node.lock" npx -y node@24 -p 'path.dirname(process.execPath)') && export PATH="$bin:$PATH" ;;
       php) debian_packages php-cli php-mysql php-illuminate-database ;;
       php-clients) debian_packages php-pgsql php-amqplib ;;
-      chromium | pgbouncer | golang) debian_packages "$tool" ;;
+      chromium | pgbouncer) debian_packages "$tool" ;;
       java) { command -v mvn && command -v java && command -v openssl; } > /dev/null || debian_packages maven default-jdk-headless openssl ;;
       kafka) need java && fetch kafka > /dev/null ;;
       rabbitmq) fetch rabbitmq > /dev/null ;;

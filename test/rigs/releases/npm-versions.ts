@@ -1,0 +1,96 @@
+// Runs the manual's install commands with the oldest and the newest npm, and the tutorial's tests with what they choose.
+//   npx tsx test/rigs/releases/npm-versions.ts
+// It needs a package registry. Commit first: the tarball has the working tree, and the git URL has HEAD.
+import assert from 'node:assert'
+import { cp, mkdir, readFile, writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { root } from '../../../scripts/build.mjs'
+import { CleanUp, mustSucceed, ownEnvironment, runProgram } from '../deploy-check/program.js'
+import { runSteps, type Step } from '../deploy-check/steps.js'
+
+const TOOLCHAINS = [
+  { node: 20, npm: 10 },
+  { node: 24, npm: 12 },
+] as const
+type Toolchain = (typeof TOOLCHAINS)[number]
+
+const cleanUp = new CleanUp()
+const stop = new AbortController()
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
+  process.on(signal, () => stop.abort(new Error(`stopped by ${signal}`)))
+const directory = await cleanUp.directory()
+const folderOf = (name: string, { npm }: Toolchain): string => path.join(directory, `${name}-${npm}`)
+
+/** Runs lines of shell, with the `node` and the `npm` of a toolchain if there is one. */
+async function shell(cwd: string, script: string, toolchain?: Toolchain): Promise<string> {
+  // `npm run` and `npx` pass their own npm's settings on.
+  const inherited = Object.entries(ownEnvironment()).filter(([name]) => !/^npm_(?!config_(registry|cache)$)/.test(name))
+  const tools = toolchain === undefined ? [] : [path.join(folderOf('tools', toolchain), 'node_modules/.bin')]
+  const env = {
+    ...Object.fromEntries(inherited),
+    PATH: [...tools, process.env['PATH']].join(path.delimiter),
+    AWS_EC2_METADATA_DISABLED: 'true',
+    NO_COLOR: '1',
+    npm_config_audit: 'false',
+  }
+  const result = await runProgram('sh', ['-ec', script], { cwd, env, logFile: path.join(directory, 'log'), signal: stop.signal })
+  mustSucceed(result)
+  return result.output.trim()
+}
+
+async function createProject(folder: string, manifest: object = {}): Promise<string> {
+  await mkdir(folder)
+  await writeFile(path.join(folder, 'package.json'), JSON.stringify({ private: true, ...manifest }))
+  return folder
+}
+
+async function installFromGit(): Promise<string> {
+  const page = await readFile(path.join(root, 'docs/guide/get-started.md'), 'utf8')
+  const block = /```sh\n([^`]*git\+<[^`]*)```/.exec(page)?.[1]
+  assert(block, 'get-started.md has no commands that install from git')
+  return block.replace(/<URL[^>]*>/, pathToFileURL(root).href).replace('<commit>', await shell(root, 'git rev-parse HEAD'))
+}
+
+function stepsWith(toolchain: Toolchain): readonly Step[] {
+  const { node, npm } = toolchain
+  return [
+    {
+      name: `npm ${npm} runs on Node.js ${node}`,
+      onFailure: 'ends-the-run',
+      async check() {
+        const tools = await createProject(folderOf('tools', toolchain), { allowScripts: { node: true } })
+        await shell(tools, `npm install node@${node} npm@${npm}`)
+        const versions = await shell(tools, 'echo $(node --version) $(npm --version 2> /dev/null)', toolchain)
+        assert.match(versions, new RegExp(`^v${node}\\.\\S+ ${npm}\\.`))
+        return versions
+      },
+    },
+    {
+      name: `npm ${npm} installs the tarball twice, and the tutorial's tests pass on Node.js ${node}`,
+      async check() {
+        const shop = folderOf('shop', toolchain)
+        await cp(path.join(root, 'examples/serverless'), shop, { recursive: true })
+        await mkdir(path.join(shop, 'vendor'))
+        await shell(root, `npm pack --pack-destination "${shop}/vendor"`, toolchain)
+        await shell(shop, 'npm install ./vendor/aurora-outbox-relay-*.tgz\nnpm ci', toolchain)
+        const sdk = await shell(shop, `node -p "require('@aws-sdk/client-rds-data/package.json').version"`, toolchain)
+        return `${/Tests +(.+)/.exec(await shell(shop, 'npm test', toolchain))?.[1]}, with the SDK ${sdk}`
+      },
+    },
+    {
+      name: `npm ${npm} installs from git twice`,
+      async check() {
+        const project = await createProject(folderOf('git', toolchain))
+        await shell(project, `${await installFromGit()}npm ci`, toolchain)
+        return shell(project, 'node_modules/.bin/outbox --version', toolchain)
+      },
+    },
+  ]
+}
+
+const results = await runSteps('npm', TOOLCHAINS.flatMap(stepsWith), stop.signal)
+await cleanUp.run()
+const failed = results.filter(({ failure }) => failure !== undefined).length
+console.log(`${results.length - failed} passed, ${failed} failed`)
+process.exitCode = failed === 0 ? 0 : 1
