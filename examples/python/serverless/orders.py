@@ -16,7 +16,8 @@ def place_order(tx: Transaction, order_id: str, sku: str, quantity: int) -> None
         quantity=quantity,
     )
     if inserted == 1:
-        write_event(tx, "OrderPlaced", {"orderId": order_id, "sku": sku, "quantity": quantity}, ordering_key=order_id)
+        payload = {"orderId": order_id, "sku": sku, "quantity": quantity}
+        write_event(tx, "OrderPlaced", payload, ordering_key=order_id, aggregate_id=order_id)
         return
     saved = tx.query("SELECT sku, quantity FROM orders WHERE id = CAST(:id AS uuid)", id=order_id)
     if saved != [{"sku": sku, "quantity": quantity}]:

@@ -38,10 +38,12 @@ TRANSIENT_ERRORS = {
     "TransactionNotFoundException",
 }
 TRANSIENT_SQLSTATES = {"40001", "40P01", "55P03"}  # a serialization failure, a deadlock and a lock timeout
+# These say that a column, a table, a function or a permission is missing. Their messages have names, and no values.
+NAMING_SQLSTATES = {"42703", "42P01", "42883", "42501"}
 
 
 class DatabaseError(Exception):
-    """Names a failure without the database's message, which can quote a payload."""
+    """Names a failure without the database's message, if that can quote a payload."""
 
     def __init__(self, name: str, *, is_transient: bool) -> None:
         super().__init__(name)
@@ -56,7 +58,10 @@ def call(operation: Callable[..., Any], **arguments: Any) -> Any:
     except ClientError as error:
         code, status = error.response["Error"]["Code"], error.response["ResponseMetadata"]["HTTPStatusCode"]
         if sqlstates := re.findall(r"SQLState: (\w{5})", str(error)):
-            raise DatabaseError(f"SQLSTATE {sqlstates[-1]}", is_transient=sqlstates[-1] in TRANSIENT_SQLSTATES) from None
+            sqlstate = sqlstates[-1]
+            missing = re.search(r"ERROR: ([^;\n]*)", str(error)) if sqlstate in NAMING_SQLSTATES else None
+            name = f"SQLSTATE {sqlstate}: {missing[1]}" if missing else f"SQLSTATE {sqlstate}"
+            raise DatabaseError(name, is_transient=sqlstate in TRANSIENT_SQLSTATES) from None
         raise DatabaseError(code, is_transient=code in TRANSIENT_ERRORS or status == 429 or status >= 500) from None
 
 
@@ -151,11 +156,18 @@ def transaction(work: Callable[[Transaction], Result], context: LambdaContext) -
     raise failure
 
 
-def write_event(tx: Transaction, event_type: str, payload: dict[str, Any], ordering_key: str | None = None) -> None:
-    """Writes an event. Call it last, because other writers of the ordering key wait until the commit."""
+def write_event(
+    tx: Transaction, event_type: str, payload: dict[str, Any], ordering_key: str | None = None, aggregate_id: str | None = None
+) -> None:
+    """Writes an event. Call it last, because other writers of the ordering key wait until the commit.
+
+    `outbox list --aggregate` finds the event by its `aggregate_id`.
+    """
     tx.execute(
-        "INSERT INTO outbox.events (event_type, ordering_key, payload) VALUES (:type, :key, CAST(:payload AS json))",
+        "INSERT INTO outbox.events (event_type, aggregate_id, ordering_key, payload)"
+        " VALUES (:type, :aggregate, :key, CAST(:payload AS json))",
         type=event_type,
+        aggregate=aggregate_id,
         key=ordering_key,
         payload=json.dumps(payload, ensure_ascii=False, allow_nan=False),
     )

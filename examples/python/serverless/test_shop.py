@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import threading
 import time
 import uuid
@@ -82,8 +83,10 @@ def event_in(record):
 def shop():
     control("DELETE", "faults")
     query("DROP TABLE IF EXISTS orders, stock")
-    for statement in Path(__file__).with_name("schema.sql").read_text().splitlines():
-        query(statement)
+    # The Data API takes one statement at a time. Each ends with a semicolon at the end of a line.
+    for statement in re.split(r";[ \t]*$", Path(__file__).with_name("schema.sql").read_text(), flags=re.MULTILINE):
+        if statement.strip():
+            query(statement)
     query("INSERT INTO stock VALUES ('book', 100)")
 
 
@@ -93,6 +96,17 @@ def test_an_order_is_taken_from_the_stock():
     assert [event_in(record)["data"] for record in records] == [order]
     assert consume(records) == []
     assert available() == 98
+
+
+def test_an_event_is_found_by_the_id_of_its_order():
+    order = place()
+    [record] = deliver()
+    assert query(f"SELECT id FROM outbox.events WHERE aggregate_id = '{order['orderId']}'") == [{"id": event_in(record)["id"]}]
+
+
+def test_a_misspelt_column_is_named():
+    with pytest.raises(outbox.DatabaseError, match='^SQLSTATE 42703: column "skew" does not exist$'):
+        outbox.transaction(lambda tx: tx.query("SELECT skew FROM stock WHERE sku = :sku", sku="private"), Context())
 
 
 def test_a_refused_order_has_no_event():
