@@ -29,14 +29,27 @@ export function contextIn(argument: unknown): LambdaContext | undefined {
 
 /** Returns undefined if there is no limit, and throws if the time is up. */
 export function timeLimitOf(context: LambdaContext | undefined): TimeLimit | undefined {
+  const time = timeOf(context)
+  if (time === undefined) return undefined
+  const { remainingMs, marginMs } = time
+  if (remainingMs <= marginMs) throw timedOut()
+  return { workMs: remainingMs - marginMs, graceMs: marginMs / 2 }
+}
+
+/** Returns the time until the function must respond, which is later than the end of a rollback's grace. */
+export function responseLimitMsOf(context: LambdaContext | undefined): number | undefined {
+  const time = timeOf(context)
+  return time && Math.max(0, time.remainingMs - time.marginMs / 4)
+}
+
+function timeOf(context: LambdaContext | undefined): { readonly remainingMs: number; readonly marginMs: number } | undefined {
   const remainingMs = context?.getRemainingTimeInMillis() ?? NaN
   if (context === undefined || !(remainingMs <= MAX_TIMER_MS)) return undefined
   // No invocation begins without any time, but the contexts that tests build often do.
   if (remainingMs === 0 && !margins.has(context)) return undefined
   const marginMs = margins.get(context) ?? Math.min(MAX_MARGIN_MS, Math.max(0, remainingMs) / 4)
   margins.set(context, marginMs)
-  if (remainingMs <= marginMs) throw timedOut()
-  return { workMs: remainingMs - marginMs, graceMs: marginMs / 2 }
+  return { remainingMs, marginMs }
 }
 
 export const timedOut = (): OutboxError =>

@@ -127,6 +127,55 @@ describe("a consumer's log", () => {
     expect(lines).toEqual([])
   })
 
+  describe('with an onFailure that returns a promise', () => {
+    const failing = { A: () => Promise.reject(new Error('no')) }
+    const two = [message('a'), message('b')]
+    const notHandled = (id: string) => expect.stringMatching(`^Event ${id} .A. was not handled.*: Error `) as unknown
+    beforeEach(() => {
+      vi.useFakeTimers()
+      return () => vi.useRealTimers()
+    })
+    const after = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms))
+
+    /** Returns how long the invocation took, and its result. */
+    async function invoke(onFailure: (error: unknown, failed: { messageId: string }) => unknown, timeoutMs?: number) {
+      const start = Date.now()
+      const context = timeoutMs === undefined ? undefined : { getRemainingTimeInMillis: () => start + timeoutMs - Date.now() }
+      const invoked = sqsHandler(inbox, failing, onFailure)(two, context).catch((error: unknown) => error)
+      const timed = invoked.then((result) => ({ ms: Date.now() - start, result }))
+      await vi.runAllTimersAsync()
+      return timed
+    }
+    const bothFailed = { batchItemFailures: [{ itemIdentifier: 'a' }, { itemIdentifier: 'b' }] }
+
+    test.for([undefined, 0, 10_000])('is empty, and the reports are awaited together (timeout: %s)', async (timeoutMs) => {
+      expect(await invoke(() => after(300), timeoutMs)).toEqual({ ms: 300, result: bothFailed })
+      expect(lines).toEqual([])
+    })
+
+    test('has the failure whose report rejects', async () => {
+      const report = (id: string) => (id === 'b' ? Promise.reject(new TypeError('the tracker is down')) : after(5))
+      expect(await invoke((_, { messageId }) => report(messageId))).toEqual({ ms: 5, result: bothFailed })
+      expect(lines).toEqual([notHandled('b')])
+    })
+
+    test('has, once, the failure whose report is unfinished when the function must respond', async () => {
+      const report = (id: string) => (id === 'a' ? after(20_000).then(() => Promise.reject(new Error('too late'))) : after(5))
+      expect(await invoke((_, { messageId }) => report(messageId), 10_000)).toEqual({ ms: 9_750, result: bothFailed })
+      expect(lines).toEqual([notHandled('a')])
+    })
+
+    test('is empty if onFailure throws, which fails the invocation after the earlier reports', async () => {
+      const thrown = new Error('fail the batch')
+      const onFailure = (_: unknown, { messageId }: { messageId: string }) => {
+        if (messageId === 'b') throw thrown
+        return after(300)
+      }
+      expect(await invoke(onFailure)).toEqual({ ms: 300, result: thrown })
+      expect(lines).toEqual([])
+    })
+  })
+
   test.each([
     ['sqsHandler', () => sqsHandler(inbox, handlers), (record: object) => [record]],
     ['sqsHandler with onFailure', () => sqsHandler(inbox, handlers, expect.unreachable as never), (record: object) => [record]],
