@@ -64,6 +64,21 @@ function describeKysely(dialect: Dialect, larger: Dialect) {
       return () => derived.executeQuery(compiled)
     },
   })
+
+  // Without a gate, only waiting for the handler is safe with every version.
+  const withoutGate = (one: Dialect) => {
+    const db = new Kysely<object>({ dialect: one })
+    return onKysely.createInbox({
+      database: { transaction: () => db.transaction().setIsolationLevel('read committed') },
+      ...options,
+    })
+  }
+  describeTimeout("Kysely behind a caller's wrapper", database, {
+    inbox: withoutGate(dialect),
+    withSecondConnection: withoutGate(larger),
+    prepare: (trx, sql) => () => kyselySql.raw(sql).execute(trx),
+    keepsConnection: true,
+  })
 }
 
 /** The inbox cannot see the connection behind such a wrapper. */

@@ -1,3 +1,4 @@
+import { inboxStores } from '../../store/inbox-stores.js'
 import type { SessionEnd } from '../../store/shared/inbox-port.js'
 import type { InboxSession, InNewSession } from './session.js'
 
@@ -16,8 +17,8 @@ export interface EndOptions {
 
 /** The two moments in the end of a session. Neither promise rejects. */
 interface Ending {
-  /** Resolves when the library may go on to roll back. */
-  readonly released: Promise<unknown>
+  /** Resolves when the library may go on to roll back, and says how the session was ended. */
+  readonly released: Promise<SessionEnd>
   /** Resolves to whether the server has been told to roll back. */
   readonly ended: Promise<boolean>
 }
@@ -47,9 +48,15 @@ export function endSession(
     return true
   }
   const ended = obeyedAtOnce.then((isOver) => isOver || endFromOutside()).catch(() => false)
-  if (close !== undefined) return { released: obeyedAtOnce.catch(() => undefined), ended }
+  if (close !== undefined) return { released: obeyedAtOnce.catch(() => undefined).then(() => how), ended }
+  const released = obeyed
+    .then(() => session)
+    .then(
+      ({ store }) => (store === inboxStores.mysql ? 'terminate' : how),
+      () => how,
+    )
   // The second session may have to wait for the pool, while the statement ends by itself.
-  return { released: obeyed, ended: Promise.race([ended, obeyed.then((isOver) => isOver || ended)]) }
+  return { released, ended: Promise.race([ended, obeyed.then((isOver) => isOver || ended)]) }
 }
 
 function within(timeoutMs: number, answer: Promise<boolean>): Promise<boolean> {
@@ -58,7 +65,12 @@ function within(timeoutMs: number, answer: Promise<boolean>): Promise<boolean> {
   return Promise.race([answer, timeout]).finally(() => clearTimeout(timer))
 }
 
-/** The Data API does not queue a statement behind another. This follows `cause`, because libraries wrap its error. */
+/**
+ * The Data API does not queue a statement behind another, and Prisma 8 sends none while a nested transaction is open. This
+ * follows `cause`, because libraries wrap the Data API's error.
+ */
 function isStillRunning(error: unknown): boolean {
-  return error instanceof Error && (error.message.includes('still running a query') || isStillRunning(error.cause))
+  if (!(error instanceof Error)) return false
+  const isSuspended = (error as { readonly code?: unknown }).code === 'RUNTIME.TRANSACTION_SUSPENDED'
+  return isSuspended || error.message.includes('still running a query') || isStillRunning(error.cause)
 }

@@ -12,6 +12,8 @@ export interface ConsumerUnderTest<Tx> {
   readonly withSecondConnection?: Inbox<Tx> | undefined
   /** True if the library keeps the connection until the handler returns. */
   readonly keepsConnection?: boolean
+  /** True if the session stays open on PostgreSQL although the library gets its connection back. */
+  readonly keepsSession?: boolean
   /** True if the inbox must not use a second session, and so cannot end a statement. */
   readonly waitsForStatement?: boolean
 }
@@ -63,7 +65,7 @@ let lastOrder = 1_000_000
 
 /** What a consumer may expect when its function's time runs out, whatever its driver. */
 export function describeTimeout<Tx>(name: string, database: ConsumerDatabase, consumer: ConsumerUnderTest<Tx>): void {
-  const { withSecondConnection, keepsConnection = false, waitsForStatement = false } = consumer
+  const { withSecondConnection, keepsConnection = false, keepsSession = keepsConnection, waitsForStatement = false } = consumer
   const isMysql = database.engine === 'mysql'
   const insert = (id: number) => `INSERT INTO orders (id) VALUES (${id})`
   const stored = async (...ids: number[]) =>
@@ -93,11 +95,11 @@ export function describeTimeout<Tx>(name: string, database: ConsumerDatabase, co
   const place = async (id: number, tx: Tx) => consumer.prepare(tx, insert(id))()
   const newOrders = () => [++lastOrder, ++lastOrder, ++lastOrder, ++lastOrder] as const
 
-  /** A connection that the library keeps is only idle on PostgreSQL. */
+  /** A session that the library keeps is only idle on PostgreSQL. */
   async function expectEnded(session: unknown) {
     const alive = isMysql
       ? `SELECT 1 FROM information_schema.processlist WHERE id = ${String(session)}`
-      : `SELECT 1 FROM pg_stat_activity WHERE pid = ${String(session)} ${keepsConnection ? "AND state = 'active'" : ''}`
+      : `SELECT 1 FROM pg_stat_activity WHERE pid = ${String(session)} ${keepsSession ? "AND state = 'active'" : ''}`
     await expect.poll(() => database.query(alive), { interval: 10, timeout: 5_000 }).toEqual([])
   }
 

@@ -9,9 +9,11 @@ import { eachOf } from '../../db/contracts/driver-libraries.js'
 import { startEngines, type Engine } from './engines.js'
 import { PrismaClient as MysqlClient } from './generated/mysql/client.js'
 import { PrismaClient, type Prisma } from './generated/postgres/client.js'
+import { connectPrisma8, runInPrisma8, type Prisma8Transaction } from './prisma-8.js'
 
 for (const engine of await startEngines()) {
   describePrisma(engine)
+  if (engine.engine === 'postgres') describePrisma8(engine)
   await describeTypeorm(engine)
 }
 
@@ -55,6 +57,38 @@ function describePrisma({ engine, title, asRoot, connection, driverOptions }: En
     expect(await prisma.order.findMany({ where: { id: { gt: 40 } } })).toEqual([{ id: 41n }])
     expect(await asRoot.query("SELECT payload FROM outbox.events WHERE event_type = 'Placed'")).toEqual([
       { payload: '{"id":41}' },
+    ])
+  })
+}
+
+function describePrisma8({ asRoot, connection }: Engine): void {
+  const db = connectPrisma8(connection, 10)
+  expectTypeOf(onPrisma.createInbox({ database: db })).toEqualTypeOf<onPrisma.PrunableInbox<Prisma8Transaction>>()
+  const outbox = onPrisma.createOutbox()
+  expectTypeOf(db).not.toExtend<Parameters<typeof outbox.write>[0]>()
+
+  // The contract fails if the rows of a plan without declared columns no longer arrive.
+  describeDriver<Prisma8Transaction>('Prisma 8', asRoot, {
+    createOutbox: onPrisma.createOutbox,
+    createInbox: (options) => onPrisma.createInbox({ database: db, ...options }),
+    transaction: (work) => db.transaction(work),
+    run: runInPrisma8,
+    nonTransactions: [db, db.orm],
+  })
+
+  test("Prisma 8: a model's row and its event commit or roll back together, also in a nested transaction", async () => {
+    const place = async (tx: Prisma8Transaction, id: number, error?: Error) => {
+      await tx.orm.public.Order.create({ id })
+      await outbox.write(tx, [{ eventType: 'PlacedIn8', payload: { id } }])
+      if (error !== undefined) throw error
+    }
+    await db.transaction(async (tx) => {
+      await expect(tx.transaction((nested) => place(nested, 82, new Error('out of stock')))).rejects.toThrow('out of stock')
+      await place(tx, 81)
+    })
+    expect((await asRoot.query('SELECT id FROM orders WHERE id > 80')).map(({ id }) => Number(id))).toEqual([81])
+    expect(await asRoot.query("SELECT payload FROM outbox.events WHERE event_type = 'PlacedIn8'")).toEqual([
+      { payload: '{"id":81}' },
     ])
   })
 }

@@ -17,6 +17,7 @@ import { describeTimeout, invocation, sessionRunning } from '../../db/contracts/
 import { startConsumerDatabase } from '../../support/database/consumer-database.js'
 import { PrismaClient as MysqlClient } from './generated/mysql/client.js'
 import { PrismaClient } from './generated/postgres/client.js'
+import { connectPrisma8, runInPrisma8 } from './prisma-8.js'
 
 for (const engine of ['postgres', 'mysql'] as const) {
   const database = await startConsumerDatabase(engine)
@@ -38,6 +39,30 @@ for (const engine of ['postgres', 'mysql'] as const) {
     withSecondConnection: prismaInbox(2),
     prepare: (tx, sql) => () => tx.$executeRawUnsafe(sql),
   })
+
+  if (!isMysql) {
+    const prisma8Inbox = (max: number) => onPrisma.createInbox({ database: connectPrisma8(login, max), ...options })
+    const [inbox, withSecondConnection] = [prisma8Inbox(1), prisma8Inbox(2)]
+    describeTimeout('Prisma 8', database, { inbox, withSecondConnection, prepare: (tx, sql) => () => runInPrisma8(tx, sql) })
+
+    test('Prisma 8: the deadline also ends a statement of a nested transaction', async () => {
+      const { context, expire } = invocation({ graceMs: 10_000 })
+      const insert = 'INSERT INTO orders (id) VALUES (8)'
+      const release = await database.hold(insert)
+      const handled = withSecondConnection.handle('nested', (tx) => tx.transaction((inner) => runInPrisma8(inner, insert)), {
+        context,
+        redelivered: false,
+      })
+      const session = await sessionRunning(database, insert)
+      expire()
+      try {
+        await expect(handled).rejects.toMatchObject({ code: 'HandlerTimedOut' })
+        await expect.poll(() => database.query(`SELECT 1 FROM pg_stat_activity WHERE pid = ${String(session)}`)).toEqual([])
+      } finally {
+        await release()
+      }
+    })
+  }
 
   const typeorm = await new DataSource({ type: engine, ...login, username: login.user, poolSize: 1, extra }).initialize()
   afterAll(() => typeorm.destroy())
@@ -109,6 +134,6 @@ for (const engine of ['postgres', 'mysql'] as const) {
       ...options,
     }),
     prepare: (trx, sql) => () => kyselySql.raw(sql).execute(trx),
-    keepsConnection: true,
+    keepsSession: true,
   })
 }

@@ -1,0 +1,85 @@
+import { DummyDriver, Kysely, PostgresAdapter, PostgresIntrospector, PostgresQueryCompiler, sql } from 'kysely'
+import type { CompiledQuery, DatabaseConnection, Transaction } from 'kysely'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { inGatedTransaction } from '../../../src/client/drivers/kysely-gate.js'
+import { inboxOf } from '../../../src/client/inbox/inbox.js'
+
+test.for(['before', 'after'])(
+  'a cut-off that throws %s it ends the session leaves the connection to the handler',
+  async (when) => {
+    vi.useFakeTimers()
+    onTestFinished(() => void vi.useRealTimers())
+    const steps: string[] = []
+    const inbox = inboxOf<object, object>(
+      { engineOf: () => Promise.resolve('postgres'), run: () => Promise.resolve([{ recorded: 1, markable: 1, present: 0 }]) },
+      { database: {} },
+      (_, work) => work({}).finally(() => steps.push('released')),
+      async (_, endSession) => {
+        if (when === 'after') await endSession({ how: 'abort' })
+        throw new TypeError('this version lacks a member')
+      },
+    )
+    const handler = () => new Promise((resolve) => setTimeout(resolve, 20_000)).then(() => steps.push('returned'))
+    const context = { getRemainingTimeInMillis: () => 10_000 }
+    const failure = inbox.handle('e1', handler, { context }).catch((error: unknown) => error)
+    await vi.runAllTimersAsync()
+    expect(await failure).toMatchObject({ code: 'HandlerTimedOut' })
+    expect(steps).toEqual(['returned', 'released'])
+  },
+)
+
+/** Like some dialects, this one knows its connection by identity, and the connection has private members. */
+function recordingKysely() {
+  const sent: string[] = []
+  const connection = new (class implements DatabaseConnection {
+    readonly #sent = sent
+    executeQuery(query: CompiledQuery) {
+      this.#sent.push(query.sql)
+      return Promise.resolve({ rows: [] })
+    }
+    streamQuery = () => expect.unreachable()
+  })()
+  const record = (step: string) => (given: DatabaseConnection) => {
+    sent.push(given === connection ? step : `${step} on another connection`)
+    return Promise.resolve()
+  }
+  const driver = Object.assign(new DummyDriver(), {
+    acquireConnection: () => Promise.resolve(connection),
+    beginTransaction: record('begin'),
+    commitTransaction: record('commit'),
+    rollbackTransaction: record('rollback'),
+  })
+  const db = new Kysely<unknown>({
+    dialect: {
+      createDriver: () => driver,
+      createAdapter: () => new PostgresAdapter(),
+      createQueryCompiler: () => new PostgresQueryCompiler(),
+      createIntrospector: (one) => new PostgresIntrospector(one),
+    },
+  })
+  return { db, sent }
+}
+
+test("Kysely's gate stops a statement that already has the connection, and leaves the dialect its own", async () => {
+  const { db, sent } = recordingKysely()
+  let kept!: DatabaseConnection
+  const failing = inGatedTransaction(db, async (trx) => {
+    await sql`early`.execute(trx)
+    kept = await trx.getExecutor().provideConnection((connection) => Promise.resolve(connection))
+    throw new Error('no')
+  })
+  await expect(failing).rejects.toThrow('no')
+  expect(() => kept.executeQuery(sql`late`.compile(db))).toThrow('the inbox has abandoned this transaction')
+  expect(() => kept.streamQuery(sql`late`.compile(db))).toThrow('the inbox has abandoned this transaction')
+  expect(sent).toEqual(['begin', 'early', 'rollback'])
+})
+
+test("Kysely's gate closes for no other transaction of the database", async () => {
+  const { db, sent } = recordingKysely()
+  const members = Object.getOwnPropertyNames(db.getExecutor())
+  const failing = inGatedTransaction(db, () => Promise.reject(new Error('no'))).catch(() => undefined)
+  const other = (trx: Transaction<unknown>) => failing.then(() => sql`other`.execute(trx))
+  await Promise.all([db.transaction().execute(other), inGatedTransaction(db, other)])
+  expect(sent.filter((step) => step === 'other')).toHaveLength(2)
+  expect(Object.getOwnPropertyNames(db.getExecutor())).toEqual(members)
+})
