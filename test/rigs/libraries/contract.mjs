@@ -1,0 +1,176 @@
+// Usage: node contract.mjs ADAPTER VERSION, in a service's folder. It plays each check on DATABASE_URL, and prints a line of JSON
+// for it. run.ts then counts the check's effects and events, so that the library does not report on itself.
+import { randomUUID } from 'node:crypto'
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
+import { adapters, isMysql } from './adapters.mjs'
+
+const [adapter, version] = process.argv.slice(2)
+const REMAINING_MS = 600_000
+/** A library needs less than this to roll back and release a connection. */
+const ROLLBACK_MS = 200
+const failure = new Error('the handler failed')
+
+/** Fires the timer of the latest deadline, so that no check depends on how long a statement takes. */
+let expire
+const realSetTimeout = setTimeout
+globalThis.setTimeout = (fire, delayMs, ...rest) => {
+  if (delayMs === REMAINING_MS - 1_000) expire = fire
+  return realSetTimeout(fire, delayMs, ...rest)
+}
+
+/** Resolves to the error of `call`, or to undefined. */
+async function errorOf(call) {
+  try {
+    await call()
+    return undefined
+  } catch (error) {
+    return error
+  }
+}
+
+async function expectError(call, isExpected) {
+  const error = await errorOf(call)
+  if (error === undefined || !isExpected(error)) throw new Error(`the call ended with ${error ?? 'no error'}`)
+}
+
+/**
+ * Delivers an event twice. The first handler adds its effect and goes on with `rest`, in which `await outlast()` lets the time run
+ * out, and resumes after the inbox has given up. With `inRedelivery`, it resumes in the middle of the second delivery.
+ */
+async function timeOut({ inbox, id, add }, rest, { inRedelivery = false } = {}) {
+  const resumed = Promise.withResolvers()
+  const outlast = () => (setImmediate(() => expire()), resumed.promise)
+  const parts = []
+  let returned
+  // This part of `Promise.all` is still waiting when another has ended the handler.
+  const afterHandler = (send) =>
+    (parts[parts.length] = resumed.promise
+      .then(() => returned)
+      .then(() => sleep(ROLLBACK_MS))
+      .then(send))
+  const handler = (tx) => {
+    const running = add(tx).then(() => rest(tx, outlast, afterHandler))
+    returned = errorOf(() => running)
+    return running
+  }
+  const options = { context: { getRemainingTimeInMillis: () => REMAINING_MS }, redelivered: false }
+  await expectError(
+    () => inbox.handle(id, handler, options),
+    ({ code }) => code === 'HandlerTimedOut',
+  )
+  await sleep(ROLLBACK_MS)
+  // Some libraries never answer a late statement.
+  const resume = () => (resumed.resolve(), Promise.race([returned.then(() => Promise.allSettled(parts)), sleep(2_000)]))
+  if (!inRedelivery) await resume()
+  await inbox.handle(id, (tx) => add(tx).then(() => inRedelivery && resume()))
+  return { effects: 1 }
+}
+
+/** Sends one statement after the other, as a loop does that catches the error of each item. */
+async function persist({ add }, tx) {
+  for (const end = Date.now() + 2 * ROLLBACK_MS; Date.now() < end; await nextTurn())
+    if (await errorOf(() => add(tx))) await sleep(1)
+}
+
+/** Each returns the rows that must be stored afterwards, or undefined if the library cannot play it. */
+const checks = {
+  async write(t) {
+    await t.begin((tx) => t.add(tx).then(() => t.write(tx)))
+    await t.begin(t.write)
+    return { effects: 1, events: 1 }
+  },
+  async 'write-rolled-back'(t) {
+    await expectError(
+      () => t.begin((tx) => t.write(tx).then(() => Promise.reject(failure))),
+      (error) => error === failure,
+    )
+    return {}
+  },
+  async 'write-without-transaction'(t) {
+    await expectError(
+      () => t.write(t.database),
+      ({ name }) => name === 'ConfigurationError',
+    )
+    return {}
+  },
+  async 'handle-once'(t) {
+    const handle = (end) =>
+      t.inbox.handle(t.id, (tx) =>
+        t
+          .add(tx)
+          .then(() => t.write(tx))
+          .then(end),
+      )
+    await expectError(
+      () => handle(() => Promise.reject(failure)),
+      (error) => error === failure,
+    )
+    await handle()
+    await handle()
+    return { effects: 1, events: 1 }
+  },
+  // This inbox reads the queue of a duplicate's record.
+  async 'unnamed-inbox'(t) {
+    const inbox = t.createInbox({ database: t.database })
+    for (const _ of [1, 2]) await inbox.handle(t.id, t.add, { queueArn: 'stock' })
+    await inbox.prune({ olderThanDays: 1 })
+    return { effects: 1 }
+  },
+  async 'part-after-error'(t) {
+    const { promise, resolve } = Promise.withResolvers()
+    let part
+    const handler = (tx) => Promise.all([(part = promise.then(() => t.add(tx))), Promise.reject(failure)])
+    await expectError(
+      () => t.inbox.handle(t.id, handler),
+      (error) => error === failure,
+    )
+    resolve()
+    await Promise.race([errorOf(() => part), sleep(2_000)])
+    await t.inbox.handle(t.id, t.add)
+    return { effects: 1 }
+  },
+  late: (t) => timeOut(t, (tx, outlast) => outlast().then(() => t.add(tx))),
+  'late-in-redelivery': (t) => timeOut(t, (tx, outlast) => outlast().then(() => t.add(tx)), { inRedelivery: true }),
+  'late-part': (t) =>
+    timeOut(t, (tx, outlast, afterHandler) => Promise.all([outlast().then(() => t.add(tx)), afterHandler(() => t.add(tx))])),
+  'late-loop': (t) => timeOut(t, (tx, outlast) => (void outlast(), persist(t, tx))),
+  'late-after-statement': (t) =>
+    timeOut(t, async (tx, outlast) => {
+      void sleep(100).then(outlast)
+      await errorOf(() => t.run(tx, `SELECT ${isMysql ? 'SLEEP(3)' : 'CAST(pg_sleep(3) AS text)'}`))
+      await persist(t, tx)
+    }),
+  'late-nested': (t) => t.nest && timeOut(t, (tx, outlast) => outlast().then(() => t.nest(tx, t.add))),
+  'late-in-nested': (t) =>
+    t.nest &&
+    timeOut(t, (tx, outlast) => errorOf(() => t.nest(tx, (inner) => outlast().then(() => t.add(inner)))).then(() => t.add(tx))),
+  'late-nested-part': (t) =>
+    t.nest &&
+    timeOut(t, (tx, outlast, afterHandler) => {
+      const { promise: opened, resolve } = Promise.withResolvers()
+      const nested = t.nest(tx, (inner) => (resolve(), afterHandler(() => t.add(inner))))
+      return Promise.all([nested, opened.then(outlast).then(() => t.add(tx))])
+    }),
+}
+
+async function play(check, id) {
+  const { entry = 'sql', database, nest, ...own } = await adapters[adapter](version)
+  const { begin = (work) => database.transaction(work), run = (tx, sql) => tx.query(sql) } = own
+  const { createInbox, createOutbox } = await import(`aurora-outbox-relay/${entry}`)
+  const inbox = createInbox({ consumer: 'contract', database })
+  const add = async (tx) => await run(tx, `INSERT INTO effects (id) VALUES ('${id}')`)
+  const write = (tx) => createOutbox().write(tx, [{ eventType: 'Tried', idempotencyKey: id, payload: { text: "? $1 ' ü" } }])
+  const expected = await check({ id, database, begin, run, nest, createInbox, inbox, add, write })
+  // Both connections of the pool must be usable at the same time again.
+  const both = inbox.handle(randomUUID(), () => inbox.handle(randomUUID(), () => Promise.resolve()))
+  const error = await Promise.race([both.then(() => undefined), sleep(10_000, 'the pool has lost a connection')])
+  return { expected, error }
+}
+
+for (const [name, check] of Object.entries(checks)) {
+  const id = randomUUID()
+  const played = play(check, id).catch((error) => ({ error: String(error) }))
+  console.log(JSON.stringify({ name, id, ...(await Promise.race([played, sleep(60_000, { error: 'it hangs' })])) }))
+}
+// The pools are left open, because a library that has lost a connection would never close.
+process.exit(0)
