@@ -4,7 +4,6 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path/posix'
 import { fileURLToPath } from 'node:url'
-import { eventTable } from './event-table.js'
 import { logsAndMetrics } from './logs-and-metrics.js'
 import { propsTable } from './props-table.js'
 import { configurationTables } from './stack-table.js'
@@ -32,7 +31,6 @@ export const generatedPages = (): Readonly<Record<string, string>> => ({
   'docs/reference/configuration.md': pageWithTables('docs/reference/configuration.md', configurationTables()),
   'docs/reference/construct.md': pageWithTables('docs/reference/construct.md', { props: propsTable() }),
   'docs/reference/logs-and-metrics.md': logsAndMetrics(),
-  'docs/reference/writing.md': pageWithTables('docs/reference/writing.md', { event: eventTable() }),
   'llms.txt': llmsText(),
 })
 
