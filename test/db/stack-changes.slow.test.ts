@@ -442,25 +442,22 @@ test('what a login has created works for the login that replaces it, from its fi
   if (isPostgres) expect(await team.asMaster(`SELECT pg_has_role('${role}', 'USAGE') AS held`)).toEqual([{ held: false }])
 })
 
-test.runIf(isPostgres)(
-  'a login whose objects cannot pass to its role is not replaced, and is locked when destroyed',
-  async () => {
-    const team = await newServiceTeam(account)
-    const stack = team.newStack()
-    await team.deploy(stack)
-    await team.asMaster('CREATE SCHEMA shop')
-    await team.asMaster(`GRANT USAGE, CREATE ON SCHEMA shop TO ${team.app.role}`)
-    await team.query(`CREATE FUNCTION shop.one() RETURNS integer LANGUAGE sql AS 'SELECT 1'`, team.serviceOf(stack))
-    await team.asMaster(`REVOKE CREATE ON SCHEMA shop FROM ${team.app.role}`)
+test.runIf(isPostgres)('a login whose objects cannot pass to its role is replaced all the same, and is locked', async () => {
+  const team = await newServiceTeam(account)
+  const stack = team.newStack()
+  await team.deploy(stack)
+  await team.asMaster('CREATE SCHEMA shop')
+  await team.asMaster(`GRANT USAGE, CREATE ON SCHEMA shop TO ${team.app.role}`)
+  await team.query(`CREATE FUNCTION shop.one() RETURNS integer LANGUAGE sql AS 'SELECT 1'`, team.serviceOf(stack))
+  await team.asMaster(`REVOKE CREATE ON SCHEMA shop FROM ${team.app.role}`)
 
-    expect(await team.deploy(stack, { id: 'Stock' })).toContain(`grant "${team.app.role}" CREATE on the schemas`)
-    expect(await team.isNew(stack, 'first')).toBe(true)
-    await stack.deploy({})
+  expect(await team.deploy(stack, { id: 'Stock' })).toBeUndefined()
+  expect(await team.isNew(stack, 'first')).toBe(true)
+  await stack.deploy({})
 
-    expect(await team.logins()).toEqual([])
-    expect(await team.asMaster('SELECT shop.one() AS one')).toEqual([{ one: 1 }])
-  },
-)
+  expect(await team.logins()).toEqual([])
+  expect(await team.asMaster('SELECT shop.one() AS one')).toEqual([{ one: 1 }])
+})
 
 test('users that are set up at the same time, in several databases of a cluster, do not fail each other', async () => {
   const team = await newServiceTeam(account)

@@ -13,8 +13,8 @@ export function loginName(role: string, secretArn: string): string {
 }
 
 /**
- * Creates whatever is missing of a service's role, its login and its inbox, and takes nothing away. Returns what it found wrong
- * with an existing inbox and could not repair.
+ * Creates whatever is missing of a service's role, its login and its inbox, and takes nothing away. Returns warnings: what it could
+ * not repair in an existing inbox, and which earlier logins keep their objects.
  *
  * @throws SchemaError if the database's user lacks a privilege. The message has the statement that grants it.
  */
@@ -23,11 +23,14 @@ export async function installServiceUser(context: MigrationContext, login: Servi
   const inbox = login.hasInbox
     ? await migrateInbox(database, context).catch((error: unknown) => explainRefusedMigration(error, context, 'inbox'))
     : undefined
-  await (await engineOf(database, context)).migration.makeServiceLogin(context, login)
-  return (inbox?.problems ?? []).map(({ problem, cure }) => `${problem} (${cure})`)
+  const warnings = await (await engineOf(database, context)).migration.makeServiceLogin(context, login)
+  return [...(inbox?.problems ?? []).map(({ problem, cure }) => `${problem} (${cure})`), ...warnings]
 }
 
-/** Removes a login, and leaves its role, the role's privileges and every row. */
-export async function dropServiceLogin(context: MigrationContext, login: Pick<ServiceLogin, 'role' | 'name'>): Promise<void> {
-  await (await engineOf(context.database, context)).migration.dropServiceLogin(context, login)
+/** Removes a login, and leaves its role, the role's privileges and every row. Returns warnings. */
+export async function dropServiceLogin(
+  context: MigrationContext,
+  login: Pick<ServiceLogin, 'role' | 'name'>,
+): Promise<readonly string[]> {
+  return (await engineOf(context.database, context)).migration.dropServiceLogin(context, login)
 }

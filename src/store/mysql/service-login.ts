@@ -5,7 +5,7 @@ import { integer, single, text } from '../shared/row.js'
 import { quotedSchema } from './sql-name.js'
 import { admitToDatabase, createAccount, identifiedBy, run, setPassword } from './users.js'
 
-export async function makeServiceLogin(context: MigrationContext, login: ServiceLogin): Promise<void> {
+export async function makeServiceLogin(context: MigrationContext, login: ServiceLogin): Promise<readonly string[]> {
   const { database, schema, deadline } = context
   const [role, name] = [`'${login.role}'`, `'${login.name}'@'%'`]
   const sql = `SELECT SUBSTRING_INDEX(CURRENT_USER(), '@', 1) AS me`
@@ -19,13 +19,17 @@ export async function makeServiceLogin(context: MigrationContext, login: Service
   await run(context, `GRANT ${role} TO ${name}`, 'ROLE_ADMIN')
   await run(context, `SET DEFAULT ROLE ${role} TO ${name}`, 'CREATE USER')
   await admitToDatabase(context, name)
-  if (!login.hasInbox) return
+  if (!login.hasInbox) return []
   const privileges = 'SELECT, INSERT, DELETE'
   await run(context, `GRANT ${privileges} ON ${quotedSchema(schema)}.inbox_events TO ${role}`, `${privileges}, GRANT OPTION`)
+  return []
 }
 
 /** A view, routine, trigger or event runs as the user who created it, and fails without that user. So such a login is locked. */
-export async function dropServiceLogin(context: MigrationContext, { name }: Pick<ServiceLogin, 'name'>): Promise<void> {
+export async function dropServiceLogin(
+  context: MigrationContext,
+  { name }: Pick<ServiceLogin, 'name'>,
+): Promise<readonly string[]> {
   const { database, deadline } = context
   const counts = ['views', 'routines', 'triggers', 'events'].map(
     (table) => `(SELECT COUNT(*) FROM information_schema.${table} WHERE definer = '${name}@%')`,
@@ -33,4 +37,5 @@ export async function dropServiceLogin(context: MigrationContext, { name }: Pick
   const { rows } = await database.execute({ sql: `SELECT ${counts.join(' + ')} AS objects`, repeatable: true }, { deadline })
   const account = `USER IF EXISTS '${name}'@'%'`
   await run(context, integer(single(rows), 'objects') > 0 ? `ALTER ${account} ACCOUNT LOCK` : `DROP ${account}`, 'CREATE USER')
+  return []
 }
