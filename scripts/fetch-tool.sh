@@ -24,8 +24,9 @@ case $tool in
   otel-collector) program=otel-collector ;;
   opentofu) packages=(opentofu=1.11.5 terraform-provider-aws=6.46.0) program=tofu ;;
   actionlint) packages=(actionlint=1.7.12) program=actionlint ;;
+  golang) packages=(go-nocgo=1.26.3) program=go ;;
   *)
-    echo "The tool is \"$tool\". It must be mysql-9.6, mysql-8.4, mysql-8.0, postgres-19, postgres-18, postgres-13, rabbitmq, kafka, debezium, opentofu, promtool, amtool, otel-collector or actionlint." >&2
+    echo "The tool is \"$tool\". It must be mysql-9.6, mysql-8.4, mysql-8.0, postgres-19, postgres-18, postgres-13, rabbitmq, kafka, debezium, opentofu, promtool, amtool, otel-collector, golang or actionlint." >&2
     exit 2
     ;;
 esac
@@ -91,6 +92,6 @@ if [ ! -x "$prefix/bin/$program" ]; then
 fi
 # This build looks for its components in the prefix itself.
 [ "$tool" != mysql-8.0 ] || ln -sf lib/plugin/component_validate_password.so "$prefix"
-# rabbitmq-server has no --version, and would start.
-[ "$tool" = rabbitmq ] || "$prefix/bin/$program" --version >&2
+# rabbitmq-server has no --version, and would start. Go has none either.
+[ "$tool" = rabbitmq ] || [ "$tool" = golang ] || "$prefix/bin/$program" --version >&2
 echo "$prefix/bin"

@@ -2,9 +2,8 @@
 // A rollback to a savepoint removes them too, so a missing one proves something only if no savepoint can have undone it.
 import { SqlError } from '../../core/model/errors.js'
 import type { CommitProof, SqlResult, SqlStatement } from '../../core/ports/index.js'
+import { mayUseSavepoints } from './statement-kind.js'
 
-/** Any other statement is taken to use savepoints. If that is wrong, a lost commit is at worst reported as ambiguous. */
-const WITHOUT_SAVEPOINTS = /^\s*(select|insert|update|delete|replace|with)\b/i
 const TRANSACTION_IN_PROGRESS = 1568
 
 type Query = (statement: SqlStatement) => Promise<SqlResult>
@@ -47,7 +46,7 @@ export class Proofs {
   }
 
   noteStatement(sql: string): void {
-    if (!WITHOUT_SAVEPOINTS.test(sql)) this.#noteSavepoints()
+    if (mayUseSavepoints(sql)) this.#noteSavepoints()
   }
 
   noteSharing(): void {

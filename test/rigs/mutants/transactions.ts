@@ -21,7 +21,7 @@ export const mutantsOfTransactions: readonly Mutant[] = [
     name: 'look-for-savepoints-by-their-keyword',
     breaks: 'a savepoint in a procedure goes unnoticed, so a lost commit is repeated',
     file: PROOFS,
-    find: '!WITHOUT_SAVEPOINTS.test(sql)',
+    find: 'mayUseSavepoints(sql)',
     replace: '/savepoint/i.test(sql)',
     killers: example('a lost commit is not repeated if a procedure has undone the event'),
   },

@@ -59,7 +59,7 @@ export class Attempt {
   async #runSteps(steps: readonly Step[]): Promise<void> {
     for (const step of steps) {
       await this.#passPlace()
-      if (step.kind === 'statement') await this.#insertRow(step).catch(this.#catchIfPlanned)
+      if (step.kind === 'statement') await this.#runStatement(step).catch(this.#catchIfPlanned)
       else if (step.kind === 'write') await this.#write(step).catch(this.#catchIfPlanned)
       else if (step.kind === 'savepoint') await this.#inSavepoint(step)
       else await this.#once(step)
@@ -67,9 +67,13 @@ export class Attempt {
     await this.#passPlace()
   }
 
-  async #insertRow({ by }: Step & { kind: 'statement' }): Promise<void> {
+  async #runStatement({ by, verb }: Step & { kind: 'statement' }): Promise<void> {
+    if (verb === 'SET') {
+      await this.#sendStep(by, this.game.database.engine === 'mysql' ? "SET @tenant = 'a'" : "SET LOCAL app.tenant = 'a'")
+      return
+    }
     const mark = this.#newMark('row')
-    await this.#sendStep(by, `INSERT INTO marks VALUES (${this.game.id}, '${mark}')`)
+    await this.#sendStep(by, `${verb === 'CALL' ? 'CALL add_mark' : 'INSERT INTO marks VALUES '}(${this.game.id}, '${mark}')`)
     this.kept.push(mark)
   }
 
@@ -128,7 +132,8 @@ export class Attempt {
   }
 
   #sendStep(by: Sender, sql: string): Promise<unknown> {
-    return this.#send(this.game.plan.usesSecondClient ? by : 'driver', sql)
+    const { usesSecondClient, comment } = this.game.plan
+    return this.#send(usesSecondClient ? by : 'driver', comment + sql)
   }
 
   #send(by: Sender, sql: string): Promise<unknown> {

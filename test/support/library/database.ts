@@ -11,6 +11,7 @@ export const CONSUMER = 'plans'
 export const EXISTING_KEY = 'existing'
 /** The events that a plan can record in the inbox: that of `inbox.handle`, and those of `inbox.once`. */
 const INBOX_EVENTS = ['message', 'a', 'b']
+const ADD_MARK = 'INSERT INTO marks VALUES (p_plan, p_mark)'
 
 export type Send = (sql: string) => Promise<unknown>
 
@@ -44,6 +45,7 @@ export class PlanDatabase {
     const { engine, api, url, query, connect } = await (mysqlUrl === undefined ? onPostgres() : onMysql(mysqlUrl))
     for (const sql of [
       'CREATE TABLE marks (plan integer, mark varchar(100))',
+      `CREATE PROCEDURE add_mark(p_plan integer, p_mark varchar(100)) LANGUAGE SQL ${engine === 'mysql' ? ADD_MARK : `AS '${ADD_MARK}'`}`,
       'CREATE INDEX marks_by_plan ON marks (plan)',
       'CREATE INDEX events_by_plan ON outbox.events (aggregate_id)',
       'CREATE TABLE ballast (n integer)',

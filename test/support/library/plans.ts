@@ -5,8 +5,8 @@ import fc from 'fast-check'
 export type Sender = 'driver' | 'second client'
 
 export type Step =
-  /** The caller inserts a row of its own. */
-  | { readonly kind: 'statement'; readonly by: Sender }
+  /** The caller inserts a row of its own, directly or in a procedure, or sets a variable. */
+  | { readonly kind: 'statement'; readonly by: Sender; readonly verb: 'INSERT' | 'CALL' | 'SET' }
   /** `key` is the idempotency key of the first event. */
   | { readonly kind: 'write'; readonly events: number; readonly key: 'none' | 'new' | 'existing'; readonly isOrdered: boolean }
   /** After an error in `steps`, the caller rolls back to the savepoint and continues. */
@@ -37,6 +37,8 @@ export interface Plan {
   readonly catchesErrors: boolean
   /** Without this, the driver sends all steps. */
   readonly usesSecondClient: boolean
+  /** Each statement of the steps begins with this, as generated SQL often does. */
+  readonly comment: string
 }
 
 const { constant, constantFrom, record } = fc
@@ -47,7 +49,7 @@ const by = constantFrom<Sender>('driver', 'second client')
 const at = fc.nat(30)
 const loss = constantFrom<Loss>('response', 'response', 'response', 'request', 'transaction')
 
-const statement = record({ kind: constant('statement'), by })
+const statement = record({ kind: constant('statement'), by, verb: constantFrom('INSERT', 'INSERT', 'SET', 'CALL') })
 const write = record({
   kind: constant('write'),
   events: constantFrom(1, 1, 2),
@@ -76,10 +78,12 @@ const trouble = weighted<Trouble>(
 /** Only a consumer has a deadline. */
 export const plans: fc.Arbitrary<Plan> = record({
   role: constantFrom('service', 'service', 'consumer'),
-  steps: stepsOf(2, 3),
+  // A write between two statements is a common transaction, which the other steps would seldom form.
+  steps: weighted<Step[]>([3, stepsOf(2, 3)], [1, fc.tuple(statement, write, statement)]),
   trouble,
   catchesErrors: constantFrom(false, true, true),
   usesSecondClient: fc.boolean(),
+  comment: constantFrom('', '-- name: RollbackOrder\n', '/* SELECT */ '),
 }).map((plan) => (plan.trouble.kind === 'deadline' ? { ...plan, role: 'consumer' } : plan))
 
 /** Counts the places at which a trouble can strike. */

@@ -1,7 +1,7 @@
 // What the library promises about a transaction. docs/reference/writing.md and consuming.md state the same exceptions.
 import { SqlError } from '../../../src/core/model/errors.js'
 import type { Attempt } from './attempt.js'
-import type { Step } from './plans.js'
+import type { Plan, Step } from './plans.js'
 import type { Call } from './player.js'
 
 /** Each rule returns whether a call has kept it. */
@@ -39,7 +39,7 @@ const rules: Rules = {
     if (!isAmbiguous(call.error)) return true
     const hasProof = lastOf(call.attempts)?.kept.some((mark) => mark.startsWith('event') || mark === 'record of message')
     // An event that is missing after a failover shows nothing if a savepoint may have undone it.
-    const mayBeUndone = call.plan.role === 'service' && call.stored.length === 0 && mayUndo(call.plan.steps)
+    const mayBeUndone = call.plan.role === 'service' && call.stored.length === 0 && mayUndo(call.plan, call.plan.steps)
     return hasProof === false || mayBeUndone
   },
 }
@@ -89,11 +89,12 @@ const lastOf = (attempts: readonly Attempt[]): Attempt | undefined => attempts.a
 const isStored = (attempt: Attempt | undefined, { stored }: Call): boolean =>
   attempt?.kept.toSorted().join() === stored.toSorted().join()
 
-const mayUndo = (steps: readonly Step[]): boolean =>
-  steps.some(
-    (step) =>
-      step.kind === 'savepoint' || ('by' in step && step.by === 'second client') || ('steps' in step && mayUndo(step.steps)),
-  )
+/** The library sees neither what a procedure does nor what a second client sends. */
+const mayUndo = (plan: Plan, steps: readonly Step[]): boolean =>
+  steps.some((step) => {
+    if (step.kind === 'statement') return step.verb === 'CALL' || (plan.usesSecondClient && step.by === 'second client')
+    return step.kind === 'savepoint' || ('steps' in step && mayUndo(plan, step.steps))
+  })
 
 /** Tells what happened, for the message of a failure. */
 export function describeCall({ attempts, error, isSkippedAsDuplicate, stored }: Call): string {
