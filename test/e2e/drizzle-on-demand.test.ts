@@ -136,6 +136,22 @@ describe('createRdsDataClient() while the cluster resumes', () => {
     expect([sent('BeginTransaction'), await stored(), services.invoked.length]).toEqual([6, 1, 1])
   })
 
+  test('repeats a prepared query with its own values, although another call has used it since', async () => {
+    const { db } = serviceOn(dataApi.createRdsDataClient())
+    const echo = db
+      .select({ name: sql<string>`${sql.placeholder('name')}` })
+      .from(sql`(SELECT 1) AS one`)
+      .prepare('echo')
+    const answers: unknown[] = []
+    const wait = vi.spyOn(systemClock, 'sleep').mockImplementationOnce(async () => {
+      answers.push(await echo.execute({ name: 'second' }))
+    })
+    onTestFinished(() => wait.mockRestore())
+    api.inject({ fault: { kind: 'error', name: 'DatabaseResumingException' } })
+    answers.push(await echo.execute({ name: 'first' }))
+    expect(answers).toEqual([[{ name: 'second' }], [{ name: 'first' }]])
+  })
+
   test("throws the SDK's error after a minute", async () => {
     const waitedMs = skipWaits()
     fail('DatabaseResumingException', 100)
