@@ -101,7 +101,7 @@ describe('the doorbell', () => {
 })
 
 describe('the doorbell with OUTBOX_RING_AFTER_COMMIT', () => {
-  const timeout = holdTimers(3000)
+  const [timeout, halfway] = [holdTimers(3000), holdTimers(1500)]
   beforeEach(() => void vi.stubEnv('OUTBOX_RING_AFTER_COMMIT', 'on'))
 
   it('has time for a later call that takes 700 ms', async () => {
@@ -119,6 +119,19 @@ describe('the doorbell with OUTBOX_RING_AFTER_COMMIT', () => {
     services.faults.set({ rules: [{ service: 'lambda', times: 1, fault: { kind: 'throttle' } }] })
     await createDoorbell().ring()
     expect(services.invoked).toHaveLength(before + 1)
+  })
+
+  it('tries once more when a request hangs for half of its time', async () => {
+    services.faults.set({ rules: [{ service: 'lambda', times: 1, fault: { kind: 'latency', ms: 5000 } }] })
+    const before = calls()
+    const ring = createDoorbell().ring()
+    await expect.poll(calls, { interval: 5 }).toBe(before + 1)
+    halfway.expire()
+    await ring
+    expect(calls()).toBe(before + 2)
+    timeout.expire()
+    await new Promise(setImmediate)
+    expect(warnings).toEqual([])
   })
 
   it('coalesces the rings behind a call that hangs, and does not let them wait for it', async () => {

@@ -76,7 +76,7 @@ export function serviceRing(functionName: string | undefined, loading: Promise<L
 
 /** Nothing makes up for a lost ring soon, so each one is reported. */
 function onDemandRing(functionName: string | undefined, loading: Promise<LambdaSdk>): () => Promise<void> {
-  const ring = createRing(loading, undefined, 2)
+  const ring = repeatingIfSilent(createRing(loading, undefined, 2))
   let inFlight: Promise<void> | undefined
   let next: Promise<void> | undefined
   const start = (timeoutMs: number): Promise<void> => {
@@ -93,6 +93,18 @@ function onDemandRing(functionName: string | undefined, loading: Promise<LambdaS
     await start(ON_DEMAND_LIMIT_MS - TIMEOUT_MS)
   }
   return () => next ?? (inFlight === undefined ? start(ON_DEMAND_LIMIT_MS) : (next = startNext()))
+}
+
+/** The SDK retries only a request that has failed. One that hangs gets a second beside it, because it may still succeed. */
+function repeatingIfSilent(ring: Ring): Ring {
+  return async (functionName, timeoutMs) => {
+    const first = ring(functionName, timeoutMs)
+    let timer: NodeJS.Timeout | undefined
+    const second = new Promise<string | null>((resolve) => {
+      timer = setTimeout(() => resolve(ring(functionName, timeoutMs / 2)), timeoutMs / 2)
+    })
+    return Promise.race([first, second.then((reason) => (reason === null ? null : first))]).finally(() => clearTimeout(timer))
+  }
 }
 
 function briefRing(functionName: string | undefined, loading: Promise<LambdaSdk>): () => Promise<void> {
