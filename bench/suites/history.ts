@@ -4,6 +4,7 @@ import { createConnection } from 'mysql2/promise'
 import type { CallName } from '../../src/console/contract.js'
 import { handleCall } from '../../src/console/handlers.js'
 import type { SqlDatabase, SqlExecutor } from '../../src/core/ports/index.js'
+import { createSerializer } from '../../src/db/shared/transaction.js'
 import { startMysql } from '../../src/local/mysql/server.js'
 import { startPostgres } from '../../src/local/postgres/server.js'
 import { readDeliveryState } from '../../src/operations/diagnostics/delivery-state.js'
@@ -114,7 +115,11 @@ async function start(engine: EngineName, context: SuiteContext): Promise<TestCon
   if ('execute' in client) return mysqlCalls(client)
   // The rows that a parallel worker reads would not be counted.
   await client.query('SET max_parallel_workers_per_gather = 0')
-  return postgresConnection(client)
+  // A command sends several statements at once, which pg deprecates on one connection.
+  const connection = postgresConnection(client)
+  const inTurn = createSerializer()
+  const execute: SqlExecutor['execute'] = (...call) => inTurn(() => connection.executor.execute(...call))
+  return { ...connection, executor: { ...connection.executor, execute } }
 }
 
 /** Returns what `status`, `list` and the console's pages ask of the database. */
