@@ -2,6 +2,7 @@ import mysql from 'mysql2/promise'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { createDataApiDatabase, createInbox, type DataApiTransaction } from '../../src/client/drivers/data-api.js'
 import * as onMysql2 from '../../src/client/drivers/mysql2.js'
+import { withoutValues } from '../../src/client/inbox/failure-text.js'
 import { CONSUMER, PlanDatabase } from '../support/library/database.js'
 import { driversOf, type Driver, type DriverName } from '../support/library/drivers.js'
 
@@ -68,6 +69,45 @@ test.runIf(isMysql)('a lost commit is not repeated if a procedure has undone the
   })
   await expect(committed).rejects.toMatchObject({ kind: 'ambiguous' })
   expect(await database.storedBy(id)).toEqual(['row'])
+})
+
+test.for([
+  ['-- name: PlaceOrder\nSELECT 1', '/* shop */ SELECT 1'],
+  ['(SELECT 1)', '(SELECT 1)'],
+  isMysql ? ['SET @tenant = 1', 'SET @tenant = 2'] : ['SET LOCAL app.tenant = 1', 'SET LOCAL app.tenant = 2'],
+  ['CREATE TEMPORARY TABLE IF NOT EXISTS draft (n integer)', `DROP ${isMysql ? 'TEMPORARY ' : ''}TABLE draft`],
+  ['SAVEPOINT part', 'RELEASE SAVEPOINT part'],
+] as const)('a transaction that a failover takes runs again if its event stands between %j and %j', async ([before, after]) => {
+  const id = ++lastId
+  let attempts = 0
+  onTestFinished(() => dataApi.stopLosing())
+  await dataApi.transaction(async (tx) => {
+    await tx.execute(before)
+    await dataApi.outbox.write(tx, eventsOf(id))
+    await tx.execute(after)
+    if (++attempts === 1) dataApi.lose('commit', 'transaction')
+  })
+  expect([attempts, await database.storedBy(id)]).toEqual([2, ['event']])
+})
+
+test.for(['P0001', '45000'])("a service's own message with SQLSTATE %s is whole, except in a consumer's log", async (state) => {
+  const [name, text] = [`refuse_${state}`, "'order value ''900'' is refused: CREDIT_LIMIT'"]
+  const body = isMysql
+    ? `SIGNAL SQLSTATE '${state}' SET MESSAGE_TEXT = ${text}`
+    : `LANGUAGE plpgsql AS $$ BEGIN RAISE ${text} USING ERRCODE = '${state}'; END $$`
+  await database.sdk.executeStatement({ ...database.target, sql: `CREATE PROCEDURE ${name}() ${body}` })
+  const error = await dataApi.transaction((tx) => tx.execute(`CALL ${name}()`)).catch((thrown: unknown) => thrown)
+  expect((error as Error).message).toContain("order value '900' is refused: CREDIT_LIMIT")
+  expect(withoutValues(error)).not.toMatch(/900|CREDIT_LIMIT/)
+})
+
+test('the call of a missing procedure fails at once, and does not say that it may have committed', async () => {
+  database.api.requests.length = 0
+  await expect(database.api.databaseAs().execute({ sql: 'CALL missing()', repeatable: false })).rejects.toMatchObject({
+    kind: 'permanent',
+    message: expect.stringMatching(/^DatabaseErrorException .*does not exist/) as string,
+  })
+  expect(database.api.requests).toHaveLength(1)
 })
 
 test.runIf(isMysql)("another client's deadlock is noticed in a session whose autocommit is off", async () => {

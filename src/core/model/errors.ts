@@ -42,7 +42,8 @@ export class ConfigurationError extends OutboxError {
  * - `rolled-back`: It ran and had no effect (serialization failure, deadlock, lock timeout). A retry is safe.
  * - `ambiguous`: It may have run (lost response, timeout, 5xx). Look up its token or id before you assume either.
  * - `oversize`: The response exceeded the Data API's limit (1 MiB, or 64 KB a row). The statement may have run.
- * - `transaction-lost`: The whole transaction was rolled back. Run it again from the start.
+ * - `transaction-lost`: The whole transaction was rolled back. Run it again from the start, unless a `permanent` error that you
+ *   have caught was the cause.
  * - `permanent`: A retry would fail too (syntax, permission, constraint, wrong ARN or secret).
  */
 export type SqlFailureKind = 'not-executed' | 'rolled-back' | 'ambiguous' | 'oversize' | 'transaction-lost' | 'permanent'

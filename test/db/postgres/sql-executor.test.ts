@@ -230,4 +230,14 @@ describe("error messages for a user's mistakes", () => {
       }),
     ).rejects.toThrow(/42804: .*CAST\(:id AS uuid\)/)
   })
+
+  test.each([
+    ['an operator', 'gen_random_uuid() = :id', false],
+    ['a function', 'uuid_send(:id) IS NULL', true],
+  ])('a string that does not fit %s gets the advice to cast it', async (_, condition, mayBeOurs) => {
+    const statement = { sql: `SELECT ${condition}`, parameters: { id: '0197f3a2-0000-7000-8000-000000000000' }, repeatable: true }
+    const message = await database.execute(statement).then(() => 'no error', String)
+    expect(message).toMatch(/42883: .*CAST\(:id AS uuid\)/)
+    expect(message.includes('migrate')).toBe(mayBeOurs)
+  })
 })
