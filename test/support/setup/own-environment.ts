@@ -21,7 +21,7 @@ const settingVariables = new Set(
 export function isolateEnvironment(environment: NodeJS.ProcessEnv): void {
   for (const name of Object.keys(environment)) {
     if (settingVariables.has(name) || [OF_THE_PRODUCT, ...OF_OTHER_PROGRAMS].some((pattern) => pattern.test(name)))
-      delete environment[name]
+      Reflect.deleteProperty(environment, name)
   }
   Object.assign(environment, {
     AWS_CONFIG_FILE: devNull,
