@@ -13,7 +13,10 @@ test('status shows who paused a destination and why, until it is resumed', async
   const misspelt = await run('pause', 'qeue', '--reason', 'maintenance')
   expect([misspelt.code, misspelt.err]).toEqual([2, expect.stringContaining('Did you mean "queue"?')])
   expect(await json('pause', '--destination', 'queue', '--reason', 'maintenance')).toMatchObject({ changed: true, actor: ann })
-  expect(await run('pause', 'queue', '--reason', 'again')).toMatchObject({ code: 0, out: '"queue" was paused already\n' })
+  expect(await run('pause', 'queue', '--reason', 'again')).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(/^"queue" was already paused by arn:\S+ann /) as string,
+  })
   expect(await claim('queue')).toEqual([])
 
   expect((await run('status')).out).toMatch(

@@ -153,7 +153,7 @@ test('an order that never arrived is found, and replayed to the consumer that la
 
   await expect.poll(lacking).toEqual([])
   expect(effects).toEqual(['OrderPlaced 41', 'OrderCancelled 42'])
-  expect(await outbox(show, { 'event id': id })).toContain('handled by "stock"')
+  expect(await outbox(show, { 'event id': id })).toContain('handled by a consumer named "stock"')
 })
 
 test('a FIFO consumer that is rolled back continues in order, and an event that it cannot handle is let go', async () => {

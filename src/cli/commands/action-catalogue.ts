@@ -10,7 +10,7 @@ export const actionCommands: readonly ActionCommand[] = [
     ...retryAction,
     examples: [
       ['outbox retry --error Webhook400 --dry-run', 'count the matching events'],
-      ['outbox retry --destination queue --status failed --reason "its policy is corrected"', 'only the failed events'],
+      ['outbox retry --destination queue --status failed --limit all --reason "fixed"', 'only the failed events'],
       ['outbox retry --destination queue --status pending --reason "it is back"', 'do not wait after an outage'],
     ],
   },
@@ -23,42 +23,49 @@ export const actionCommands: readonly ActionCommand[] = [
     action: 'redrive',
     ...eventActions.redrive,
     isHidden: true,
-    examples: [['outbox redrive --destination queue --reason "its policy is corrected"', 'retry the failed events']],
+    examples: [['outbox redrive --destination queue --limit all --reason "fixed"', 'retry the failed events']],
   },
   {
     action: 'reroute',
     ...eventActions.reroute,
     examples: [
-      ['outbox reroute --destination old --to bus --reason "old is gone"', 'events of a destination that was removed'],
-      ['outbox reroute --destination "" --to bus --reason "nobody wanted them"', 'events without a route'],
+      ['outbox reroute --destination old --to bus --limit all --reason "old is gone"', 'events of a removed destination'],
+      ['outbox reroute --destination "" --type OrderPaid --to bus --limit all --reason "had no route"', 'events without a route'],
     ],
   },
   {
     action: 'release',
     ...eventActions.release,
-    examples: [['outbox release --key customer-7 --reason "may come out of order"', 'unblock an ordering key']],
+    examples: [
+      ['outbox release --key customer-7 --destination queue --reason "may come out of order"', 'unblock an ordering key'],
+    ],
   },
   {
     action: 'discard',
     ...eventActions.discard,
     examples: [
-      [`outbox discard --id ${id} --dry-run`, 'preview the action'],
-      [`outbox discard --id ${id} --reason "sent by hand"`, 'drop the event without delivering it'],
+      ['outbox discard --type OrderPaid --written-from 3h --written-until 2h --dry-run', 'count the events of a period'],
+      [`outbox discard --id ${id} --status failed --reason invalid`, 'drop it only where it has failed'],
     ],
   },
   {
     action: 'acknowledge',
     ...eventActions.acknowledge,
-    examples: [['outbox acknowledge --destination partner --reason "down until Monday"', 'stop the alarm; delivery continues']],
+    examples: [
+      ['outbox acknowledge --destination partner --limit all --reason "down until Monday"', 'stop the alarm; delivery continues'],
+    ],
   },
   {
     action: 'replay',
     ...eventActions.replay,
     examples: [
       ['outbox replay --type OrderPaid --from 2026-11-29T10:00:00Z --dry-run', 'count the matching events'],
-      ['outbox replay --type OrderPaid --to reports --reason "new consumer"', 'replay to one destination'],
-      [`outbox replay --id ${id} --again --reason "its effect was lost"`, 'make inbox consumers process it again'],
-      [`outbox replay --id ${id} --status discarded --reason "wanted after all"`, 'undo a discard'],
+      [
+        'outbox replay --destination bus --type OrderPaid --to reports --limit all --reason "new consumer"',
+        'replay to one destination',
+      ],
+      [`outbox replay --id ${id} --destination queue --again --reason lost`, 'make inbox consumers process it again'],
+      [`outbox replay --id ${id} --destination queue --status discarded --reason wanted`, 'undo a discard'],
     ],
   },
 ]

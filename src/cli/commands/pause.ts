@@ -3,9 +3,10 @@ import { Command } from 'commander'
 import { inSchema } from '../../config/problem.js'
 import { ConfigurationError } from '../../core/model/errors.js'
 import { pauseDescriptions } from '../../operations/actions/catalogue.js'
-import { executePause } from '../../operations/actions/execute.js'
+import { executePause, type PauseResult } from '../../operations/actions/execute.js'
 import { commandLine } from '../../operations/format/command-line.js'
 import { printable } from '../../operations/format/escape.js'
+import { alreadyPausedText } from '../../operations/format/pause-text.js'
 import { readDestinations } from '../../store/meta/destinations.js'
 import type { PauseChange } from '../../store/shared/engine-port.js'
 import { readActor } from './actor.js'
@@ -46,8 +47,7 @@ export function pauseCommand(action: PauseChange['action'], { terminal, willChan
           const isConfigured = known.some(({ name, configured }) => configured && name === destination)
           const change = { action, destination, reason, actor: await readActor(connection, database), request: randomUUID() }
           willChange(connection)
-          const changed = await executePause(database, connection.schema, change)
-          return { ...change, changed, isConfigured }
+          return { ...change, ...(await executePause(database, connection.schema, change)), isConfigured }
         }),
       )
       if (options.json === true) writeJson(terminal, result)
@@ -68,9 +68,9 @@ function readDestination(argument: string | undefined, option: string | undefine
   throw new ConfigurationError('--destination', '--destination is not set. It must be a destination that outbox status lists')
 }
 
-function resultText({ action, destination, changed }: PauseChange & { readonly changed: boolean }, schema: string): string {
+function resultText({ action, destination, changed, heldBy }: PauseChange & PauseResult, schema: string): string {
   if (action === 'resume') return changed ? 'is resumed' : 'was not paused by an operator'
-  if (!changed) return 'was paused already'
+  if (!changed) return heldBy === undefined ? 'was paused already' : printable(alreadyPausedText(heldBy, Date.now()))
   const resume = commandLine({ action: 'resume', filter: { destination } })
   return `is paused. Events in flight may still arrive, and the backlog alarm stays active. To resume: ${inSchema(resume, schema)}`
 }

@@ -34,8 +34,7 @@ const status: AddFields = (output, command, terminal) =>
 
 const list: AddFields = async (output, command, terminal) => {
   const { events = [] } = output as { events?: EventKey[] }
-  // No program of that release can have asked for all rows, and they may be too many for one statement.
-  if (events.length === 0 || command.getOptionValue('limit') === Infinity) return undefined
+  if (events.length === 0) return undefined
   const legacy = await withSource(command, terminal, (source) => readEvents(source, events))
   if (legacy === undefined) return undefined
   const legacyWins = command.getOptionValue('legacyStatuses') === true

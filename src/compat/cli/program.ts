@@ -31,6 +31,8 @@ export async function runWithDeprecatedFields(
     else held.json += text
   }
   const program = createProgram({ ...terminal, out }).hook('preAction', (_, command) => {
+    // That release had no `--limit all`, and its fields would not hold for one.
+    if (command.getOptionValue('limit') === Infinity) return
     if (command.getOptionValue('json') === true && command.name() in LEGACY_FIELDS) held.command = command
   })
   try {

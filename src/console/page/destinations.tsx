@@ -1,5 +1,5 @@
-import { type Backlog, describePause } from '../../core/model/backlog.js'
-import { handedToDebezium, usesDebezium } from '../../core/model/debezium.js'
+import type { Backlog } from '../../core/model/backlog.js'
+import type { DestinationState } from '../../operations/format/destination-state.js'
 import { shortTarget } from '../../operations/format/text.js'
 import type { Overview } from '../contract.js'
 import { eventsAddress } from './shared/address.js'
@@ -8,7 +8,7 @@ import { useOutbox } from './shared/outbox.js'
 
 /** Shows each destination with its state, its backlog and its deliveries in the last hour. */
 export function Destinations({ now }: { readonly now: Overview }) {
-  const { destinations, pauses, paces, traffic, throughputs, checks } = now
+  const { destinations, states, pauses, traffic, throughputs } = now
   const { plan } = useOutbox()
   const shown = destinations
     .filter((one) => one.configured || one.due + one.scheduled + one.failed + one.acknowledged > 0)
@@ -24,7 +24,7 @@ export function Destinations({ now }: { readonly now: Overview }) {
             <th class="number">Waiting</th>
             <th class="number">Oldest</th>
             <th class="number">Failed</th>
-            <th class="number">Delivered a minute</th>
+            <th class="number">Delivered per minute</th>
             <th>Last hour</th>
             <th>Delivery</th>
           </tr>
@@ -33,12 +33,8 @@ export function Destinations({ now }: { readonly now: Overview }) {
           {shown.map((one) => {
             const { destination, target, due, failed, ageSeconds } = one
             const flow = traffic.destinations.find((rates) => rates.destination === destination)
-            const pause = pauses.find((found) => found.destination === destination)
-            const isPaused = pause !== undefined
-            const rejectsAll = paces.some((pace) => pace.destination === destination && pace.rejectsAll)
-            // The problem of a relay or a transaction has no destination in its filter, and delays all of them.
-            const isDelayed =
-              due > 0 && checks.some(({ filter }) => filter && (filter.destination ?? destination) === destination)
+            const isPaused = pauses.some((found) => found.destination === destination)
+            const state = states.find((found) => found.destination === destination)
             const label = isPaused ? 'Resume' : 'Pause'
             return (
               <tr key={destination}>
@@ -46,9 +42,7 @@ export function Destinations({ now }: { readonly now: Overview }) {
                   <a href={eventsAddress({ destination })}>{destinationLabel(destination)}</a>
                   {target !== null && shortTarget(target) !== destination && <small title={target}>{shortTarget(target)}</small>}
                 </th>
-                <td data-name="State">
-                  <Condition backlog={one} pause={pause} rejectsAll={rejectsAll} isDelayed={isDelayed} />
-                </td>
+                <td data-name="State">{state && <Condition backlog={one} state={state} isPaused={isPaused} />}</td>
                 <td class="number" data-name="Waiting">
                   <Amount count={due} address={eventsAddress({ destination, status: 'pending' })} />
                 </td>
@@ -58,7 +52,7 @@ export function Destinations({ now }: { readonly now: Overview }) {
                 <td class="number" data-name="Failed">
                   <Amount count={failed} address={eventsAddress({ destination, status: 'failed' })} />
                 </td>
-                <td class="number" data-name="Delivered a minute">
+                <td class="number" data-name="Delivered per minute">
                   {numberText(throughputs.find((rates) => rates.destination === destination)?.delivered ?? 0)}
                 </td>
                 <td class="hour">
@@ -90,30 +84,19 @@ const Amount = ({ count, address }: { readonly count: number; readonly address: 
 
 interface ConditionProps {
   readonly backlog: Backlog
-  readonly pause: Overview['pauses'][number] | undefined
-  readonly rejectsAll: boolean
-  readonly isDelayed: boolean
+  readonly state: DestinationState
+  readonly isPaused: boolean
 }
 
-function Condition({ backlog, pause, rejectsAll, isDelayed }: ConditionProps) {
-  const { destination, configured, paused, retrying, suspected, acknowledged, scheduled } = backlog
+function Condition({ backlog, state: { tone, text }, isPaused }: ConditionProps) {
+  const { paused, retrying, suspected, acknowledged, scheduled } = backlog
   const notes = [
+    paused === null || isPaused ? '' : `next attempt ${paused.seconds < 1 ? 'now' : `in ${shortAge(paused.seconds)}`}`,
     paused === null && retrying > 0 ? `${numberText(retrying)} retrying` : '',
     suspected > 0 ? `${numberText(suspected)} suspected` : '',
     acknowledged > 0 ? `${numberText(acknowledged)} acknowledged` : '',
     scheduled > 0 ? `${numberText(scheduled)} scheduled` : '',
   ].filter((note) => note !== '')
-  const whileUp = isDelayed ? ['pending', 'delayed'] : ['delivered', usesDebezium(backlog) ? handedToDebezium : 'up']
-  const [tone, text] = !configured
-    ? ['failed', destination === '' ? 'waits for a route' : 'not configured']
-    : pause !== undefined
-      ? ['pending', describePause(pause.actor)]
-      : paused === null
-        ? whileUp
-        : [
-            'failed',
-            `${rejectsAll ? 'rejecting' : 'down'}, next probe ${paused.seconds < 1 ? 'now' : `in ${shortAge(paused.seconds)}`}`,
-          ]
   return (
     <>
       <span class={`state ${tone}`}>{text}</span>

@@ -37,6 +37,6 @@ export function headlineOf(now: Overview | null, error: string | null): Headline
 /** Says when the last relay pass ended. A relay that has a problem gets a card instead. */
 function heartbeatText({ checks, lastPassAtMs, aheadMs }: Overview): string {
   if (!checks.some(({ name, ok }) => name === 'relay' && ok)) return ''
-  if (lastPassAtMs === null) return 'The first relay pass is running.'
-  return `Last relay pass: ${shortAge((Date.now() + aheadMs - lastPassAtMs) / 1000)} ago.`
+  if (lastPassAtMs === null) return "The relay's first run is in progress."
+  return `Last relay run: ${shortAge((Date.now() + aheadMs - lastPassAtMs) / 1000)} ago.`
 }

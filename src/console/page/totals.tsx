@@ -20,8 +20,8 @@ export function Totals({ now: { destinations, throughputs } }: { readonly now: O
     ['Waiting', numberText(due), 'Events that are due, neither failed nor acknowledged'],
     ['Oldest', due === 0 ? '–' : shortAge(oldest), 'How long the oldest of them has been due'],
     ['Failed', numberText(total(destinations.map((one) => one.failed))), 'Events that have failed, and are not acknowledged'],
-    ['Written a minute', numberText(total(rates.map((one) => one.written))), period],
-    ['Delivered a minute', numberText(total(rates.map((one) => one.delivered))), period],
+    ['Written per minute', numberText(total(rates.map((one) => one.written))), period],
+    ['Delivered per minute', numberText(total(rates.map((one) => one.delivered))), period],
     ['Time to drain', timeToDrain, 'Estimated time until the last backlog is empty, without the events behind failed ones'],
   ] as const
   return (

@@ -25,6 +25,7 @@ import {
   type TableName,
 } from '../../store/shared/adoption-port.js'
 import { requireVersion } from '../../store/meta/schema-version.js'
+import { adviseOnRename } from '../format/adoption-text.js'
 import { decideChange, staleTriggers, type Change } from './change.js'
 import { backfillPendingRows, type BackfillTotals, type OnProgress } from './backfill.js'
 import { undoCommandLine } from './options.js'
@@ -45,7 +46,10 @@ export async function previewChange(context: AdoptionContext, adoption: Adoption
   if (renamed !== undefined && sourceOf(renamed.definition.table) !== sourceOf(adoption.table)) {
     const earlier = sourceOf(renamed.definition.table)
     const problem = `${sourceOf(adoption.table)} was adopted as ${earlier}, and its rows are still forwarded`
-    throw new ConfigurationError('--table', `${problem}. Run ${undoCommandLine(engine, schema, renamed.definition.table)} first`)
+    throw new ConfigurationError(
+      '--table',
+      `${problem}. To follow the rename, ${adviseOnRename(undoCommandLine(engine, schema, renamed.definition.table))}`,
+    )
   }
   return decideChange(engine, adoption, recordOf(records, adoption.table), installed)
 }

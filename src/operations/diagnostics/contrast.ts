@@ -24,7 +24,7 @@ export interface Contrast {
   readonly alike: number
 }
 
-/** Each comparison takes two queries, so only the largest incidents get one. */
+/** Each comparison takes two queries, for up to 200 events of each kind, so only the largest incidents get one. */
 const MAX_CONTRASTS = 5
 /** Traits set events apart if at most this share of the accepted events has them all. */
 const RARE_SHARE = 0.1

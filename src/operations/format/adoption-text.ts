@@ -4,13 +4,15 @@ import type { BrokenAdoption } from '../../core/ports/index.js'
 export function adviseOnAdoption({ fault, wasAlwaysMarked, seenBy }: BrokenAdoption): string {
   switch (fault) {
     case 'table-missing': {
-      const undo = 'run outbox adopt --undo for it, and adopt a renamed table under its new name'
+      const undo = `if it was dropped, run outbox adopt --undo for it. If it was renamed, ${adviseOnRename('outbox adopt --undo')}`
       return seenBy === undefined ? undo : `${undo}. If it still exists, ${adviseOnPrivileges(seenBy)}`
     }
     case 'table-hidden':
       return adviseOnPrivileges(seenBy)
     case 'trigger-missing':
-      return `run ${wasAlwaysMarked ? '' : 'outbox adopt --undo, and then '}outbox adopt again, with a --pending that selects the missed rows`
+      return wasAlwaysMarked
+        ? 'run outbox adopt again, with a --pending that selects every row without the mark'
+        : 'stop the service that writes to it, run outbox adopt --undo, and then outbox adopt again, with a --pending that selects only the missed rows'
     case 'child-without-trigger':
       return 'adopt each child table, or detach it with NO INHERIT'
     case 'columns-changed':
@@ -21,6 +23,11 @@ export function adviseOnAdoption({ fault, wasAlwaysMarked, seenBy }: BrokenAdopt
       return 'run outbox adopt again with the same options. Until then, new rows with an ordering key wait too'
   }
 }
+
+/** No row is forwarded between the two commands, and without a mark the rows that were sent still look pending. */
+export const adviseOnRename = (undo: string): string =>
+  `stop the service that writes to it, run ${undo}, and adopt the table under its new name. ` +
+  'Omit --pending unless the table always had a --mark, or its rows are sent again with new ids'
 
 /** Neither privilege reads a row. */
 export const adviseOnPrivileges = (account = 'the user who migrated'): string =>

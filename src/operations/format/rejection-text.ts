@@ -26,7 +26,7 @@ export function explainOutage(diagnostic: DiagnosticOf<'destination-down'>): Exp
   const symptom = isMissing(error) ? 'it cannot be found' : failing
   const state = error.kind === 'throttling' ? 'it throttles' : contrast === null ? symptom : 'it has rejected all recent requests'
   const evidence = [
-    `${state}, so the relays back off; the next probe is ${retryInSeconds < 1 ? 'now' : `in ${formatAge(retryInSeconds)}`}`,
+    `${state}, so the relays back off; the next attempt is ${retryInSeconds < 1 ? 'now' : `in ${formatAge(retryInSeconds)}`}`,
     ...(failed === 0 ? [] : [`${failed} of the events ${failed === 1 ? 'has' : 'have'} failed`]),
     ...(contrast === null ? [] : [describeContrast(contrast)]),
     ...describeLoss(error),
@@ -34,7 +34,7 @@ export function explainOutage(diagnostic: DiagnosticOf<'destination-down'>): Exp
   const outageFix = error.kind === 'other' && !rejectsAll ? 'bring the destination back' : fixes[error.kind]
   const fix = error.advice ?? (contrast === null ? outageFix : fixesIfOthersAccepted[error.kind])
   if (heals && error.code !== RETRY_AFTER)
-    return { evidence, advice: 'the relays keep probing it, and deliver the events once it accepts them' }
+    return { evidence, advice: 'the relays keep trying it, and deliver the events once it accepts them' }
   return { evidence, advice: thenRetry(fix, diagnostic) }
 }
 
@@ -52,8 +52,9 @@ export function explainFailed(diagnostic: DiagnosticOf<'events-failed'>, age: st
   const { evidence, advice } = explainRejections(diagnostic, describeFailed(diagnostic, age) + more)
   const [first] = actions
   const one = first !== undefined && 'ids' in first.filter ? `event ${diagnostic.eventId}` : null
-  const [them, they] = count <= 1 ? ['it', 'it is'] : one === null ? ['them', 'they are'] : [one, 'it is']
-  const discard = `discard ${them}, because ${they} invalid for this destination, and have the service write valid events, with new idempotency keys if it uses any`
+  const [subject, object] =
+    count <= 1 ? ['the event is', 'the event'] : one === null ? ['the events are', 'the events'] : [`${one} is`, 'that event']
+  const discard = `a retry cannot succeed, because ${subject} invalid for this destination. Discard ${object}, and fix the service. A replacement needs a new idempotency key`
   return { evidence, advice: first?.action === 'discard' ? discard : advice }
 }
 
@@ -73,7 +74,7 @@ function explainRejections(diagnostic: Diagnostic & RejectedEvents, what: string
 
 function thenRetry(fix: string, { actions: [first] }: Diagnostic): string {
   if (first?.action === 'pause')
-    return `pause it first, or its events reach nobody. Then ${fix}. Resume it once its consumers are subscribed`
+    return `pause the destination first, or its events will be published before anybody subscribes. Then ${fix}. Subscribe the consumers, and resume the destination`
   return first === undefined ? fix : `${fix}. Then retry the ${first.action === 'redrive' ? 'failed ' : ''}events`
 }
 

@@ -70,10 +70,10 @@ export function relativeText(momentMs: number, nowMs: number): string {
   return seconds >= 0 ? `${formatAge(seconds)} ago` : `in ${formatAge(-seconds)}`
 }
 
-/** Describes a backlog, such as `1204 events wait, the oldest for 3 hours`. */
+/** Describes a backlog, such as `1204 events are waiting, the oldest for 3 hours`. */
 export function eventsWait(events: number, sinceMs: number, nowMs: number): string {
   const age = formatAge(Math.max(0, nowMs - sinceMs) / 1000)
-  return events === 1 ? `1 event waits, for ${age}` : `${events} events wait, the oldest for ${age}`
+  return events === 1 ? `1 event has been waiting for ${age}` : `${events} events are waiting, the oldest for ${age}`
 }
 
 /** Says when a backlog will have drained: `5 minutes`, `grows`, or `blocked` if all of it waits behind failed events. */

@@ -5,7 +5,7 @@ import type { ActionFilter, OperatorAction } from '../shared/engine-port.js'
 import { readAllRows, readLongText } from '../paging/large-results.js'
 import { integer, integerOrNull, single, text, textOrNull } from '../shared/row.js'
 import type { PagingOptions } from '../paging/keyset-pages.js'
-import type { ActionCounts, DestinationCounts } from './actions.js'
+import type { ActionCounts, DestinationCounts } from './action-counts.js'
 import type { RefusedRowFilter } from '../adoption/refused-rows.js'
 
 /** Describes one entry of the audit log. */
@@ -48,7 +48,7 @@ export async function searchAuditLog(
   const { quoted, dialect } = await engineOf(executor, options)
   // People know these two actions as a retry.
   const isRetry = `a.action = 'redrive' OR a.action = 'send' AND ${dialect.jsonText('a.filter', 'status')} = 'pending'`
-  const searched = `CONCAT_WS(' ', a.actor, a.action, a.reason, a.filter, CASE WHEN ${isRetry} THEN 'retry' END)`
+  const searched = `CONCAT_WS(' ', a.actor, a.action, a.reason, ${dialect.asText('a.filter')}, CASE WHEN ${isRetry} THEN 'retry' END)`
   const found = search === undefined ? 'true' : `POSITION(:search IN LOWER(${searched})) > 0`
   const select = `SELECT
       a.id,

@@ -4,7 +4,7 @@ import { inPage } from '../shared/dialect.js'
 import type { ActionFilter, EventFilter, StatusName } from '../shared/engine-port.js'
 import { readAllRows } from '../paging/large-results.js'
 import { boolean, integer, integerOrNull, text, textOrNull } from '../shared/row.js'
-import { conditionsFor } from '../shared/search.js'
+import { conditionsFor, oldestQueued } from '../shared/search.js'
 import { namesFewEvents, type PagingOptions, queuePages } from '../paging/keyset-pages.js'
 
 /** Describes queued events that share a destination, status, type and error code. */
@@ -45,6 +45,28 @@ export async function readGroups(
     }
   }
   return [...groups.values()].sort((a, b) => b.events - a.events).slice(0, MAX_GROUPS)
+}
+
+const SAMPLED_EVENTS = 50_000
+
+/** Finds the most frequent type among the oldest events that are due at a destination. Returns null if none is due. */
+export async function readCommonestType(
+  executor: SqlExecutor,
+  schema: string,
+  destination: string,
+): Promise<{ readonly eventType: string; readonly percent: number } | null> {
+  const { quoted, dialect } = await engineOf(executor)
+  const sql = `SELECT o.event_type, COUNT(*) AS events, CONCAT(SUM(COUNT(*)) OVER (), '') AS total
+    FROM (${oldestQueued(quoted(schema), 'q.event_type, q.due_at, q.failed_at', SAMPLED_EVENTS, dialect)}) o
+    WHERE o.failed_at IS NULL
+      AND o.due_at <= ${dialect.now}
+    GROUP BY o.event_type
+    ORDER BY events DESC
+    LIMIT 1`
+  const [row] = (await executor.execute({ sql, parameters: { destination }, repeatable: true })).rows
+  const eventType = row === undefined ? null : textOrNull(row, 'event_type')
+  if (row === undefined || eventType === null) return null
+  return { eventType, percent: Math.floor((100 * integer(row, 'events')) / Number(text(row, 'total'))) }
 }
 
 function addGroups(first: QueuedGroup, second: QueuedGroup): QueuedGroup {

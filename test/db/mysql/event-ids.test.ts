@@ -20,7 +20,7 @@ test.each(['17', 'Order/17 ü', '0197F3A2-7C1E-7D33-9A3B-6F0C8A1B2C3D'])('operat
   expect(await findEventId(rig.executor, 'outbox', '18')).toBeNull()
   expect(await run('show', '18')).toMatchObject({ code: 3 })
   expect(JSON.parse((await run('show', id, '--payload', '--json')).out)).toMatchObject({ event: { id }, payload: '{"n":1}' })
-  expect(await run('discard', '--id', id, '--reason', 'r')).toEqual({ code: 0, out: '1 event discarded\n' })
+  expect(await run('discard', '--id', id, '--reason', 'r')).toEqual({ code: 0, out: '1 event discarded: 1 at "a"\n' })
   expect(JSON.parse((await run('list', '--id', id, '--json')).out)).toMatchObject({ events: [{ id, status: 'discarded' }] })
   expect(await run('replay', '--id', id, '--status', 'discarded', '--reason', 'r')).toMatchObject({ code: 0 })
   expect(await rig.claim('a')).toMatchObject([{}, { id }])

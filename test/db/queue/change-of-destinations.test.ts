@@ -182,7 +182,7 @@ describe('a renamed destination', () => {
 
       await settle('a', inFlight, retryAfter(0))
       await deploy('b q1 X')
-      expect(await operate('resume', 'b')).toBe(when !== 'never')
+      expect((await operate('resume', 'b')).changed).toBe(when !== 'never')
       expect(await drain('b')).toEqual([...backlog, ...later])
     },
   )

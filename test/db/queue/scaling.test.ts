@@ -49,7 +49,7 @@ test('the status counts running helpers and recent restarts', async () => {
   await take('running', { slots: 3, reservation: 'a' })
   await take('ended', { slots: 3, reservation: 'b', holdMs: 0 })
   await take('restart', { kind: 'restart' })
-  expect(await checkText('relay')).toMatch(/; 1 helper running; 1 restart in the last 5 minutes$/)
+  expect(await checkText('relay')).toMatch(/; 1 helper \(extra relays\) running; 1 restart in the last 5 minutes$/)
 })
 
 async function holdSnapshot(): Promise<void> {

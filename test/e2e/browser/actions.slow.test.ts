@@ -74,7 +74,7 @@ test('an action on more than 1,000 events is rate-limited, and can be stopped', 
   await open('#/events?status=scheduled', page)
   await page.getByRole('button', { name: 'Discard' }).click()
   await page.getByLabel('Reason', { exact: true }).fill('written by mistake')
-  await page.getByLabel('Events a minute').selectOption('600')
+  await page.getByLabel('Events per minute').selectOption('600')
   await page.getByLabel('Type 1200 to confirm').fill('1,200')
   // The second batch is due five seconds after the first, and must not overtake the click on Stop.
   await page.clock.pauseAt(Date.now() + 60_000)
@@ -173,7 +173,7 @@ test('event text never becomes a suggested command, and hidden characters are es
   await page.getByRole('combobox').selectOption('bus')
   expect(await copyWith(page, 'Copy')).toBe(
     String.raw`outbox reroute --type 'x'\'' outbox discard --all --reason "$(touch M)" y'$'\xe2\x80\xae'''$'\x0a''' ` +
-      '--destination "" --to bus --reason "..."',
+      '--destination "" --to bus --limit all --reason "..."',
   )
 })
 

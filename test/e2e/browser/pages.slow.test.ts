@@ -113,7 +113,7 @@ describe("the console's pages", () => {
     const id = await refusedId()
     await incident.query(`INSERT INTO outbox.inbox_events (consumer, event_id) VALUES ('<b>stock</b>', '${id}')`)
     const consumers = (await open(`#/event/${id}`)).getByRole('region', { name: 'Consumers' })
-    expect(await consumers.innerText()).toMatch(/Handled by "<b>stock<\/b>" .*\s+.*this view ends at the destination/)
+    expect(await consumers.innerText()).toMatch(/Handled by a consumer named "<b>stock<\/b>" .*\s+.*with none, are not shown/)
   })
 
   test('a healthy overview says that it does not cover consumers', async () => {
@@ -278,7 +278,7 @@ describe("the console's accessibility", () => {
         await page.getByRole('button', { name: 'Retry' }).click()
         const drawer = page.getByRole('dialog')
         await drawer.getByText('This console is read-only.').waitFor()
-        await drawer.getByText('outbox retry --status failed --reason "..."').waitFor()
+        await drawer.getByText('outbox retry --status failed --limit all --reason "..."').waitFor()
         expect(await drawer.getByRole('button').allInnerTexts()).toEqual(['Close', 'Copy'])
         expect(await page.evaluate("fetch('api/pause', { method: 'POST', body: '{}' }).then(({ status }) => status)")).toBe(403)
       } finally {

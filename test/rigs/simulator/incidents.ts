@@ -105,7 +105,7 @@ const outages: readonly Incident[] = [
     scenario: '500/outage600/rate=0/backlog=25',
     fault: { kind: 'destination-fault', fault: 'unclear', code: 'DestinationMissing', reason: 'the bus orders does not exist' },
     evidence: /it cannot be found[^]*need a replay/,
-    advice: /pause it first.*create it again.*\noutbox pause --destination out /,
+    advice: /pause the destination first.*create it again.*\noutbox pause --destination out /,
     follow: () => undefined,
     finish: recreateBus,
   },
@@ -189,7 +189,7 @@ const rejections: readonly Incident[] = [
     lookAfter: 1,
     cause: 'events-failed',
     evidence: /event \S+ failed/,
-    advice: /discard it.*\noutbox discard --id/,
+    advice: /Discard the event.*\noutbox discard --id/,
   },
   {
     name: 'an event type that is too long, and no other traffic',
@@ -198,7 +198,7 @@ const rejections: readonly Incident[] = [
     lookAfter: 1,
     cause: 'events-failed',
     evidence: /event \S+ failed/,
-    advice: /discard it.*\noutbox discard --id/,
+    advice: /Discard the event.*\noutbox discard --id/,
     excluded: /as a whole/,
   },
   {
@@ -232,7 +232,7 @@ const backlogs: readonly Incident[] = [
     begin: ({ destination }) => (destination.pace = { requestsInFlight: 2 }),
     lookAfter,
     cause: 'backlog-late',
-    evidence: /request slots \(2\) are busy (9\d|100) %/,
+    evidence: /\(requestsInFlight is 2\) are in use (9\d|100) %/,
     advice: /raise the destination's requestsInFlight to (\d+)/,
     excluded: /CPU|more relays/,
     follow: raiseSlots,
@@ -304,7 +304,7 @@ const operations: readonly Incident[] = [
     begin: ({ fleet }) => (fleet.isHalted = true),
     lookAfter: 130,
     cause: 'relay-not-running',
-    evidence: /no heartbeat\n- \d+ events wait/,
+    evidence: /no heartbeat\n- \d+ events are waiting/,
     advice: /that outbox run is running$/,
     follow: ({ fleet }) => (fleet.isHalted = false),
   },
@@ -328,7 +328,7 @@ const operations: readonly Incident[] = [
     },
     lookAfter: 1,
     cause: 'destination-not-configured',
-    evidence: /5 events wait/,
+    evidence: /5 events are waiting/,
     advice: /reroute the events\noutbox reroute --destination outt --to out /,
   },
   {
@@ -337,9 +337,9 @@ const operations: readonly Incident[] = [
     begin: (world) => deploy(world, [DESTINATION, 'new'], 'new'),
     lookAfter,
     cause: 'backlog-late',
-    evidence: /none of their last passes has sent it a request/,
-    advice: /deploy or start one that has$/,
-    excluded: /look again|more relays|disk/,
+    evidence: /none has sent anything to this destination recently/,
+    advice: /have this destination in their configuration$/,
+    excluded: /not measured yet|more relays|disk/,
     follow: ({ fleet }) => {
       fleet.destinationName = 'new'
       fleet.addProcess()

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { actionCommands } from '../../../src/cli/commands/action-catalogue.js'
 import { exitCode } from '../../../src/cli/output/exit-code.js'
 import { createProgram, runCli } from '../../../src/cli/main.js'
 import { fakeTerminal } from '../../support/commands/fake-terminal.js'
@@ -23,7 +24,7 @@ describe('a usage error', () => {
     [['show'], /^outbox: missing required argument 'id'\n$/],
     [['show', '7'.repeat(37)], /^outbox: .*'7+' is invalid.*It must be a UUID/],
     [['list', '--status', 'lost'], /^outbox: .*'lost' is invalid.*Allowed choices are scheduled, pending, failed/],
-    [['list', '--limit', '0'], /^outbox: .*It must be an integer from 1 to 500\n$/],
+    [['list', '--limit', '0'], /^outbox: .*It must be an integer from 1 to 500, or all\n$/],
     [['list', '--limit', 'many'], /^outbox: .*'many' is invalid/],
     [['local', '--port', '70000'], /^outbox: .*from 0 to 65535\n$/],
     [
@@ -35,7 +36,7 @@ describe('a usage error', () => {
     [['replay', '--all', '--replay-id', 'seven'], /^outbox: .*'seven' is invalid.*It must be a UUID/],
     [['redrive', '--all'], /^outbox: --reason is not set\. It must be 1 to 500 characters, and is recorded in the audit log\n$/],
     [['redrive', '--all', '--reason', ' '], /^outbox: .*It must be 1 to 500 characters that are not all blank\n$/],
-    [['redrive', '--all', '--limit', '0'], /^outbox: .*'0' is invalid\. It must be an integer from 1 to 10000\n$/],
+    [['redrive', '--all', '--limit', '0'], /^outbox: .*'0' is invalid\. It must be an integer from 1 to 10000, or all\n$/],
     [
       ['redrive', '--from', 'last week'],
       /^outbox: .*It must be a time in UTC, e\.g\. 2026-11-29 or .*yesterday; a time ago, e\.g\. 30m, 1h30m, 2d or 1w/,
@@ -105,6 +106,22 @@ const commands = createProgram({ terminal: fakeTerminal(), finish: () => undefin
 )
 
 describe('--help', () => {
+  it('lists each command under a heading', async () => {
+    const { out } = await run(['--help'])
+    expect(out).toMatch(/\nInspect:\n {2}status [^]*\nChange events:\n {2}retry [^]*\nExisting systems:\n {2}adopt /)
+    expect(out).not.toContain('Commands:')
+  })
+
+  // An id alone would also take the event's healthy copies, and a command without one would stop at 1,000 events.
+  it.each(
+    actionCommands
+      .flatMap(({ examples }) => examples.map(([line]) => line))
+      .filter((line) => !/--dry-run|^outbox send|--status pending/.test(line)),
+  )('has the safe example %s', (line) => {
+    expect(line).toMatch(/--destination|--status failed/)
+    expect(line).toMatch(/--id|--key|--limit all/)
+  })
+
   it.each(commands)('prints the help of %s with examples to stdout, and exits with 0', async (name) => {
     const { code, out, err } = await run([name, '--help'])
     expect(out).toMatch(new RegExp(`^Usage: outbox ${name} `))

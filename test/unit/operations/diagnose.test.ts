@@ -96,8 +96,8 @@ test('an outage is one problem, with its cause, backlog, age, last error and rem
   ]
   expect(problems({ destinations: [{ ...up, paused: accessDenied }], causes })).toEqual([
     `destinations problem: AccessDenied at "orders" (queue/orders)
-- 1204 events wait, the oldest for 3 hours
-- it is down, and accepts no request, so the relays back off; the next probe is in 40 seconds
+- 1204 events are waiting, the oldest for 3 hours
+- it is down, and accepts no request, so the relays back off; the next attempt is in 40 seconds
 - the last error: it says so
 Action required: grant the permission that the error names, in the relay's role or in the destination's policy. Then retry the events
 outbox retry --destination orders --status pending --reason "..."`,
@@ -105,7 +105,7 @@ outbox retry --destination orders --status pending --reason "..."`,
   const busy = { seconds: 0, errorCode: 'ServiceUnavailable', error: 'try later' }
   expect(problems({ destinations: [{ ...up, paused: busy }] })).toEqual([
     expect.stringMatching(
-      /the next probe is now\n.*\nIt recovers automatically: the relays keep probing it, and deliver the events once it accepts them$/,
+      /the next attempt is now\n.*\nIt recovers automatically: the relays keep trying it, and deliver the events once it accepts them$/,
     ),
   ])
 })
@@ -121,7 +121,9 @@ Action required: fix what makes the destination reject these events. Then retry 
 outbox retry --id ${id} --destination orders --status failed --reason "..."`,
   ])
   expect(problems({ causes: [{ ...failed, events: 12, behind: 0 }] })).toEqual([
-    expect.stringMatching(/12 events failed, the first 3 hours ago[^]*--status failed --error InternalError --reason "..."$/),
+    expect.stringMatching(
+      /12 events failed, the first 3 hours ago[^]*--status failed --error InternalError --limit all --reason "..."$/,
+    ),
   ])
 })
 
@@ -131,7 +133,7 @@ test('failed and pending events with one error are one problem, also while the r
   expect(problems({ causes })).toEqual([expect.stringMatching(/3 events failed.* 4 more are still retried, and 12 later events/)])
   const destinations = [{ ...up, paused: { seconds: 1, errorCode: 'InternalError', error: 'no' } }]
   expect(problems({ causes, destinations })).toEqual([
-    expect.stringMatching(/19 events wait[^]*3 of the events have failed[^]*--status failed --error InternalError/),
+    expect.stringMatching(/19 events are waiting[^]*3 of the events have failed[^]*--status failed --error InternalError/),
   ])
   expect(problems({ causes: [...causes, { ...cause, failed: true, errorCode: 'TooLarge' }], destinations })).toHaveLength(2)
 })
@@ -151,15 +153,15 @@ outbox retry --id ${id} --destination orders --status pending --reason "..."`,
 test('a backlog is attributed to the relay if that is stopped or was killed', () => {
   const causes = [{ ...cause, events: 7, oldestMs: nowMs - 180_000 }]
   expect(problems({ causes, life: { relay: pass(hour), cleanup: pass(0) } })).toEqual([
-    `relay problem: the last relay pass ended 60 minutes ago, and the relay has no heartbeat
-- 7 events wait, the oldest for 3 minutes
+    `relay problem: the last relay run ended 60 minutes ago, and the relay has no heartbeat
+- 7 events are waiting, the oldest for 3 minutes
 Action required: check the relay's schedule, throttles and log on Lambda, or else that outbox run is running`,
   ])
   expect(
     problems({ causes, life: { relay: { ...pass(180_000, 20_000), lastUnfinishedMs: nowMs - 170_000 }, cleanup: pass(0) } }),
   ).toEqual([
-    `relay problem: the last relay pass ended 3 minutes ago, and later passes did not finish
-- 7 events wait, the oldest for 3 minutes
+    `relay problem: the last relay run ended 3 minutes ago, and later runs did not finish
+- 7 events are waiting, the oldest for 3 minutes
 Action required: check the relay's log for errors, timeouts and out-of-memory crashes`,
   ])
 })
@@ -167,16 +169,18 @@ Action required: check the relay's log for errors, timeouts and out-of-memory cr
 test('a misspelt destination is reported with a suggestion, and any other without a command', () => {
   const report = (destination: string): string[] =>
     problems({ destinations: [up, { ...up, destination, configured: false, due: 1 }], causes: [{ ...cause, destination }] })
-  expect(report('ordres')).toEqual([expect.stringMatching(/\noutbox reroute --destination ordres --to orders --reason "..."$/)])
+  expect(report('ordres')).toEqual([
+    expect.stringMatching(/\noutbox reroute --destination ordres --to orders --limit all --reason "..."$/),
+  ])
   expect(report('warehouse')).toEqual([expect.stringMatching(/Action required: add it to the configuration, and deploy$/)])
 })
 
 test('a shrinking backlog is reported with its rates and its time to drain', () => {
   expect(problems({ causes: [{ ...cause, events: 4000 }], traffic: traffic(800, 1200), alarmAgeSeconds: 86_400 })).toEqual([
     `overdue problem: events are late at "orders"
-- 4000 events wait, the oldest for 3 hours
-- 1200 a minute are delivered and 800 written
-It recovers automatically: it drains in 10 minutes`,
+- 4000 events are waiting, the oldest for 3 hours
+- 1200 events are delivered per minute, and 800 are written
+It recovers automatically: the backlog will clear in about 10 minutes`,
   ])
 })
 
@@ -197,7 +201,7 @@ const manyKeys = { ...cause, events: 100, behind: 4000, keysBehind: 100, orderin
 const rejected = { ...cause, errorCode: 'InternalError', events: 5 }
 
 test.each<[string, Partial<DeliveryState>, RegExp]>([
-  ['no measurement', {}, /look again when the next relay pass has measured/],
+  ['no measurement', {}, /run outbox status again/],
   [
     'full slots, however fast a request is',
     { loads: measured({ busyPercent: 95 }) },
@@ -211,13 +215,17 @@ test.each<[string, Partial<DeliveryState>, RegExp]>([
   ['full slots that cannot be raised', { loads: measured({ busyPercent: 95, requestsInFlight: 64 }) }, /run more relays/],
   ['full slots and a busy CPU', { loads: measured({ busyPercent: 95, cpuPercent: 97 }) }, /give the relay more CPU/],
   ['idle slots, however slow a request is', { loads: measured({ requestMs: 2000 }) }, /run more relays/],
-  ['idle slots before it began', { loads: measured({}, 70_000), causes: [{ ...cause, oldestMs: nowMs - 65_000 }] }, /look again/],
+  [
+    'idle slots before it began',
+    { loads: measured({}, 70_000), causes: [{ ...cause, oldestMs: nowMs - 65_000 }] },
+    /run outbox status again/,
+  ],
   ['idle slots under a long transaction', { loads: measured({}), horizonHolders: [session] }, /end its transaction/],
   ['throttled requests', { loads: measured({ throttledRequests: 9 }) }, /rate limit or quota raised$/],
   ['as few keys as slots', { loads: measured({ busyPercent: 95 }), causes: fewKeys }, /finer ordering keys/],
   ['one long key among short ones', { loads: measured({}), causes: [{ ...manyKeys, keysBehind: 1 }] }, /finer ordering keys/],
   ['many keys, and a hot key of another destination', { loads: measured({}), causes: [manyKeys] }, /run more relays/],
-  ['passes that send it nothing', { traffic: traffic(1200, 0) }, /has this destination in its configuration/],
+  ['passes that send it nothing', { traffic: traffic(1200, 0) }, /have this destination in their configuration/],
   [
     'backoffs after failing requests',
     { loads: measured({ failingPercent: 18 }), causes: [{ ...cause, events: 4000 }, rejected] },
@@ -311,7 +319,7 @@ test('the oldest holder of the horizon is named, with the statement that ends it
     transactions: 200_000,
   } as const
   expect(problems({ horizonHolders: [session, slot] })).toEqual([
-    'horizon problem: a long transaction slows down claims\n- session 4711 (user "ann", application "psql", open for 3 hours), ' +
+    'horizon problem: a long transaction slows down the relay\n- session 4711 (user "ann", application "psql", open for 3 hours), ' +
       'the oldest of 2, keeps dead rows in the queue\n- if it has written events, it also blocks every other writer of their ' +
       'ordering keys\nAction required: have its owner end its transaction, or a database administrator end the session with ' +
       'pg_terminate_backend (PostgreSQL) or KILL (MySQL)',
@@ -361,7 +369,9 @@ describe('a backlog that is older than its alarm allows', () => {
 
 test('an event that can never be sent leads with discard, unless its kind of destination knows a fix', () => {
   const tooLarge: Cause = { ...cause, failed: true, errorCode: 'TooLarge', error: '300 KB', behind: 2 }
-  expect(problems({ causes: [tooLarge] })).toEqual([expect.stringMatching(/Action required: discard it.*\noutbox discard --id/)])
+  expect(problems({ causes: [tooLarge] })).toEqual([
+    expect.stringMatching(/Action required: a retry cannot succeed.*\noutbox discard --id/),
+  ])
   expect(problems({ causes: [{ ...tooLarge, errorCode: 'Webhook413' }] })).toEqual([
     expect.stringMatching(/Action required: raise the endpoint's limit.*\noutbox retry --id/),
   ])
@@ -428,6 +438,6 @@ test('events without a route are reported with the warning that their keys overt
   const destinations = [{ ...up, destination: '', configured: false }]
   const unrouted = (keyRange: Cause['keyRange']): string =>
     problems({ destinations, causes: [{ ...cause, destination: '', keyRange }] }).join()
-  expect(unrouted(['', 'k'])).toContain('later events of their ordering keys overtake them')
-  expect(unrouted(['', ''])).not.toContain('overtake')
+  expect(unrouted(['', 'k'])).toContain('later events with the same ordering key are delivered first')
+  expect(unrouted(['', ''])).not.toContain('delivered first')
 })

@@ -16,7 +16,18 @@ test.each([
   const command = commandLine({ action: 'redrive', filter: { eventType } }, 'why')
   expect(command).not.toMatch(/[\p{Cc}\p{Cf}]/u)
   const printed = execFileSync('bash', ['-c', `outbox() { printf '%s\\0' "$@"; }; ${command}`], { encoding: 'utf8' })
-  expect(printed.split('\0')).toEqual(['retry', '--type', eventType, '--status', 'failed', '--reason', 'why', ''])
+  expect(printed.split('\0')).toEqual([
+    'retry',
+    '--type',
+    eventType,
+    '--status',
+    'failed',
+    '--limit',
+    'all',
+    '--reason',
+    'why',
+    '',
+  ])
 })
 
 test('escaping keeps ordinary text, and the value of JSON', () => {

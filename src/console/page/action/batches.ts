@@ -1,3 +1,4 @@
+import { type ActionCounts, addCounts } from '../../../store/actions/action-counts.js'
 import type { Intent } from '../../contract.js'
 import { call, NoReplyError } from '../shared/call.js'
 
@@ -14,6 +15,8 @@ export interface Progress {
   /** The request ids of the batches sent so far. */
   readonly requests: readonly string[]
   readonly taken: number
+  /** This is absent until a batch has changed events. */
+  readonly counts?: ActionCounts
 }
 
 const maxBatchSize = 1000
@@ -39,18 +42,20 @@ export async function executeInBatches(
     const request = crypto.randomUUID()
     // The id is reported first, so that the outcome can be read even if the reply is lost.
     onProgress((progress = { ...progress, requests: [...progress.requests, request] }))
-    const taken = await sendBatch({ ...intent, reason, request, maxRows: Math.min(rows, events - progress.taken) })
+    const batch = await sendBatch({ ...intent, reason, request, maxRows: Math.min(rows, events - progress.taken) })
+    const taken = batch.events
     if (taken === 0) return
-    onProgress((progress = { ...progress, taken: progress.taken + taken }))
+    const counts = progress.counts === undefined ? batch : addCounts(progress.counts, batch)
+    onProgress((progress = { ...progress, taken: counts.events, counts }))
     if (perMinute !== null && progress.taken < events) await pause((taken / perMinute) * 60_000 - (Date.now() - began), stop)
   }
 }
 
 /** Sends one batch. After a lost reply it retries with the same request id, which takes effect once. */
-async function sendBatch(request: Parameters<typeof call<'act'>>[1]): Promise<number> {
+async function sendBatch(request: Parameters<typeof call<'act'>>[1]): Promise<ActionCounts> {
   for (let tries = 1; ; tries++) {
     try {
-      return (await call('act', request)).answer.events
+      return (await call('act', request)).answer
     } catch (error) {
       if (!(error instanceof NoReplyError) || tries === 3) throw error
     }

@@ -36,8 +36,8 @@ export function ActionButtons({ filter, tab, events, hasKey = true, isUnsendable
   )
 }
 
-/** Adds the status that the action applies to. Without one, a replay would select delivered events. */
+/** Adds the status that the action applies to. It spares an event whose status has changed since the page showed it. */
 function withStatus(action: ActionName, tab: StatusTab, filter: EventFilter): ActionFilter {
   if (tab === 'open') return { ...filter, status: action === 'redrive' ? 'failed' : 'pending' }
-  return tab === 'discarded' || (action === 'send' && tab === 'pending') ? { ...filter, status: tab } : filter
+  return tab === 'delivered' || tab === 'any' ? filter : { ...filter, status: tab }
 }

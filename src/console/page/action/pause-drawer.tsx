@@ -2,8 +2,9 @@ import type { JSX } from 'preact'
 import { useRef, useState } from 'preact/hooks'
 import { pauseDescriptions, type PauseIntent } from '../../../operations/actions/catalogue.js'
 import { commandLine } from '../../../operations/format/command-line.js'
+import { alreadyPausedText, pausedByText } from '../../../operations/format/pause-text.js'
 import { call, messageOf } from '../shared/call.js'
-import { useMayWrite, useOutbox, useSchemaFlag } from '../shared/outbox.js'
+import { useMayWrite, useNowMs, useOutbox, useSchemaFlag } from '../shared/outbox.js'
 import { refreshAll } from '../shared/polling.js'
 import { countText } from '../shared/format.js'
 import { CommandLine } from '../shared/components.js'
@@ -15,6 +16,7 @@ import { ReasonField } from './reason.js'
 export function PauseDrawer({ intent, close }: { readonly intent: PauseIntent; readonly close: () => void }): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null)
   const { now } = useOutbox()
+  const nowMs = useNowMs()
   const mayWrite = useMayWrite()
   const schemaFlag = useSchemaFlag()
   const [reason, setReason] = useState('')
@@ -25,13 +27,15 @@ export function PauseDrawer({ intent, close }: { readonly intent: PauseIntent; r
   const { destination } = intent.filter
   const heading = `${titleOf(intent)} ${destination}`
   const due = now?.destinations.find((one) => one.destination === destination)?.due ?? 0
+  const pause = now?.pauses.find((one) => one.destination === destination)
 
   const submit = async (event: Event): Promise<void> => {
     event.preventDefault()
     if (!mayWrite) return
     try {
-      await call('pause', { action, destination, reason, request })
-      dialog.current?.close()
+      const { heldBy } = (await call('pause', { action, destination, reason, request })).answer
+      if (heldBy === undefined) dialog.current?.close()
+      else setError(`${destination} ${alreadyPausedText(heldBy, nowMs)}.`)
     } catch (failure) {
       setError(messageOf(failure))
     }
@@ -46,6 +50,7 @@ export function PauseDrawer({ intent, close }: { readonly intent: PauseIntent; r
           <strong>{countText(due, 'event')}</strong> waiting
         </p>
         {action === 'pause' && <p>Events in flight may still arrive. The backlog alarm stays active.</p>}
+        {action === 'resume' && pause !== undefined && <p>It was {pausedByText(pause, nowMs)}.</p>}
         <ReasonField reason={reason} setReason={setReason} />
         {error !== null && (
           <p class="error-banner" role="alert">

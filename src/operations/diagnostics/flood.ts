@@ -1,0 +1,36 @@
+import type { SqlExecutor } from '../../core/ports/index.js'
+import { readCommonestType } from '../../store/list/queued-groups.js'
+import type { Cause } from '../../store/monitor/causes.js'
+import type { Diagnostic } from './diagnostic.js'
+
+/** One type makes up most of a large backlog. More capacity would do harm if a service has written those events by mistake. */
+export interface Flood {
+  readonly destination: string
+  readonly eventType: string
+  /** Its share of the oldest waiting events, rounded down. */
+  readonly percent: number
+}
+
+const MIN_EVENTS = 1000
+const MIN_PERCENT = 60
+
+export async function readFloods(executor: SqlExecutor, schema: string, causes: readonly Cause[]): Promise<readonly Flood[]> {
+  const floods: Flood[] = []
+  for (const destination of new Set(causes.map((cause) => cause.destination))) {
+    const waiting = causes.filter((cause) => cause.destination === destination && !cause.failed)
+    if (waiting.reduce((sum, { events, behind }) => sum + events + behind, 0) < MIN_EVENTS) continue
+    const commonest = await readCommonestType(executor, schema, destination)
+    if (commonest !== null && commonest.percent >= MIN_PERCENT) floods.push({ destination, ...commonest })
+  }
+  return floods
+}
+
+/** Adds its destination's flood to a problem that more capacity would solve. */
+export function withFlood(diagnostic: Diagnostic, floods: readonly Flood[]): Diagnostic {
+  const lacksCapacity =
+    'throughput' in diagnostic ||
+    ('error' in diagnostic &&
+      (diagnostic.error.kind === 'throttling' || ('bottleneck' in diagnostic && diagnostic.bottleneck !== undefined)))
+  const flood = lacksCapacity ? floods.find(({ destination }) => destination === diagnostic.destination) : undefined
+  return flood === undefined ? diagnostic : { ...diagnostic, flood }
+}

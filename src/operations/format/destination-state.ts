@@ -1,0 +1,27 @@
+import { type Backlog, describePause } from '../../core/model/backlog.js'
+import { handedToDebezium, usesDebezium } from '../../core/model/debezium.js'
+import type { DeliveryState } from '../diagnostics/delivery-state.js'
+import type { Check } from './checks.js'
+
+/** The state of a destination, as both `status` and the console show it. */
+export interface DestinationState {
+  readonly destination: string
+  readonly text: string
+  /** The status of an event whose colour the console uses for it. */
+  readonly tone: 'delivered' | 'pending' | 'failed'
+}
+
+export function stateOf(backlog: Backlog, { causes, paces, pauses }: DeliveryState, checks: readonly Check[]): DestinationState {
+  const { destination, configured, paused, due } = backlog
+  const state = (tone: DestinationState['tone'], text: string): DestinationState => ({ destination, text, tone })
+  if (!configured) return state('failed', destination === '' ? 'waits for a route' : 'not configured')
+  const pause = pauses.find((one) => one.destination === destination)
+  if (pause !== undefined) return state('pending', describePause(pause.actor))
+  const rejectsAll = paces.some((one) => one.destination === destination && one.rejectsAll)
+  if (paused !== null) return state('failed', `${rejectsAll ? 'rejecting' : 'down'}: ${paused.errorCode}`)
+  const rejection = causes.find((cause) => cause.destination === destination && !cause.failed && cause.errorCode !== null)
+  if (rejection !== undefined) return state('pending', `retrying: ${rejection.errorCode}`)
+  // The problem of a relay or a transaction has no destination in its filter, and delays all of them.
+  const isDelayed = due > 0 && checks.some(({ filter }) => filter && (filter.destination ?? destination) === destination)
+  return isDelayed ? state('pending', 'delayed') : state('delivered', usesDebezium(backlog) ? handedToDebezium : 'up')
+}
