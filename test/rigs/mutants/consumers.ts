@@ -47,6 +47,22 @@ export const mutantsOfConsumers: readonly Mutant[] = [
     killers: [{ file: OF_TIMEOUT, test: 'starts no handler in a transaction that begins too late' }],
   },
   {
+    name: 'release-a-connection-under-its-handler',
+    breaks: 'a library gets its connection back while a handler that has timed out can still use it',
+    file: 'src/client/inbox/attempt.ts',
+    find: "if (this.#cutOffResult !== 'refusing') await handler",
+    replace: '',
+    killers: [{ file: 'test/unit/client/cut-off.test.ts', test: 'leaves the connection to the handler' }],
+  },
+  {
+    name: 'leave-the-gate-of-kysely-open',
+    breaks: 'a statement that Kysely runs after the rollback commits by itself',
+    file: 'src/client/drivers/kysely-gate.ts',
+    find: '!gate.isOpen &&',
+    replace: 'false &&',
+    killers: [{ file: 'test/unit/client/cut-off.test.ts', test: 'stops a statement that already has the connection' }],
+  },
+  {
     name: 'leave-a-statement-running',
     breaks: 'a handler that times out in a statement keeps its locks until that statement ends',
     file: 'src/client/inbox/end-session.ts',
