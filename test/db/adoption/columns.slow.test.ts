@@ -117,7 +117,9 @@ it.skipIf(isMysql)('rounds no float and keeps each backslash, whatever the setti
   const map = String.raw`payload=json_build_array(id, length('\t'))`
   await rig.cli(['adopt', '--table', 'box', '--pending', 'true', '--map', map, '--mark', String.raw`note = '\t'`])
   const service = await rig.service()
-  await service.query('SET standard_conforming_strings = off')
+  // PostgreSQL 19 no longer lets this setting be off.
+  await service.query(`SELECT set_config('standard_conforming_strings', 'off', false)
+    WHERE current_setting('server_version_num')::integer < 190000`)
   await service.query(`INSERT INTO box VALUES (223456.78, 'A')`)
   expect((await rig.events()).map(({ payload }) => payload)).toEqual(['[123456.79, 2]', '[223456.78, 2]'])
   expect(await admin.query('SELECT DISTINCT note FROM box')).toEqual([{ note: String.raw`\t` }])
