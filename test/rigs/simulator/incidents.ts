@@ -232,7 +232,7 @@ const backlogs: readonly Incident[] = [
     begin: ({ destination }) => (destination.pace = { requestsInFlight: 2 }),
     lookAfter,
     cause: 'backlog-late',
-    evidence: /\(requestsInFlight is 2\) are in use (9\d|100) %/,
+    evidence: /\(at most 2\) are in use (9\d|100) %/,
     advice: /raise the destination's requestsInFlight to (\d+)/,
     excluded: /CPU|more relays/,
     follow: raiseSlots,
