@@ -7,7 +7,7 @@ interface UpgradedProps extends Upgraded<OutboxRelayBaseProps> {
   readonly waitFor?: IDependable
 }
 
-/** Translates the props of 6b76a10. Current props pass unchanged. */
+/** Translates the props of the first release. Current props pass unchanged. */
 export function upgradeProps(props: OutboxRelayBaseProps, stackName: string): UpgradedProps {
   if (!isSettings(props)) return { value: props, warnings: [] }
   const upgrade = new SettingsUpgrade(props)

@@ -1,7 +1,7 @@
 import type { Backlog } from '../core/model/backlog.js'
 import { isConfiguration, plainCode } from '../destinations/shared/fault-codes.js'
 
-/** The backlog of all destinations together, as 6b76a10 reported it. */
+/** The backlog of all destinations together, as the first release reported it. */
 export interface TotalBacklog {
   /** The greatest `ageSeconds` of any destination. */
   readonly ageSeconds: number

@@ -1,6 +1,6 @@
 import { isSettings, SettingsUpgrade, type Upgraded } from './settings.js'
 
-/** Translates the keys of 6b76a10 in a deployment's configuration. A current configuration passes unchanged. */
+/** Translates the keys of the first release in a deployment's configuration. A current configuration passes unchanged. */
 export function upgradeConfig(config: unknown): Upgraded<unknown> {
   if (!isSettings(config)) return { value: config, warnings: [] }
   // `schema` used to say who manages the schema. "managed" is also a valid name, so other keys must show which is meant.

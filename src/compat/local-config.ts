@@ -24,7 +24,7 @@ const ADDRESSES = {
   eventBusName: { key: 'eventBusArn', prefix: `arn:aws:events:${REGION}:${ACCOUNT}:event-bus/` },
 }
 
-/** Translates either file of 6b76a10: the flat one of `outbox local --config`, or that of a deployment. */
+/** Translates either file of the first release: the flat one of `outbox local --config`, or that of a deployment. */
 export function upgradeLocalConfig(config: unknown): UpgradedLocalConfig {
   if (!isSettings(config)) return { value: config, warnings: [], environment: {} }
   const upgrade = new SettingsUpgrade(config)

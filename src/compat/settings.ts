@@ -36,7 +36,7 @@ function keepsLegacyBus({ destinations }: Settings): boolean {
   )
 }
 
-/** Translates the settings of 6b76a10 step by step, without changing the caller's objects. */
+/** Translates the settings of the first release step by step, without changing the caller's objects. */
 export class SettingsUpgrade implements Upgraded<Settings> {
   readonly warnings: string[] = []
 
@@ -102,7 +102,7 @@ export class SettingsUpgrade implements Upgraded<Settings> {
       this.replace('cluster.schema', 'schema', currentSchemaOf(checked(databaseSettings.schema.parse, schema, 'cluster.schema')))
   }
 
-  /** Warns of a default that changed, if other settings show that these were written for 6b76a10. */
+  /** Warns of a default that changed, if other settings show that these were written for the first release. */
   warnOfNewDefault(name: string, oldDefault: string, consequence: string): void {
     const isOld = this.warnings.length > 0 || keepsLegacyBus(this.value)
     if (!isOld || this.value[name] !== undefined) return

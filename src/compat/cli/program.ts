@@ -9,7 +9,7 @@ import { addListFlags } from './list.js'
 import type { Fields } from './queries.js'
 import { followMovedSchema } from './source.js'
 
-/** Adds the hidden flags of 6b76a10 to the current commands. */
+/** Adds the hidden flags of the first release to the current commands. */
 export function addDeprecatedFlags(program: Command, context: CommandContext): void {
   for (const command of program.commands) {
     if (command.name() === 'demo') addDemoFlags(command)
@@ -19,7 +19,7 @@ export function addDeprecatedFlags(program: Command, context: CommandContext): v
   program.hook('preAction', (_, command) => followMovedSchema(command, context.terminal))
 }
 
-/** Runs a command line. A command's JSON is held back until the fields of 6b76a10 have been added to it. */
+/** Runs a command line. A command's JSON is held back until the fields of the first release have been added to it. */
 export async function runWithDeprecatedFields(
   args: readonly string[],
   terminal: Terminal,

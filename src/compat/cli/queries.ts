@@ -1,4 +1,4 @@
-// Reads what the JSON of 6b76a10 had and today's reports lack. That release ran only on PostgreSQL.
+// Reads what the JSON of the first release had and today's reports lack. That release ran only on PostgreSQL.
 import type { SqlExecutor, SqlParameter } from '../../core/ports/index.js'
 import { dialect } from '../../store/postgres/dialect.js'
 import { quotedSchema } from '../../store/postgres/sql-name.js'

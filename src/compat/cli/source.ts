@@ -7,7 +7,7 @@ import { nameOfEngine } from '../../store/shared/engine-name.js'
 import { relationExists, currentSchemaOf, LEGACY_DEFAULT_SCHEMA } from '../client/schema.js'
 import type { Source } from './queries.js'
 
-/** Runs `read` on the outbox that a command names. Returns undefined on MySQL, which 6b76a10 did not support. */
+/** Runs `read` on the outbox that a command names. Returns undefined on MySQL, which the first release did not support. */
 export async function withSource<Result>(
   command: Command,
   terminal: Terminal,

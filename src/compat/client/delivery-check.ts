@@ -38,7 +38,7 @@ export type Destination = MessageOptions &
 /** Destinations, by name. */
 export type Destinations = Readonly<Record<string, Destination>>
 
-/** A route of 6b76a10, which leads to one destination. */
+/** A route of the first release, which leads to one destination. */
 export interface Route {
   /** An event type, or a pattern with `*`. */
   readonly eventType: string

@@ -1,9 +1,9 @@
 import type { SqlExecutor } from '../../core/ports/index.js'
 
-/** The schema that 6b76a10 used when none was given. */
+/** The schema that the first release used when none was given. */
 export const LEGACY_DEFAULT_SCHEMA = 'public'
 
-/** Returns the schema that holds an outbox today, given the schema that 6b76a10 was configured with. */
+/** Returns the schema that holds an outbox today, given the schema that the first release was configured with. */
 export function currentSchemaOf(legacySchema: string): string {
   return legacySchema === LEGACY_DEFAULT_SCHEMA ? 'outbox' : legacySchema
 }
