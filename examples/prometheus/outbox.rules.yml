@@ -49,7 +49,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'Outbox {{ $labels.installation }}: events are in no queue and have no receipt, so no relay delivers them'
+          summary: 'Outbox {{ $labels.installation }}: events are neither queued nor recorded as delivered, so no relay delivers them'
           runbook: docs/reference/runbook.md#lost-events
           runbook_url: '{{ range query "outbox:runbook:info" }}{{ .Labels.url }}#lost-events{{ end }}'
 

@@ -5,6 +5,8 @@ import type { Construct } from 'constructs'
 import { type OutboxDestination, senderKeyActions } from './destination.js'
 import { isCustomized } from './permissions.js'
 import { warn } from '../shared/warnings.js'
+import { finalKeyOf } from '../shared/final-keys.js'
+import { afterAspects } from '../shared/final-state.js'
 import { isAwsManaged } from '../shared/key-permissions.js'
 import { atSynthesis, extendPolicy, isCrossAccount } from '../shared/resource-policy.js'
 
@@ -58,6 +60,9 @@ export function admitRelay(
     })
   }
 
+  afterAspects(scope, () => {
+    if (finalKeyOf(resource, key) !== undefined) Annotations.of(scope).addInfo(keyAdvice)
+  })
   if (key === undefined) return
   const keyStatement = new PolicyStatement({ ...forRelay, actions: [...senderKeyActions], resources: ['*'] })
   if (isAwsManaged(key) || !key.addToResourcePolicy(keyStatement).statementAdded) warn(scope, 'crossAccountKey', keyAdvice)

@@ -37,9 +37,9 @@ export function expectRingingWriter(outbox: IConstruct): void {
     warn(
       outbox,
       'nothingRings',
-      'profile is "on-demand", but no service of this app rings the relay, so events may wait for the next tick, by default until ' +
-        'midnight UTC. Call grantWrite for each function that writes events. Services outside this app must ring the doorbell ' +
-        'themselves. See docs/guide/on-demand.md',
+      'profile is "on-demand", but no service of this app invokes the relay, so events may wait for its next scheduled run, by ' +
+        'default until midnight UTC. Call grantWrite for each function that writes events. Services outside this app must invoke ' +
+        'the relay after each commit. See docs/guide/on-demand.md',
     )
   })
 }
@@ -102,7 +102,7 @@ function ringAfterCommit(outbox: WrittenOutbox, grantee: IGrantable): void {
   if (!('addEnvironment' in grantee)) {
     warnOfMissedRings(outbox, grantee, 'is not a function of this app')
   } else if ((rungRelays.get(grantee) ?? relay) !== relay) {
-    warnOfMissedRings(outbox, grantee, 'already rings another outbox')
+    warnOfMissedRings(outbox, grantee, 'already invokes the relay of another outbox')
   } else {
     rungRelays.set(grantee, relay)
     const service = grantee as LambdaFunction
@@ -116,8 +116,9 @@ function warnOfMissedRings({ construct, needsRing }: WrittenOutbox, grantee: IGr
   warn(
     construct,
     'writerMustRing',
-    `${Construct.isConstruct(grantee) ? grantee.node.path : 'The grantee'} ${reason}, so grantWrite cannot make it ring after a commit. ` +
-      'In profile "on-demand" its events wait for the next tick, unless it rings the doorbell itself. See docs/guide/on-demand.md',
+    `${Construct.isConstruct(grantee) ? grantee.node.path : 'The grantee'} ${reason}, so grantWrite cannot make it invoke this relay ` +
+      'after a commit. In profile "on-demand" its events wait for the next scheduled run, unless its own code invokes the relay. ' +
+      'See docs/guide/on-demand.md',
   )
 }
 

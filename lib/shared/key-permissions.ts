@@ -12,7 +12,7 @@ export function resolveAlias(key: IKey): IKey {
 }
 
 /** Returns `alias/<name>` if the key is known only by an alias, whether that was imported by its name or as a key ARN. */
-function aliasNameOf(key: IKey): string | undefined {
+export function aliasNameOf(key: IKey): string | undefined {
   return 'aliasName' in key ? (key as IAlias).aliasName : /:(alias\/.+)$/.exec(key.keyArn)?.[1]
 }
 

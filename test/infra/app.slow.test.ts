@@ -90,6 +90,7 @@ describe('npx cdk synth', () => {
       expect(violations(name)).toEqual([])
 
       const config = parseStackConfig(JSON.parse(readFileSync(file, 'utf8')))
+      expect(stderr.includes('an example with invented ARNs')).toBe(config.cluster.create === undefined)
       const id = `outbox-relay-${config.installation}`
       const template = readFileSync(path.join(folder, name, `${id}.template.json`), 'utf8')
       // a new cluster goes where the command thinks it is, and this is what it thinks without credentials and region
@@ -101,7 +102,7 @@ describe('npx cdk synth', () => {
     },
   )
 
-  it('passes --strict in the profile on-demand, and says that services must ring', { timeout: 300_000 }, async () => {
+  it('passes --strict in the profile on-demand, and says that services must invoke the relay', { timeout: 300_000 }, async () => {
     const file = path.join(folder, 'on-demand.json')
     const cluster = { create: { minCapacity: 0 }, database: 'shop' }
     const destinations = { work: { type: 'sqs', create: {} } }
@@ -110,7 +111,7 @@ describe('npx cdk synth', () => {
     const { code, stderr } = await synth('on-demand', '--strict', '-c', `config=${file}`)
 
     expect(code, stderr).toBe(0)
-    expect(stderr).toContain('each service must ring')
+    expect(stderr).toContain('each service must invoke the relay')
   })
 })
 

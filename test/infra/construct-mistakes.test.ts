@@ -234,8 +234,8 @@ describe('a warning', () => {
     outbox.addDestination('shipping', fifo)
     expect(warnings(stack)).toEqual([
       'destinations.shipping is FIFO, which keeps order only among events with the same ordering key. Write one with each event. ' +
-        'Then set onFailure on its route, to silence this warning: should the later events of a key wait for one that failed ("block"), ' +
-        `or overtake it ("skip")? For example routes: [{ eventType: '*', to: 'shipping', onFailure: 'block' }] [ack: aurora-outbox-relay:fifoWithoutOrderingKey]`,
+        'Set onFailure on its route to silence this warning. With "block", a failed event holds back the later events of its key. ' +
+        `With "skip", they are delivered without it. For example routes: [{ eventType: '*', to: 'shipping', onFailure: 'block' }] [ack: aurora-outbox-relay:fifoWithoutOrderingKey]`,
     ])
   })
 

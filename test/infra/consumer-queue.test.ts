@@ -7,7 +7,16 @@ import { StringParameter } from 'aws-cdk-lib/aws-ssm'
 import { describe, expect, it } from 'vitest'
 import { ConsumerQueue, OutboxRelay } from '../../lib/index.js'
 import { type AlarmDefinition, watch } from '../support/deployment/alarm-evaluator.js'
-import { exampleStack, exampleTemplate, otherStack, propsOf, resource, resourcesOf, warningIdsOf } from './synthesis.js'
+import {
+  exampleStack,
+  exampleTemplate,
+  messagesOf,
+  otherStack,
+  propsOf,
+  resource,
+  resourcesOf,
+  warningIdsOf,
+} from './synthesis.js'
 
 const functionIn = (stack: Stack, changes = {}, id = 'Stock') =>
   new LambdaFunction(stack, id, {
@@ -98,6 +107,68 @@ describe('the alarm Consumer lag', () => {
       'destinations.mail.create.lagThresholdSeconds is 86400, but must be less than the retention of 86400 s',
     )
   })
+})
+
+describe('the alarm Dropped events', () => {
+  const alarmIn = (template: Template) =>
+    resource(template, 'AWS::CloudWatch::Alarm', 'QueueDroppedEventsAlarm').Properties as unknown as AlarmDefinition
+
+  /** Evaluates the intrinsic functions of a dimension, in which each reference has this value. */
+  function deployed(value: unknown, ref: (id: string) => string): unknown {
+    if (Array.isArray(value)) return value.map((one) => deployed(one, ref))
+    if (typeof value !== 'object' || value === null) return value
+    const [name, given] = Object.entries(value)[0] as [string, unknown]
+    if (name === 'Ref') return ref(given as string)
+    const [first, second] = deployed(given, ref) as [never, never]
+    if (name === 'Fn::Join') return (second as string[]).join(first)
+    return name === 'Fn::Split' ? (second as string).split(first) : second[first]
+  }
+
+  it.each<[string, (stack: Stack) => object, string, string, object]>([
+    ['a custom bus', () => ({}), 'shop|stock', 'InvocationsFailedToBeSentToDlq', { EventBusName: 'shop', RuleName: 'stock' }],
+    [
+      'the default bus',
+      (stack) => ({ from: EventBus.fromEventBusName(stack, 'Standard', 'default') }),
+      'stock',
+      'InvocationsFailedToBeSentToDlq',
+      { RuleName: 'stock' },
+    ],
+    [
+      'a topic',
+      (stack) => ({ from: topicIn(stack, 'eu-central-1') }),
+      '',
+      'NumberOfNotificationsFailedToRedriveToDlq',
+      { TopicName: 'orders' },
+    ],
+  ])('watches the metric that AWS emits for %s', (_, changesIn, ruleRef, metric, dimensions) => {
+    const { MetricName, Dimensions } = alarmIn(consumer(changesIn).template)
+    const ref = (id: string) => (id.startsWith('QueueRule') ? ruleRef : 'shop')
+    expect(MetricName).toBe(metric)
+    expect(Object.fromEntries(Dimensions.map(({ Name, Value }) => [Name, deployed(Value, ref)]))).toEqual(dimensions)
+  })
+
+  it.each([0, 2, 7])('fires for one dropped event, and clears when no other follows (%i periods of look-back)', (extra) => {
+    const alarm = alarmIn(consumer().template)
+    expect(watch(alarm, [], { from: 60, to: 7200, extra }).slice(1)).toEqual(['OK'])
+    expect(watch(alarm, [{ atSeconds: 1200, value: 1 }], { from: 60, to: 7200, extra }).slice(1)).toEqual(['OK', 'ALARM', 'OK'])
+  })
+
+  it('is missing behind a topic of another account, and synthesis says so', () => {
+    const { stack, queue } = consumer((one) => ({ from: topicIn(one, 'eu-central-1', '444455556666') }))
+    expect(queue.droppedAlarm).toBeUndefined()
+    expect(messagesOf(stack)).toContainEqual(
+      expect.stringMatching(/^info: .*444455556666, so this consumer has no alarm on dropped/),
+    )
+  })
+})
+
+it("synthesis mentions a handler that keeps Lambda's default timeout", () => {
+  const said = (changes: object) =>
+    messagesOf(consumer((stack) => ({ handler: functionIn(stack, changes) })).stack).filter((one) => one.includes('timeout'))
+  expect(said({ timeout: undefined })).toEqual([
+    expect.stringMatching(/^info: shop\/Stock has Lambda's default timeout of 3 seconds/),
+  ])
+  expect(said({ timeout: Duration.seconds(3) })).toEqual([])
 })
 
 it.each<[string, (stack: Stack) => object, number]>([
@@ -203,5 +274,5 @@ it('the default of a pending lookup may be in any region', () => {
     from: EventBus.fromEventBusArn(stack, 'Bus', lookUp(stack, 'events', 'event-bus/shop')),
     alarmTopic: Topic.fromTopicArn(stack, 'Topic', lookUp(stack, 'sns', 'alarms')),
   }))
-  expect(Object.keys(resourcesOf(template, 'AWS::CloudWatch::Alarm'))).toHaveLength(2)
+  expect(Object.keys(resourcesOf(template, 'AWS::CloudWatch::Alarm'))).toHaveLength(3)
 })

@@ -5,7 +5,7 @@ import { Construct } from 'constructs'
 import { expect, test } from 'vitest'
 import { resolveTiming } from '../../lib/construct/timing.js'
 import { OutboxRelay } from '../../lib/index.js'
-import { environmentOf, exampleTemplate, otherStack, propsOf, resource } from './synthesis.js'
+import { environmentOf, exampleTemplate, otherStack, propsOf, resource, resourcesOf } from './synthesis.js'
 
 const idOf = (prefix: string): unknown => expect.stringMatching(`^${prefix}`)
 const arnOf = (prefix: string): unknown => ({ 'Fn::GetAtt': [idOf(prefix), 'Arn'] })
@@ -21,6 +21,11 @@ test('a failed relay is recorded and goes to the helper, whose own failures are 
     OnFailure: { Destination: arnOf('OutboxFailedInvocations') },
   })
   expect(functionOf(template, 'OutboxHelper').MemorySize).toBe(1769)
+})
+
+test.each([{ relay: { maxHelpers: 0 } }, { reservedConcurrency: 2 }])('with %j no function needs more than 512 MB', (changes) => {
+  const functions = Object.values(resourcesOf(exampleTemplate({ ...changes, canary: 'on' }), 'AWS::Lambda::Function'))
+  expect(functions.map(({ Properties }) => Properties.MemorySize)).toEqual([256, 256, 256, 256, 256, 256])
 })
 
 test('the helper has what an app sets on the relay function by props, methods, aspects and overrides', () => {

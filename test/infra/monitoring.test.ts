@@ -29,6 +29,7 @@ const relayAlarms = Object.keys(alarmCatalogue).filter(
   (name) =>
     name !== 'consumerLag' &&
     name !== 'deadLetters' &&
+    name !== 'droppedEvents' &&
     name !== 'debeziumLogDown' &&
     !name.startsWith('replicationSlot') &&
     !onDemandAlarms.some((one) => one === name),

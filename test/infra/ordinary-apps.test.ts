@@ -382,5 +382,5 @@ it('an older CDK is reported when the entry point loads', async () => {
   loaded.version = '2.230.0'
   // The query makes it another module, which is evaluated again.
   const check = '../../lib/shared/cdk-version.js?again'
-  await expect(import(check)).rejects.toThrow('aws-cdk-lib is 2.230.0, but aurora-outbox-relay/cdk needs 2.276.0')
+  await expect(import(check)).rejects.toThrow('aws-cdk-lib is 2.230.0, but aurora-outbox-relay/cdk needs 2.233.0')
 })

@@ -140,3 +140,9 @@ export function policyStatements(template: Template, type: string): readonly Rea
         .Statement,
   )
 }
+
+/** Synthesises the app, and returns the warnings and info messages of a stack, each as `<level>: <text>`. */
+export function messagesOf(stack: Stack): readonly string[] {
+  const { messages } = (stack.node.root as App).synth().getStackArtifact(stack.artifactId)
+  return messages.map(({ level, entry }) => `${level}: ${entry.data as string}`)
+}

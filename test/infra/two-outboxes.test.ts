@@ -99,9 +99,7 @@ describe('the name of an installation', () => {
       const { node } = outbox(stack, 'Outbox', { destinations: { orders: new Queue(stack, 'Queue') }, ...changes })
       return node.metadata.filter(({ type }) => type === 'aws:cdk:info').map(({ data }) => data as unknown)
     }
-    expect(said({})).toEqual([
-      'The source of all messages is "shop_outbox", the name of the installation. Set source to change it. A stack of the first release used "outbox-relay": set that if rules match on it',
-    ])
+    expect(said({})).toEqual(['Messages will have the CloudEvents source "shop_outbox". Set source to change it'])
     expect(said({ source: 'com.example.shop' })).toEqual([])
   })
 })

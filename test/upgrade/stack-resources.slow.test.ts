@@ -3,20 +3,26 @@ import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { rm } from 'node:fs/promises'
-import { type App, Stack } from 'aws-cdk-lib'
+import { type App, Aspects, CfnResource, Stack } from 'aws-cdk-lib'
 import { Template } from 'aws-cdk-lib/assertions'
 import { EventBus } from 'aws-cdk-lib/aws-events'
+import { ServicePrincipal } from 'aws-cdk-lib/aws-iam'
+import { Key } from 'aws-cdk-lib/aws-kms'
 import { Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambda'
+import { Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import { Topic } from 'aws-cdk-lib/aws-sns'
-import { afterAll, expect, it } from 'vitest'
+import { Queue } from 'aws-cdk-lib/aws-sqs'
+import { afterAll, describe, expect, it } from 'vitest'
 import * as current from '../../lib/index.js'
+import { warningIdsOf } from '../infra/synthesis.js'
 import { STATEFUL_RESOURCES } from '../rigs/releases/baseline/resources.js'
 import { buildRelease } from '../rigs/releases/build-release.js'
 import { createApp } from '../support/deployment/cdk-app.js'
 
 /** 0.6.0 is the first release with `ConsumerQueue`. */
 const folder = await buildRelease('b98c5c7c')
-const released = createRequire(import.meta.url)(path.join(folder, 'dist/esm/lib/index.js')) as typeof current
+const load = (built: string) => createRequire(import.meta.url)(path.join(built, 'dist/esm/lib/index.js')) as typeof current
+const releases = { '0.6.0': load(folder), '0.7.0': load(await buildRelease('3fe67de8')) }
 const readJson = (file: string): object => JSON.parse(readFileSync(path.join(folder, file), 'utf8')) as object
 const { context } = readJson('cdk.json') as { context: Record<string, unknown> }
 const scratch = mkdtempSync(path.join(tmpdir(), 'outbox-stack-resources-'))
@@ -49,7 +55,7 @@ function consumers({ ConsumerQueue }: typeof current, app: App): Stack {
 
 function createdDestinations(release: typeof current, app: App): Stack {
   // The upgrade also asks for the alarm that 0.6.0 lacks.
-  const alarm = release === current ? { lagThresholdSeconds: 600 } : {}
+  const alarm = release === releases['0.6.0'] ? {} : { lagThresholdSeconds: 600 }
   const destinations = {
     bus: { type: 'eventbridge', create: {} },
     queue: { type: 'sqs', create: {} },
@@ -72,13 +78,81 @@ function identitiesOf(stack: Stack): Record<string, unknown[]> {
   )
 }
 
-it.each([
-  ['consumers', consumers, 6],
-  ['created destinations', createdDestinations, 4],
-])('a stack of 0.6.0 with %s upgrades without replacing a queue, an alarm or a filter', (_, define, queues) => {
-  const [before = {}, after] = [released, current].map((release) =>
-    identitiesOf(define(release, createApp(mkdtempSync(path.join(scratch, 'app-')), context))),
-  )
-  expect(Object.values(before).filter(([type]) => type === 'AWS::SQS::Queue').length).toBeGreaterThanOrEqual(queues)
-  expect(after).toMatchObject(before)
+const newApp = (): App => createApp(mkdtempSync(path.join(scratch, 'app-')), context)
+
+describe.each(Object.entries(releases))('a stack of %s', (_, released) => {
+  it.each([
+    ['consumers', consumers, 6],
+    ['created destinations', createdDestinations, 4],
+  ])('with %s upgrades without replacing a queue, an alarm or a filter', (__, define, queues) => {
+    const [before = {}, after] = [released, current].map((release) => identitiesOf(define(release, newApp())))
+    expect(Object.values(before).filter(([type]) => type === 'AWS::SQS::Queue').length).toBeGreaterThanOrEqual(queues)
+    expect(after).toMatchObject(before)
+  })
+})
+
+type Habit = (stack: Stack, outbox: current.OutboxRelay) => unknown
+
+/** An outbox with all that gets an info message: no subscriber, a secret by its name, and a handler without a timeout. */
+function shop(release: typeof current, habit: Habit): Stack {
+  const stack = new Stack(newApp(), 'Shop', { env: { account: '111122223333', region: 'eu-central-1' } })
+  const secret = Secret.fromSecretNameV2(stack, 'Secret', 'shop/db-master')
+  const cluster = { clusterArn: 'arn:aws:rds:eu-central-1:111122223333:cluster:shop', secret, database: 'shop' }
+  const destinations = { bus: new EventBus(stack, 'Bus'), topic: new Topic(stack, 'Topic'), work: new Queue(stack, 'Work') }
+  const routes = [{ eventType: '*', to: Object.keys(destinations) }]
+  const outbox = new release.OutboxRelay(stack, 'Outbox', { cluster, destinations, routes, canary: 'on', dashboard: 'on' })
+  for (const id of ['First', 'Second']) outbox.addDeadLetterAlarm('work', new Queue(stack, id))
+  const code = Code.fromInline('exports.handler = () => {}')
+  const handler = new LambdaFunction(stack, 'Stock', { runtime: Runtime.NODEJS_24_X, handler: 'index.handler', code })
+  new release.DataApiUser(stack, 'User', { cluster, role: 'stock', inbox: 'on' }).attachTo(handler)
+  for (const from of [destinations.bus, destinations.topic])
+    new release.ConsumerQueue(stack, `From${from.node.id}`, {
+      from,
+      events: ['OrderPlaced'],
+      handler,
+      alarmTopic: outbox.alarmTopic,
+    })
+  habit(stack, outbox)
+  return stack
+}
+
+function encryptAll(stack: Stack, keyArn: string): void {
+  Aspects.of(stack).add({
+    visit(one) {
+      if (CfnResource.isCfnResource(one) && /::(Queue|Topic)$/.test(one.cfnResourceType))
+        one.addPropertyOverride('KmsMasterKeyId', keyArn)
+    },
+  })
+}
+
+it.each<[string, Habit, string[]]>([
+  ['the defaults', () => undefined, []],
+  ['an imported key on everything', (stack) => encryptAll(stack, 'arn:aws:kms:eu-central-1:111122223333:key/shop'), []],
+  [
+    'a key on everything that admits the services',
+    (stack) => {
+      const key = new Key(stack, 'Key')
+      for (const name of ['events', 'sns', 'cloudwatch']) key.grantEncryptDecrypt(new ServicePrincipal(`${name}.amazonaws.com`))
+      encryptAll(stack, key.keyArn)
+    },
+    [],
+  ],
+  [
+    'a key on everything that admits nobody',
+    (stack) => encryptAll(stack, new Key(stack, 'Key').keyArn),
+    ['alarmTopicKey', 'consumerQueueKey'],
+  ],
+  [
+    "an alarm on another account's queue",
+    (stack, outbox) =>
+      outbox.addDeadLetterAlarm('bus', Queue.fromQueueArn(stack, 'Far', 'arn:aws:sqs:eu-central-1:444455556666:dead')),
+    ['queueOutOfSight'],
+  ],
+])('an app of 0.7.0 with %s keeps its resources, and gets only the warnings of its faults', (_, habit, warnings) => {
+  const [before, after] = [shop(releases['0.7.0'], habit), shop(current, habit)]
+  expect(identitiesOf(after)).toMatchObject(identitiesOf(before))
+  const idsOf = (stack: Stack) => Object.keys((Template.fromStack(stack).toJSON() as { Resources: object }).Resources)
+  expect(idsOf(after).filter((id) => !id.includes('DroppedEventsAlarm'))).toEqual(idsOf(before))
+  expect(warningIdsOf(before)).toEqual([])
+  expect([...new Set(warningIdsOf(after))].sort()).toEqual(warnings)
 })

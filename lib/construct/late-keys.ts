@@ -1,0 +1,43 @@
+// The keys that an aspect or an escape hatch gives to what the functions send to. It is too late to grant them. These are info
+// messages, because the app may grant a key in a way that cannot be seen here, and no event is lost.
+import { Annotations } from 'aws-cdk-lib'
+import type { IQueue } from 'aws-cdk-lib/aws-sqs'
+import type { Construct } from 'constructs'
+import { type FinalKey, finalKeyOf, mayUse } from '../shared/final-keys.js'
+import { afterAspects } from '../shared/final-state.js'
+import { resourceBehind } from '../shared/resource-behind.js'
+import type { OutboxDestination } from './destination.js'
+import type { RelayFunction } from './relay-function.js'
+
+const LATE = 'got its key from an aspect or an escape hatch'
+
+export function checkDestinationKey(scope: Construct, name: string, destination: OutboxDestination, relay: RelayFunction): void {
+  const isV2Bus = destination.settings.type === 'eventbridgev2'
+  afterAspects(scope, () => {
+    const key = finalKeyOf(isV2Bus ? resourceBehind(destination.arn) : destination.resource, destination.key)
+    if (key === undefined || mayUse(relay.role, key)) return
+    const cure = isV2Bus ? 'Pass it to OutboxDestination.eventBusV2(bus, { key })' : grantAdvice(key, [relay])
+    Annotations.of(scope).addInfo(`destinations.${name} ${LATE}. Its events wait unless the relay may use that key. ${cure}`)
+  })
+}
+
+export function checkFailedInvocationsKey(queue: IQueue, senders: readonly RelayFunction[]): void {
+  afterAspects(queue, () => {
+    const key = finalKeyOf(queue, queue.encryptionMasterKey)
+    if (key === undefined) return
+    const lacking = senders.filter(({ role }) => !mayUse(role, key))
+    if (lacking.length === 0) return
+    Annotations.of(queue).addInfo(
+      `This queue ${LATE}. A function's failed invocations are not recorded unless it may use that key. ${grantAdvice(key, lacking)}`,
+    )
+  })
+}
+
+function grantAdvice({ resource }: FinalKey, functions: readonly RelayFunction[]): string {
+  // The type of migrateFunction includes undefined.
+  const calls = functions.map(
+    ({ handler }) => `key.grantEncryptDecrypt(outbox.${handler}Function${handler === 'migrate' ? '!' : ''})`,
+  )
+  // A grant on an imported alias does nothing.
+  return `${resource === undefined ? 'Import the key with Key.fromKeyArn, and call' : 'Call'} ${calls.join('; ')}`
+}

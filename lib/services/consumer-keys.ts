@@ -1,0 +1,60 @@
+// The key of a ConsumerQueue. A bus or topic that may not use it drops each event, and the dead-letter queue gets none either.
+import { Annotations } from 'aws-cdk-lib'
+import type { IEventBus } from 'aws-cdk-lib/aws-events'
+import { type IKey, Key } from 'aws-cdk-lib/aws-kms'
+import type { Function as LambdaFunction } from 'aws-cdk-lib/aws-lambda'
+import type { ITopic } from 'aws-cdk-lib/aws-sns'
+import type { IQueue } from 'aws-cdk-lib/aws-sqs'
+import type { Construct } from 'constructs'
+import { refuse } from '../../src/config/problem.js'
+import { checkServiceKey, finalKeyOf, mayUse } from '../shared/final-keys.js'
+import { afterAspects } from '../shared/final-state.js'
+import { aliasNameOf, isAwsManaged, keyPermissions, resolveAlias } from '../shared/key-permissions.js'
+import { admitToKey, type Sender } from '../shared/key-policy.js'
+
+interface Consumer {
+  readonly from: IEventBus | ITopic
+  readonly handler: LambdaFunction
+}
+
+const CURE = 'Pass that key to the ConsumerQueue as encryptionKey'
+
+function senderOf(from: IEventBus | ITopic): Sender {
+  const { account } = from.env
+  return 'topicArn' in from
+    ? { service: 'sns.amazonaws.com', account, arn: from.topicArn }
+    : { service: 'events.amazonaws.com', account }
+}
+
+/** Lets the bus or topic use a key, and returns the key to give to the queues. Call it before `scope` has children. */
+export function prepareKey(scope: Construct, { from, handler }: Consumer, keyOrAlias: IKey): IKey {
+  const key = resolveAlias(keyOrAlias)
+  const sender = senderOf(from)
+  if (isAwsManaged(key))
+    refuse('encryptionKey', `is ${aliasNameOf(key)}, which ${sender.service} may not use. It must be a customer managed key`)
+  // Without this flag, the CDK opens an encrypted queue to the rules of every account.
+  scope.node.setContext('@aws-cdk/aws-events:eventsTargetQueueSameAccount', true)
+  admitToKey(key, sender)
+  // Given the key itself, the CDK would name the topic in its policy. That is a cycle if the key is in an earlier stack, or also
+  // encrypts the topic.
+  if (aliasNameOf(key) === undefined) return Key.fromKeyArn(scope, 'Key', key.keyArn)
+  // The CDK's own grant on an alias does nothing.
+  for (const statement of keyPermissions(key, ['kms:Decrypt'], `sqs.${handler.env.region}.amazonaws.com`))
+    handler.addToRolePolicy(statement)
+  return key
+}
+
+export function checkConsumerKeys(scope: Construct, { from, handler }: Consumer, queue: IQueue, deadLetterQueue: IQueue): void {
+  const check = { ...senderOf(from), warning: 'consumerQueueKey', cure: CURE }
+  afterAspects(scope, () => {
+    const [key, deadLetterKey] = [finalKeyOf(queue), finalKeyOf(deadLetterQueue)]
+    if (key !== undefined) checkServiceKey(scope, queue, key, { ...check, loss: 'no event arrives' })
+    if (deadLetterKey !== undefined && deadLetterKey.id !== key?.id)
+      checkServiceKey(scope, deadLetterQueue, deadLetterKey, { ...check, loss: 'events that cannot reach the queue are lost' })
+    const lateKey = finalKeyOf(queue, queue.encryptionMasterKey)
+    if (lateKey === undefined || mayUse(handler.role, lateKey)) return
+    Annotations.of(scope).addInfo(
+      `${queue.node.path} got its key from an aspect or an escape hatch. Events wait unless the handler may use that key. ${CURE}`,
+    )
+  })
+}

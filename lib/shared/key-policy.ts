@@ -1,0 +1,57 @@
+// Admits an AWS service to a key, and reads whether a key's policy does so.
+import { PolicyStatement, ServicePrincipal } from 'aws-cdk-lib/aws-iam'
+import type { CfnKey, IKey } from 'aws-cdk-lib/aws-kms'
+import { finalProperty, templateText } from './final-state.js'
+
+/** What a service needs in order to send to an encrypted queue or topic. */
+export const SERVICE_KEY_ACTIONS = ['kms:Decrypt', 'kms:GenerateDataKey*'] as const
+
+/** An AWS service that sends on behalf of a resource. */
+export interface Sender {
+  /** Its principal, such as `sns.amazonaws.com`. */
+  readonly service: string
+  readonly account: string
+  readonly arn?: string | undefined
+}
+
+/** Adds the service to the policy of a key, and tells whether that was possible. */
+export function admitToKey(key: IKey, { service, account }: Sender): boolean {
+  const statement = new PolicyStatement({
+    principals: [new ServicePrincipal(service)],
+    actions: [...SERVICE_KEY_ACTIONS],
+    resources: ['*'],
+    // Not every service tells KMS the source account, and a denied call would drop the message silently.
+    conditions: { StringEqualsIfExists: { 'aws:SourceAccount': account } },
+  })
+  return key.addToResourcePolicy(statement).statementAdded
+}
+
+interface Statement {
+  readonly Effect?: unknown
+  readonly Principal?: { readonly Service?: unknown }
+  readonly Action?: unknown
+  readonly Condition?: Readonly<Record<string, object>>
+}
+
+/** Reads the statements that allow something. Whatever it does not understand is `unknown`, because `no` stops `cdk --strict`. */
+export function admits(key: CfnKey, { service, account, arn }: Sender): 'yes' | 'no' | 'unknown' {
+  // An override may replace the policy or add to it.
+  const policies = key.stack.resolve([key.keyPolicy, finalProperty(key, 'KeyPolicy')]) as {
+    Statement?: Statement | Statement[]
+  }[]
+  const allowing = policies.flatMap((policy) => policy.Statement ?? {}).filter(({ Effect }: Statement) => Effect !== 'Deny')
+  const servicesOf = ({ Principal }: Statement): unknown[] => [Principal?.Service ?? []].flat()
+
+  const isForOthers = (statement: Statement): boolean =>
+    !JSON.stringify(statement.Principal ?? '*').includes('"*"') &&
+    servicesOf(statement).every((one) => typeof one === 'string' && one.split('.')[0] !== service.split('.')[0])
+  if (allowing.every(isForOthers)) return 'no'
+
+  const own = new Set([account, arn].map((value) => templateText(key, value)))
+  const isForSender = (statement: Statement): boolean =>
+    servicesOf(statement).includes(service) &&
+    Object.values(statement.Condition ?? {}).every((test) => Object.values(test).every((value) => own.has(JSON.stringify(value))))
+  const actions = allowing.filter(isForSender).flatMap(({ Action }: Statement) => Action)
+  const isAllowed = (action: string): boolean => [action, `${action}*`, 'kms:*'].some((one) => actions.includes(one))
+  return isAllowed('kms:Decrypt') && isAllowed('kms:GenerateDataKey') ? 'yes' : 'unknown'
+}

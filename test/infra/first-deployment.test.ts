@@ -1,0 +1,174 @@
+// What synthesis says about things that a first deployment would lack.
+import { Aspects, CfnParameter, Duration, Stack, type App } from 'aws-cdk-lib'
+import { Template } from 'aws-cdk-lib/assertions'
+import { SlackChannelConfiguration } from 'aws-cdk-lib/aws-chatbot'
+import { SubnetType } from 'aws-cdk-lib/aws-ec2'
+import { EventBus } from 'aws-cdk-lib/aws-events'
+import { AccountRootPrincipal, Role } from 'aws-cdk-lib/aws-iam'
+import * as rds from 'aws-cdk-lib/aws-rds'
+import { type ISecret, Secret } from 'aws-cdk-lib/aws-secretsmanager'
+import { type ITopic, Subscription, SubscriptionProtocol, Topic } from 'aws-cdk-lib/aws-sns'
+import { EmailSubscription } from 'aws-cdk-lib/aws-sns-subscriptions'
+import { Queue } from 'aws-cdk-lib/aws-sqs'
+import { describe, expect, it } from 'vitest'
+import { DataApiUser, OutboxDestination, OutboxRelay } from '../../lib/index.js'
+import { isolatedVpc } from './network-support.js'
+import { messagesOf, otherStack, propsOf, resourcesOf } from './synthesis.js'
+
+const outboxIn = (stack: Stack, changes: object = {}) => new OutboxRelay(stack, 'Outbox', propsOf(stack, changes))
+const said = (stack: Stack, about: RegExp) => messagesOf(stack).filter((message) => about.test(message))
+const clusterArn = 'arn:aws:rds:eu-central-1:111122223333:cluster:shop'
+
+describe('the message that nothing subscribes to the alarm topic', () => {
+  const email = new EmailSubscription('on-call@example.com')
+  const slack = (stack: Stack, topic: ITopic) =>
+    new SlackChannelConfiguration(stack, 'Slack', {
+      slackChannelConfigurationName: 'alarms',
+      slackWorkspaceId: 'T1',
+      slackChannelId: 'C1',
+      notificationTopics: [topic],
+    })
+  function subscribeLater(stack: Stack) {
+    const later = new Stack(stack.node.root as App, 'Paging', { env: { account: stack.account, region: stack.region } })
+    const topic = outboxIn(stack).alarmTopic
+    new Subscription(later, 'Pager', { topic, protocol: SubscriptionProtocol.HTTPS, endpoint: 'https://example.com' })
+  }
+
+  it.each<[string, number, (stack: Stack) => unknown]>([
+    ['the default', 1, outboxIn],
+    ["another topic's subscriber", 1, (stack) => [outboxIn(stack), new Topic(stack, 'Other').addSubscription(email)]],
+    ["another topic's chat channel", 1, (stack) => [outboxIn(stack), slack(stack, new Topic(stack, 'Other'))]],
+    ['alarms.email', 0, (stack) => outboxIn(stack, { alarms: { email: 'on-call@example.com' } })],
+    ['alarms.topic', 0, (stack) => outboxIn(stack, { alarms: { topic: new Topic(stack, 'Own') } })],
+    ['addSubscription', 0, (stack) => outboxIn(stack).alarmTopic.addSubscription(email)],
+    ['a chat channel', 0, (stack) => slack(stack, outboxIn(stack).alarmTopic)],
+    ['a subscription in another stack', 0, subscribeLater],
+  ])('appears with %s %i times', (_, count, build) => {
+    const stack = otherStack()
+    build(stack)
+    expect(said(stack, /^info: This app subscribes nothing/)).toHaveLength(count)
+  })
+})
+
+describe('the message about a partial ARN', () => {
+  const asMaster = (stack: Stack, secret: ISecret) => outboxIn(stack, { cluster: { clusterArn, secret, database: 'shop' } })
+  const byName = (stack: Stack, name: string) => Secret.fromSecretNameV2(stack, 'Login', name)
+
+  it.each<[string, (stack: Stack, secret: ISecret) => unknown]>([
+    ["the master's secret", asMaster],
+    [
+      'the secret of an imported cluster',
+      (stack, secret) => {
+        const attributes = { clusterIdentifier: 'shop', secret, dataApiEnabled: true }
+        const cluster = rds.DatabaseCluster.fromDatabaseClusterAttributes(stack, 'Database', attributes)
+        outboxIn(stack, { cluster, databaseName: 'shop' })
+      },
+    ],
+    [
+      "a DataApiUser's master",
+      (stack, secret) => new DataApiUser(stack, 'User', { cluster: { clusterArn, secret, database: 'shop' }, role: 'stock' }),
+    ],
+    [
+      "a service's secret",
+      (stack, secret) =>
+        outboxIn(stack).grantWrite(new Role(stack, 'Service', { assumedBy: new AccountRootPrincipal() }), secret),
+    ],
+    [
+      "a destination's secret",
+      (stack, secret) =>
+        outboxIn(stack, { destinations: { hook: OutboxDestination.webhook({ url: 'https://example.com', secret }) } }),
+    ],
+  ])('appears for %s', (_, build) => {
+    const stack = otherStack()
+    build(stack, byName(stack, 'shop/db-master'))
+    expect(said(stack, /^info: .*fromSecretCompleteArn/)).toHaveLength(1)
+  })
+
+  it.each<[string, number, (stack: Stack) => ISecret]>([
+    ['a name that cannot be taken for a suffix', 0, (stack) => byName(stack, 'shop/db-admin')],
+    ['a name that is known only at deployment', 1, (stack) => byName(stack, new CfnParameter(stack, 'Name').valueAsString)],
+    ['a secret of the app', 0, (stack) => new Secret(stack, 'Login', { secretName: 'shop/db-master' })],
+  ])('appears for %s %i times', (_, count, secretIn) => {
+    const stack = otherStack()
+    asMaster(stack, secretIn(stack))
+    expect(said(stack, /fromSecretCompleteArn/)).toHaveLength(count)
+  })
+})
+
+describe('routes without a catch-all', () => {
+  const work = (stack: Stack) => OutboxDestination.queue(new Queue(stack, 'Work'), { format: 'raw' })
+
+  it('get no warning, and no advice to add one, if they lead only to queues', () => {
+    const stack = otherStack()
+    outboxIn(stack, { destinations: { work: work(stack) }, routes: [{ eventType: 'SendInvoice', to: 'work' }] })
+    expect(said(stack, /^warning|route/)).toEqual([expect.stringMatching(/^info: .*Add a route before a service writes a new/)])
+  })
+
+  it('get the advice to send other events to the bus, and not to a queue', () => {
+    const stack = otherStack()
+    const routes = [
+      { eventType: 'Order*', to: 'bus' },
+      { eventType: 'SendInvoice', to: 'work' },
+    ]
+    outboxIn(stack, { destinations: { bus: new EventBus(stack, 'Own') }, routes }).addDestination('work', work(stack))
+    expect(said(stack, /route/)).toEqual([expect.stringMatching(/^warning: .*"eventType": "\*", "to": "bus"/)])
+  })
+})
+
+describe("the Data API's switch", () => {
+  function synthesise(enableDataApi: boolean, change: (resource: rds.CfnDBCluster) => void): string {
+    const stack = otherStack()
+    const cluster = new rds.DatabaseCluster(stack, 'Database', {
+      engine: rds.DatabaseClusterEngine.auroraPostgres({ version: rds.AuroraPostgresEngineVersion.VER_16_8 }),
+      writer: rds.ClusterInstance.serverlessV2('Writer'),
+      vpc: isolatedVpc(stack),
+      vpcSubnets: { subnetType: SubnetType.PRIVATE_ISOLATED },
+      defaultDatabaseName: 'shop',
+      enableDataApi,
+    })
+    outboxIn(stack, { cluster })
+    Aspects.of(stack).add({ visit: (one) => (one instanceof rds.CfnDBCluster ? change(one) : undefined) })
+    try {
+      messagesOf(stack)
+      return 'accepted'
+    } catch (error) {
+      return (error as Error).message
+    }
+  }
+  const override = (value: unknown) => (resource: rds.CfnDBCluster) => resource.addPropertyOverride('EnableHttpEndpoint', value)
+
+  it.each<[string, boolean, (resource: rds.CfnDBCluster) => void, string]>([
+    ['set by an aspect', false, (resource) => void (resource.enableHttpEndpoint = true), 'accepted'],
+    ['set by an override', false, override(true), 'accepted'],
+    ['set by a condition', false, override({ 'Fn::If': ['IsOn', true, false] }), 'accepted'],
+    ['asked for, and left to something else', true, override(undefined), 'accepted'],
+    ['left off', false, () => undefined, 'Add "enableDataApi: true"'],
+    ['asked for, and switched off by an override', true, override(false), 'sets EnableHttpEndpoint to false'],
+  ])('is read from the final cluster: %s', (_, prop, change, outcome) => {
+    expect(synthesise(prop, change)).toContain(outcome)
+  })
+})
+
+describe('switches', () => {
+  function templateWith(state: unknown) {
+    const stack = otherStack()
+    const interval = state === true || state === 'on' ? { canaryInterval: Duration.minutes(2) } : {}
+    const props = propsOf(stack, { canary: state as boolean, dashboard: state as boolean, ...interval })
+    new OutboxRelay(stack, 'Outbox', props)
+    new DataApiUser(stack, 'User', { cluster: props.cluster, role: 'stock', inbox: state as boolean })
+    return Template.fromStack(stack)
+  }
+
+  it.each([
+    [true, 'on', 1],
+    [false, 'off', 0],
+  ])('take %s for "%s"', (boolean, word, dashboards) => {
+    const template = templateWith(boolean)
+    expect(template.toJSON()).toEqual(templateWith(word).toJSON())
+    expect(Object.keys(resourcesOf(template, 'AWS::CloudWatch::Dashboard'))).toHaveLength(dashboards)
+  })
+
+  it('refuse anything else', () => {
+    expect(() => templateWith('true')).toThrow('canary must be true or false. Seen: "true"')
+  })
+})

@@ -1,0 +1,95 @@
+// The alarms that an app adds for its own queues.
+import { Duration, Stack } from 'aws-cdk-lib'
+import { Template } from 'aws-cdk-lib/assertions'
+import { Topic } from 'aws-cdk-lib/aws-sns'
+import { SqsSubscription } from 'aws-cdk-lib/aws-sns-subscriptions'
+import { Queue } from 'aws-cdk-lib/aws-sqs'
+import { describe, expect, it } from 'vitest'
+import { OutboxRelay } from '../../lib/index.js'
+import { type AlarmDefinition, watch } from '../support/deployment/alarm-evaluator.js'
+import { messagesOf, propsOf, resource, resourcesOf, temporaryApp } from './synthesis.js'
+
+const env = { account: '111122223333', region: 'eu-central-1' }
+
+function shop(props: { env?: typeof env } = { env }) {
+  const app = temporaryApp()
+  const stack = new Stack(app, 'Shop', props)
+  const topic = new Topic(stack, 'Orders')
+  const outbox = new OutboxRelay(stack, 'Outbox', propsOf(stack, { destinations: { orders: topic }, dashboard: true }))
+  const imported = (region: string, account: string) =>
+    Queue.fromQueueArn(stack, 'Queue', `arn:aws:sqs:${region}:${account}:billing`)
+  return { app, stack, topic, outbox, imported }
+}
+
+describe('addLagAlarm', () => {
+  it('fires when the consumer of a queue stops, clears once it has caught up, and is on the dashboard', () => {
+    const { stack, outbox } = shop()
+    const queue = new Queue(stack, 'Billing')
+    outbox.addLagAlarm('orders', queue)
+    const template = Template.fromStack(stack)
+    const alarm = resource(template, 'AWS::CloudWatch::Alarm', 'OutboxLagorders').Properties as unknown as AlarmDefinition
+    expect(alarm).toMatchObject({
+      MetricName: 'ApproximateAgeOfOldestMessage',
+      Dimensions: [{ Name: 'QueueName', Value: stack.resolve(queue.queueName) as unknown }],
+      Threshold: 600,
+      AlarmActions: [stack.resolve(outbox.alarmTopic.topicArn)],
+    })
+    const ages = Array.from({ length: 60 }, (_, minute) => ({ atSeconds: minute * 60, value: minute < 30 ? minute * 60 : 0 }))
+    expect(watch(alarm, ages, { from: 60, to: 3600, extra: 2 }).slice(1)).toEqual(['OK', 'ALARM', 'OK'])
+    expect(JSON.stringify(resourcesOf(template, 'AWS::CloudWatch::Dashboard'))).toContain('OutboxLagorders')
+  })
+
+  it("puts the alarm into a consumer's stack that depends on the outbox's", () => {
+    const { app, topic, outbox } = shop()
+    const consumer = new Stack(app, 'Billing', { env })
+    const queue = new Queue(consumer, 'Queue')
+    topic.addSubscription(new SqsSubscription(queue))
+    outbox.addLagAlarm('orders', queue, Duration.hours(1))
+    expect(resource(Template.fromStack(consumer), 'AWS::CloudWatch::Alarm', 'Lagorders').Properties.Threshold).toBe(3600)
+  })
+
+  it.each<[string, (outbox: OutboxRelay, queue: Queue) => unknown]>([
+    ['destination is "other", but must be one of: orders', (outbox, queue) => outbox.addLagAlarm('other', queue)],
+    ['queue must be a CDK queue', (outbox) => outbox.addLagAlarm('orders', 'billing' as never)],
+    ['lagThreshold must be a Duration', (outbox, queue) => outbox.addLagAlarm('orders', queue, 600 as never)],
+    [
+      'is 59 seconds, but must be at least a minute',
+      (outbox, queue) => outbox.addLagAlarm('orders', queue, Duration.seconds(59)),
+    ],
+    [
+      'less than the 4 days for which a message is kept',
+      (outbox, queue) => outbox.addLagAlarm('orders', queue, Duration.days(4)),
+    ],
+    ['was called twice for Shop/Billing', (outbox, queue) => [1, 2].map(() => outbox.addLagAlarm('orders', queue))],
+  ])('refuses: %s', (message, call) => {
+    const { stack, outbox } = shop()
+    expect(() => call(outbox, new Queue(stack, 'Billing'))).toThrow(message)
+  })
+})
+
+describe.each([
+  ['account 444455556666', env.region, '444455556666'],
+  ['region us-east-1', 'us-east-1', env.account],
+])('a queue in %s', (place, region, account) => {
+  it('is refused by addLagAlarm', () => {
+    const { outbox, imported } = shop()
+    expect(() => outbox.addLagAlarm('orders', imported(region, account))).toThrow(`in ${place}, but an alarm in`)
+  })
+
+  it('gets a warning from addDeadLetterAlarm', () => {
+    const { stack, outbox, imported } = shop()
+    outbox.addDeadLetterAlarm('orders', imported(region, account))
+    expect(messagesOf(stack)).toContainEqual(
+      expect.stringMatching(`^warning: addDeadLetterAlarm .* in ${place}, .*queueOutOfSight`),
+    )
+  })
+})
+
+it.each(['addLagAlarm', 'addDeadLetterAlarm'] as const)('%s says where a stack without env must be deployed', (method) => {
+  const levelsIn = ({ stack, outbox, imported }: ReturnType<typeof shop>) => {
+    outbox[method]('orders', imported(env.region, env.account))
+    return messagesOf(stack).flatMap((message) => (message.includes(method) ? message.split(':')[0] : []))
+  }
+  expect(levelsIn(shop({}))).toEqual(['info', 'info'])
+  expect(levelsIn(shop())).toEqual([])
+})
