@@ -37,7 +37,7 @@ export function configurationTables(): Readonly<Record<string, Table>> {
   }
 }
 
-/** Returns the table of what all destinations have in common, and one for each kind with what it has besides. */
+/** Returns the tables of what all destinations share and of what brokers and webhooks share, and one with the rest of each kind. */
 function destinationTables(): Readonly<Record<string, Table>> {
   const { valueType } = stackConfigSchema.shape.destinations
   const kinds = (valueType as z.ZodType as z.ZodDiscriminatedUnion<readonly z.ZodObject[]>).options.map((kind) => {
@@ -46,9 +46,15 @@ function destinationTables(): Readonly<Record<string, Table>> {
   })
   const isCommon = (row: string) => kinds.every((kind) => kind.rows.includes(row))
   const types = `| \`type\` | ${shown(kinds.map(({ type }) => type))} | required | The kind of destination |`
+  const ownRows = (type: string) => kinds.find((kind) => kind.type === type)?.rows.filter((row) => !isCommon(row)) ?? []
+  const servers = ownRows('webhook').filter((row) => ownRows('kafka').includes(row) && ownRows('rabbitmq').includes(row))
+  // The page says that Debezium shares these with Kafka.
+  const asKafka = ownRows('debezium').filter((row) => ownRows('kafka').includes(row))
+  const elsewhere: Readonly<Record<string, Table>> = { webhook: servers, kafka: servers, rabbitmq: servers, debezium: asKafka }
   return {
     destinations: table([types, ...(kinds[0]?.rows ?? []).filter(isCommon)]),
-    ...Object.fromEntries(kinds.map((kind) => [kind.type, table(kind.rows.filter((row) => !isCommon(row)))])),
+    servers: table(servers),
+    ...Object.fromEntries(kinds.map(({ type }) => [type, table(ownRows(type).filter((row) => !elsewhere[type]?.includes(row)))])),
   }
 }
 
