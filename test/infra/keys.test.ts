@@ -57,7 +57,7 @@ function consumerIn(stack: cdk.Stack, source: 'bus' | 'topic', encryptionKey?: I
   const code = Code.fromInline('exports.handler = () => {}')
   const handler = new LambdaFunction(stack, 'Stock', { runtime: Runtime.NODEJS_24_X, handler: 'index.handler', code })
   const imported = (id: string) => Topic.fromTopicArn(stack, id, `arn:aws:sns:eu-central-1:111122223333:${id}`)
-  const from = source === 'bus' ? new EventBus(stack, 'Bus') : imported('orders')
+  const from = source === 'bus' ? new EventBus(stack, 'Orders') : imported('orders')
   const props = {
     from,
     events: ['OrderPlaced'],
@@ -105,7 +105,7 @@ describe.each([
       ['an aspect', 'warning info', 'warning info', 'info info', 'warning'],
       ['an escape hatch', 'warning info', 'warning info', 'info info', 'warning'],
     ]).filter(({ expected }) => expected !== 'refused'),
-  )('with $way and a key $kind gets "$expected"', ({ way, keyIn, expected }) => {
+  )('with $way and a key $kind gets $expected', ({ way, keyIn, expected }) => {
     const stack = otherStack()
     const key = keyIn(stack)
     encrypt(stack, way, key, (prop) => consumerIn(stack, source, prop))
@@ -217,7 +217,7 @@ describe.each(['created', 'given'])('an alarm topic that is %s', (origin) => {
       ['an aspect', 'warning', 'warning', 'info', 'warning'],
       ['an escape hatch', 'warning', 'warning', 'info', 'warning'],
     ]),
-  )('with $way and a key $kind gets "$expected"', ({ way, keyIn, expected }) => {
+  )('with $way and a key $kind gets $expected', ({ way, keyIn, expected }) => {
     const stack = otherStack()
     const key = keyIn(stack)
     encrypt(stack, way, key, (prop) => topicIn(stack, prop))
@@ -252,7 +252,7 @@ describe('the destinations and the queue of failed invocations', () => {
       ['an aspect', 'info info info', 'info info info', 'info info info', ''],
       ['an escape hatch', 'info info info', 'info info info', 'info info info', ''],
     ]),
-  )('with $way and a key $kind get "$expected"', ({ way, kind, keyIn, expected }) => {
+  )('with $way and a key $kind get $expected', ({ way, kind, keyIn, expected }) => {
     const stack = otherStack()
     encrypt(stack, way, keyIn(stack), (prop) => build(stack, prop))
     expect(levelsOf(stack, /destinations\.\w+ got its key|failed invocations/)).toBe(expected)

@@ -1,0 +1,116 @@
+// An app with each profile and connection, which run.ts synthesises with the oldest CDK and with the current one.
+import { App, Aspects, CfnResource, Duration, Fn, Stack } from 'aws-cdk-lib'
+import { SubnetType, Vpc } from 'aws-cdk-lib/aws-ec2'
+import { EventBus } from 'aws-cdk-lib/aws-events'
+import { ServicePrincipal } from 'aws-cdk-lib/aws-iam'
+import { Key } from 'aws-cdk-lib/aws-kms'
+import { Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambda'
+import { AuroraPostgresEngineVersion, ClusterInstance, DatabaseCluster, DatabaseClusterEngine } from 'aws-cdk-lib/aws-rds'
+import { Topic } from 'aws-cdk-lib/aws-sns'
+import { Queue } from 'aws-cdk-lib/aws-sqs'
+import {
+  ConsumerQueue,
+  DataApiUser,
+  OutboxDestination,
+  OutboxRelay,
+  OutboxRelayStack,
+  type OutboxTarget,
+  parseStackConfig,
+} from 'aurora-outbox-relay/cdk'
+
+const env = { account: '111122223333', region: 'eu-central-1' }
+const arn = (service: string, name: string): string => `arn:aws:${service}:${env.region}:${env.account}:${name}`
+const app = new App({ analyticsReporting: false, context: { 'aws:cdk:disable-asset-staging': true } })
+
+// @ts-expect-error A module that this CDK lacks would turn the type into `any`.
+export const notATarget: OutboxTarget = 'orders'
+
+function clusterIn(stack: Stack): DatabaseCluster {
+  const vpc = new Vpc(stack, 'Vpc', {
+    availabilityZones: [0, 1].map((index) => Fn.select(index, Fn.getAzs())),
+    restrictDefaultSecurityGroup: false,
+  })
+  return new DatabaseCluster(stack, 'Database', {
+    engine: DatabaseClusterEngine.auroraPostgres({ version: AuroraPostgresEngineVersion.VER_16_8 }),
+    writer: ClusterInstance.serverlessV2('Writer'),
+    vpc,
+    vpcSubnets: { subnetType: SubnetType.PRIVATE_WITH_EGRESS },
+    defaultDatabaseName: 'shop',
+    enableDataApi: true,
+  })
+}
+
+function handlerIn(stack: Stack, id: string): LambdaFunction {
+  const code = Code.fromInline('exports.handler = () => {}')
+  return new LambdaFunction(stack, id, {
+    runtime: Runtime.NODEJS_22_X,
+    handler: 'index.handler',
+    code,
+    timeout: Duration.seconds(30),
+  })
+}
+
+for (const profile of ['continuous', 'drain', 'on-demand'] as const)
+  for (const connection of ['data-api', 'direct', 'direct-migration'] as const) {
+    const stack = new Stack(app, `${profile}-${connection}`, { env })
+    const cluster = clusterIn(stack)
+    const [bus, topic, queue] = [new EventBus(stack, 'Bus'), new Topic(stack, 'Topic', { fifo: true }), new Queue(stack, 'Queue')]
+    const v2 = OutboxDestination.eventBusV2(arn('events', 'event-busv2/orders/0123456789abcdefghijklmno'))
+    const destinations = { bus, topic, queue, v2, hook: OutboxDestination.webhook({ url: 'https://example.com/events' }) }
+    const props = { cluster, profile, destinations, routes: [{ eventType: '*', to: 'bus' }], canary: true, dashboard: true }
+    const outbox = new OutboxRelay(stack, 'Outbox', connection === 'data-api' ? props : { ...props, connection })
+    outbox.addLagAlarm('queue', queue)
+    outbox.addDeadLetterAlarm('queue', new Queue(stack, 'DeadLetters'))
+    const handler = handlerIn(stack, 'Stock')
+    const user = new DataApiUser(stack, 'User', { cluster, role: 'shop_stock', inbox: true })
+    user.attachTo(handler)
+    outbox.grantWrite(handler, user.secret)
+    for (const from of [bus, topic])
+      new ConsumerQueue(stack, `From${from.node.id}`, { from, events: ['OrderPlaced'], handler, alarmTopic: outbox.alarmTopic })
+  }
+
+// An aspect encrypts every queue and topic, and the app has followed the messages of synthesis.
+for (const place of ['same', 'earlier']) {
+  const keys = place === 'earlier' ? new Stack(app, 'keys', { env }) : undefined
+  const stack = new Stack(app, `key-in-${place}-stack`, { env })
+  const key = new Key(keys ?? stack, 'Key')
+  Aspects.of(stack).add({
+    visit(one) {
+      if (CfnResource.isCfnResource(one) && ['AWS::SQS::Queue', 'AWS::SNS::Topic'].includes(one.cfnResourceType))
+        one.addPropertyOverride('KmsMasterKeyId', key.keyArn)
+    },
+  })
+  const [bus, topic] = [new EventBus(stack, 'Bus'), new Topic(stack, 'Topic')]
+  const outbox = new OutboxRelay(stack, 'Outbox', {
+    cluster: clusterIn(stack),
+    source: 'shop',
+    destinations: { bus, topic },
+    routes: [{ eventType: '*', to: ['bus', 'topic'] }],
+    alarms: { email: 'on-call@example.com' },
+  })
+  const consumer = {
+    events: ['OrderPlaced'],
+    handler: handlerIn(stack, 'Stock'),
+    alarmTopic: outbox.alarmTopic,
+    encryptionKey: key,
+  }
+  for (const from of [bus, topic]) new ConsumerQueue(stack, `From${from.node.id}`, { ...consumer, from })
+  key.grantEncryptDecrypt(new ServicePrincipal('cloudwatch.amazonaws.com'))
+  for (const sender of [outbox.relayFunction, outbox.cleanupFunction, outbox.migrateFunction!]) key.grantEncryptDecrypt(sender)
+}
+
+new OutboxRelayStack(app, 'from-a-file', {
+  config: parseStackConfig({
+    installation: 'shop',
+    cluster: { clusterArn: arn('rds', 'cluster:shop'), secretArn: arn('secretsmanager', 'secret:shop-a1B2c3'), database: 'shop' },
+    destinations: {
+      bus: { type: 'eventbridge', create: {} },
+      queue: { type: 'sqs', create: { order: 'fifo', lagThresholdSeconds: 600 } },
+      topic: { type: 'sns', create: { order: 'fifo' } },
+    },
+    routes: [{ eventType: '*', to: ['bus', 'queue', 'topic'], onFailure: 'block' }],
+    tracing: 'on',
+  }),
+})
+
+app.synth()

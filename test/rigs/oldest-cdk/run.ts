@@ -1,0 +1,120 @@
+// Installs the package beside the oldest CDK that it accepts. An older CDK drops the props that it does not know in silence, so
+// its templates must equal those of the current one.
+//   npx tsx test/rigs/oldest-cdk/run.ts
+// It needs a package registry.
+import assert from 'node:assert'
+import { copyFile, mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import { CloudAssembly } from 'aws-cdk-lib/cx-api'
+import { OLDEST_CDK } from '../../../lib/shared/cdk-version.js'
+import manifest from '../../../package.json' with { type: 'json' }
+import { CleanUp, mustSucceed, ownEnvironment, runProgram } from '../deploy-check/program.js'
+import { runSteps, type Step } from '../deploy-check/steps.js'
+
+/** This is the oldest that the oldest CDK accepts. */
+const OLDEST_CONSTRUCTS = '10.0.0'
+const APP = path.resolve('test/rigs/oldest-cdk/app.ts')
+
+const cleanUp = new CleanUp()
+const stop = new AbortController()
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
+  process.on(signal, () => stop.abort(new Error(`stopped by ${signal}`)))
+const directory = await cleanUp.directory()
+const project = path.join(directory, 'project')
+
+async function run(cwd: string, [command = '', ...args]: readonly string[], variables = {}): Promise<string> {
+  const env = { ...ownEnvironment(), AWS_EC2_METADATA_DISABLED: 'true', ...variables }
+  const result = await runProgram(command, args, { cwd, env, logFile: path.join(directory, 'log'), signal: stop.signal })
+  mustSucceed(result)
+  return result.output
+}
+
+interface Synthesised {
+  readonly resources: Record<string, { Properties?: object }>
+  readonly messages: readonly string[]
+}
+
+/** Returns each stack's resources and our messages. The two versions write a dashboard's JSON differently. */
+async function synthesise(cwd: string, app: string, name: string): Promise<Map<string, Synthesised>> {
+  const outdir = path.join(directory, name)
+  await run(cwd, [process.execPath, '--import', import.meta.resolve('tsx'), app], { CDK_OUTDIR: outdir, CDK_VALIDATION: 'false' })
+  const stacks = new CloudAssembly(outdir).stacks.map(({ id, template, messages }): [string, Synthesised] => {
+    const text = JSON.stringify(template, (key, value: unknown) => (key === 'DashboardBody' ? undefined : value))
+    const ours = messages.filter((one) => /\/(Outbox|From|User)/.test(one.id))
+    const { Resources } = JSON.parse(text) as { Resources: Synthesised['resources'] }
+    return [id, { resources: Resources, messages: ours.map(({ level, entry }) => `${level}: ${entry.data as string}`).sort() }]
+  })
+  return new Map(stacks)
+}
+
+let oldest = new Map<string, Synthesised>()
+
+const steps: readonly Step[] = [
+  {
+    name: `the package installs beside aws-cdk-lib ${OLDEST_CDK}`,
+    onFailure: 'ends-the-run',
+    async check() {
+      await run('.', ['npm', 'pack', '--pack-destination', directory])
+      const tarball = (await readdir(directory)).find((file) => file.endsWith('.tgz')) ?? ''
+      await mkdir(project)
+      await writeFile(path.join(project, 'package.json'), '{ "private": true, "type": "module" }')
+      await copyFile(APP, path.join(project, 'app.ts'))
+      const peers = [`aws-cdk-lib@${OLDEST_CDK}`, `constructs@${OLDEST_CONSTRUCTS}`]
+      const types = `@types/node@${manifest.devDependencies['@types/node']}`
+      await run(project, ['npm', 'install', '--no-audit', '--no-fund', '--prefer-offline', ...peers, types, `../${tarball}`])
+      const installed = JSON.parse(
+        await readFile(path.join(project, 'node_modules/aws-cdk-lib/package.json'), 'utf8'),
+      ) as typeof manifest
+      assert.equal(installed.version, OLDEST_CDK)
+      return peers.join(', ')
+    },
+  },
+  {
+    name: 'an app type-checks without skipLibCheck',
+    async check() {
+      const compilerOptions = { module: 'nodenext', target: 'es2022', strict: true, noEmit: true, types: ['node'] }
+      await writeFile(path.join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: ['app.ts'] }))
+      await run(project, [process.execPath, path.resolve('node_modules/typescript-7/bin/tsc')])
+      return 'no errors'
+    },
+  },
+  {
+    name: 'each profile and connection has the resources and messages of the current CDK',
+    async check() {
+      oldest = await synthesise(project, 'app.ts', 'oldest')
+      const current = await synthesise('.', APP, 'current')
+      assert.deepEqual([...oldest.keys()].sort(), [...current.keys()].sort())
+      for (const [id, { resources, messages }] of current) {
+        const theirs = oldest.get(id)
+        assert.deepStrictEqual({ [id]: theirs?.messages }, { [id]: messages })
+        for (const name of Object.keys({ ...resources, ...theirs?.resources }))
+          assert.deepStrictEqual({ [id]: { [name]: theirs?.resources[name] } }, { [id]: { [name]: resources[name] } })
+      }
+      return `${current.size} stacks`
+    },
+  },
+  {
+    name: 'no message remains in an app that encrypts every queue and topic, and has followed the advice',
+    check() {
+      for (const place of ['same', 'earlier']) assert.deepStrictEqual(oldest.get(`key-in-${place}-stack`)?.messages, [])
+      return Promise.resolve('with the key in the same stack, and in an earlier one')
+    },
+  },
+  {
+    name: 'a created cluster says that it needs a later CDK',
+    async check() {
+      const program = `
+        const { OutboxRelayStack, readStackConfig } = require('${manifest.name}/cdk')
+        const config = readStackConfig('node_modules/${manifest.name}/examples/config/minimal.json')
+        try { new OutboxRelayStack(undefined, 'shop', { config }) } catch (error) { console.log(error.message) }`
+      const printed = await run(project, [process.execPath, '--input-type=commonjs', '--eval', program])
+      assert.match(printed, /^aws-cdk-lib is [\d.]+, but cluster\.create needs 2\.276\.0 or later/m)
+      return printed.trim()
+    },
+  },
+]
+
+const results = await runSteps('oldest-cdk', steps, stop.signal).finally(() => cleanUp.run())
+const failed = results.filter(({ failure }) => failure !== undefined).length
+console.log(`${results.length - failed} passed, ${failed} failed`)
+process.exitCode = failed === 0 ? 0 : 1
