@@ -1,5 +1,5 @@
 // What synthesis says about things that a first deployment would lack.
-import { Aspects, CfnParameter, Duration, Stack, type App } from 'aws-cdk-lib'
+import { Aspects, CfnParameter, Duration, Stack } from 'aws-cdk-lib'
 import { Template } from 'aws-cdk-lib/assertions'
 import { SlackChannelConfiguration } from 'aws-cdk-lib/aws-chatbot'
 import { SubnetType } from 'aws-cdk-lib/aws-ec2'
@@ -29,7 +29,7 @@ describe('the message that nothing subscribes to the alarm topic', () => {
       notificationTopics: [topic],
     })
   function subscribeLater(stack: Stack) {
-    const later = new Stack(stack.node.root as App, 'Paging', { env: { account: stack.account, region: stack.region } })
+    const later = new Stack(stack.node.root, 'Paging', { env: { account: stack.account, region: stack.region } })
     const topic = outboxIn(stack).alarmTopic
     new Subscription(later, 'Pager', { topic, protocol: SubscriptionProtocol.HTTPS, endpoint: 'https://example.com' })
   }

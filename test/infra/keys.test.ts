@@ -20,7 +20,7 @@ const KEY_ARN = 'arn:aws:kms:eu-central-1:111122223333:key/1234abcd'
 
 const keys = {
   'of the same stack': (stack: cdk.Stack) => new Key(stack, 'Key'),
-  'of an earlier stack': (stack: cdk.Stack) => new Key(new cdk.Stack(stack.node.root as cdk.App, 'Keys', { env }), 'Key'),
+  'of an earlier stack': (stack: cdk.Stack) => new Key(new cdk.Stack(stack.node.root, 'Keys', { env }), 'Key'),
   'that is imported': (stack: cdk.Stack) => Key.fromKeyArn(stack, 'Key', KEY_ARN),
   'that AWS manages': (stack: cdk.Stack) => Alias.fromAliasName(stack, 'Key', 'alias/aws/sqs'),
 } satisfies Record<string, (stack: cdk.Stack) => IKey>
