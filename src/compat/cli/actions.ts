@@ -17,7 +17,7 @@ import { applyAction, previewAction } from '../../store/actions/actions.js'
 import type { ActionFilter } from '../../store/shared/engine-port.js'
 import { addAlias, addHiddenFlag, addValues } from './flags.js'
 
-/** The actions of 6b76a10, and what each does to an event. */
+/** The actions of the first release, and what each does to an event. */
 export const LEGACY_ACTIONS = {
   redrive: 'redriven',
   discard: 'discarded',
@@ -50,8 +50,9 @@ interface Run {
 }
 
 /**
- * Adds the flags of 6b76a10 to an action. A command line with one of them can only have been written for that release, so it keeps
- * its meaning: it takes only failed events (replay: delivered ones), has no default limit, and exits with 0 if nothing matches.
+ * Adds the flags of the first release to an action. A command line with one of them can only have been written for that
+ * release, so it keeps its meaning: it takes only failed events (replay: delivered ones), has no default limit, and exits with 0
+ * if nothing matches.
  */
 export function addActionFlags(command: Command, context: CommandContext): void {
   const action = command.name() as LegacyAction

@@ -7,7 +7,7 @@ import { LEGACY_ACTIONS } from './actions.js'
 import { countKeyed, readEvents, readFailureCounts, readTableSizes, type EventKey, type Fields } from './queries.js'
 import { withSource } from './source.js'
 
-/** Returns a command's JSON with the fields of 6b76a10 added, or undefined if there is nothing to add. */
+/** Returns a command's JSON with the fields of the first release added, or undefined if there is nothing to add. */
 type AddFields = (output: Fields, command: Command, terminal: Terminal) => Promise<Fields | undefined>
 
 const status: AddFields = (output, command, terminal) =>
@@ -41,7 +41,7 @@ const list: AddFields = async (output, command, terminal) => {
   return { ...output, events: events.map((event, index) => ({ ...event, ...legacy[index], ...(legacyWins ? {} : event) })) }
 }
 
-/** An event of 6b76a10 had one destination. Of several, the fields describe the first. */
+/** An event of the first release had one destination. Of several, the fields describe the first. */
 const show: AddFields = (output, command, terminal) =>
   withSource(command, terminal, async (source) => {
     const { event, destinations } = output as { event: { id: string }; destinations: EventKey[] }
@@ -66,7 +66,7 @@ const demo: AddFields = (output) => {
   return Promise.resolve({ ...output, committed: written, published: delivered, consumed: received, orderViolations: outOfOrder })
 }
 
-/** The commands whose JSON lost fields after 6b76a10. */
+/** The commands whose JSON lost fields after the first release. */
 export const LEGACY_FIELDS: Readonly<Record<string, AddFields>> = {
   status,
   list,

@@ -9,7 +9,7 @@ import { addAlias, addHiddenFlag, addValues } from './flags.js'
 import { findBlockedKeys, findUnqueuedEvents, type BlockedKey, type EventKey, type Source } from './queries.js'
 import { withSource } from './source.js'
 
-/** A list that only 6b76a10 had. */
+/** A list that only the first release had. */
 interface LegacyList<Row> {
   readonly flag: string
   readonly filters: readonly (keyof FilterOptions)[]
@@ -44,7 +44,7 @@ const UNQUEUED_EVENTS: LegacyList<EventKey> = {
   columns: [{ title: 'ID', value: (event) => event.id }],
 }
 
-/** Adds the flags of 6b76a10 to `outbox list`. With one of them, the JSON also uses that release's names for statuses. */
+/** Adds the flags of the first release to `outbox list`. With one of them, the JSON also uses its names for statuses. */
 export function addListFlags(command: Command, terminal: Terminal): void {
   const useLegacyStatuses = (): void => void command.setOptionValue('legacyStatuses', true)
   addAlias(command, '--event-type <type>', '--type', useLegacyStatuses)
