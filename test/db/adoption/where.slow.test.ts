@@ -65,7 +65,9 @@ it('refuses an expression that is valid on the table but not in a trigger', asyn
       await expect(rig.adopt(request)).rejects.toThrow(/^--(where|map aggregate_id|mark) has .* a trigger cannot compute/)
     }
   }
-  await rig.adopt({ where: `${on('', `${rig.databaseName}.`)}box.k = 'a'` })
+  // Only MySQL 8 lets a trigger's derived table be named with a schema.
+  const [server] = await admin.query('SELECT version() AS version')
+  await rig.adopt({ where: `${String(server?.['version']).startsWith('8.') ? `${rig.databaseName}.` : ''}box.k = 'a'` })
   await write('b', 'a')
   expect(await rig.sourceIds()).toEqual(['2'])
 })
