@@ -1,38 +1,30 @@
 import { SQS } from '@aws-sdk/client-sqs'
 import { afterAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
-import { runCli } from '../../src/cli/main.js'
 import { createDataApiDatabase, createInbox, createOutbox, sqsHandler } from '../../src/client/drivers/data-api.js'
 import { startLocalConsumer } from '../../src/local/consumer/consumer.js'
-import { fakeTerminal } from '../support/commands/fake-terminal.js'
 import { blocksBelow, commandsBelow, filledIn, wordsOf } from '../support/commands/manual-steps.js'
 import { longTimeouts } from '../support/commands/relay-process.js'
 import { sdkOptions } from '../support/local-stack/local-services.js'
 import { startTestStack } from '../support/local-stack/test-stack.js'
 
-// Each test ends an incident with the commands and the SQL of these two pages.
-const guide = 'docs/guide/repair-a-consumer.md'
+// Each test ends an incident with the commands and the SQL of the runbook.
 const runbook = 'docs/reference/runbook.md'
 type Values = Readonly<Record<string, string | undefined>>
 
-const [entry = ''] = blocksBelow(guide, '## Replay to one consumer', 'json')
-const forReplays = JSON.parse(`{ ${entry}, ${entry.replaceAll('stock', 'warehouse').replace('-consumer', '$&.fifo')} }`) as object
 const destinations = {
   bus: { type: 'eventbridge', create: {} },
   ordered: { type: 'sns', create: { order: 'fifo' } },
-  ...forReplays,
 } as const
 const config = { destinations, routes: [{ eventType: '*', to: ['bus', 'ordered'] }], relay: longTimeouts }
 const { stack, connect } = await startTestStack({ relays: 0, config })
 const [owner, database] = [await connect(), createDataApiDatabase()]
 const sqs = new SQS(sdkOptions(stack.description.endpoint))
 const log = vi.spyOn(console, 'error')
-let date = ''
 
 beforeEach(async () => {
   for (const [name, value] of Object.entries(stack.environment)) vi.stubEnv(name, value)
   log.mockReset().mockReturnValue()
   for (const QueueUrl of (await sqs.listQueues({})).QueueUrls ?? []) await sqs.purgeQueue({ QueueUrl })
-  date = new Date().toISOString()
 })
 afterAll(() => {
   vi.unstubAllEnvs()
@@ -45,7 +37,6 @@ const relay = async () => expect((await stack.invoke('relay')).error).toBeNull()
 async function publish(...names: string[]) {
   const events = names.map((name) => ({
     eventType: name.split(' ')[0]!,
-    aggregateId: name.endsWith(' 42') ? 'order-42' : 'other',
     orderingKey: 'book',
     payload: { name },
   }))
@@ -57,11 +48,8 @@ async function publish(...names: string[]) {
   return names.map((name) => rows.findLast((row) => row.name === name)!.id)
 }
 
-async function consume(
-  name: string,
-  from: string,
-  { events = ['OrderPlaced', 'OrderCancelled'], maxReceiveCount = 100, fails = /^$/ } = {},
-) {
+async function consume(name: string, from: string, { maxReceiveCount = 100, fails = /^$/ } = {}) {
+  const events = ['OrderPlaced', 'OrderCancelled']
   const effects: string[] = []
   const handle = ({ data }: { data: unknown }) => {
     const event = (data as { name: string }).name
@@ -71,14 +59,6 @@ async function consume(
   const consumer = await startLocalConsumer({ name, from, events, maxReceiveCount, handler })
   onTestFinished(() => consumer.stop())
   return { ...consumer, effects }
-}
-
-async function outbox(command = '', values: Values = {}) {
-  const [program, ...args] = wordsOf(filledIn(command, { date, ...values }))
-  const terminal = fakeTerminal({ environment: stack.environment })
-  const code = await runCli(args, terminal)
-  expect([program, code], terminal.errText()).toEqual(['outbox', 0])
-  return terminal.outText() + terminal.errText()
 }
 
 /** Makes the call of an `aws sqs` command. The AWS CLI derives its operations and flags from the same names as the SDK. */
@@ -101,60 +81,6 @@ interface Answer {
 const logOf = (id = '') => log.mock.calls.map(([line]) => String(line)).filter((line) => line.includes(id))
 const countOf = async (QueueUrl: string) =>
   (await sqs.getQueueAttributes({ QueueUrl, AttributeNames: ['All'] })).Attributes?.ApproximateNumberOfMessages
-
-test('a new consumer gets earlier events, and another subscriber of its bus gets none of them', async () => {
-  const earlier = ['OrderPlaced 1', 'OrderCancelled 1']
-  await publish(...earlier, 'InvoiceSent 1')
-  const [stock, billing] = [await consume('stock', 'bus'), await consume('billing', 'bus')]
-  await publish('OrderPlaced 2')
-  await expect.poll(() => stock.effects).toEqual(['OrderPlaced 2'])
-  const dropped = vi.spyOn(console, 'warn').mockReturnValue()
-  onTestFinished(() => dropped.mockRestore())
-
-  for (const command of commandsBelow(guide, '## Replay to one consumer')) expect(await outbox(command)).toMatch(/^4 events/)
-  await relay()
-  await publish('OrderPlaced 3')
-
-  await expect.poll(() => stock.effects.toSorted()).toEqual([...earlier, 'OrderPlaced 2', 'OrderPlaced 3'].sort())
-  await expect.poll(() => billing.effects).toEqual(['OrderPlaced 2', 'OrderPlaced 3'])
-  expect(dropped.mock.calls).toEqual([[expect.stringContaining('(InvoiceSent) was dropped')]])
-})
-
-test('a new FIFO consumer gets earlier and new events in order', async () => {
-  const [pause, replay, status, resume] = commandsBelow(guide, '### Keep the order on a FIFO queue')
-  const earlier = ['OrderPlaced 4', 'OrderCancelled 4', 'OrderPlaced 5']
-  await publish(...earlier)
-  await outbox(pause)
-  const { effects } = await consume('warehouse', 'ordered')
-  await publish('OrderCancelled 5')
-
-  await outbox(replay)
-  expect(await outbox(status)).toMatch(/^warehouse +3 /m)
-  await relay()
-  expect(await outbox(status)).toMatch(/^warehouse +0 /m)
-  await outbox(resume)
-  await relay()
-
-  await expect.poll(() => effects).toEqual([...earlier, 'OrderCancelled 5'])
-})
-
-test('an order that never arrived is found, and replayed to the consumer that lacks it', async () => {
-  const [list, show, replay] = commandsBelow(guide, '## An event never arrived')
-  const [query = ''] = blocksBelow(guide, '### Find all events that a consumer lacks', 'sql')
-  const lacking = async () => (await owner.query<{ id: string }>(filledIn(query, { date }))).rows.map(({ id }) => id)
-  const { effects } = await consume('stock', 'bus', { events: ['OrderPlaced'] })
-  const [, id] = await publish('OrderPlaced 41', 'OrderCancelled 42')
-
-  expect(await outbox(list)).toMatch(new RegExp(`^${id} .* bus +delivered`, 'm'))
-  expect(await outbox(show, { 'event id': id })).not.toContain('stock')
-  await expect.poll(lacking).toEqual([id])
-  await outbox(replay, { 'event id': id })
-  await relay()
-
-  await expect.poll(lacking).toEqual([])
-  expect(effects).toEqual(['OrderPlaced 41', 'OrderCancelled 42'])
-  expect(await outbox(show, { 'event id': id })).toContain('handled by a consumer named "stock"')
-})
 
 test('a FIFO consumer that is rolled back continues in order, and an event that it cannot handle is let go', async () => {
   const [letGo = ''] = blocksBelow(runbook, '### A message can never succeed', 'sql')

@@ -1,0 +1,18 @@
+// Plays the manual's procedures from their pages, with other traffic around them. docs/contributing/testing.md explains it.
+import { expect, test } from 'vitest'
+import { openDatabase } from '../support/procedures/database.js'
+import { readSections } from '../support/procedures/manual.js'
+import { play } from '../support/procedures/player.js'
+import { rows } from '../support/procedures/rows/index.js'
+import { openShop } from '../support/procedures/shop.js'
+
+const database = await openDatabase()
+const sections = readSections()
+
+test.for(rows.map((row) => [row.title, row] as const))('the manual harms no other event when %s', async ([, row]) => {
+  const names = [row.section].flat()
+  expect(names.filter((name) => !sections.has(name))).toEqual([])
+  const text = names.map((name) => sections.get(name)).join('')
+
+  expect(await play(row, text, await openShop(database))).toEqual([])
+})

@@ -1,0 +1,54 @@
+import type { ShopDatabase } from './database.js'
+
+/** The payload of every event is its place in the ledger. */
+export interface ShopMessage {
+  readonly id: string
+  readonly data: { readonly n: number }
+}
+
+/** A consumer with an inbox. It handles its messages only when the shop tells it to. */
+export class Consumer {
+  /** The messages that have taken effect, in that order. */
+  effects: ShopMessage[] = []
+  /** The destinations whose new events it should get. */
+  readonly sources = new Set<string>()
+  isRunning = true
+  /** The name that it passes to `createInbox`. */
+  inboxName: string
+
+  constructor(
+    readonly name: string,
+    readonly keepsOrder: boolean,
+    private readonly database: ShopDatabase,
+    /** Removes some messages from its queue. */
+    private readonly take: () => Promise<readonly ShopMessage[]>,
+  ) {
+    this.inboxName = name
+  }
+
+  async work(): Promise<void> {
+    const inbox = this.database.inboxOf(this.inboxName)
+    while (this.isRunning) {
+      const messages = await this.take()
+      if (messages.length === 0) return
+      for (const message of messages) await inbox.handle(message.id, () => Promise.resolve(this.effects.push(message)))
+    }
+  }
+
+  /** Deletes the messages in its queue. */
+  async purge(): Promise<void> {
+    while ((await this.take()).length > 0);
+  }
+
+  /** Returns a function that restores its data and its inbox to this moment. */
+  backUp(): () => Promise<void> {
+    const effects = [...this.effects]
+    return async () => {
+      const undone = this.effects.slice(effects.length).map(({ id }) => `'${id}'`)
+      await this.database.query(`DELETE FROM outbox.inbox_events WHERE consumer = $1 AND event_id IN (${undone.join()})`, [
+        this.inboxName,
+      ])
+      this.effects = effects
+    }
+  }
+}

@@ -1,0 +1,58 @@
+// The shop's database, on the engine of the run. It has the outbox, the consumers' inbox and a service's own table.
+import mysql from 'mysql2/promise'
+import pg from 'pg'
+import { afterAll, inject } from 'vitest'
+import * as onMysql from '../../../src/client/drivers/mysql2.js'
+import * as onPg from '../../../src/client/drivers/pg.js'
+import { postgresConnection } from '../database/connection.js'
+import { mysqlCalls } from '../database/mysql-connection.js'
+import { startMysqlDataApi } from '../database/mysql.js'
+import { freshDatabase } from '../database/postgres.js'
+
+export type ShopDatabase = Awaited<ReturnType<typeof openDatabase>>
+
+/** Call it at the top level of a test file. */
+export async function openDatabase() {
+  const server = inject('mysqlUrl') as string | undefined
+  const isMysql = server !== undefined
+  const url = isMysql
+    ? new URL((await startMysqlDataApi(['outbox'])).database, server).href
+    : (await freshDatabase('procedures')).url()
+  const pool = isMysql ? mysql.createPool(url) : new pg.Pool({ connectionString: url })
+  afterAll(() => pool.end())
+  const { query, dialect } = pool instanceof pg.Pool ? postgresConnection(pool) : mysqlCalls(pool)
+
+  return {
+    isMysql,
+    url,
+    name: new URL(url).pathname.slice(1),
+    query,
+    dialect,
+    inboxOf: (consumer: string) =>
+      pool instanceof pg.Pool
+        ? onPg.createInbox({ consumer, database: pool })
+        : onMysql.createInbox({ consumer, database: pool }),
+
+    async empty() {
+      await query('DROP TABLE IF EXISTS messages, order_messages')
+      await query(`DROP SCHEMA IF EXISTS outbox ${isMysql ? '' : 'CASCADE'}`)
+    },
+
+    /** Copies these tables of the outbox's schema, and returns a function that puts their rows back. */
+    async backUp(...tables: readonly string[]) {
+      for (const table of tables) await query(`CREATE TABLE outbox.backup_${table} AS SELECT * FROM outbox.${table}`)
+      return async () => {
+        for (const table of tables) {
+          const stored = await query<{ name: string }>(
+            `SELECT column_name AS name FROM information_schema.columns
+             WHERE table_schema = 'outbox' AND table_name = $1 AND COALESCE(generation_expression, '') = ''`,
+            [table],
+          )
+          const columns = stored.map(({ name }) => (isMysql ? `\`${name}\`` : name)).join()
+          await query(`DELETE FROM outbox.${table}`)
+          await query(`INSERT INTO outbox.${table} (${columns}) SELECT ${columns} FROM outbox.backup_${table}`)
+        }
+      }
+    },
+  }
+}

@@ -1,0 +1,38 @@
+// Compares what took effect on each consumer with the shop's ledger.
+import { Arrivals, judgeLedger } from '../../rigs/ledger/ledger.js'
+import type { Consumer } from './consumer.js'
+import type { Incident } from './row.js'
+import type { Shop, ShopEvent } from './shop.js'
+
+/** Returns one line for each kind of harm to each consumer. */
+export function judge({ ledger, targets }: Shop, { intended, disorder }: Incident, section: string): string[] {
+  return Object.values(targets.consumers).flatMap((consumer) => {
+    const owed = ledger.filter((event) => (intended?.(event) ?? event.consumers).includes(consumer.name))
+    const isExcused = disorder?.at.includes(consumer.name) === true && disorder.warning.test(section)
+    return Object.entries(harmTo(consumer, owed, ledger))
+      .filter(([kind, count]) => count > 0 && !(isExcused && kind === 'out of order'))
+      .map(([kind, count]) => `${consumer.name}: ${count} ${kind}, of ${owed.length} events`)
+  })
+}
+
+function harmTo({ name, effects, keepsOrder }: Consumer, owed: readonly ShopEvent[], ledger: readonly ShopEvent[]) {
+  const arrivals = new Arrivals()
+  for (const { data } of effects) arrivals.record(String(data.n), name)
+  const arrivalOf = ({ n }: ShopEvent) => arrivals.of(String(n), name)
+  const { figures } = judgeLedger(
+    owed.map((event) => ({
+      id: String(event.n),
+      destination: name,
+      key: keepsOrder && event.isScheduled !== true ? (event.key ?? null) : null,
+      arrival: arrivalOf(event),
+    })),
+  )
+  const isOwed = new Set(owed)
+  return {
+    lost: figures.lost,
+    'not meant for it': ledger.filter((event) => arrivalOf(event) !== undefined && !isOwed.has(event)).length,
+    // The inbox skips a repeated id, so these came under a new id, or their records were gone.
+    'handled twice': figures.duplicates,
+    'out of order': figures.outOfOrder,
+  }
+}

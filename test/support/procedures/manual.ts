@@ -1,0 +1,65 @@
+// Reads the sections of the manual, and finds their commands.
+import { readdirSync, readFileSync } from 'node:fs'
+
+export interface Command {
+  /** The command on one line, or the whole text of an SQL block. */
+  readonly code: string
+  readonly language: 'sh' | 'sql' | 'console'
+  /** Where it begins and ends in its section. */
+  readonly start: number
+  readonly end: number
+}
+
+const BLOCK = /^ *```(\w*).*\n([^]*?)^ *```$/dgm
+const PROGRAM = /npx --no-install aurora-outbox-relay/g
+const ACTION = /\boutbox (retry|send|redrive|reroute|release|discard|acknowledge|replay|pause|resume|erase|adopt)\b/
+const OTHER_CHANGE = /\boutbox (refused (send|discard)|doctor --repair)|\baws sqs (purge-queue|delete-message|start-message-move)/
+
+/** Replaces the code blocks with spaces, so that positions stay the same. */
+const withoutBlocks = (text: string) => text.replaceAll(BLOCK, (block) => ' '.repeat(block.length))
+
+/** Returns the text of every section of the users' pages, by names such as `reference/runbook.md#Failed events`. */
+export function readSections(): ReadonlyMap<string, string> {
+  const pages = ['guide', 'reference'].flatMap((folder) => readdirSync(`docs/${folder}`).map((file) => `${folder}/${file}`))
+  return new Map(pages.filter((page) => page.endsWith('.md')).flatMap(sectionsOf))
+}
+
+function sectionsOf(page: string) {
+  const text = readFileSync(`docs/${page}`, 'utf8')
+  const headings = [...withoutBlocks(text).matchAll(/^#+ (.*)$/gm)]
+  return headings.map(({ 0: line, 1: heading, index }, nth) => {
+    return [`${page}#${heading}`, text.slice(index + line.length, headings[nth + 1]?.index)] as const
+  })
+}
+
+/** Returns the commands of a section in its order. In a sentence or a table, only a command with a flag and a value counts. */
+export function commandsOf(section: string): readonly Command[] {
+  const inBlocks = [...section.matchAll(BLOCK)].flatMap(({ 1: language, 2: body = '', indices }) => {
+    const [start, end] = indices![2]!
+    if (language === 'sql') return [{ code: body, language, start, end } as const]
+    if (language !== 'sh' && language !== 'console') return []
+    const lines = language === 'sh' ? /^ *[^#\s](?:.*(?:\\|\||&&)\n)*.*/gm : /(?<=^\$ ).*/gm
+    return [...body.matchAll(lines)].map((line) => commandAt(line, language, start))
+  })
+  const inText = [...withoutBlocks(section).matchAll(/(?<=`)(?:outbox|xargs) [^`]*--[\w-]+ [^`-][^`]*(?=`)/g)]
+  return [...inBlocks, ...inText.map((match) => commandAt(match, 'sh', 0))].sort((a, b) => a.start - b.start)
+}
+
+function commandAt({ 0: text, index }: RegExpExecArray, language: Command['language'], offset: number): Command {
+  const code = text.replaceAll(PROGRAM, 'outbox').replaceAll(/\\?\n */g, ' ')
+  return { code: code.trim(), language, start: offset + index, end: offset + index + text.length }
+}
+
+/** Returns where each numbered step begins and ends. Blocks and indented lines belong to the step above them. */
+export function numberedSteps(section: string) {
+  return [...withoutBlocks(section).matchAll(/^\d+\. .*(?:\n+ .*)*/gm)].map(({ 0: text, index }) => {
+    return { title: text.split('\n')[0]!, start: index, end: index + text.length }
+  })
+}
+
+/** Whether a command changes events or their delivery. */
+export const changesEvents = ({ code }: Command): boolean => ACTION.test(code) || OTHER_CHANGE.test(code)
+
+/** Returns the shell blocks of a section. */
+export const shellBlocks = (section: string): readonly string[] =>
+  [...section.matchAll(BLOCK)].filter(([, language]) => language === 'sh').map(([block]) => block)

@@ -1,0 +1,128 @@
+// Procedures that discard, retry or release events.
+import { replacing, type Row, without } from '../row.js'
+import type { Shop, ShopEvent } from '../shop.js'
+
+/** `billing` rejects an invoice for good, whose healthy copy waits at `archive`. */
+async function failAnInvoice(shop: Shop) {
+  const [failed] = await shop.write({ type: 'InvoiceRequested', key: 'order-1' })
+  shop.targets.answers['billing'] = ({ data }) => (data.n === failed!.n ? 413 : 204)
+  await shop.deliver()
+  delete shop.targets.answers['billing']
+  const id = await shop.idOf(failed!)
+  return {
+    values: { '<id>': id, '<event id>': id, '<name>': 'billing', '<key>': 'order-1', '<code>': 'Webhook413' },
+    dropped: (event: ShopEvent) => (event === failed ? without(event.consumers, 'billing') : event.consumers),
+    moved: (event: ShopEvent) => (event === failed ? replacing(event.consumers, 'billing', 'invoices') : event.consumers),
+  }
+}
+
+const failedEvents = 'reference/runbook.md#Failed events'
+const retryOrDiscard = 'guide/operate.md#Retry or discard a failed event'
+
+export const actionRows: readonly Row[] = [
+  {
+    title: 'a service wrote wrong events, and is rolled back',
+    section: 'reference/runbook.md#These events must not go out',
+    async cause(shop) {
+      // The relay is behind until the pause, so no wrong event has an excuse to arrive.
+      shop.isRelayRunning = false
+      const start = await shop.now()
+      const [first] = await shop.writeBacklog({ type: 'PriceChanged' })
+      const values = { '<name>': ['orders', 'bus'], '<start>': start, '<end>': '', '--from': start }
+      let firstCorrect = Infinity
+      const rollBack = async () => {
+        values['<end>'] = await shop.now()
+        firstCorrect = shop.ledger.length
+        shop.isRelayRunning = true
+      }
+      return {
+        values,
+        prose: [[/Stop the service/, rollBack]],
+        intended: ({ type, n, consumers }) => (type === 'PriceChanged' && n >= first!.n && n < firstCorrect ? [] : consumers),
+      }
+    },
+  },
+  {
+    title: 'a failed event is retried or acknowledged',
+    section: failedEvents,
+    only: /outbox (retry|acknowledge)/,
+    cause: failAnInvoice,
+  },
+  {
+    title: 'a failed event is dropped',
+    section: failedEvents,
+    only: /outbox discard/,
+    async cause(shop) {
+      const { values, dropped } = await failAnInvoice(shop)
+      return { values, intended: dropped }
+    },
+  },
+  {
+    title: 'a failed event is dropped, and wanted after all',
+    section: failedEvents,
+    only: /outbox (discard|replay)/,
+    cause: async (shop) => ({ ...(await failAnInvoice(shop)), disorder: { at: ['billing'], warning: /after the later events/ } }),
+  },
+  {
+    title: 'a failed event is overtaken',
+    section: failedEvents,
+    only: /outbox release/,
+    async cause(shop) {
+      const { values, dropped } = await failAnInvoice(shop)
+      return { values, intended: dropped }
+    },
+  },
+  {
+    title: 'a failed event is sent elsewhere',
+    section: failedEvents,
+    only: /outbox reroute/,
+    async cause(shop) {
+      const { values, moved } = await failAnInvoice(shop)
+      return { values: { ...values, '<destination>': 'invoices' }, intended: moved }
+    },
+  },
+  { title: 'a failed event is found and retried', section: retryOrDiscard, cause: failAnInvoice },
+  {
+    title: 'a failed event is found and discarded',
+    section: retryOrDiscard,
+    only: /outbox (list|show)/,
+    async cause(shop) {
+      const { values, dropped } = await failAnInvoice(shop)
+      return {
+        values,
+        prose: [
+          [
+            /`outbox discard` with the same options/,
+            ({ commands, run }) => run(commands.find(({ code }) => code.includes('retry'))!.code.replace('retry', 'discard')),
+          ],
+        ],
+        intended: dropped,
+      }
+    },
+  },
+  {
+    title: 'more events have failed than one command takes',
+    section: 'reference/cli.md#Change more than 1,000 events',
+    async cause(shop) {
+      const { values } = await failAnInvoice(shop)
+      shop.targets.answers['billing'] = () => 413
+      await shop.writeBacklog({ type: 'PaymentReceived', destination: 'billing', key: undefined })
+      await shop.deliver()
+      delete shop.targets.answers['billing']
+      return { values }
+    },
+  },
+  {
+    title: 'one of two types without a route is discarded',
+    section: 'reference/runbook.md#Unrouted age',
+    async cause(shop) {
+      await shop.writeBacklog({ type: 'DebugNoted' })
+      await shop.write({ type: 'CouponIssued' })
+      return {
+        values: { '<name>': '""', '<type>': 'DebugNoted' },
+        afterwards: () => shop.deploy({}, { '*': ['invoices'] }),
+        intended: ({ type, consumers }) => (type === 'CouponIssued' ? ['invoices'] : consumers),
+      }
+    },
+  },
+]

@@ -1,0 +1,134 @@
+// Procedures that repair one consumer behind a shared bus or topic.
+import { filledIn } from '../../commands/manual-steps.js'
+import { nothing, type Row } from '../row.js'
+import type { Shop } from '../shop.js'
+
+const page = 'guide/repair-a-consumer.md'
+const LONG_AGO = '2020-01-01'
+
+const addDestination = (shop: Shop, name: string) => () => shop.deploy({ [name]: shop.targets.destinationOf(name) })
+
+/** Deploys the entry of the configuration file that the section shows. */
+const deployEntry = (shop: Shop, text: string) => shop.deploy(JSON.parse(`{${/```json\n([^`]*)/.exec(text)![1]}}`) as never)
+
+export const consumerRows: readonly Row[] = [
+  {
+    title: "a consumer's rule missed an event",
+    section: [`${page}#An event never arrived`, `${page}#Find all events that a consumer lacks`],
+    async cause(shop) {
+      await shop.targets.disableRule('stock', 'bus')
+      const [missed] = await shop.write({ type: 'OrderPlaced' }, { type: 'OrderCancelled' })
+      await shop.deliver()
+      await shop.targets.addRule('stock', 'bus')
+      await shop.targets.subscribeToBus('search')
+      return {
+        values: { '<event id>': await shop.idOf(missed!) },
+        prose: [
+          [/make the consumer's queue a destination/, addDestination(shop, 'stock')],
+          [
+            /SELECT e\.id/,
+            async ({ commands, run }) => {
+              const query = commands.find(({ language }) => language === 'sql')!.code
+              const lacking = await shop.database.query<{ id: string }>(filledIn(query, { date: LONG_AGO }))
+              const replay = commands.find(({ code }) => code.startsWith('outbox replay'))!.code
+              await run(replay.replace('"<event id>"', lacking.map(({ id }) => id).join(' --id ')))
+            },
+          ],
+        ],
+      }
+    },
+  },
+  {
+    title: "a consumer's messages have expired, and a newer subscriber must not get them",
+    section: `${page}#Replay to one consumer`,
+    async cause(shop) {
+      const stock = shop.consumer('stock')
+      stock.isRunning = false
+      await shop.writeBacklog({ type: 'OrderPlaced', destination: 'bus' })
+      await shop.deliver()
+      await stock.purge()
+      stock.isRunning = true
+      await shop.targets.subscribeToBus('search')
+      return {
+        values: { '<date>': LONG_AGO },
+        prose: [[/add the queue to `destinations`/, ({ text }) => deployEntry(shop, text)]],
+      }
+    },
+  },
+  {
+    title: "a bus has dropped one subscriber's events",
+    section: 'reference/runbook.md#Dropped events',
+    async cause(shop) {
+      const start = await shop.now()
+      await shop.targets.disableRule('stock', 'bus')
+      await shop.writeBacklog({ type: 'OrderPlaced', destination: 'bus' })
+      const values = { '<start>': start, '<end>': '' }
+      const repair = async () => {
+        await shop.targets.addRule('stock', 'bus')
+        values['<end>'] = await shop.now()
+      }
+      return {
+        values,
+        prose: [
+          [/aws sqs get-queue-attributes/, nothing],
+          [/let the bus or topic reach/, repair],
+          [/make the consumer's queue a destination/, addDestination(shop, 'stock')],
+        ],
+      }
+    },
+  },
+  {
+    title: 'a new FIFO consumer needs the earlier events',
+    section: `${page}#Keep the order on a FIFO queue`,
+    async cause(shop) {
+      await shop.writeBacklog({ type: 'OrderPlaced', destination: 'ordered' })
+      const deploy = async () => {
+        await shop.targets.subscribeToTopic('warehouse')
+        await addDestination(shop, 'warehouse')()
+      }
+      return {
+        values: { '<date>': LONG_AGO },
+        prose: [[/Deploy the consumer and its destination/, deploy]],
+        intended: ({ consumers }) => (consumers.includes('mail') ? [...consumers, 'warehouse'] : consumers),
+      }
+    },
+  },
+  {
+    title: "a FIFO consumer's database is restored",
+    section: `${page}#Restore a FIFO consumer`,
+    async cause(shop) {
+      await shop.targets.subscribeToTopic('warehouse')
+      const warehouse = shop.consumer('warehouse')
+      const date = await shop.now()
+      await shop.work()
+      const restore = warehouse.backUp()
+      await shop.writeBacklog({ type: 'OrderPlaced', destination: 'ordered' })
+      return {
+        values: { '<date>': date },
+        prose: [
+          [/Stop the consumer/, () => (warehouse.isRunning = false)],
+          [/restore its database/, restore],
+          [/make its queue a destination/i, addDestination(shop, 'warehouse')],
+          [/aws sqs purge-queue/, () => warehouse.purge()],
+          [/Start the consumer/, () => (warehouse.isRunning = true)],
+        ],
+      }
+    },
+  },
+  {
+    title: 'a consumer is renamed, and its events are replayed later',
+    section: `${page}#Rename a consumer`,
+    cause(shop) {
+      const stock = shop.consumer('stock')
+      return {
+        values: { '<old name>': 'stock', '<new name>': 'inventory' },
+        prose: [
+          [/Stop the consumer/, () => (stock.isRunning = false)],
+          [/Deploy the consumer with the new name/, () => (stock.inboxName = 'inventory')],
+          [/start it/, () => (stock.isRunning = true)],
+        ],
+        afterwards: () => shop.run('outbox replay --destination bus --reason "another subscriber has lost its data"'),
+      }
+    },
+  },
+]

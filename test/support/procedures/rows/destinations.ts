@@ -1,0 +1,116 @@
+// Procedures that pause, move or remove destinations and routes.
+import { replacing, type Row } from '../row.js'
+
+export const destinationRows: readonly Row[] = [
+  { title: 'a destination is paused for maintenance', section: 'guide/operate.md#Pause a destination', cause: () => ({}) },
+  {
+    title: 'one of two routes moves away from a destination that is down',
+    section: 'reference/cli.md#Reroute',
+    async cause(shop) {
+      shop.targets.answers['billing'] = () => 503
+      const [first] = await shop.writeBacklog({ type: 'InvoiceRequested', destination: 'billing' })
+      return {
+        values: { '<type>': ['InvoiceCancelled', 'InvoiceRequested'] },
+        prose: [[/Change the route, and deploy/, () => shop.deploy({}, { 'Invoice*': ['invoices', 'archive'] })]],
+        async afterwards() {
+          delete shop.targets.answers['billing']
+          await shop.run('outbox retry --destination billing --reason "it is back"')
+        },
+        intended: ({ type, n, isScheduled, consumers }) =>
+          type.startsWith('Invoice') && (n >= first!.n || isScheduled) ? replacing(consumers, 'billing', 'invoices') : consumers,
+      }
+    },
+  },
+  {
+    title: "a service has misspelled a destination's name",
+    section: 'reference/runbook.md#A destination is not configured',
+    async cause(shop) {
+      await shop.writeBacklog({ type: 'OrderPlaced', destination: 'ordres' })
+      return {
+        values: { '<name>': 'ordres', '<destination>': 'orders' },
+        intended: ({ destination, consumers }) => (destination === 'ordres' ? ['orders'] : consumers),
+        disorder: { at: ['orders'], warning: /after newer events/ },
+      }
+    },
+  },
+  {
+    title: 'a consumer is removed',
+    section: 'guide/fan-out.md#Remove a consumer',
+    cause: (shop) => ({
+      prose: [
+        [/Take it out of the routes/, () => shop.replaceInRoutes('orders', [])],
+        [/Wait until/, ({ text }) => text.includes('`SCHEDULED`') && shop.passADay()],
+        [/Remove the destination/, () => shop.deploy({ orders: undefined })],
+      ],
+    }),
+  },
+  {
+    title: 'the consumers move to another bus',
+    section: 'guide/eventbridge.md#Move from a classic bus',
+    cause(shop) {
+      const addBus = async () => {
+        await shop.deploy({ next: await shop.targets.bus('next') })
+        await shop.replaceInRoutes('bus', ['bus', 'next'])
+      }
+      const removeBus = async () => {
+        await shop.replaceInRoutes('bus', [])
+        await shop.passADay()
+        await shop.deploy({ bus: undefined })
+      }
+      return {
+        values: { '<old>': 'bus', '<new>': 'next' },
+        prose: [
+          [/Add the new bus/, addBus],
+          [/a rule and a subscriber/, () => shop.targets.addRule('stock', 'next')],
+          [/its rule is gone/, () => shop.targets.disableRule('stock', 'bus')],
+          [/remove the old destination/i, removeBus],
+        ],
+      }
+    },
+  },
+  {
+    title: 'an archive is added',
+    section: 'guide/personal-data.md#Keep an archive before cleanup',
+    cause(shop) {
+      let isOwed = (_n: number, _destination?: string) => false
+      return {
+        prose: [
+          [
+            /Add a destination/,
+            async ({ text }) => {
+              const first = shop.ledger.length
+              isOwed = (n, destination) => n >= first && (destination === undefined || !text.includes('names its `destination`'))
+              await shop.deploy({ s3: await shop.targets.fifoQueue('s3') })
+              await shop.replaceInRoutes('archive', ['archive', 's3'])
+            },
+          ],
+        ],
+        intended: ({ n, destination, consumers }) => (isOwed(n, destination) ? [...consumers, 's3'] : consumers),
+      }
+    },
+  },
+  {
+    title: 'the outbox is removed while a consumer lags',
+    section: ['1. Stop writing, and wait for the backlog', '2. Stop the relay', '3. Drop the schema and its roles'].map(
+      (heading) => `guide/remove.md#${heading}`,
+    ),
+    // test/db/queue/removal.test.ts runs the SQL of each engine.
+    only: /^outbox/,
+    cause(shop) {
+      shop.consumer('stock').isRunning = false
+      const waitForBacklog = async () => {
+        await shop.endColleaguesPause()
+        await shop.passADay()
+      }
+      return {
+        prose: [
+          [/Deploy every service without/, () => (shop.isWriting = false)],
+          [/wait until `outbox status`/, waitForBacklog],
+          [/Stop every `outbox run`/, () => (shop.isRelayRunning = false)],
+          [/wait until its consumers/, () => (shop.consumer('stock').isRunning = true)],
+          [/DROP SCHEMA/, () => shop.database.empty()],
+        ],
+      }
+    },
+  },
+]

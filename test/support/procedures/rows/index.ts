@@ -1,0 +1,8 @@
+import type { Row } from '../row.js'
+import { actionRows } from './actions.js'
+import { adoptionRows } from './adoption.js'
+import { consumerRows } from './consumers.js'
+import { destinationRows } from './destinations.js'
+import { replayRows } from './replays.js'
+
+export const rows: readonly Row[] = [...actionRows, ...destinationRows, ...replayRows, ...consumerRows, ...adoptionRows]

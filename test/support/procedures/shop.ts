@@ -1,0 +1,198 @@
+// The installation in which the procedures are played. Its traffic follows the steps and not the clock, so a failure repeats.
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { onTestFinished } from 'vitest'
+import { longTimeouts } from '../commands/relay-process.js'
+import type { ShopDatabase } from './database.js'
+import { type Relay, startRelay } from './relay.js'
+import { type Shell, openShell } from './shell.js'
+import { startTargets, type Targets } from './targets.js'
+
+export interface NewEvent {
+  readonly type: string
+  readonly key?: string | undefined
+  readonly destination?: string
+  readonly isScheduled?: boolean
+}
+
+export interface ShopEvent extends NewEvent {
+  /** Its place in the ledger. */
+  readonly n: number
+  /** Where the routes sent it when it was written. */
+  readonly destinations: readonly string[]
+  /** Who read from there at that time, or when it became due. */
+  consumers: readonly string[]
+}
+
+const TYPES = ['OrderPlaced', 'PriceChanged', 'InvoiceRequested', 'InvoiceCancelled', 'PaymentReceived']
+
+/** These are written between every two steps. Each key has every type. */
+const BYSTANDERS: readonly NewEvent[] = [
+  ...TYPES.flatMap((type) => [
+    { type, key: 'order-1' },
+    { type, key: 'order-2' },
+    { type, key: 'order-1', isScheduled: true },
+  ]),
+  { type: 'OrderPlaced' },
+  { type: 'RefundRequested', key: 'order-1', destination: 'billing' },
+]
+
+/** This is more than an action changes by default. */
+const BACKLOG_EVENTS = 1100
+const DAY_MS = 86_400_000
+
+/**
+ * `billing` and `invoices` are webhooks, and `orders` and `archive` FIFO queues, each with a consumer of that name. `stock`
+ * subscribes to `bus`, and `mail` to the FIFO topic `ordered`. A colleague has paused `archive`, which gets every routed event.
+ */
+export async function openShop(database: ShopDatabase): Promise<Shop> {
+  const folder = await mkdtemp(path.join(tmpdir(), 'outbox-procedures-'))
+  onTestFinished(() => rm(folder, { recursive: true }))
+  await database.empty()
+  const targets = await startTargets(database)
+  const shop = new Shop(database, targets, await openShell(database.url, folder), path.join(folder, 'outbox.json'))
+  onTestFinished(() => shop.close())
+  await shop.deploy({
+    billing: await targets.webhook('billing'),
+    invoices: await targets.webhook('invoices'),
+    orders: await targets.fifoQueue('orders'),
+    archive: await targets.fifoQueue('archive'),
+    bus: await targets.bus('bus'),
+    ordered: targets.topic,
+  })
+  await targets.subscribeToBus('stock')
+  await targets.subscribeToTopic('mail')
+  await shop.run('outbox migrate --inbox')
+  await shop.run('outbox pause --destination archive --reason "a colleague is moving the archive"')
+  return shop
+}
+
+export class Shop {
+  /** Every event that a service has committed, in that order. */
+  readonly ledger: ShopEvent[] = []
+  isWriting = true
+  isRelayRunning = true
+  /** Commits events. A service with a table of its own replaces this. */
+  insert = (events: readonly ShopEvent[]): Promise<unknown> => this.insertInto('outbox.events', 'event_type', events)
+  #relay: Relay | undefined
+  #destinations: Record<string, object | undefined> = {}
+  #routes: Record<string, readonly string[]> = {
+    'Invoice*': ['billing', 'archive'],
+    'Payment*': ['billing', 'archive'],
+    'Price*': ['orders', 'bus', 'archive'],
+    'Order*': ['orders', 'bus', 'ordered', 'archive'],
+  }
+
+  constructor(
+    readonly database: ShopDatabase,
+    readonly targets: Targets,
+    readonly run: Shell,
+    private readonly configFile: string,
+  ) {}
+
+  consumer(name: string) {
+    return this.targets.consumers[name]!
+  }
+
+  /** Adds or replaces destinations and routes. A destination that is `undefined` is removed. */
+  async deploy(destinations: Record<string, object | undefined>, routes: Record<string, readonly string[]> = {}) {
+    Object.assign(this.#destinations, destinations)
+    Object.assign(this.#routes, routes)
+    const config = {
+      installation: 'shop',
+      destinations: Object.fromEntries(Object.entries(this.#destinations).filter(([, target]) => target !== undefined)),
+      routes: Object.entries(this.#routes).map(([eventType, to]) => ({ eventType, to })),
+      relay: longTimeouts,
+    }
+    await writeFile(this.configFile, JSON.stringify(config))
+    await this.run(`outbox migrate --config "${this.configFile}"`)
+    await this.close()
+    this.#relay = await startRelay(this.database.url, config)
+  }
+
+  async close(): Promise<void> {
+    await this.#relay?.stop()
+  }
+
+  /** Deploys every route that has this destination with the others in its place. */
+  replaceInRoutes(destination: string, others: readonly string[]) {
+    const replaced = (to: readonly string[]) => to.flatMap((name) => (name === destination ? others : name))
+    return this.deploy({}, Object.fromEntries(Object.entries(this.#routes).map(([type, to]) => [type, replaced(to)])))
+  }
+
+  async write(...events: readonly NewEvent[]): Promise<ShopEvent[]> {
+    const written = events.map((event, nth) => {
+      const destinations = this.#destinationsOf(event)
+      return { ...event, n: this.ledger.length + nth, destinations, consumers: this.#consumersAt(destinations) }
+    })
+    await this.insert(written)
+    this.ledger.push(...written)
+    return written
+  }
+
+  /** Writes more events than an action changes by default. Their keys include those of the bystanders. */
+  writeBacklog(event: NewEvent): Promise<ShopEvent[]> {
+    return this.write(...Array.from({ length: BACKLOG_EVENTS }, (_, nth) => ({ key: `order-${nth % 200}`, ...event })))
+  }
+
+  insertInto(table: string, typeColumn: string, events: readonly ShopEvent[]) {
+    const { query, dialect } = this.database
+    const text = (value: string | undefined) => (value === undefined ? 'NULL' : `'${value}'`)
+    const rows = events.map(({ type, key, destination, isScheduled, n }) => {
+      const availableAt = isScheduled === true ? `${dialect.now} + ${dialect.ms(DAY_MS)}` : 'NULL'
+      return `('${type}', 'event-${n}', ${text(key)}, ${text(destination)}, ${availableAt}, '{"n":${n}}')`
+    })
+    const columns = `${typeColumn}, aggregate_id, ordering_key, destination, available_at, payload`
+    return query(`INSERT INTO ${table} (${columns}) VALUES ${rows.join()}`)
+  }
+
+  async idOf({ n }: ShopEvent): Promise<string> {
+    const [row] = await this.database.query<{ id: string }>(`SELECT id FROM outbox.events WHERE aggregate_id = 'event-${n}'`)
+    return row!.id
+  }
+
+  /** Returns a time after all that has happened, and before all that will. */
+  async now(): Promise<string> {
+    await sleep(3)
+    const time = new Date().toISOString()
+    await sleep(3)
+    return time
+  }
+
+  /** Lets the services, the relay and the consumers work once, as far as they are running. */
+  async work(): Promise<void> {
+    if (this.isWriting) await this.write(...BYSTANDERS)
+    await this.deliver()
+  }
+
+  async deliver(): Promise<void> {
+    if (this.isRelayRunning) await this.#relay?.drain()
+    await Promise.all(Object.values(this.targets.consumers).map((consumer) => consumer.work()))
+  }
+
+  async endColleaguesPause(): Promise<void> {
+    if (this.consumer('archive').effects.length > 0) throw new Error("the procedure has lifted the colleague's pause")
+    await this.run('outbox resume --destination archive --reason "the archive has moved"')
+  }
+
+  /** Stands in for the day after which the scheduled events are due. */
+  async passADay(): Promise<void> {
+    const { query, dialect } = this.database
+    for (const event of this.ledger) if (event.isScheduled === true) event.consumers = this.#consumersAt(event.destinations)
+    await query(`UPDATE outbox.queue SET due_at = ${dialect.now}, next_at = ${dialect.now} WHERE due_at > ${dialect.now}`)
+    await query(`UPDATE outbox.events SET available_at = ${dialect.now} WHERE available_at > ${dialect.now}`)
+    await this.deliver()
+  }
+
+  #destinationsOf({ type, destination }: NewEvent): readonly string[] {
+    const [, routed = []] = Object.entries(this.#routes).find(([pattern]) => type.startsWith(pattern.slice(0, -1))) ?? []
+    return destination === undefined ? routed : [destination]
+  }
+
+  #consumersAt(destinations: readonly string[]): string[] {
+    const consumers = Object.values(this.targets.consumers)
+    return consumers.filter(({ sources }) => destinations.some((name) => sources.has(name))).map(({ name }) => name)
+  }
+}

@@ -1,0 +1,92 @@
+// Creates what stands behind the shop's destinations, and the consumers that read from there.
+import { EventBridge } from '@aws-sdk/client-eventbridge'
+import { DeleteQueueCommand } from '@aws-sdk/client-sqs'
+import { onTestFinished, vi } from 'vitest'
+import { queueArn } from '../../../src/local/config/resources.js'
+import { startWebhookEndpoint } from '../destinations/webhook-endpoint.js'
+import { sdkOptions, startTestServices } from '../local-stack/local-services.js'
+import { Consumer, type ShopMessage } from './consumer.js'
+import type { ShopDatabase } from './database.js'
+
+export type Targets = Awaited<ReturnType<typeof startTargets>>
+
+/** Everything stops when the test ends. */
+export async function startTargets(database: ShopDatabase) {
+  const services = await startTestServices()
+  const eventBridge = new EventBridge(sdkOptions(services.endpoint.url))
+  const aws = { AWS_ENDPOINT_URL: services.endpoint.url, AWS_ACCESS_KEY_ID: 'any', AWS_SECRET_ACCESS_KEY: 'any' }
+  for (const [name, value] of Object.entries(aws)) vi.stubEnv(name, value)
+  onTestFinished(async () => {
+    vi.unstubAllEnvs()
+    eventBridge.destroy()
+    await services.stop()
+  })
+
+  const consumers: Record<string, Consumer> = {}
+  const queueOf = (name: string) => `${name}-consumer${consumers[name]!.keepsOrder ? '.fifo' : ''}`
+  /** Gives the status with which a webhook answers an event. The default is 204. */
+  const answers: Record<string, (message: ShopMessage) => number> = {}
+  const topicArn = await services.sns.createTopic('ordered.fifo')
+
+  /** The queue as a destination. */
+  const destinationOf = (name: string) => ({ type: 'sqs', queueArn: queueArn(queueOf(name)) })
+  const createQueue = (name: string) => services.queue(queueOf(name))
+
+  async function addQueue(name: string, order: 'fifo' | 'standard', source: string) {
+    consumers[name] = new Consumer(name, order === 'fifo', database, async () => {
+      const bodies = (await services.sqs.take(queueOf(name))).map(({ Body }) => JSON.parse(Body) as { detail?: ShopMessage })
+      return bodies.map((body) => body.detail ?? (body as ShopMessage))
+    })
+    consumers[name].sources.add(source)
+    await createQueue(name)
+  }
+
+  async function addRule(name: string, bus: string) {
+    await eventBridge.putRule({ EventBusName: bus, Name: name, EventPattern: '{"source":["shop"]}' })
+    await eventBridge.putTargets({ EventBusName: bus, Rule: name, Targets: [{ Id: name, Arn: queueArn(queueOf(name)) }] })
+    consumers[name]!.sources.add(bus)
+  }
+
+  return {
+    consumers,
+    answers,
+    destinationOf,
+    createQueue,
+    addRule,
+    topic: { type: 'sns', topicArn },
+    deleteQueue: async (name: string) => services.sqsClient.send(new DeleteQueueCommand({ QueueUrl: await createQueue(name) })),
+    disableRule: (name: string, bus: string) =>
+      eventBridge.putRule({ EventBusName: bus, Name: name, EventPattern: '{"source":["nobody"]}' }),
+
+    bus: async (Name: string) => ({ type: 'eventbridge', eventBusArn: (await eventBridge.createEventBus({ Name })).EventBusArn }),
+
+    async fifoQueue(name: string) {
+      await addQueue(name, 'fifo', name)
+      return destinationOf(name)
+    },
+
+    async webhook(name: string) {
+      const accepted: ShopMessage[] = []
+      consumers[name] = new Consumer(name, true, database, () => Promise.resolve(accepted.splice(0)))
+      consumers[name].sources.add(name)
+      const endpoint = await startWebhookEndpoint()
+      endpoint.respond = (response, { body }) => {
+        const message = JSON.parse(body) as ShopMessage
+        const status = answers[name]?.(message) ?? 204
+        if (status === 204) accepted.push(message)
+        response.writeHead(status).end()
+      }
+      return { type: 'webhook', url: endpoint.url }
+    },
+
+    async subscribeToBus(name: string) {
+      await addQueue(name, 'standard', 'bus')
+      await addRule(name, 'bus')
+    },
+
+    async subscribeToTopic(name: string) {
+      await addQueue(name, 'fifo', 'ordered')
+      await services.sns.subscribe(topicArn, queueArn(queueOf(name)))
+    },
+  }
+}
