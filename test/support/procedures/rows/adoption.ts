@@ -88,10 +88,16 @@ export const adoptionRows: readonly Row[] = [
       const table = await adoptTable(shop, PENDING)
       const lastSent = await table.lastId()
       await table.loseTriggers()
+      let lastMissed = lastSent
+      const undo = async () => {
+        lastMissed = await table.lastId()
+        await table.undo()
+      }
       return {
         prose: [
-          [/run `--undo` first/, table.undo],
-          [/selects only the missed rows/, () => table.adopt(`--pending "id > ${lastSent}"`)],
+          ...stopAndStart(shop),
+          [/run `--undo`/, undo],
+          [/selects only the missed rows/, () => table.adopt(`--pending "id > ${lastSent} AND id <= ${lastMissed}"`)],
         ],
       }
     },
