@@ -1,7 +1,6 @@
 import type { SqlExecutor } from '../../core/ports/index.js'
 import { readCommonestType } from '../../store/list/queued-groups.js'
 import type { Cause } from '../../store/monitor/causes.js'
-import type { Diagnostic } from './diagnostic.js'
 
 /** One type makes up most of a large backlog. More capacity would do harm if a service has written those events by mistake. */
 export interface Flood {
@@ -23,14 +22,4 @@ export async function readFloods(executor: SqlExecutor, schema: string, causes: 
     if (commonest !== null && commonest.percent >= MIN_PERCENT) floods.push({ destination, ...commonest })
   }
   return floods
-}
-
-/** Adds its destination's flood to a problem that more capacity would solve. */
-export function withFlood(diagnostic: Diagnostic, floods: readonly Flood[]): Diagnostic {
-  const lacksCapacity =
-    'throughput' in diagnostic ||
-    ('error' in diagnostic &&
-      (diagnostic.error.kind === 'throttling' || ('bottleneck' in diagnostic && diagnostic.bottleneck !== undefined)))
-  const flood = lacksCapacity ? floods.find(({ destination }) => destination === diagnostic.destination) : undefined
-  return flood === undefined ? diagnostic : { ...diagnostic, flood }
 }
