@@ -1,5 +1,5 @@
 // Measures the CPU time that the built relay handler takes for a call to the Data API or to SQS, in a steady stream of events.
-// The simulator's scenario `stream` takes its `callcpu` from this suite.
+// The simulator's scenario `stream` takes its CALL_CPU_MS from this suite.
 import { setTimeout as pause } from 'node:timers/promises'
 import { startHandlers } from '../support/handlers.js'
 import { interleave, type Suite } from '../support/suite.js'
