@@ -28,6 +28,7 @@ test('a bulk discard requires typing the number of events', async () => {
   await page.getByLabel('Type 3 to confirm').fill('3')
   await confirm.click()
   await page.getByText('3 discarded', { exact: true }).waitFor()
+  expect(await page.getByRole('dialog').getByRole('listitem').innerText()).toMatch(/\s3$/)
   expect(await audit()).toEqual([{ action: 'discard', reason: 'nobody sells vouchers any more', events: 3 }])
   await page.getByRole('button', { name: 'Done' }).click()
   await page.getByText('No event matches.').waitFor()
@@ -157,6 +158,17 @@ test('a destination is paused from its row, and resumed from its card', async ()
   await confirm('done')
   await card.waitFor({ state: 'detached' })
   expect((await audit()).slice(-2)).toMatchObject([{ action: 'pause' }, { action: 'resume' }])
+})
+
+test('a pause says so if a colleague has paused the destination meanwhile', async () => {
+  await open('#/')
+  await page.getByRole('button', { name: 'Pause bus' }).click()
+  await incident.query(`SELECT outbox.set_paused('bus', true, 'ann', 'upkeep', gen_random_uuid())`)
+  await page.getByLabel('Reason', { exact: true }).fill('wrong prices')
+  await page.keyboard.press('Enter')
+  await page.getByText(/^bus was already paused by ann .*"upkeep"/).waitFor()
+  await page.keyboard.press('Escape')
+  await incident.query(`SELECT outbox.set_paused('bus', false, 'ann', 'done', gen_random_uuid())`)
 })
 
 test('event text never becomes a suggested command, and hidden characters are escaped on the clipboard too', async () => {
