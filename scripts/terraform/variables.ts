@@ -24,7 +24,8 @@ const NARROWED: Readonly<Record<string, z.ZodType>> = {
   profile: stackSettings.profile.schema.exclude(['on-demand']),
   tickMinutes: stackSettings.tick.schema.max(60),
 }
-const ABOUT_ON_DEMAND = /[.;] [^.;]*`on-demand`[^.;]*/g
+/** A period within the target of a link does not end a sentence. */
+const ABOUT_ON_DEMAND = /[.;] [^.;]*`on-demand`(?:[^.;]|\.(?=\S))*/g
 const refusalOfOnDemand = block('validation', {
   condition: new Expression('var.profile != "on-demand"'),
   error_message: 'The module does not have the profile "on-demand" yet. Use "drain", or deploy with the CDK.',
