@@ -18,6 +18,8 @@ export interface Library {
   readonly oldest: string
   /** The versions between the oldest and the newest with which a check has failed before. */
   readonly failed?: readonly string[]
+  /** Replaces members for single versions. */
+  readonly exceptions?: Readonly<Record<string, Pick<Library, 'packages' | 'engines'>>>
   /** The default is the tag `latest`. */
   readonly newest?: string
   readonly gaps?: readonly Gap[]
@@ -34,6 +36,7 @@ interface Gap {
 }
 
 const postgresJs = { drivers: [], engines: ['postgres'] } as const
+const mikroOrmOnPostgres = { packages: ['@mikro-orm/core', '@mikro-orm/postgresql'], engines: ['postgres'] } as const
 
 export const libraries: readonly Library[] = [
   { row: 'pg', adapter: 'pg', packages: ['pg'], drivers: [], engines: ['postgres'], oldest: '8.11.0' },
@@ -72,6 +75,8 @@ export const libraries: readonly Library[] = [
     packages: ['@mikro-orm/core', '@mikro-orm/postgresql', '@mikro-orm/mysql'],
     oldest: '5.9.0',
     failed: ['7.0.6', '7.0.17', '7.1.7'],
+    // These have failed only on PostgreSQL, and not every registry has their package for MySQL.
+    exceptions: { '7.0.6': mikroOrmOnPostgres, '7.1.7': mikroOrmOnPostgres },
   },
   {
     row: 'Prisma 6 and 7',

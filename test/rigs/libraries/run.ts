@@ -107,8 +107,9 @@ try {
   for (const engine of ENGINES) databases.push(await startDatabase(engine))
 
   console.log('| library | version | PostgreSQL | MySQL |\n| --- | --- | --- | --- |')
-  for (const library of libraries)
-    for (const version of await versionsOf(library)) {
+  for (const general of libraries)
+    for (const version of await versionsOf(general)) {
+      const library = { ...general, ...general.exceptions?.[version] }
       const cells = await installService(library, version, values.build, cache).then(
         (cwd) => Promise.all(databases.map((database) => tryVersion(library, version, cwd, database))),
         (error: unknown) => {
