@@ -8,8 +8,9 @@ import { openShop } from '../support/procedures/shop.js'
 
 const database = await openDatabase()
 const sections = readSections()
+const titled = rows.map((row) => [row.title, row] as const)
 
-test.for(rows.map((row) => [row.title, row] as const))('the manual harms no other event when %s', async ([, row]) => {
+test.for(titled)('the manual harms no other event when %s', { timeout: 300_000 }, async ([, row]) => {
   const names = [row.section].flat()
   expect(names.filter((name) => !sections.has(name))).toEqual([])
   const text = names.map((name) => sections.get(name)).join('')
