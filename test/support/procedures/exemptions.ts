@@ -14,7 +14,6 @@ export const exemptions: Readonly<Record<string, { readonly test: string } | { r
   'reference/runbook.md#A type has no route': { reason: 'Its command only silences an alarm.' },
   'reference/runbook.md#Dead letters': { test: 'test/e2e/repair-a-consumer.test.ts' },
   'reference/runbook.md#A message can never succeed': { test: 'test/e2e/repair-a-consumer.test.ts' },
-  'reference/security.md#Erase an event at once': { test: 'test/db/queue/erasure.test.ts' },
 
   // These show the output of single commands.
   'guide/personal-data.md#Erase a person': { test: 'scripts/transcripts.ts' },
