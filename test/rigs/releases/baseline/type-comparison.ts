@@ -67,6 +67,11 @@ export class TypeComparison {
   #compareByKind(before: ts.Type, now: ts.Type, direction: Direction): string[] {
     const checker = this.#checker
     const constraintOf = (type: ts.Type): ts.Type => checker.getBaseConstraintOfType(type) ?? checker.getUnknownType()
+    // The checker finds an unresolved conditional type incompatible even with its own copy, so its parts are compared.
+    if (before.flags & now.flags & ts.TypeFlags.Conditional) {
+      const current = this.#partsOf(now)
+      return this.#partsOf(before).flatMap((part, index) => this.#compare(part, current[index] ?? part, direction))
+    }
     if (before.flags & now.flags & ts.TypeFlags.TypeParameter)
       return this.#compare(constraintOf(before), constraintOf(now), 'input')
     if (now.flags & ts.TypeFlags.TypeParameter) return this.#compare(before, now.getDefault() ?? constraintOf(now), direction)
@@ -83,6 +88,11 @@ export class TypeComparison {
     if (direction !== 'output' && checker.isTypeAssignableTo(before, now)) return []
     if (direction !== 'input' && checker.isTypeAssignableTo(now, before)) return []
     return [this.#describeChange(before, now)]
+  }
+
+  #partsOf(conditional: ts.Type): readonly ts.Type[] {
+    const { checkType, extendsType, trueType, falseType } = (conditional as ts.ConditionalType).root.node
+    return [checkType, extendsType, trueType, falseType].map((node) => this.#checker.getTypeFromTypeNode(node))
   }
 
   /** Whether both are, say, promises or arrays, so that only their type arguments can differ. */
