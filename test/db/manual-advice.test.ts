@@ -34,7 +34,7 @@ test("a discarded event's replacement arrives with a new idempotency key, and on
   expect([ids(await rig.claim('topic')), ids(await rig.claim('bus'))]).toEqual([replacement, original])
 })
 
-const guide = ['docs/guide/consume-once.md', '## Plain SQL, from any language'] as const
+const guide = ['docs/guide/plain-sql.md', '## Consume an event once'] as const
 const record = blocksBelow(...guide, 'sql').find((sql) => sql.includes(rig.engine === 'mysql' ? '-- MySQL' : '-- PostgreSQL'))!
 // A reader whom the guide does not send to the settings keeps the SDK's default.
 const settings = textBelow(...guide).includes('writing.md#the-sdks-retries')

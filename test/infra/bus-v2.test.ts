@@ -9,7 +9,7 @@ import { OutboxDestination, OutboxRelay } from '../../lib/index.js'
 import { isolatedVpc, lintedTemplate, natMessageOf, statementsWith } from './network-support.js'
 import { environmentOf, exampleRefusal, exampleTemplate, otherStack, propsOf, warningIdsOf } from './synthesis.js'
 
-const guide = readFileSync('docs/guide/eventbridge.md', 'utf8')
+const guide = readFileSync('docs/guide/custom-event-bus.md', 'utf8')
 const { destinations } = JSON.parse(/```json([^`]+)/.exec(guide)![1]!) as { destinations: { bus: { eventBusArn: string } } }
 const configured = destinations.bus
 const { eventBusArn } = configured

@@ -17,7 +17,7 @@ const configSchema = z.strictObject({
   type: property(z.literal('eventbridgev2'), 'A Custom Event Bus, which keeps order', 'required'),
   eventBusArn: property(
     busArn,
-    'An existing [Custom Event Bus](../guide/eventbridge.md)',
+    'An existing [Custom Event Bus](../guide/custom-event-bus.md)',
     'required',
     'ARN of a Custom Event Bus',
   ),

@@ -64,7 +64,7 @@ export function describeInbox({ engine, owner, user, connect }: InboxTestDatabas
 
   /** Returns the statements of the guide's SQL block for this engine that contains `text`. */
   function guideSql(text: string): string[] {
-    const blocks = readFileSync('docs/guide/consume-once.md', 'utf8').split('```')
+    const blocks = readFileSync('docs/guide/plain-sql.md', 'utf8').split('```')
     const block = blocks.find((it) => it.startsWith(`sql\n-- ${isMysql ? 'MySQL' : 'PostgreSQL'}`) && it.includes(text))
     return block!.slice('sql'.length).replaceAll('outbox.', `${schema}.`).split(';').slice(0, -1)
   }

@@ -37,7 +37,7 @@ const left = async () => ({
 
 describe('a service that writes plain SQL', () => {
   test('can run the minimal INSERT that the README and the guide show', async () => {
-    for (const file of ['docs/guide/write-events.md', 'docs/guide/run-as-a-process.md'])
+    for (const file of ['docs/guide/plain-sql.md', 'docs/guide/run-as-a-process.md'])
       expect(readFileSync(file, 'utf8')).toContain(minimalInsert)
     await service.query(minimalInsert)
     const [row] = await database.query('SELECT * FROM outbox.events')

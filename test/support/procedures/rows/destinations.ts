@@ -46,7 +46,7 @@ export const destinationRows: readonly Row[] = [
   },
   {
     title: 'the consumers move to another bus',
-    section: 'guide/eventbridge.md#Move from a classic bus',
+    section: 'guide/custom-event-bus.md#Move from a classic bus',
     cause(shop) {
       const addBus = async () => {
         await shop.deploy({ next: await shop.targets.bus('next') })
