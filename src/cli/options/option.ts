@@ -6,7 +6,7 @@ import { engines } from '../../store/engine.js'
 /** Reads an option that must be an integer from `min` to `max`. */
 export function integerBetween(min: number, max: number): (text: string) => number {
   return (text) => {
-    const value = /^\d{1,9}$/.test(text.trim()) ? Number(text) : Number.NaN
+    const value = /^-?\d{1,10}$/.test(text.trim()) ? Number(text) : Number.NaN
     if (!(value >= min && value <= max)) throw new InvalidArgumentError(`It must be an integer from ${min} to ${max}.`)
     return value
   }
