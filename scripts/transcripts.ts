@@ -5,19 +5,13 @@
 //   ```console              each line that begins with "$ outbox" is a command
 //   ```sql run              is executed
 //   ```json save=NAME       becomes a file in the working directory
-//   ```text incident=NAME   shows what `outbox status` says about that incident of test/rigs/simulator/incidents.ts
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { parseArgs } from 'node:util'
 import pg from 'pg'
 import { runCli } from '../src/cli/main.js'
-import { fieldLines } from '../src/cli/output/text.js'
 import { startLocalStack } from '../src/local/stack.js'
-import { checkFields } from '../src/operations/format/checks.js'
-import { incidents } from '../test/rigs/simulator/incidents.js'
-import { openLab } from '../test/rigs/simulator/lab.js'
-import { lookAtIncident } from '../test/rigs/simulator/look-at-incident.js'
 import { fakeTerminal } from '../test/support/commands/fake-terminal.js'
 import { documents, lineAt, read } from './lint/repository.js'
 
@@ -70,31 +64,17 @@ async function transcriptOf(block: string, environment: Readonly<Record<string, 
   return parts.join('\n')
 }
 
-/** The simulator replaces the outbox, so it runs in another database than the page's commands. */
-async function diagnosisOf(name: string, url: string): Promise<string> {
-  const incident = incidents.find((one) => one.name === name)
-  if (incident === undefined) throw new Error(`The incident is "${name}". It must be a name in test/rigs/simulator/incidents.ts.`)
-  const lab = await openLab('postgres', new URL('postgres', url).href)
-  const lines: string[] = []
-  try {
-    await lookAtIncident(lab, incident, (problems) => lines.push(...fieldLines(problems.flatMap(checkFields))))
-  } finally {
-    await lab.database.close()
-  }
-  return `${lines.join('\n')}\n`
-}
-
 /** Returns the page with the current output in each block, and the lines of the blocks that were stale. */
 async function play(page: string, url: string): Promise<{ readonly text: string; readonly staleLines: readonly number[] }> {
   let text = ''
   let position = 0
   const staleLines: number[] = []
-  const blocks = page.matchAll(/^```(console|sql run|json save=(\S+)|text incident=(.+))\n([^]*?)^```$/gm)
-  for (const { 0: block, 1: kind, 2: name, 3: incident, 4: body = '', index } of blocks) {
+  const blocks = page.matchAll(/^```(console|sql run|json save=(\S+))\n([^]*?)^```$/gm)
+  for (const { 0: block, 1: kind, 2: name, 3: body = '', index } of blocks) {
     if (name !== undefined) await writeFile(name, body)
     if (kind === 'sql run') await execute(url, body)
-    if (kind !== 'console' && incident === undefined) continue
-    const current = await (incident === undefined ? transcriptOf(body, { OUTBOX_DATABASE_URL: url }) : diagnosisOf(incident, url))
+    if (kind !== 'console') continue
+    const current = await transcriptOf(body, { OUTBOX_DATABASE_URL: url })
     if (steadyPartOf(current) === steadyPartOf(body)) continue
     staleLines.push(lineAt(page, index))
     text += `${page.slice(position, index)}\`\`\`${kind}\n${current}\`\`\``
@@ -114,8 +94,7 @@ async function execute(url: string, ...statements: readonly string[]): Promise<v
 }
 
 const { values: options, positionals } = parseArgs({ allowPositionals: true, options: { check: { type: 'boolean' } } })
-const chosen =
-  positionals.length > 0 ? positionals : documents.filter((file) => /^```(console|text incident=.+)$/m.test(read(file)))
+const chosen = positionals.length > 0 ? positionals : documents.filter((file) => /^```console$/m.test(read(file)))
 const root = process.cwd()
 const scratch = await mkdtemp(path.join(tmpdir(), 'outbox-transcripts-'))
 const stack = await startLocalStack({ port: 0, relays: 0, config: shop })

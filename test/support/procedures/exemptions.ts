@@ -8,7 +8,6 @@ export const exemptions: Readonly<Record<string, { readonly test: string } | { r
   'guide/move-from-another-outbox.md#Adopt your table': { test: 'test/db/adoption/command.test.ts' },
   'guide/move-from-another-outbox.md#Go back, or go on': { test: 'test/db/adoption/command.test.ts' },
   'reference/adoption.md#A table that other workers share': { test: 'test/db/adoption/where.slow.test.ts' },
-  'reference/cli.md#Refused rows': { test: 'test/db/queue/refused-rows.test.ts' },
   'reference/runbook.md#Refused rows': { test: 'test/db/queue/refused-rows.test.ts' },
   'reference/runbook.md#Lost events': { test: 'test/db/queue/lost-events.test.ts' },
   'reference/runbook.md#A type has no route': { reason: 'Its command only silences an alarm.' },
@@ -17,8 +16,6 @@ export const exemptions: Readonly<Record<string, { readonly test: string } | { r
 
   // These show the output of single commands.
   'guide/personal-data.md#Erase a person': { test: 'scripts/transcripts.ts' },
-  'reference/adoption.md#An example': { test: 'scripts/transcripts.ts' },
   'reference/cli.md#Change events': { test: 'scripts/transcripts.ts' },
-  'reference/cli.md#Replay': { test: 'scripts/transcripts.ts' },
   'reference/cli.md#In scripts': { test: 'scripts/transcripts.ts' },
 }

@@ -45,7 +45,7 @@ const optionsAfterUndo = (options: string, { text }: Reader) =>
 
 const renamedTable = (kind: string, options: string): Row => ({
   title: `a table ${kind} is renamed`,
-  section: 'reference/runbook.md#The table was dropped or renamed',
+  section: 'reference/adoption.md#The table was dropped or renamed',
   async cause(shop) {
     const table = await adoptTable(shop, options)
     await shop.database.query('ALTER TABLE messages RENAME TO order_messages')
@@ -57,8 +57,8 @@ const renamedTable = (kind: string, options: string): Row => ({
   },
 })
 
-const missingTrigger = 'reference/runbook.md#The trigger is missing or disabled'
-const changedColumns = 'reference/runbook.md#The columns have changed'
+const missingTrigger = 'reference/adoption.md#The trigger is missing or disabled'
+const changedColumns = 'reference/adoption.md#The columns have changed'
 const lateRows: Incident['disorder'] = { at: ['billing', 'orders', 'mail', 'archive'], warning: /after the newer rows/ }
 
 async function renameAColumn(shop: Shop) {
