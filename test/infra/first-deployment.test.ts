@@ -21,8 +21,8 @@ const clusterArn = 'arn:aws:rds:eu-central-1:111122223333:cluster:shop'
 
 describe('the message that nothing subscribes to the alarm topic', () => {
   const email = new EmailSubscription('on-call@example.com')
-  const slack = (stack: Stack, topic: ITopic) =>
-    new SlackChannelConfiguration(stack, 'Slack', {
+  const slackOf = (topic: ITopic) =>
+    new SlackChannelConfiguration(topic.stack, 'Slack', {
       slackChannelConfigurationName: 'alarms',
       slackWorkspaceId: 'T1',
       slackChannelId: 'C1',
@@ -33,15 +33,21 @@ describe('the message that nothing subscribes to the alarm topic', () => {
     const topic = outboxIn(stack).alarmTopic
     new Subscription(later, 'Pager', { topic, protocol: SubscriptionProtocol.HTTPS, endpoint: 'https://example.com' })
   }
+  function inOtherAccount(stack: Stack) {
+    const other = new Stack(stack.node.root, 'Staging', { env: { account: '444455556666', region: stack.region } })
+    return new Topic(other, 'Other')
+  }
 
   it.each<[string, number, (stack: Stack) => unknown]>([
     ['the default', 1, outboxIn],
+    ['a subscriber in another account', 1, (stack) => [inOtherAccount(stack).addSubscription(email), outboxIn(stack)]],
+    ['a chat channel in another account', 1, (stack) => [slackOf(inOtherAccount(stack)), outboxIn(stack)]],
     ["another topic's subscriber", 1, (stack) => [outboxIn(stack), new Topic(stack, 'Other').addSubscription(email)]],
-    ["another topic's chat channel", 1, (stack) => [outboxIn(stack), slack(stack, new Topic(stack, 'Other'))]],
+    ["another topic's chat channel", 1, (stack) => [outboxIn(stack), slackOf(new Topic(stack, 'Other'))]],
     ['alarms.email', 0, (stack) => outboxIn(stack, { alarms: { email: 'on-call@example.com' } })],
     ['alarms.topic', 0, (stack) => outboxIn(stack, { alarms: { topic: new Topic(stack, 'Own') } })],
     ['addSubscription', 0, (stack) => outboxIn(stack).alarmTopic.addSubscription(email)],
-    ['a chat channel', 0, (stack) => slack(stack, outboxIn(stack).alarmTopic)],
+    ['a chat channel', 0, (stack) => slackOf(outboxIn(stack).alarmTopic)],
     ['a subscription in another stack', 0, subscribeLater],
   ])('appears with %s %i times', (_, count, build) => {
     const stack = otherStack()
