@@ -1,5 +1,6 @@
 import { Stack } from 'aws-cdk-lib'
 import { Template } from 'aws-cdk-lib/assertions'
+import type { CfnAlarm } from 'aws-cdk-lib/aws-cloudwatch'
 import { Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam'
 import { Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambda'
 import { describe, expect, it } from 'vitest'
@@ -40,6 +41,16 @@ it.each([
 ])('the function %s has %i retries, and the variables %j', (name, retries, variables) => {
   expect(propertiesOf('AWS::Lambda::EventInvokeConfig', `Outbox${name}`).MaximumRetryAttempts).toBe(retries)
   expect(Object.keys(environmentOf(template, `Outbox${name}Function`))).toEqual(expect.arrayContaining(variables))
+})
+
+it("an escape hatch can remove an alarm's warm-up", () => {
+  const stack = otherStack()
+  const { alarms } = new OutboxRelay(stack, 'Outbox', propsOf(stack, { profile: 'on-demand' }))
+  ;(alarms.relaySilent.node.defaultChild as CfnAlarm).warmUpConfiguration = undefined
+  const warmUpOf = (id: string) =>
+    resource(Template.fromStack(stack), 'AWS::CloudWatch::Alarm', id).Properties.WarmUpConfiguration
+  expect(warmUpOf('OutboxRelaySilent')).toBeUndefined()
+  expect(warmUpOf('OutboxMonitorSilent')).toEqual({ WarmUpPeriodDurationInMinutes: 150 })
 })
 
 describe('the alarms', () => {
