@@ -19,17 +19,17 @@ interface Consumer {
 
 const CURE = 'Pass that key to the ConsumerQueue as encryptionKey'
 
-function senderOf(from: IEventBus | ITopic): Sender {
-  const { account } = from.env
+/** A rule is in the handler's account. That of its bus may come from a parameter, which a key of an earlier stack cannot name. */
+function senderOf({ from, handler }: Consumer): Sender {
   return 'topicArn' in from
-    ? { service: 'sns.amazonaws.com', account, arn: from.topicArn }
-    : { service: 'events.amazonaws.com', account }
+    ? { service: 'sns.amazonaws.com', account: from.env.account, arn: from.topicArn }
+    : { service: 'events.amazonaws.com', account: handler.env.account }
 }
 
 /** Lets the bus or topic use a key, and returns the key to give to the queues. Call it before `scope` has children. */
 export function prepareKey(scope: Construct, { from, handler }: Consumer, keyOrAlias: IKey): IKey {
   const key = resolveAlias(keyOrAlias)
-  const sender = senderOf(from)
+  const sender = senderOf({ from, handler })
   if (isAwsManaged(key))
     refuse('encryptionKey', `is ${aliasNameOf(key)}, which ${sender.service} may not use. It must be a customer managed key`)
   // Without this flag, the CDK opens an encrypted queue to the rules of every account.
@@ -45,7 +45,7 @@ export function prepareKey(scope: Construct, { from, handler }: Consumer, keyOrA
 }
 
 export function checkConsumerKeys(scope: Construct, { from, handler }: Consumer, queue: IQueue, deadLetterQueue: IQueue): void {
-  const check = { ...senderOf(from), warning: 'consumerQueueKey', cure: CURE }
+  const check = { ...senderOf({ from, handler }), warning: 'consumerQueueKey', cure: CURE }
   afterAspects(scope, () => {
     const [key, deadLetterKey] = [finalKeyOf(queue), finalKeyOf(deadLetterQueue)]
     if (key !== undefined) checkServiceKey(scope, queue, key, { ...check, loss: 'no event arrives' })

@@ -2,7 +2,7 @@
 import { runInNewContext } from 'node:vm'
 import * as cdk from 'aws-cdk-lib'
 import { Template } from 'aws-cdk-lib/assertions'
-import { EventBus } from 'aws-cdk-lib/aws-events'
+import { EventBus, type IEventBus } from 'aws-cdk-lib/aws-events'
 import { CfnEventBus } from 'aws-cdk-lib/aws-eventsv2'
 import { AnyPrincipal, PolicyStatement, ServicePrincipal } from 'aws-cdk-lib/aws-iam'
 import { Alias, type IKey, Key } from 'aws-cdk-lib/aws-kms'
@@ -53,11 +53,11 @@ function encrypt<Built>(stack: cdk.Stack, way: Way, key: IKey, build: (prop: IKe
   return built
 }
 
-function consumerIn(stack: cdk.Stack, source: 'bus' | 'topic', encryptionKey?: IKey) {
+function consumerIn(stack: cdk.Stack, source: 'bus' | 'topic' | IEventBus, encryptionKey?: IKey) {
   const code = Code.fromInline('exports.handler = () => {}')
   const handler = new LambdaFunction(stack, 'Stock', { runtime: Runtime.NODEJS_24_X, handler: 'index.handler', code })
   const imported = (id: string) => Topic.fromTopicArn(stack, id, `arn:aws:sns:eu-central-1:111122223333:${id}`)
-  const from = source === 'bus' ? new EventBus(stack, 'Orders') : imported('orders')
+  const from = source === 'bus' ? new EventBus(stack, 'Orders') : source === 'topic' ? imported('orders') : source
   const props = {
     from,
     events: ['OrderPlaced'],
@@ -148,6 +148,14 @@ describe('a consumer', () => {
     const stack = otherStack()
     consumerIn(stack, 'bus', Alias.fromAliasName(stack, 'Key', 'alias/shop'))
     expect(usesKey(stack, 'StockService', '"kms:ResourceAliases":"alias/shop"')).toBe(true)
+  })
+
+  it('takes a key of an earlier stack behind a bus whose ARN is a parameter', () => {
+    const stack = otherStack()
+    const key = keys['of an earlier stack'](stack)
+    consumerIn(stack, EventBus.fromEventBusArn(stack, 'Bus', new cdk.CfnParameter(stack, 'BusArn').valueAsString), key)
+    expect(levelsOf(stack, /key/)).toBe('')
+    expect(servicesOf(key)).toEqual(['events.amazonaws.com'])
   })
 
   it('passes its key on to an outbox that replays to its queue', () => {
