@@ -1,4 +1,4 @@
-import { Annotations, Duration, Fn, Stack, Token, TokenComparison } from 'aws-cdk-lib'
+import { Annotations, Arn, ArnFormat, Duration, Fn, Stack, Token, TokenComparison } from 'aws-cdk-lib'
 import { Metric, Stats } from 'aws-cdk-lib/aws-cloudwatch'
 import type { IEventBus, Rule } from 'aws-cdk-lib/aws-events'
 import type { ITopic } from 'aws-cdk-lib/aws-sns'
@@ -24,8 +24,10 @@ export function droppedMetricOf(scope: Construct, from: IEventBus | ITopic, filt
   const part = (['account', 'region'] as const).find(
     (one) => Token.compareStrings(from.env[one], Stack.of(scope)[one]) === TokenComparison.DIFFERENT,
   )
+  // The subscription has the ARN already, whereas `topicName` would need a further export from the topic's stack.
+  const TopicName = Arn.split(from.topicArn, ArnFormat.NO_RESOURCE_NAME).resource
   if (part === undefined)
-    return new Metric({ namespace: 'AWS/SNS', metricName: SNS_METRIC, dimensionsMap: { TopicName: from.topicName }, ...options })
+    return new Metric({ namespace: 'AWS/SNS', metricName: SNS_METRIC, dimensionsMap: { TopicName }, ...options })
   Annotations.of(scope).addInfo(
     `from is a topic in ${part} ${from.env[part]}, so this consumer has no alarm on dropped events. Create one there, on the ` +
       `topic's metric ${SNS_METRIC}`,

@@ -1,8 +1,9 @@
-import { CfnParameter, Duration, Fn, type Stack } from 'aws-cdk-lib'
+import { CfnParameter, Duration, Fn, PropertyInjectors, Stack } from 'aws-cdk-lib'
 import { Annotations, Match, Template } from 'aws-cdk-lib/assertions'
 import { EventBus } from 'aws-cdk-lib/aws-events'
 import { type CfnFunction, Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambda'
 import { Topic } from 'aws-cdk-lib/aws-sns'
+import { Queue } from 'aws-cdk-lib/aws-sqs'
 import { StringParameter } from 'aws-cdk-lib/aws-ssm'
 import { describe, expect, it } from 'vitest'
 import { ConsumerQueue, OutboxRelay } from '../../lib/index.js'
@@ -153,6 +154,14 @@ describe('the alarm Dropped events', () => {
     expect(watch(alarm, [{ atSeconds: 1200, value: 1 }], { from: 60, to: 7200, extra }).slice(1)).toEqual(['OK', 'ALARM', 'OK'])
   })
 
+  // Without it, a rollback would have to remove an export that is in use.
+  it("needs no further export from the topic's stack", () => {
+    const stack = otherStack()
+    const producer = new Stack(stack.node.root, 'Producer', { env: { account: stack.account, region: stack.region } })
+    addQueue(stack, { from: new Topic(producer, 'Orders') })
+    expect(Object.keys(Template.fromStack(producer).findOutputs('*'))).toEqual([expect.stringContaining('RefOrders')])
+  })
+
   it('is missing behind a topic of another account, and synthesis says so', () => {
     const { stack, queue } = consumer((one) => ({ from: topicIn(one, 'eu-central-1', '444455556666') }))
     expect(queue.droppedAlarm).toBeUndefined()
@@ -160,6 +169,14 @@ describe('the alarm Dropped events', () => {
       expect.stringMatching(/^info: .*444455556666, so this consumer has no alarm on dropped/),
     )
   })
+})
+
+it('the default lag threshold is accepted whatever retention a property injector sets', () => {
+  const stack = otherStack()
+  const inject = (own: object) => ({ ...own, retentionPeriod: Duration.hours(1) })
+  PropertyInjectors.of(stack).add({ constructUniqueId: Queue.PROPERTY_INJECTION_ID, inject })
+  addQueue(stack, withTimeout(stack, 900))
+  expect(resource(Template.fromStack(stack), 'AWS::CloudWatch::Alarm', 'QueueConsumerLag').Properties.Threshold).toBe(16_200)
 })
 
 it("synthesis mentions a handler that keeps Lambda's default timeout", () => {
