@@ -13,12 +13,12 @@ import { AuroraPostgresEngineVersion, ClusterInstance, DatabaseCluster, Database
 import { Queue } from 'aws-cdk-lib/aws-sqs'
 import { afterAll, expect, test } from 'vitest'
 import * as constructs from '../../lib/index.js'
-import { blocksBelow } from '../support/commands/manual-steps.js'
 import { createApp } from '../support/deployment/cdk-app.js'
+import { readSections } from '../support/procedures/manual.js'
 
-const section = ['docs/guide/sqs-and-sns.md', '## Replace a `sendMessage`'] as const
-const [sendMessage = '', stackCode = '', serviceCode = '', testCode = ''] = blocksBelow(...section, 'js')
-const [grants = ''] = blocksBelow(...section, 'sql')
+const section = readSections().get('guide/sqs-and-sns.md#Replace a `sendMessage`')!
+const blocks = [...section.matchAll(/```\w+\n([^]*?)```/g)].map(([, code]) => code)
+const [sendMessage = '', stackCode = '', grants = '', serviceCode = '', testCode = ''] = blocks
 
 const folder = mkdtempSync(path.join(tmpdir(), 'outbox-send-message-'))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
@@ -36,6 +36,7 @@ function shopWith(code: string): Stack {
       enableDataApi: true,
     }),
     queue: new Queue(stack, 'Shipping'),
+    deadLetters: new Queue(stack, 'DeadLetters'),
     orderService: new LambdaFunction(stack, 'Orders', {
       runtime: Runtime.NODEJS_24_X,
       handler: 'a.b',
