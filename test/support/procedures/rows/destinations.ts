@@ -4,18 +4,23 @@ import { replacing, type Row } from '../row.js'
 export const destinationRows: readonly Row[] = [
   { title: 'a destination is paused for maintenance', section: 'guide/operate.md#Pause a destination', cause: () => ({}) },
   {
-    title: 'one of two routes moves away from a destination that is down',
+    title: 'one of two routes moves away from a destination that recovers meanwhile',
     section: 'reference/cli.md#Reroute',
     async cause(shop) {
       shop.targets.answers['billing'] = () => 503
       const [first] = await shop.writeBacklog({ type: 'InvoiceRequested', destination: 'billing' })
       return {
         values: { '<type>': ['InvoiceCancelled', 'InvoiceRequested'] },
-        prose: [[/Change the route, and deploy/, () => shop.deploy({}, { 'Invoice*': ['invoices', 'archive'] })]],
-        async afterwards() {
-          delete shop.targets.answers['billing']
-          await shop.run('outbox retry --destination billing --reason "it is back"')
-        },
+        prose: [
+          [/Change the route, and deploy/, () => shop.deploy({}, { 'Invoice*': ['invoices', 'archive'] })],
+          [
+            /Run this for each event type/,
+            async () => {
+              delete shop.targets.answers['billing']
+              await shop.run('outbox retry --destination billing --reason "it is back"')
+            },
+          ],
+        ],
         intended: ({ type, n, isScheduled, consumers }) =>
           type.startsWith('Invoice') && (n >= first!.n || isScheduled) ? replacing(consumers, 'billing', 'invoices') : consumers,
       }
