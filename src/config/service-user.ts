@@ -24,5 +24,5 @@ export const serviceUserOptions = z.strictObject({
       (role) => !/^(pg_|rds|aws_|outbox_|(public|none)$)/.test(role),
       "must be a role of the service's own, and none of the database or the outbox. Grant such a role to yours",
     ),
-  inbox: z.enum(['on', 'off']).optional(),
+  inbox: z.literal([true, false, 'on', 'off'], 'must be true or false').optional(),
 })

@@ -26,7 +26,7 @@ export async function createServiceUser(
   await withDataApi(stack, (database) =>
     installServiceUser(
       { database, schema: stack.schema, clock: systemClock, deadline: deadlineAfter(systemClock, TIMEOUT_MS) },
-      { role, hasInbox: inbox === 'on', timeoutSeconds: DEFAULT_TIMEOUT_SECONDS, name, password },
+      { role, hasInbox: inbox === true || inbox === 'on', timeoutSeconds: DEFAULT_TIMEOUT_SECONDS, name, password },
     ),
   )
   return arn
