@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { createInbox } from '../../../src/client/drivers/prisma.js'
 import { createOutbox } from '../../../src/client/drivers/sql.js'
 
 test.each([[undefined], [[]], [{ rows: [] }]])('a plain wrapper whose query returns %o can write', async (result) => {
@@ -9,4 +10,10 @@ test.each([[undefined], [[]], [{ rows: [] }]])('a plain wrapper whose query retu
   }
   await createOutbox().write({ query }, [{ eventType: 'OrderCreated', payload: { orderId: 42 } }])
   expect(sent.at(-1)).toMatch(/events/)
+})
+
+test("a stub of Prisma's client may be a function, as a deep mock is", async () => {
+  const database = Object.assign(() => undefined, { $transaction: () => Promise.reject(new Error('it has begun')) })
+  const handling = createInbox({ consumer: 'stock', database }).handle({ id: 'event-1' }, () => Promise.resolve())
+  await expect(handling).rejects.toThrow('it has begun')
 })
