@@ -57,7 +57,7 @@ test('the stack keeps its queue, gets no warning, and tells somebody when the co
   template.hasResourceProperties('AWS::CloudWatch::Alarm', {
     MetricName: 'ApproximateAgeOfOldestMessage',
     Dimensions: [{ Name: 'QueueName', Value: { 'Fn::GetAtt': [Match.stringLikeRegexp('^Shipping'), 'QueueName'] } }],
-    AlarmActions: [subscription!['Properties'].TopicArn],
+    AlarmActions: [(subscription!['Properties'] as { TopicArn: unknown }).TopicArn],
   })
 })
 

@@ -166,7 +166,7 @@ test('a pause says so if a colleague has paused the destination meanwhile', asyn
   await incident.query(`SELECT outbox.set_paused('bus', true, 'ann', 'upkeep', gen_random_uuid())`)
   await page.getByLabel('Reason', { exact: true }).fill('wrong prices')
   await page.keyboard.press('Enter')
-  await page.getByText(/^bus was already paused by ann .*"upkeep"/).waitFor()
+  expect(await page.getByText(/^bus was already paused/).innerText()).toMatch(/by ann .*"upkeep"/)
   await page.keyboard.press('Escape')
   await incident.query(`SELECT outbox.set_paused('bus', false, 'ann', 'done', gen_random_uuid())`)
 })

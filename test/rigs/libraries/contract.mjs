@@ -30,7 +30,8 @@ async function errorOf(call) {
 
 async function expectError(call, isExpected) {
   const error = await errorOf(call)
-  if (error === undefined || !isExpected(error)) throw new Error(`the call ended with ${error ?? 'no error'}`)
+  if (error === undefined) throw new Error('the call ended with no error')
+  if (!isExpected(error)) throw new Error(`the call ended with ${error.name}: ${error.message}`)
 }
 
 /**
@@ -68,8 +69,10 @@ async function timeOut({ inbox, id, add }, rest, { inRedelivery = false } = {}) 
 
 /** Sends one statement after the other, as a loop does that catches the error of each item. */
 async function persist({ add }, tx) {
-  for (const end = Date.now() + 2 * ROLLBACK_MS; Date.now() < end; await nextTurn())
+  for (const end = Date.now() + 2 * ROLLBACK_MS; Date.now() < end;) {
     if (await errorOf(() => add(tx))) await sleep(1)
+    await nextTurn()
+  }
 }
 
 /** Each returns the rows that must be stored afterwards, or undefined if the library cannot play it. */
