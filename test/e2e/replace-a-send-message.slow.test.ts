@@ -47,11 +47,12 @@ function shopWith(code: string): Stack {
   return stack
 }
 
-test('the stack keeps its queue, gets no warning, and tells somebody when the consumer stops', () => {
+test('the stack keeps its queue and its format, gets no warning, and tells somebody when the consumer stops', () => {
   const stack = shopWith(stackCode)
   const template = Template.fromStack(stack)
 
   expect(template.toJSON().Resources).toMatchObject(Template.fromStack(shopWith('')).findResources('AWS::SQS::Queue'))
+  expect(JSON.stringify(template.findResources('AWS::Lambda::Function'))).toContain(String.raw`\"format\":\"raw\"`)
   expect(Annotations.fromStack(stack).findWarning('*', Match.anyValue())).toEqual([])
   const [subscription] = Object.values(template.findResources('AWS::SNS::Subscription', { Properties: { Protocol: 'email' } }))
   template.hasResourceProperties('AWS::CloudWatch::Alarm', {
