@@ -45,7 +45,7 @@ export class ShopStack extends Stack {
 
     // The consumer. A bus drops the events that no rule matches, so its queue must exist before the first order.
     const stock = addFunction(this, 'Stock', 'stock.ts')
-    const stockUser = new DataApiUser(this, 'StockUser', { cluster, role: 'shop_stock', inbox: 'on' })
+    const stockUser = new DataApiUser(this, 'StockUser', { cluster, role: 'shop_stock', inbox: true })
     stockUser.attachTo(stock)
     const queue = new ConsumerQueue(this, 'StockQueue', { from: bus, events: [orderPlaced], handler: stock, alarmTopic })
     orders.node.addDependency(queue)

@@ -10,7 +10,7 @@ export class WarehouseStack extends Stack {
   constructor(app: App, id: string, { cluster, ordered, outbox: { alarmTopic } }: ShopStack) {
     super(app, id)
     const handler = addFunction(this, 'Picks', 'warehouse.ts')
-    new DataApiUser(this, 'PicksUser', { cluster, role: 'shop_warehouse', inbox: 'on' }).attachTo(handler)
+    new DataApiUser(this, 'PicksUser', { cluster, role: 'shop_warehouse', inbox: true }).attachTo(handler)
     new ConsumerQueue(this, 'PicksQueue', {
       from: ordered,
       order: 'fifo',
