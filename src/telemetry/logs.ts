@@ -95,7 +95,7 @@ export const logCatalogue: Readonly<Record<LogMessage, LogDefinition>> = {
     level: 'WARN',
     text: 'A destination could not be checked',
     meaning:
-      '`error` gives the cause. The relay assumes that the destination exists and has the default limits of its service. This is logged once',
+      '`error` gives the cause. The relay assumes that the destination exists and has the default limits of its service. Each process or Lambda instance logs this once, and again only after a check has worked',
   },
   'claim-oversize': {
     level: 'WARN',
