@@ -71,7 +71,7 @@ test("the page's test passes with only the page's grants, and the event's body i
   const comparison = `
     test('both ways send the same body', async () => {
       const { SQSClient, SendMessageCommand } = await import('@aws-sdk/client-sqs')
-      const sqs = new SQSClient(), QueueUrl = process.env.QUEUE_URL_SHIPPING, order = { id: 43, sku: 'Bücher "A" 📚' }
+      const sqs = new SQSClient(), QueueUrl = process.env.QUEUE_URL_SHIPPING, order = { id: 43, sku: 'Bücher "A" 📚', prices: [19.9] }
       ${sendMessage}
       await placeOrder(order)
       await stack.invoke('relay')
