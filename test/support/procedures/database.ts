@@ -33,6 +33,18 @@ export async function openDatabase() {
         ? onPg.createInbox({ consumer, database: pool })
         : onMysql.createInbox({ consumer, database: pool }),
 
+    /** Begins a transaction that sees no later change, and returns a function that commits it with one statement. */
+    async beginWithSnapshot() {
+      const session = pool instanceof pg.Pool ? await pool.connect() : await pool.getConnection()
+      const run = (sql: string) => (session as { query(sql: string): Promise<unknown> }).query(sql)
+      await run(isMysql ? 'START TRANSACTION WITH CONSISTENT SNAPSHOT' : 'BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1')
+      return async (sql: string) => {
+        await run(sql)
+        await run('COMMIT')
+        session.release()
+      }
+    },
+
     async empty() {
       await query('DROP TABLE IF EXISTS messages, order_messages')
       await query(`DROP SCHEMA IF EXISTS outbox ${isMysql ? '' : 'CASCADE'}`)

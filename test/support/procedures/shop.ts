@@ -26,6 +26,8 @@ export interface ShopEvent extends NewEvent {
   consumers: readonly string[]
 }
 
+type Statement = (sql: string) => Promise<unknown>
+
 const TYPES = ['OrderPlaced', 'PriceChanged', 'InvoiceRequested', 'InvoiceCancelled', 'PaymentReceived']
 
 /** These are written between every two steps. Each key has every type. */
@@ -137,8 +139,8 @@ export class Shop {
     return this.write(...Array.from({ length: BACKLOG_EVENTS }, (_, nth) => ({ key: `order-${nth % 200}`, ...event })))
   }
 
-  insertInto(table: string, typeColumn: string, events: readonly ShopEvent[]) {
-    const { query, dialect } = this.database
+  insertInto(table: string, typeColumn: string, events: readonly ShopEvent[], query: Statement = this.database.query) {
+    const { dialect } = this.database
     const text = (value: string | undefined) => (value === undefined ? 'NULL' : `'${value}'`)
     const rows = events.map(({ type, key, destination, isScheduled, n }) => {
       const availableAt = isScheduled === true ? `${dialect.now} + ${dialect.ms(DAY_MS)}` : 'NULL'

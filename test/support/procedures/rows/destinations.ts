@@ -12,9 +12,9 @@ export const destinationRows: readonly Row[] = [
       return {
         values: { '<type>': ['InvoiceCancelled', 'InvoiceRequested'] },
         prose: [
-          [/Change the route, and deploy/, () => shop.deploy({}, { 'Invoice*': ['invoices', 'archive'] })],
+          [/Change the route, and/, () => shop.deploy({}, { 'Invoice*': ['invoices', 'archive'] })],
           [
-            /Run this for each event type/,
+            /for each event type/,
             async () => {
               delete shop.targets.answers['billing']
               await shop.run('outbox retry --destination billing --reason "it is back"')
@@ -23,6 +23,29 @@ export const destinationRows: readonly Row[] = [
         ],
         intended: ({ type, n, isScheduled, consumers }) =>
           type.startsWith('Invoice') && (n >= first!.n || isScheduled) ? replacing(consumers, 'billing', 'invoices') : consumers,
+      }
+    },
+  },
+  {
+    title: 'a route moves while a transaction that still sees the old one is open',
+    section: 'reference/cli.md#Reroute',
+    cause(shop) {
+      let sent = new Set<number>()
+      const changeRoute = async () => {
+        const commit = await shop.database.beginWithSnapshot()
+        await shop.deploy({}, { 'Invoice*': ['invoices', 'archive'] })
+        sent = new Set(shop.consumer('billing').effects.map(({ data }) => data.n))
+        await shop.write({ type: 'InvoiceRequested', key: 'order-3' })
+        const { insert } = shop
+        shop.insert = (events) => shop.insertInto('outbox.events', 'event_type', events, commit)
+        await shop.write({ type: 'InvoiceCancelled', key: 'order-3' })
+        shop.insert = insert
+      }
+      return {
+        values: { '<type>': ['InvoiceCancelled', 'InvoiceRequested'] },
+        prose: [[/Change the route, and/, changeRoute]],
+        intended: ({ type, n, consumers }) =>
+          type.startsWith('Invoice') && !sent.has(n) ? replacing(consumers, 'billing', 'invoices') : consumers,
       }
     },
   },
