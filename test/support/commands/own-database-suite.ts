@@ -202,7 +202,7 @@ export async function describeOwnDatabase(engine: EngineName): Promise<void> {
     })
 
     it.runIf(engine === 'postgres')('show the status to a user who may not read replication slots', async () => {
-      await plain.query(`UPDATE outbox.destinations SET target = 'debezium:orders' WHERE name = 'b'`)
+      await plain.query(`UPDATE outbox.destinations SET target = 'debezium:orders' WHERE name = 'a'`)
       await plain.query('REVOKE SELECT ON pg_replication_slots FROM PUBLIC')
       expect((await run('status', operatorUrl)).out).toContain('handed to Debezium')
     })
