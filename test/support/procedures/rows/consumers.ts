@@ -11,6 +11,21 @@ const addDestination = (shop: Shop, name: string) => () => shop.deploy({ [name]:
 /** Deploys the entry of the configuration file that the section shows. */
 const deployEntry = (shop: Shop, text: string) => shop.deploy(JSON.parse(`{${/```json\n([^`]*)/.exec(text)![1]}}`) as never)
 
+/** What the reader of "Dropped events" does for a consumer that has had no events from `source` since `start`. */
+function droppedEvents(shop: Shop, source: string, consumer: string, start: string, reconnect: () => Promise<void>) {
+  const values = { '<name>': source, '--to': consumer, '<start>': start, '<end>': '' }
+  const repair = async () => {
+    await reconnect()
+    values['<end>'] = await shop.now()
+  }
+  const prose = [
+    [/aws sqs get-queue-attributes/, nothing],
+    [/Let the bus or topic reach/, repair],
+    [/Make the consumer's queue a destination/, addDestination(shop, consumer)],
+  ] as const
+  return { values, prose }
+}
+
 export const consumerRows: readonly Row[] = [
   {
     title: "a consumer's rule missed an event",
@@ -62,19 +77,22 @@ export const consumerRows: readonly Row[] = [
       const start = await shop.now()
       await shop.targets.disableRule('stock', 'bus')
       await shop.writeBacklog({ type: 'OrderPlaced', destination: 'bus' })
-      const values = { '<start>': start, '<end>': '' }
-      const repair = async () => {
-        await shop.targets.addRule('stock', 'bus')
-        values['<end>'] = await shop.now()
-      }
-      return {
-        values,
-        prose: [
-          [/aws sqs get-queue-attributes/, nothing],
-          [/let the bus or topic reach/, repair],
-          [/make the consumer's queue a destination/, addDestination(shop, 'stock')],
-        ],
-      }
+      const { values, prose } = droppedEvents(shop, 'bus', 'stock', start, () => shop.targets.addRule('stock', 'bus'))
+      return { values, prose: [...prose, [/outbox pause/, nothing], [/outbox resume/, nothing]] }
+    },
+  },
+  {
+    title: "a topic has dropped a FIFO consumer's events",
+    section: 'reference/runbook.md#Dropped events',
+    async cause(shop) {
+      const start = await shop.now()
+      const mail = shop.consumer('mail')
+      // Whatever the topic sends until the repair never reaches the consumer.
+      mail.isRunning = false
+      return droppedEvents(shop, 'ordered', 'mail', start, async () => {
+        await mail.purge()
+        mail.isRunning = true
+      })
     },
   },
   {
