@@ -1,4 +1,4 @@
-import { Aspects, Size } from 'aws-cdk-lib'
+import { Aspects, CfnParameter, Size } from 'aws-cdk-lib'
 import { Template } from 'aws-cdk-lib/assertions'
 import { type CfnFunction, type Function as LambdaFunction, LayerVersion } from 'aws-cdk-lib/aws-lambda'
 import { Construct } from 'constructs'
@@ -26,6 +26,16 @@ test('a failed relay is recorded and goes to the helper, whose own failures are 
 test.each([{ relay: { maxHelpers: 0 } }, { reservedConcurrency: 2 }])('with %j no function needs more than 512 MB', (changes) => {
   const functions = Object.values(resourcesOf(exampleTemplate({ ...changes, canary: 'on' }), 'AWS::Lambda::Function'))
   expect(functions.map(({ Properties }) => Properties.MemorySize)).toEqual([256, 256, 256, 256, 256, 256])
+})
+
+test.each([
+  [0, { Ref: 'Memory' }],
+  [1, 1769],
+])("with %i helpers and the relay's memory from a parameter, the helper has %j", (maxHelpers, expected) => {
+  const stack = otherStack()
+  const relayMemory = Size.mebibytes(new CfnParameter(stack, 'Memory', { type: 'Number' }).valueAsNumber)
+  const outbox = new OutboxRelay(stack, 'Outbox', propsOf(stack, { relayMemory, relay: { maxHelpers } }))
+  expect(functionOf(Template.fromStack(stack), `${outbox.node.id}Helper`).MemorySize).toEqual(expected)
 })
 
 test('the helper has what an app sets on the relay function by props, methods, aspects and overrides', () => {
