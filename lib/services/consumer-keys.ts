@@ -26,14 +26,12 @@ function senderOf({ from, handler }: Consumer): Sender {
     : { service: 'events.amazonaws.com', account: handler.env.account }
 }
 
-/** Lets the bus or topic use a key, and returns the key to give to the queues. Call it before `scope` has children. */
+/** Lets the bus or topic use a key, and returns the key to give to the queues. */
 export function prepareKey(scope: Construct, { from, handler }: Consumer, keyOrAlias: IKey): IKey {
   const key = resolveAlias(keyOrAlias)
   const sender = senderOf({ from, handler })
   if (isAwsManaged(key))
     refuse('encryptionKey', `is ${aliasNameOf(key)}, which ${sender.service} may not use. It must be a customer managed key`)
-  // Without this flag, the CDK opens an encrypted queue to the rules of every account.
-  scope.node.setContext('@aws-cdk/aws-events:eventsTargetQueueSameAccount', true)
   admitToKey(key, sender)
   // Given the key itself, the CDK would name the topic in its policy. That is a cycle if the key is in an earlier stack, or also
   // encrypts the topic.

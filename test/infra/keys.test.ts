@@ -111,6 +111,11 @@ describe.each([
     encrypt(stack, way, key, (prop) => consumerIn(stack, source, prop))
     expect(levelsOf(stack, /key/)).toBe(expected)
     expect(servicesOf(key).includes(service)).toBe(expected === '')
+    const admissions = policyStatements(Template.fromStack(stack), 'AWS::SQS::QueuePolicy').filter(
+      ({ Effect }) => Effect === 'Allow',
+    )
+    const ownSource: unknown = expect.stringMatching(/aws:Source(Arn|Account)/)
+    expect(admissions.map(({ Condition }) => JSON.stringify(Condition))).toEqual([ownSource, ownSource])
   })
 
   it.each(
