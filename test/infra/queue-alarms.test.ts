@@ -3,7 +3,7 @@ import { Duration, Stack } from 'aws-cdk-lib'
 import { Template } from 'aws-cdk-lib/assertions'
 import { Topic } from 'aws-cdk-lib/aws-sns'
 import { SqsSubscription } from 'aws-cdk-lib/aws-sns-subscriptions'
-import { Queue } from 'aws-cdk-lib/aws-sqs'
+import { type CfnQueue, Queue } from 'aws-cdk-lib/aws-sqs'
 import { describe, expect, it } from 'vitest'
 import { OutboxRelay } from '../../lib/index.js'
 import { type AlarmDefinition, watch } from '../support/deployment/alarm-evaluator.js'
@@ -37,6 +37,24 @@ describe('addLagAlarm', () => {
     const ages = Array.from({ length: 60 }, (_, minute) => ({ atSeconds: minute * 60, value: minute < 30 ? minute * 60 : 0 }))
     expect(watch(alarm, ages, { from: 60, to: 3600, extra: 2 }).slice(1)).toEqual(['OK', 'ALARM', 'OK'])
     expect(JSON.stringify(resourcesOf(template, 'AWS::CloudWatch::Dashboard'))).toContain('OutboxLagorders')
+  })
+
+  it('says what it misses only for a standard queue that is seen to have no dead-letter queue', () => {
+    const { stack, outbox, imported } = shop()
+    const deadLetterQueue = { queue: new Queue(stack, 'DeadLetters'), maxReceiveCount: 5 }
+    const late = new Queue(stack, 'Late')
+    const others = [new Queue(stack, 'Fifo', { fifo: true }), new Queue(stack, 'Redriven', { deadLetterQueue })]
+    for (const queue of [new Queue(stack, 'Bare'), late, ...others, imported(env.region, env.account)])
+      outbox.addLagAlarm('orders', queue)
+    const resourceOfLate = late.node.defaultChild as CfnQueue
+    resourceOfLate.addPropertyOverride('RedrivePolicy', {
+      deadLetterTargetArn: deadLetterQueue.queue.queueArn,
+      maxReceiveCount: 5,
+    })
+
+    expect(messagesOf(stack).filter((message) => message.includes('dead-letter queue'))).toEqual([
+      expect.stringMatching(/^info.*Shop\/Bare has no dead-letter queue/),
+    ])
   })
 
   it("puts the alarm into a consumer's stack that depends on the outbox's", () => {
