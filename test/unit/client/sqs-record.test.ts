@@ -103,7 +103,8 @@ describe('an SQS record that is not an event', () => {
     resources: ['arn:aws:s3:::secret'],
     detail: { object: { key: 'secret' } },
   }
-  const neither = 'JSON that is neither a CloudEvent nor an SNS or EventBridge envelope'
+  const neither =
+    'no attributes eventId and eventType that name an event, and JSON that is neither a CloudEvent nor an SNS or EventBridge envelope'
   it.each([
     ['a text', 'secret', 'no JSON'],
     ['a JSON string', '"secret"', neither],

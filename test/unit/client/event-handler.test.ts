@@ -1,0 +1,72 @@
+import { beforeEach, describe, expect, test, vi } from 'vitest'
+import { z } from 'zod'
+import { defineEvent, eventHandler, sqsHandler, type Inbox, type ReceivedEvent } from '../../../src/client/drivers/exports.js'
+import { CANARY_EVENT_TYPE } from '../../../src/core/relay/canary.js'
+
+const inbox = { handle: async (_, work) => ({ handled: true, value: await work({}) }) } as Inbox<object>
+const effect = vi.fn(() => Promise.resolve())
+const event = { specversion: '1.0', id: 'e1', type: 'OrderPlaced', data: {} }
+const body = JSON.stringify(event)
+
+beforeEach(() => {
+  effect.mockClear()
+  const warn = vi.spyOn(console, 'warn').mockReturnValue()
+  return () => warn.mockRestore()
+})
+
+describe('eventHandler', () => {
+  const handle = (input: unknown) => eventHandler(inbox, { OrderPlaced: effect, 'Invoice*': effect })(input as ReceivedEvent)
+
+  test.each<[string, unknown]>([
+    ["a rule's envelope", { id: 'x', 'detail-type': 'OrderPlaced', detail: event }],
+    ['a batch from SQS', { Records: [{ messageId: 'm', body }] }],
+    ['a batch from SNS', { Records: [{ Sns: { Message: body } }] }],
+    ['the array of a pipe', [event]],
+    ['a request', { headers: {}, body }],
+    ['a payload with an id and a type of its own', { id: 'order-42', type: 'express' }],
+    ["an event's text", body],
+    ['an event that was not awaited', Promise.resolve(event)],
+  ])('refuses %s, and names ConsumerQueue', async (_, input) => {
+    await expect(handle(input)).rejects.toThrow(/^the input is not an event.*ConsumerQueue/)
+    expect(effect).not.toHaveBeenCalled()
+  })
+
+  test.each([{ data: null }, { specversion: '1.0' }])('ignores an event of another type that has %j', async (fields) => {
+    await handle({ id: 'e1', type: 'Other', ...fields })
+    expect(effect).not.toHaveBeenCalled()
+  })
+
+  test('passes on whatever has a handler', async () => {
+    await handle({ id: 'e1', type: 'OrderPlaced' })
+    await eventHandler(inbox, { '*': effect })({ id: 'e1' } as ReceivedEvent)
+    expect(effect).toHaveBeenCalledTimes(2)
+  })
+})
+
+describe('a handler whose name is a pattern', () => {
+  test.each([
+    ['Order*', 'OrderPlaced', 1],
+    ['Order*', 'Order', 1],
+    ['*Placed', 'OrderPlaced', 1],
+    ['order.v?', 'order.v📦', 1],
+    ['(a*', '(a\nb', 1],
+    ['Order*', 'PurchaseOrderPlaced', 0],
+    ['Order*', 'orderPlaced', 0],
+    ['order.*', 'orders', 0],
+    ['order.v?', 'order.v10', 0],
+    ['**', CANARY_EVENT_TYPE, 0],
+  ])('%j and a message of the type %j cause %i failures', async (name, type, failures) => {
+    for (const handlers of [{ [name]: effect }, [defineEvent(name, { schema: z.unknown() }).handler(effect)]]) {
+      const errors: string[] = []
+      const handler = sqsHandler(inbox, handlers, (error) => errors.push(String(error)))
+      await handler([{ messageId: 'm', body: { ...event, type } }])
+      expect(errors).toEqual(Array.from({ length: failures }, (): unknown => expect.stringContaining(`the handler "${name}"`)))
+    }
+    expect(effect).not.toHaveBeenCalled()
+  })
+
+  test.each(['*', 'OrderPlaced'])('leaves its event to the handler %j', async (name) => {
+    await eventHandler(inbox, { 'Order*': () => Promise.reject(new Error('wrong handler')), [name]: effect })(event)
+    expect(effect).toHaveBeenCalledOnce()
+  })
+})
