@@ -1,0 +1,56 @@
+import { type } from 'arktype'
+import * as v from 'valibot'
+import { beforeEach, expect, test, vi } from 'vitest'
+import { z } from 'zod'
+import { defineEvent, type StandardSchema } from '../../../src/client/writer/define-event.js'
+
+let warnings: string[]
+beforeEach(() => {
+  warnings = []
+  const emit = vi.spyOn(process, 'emitWarning').mockImplementation((warning) => void warnings.push(String(warning)))
+  return () => emit.mockRestore()
+})
+
+const define = (schema: StandardSchema<unknown, unknown>) => defineEvent('UserRegistered', { schema })
+const user = z.object({ id: z.string() })
+const row = { id: 'u1', passwordHash: 'secret' }
+const renamed = user.transform(({ id }) => ({ userId: id }))
+
+test.each([
+  ['zod', user, row, 'payload.passwordHash'],
+  ['valibot', v.object({ id: v.string() }), row, 'payload.passwordHash'],
+  ['a read-only object', user.readonly(), row, 'payload.passwordHash'],
+  ['a transformation', renamed, row, 'payload.passwordHash'],
+  ['a list', z.object({ users: z.array(user) }), { users: [row, row], more: 1 }, 'payload.users[].passwordHash, payload.more'],
+  ["zod's record", z.record(z.string(), user), { alice: row }, 'payload.*.passwordHash'],
+  ["valibot's record", v.record(v.string(), v.object({ id: v.string() })), { alice: row }, 'payload.*.passwordHash'],
+  ['a key that is data', z.object({}), { 'alice@example.com': 1 }, 'payload.*'],
+])('with %s, a definition warns once of undeclared fields, and keeps them', (_, schema, payload, paths) => {
+  const [registered, copy] = [define(schema), structuredClone(payload)]
+  expect([registered(payload).payload, registered(payload).payload]).toEqual([copy, copy])
+  expect(warnings).toEqual([expect.stringContaining(`does not declare: ${paths}. `)])
+  expect(warnings[0]).not.toMatch(/secret|alice/)
+})
+
+test.each([
+  ['a field that a transformation renames', renamed, { id: 'u1' }],
+  ['a field that JSON leaves out', user, { id: 'u1', more: undefined }],
+  ['a schema that allows any field', user.loose(), row],
+  ['a field of any shape', z.object({ row: z.unknown() }), { row }],
+  ['arktype, which keeps every field', type({ id: 'string' }), row],
+  ['bytes', z.instanceof(Uint8Array), new Uint8Array(2)],
+  ['a validator that cannot be watched', z.preprocess((value) => structuredClone(value), renamed), { id: 'u1' }],
+])('%s causes no warning', (_, schema, payload) => {
+  define(schema)(payload)
+  expect(warnings).toEqual([])
+})
+
+test.each([
+  [99, 1],
+  [100, 0],
+])('after %i payloads, an undeclared field causes %i warnings', (payloads, expected) => {
+  const registered = define(user)
+  for (let count = 0; count < payloads; count++) registered({ id: 'u1' })
+  registered(row)
+  expect(warnings).toHaveLength(expected)
+})
