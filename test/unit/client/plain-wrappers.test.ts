@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { createInbox } from '../../../src/client/drivers/prisma.js'
+import { createInbox, createOutbox as forPrisma } from '../../../src/client/drivers/prisma.js'
 import { createOutbox } from '../../../src/client/drivers/sql.js'
 
 test.each([[undefined], [[]], [{ rows: [] }]])('a plain wrapper whose query returns %o can write', async (result) => {
@@ -16,4 +16,10 @@ test("a stub of Prisma's client may be a function, as a deep mock is", async () 
   const database = Object.assign(() => undefined, { $transaction: () => Promise.reject(new Error('it has begun')) })
   const handling = createInbox({ consumer: 'stock', database }).handle({ id: 'event-1' }, () => Promise.resolve())
   await expect(handling).rejects.toThrow('it has begun')
+})
+
+test("Prisma's client is no transaction, even behind a proxy of a function", async () => {
+  const client = { $connect: () => undefined, $queryRaw: () => Promise.reject(new Error('a statement was sent')) }
+  const lazy = new Proxy(() => undefined, { get: (_, name): unknown => Reflect.get(client, name) })
+  await expect(forPrisma().write(lazy as never, [{ eventType: 'A', payload: {} }])).rejects.toThrow('pass the tx of')
 })
