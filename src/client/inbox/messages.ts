@@ -1,4 +1,4 @@
-import type { ReceivedEvent } from '../../core/model/received-event.js'
+import { REPLAY_ID_HEADER, type ReceivedEvent } from '../../core/model/received-event.js'
 import { fieldsOf, labelled, noEvent, parsed, type Label } from './message-content.js'
 
 /** A record of KafkaJS, `@platformatic/kafka`, Confluent's client, node-rdkafka, or a Lambda event from Kafka. */
@@ -53,6 +53,7 @@ export function fromKafka({ value, headers, timestampType }: KafkaRecord): Recei
   return eventIn(body, header('content-type'), {
     id: header('eventid') ?? header('id'),
     type: header('eventtype'),
+    replayId: header(REPLAY_ID_HEADER.toLowerCase()),
     traceparent: header('traceparent'),
   })
 }
@@ -73,6 +74,7 @@ export function fromAmqp(message: AmqpMessage): ReceivedEvent {
   return eventIn(typeof data === 'string' ? Buffer.from(data, 'base64') : content, textOf(contentType), {
     id: header('eventid'),
     type: header('eventtype'),
+    replayId: header(REPLAY_ID_HEADER.toLowerCase()),
     traceparent: header('traceparent'),
   })
 }
@@ -90,8 +92,12 @@ export function fromAmqp(message: AmqpMessage): ReceivedEvent {
  */
 export function fromVerifiedWebhook(body: string | Uint8Array, headers: object): ReceivedEvent {
   const header = headerReader(headers)
+  const webhookId = header('webhook-id') ?? ''
+  // A replay with --again appends its id to the event's.
+  const [, id = webhookId, replayId] = /^(.+)-(\w{8}(?:-\w{4}){3}-\w{12})$/.exec(webhookId) ?? []
   return eventIn(body, header('content-type'), {
-    id: header('webhook-id'),
+    id,
+    replayId,
     type: percentDecoded(header('outbox-event-type') ?? ''),
     traceparent: header('traceparent'),
   })

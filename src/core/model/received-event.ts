@@ -1,4 +1,10 @@
-/** A consumer receives each event as a CloudEvent. With the format `raw`, it has only `id`, `type`, `data` and any `traceparent`. */
+/** Names the replay id of a `raw` or `binary` message. On a bus, this name and a colon precede the id in `resources`. */
+export const REPLAY_ID_HEADER = 'outboxReplayId'
+
+/**
+ * A consumer receives each event as a CloudEvent. With the format `raw`, it has only `id`, `type`, `data`, and any `traceparent`
+ * and `replayid`.
+ */
 // oxlint-disable-next-line typescript/no-explicit-any -- as of JSON.parse: who wants more says what it is, or defines the event
 export interface ReceivedEvent<Data = any> {
   /** The id stays the same on every retry and replay. */

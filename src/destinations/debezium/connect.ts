@@ -9,12 +9,20 @@ import type { Connect } from '../shared/connection.js'
 import { type KafkaRecord, recordEncoder } from '../shared/kafka-record.js'
 import type { HeaderLimits } from '../shared/mapped-headers.js'
 import { bodyLimits } from '../shared/message-body.js'
+import type { Refusal } from '../shared/message-text.js'
+import { outerReplayId } from '../shared/replay-id.js'
 import { type DebeziumDestination, MAX_RECORD_BYTES } from './kind.js'
 import { feedShaper, isShaped } from './shape.js'
 
 const MAX_RECORDS = 100
 /** PostgreSQL's text cannot hold NUL, and would refuse the whole request for it. */
 const HEADER_LIMITS: HeaderLimits = { forbidden: /\0/ }
+/** The feed has no column for a replay id, and an inbox would skip the record without one. */
+const UNMARKED_REPLAY: Refusal = {
+  ok: false,
+  code: 'ReplayUnmarked',
+  reason: 'a raw or binary record of Debezium cannot carry a replay id: replay it without --again, or use format cloudevents',
+}
 
 /** Writes to the feed table what the trigger has left in the queue. Each request is one transaction. */
 export const connect: Connect<DebeziumDestination> = (destination, { source, requestTimeoutMs, store }) => {
@@ -22,11 +30,16 @@ export const connect: Connect<DebeziumDestination> = (destination, { source, req
   const { topic, maxBytes } = destination
   const limit = smallestLimit(serviceLimit('a Debezium destination', MAX_RECORD_BYTES), settingLimit(maxBytes))
   const toRow = isShaped(destination) ? feedShaper(destination) : toFeedRecord
+  const encode = recordEncoder(destination, source, limit, HEADER_LIMITS)
   const publisher: Publisher<KafkaRecord> = {
     resource: debeziumTarget(topic),
     limits: bodyLimits(MAX_RECORDS, limit, destination),
     keepsKeyOrder: true,
-    prepare: recordEncoder(destination, source, limit, HEADER_LIMITS),
+    prepare(event) {
+      const prepared = encode(event)
+      const hasValue = prepared.ok && prepared.message.entry.value !== null
+      return hasValue && outerReplayId(event, destination.format) !== null ? UNMARKED_REPLAY : prepared
+    },
     async publish(messages) {
       const records = messages.map(({ entry }) => toRow(entry))
       try {

@@ -2,6 +2,7 @@ import type { Options } from 'amqplib'
 import type { OutboundEvent } from '../../core/model/event.js'
 import type { Preparation } from '../../core/ports/index.js'
 import type { HeaderLimits } from '../shared/mapped-headers.js'
+import { outerReplayId, withReplayId } from '../shared/replay-id.js'
 import { prepareVerbatim, type VerbatimOptions } from '../shared/verbatim-message.js'
 import { type RabbitmqDestination, SHORT_STRING_BYTES } from './kind.js'
 
@@ -41,7 +42,7 @@ export function encodeEntry(
         eventType,
         ...(orderingKey === null ? {} : { orderingKey }),
         ...traceHeaders,
-        ...Object.fromEntries(mappedHeaders),
+        ...Object.fromEntries(withReplayId(mappedHeaders, outerReplayId(event, options.format))),
       },
     },
   }))

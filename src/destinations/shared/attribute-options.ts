@@ -2,9 +2,8 @@ import { z } from 'zod'
 import { ConfigurationError } from '../../core/model/errors.js'
 import { property } from './config-property.js'
 import { headerSourceSchema, headersProperty, withoutOwnNames } from './header-mapping.js'
+import { MAX_ATTRIBUTES } from './message-limits.js'
 
-/** SQS takes this many attributes. SNS takes more, but then drops the message on its way to a queue with raw delivery. */
-const MAX_ATTRIBUTES = 10
 const OWN_ATTRIBUTES = ['eventId', 'eventType', 'traceparent']
 
 const attributeName = z

@@ -1,15 +1,18 @@
 import type { MessageFormat, OutboundEvent } from '../../core/model/event.js'
 import type { HeaderMapping } from '../../core/model/header-source.js'
 import { mapHeaders, withValues } from './mapped-headers.js'
-import { OUTSIDE_XML } from './message-limits.js'
+import { MAX_ATTRIBUTES, OUTSIDE_XML } from './message-limits.js'
 import { tooLarge, type ByteLimit } from './byte-limit.js'
-import { messageText, type Refusal, unmarkedReplay } from './message-text.js'
+import { messageText, type Refusal } from './message-text.js'
+import { outerReplayId, withReplayId } from './replay-id.js'
 import { TRACE_HEADER } from './trace-header.js'
+
+type Attributes = Record<string, { readonly DataType: 'String'; readonly StringValue: string }>
 
 /** The message body and string attributes that SQS and SNS have in common. */
 export interface AttributedMessage {
   readonly text: string
-  readonly attributes: Readonly<Record<string, { readonly DataType: 'String'; readonly StringValue: string }>>
+  readonly attributes: Readonly<Attributes>
   /** As both services count: the text; names, types and values of the attributes. */
   readonly bytes: number
   readonly droppedHeaders: number
@@ -39,8 +42,6 @@ export function attributedMessage(
       reason: `the event type contains a control character or U+FFFE or U+FFFF, which ${service} does not take: use another event type`,
     }
   }
-  const unmarked = unmarkedReplay(event, format)
-  if (unmarked !== null) return unmarked
   const encoded = messageText(event, format, source)
   const { text, droppedHeaders } = encoded
   if (text === '') return { ok: false, code: 'EmptyBody', reason: `the payload is empty, which ${service} does not take: use {}` }
@@ -52,15 +53,17 @@ export function attributedMessage(
     eventId: event.id,
     eventType: event.eventType,
     traceparent: encoded.header('traceparent'),
-    ...Object.fromEntries(withValues(mapped)),
+    ...Object.fromEntries(withReplayId(withValues(mapped), outerReplayId(event, format))),
   })
+  // Only a replay id can exceed the limit, and a consumer can do without the trace.
+  if (Object.keys(attributes).length > MAX_ATTRIBUTES) delete attributes['traceparent']
   const bytes = Buffer.byteLength(text) + attributeBytes(attributes)
   if (bytes > limit.bytes) return tooLarge(bytes, limit, taker)
   return { ok: true, text, attributes, bytes, droppedHeaders, traceHeader: encoded.header(TRACE_HEADER) }
 }
 
-function stringAttributes(values: Readonly<Record<string, string | undefined>>): AttributedMessage['attributes'] {
-  const attributes: Record<string, { DataType: 'String'; StringValue: string }> = {}
+function stringAttributes(values: Readonly<Record<string, string | undefined>>): Attributes {
+  const attributes: Attributes = {}
   for (const [name, value] of Object.entries(values)) {
     // Both services refuse an attribute that is empty.
     if (value !== undefined && value !== '') attributes[name] = { DataType: 'String', StringValue: value }
@@ -68,7 +71,7 @@ function stringAttributes(values: Readonly<Record<string, string | undefined>>):
   return attributes
 }
 
-function attributeBytes(attributes: AttributedMessage['attributes']): number {
+function attributeBytes(attributes: Attributes): number {
   return Object.entries(attributes).reduce(
     (bytes, [name, { DataType, StringValue }]) =>
       bytes + Buffer.byteLength(name) + Buffer.byteLength(DataType) + Buffer.byteLength(StringValue),

@@ -1,12 +1,14 @@
 // What the two APIs of EventBridge share: the fields of a PutEvents entry, and results that are matched by position.
 import type { MessageFormat, OutboundEvent } from '../../core/model/event.js'
 import type { EntryAnswer } from '../../core/model/outcome.js'
+import { REPLAY_ID_HEADER } from '../../core/model/received-event.js'
 import type { Preparation } from '../../core/ports/index.js'
 import { tooLarge, type ByteLimit } from './byte-limit.js'
 import { type EventFaults, refusedEntry } from './classify.js'
 import { rfc3339 } from './cloud-event.js'
 import { DETAIL_TYPE_CHARACTERS, TIME_BYTES } from './message-limits.js'
-import { messageText, unmarkedReplay } from './message-text.js'
+import { messageText } from './message-text.js'
+import { outerReplayId } from './replay-id.js'
 
 /** The fields from which either bus builds the envelope that it delivers. */
 export interface BusEntry {
@@ -35,8 +37,6 @@ export function encodeBusEntry<Fields>(event: OutboundEvent, options: BusEntryOp
       reason: `the event type has ${event.eventType.length} characters, EventBridge takes ${DETAIL_TYPE_CHARACTERS}: use a shorter event type`,
     }
   }
-  const unmarked = unmarkedReplay(event, format)
-  if (unmarked !== null) return unmarked
   const text = messageText(event, format, source)
   const raw = format === 'raw'
   if (raw && !/^\s*\{/.test(text.text)) {
@@ -46,13 +46,14 @@ export function encodeBusEntry<Fields>(event: OutboundEvent, options: BusEntryOp
       reason: 'the payload is not a JSON object, as EventBridge demands of a raw one: use an object, or the format cloudevents',
     }
   }
+  const replayId = outerReplayId(event, format)
   const entry = {
     Source: source,
     DetailType: event.eventType,
     Detail: text.text,
     ...(rfc3339(event.createdAtMs) === null ? {} : { Time: new Date(event.createdAtMs) }),
     // A raw payload does not say which event it is.
-    ...(raw ? { Resources: [event.id] } : {}),
+    ...(raw ? { Resources: replayId === null ? [event.id] : [event.id, `${REPLAY_ID_HEADER}:${replayId}`] } : {}),
     ...options.ownFields((name) => text.header(name)),
   }
   const bytes = entryBytes(entry)

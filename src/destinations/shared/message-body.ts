@@ -4,7 +4,7 @@ import type { BodyOptions } from './body-options.js'
 import { type ByteLimit, requestLimits } from './byte-limit.js'
 import { parseObject, type ReducedHeaders } from './cloud-event-headers.js'
 import { verbatimCloudEvent } from './cloud-event.js'
-import { type Refusal, unmarkedReplay } from './message-text.js'
+import type { Refusal } from './message-text.js'
 
 /**
  * A byte takes 4/3 characters in base64. An encoder that escapes each "/" can double that, and line breaks add a little.
@@ -21,8 +21,6 @@ export function encodeBody(
   source: string,
   extensions: ReducedHeaders,
 ): Buffer | Refusal {
-  const unmarked = unmarkedReplay(event, format)
-  if (unmarked !== null) return unmarked
   if (format === 'binary') return decodeBinary(event.payload)
   return Buffer.from(format === 'raw' ? event.payload : verbatimCloudEvent(event, { source }, extensions))
 }

@@ -21,3 +21,6 @@ export const TIME_BYTES = 14
 export const OUTSIDE_XML = /[^\t\n\r\u0020-\uD7FF\uE000-\uFFFD\u{10000}-\u{10FFFF}]/u
 /** Matches a value that can be sent as a message attribute. */
 export const PRINTABLE_ASCII = /^[\x20-\x7e]+$/
+
+/** SQS takes this many attributes. SNS takes more, but then drops the message on its way to a queue with raw delivery. */
+export const MAX_ATTRIBUTES = 10

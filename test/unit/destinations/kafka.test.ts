@@ -74,11 +74,6 @@ describe('the Kafka publisher', () => {
     expect(prepared.ok && prepared.message.entry.value?.toString()).toContain('"partitionkey":"\uFFFF"')
   })
 
-  it('rejects a replay with --again in the raw format', () => {
-    const event = outboundEvent({ again: true, replayId: 'r' })
-    expect(recordEncoder({ format: 'raw' }, 'shop', { bytes: 9999, from: '' })(event)).toMatchObject({ code: 'ReplayUnmarked' })
-  })
-
   it("keeps one leader's confirmation when another lacks replicas, and neither resends nor blames an event", async () => {
     const entry = { orderingKey: null, key: undefined, value: Buffer.alloc(0), headers: new Map<Buffer, Buffer>() }
     const messages = ['a', 'b'].map((eventId) => ({ eventId, bytes: 1, entry }))

@@ -47,10 +47,6 @@ describe('the format binary', () => {
     expect(encode({ format: 'binary' }, { payload })).toEqual({ code: 'InvalidBinaryPayload' })
   })
 
-  it('cannot mark a replay', () => {
-    expect(encode({ format: 'binary' }, { payload: binary(''), again: true })).toEqual({ code: 'ReplayUnmarked' })
-  })
-
   it.each([
     { type: 'kafka', bootstrapServers: '127.0.0.1:9092', topic: 'orders' },
     { type: 'rabbitmq', url: 'amqp://127.0.0.1', exchange: 'orders' },

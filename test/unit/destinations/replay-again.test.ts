@@ -1,0 +1,106 @@
+// Encodes a replay for each kind of destination, and reads it as a consumer does.
+import { describe, expect, test } from 'vitest'
+import { fromAmqp, fromKafka, fromSqs, fromVerifiedWebhook, type ReceivedEvent } from '../../../src/client/drivers/exports.js'
+import type { OutboundEvent } from '../../../src/core/model/event.js'
+import type { Preparation } from '../../../src/core/ports/index.js'
+import { connect as connectDebezium } from '../../../src/destinations/debezium/connect.js'
+import { encodeEntry as forBus } from '../../../src/destinations/eventbridge/entry.js'
+import { encodeEntry as forRabbitmq } from '../../../src/destinations/rabbitmq/entry.js'
+import { recordEncoder } from '../../../src/destinations/shared/kafka-record.js'
+import { encodeEntry as forTopic } from '../../../src/destinations/sns/entry.js'
+import { encodeEntry as forQueue } from '../../../src/destinations/sqs/entry.js'
+import { encodeEntry as forWebhook } from '../../../src/destinations/webhook/connect.js'
+import { outboundEvent } from '../../support/relay/outbound-event.js'
+
+const source = 'shop'
+const limit = { bytes: 9999, from: '' }
+const replayId = '5d3c5b0e-0000-4000-8000-000000000001'
+const traceparent = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01'
+const original = outboundEvent({ payload: '{"base64":"AAE="}', headers: JSON.stringify({ traceparent }) })
+const again = { ...original, replayId, again: true }
+
+function entryOf<Entry>(prepared: Preparation<Entry>): Entry {
+  if (!prepared.ok) throw new Error(prepared.reason)
+  return prepared.message.entry
+}
+
+const queueEntry = (event: OutboundEvent, options: object) =>
+  entryOf(forQueue(event, { type: 'sqs', queueUrl: 'queue', ...options }, source, limit))
+
+const kinds = {
+  sqs(event, options) {
+    const { MessageBody, MessageAttributes } = queueEntry(event, options)
+    return fromSqs({ Body: MessageBody, MessageAttributes })
+  },
+  sns(event, options) {
+    const { Message, MessageAttributes = {} } = entryOf(
+      forTopic(event, { type: 'sns', topicArn: 't', ...options }, source, limit),
+    )
+    const attributes = Object.entries(MessageAttributes).map(([name, { StringValue }]) => [name, { Value: StringValue }] as const)
+    return fromSqs({ Body: JSON.stringify({ Type: 'Notification', Message, MessageAttributes: Object.fromEntries(attributes) }) })
+  },
+  eventbridge(event, options) {
+    const entry = entryOf(forBus(event, { type: 'eventbridge', eventBusName: 'bus', ...options }, source, limit))
+    const detail: unknown = JSON.parse(entry.Detail!)
+    return fromSqs({ Body: JSON.stringify({ 'detail-type': entry.DetailType, resources: entry.Resources, detail }) })
+  },
+  kafka: (event, options) => fromKafka(entryOf(recordEncoder(options, source, limit)(event))),
+  rabbitmq(event, options) {
+    const entry = entryOf(forRabbitmq(event, {}, { source, limit, ...options }))
+    return fromAmqp({ content: entry.body, properties: entry.options })
+  },
+  webhook(event, options) {
+    const { body, headers, webhookId } = entryOf(forWebhook(event, { source, limit, ...options }))
+    return fromVerifiedWebhook(body, { ...headers, 'webhook-id': webhookId })
+  },
+} satisfies Record<string, (event: OutboundEvent, options: object) => ReceivedEvent>
+
+describe.each(Object.entries(kinds))('through %s', (kind, deliver) => {
+  const options = [
+    { format: 'cloudevents' },
+    { format: 'raw' },
+    { format: 'raw', headers: { replayId: { column: 'id' }, outboxReplayId: { value: 'mine' } } },
+    ...(['kafka', 'rabbitmq', 'webhook'].includes(kind) ? [{ format: 'binary' }] : []),
+  ]
+
+  test.each(options)('with %j, only a replay with --again has a replay id', (given) => {
+    const first = deliver(original, given)
+    expect(first).not.toHaveProperty('replayid')
+    expect(deliver({ ...original, replayId }, given)).toEqual(first)
+    expect(deliver(again, given)).toEqual({ ...first, id: original.id, replayid: replayId })
+  })
+
+  test("a raw payload that is a CloudEvent with the event's id gets the replay id too", () => {
+    const own = { specversion: '1.0', id: original.id, type: 'Own', data: {} }
+    expect(deliver({ ...again, payload: JSON.stringify(own) }, { format: 'raw' })).toEqual({ ...own, replayid: replayId })
+  })
+})
+
+test.each([
+  [6, 'raw', true, ['traceparent', 'outboxReplayId']],
+  [7, 'raw', true, ['outboxReplayId']],
+  [7, 'raw', false, ['traceparent']],
+  [7, 'cloudevents', true, ['traceparent']],
+])('with %i mapped headers, the format %s and again: %s, the ten attributes include %j', (count, format, isAgain, names) => {
+  const headers = Object.fromEntries(Array.from({ length: count }, (_, nth) => [`h${nth}`, { value: 'v' }]))
+  const { MessageAttributes = {} } = queueEntry({ ...again, again: isAgain }, { format, headers })
+  expect(Object.keys(MessageAttributes).sort()).toEqual(['eventId', 'eventType', ...names, ...Object.keys(headers)].sort())
+})
+
+test("a Kafka record without the relay's own headers still has the replay id", () => {
+  const headers = { id: { column: 'id' }, eventType: { column: 'event_type' } }
+  expect(kinds.kafka(again, { format: 'raw', ownHeaders: false, headers })).toMatchObject({ id: original.id, replayid: replayId })
+})
+
+test.each([
+  ['raw', again.payload, { code: 'ReplayUnmarked' }],
+  ['binary', again.payload, { code: 'ReplayUnmarked' }],
+  ['cloudevents', again.payload, { ok: true }],
+  ['raw', 'null', { ok: true }],
+] as const)('Debezium answers a replay in the format %s of %s with %j', (format, payload, expected) => {
+  const connection = connectDebezium({ type: 'debezium', topic: 't', format, tombstones: true }, {
+    source,
+    store: {},
+  } as never)
+  expect(connection.publisher().prepare({ ...again, payload })).toMatchObject(expected)
+})
