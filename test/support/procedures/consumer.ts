@@ -1,18 +1,18 @@
+import type { ReceivedEvent } from '../../../src/core/model/received-event.js'
 import type { ShopDatabase } from './database.js'
 
 /** The payload of every event is its place in the ledger. */
-export interface ShopMessage {
-  readonly id: string
-  readonly data: { readonly n: number }
-}
+export type ShopMessage = Pick<ReceivedEvent<{ readonly n: number }>, 'id' | 'replayid' | 'data'>
 
-/** A consumer with an inbox. It handles its messages only when the shop tells it to. */
+/** A consumer handles its messages only when the shop tells it to. */
 export class Consumer {
   /** The messages that have taken effect, in that order. */
   effects: ShopMessage[] = []
   /** The destinations whose new events it should get. */
   readonly sources = new Set<string>()
   isRunning = true
+  /** Without an inbox, every message takes effect. */
+  hasInbox = true
   /** The name that it passes to `createInbox`. */
   inboxName: string
 
@@ -31,7 +31,8 @@ export class Consumer {
     while (this.isRunning) {
       const messages = await this.take()
       if (messages.length === 0) return
-      for (const message of messages) await inbox.handle(message.id, () => Promise.resolve(this.effects.push(message)))
+      if (!this.hasInbox) this.effects.push(...messages)
+      else for (const message of messages) await inbox.handle(message, () => Promise.resolve(this.effects.push(message)))
     }
   }
 

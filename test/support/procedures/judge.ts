@@ -31,7 +31,7 @@ function harmTo({ name, effects, keepsOrder }: Consumer, owed: readonly ShopEven
   return {
     lost: figures.lost,
     'not meant for it': ledger.filter((event) => arrivalOf(event) !== undefined && !isOwed.has(event)).length,
-    // The inbox skips a repeated id, so these came under a new id, or their records were gone.
+    // With an inbox, these came under a new id or with --again, or their records were gone.
     'handled twice': figures.duplicates,
     'out of order': figures.outOfOrder,
   }

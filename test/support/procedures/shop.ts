@@ -48,6 +48,7 @@ const DAY_MS = 86_400_000
 /**
  * `billing` and `invoices` are webhooks, and `orders` and `archive` FIFO queues, each with a consumer of that name. `stock`
  * subscribes to `bus`, and `mail` to the FIFO topic `ordered`. A colleague has paused `archive`, which gets every routed event.
+ * `shipping` gets the format `raw`, and its consumer has no inbox.
  */
 export async function openShop(database: ShopDatabase): Promise<Shop> {
   const folder = await mkdtemp(path.join(tmpdir(), 'outbox-procedures-'))
@@ -61,6 +62,7 @@ export async function openShop(database: ShopDatabase): Promise<Shop> {
     invoices: await targets.webhook('invoices'),
     orders: await targets.fifoQueue('orders'),
     archive: await targets.fifoQueue('archive'),
+    shipping: await targets.rawQueue('shipping'),
     bus: await targets.bus('bus'),
     ordered: targets.topic,
   })
@@ -84,7 +86,7 @@ export class Shop {
     'Invoice*': ['billing', 'archive'],
     'Payment*': ['billing', 'archive'],
     'Price*': ['orders', 'bus', 'archive'],
-    'Order*': ['orders', 'bus', 'ordered', 'archive'],
+    'Order*': ['orders', 'bus', 'ordered', 'shipping', 'archive'],
   }
 
   constructor(

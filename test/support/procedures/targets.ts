@@ -2,13 +2,17 @@
 import { EventBridge } from '@aws-sdk/client-eventbridge'
 import { DeleteQueueCommand } from '@aws-sdk/client-sqs'
 import { onTestFinished, vi } from 'vitest'
+import { fromSqs } from '../../../src/client/inbox/sqs-record.js'
 import { queueArn } from '../../../src/local/config/resources.js'
+import type { ReceivedMessage } from '../../../src/local/sqs/sqs.js'
 import { startWebhookEndpoint } from '../destinations/webhook-endpoint.js'
 import { sdkOptions, startTestServices } from '../local-stack/local-services.js'
 import { Consumer, type ShopMessage } from './consumer.js'
 import type { ShopDatabase } from './database.js'
 
 export type Targets = Awaited<ReturnType<typeof startTargets>>
+
+type Read = (message: ReceivedMessage) => ShopMessage
 
 /** Everything stops when the test ends. */
 export async function startTargets(database: ShopDatabase) {
@@ -32,11 +36,10 @@ export async function startTargets(database: ShopDatabase) {
   const destinationOf = (name: string) => ({ type: 'sqs', queueArn: queueArn(queueOf(name)) })
   const createQueue = (name: string) => services.queue(queueOf(name))
 
-  async function addQueue(name: string, order: 'fifo' | 'standard', source: string) {
-    consumers[name] = new Consumer(name, order === 'fifo', database, async () => {
-      const bodies = (await services.sqs.take(queueOf(name))).map(({ Body }) => JSON.parse(Body) as { detail?: ShopMessage })
-      return bodies.map((body) => body.detail ?? (body as ShopMessage))
-    })
+  async function addQueue(name: string, order: 'fifo' | 'standard', source: string, read: Read = fromSqs) {
+    consumers[name] = new Consumer(name, order === 'fifo', database, async () =>
+      (await services.sqs.take(queueOf(name))).map(read),
+    )
     consumers[name].sources.add(source)
     await createQueue(name)
   }
@@ -63,6 +66,16 @@ export async function startTargets(database: ShopDatabase) {
     async fifoQueue(name: string) {
       await addQueue(name, 'fifo', name)
       return destinationOf(name)
+    },
+
+    /** A FIFO queue whose consumer is older than the outbox. It takes each body for a payload, and has no inbox. */
+    async rawQueue(name: string) {
+      await addQueue(name, 'fifo', name, ({ MessageId, Body }) => ({
+        id: MessageId,
+        data: JSON.parse(Body) as ShopMessage['data'],
+      }))
+      consumers[name]!.hasInbox = false
+      return { ...destinationOf(name), format: 'raw' }
     },
 
     async webhook(name: string) {

@@ -59,7 +59,10 @@ const renamedTable = (kind: string, options: string): Row => ({
 
 const missingTrigger = 'reference/adoption.md#The trigger is missing or disabled'
 const changedColumns = 'reference/adoption.md#The columns have changed'
-const lateRows: Incident['disorder'] = { at: ['billing', 'orders', 'mail', 'archive'], warning: /after the newer rows/ }
+const lateRows: Incident['disorder'] = {
+  at: ['shipping', 'billing', 'orders', 'mail', 'archive'],
+  warning: /after the newer rows/,
+}
 
 async function renameAColumn(shop: Shop) {
   const table = await adoptTable(shop, `${PENDING} ${MARK}`)

@@ -26,6 +26,12 @@ function droppedEvents(shop: Shop, source: string, consumer: string, start: stri
   return { values, prose }
 }
 
+/** Gives the raw queue a second name. A reader copies its format only if the section says so. */
+const addSecondName = (shop: Shop, text: string) =>
+  shop.deploy({
+    second: { ...shop.targets.destinationOf('shipping'), ...(text.includes('`format` and `headers`') && { format: 'raw' }) },
+  })
+
 export const consumerRows: readonly Row[] = [
   {
     title: "a consumer's rule missed an event",
@@ -129,6 +135,49 @@ export const consumerRows: readonly Row[] = [
           [/make its queue a destination/i, addDestination(shop, 'warehouse')],
           [/aws sqs purge-queue/, () => warehouse.purge()],
           [/Start the consumer/, () => (warehouse.isRunning = true)],
+        ],
+      }
+    },
+  },
+  {
+    title: 'the messages of a raw consumer without an inbox have expired',
+    section: `${page}#Replay to one consumer`,
+    async cause(shop) {
+      const shipping = shop.consumer('shipping')
+      const date = await shop.now()
+      shipping.isRunning = false
+      await shop.write({ type: 'OrderPlaced' }, { type: 'OrderCancelled' })
+      await shop.deliver()
+      await shipping.purge()
+      shipping.isRunning = true
+      const values = { '<date>': date, '--destination': 'shipping', '--to': 'second' }
+      const until = await shop.now()
+      return {
+        values,
+        prose: [
+          [/add the queue to `destinations`/, ({ text }) => addSecondName(shop, text)],
+          [/without an inbox.*`--until`/, () => (values['--to'] += ` --until ${until}`)],
+        ],
+      }
+    },
+  },
+  {
+    title: 'the database of a raw consumer without an inbox is restored',
+    section: `${page}#Restore a FIFO consumer`,
+    async cause(shop) {
+      const shipping = shop.consumer('shipping')
+      const values = { '<date>': LONG_AGO, '--destination': 'shipping', '--to': 'second' }
+      const lastEffectAt = await shop.now()
+      const restore = shipping.backUp()
+      return {
+        values,
+        prose: [
+          [/Stop the consumer/, () => (shipping.isRunning = false)],
+          [/restore its database/, restore],
+          [/make its queue a destination/i, ({ text }) => addSecondName(shop, text)],
+          [/aws sqs purge-queue/, () => shipping.purge()],
+          [/without an inbox/, () => (values['<date>'] = lastEffectAt)],
+          [/Start the consumer/, () => (shipping.isRunning = true)],
         ],
       }
     },
