@@ -26,6 +26,8 @@ export interface PlanRig {
   readonly newSession: () => Promise<MeasuredSession>
   /** Removes all events, and ends all pauses. */
   readonly empty: () => Promise<void>
+  /** Runs a function while another session holds a snapshot, which keeps all dead rows. */
+  readonly underSnapshot: <Result>(call: () => Promise<Result>) => Promise<Result>
   /** Makes the statistics true. */
   readonly analyze: () => Promise<unknown>
   /** Makes the statistics say that each table has this many rows, in one page. */
@@ -52,6 +54,12 @@ export async function startPlanRig(name: string): Promise<PlanRig> {
     await query(`UPDATE outbox.destinations SET paused_until = '1970-01-01', failures = 0, accepted_at = NULL`)
   }
   return { ...rig, empty }
+}
+
+async function whileHolding<Result>({ query }: QueueCalls, begin: string, call: () => Promise<Result>): Promise<Result> {
+  await query(begin)
+  await query('SELECT * FROM outbox.meta')
+  return call().finally(() => query('ROLLBACK'))
 }
 
 async function onPostgres(name: string): Promise<Omit<PlanRig, 'empty'>> {
@@ -92,6 +100,7 @@ async function onPostgres(name: string): Promise<Omit<PlanRig, 'empty'>> {
     engine: 'postgres',
     session,
     newSession,
+    underSnapshot: async (call) => whileHolding(await newSession(), 'BEGIN ISOLATION LEVEL REPEATABLE READ', call),
     analyze: () => session.query(`VACUUM (ANALYZE, TRUNCATE off) ${tables.join(', ')}`),
     pretend: (rows) =>
       session.query(`UPDATE pg_class SET reltuples = ${rows}, relpages = 1 WHERE relnamespace = 'outbox'::regnamespace`),
@@ -110,6 +119,8 @@ async function onMysql(url: string): Promise<Omit<PlanRig, 'empty'>> {
   afterAll(() => rig.query(`SET GLOBAL innodb_monitor_disable = 'icp_no_match'`))
 
   const calls = await rig.openSession()
+  const reader = await rig.openSession()
+  await reader.query('SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ')
   const soFar = async (): Promise<number> => {
     const counters = [
       ...(await calls.query(`SHOW SESSION STATUS LIKE 'Handler_read%'`)),
@@ -132,6 +143,7 @@ async function onMysql(url: string): Promise<Omit<PlanRig, 'empty'>> {
     session,
     // MySQL plans each statement anew.
     newSession: () => Promise.resolve(session),
+    underSnapshot: (call) => whileHolding(reader, 'BEGIN', call),
     analyze: () => rig.query(`ANALYZE TABLE ${tables.join(', ')}`),
     pretend: async (rows) => {
       await rig.query(

@@ -1,0 +1,35 @@
+import { expect, test } from 'vitest'
+import { startPlanRig } from '../support/database/plan-rig.js'
+import { relayRows } from '../support/growth/relay-rows.js'
+import type { GrowthRow, Work } from '../support/growth/row.js'
+
+// Each row makes a backlog at two sizes, and the server counts what it reads. No row asserts a time.
+
+const rig = await startPlanRig('growth')
+const rows = [...relayRows].filter(({ inCi }) => inCi === true || process.env['OUTBOX_ALL_SHAPES'] === '1')
+
+/** At ten times the size, quadratic work would be a hundred times as much. */
+const allowedGrowth = { bounded: 1.25, linear: 20 }
+
+async function play(row: GrowthRow, size: number): Promise<Work> {
+  await rig.empty()
+  await rig.session.query('DELETE FROM outbox.key_floors')
+  await rig.session.query(`DELETE FROM outbox.destinations WHERE name <> ''`)
+  await rig.session.query(`INSERT INTO outbox.destinations (name) VALUES ('q'), ('other')`)
+  // An incident fills a queue faster than the statistics follow, so they say that it is empty.
+  await rig.analyze()
+  return row.play(rig, size)
+}
+
+test.each(rows.map((row) => [row.name, row] as const))('%s keeps its bounds at ten times the backlog', async (_, row) => {
+  const small = await play(row, row.size)
+  const large = await play(row, 10 * row.size)
+  console.log('DEBUG', row.name, JSON.stringify([small, large]))
+
+  for (const kind of ['bounded', 'linear'] as const) {
+    for (const [name, reads] of Object.entries(small[kind] ?? {})) {
+      const allowed = Math.max(row.window?.[rig.engine] ?? 0, allowedGrowth[kind] * reads)
+      expect.soft(large[kind]?.[name], `${name}, which read ${reads} of the smaller backlog`).toBeLessThanOrEqual(allowed)
+    }
+  }
+})
