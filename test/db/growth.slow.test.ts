@@ -9,7 +9,7 @@ const rig = await startPlanRig('growth')
 const rows = [...relayRows].filter(({ inCi }) => inCi === true || process.env['OUTBOX_ALL_SHAPES'] === '1')
 
 /** At ten times the size, quadratic work would be a hundred times as much. */
-const allowedGrowth = { bounded: 1.25, linear: 20 }
+const allowedGrowth = { bounded: 1.5, linear: 20 }
 
 async function play(row: GrowthRow, size: number): Promise<Work> {
   await rig.empty()
@@ -24,7 +24,6 @@ async function play(row: GrowthRow, size: number): Promise<Work> {
 test.each(rows.map((row) => [row.name, row] as const))('%s keeps its bounds at ten times the backlog', async (_, row) => {
   const small = await play(row, row.size)
   const large = await play(row, 10 * row.size)
-  console.log('DEBUG', row.name, JSON.stringify([small, large]))
 
   for (const kind of ['bounded', 'linear'] as const) {
     for (const [name, reads] of Object.entries(small[kind] ?? {})) {

@@ -95,7 +95,7 @@ export const mutantsOfMysqlFloors: readonly Mutant[] = [
   {
     name: 'mysql-no-key-floors',
     breaks: 'under a held snapshot, each claim reads all dead records of its keys',
-    file: mysqlFunction('take_events'),
+    file: mysqlFunction('lease_events'),
     find: 'CALL raise_key_floors(p_destination, v_epoch, v_taken);',
     replace: 'DO 0;',
     killers: [{ file: FLOORS, test: 'about as many pages' }],

@@ -32,7 +32,9 @@ export function queueBuilder({ engine, session, series, uuid, nowPlusMs }: PlanR
         ...states[state],
         ...columns,
       }
-      await query(`INSERT INTO outbox.queue (${Object.keys(row).join()}) SELECT ${Object.values(row).join()} FROM ${series(count)}`)
+      await query(
+        `INSERT INTO outbox.queue (${Object.keys(row).join()}) SELECT ${Object.values(row).join()} FROM ${series(count)}`,
+      )
       added += count
     },
 

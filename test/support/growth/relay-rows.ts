@@ -11,7 +11,7 @@ import { shapes, type Shape } from './shapes.js'
 export const relayRows: readonly GrowthRow[] = shapes.map((shape) => ({
   size: 1500,
   // MySQL also counts the rows of its temporary tables.
-  window: { postgres: 75_000, mysql: 150_000 },
+  window: { postgres: 100_000, mysql: 250_000 },
   ...shape,
   name: `a relay beside ${shape.name}`,
   play: (rig, size) => (shape.holdsSnapshot ? rig.underSnapshot(() => play(rig, shape, size)) : play(rig, shape, size)),

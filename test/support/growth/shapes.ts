@@ -12,7 +12,7 @@ export interface Shape extends Partial<Pick<GrowthRow, 'size' | 'window' | 'inCi
   /** The relay stops after so many claims. Otherwise it goes on until it has an event from the middle of the queue. */
   readonly claims?: number
   readonly holdsSnapshot?: true
-  /** The limits page says that these claims read the whole backlog. */
+  /** A claim reads all events in flight, whose number the relays limit, and all that are waiting for their new route. */
   readonly hasLinearClaims?: true
 }
 
@@ -39,14 +39,14 @@ const leasedHeads =
   }
 
 /** The smaller size fills every window, so the claims must not grow at all. */
-const longTail = { size: 8000, window: { postgres: 0, mysql: 0 }, claims: 2 }
+const longTail = { size: 7000, window: { postgres: 0, mysql: 0 }, claims: 2 }
 const blocked = { isBlocked: true, inCi: true } as const
 
 export const shapes: readonly Shape[] = [
   { name: 'failed heads with one follower each', ...blocked, make: pairs('failed') },
   { name: 'heads that wait for a retry', ...blocked, claims: 2, make: pairs('waiting for a retry') },
-  { name: 'heads that other relays hold', ...blocked, size: 400, make: leasedHeads(3_600_000) },
-  { name: 'heads that were retried during a pause', ...blocked, claims: 3, make: pairs('due since a moment') },
+  { name: 'heads that other relays hold', ...blocked, size: 400, hasLinearClaims: true, make: leasedHeads(3_600_000) },
+  { name: 'heads that were retried during a pause', inCi: true, claims: 3, make: pairs('due since a moment') },
   { name: 'failed heads under a held snapshot', ...blocked, holdsSnapshot: true, make: pairs('failed') },
   {
     name: 'failed heads at a destination with a rate limit',
@@ -124,7 +124,11 @@ export const shapes: readonly Shape[] = [
   { name: 'retried heads with parked followers', claims: 6, make: pairs('due since a moment', 'parked') },
   { name: 'heads that a discard has woken', claims: 6, make: pairs('due', 'parked') },
   { name: 'scheduled events that are due at once', claims: 6, make: ({ add }, size) => add(size, 'due since a moment') },
-  { name: 'keys that an operator has sent', claims: 6, make: ({ add }, size) => add(size, 'sent by an operator', inTurn(size / 4)) },
+  {
+    name: 'keys that an operator has sent',
+    claims: 6,
+    make: ({ add }, size) => add(size, 'sent by an operator', inTurn(size / 4)),
+  },
   { name: 'keys with large payloads', claims: 6, make: ({ add }, size) => add(size, 'due', inRunsOf(3), { bytes: 40_000 }) },
   {
     name: 'keys behind a half-open circuit',

@@ -42,7 +42,7 @@ BEGIN
     ON held.destination = q.destination
     AND held.until > v_now
     AND q.seq MEMBER OF (held.events)
-  -- take_events.sql explains the index hint and the ORDER BY.
+  -- lease_events.sql explains the index hint and the ORDER BY.
   LEFT JOIN LATERAL (
     SELECT b.event_id, b.failed_at
     FROM queue b FORCE INDEX (queue_key)

@@ -5,7 +5,7 @@
 -- them. It alternates between the newest event, the rarest type and the oldest event, and chooses the rest at random.
 -- First attempts are simply chosen from the newest end while the circuit is closed.
 --
--- Call it under the destination lock. take_events.sql explains the hints.
+-- Call it under the destination lock. lease_events.sql explains the hints.
 CREATE PROCEDURE outbox.choose_heads(
   p_destination VARCHAR(255),
   p_priority INT,

@@ -1,7 +1,7 @@
 -- Chooses the first p_rows due events of a queue that are not in p_in_flight, if none of them has an ordering key. They then need
 -- no search for heads and runs. p_candidates is a list for fit_claim(), or NULL if choose_runs() has to decide.
 --
--- Call it under the destination lock. take_events.sql explains the hints.
+-- Call it under the destination lock. lease_events.sql explains the hints.
 CREATE PROCEDURE outbox.choose_unkeyed(
   p_destination VARCHAR(255),
   p_from DATETIME(3),

@@ -8,7 +8,7 @@ READS SQL DATA
 BEGIN
   DECLARE v_events JSON;
 
-  -- take_events.sql explains the hints and the ORDER BY.
+  -- lease_events.sql explains the hints and the ORDER BY.
   SELECT JSON_ARRAYAGG(of_key.seq)
   INTO v_events
   FROM (
@@ -17,7 +17,7 @@ BEGIN
     WHERE queued.destination = p_destination
       AND queued.ordering_key = p_key
       AND queued.seq >= p_from
-      AND queued.bytes >= 0 -- take_events.sql explains this condition.
+      AND queued.bytes >= 0 -- lease_events.sql explains this condition.
     ORDER BY queued.destination, queued.ordering_key, queued.seq
     LIMIT p_count
   ) of_key;

@@ -1,6 +1,6 @@
 -- Returns the earliest next_at among the due events of this priority that are no suspects, or NULL if there is none. The search
 -- starts at the low-water mark p_floor, unless that is NULL. has_due_events.sql explains why this is a function, and
--- take_events.sql explains the hints.
+-- lease_events.sql explains the hints.
 CREATE FUNCTION outbox.first_due_at(p_destination VARCHAR(255), p_priority INT, p_floor DATETIME(3))
 RETURNS DATETIME(3)
 READS SQL DATA
@@ -17,7 +17,7 @@ BEGIN
       AND queued.suspect = FALSE
       AND queued.priority = p_priority
       AND queued.next_at BETWEEN v_from AND v_now
-      AND queued.bytes >= 0 -- take_events.sql explains this condition.
+      AND queued.bytes >= 0 -- lease_events.sql explains this condition.
     ORDER BY queued.next_at
     LIMIT 1
   )

@@ -10,14 +10,14 @@ BEGIN
   DECLARE v_found BOOLEAN;
 
   IF p_suspects OR p_floor IS NULL THEN
-    -- take_events.sql explains the hints.
+    -- lease_events.sql explains the hints.
     SELECT EXISTS (
       SELECT /*+ NO_ICP(queued) */ 1
       FROM queue queued FORCE INDEX (queue_next)
       WHERE queued.destination = p_destination
         AND queued.suspect = p_suspects
         AND queued.next_at <= v_now
-        AND queued.bytes >= 0 -- take_events.sql explains this condition.
+        AND queued.bytes >= 0 -- lease_events.sql explains this condition.
     )
     INTO v_found;
   ELSE

@@ -21,7 +21,7 @@ BEGIN
   heads AS (
     SELECT changed.destination, first_event.seq
     FROM changed
-    -- take_events.sql explains the index hint and the ORDER BY.
+    -- lease_events.sql explains the index hint and the ORDER BY.
     CROSS JOIN LATERAL (
       SELECT queued.seq
       FROM queue queued FORCE INDEX (queue_key)

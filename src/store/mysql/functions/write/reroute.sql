@@ -18,7 +18,7 @@ BEGIN
 
   WITH batch AS (
     SELECT /*+ NO_ICP(queued) */ queued.seq, queued.event_type
-    FROM queue queued FORCE INDEX (queue_next) -- take_events.sql explains the hints.
+    FROM queue queued FORCE INDEX (queue_next) -- lease_events.sql explains the hints.
     WHERE queued.destination = c_unrouted
       AND queued.suspect = FALSE
       AND queued.next_at <= v_keyed_until

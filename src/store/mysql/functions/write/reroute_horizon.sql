@@ -16,12 +16,12 @@ BEGIN
   INTO v_events
   FROM (
     SELECT /*+ NO_ICP(q) */ 1
-    -- This index skips the events that are known to have no route. take_events.sql explains NO_ICP.
+    -- This index skips the events that are known to have no route. lease_events.sql explains NO_ICP.
     FROM queue q FORCE INDEX (queue_next)
     WHERE q.destination = ''
       AND q.suspect = FALSE
       AND q.next_at <= v_keyed_until
-      AND q.bytes >= 0 -- take_events.sql explains this condition.
+      AND q.bytes >= 0 -- lease_events.sql explains this condition.
     LIMIT c_too_many_events
   ) counted;
 

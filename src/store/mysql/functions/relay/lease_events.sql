@@ -5,6 +5,11 @@
 -- head cannot be claimed is parked (next_at is NULL) until the event before it has left. A blocked key therefore costs later
 -- claims nothing.
 --
+-- Rounds: if the front of the queue holds only such events, the claim parks them and looks again, at most four times in all.
+-- The last round also looks at the newest events, so that other keys need not wait until a long backlog has been parked.
+-- p_may_park is the number of events that the whole claim may still park. Once it is used up, a queue gets only two short rounds.
+-- p_is_unfinished is true if nothing was leased, but the next claim will reach due events that this one has not examined.
+--
 -- Poison events: if p_max_crashes is above 0, only suspects with at most that many crashes are taken. They come in small groups
 -- after one crash and alone after two, which isolates the event that causes the crashes.
 --
@@ -15,7 +20,7 @@
 -- scan all of an index that answers a search alone, so such a search also tests bytes >= 0, which is always true. With index
 -- condition pushdown, InnoDB would miss the end of a range among dead records, so NO_ICP turns it off. ORDER BY lists all columns
 -- of queue_key, because MySQL would otherwise read and sort all events of the key.
-CREATE PROCEDURE outbox.take_events(
+CREATE PROCEDURE outbox.lease_events(
   p_token CHAR(36),
   p_relay VARCHAR(255),
   p_destination VARCHAR(255),
@@ -23,12 +28,17 @@ CREATE PROCEDURE outbox.take_events(
   INOUT p_rows_left INT,
   INOUT p_bytes_left INT,
   p_lease_ms INT,
-  p_limits JSON
+  p_limits JSON,
+  INOUT p_may_park INT,
+  OUT p_is_unfinished BOOLEAN
 )
 MODIFIES SQL DATA
 taking: BEGIN
-  -- This bounds the time for which the destination lock is held.
-  DECLARE c_max_rounds INT DEFAULT 100;
+  -- These bound the time for which blocked keys can keep the destination locked.
+  DECLARE c_max_rounds INT DEFAULT 4;
+  DECLARE c_min_parked INT DEFAULT 200;
+  DECLARE c_max_parked INT DEFAULT 2000;
+  DECLARE c_newest_window INT DEFAULT 1000;
   -- The newest end of a queue also holds events that are not the heads of their keys.
   DECLARE c_newest_margin INT DEFAULT 100;
 
@@ -37,16 +47,16 @@ taking: BEGIN
   DECLARE v_lease_until DATETIME(3) DEFAULT v_now + INTERVAL v_lease_ms * 1000 MICROSECOND;
   DECLARE v_max_per_second INT DEFAULT JSON_UNQUOTE(JSON_EXTRACT(p_limits, '$.maxPerSecond'));
   DECLARE v_heads_only BOOLEAN DEFAULT JSON_CONTAINS(p_limits, '{"headsOnly": true}');
-  DECLARE v_rows, v_retries INT;
+  DECLARE v_rows, v_retries, v_to_park, v_parked INT;
   DECLARE v_suspects BOOLEAN DEFAULT p_max_crashes > 0;
-  DECLARE v_is_probe, v_was_rate_limited BOOLEAN;
+  DECLARE v_is_probe, v_was_rate_limited, v_is_last_round BOOLEAN;
   DECLARE v_from DATETIME(3);
   DECLARE v_rate_from DATETIME(6);
   DECLARE v_epoch VARCHAR(100);
   DECLARE v_horizon BIGINT;
   DECLARE v_round, v_taken_bytes INT DEFAULT 0;
-  DECLARE v_in_flight, v_candidates, v_taken, v_newly_blocked_keys JSON;
-  DECLARE v_blocked_keys, v_preferred JSON DEFAULT JSON_ARRAY();
+  DECLARE v_in_flight, v_candidates, v_taken, v_blocked_keys, v_newest JSON;
+  DECLARE v_preferred JSON DEFAULT JSON_ARRAY();
 
   SELECT
     circuit_state(failures, paused_until) <> 'closed',
@@ -100,23 +110,45 @@ taking: BEGIN
   IF v_candidates IS NOT NULL THEN
     CALL fit_claim(v_candidates, p_bytes_left, v_horizon, v_is_probe, v_taken, v_taken_bytes);
   ELSE
-    -- If a round finds only blocked keys, the next one looks behind them.
-    REPEAT
+    rounds: REPEAT
+      SET v_round = v_round + 1;
+      SET v_is_last_round = v_round = c_max_rounds OR (v_round > 1 AND p_may_park <= 0);
+
+      IF v_is_last_round AND NOT v_suspects AND NOT v_is_probe AND v_parked = v_to_park THEN
+        SELECT JSON_ARRAYAGG(newest.seq)
+        INTO v_newest
+        FROM (
+          SELECT /*+ NO_ICP(queued) */ queued.seq
+          FROM queue queued FORCE INDEX (queue_priority)
+          WHERE queued.destination = p_destination
+            AND queued.suspect = FALSE
+            AND queued.priority = 0
+            AND queued.next_at BETWEEN v_from AND v_now
+            AND queued.bytes >= 0
+          ORDER BY queued.next_at DESC, queued.seq DESC
+          LIMIT c_newest_window
+        ) newest;
+      END IF;
+
       CALL choose_runs(
-        p_destination, p_max_crashes, v_rows, v_is_probe, v_heads_only, v_in_flight, v_preferred, v_blocked_keys, v_epoch,
-        v_candidates, v_newly_blocked_keys
+        p_destination, p_max_crashes, v_rows, v_is_probe, v_heads_only, v_in_flight, COALESCE(v_newest, v_preferred), v_epoch,
+        v_candidates, v_blocked_keys
       );
       CALL fit_claim(v_candidates, p_bytes_left, v_horizon, v_is_probe, v_taken, v_taken_bytes);
-      SET v_blocked_keys = JSON_MERGE_PRESERVE(v_blocked_keys, COALESCE(v_newly_blocked_keys, JSON_ARRAY()));
-      SET v_round = v_round + 1;
-    UNTIL v_taken IS NOT NULL OR v_newly_blocked_keys IS NULL OR v_round = c_max_rounds
-    END REPEAT;
 
-    IF JSON_LENGTH(v_blocked_keys) > 0 THEN
-      CALL park_followers(
-        p_destination, p_max_crashes, v_from, v_rows + COALESCE(JSON_LENGTH(v_in_flight), 0), v_blocked_keys, v_epoch
+      IF v_blocked_keys IS NULL OR v_is_last_round THEN
+        LEAVE rounds;
+      END IF;
+
+      -- Parking costs a healthy key a write for each event, so all keys are parked only if the blocked ones may not be enough.
+      SET v_to_park = LEAST(c_max_parked, GREATEST(c_min_parked, p_may_park));
+      CALL park_events(
+        p_destination, p_max_crashes, v_from, v_rows + COALESCE(JSON_LENGTH(v_in_flight), 0),
+        IF(v_taken IS NOT NULL OR (v_round = 1 AND p_may_park > c_max_parked), v_blocked_keys, NULL), v_to_park, v_epoch, v_parked
       );
-    END IF;
+      SET p_may_park = p_may_park - v_parked;
+    UNTIL v_taken IS NOT NULL
+    END REPEAT rounds;
 
     IF v_epoch IS NOT NULL THEN
       CALL raise_key_floors(p_destination, v_epoch, v_taken);
@@ -142,5 +174,13 @@ taking: BEGIN
 
     SET p_rows_left = p_rows_left - JSON_LENGTH(v_taken);
     SET p_bytes_left = p_bytes_left - v_taken_bytes;
+  ELSEIF JSON_CONTAINS(p_limits, '{"wantsUnfinished": true}') THEN
+    -- A round that parked fewer events than it could has reached the end of the queue. What follows was written since.
+    IF v_blocked_keys IS NOT NULL AND v_parked = v_to_park THEN
+      SET p_is_unfinished = TRUE;
+    ELSEIF NOT v_suspects AND JSON_LENGTH(v_preferred) = 0 THEN
+      SELECT has_retries_or_probes_left(p_destination, v_retries, v_in_flight)
+      INTO p_is_unfinished;
+    END IF;
   END IF;
 END

@@ -1,12 +1,11 @@
--- Returns the first p_rows events of a queue that are due at p_now, leased or not, apart from those of p_skipped_keys. If
--- p_crashes is 0, these are first attempts from the low-water mark p_floor on. Otherwise they are suspects with at most that
--- many crashes. It has no SET clause, so the planner inlines it into the calling statement.
-CREATE OR REPLACE FUNCTION queue_front(
+-- Returns the first p_rows events of a queue that are due at p_now, leased or not. If p_crashes is 0, these are first attempts
+-- from the low-water mark p_floor on. Otherwise they are suspects with at most that many crashes. It has no SET clause, so the
+-- planner inlines it into the calling statement.
+CREATE OR REPLACE FUNCTION front_of_queue(
   p_destination text,
   p_crashes integer,
   p_floor timestamptz,
   p_now timestamptz,
-  p_skipped_keys text[],
   p_rows integer
 )
 RETURNS TABLE (
@@ -23,7 +22,6 @@ AS $$
       AND q.priority = 0
       AND q.crashes = 0
       AND q.next_at BETWEEN p_floor AND p_now
-      AND (q.ordering_key = ANY (p_skipped_keys)) IS NOT TRUE
     ORDER BY q.next_at, q.seq
     LIMIT p_rows
   )
@@ -36,7 +34,6 @@ AS $$
       AND q.suspect
       AND q.crashes <= p_crashes
       AND q.next_at <= p_now
-      AND (q.ordering_key = ANY (p_skipped_keys)) IS NOT TRUE
     ORDER BY q.next_at, q.seq
     LIMIT p_rows
   )

@@ -1,23 +1,23 @@
--- Parks those events of p_blocked_keys, a JSON array, that are not the heads of their keys. Only the front of the queue is
--- searched, from p_from on. Otherwise a blocked key with few events would cost a scan of the whole backlog.
+-- Parks up to p_count events that are not the heads of their keys, so that later scans do not see them. It parks only events of
+-- p_keys, a JSON array, unless that is NULL. Only the front of the queue is searched, from p_from on. Otherwise a blocked key
+-- with few events would cost a scan of the whole backlog.
 --
--- Call it under the destination lock. take_events.sql explains the other parameters, and the hints.
-CREATE PROCEDURE outbox.park_followers(
+-- Call it under the destination lock. lease_events.sql explains the other parameters, and the hints.
+CREATE PROCEDURE outbox.park_events(
   p_destination VARCHAR(255),
   p_max_crashes INT,
   p_from DATETIME(3),
   p_scan_rows INT,
-  p_blocked_keys JSON,
-  p_epoch VARCHAR(100)
+  p_keys JSON,
+  p_count INT,
+  p_epoch VARCHAR(100),
+  OUT p_parked INT
 )
 MODIFIES SQL DATA
 BEGIN
-  -- This bounds the time for which the destination lock is held.
-  DECLARE c_max_parked INT DEFAULT 2000;
-
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
   DECLARE v_suspects BOOLEAN DEFAULT p_max_crashes > 0;
-  DECLARE v_front_rows INT DEFAULT p_scan_rows + c_max_parked;
+  DECLARE v_front_rows INT DEFAULT p_scan_rows + p_count;
   DECLARE v_followers JSON;
 
   -- An UPDATE with this search would lock gaps and wait for writers. So read first, and update by primary key.
@@ -46,6 +46,15 @@ BEGIN
       LIMIT v_front_rows
     )
   ),
+  blocked AS (
+    SELECT given.ordering_key
+    FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (ordering_key VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$')) given
+    UNION
+    SELECT front.ordering_key
+    FROM front
+    WHERE p_keys IS NULL
+      AND front.ordering_key IS NOT NULL
+  ),
   heads AS (
     -- DISTINCT makes MySQL materialise the list and index it.
     SELECT DISTINCT
@@ -65,7 +74,7 @@ BEGIN
           '$[0]'
         )
       ) AS SIGNED) AS seq
-    FROM JSON_TABLE(p_blocked_keys, '$[*]' COLUMNS (ordering_key VARCHAR(255) COLLATE utf8mb4_0900_bin PATH '$')) blocked
+    FROM blocked
   ),
   followers AS (
     SELECT front.seq
@@ -73,10 +82,10 @@ BEGIN
     STRAIGHT_JOIN heads
       ON heads.ordering_key = front.ordering_key
     WHERE front.seq > heads.seq
-    LIMIT c_max_parked
+    LIMIT p_count
   )
-  SELECT JSON_ARRAYAGG(followers.seq)
-  INTO v_followers
+  SELECT JSON_ARRAYAGG(followers.seq), COUNT(*)
+  INTO v_followers, p_parked
   FROM followers;
 
   UPDATE JSON_TABLE(v_followers, '$[*]' COLUMNS (seq BIGINT PATH '$')) follower

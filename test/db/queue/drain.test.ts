@@ -1,0 +1,108 @@
+import { randomUUID } from 'node:crypto'
+import { beforeEach, expect, test } from 'vitest'
+import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import type { OutboxStore } from '../../../src/core/ports/index.js'
+import { relayPass } from '../../../src/core/relay/relay-pass.js'
+import { systemClock, systemRandom } from '../../../src/db/shared/system-clock.js'
+import { failed, startQueueRig } from '../../support/database/queue-rig.js'
+import { quickSettings } from '../../support/relay/relay.js'
+import { ScriptedPublisher } from '../../support/relay/scripted-publisher.js'
+import { RecordingTelemetry } from '../../support/telemetry/recording-telemetry.js'
+
+// A pass that drains ends when it has examined all due events, and neither sooner nor much later.
+
+const rig = await startQueueRig('drain')
+const { write, claim, settle, query, dialect } = rig
+const inAnHour = `${dialect.now} + ${dialect.ms(3_600_000)}`
+
+beforeEach(async () => {
+  await rig.clear(['q'], [{ eventType: '*', to: 'q' }])
+  await write('A', 'blocked')
+  await settle('q', await claim('q'), failed)
+})
+
+/** Queues events behind the failed one. No claim returns them, so they need no rows in `events`. */
+function addBlocked(count: number): Promise<unknown> {
+  const values = `'q', 'blocked', ${dialect.now}, ${dialect.now}, false, 300`
+  const rows =
+    rig.engine === 'mysql'
+      ? `UUID(), NULL, ${values} FROM JSON_TABLE(CONCAT('[0', REPEAT(',0', ${count - 1}), ']'), '$[*]' COLUMNS (i FOR ORDINALITY)) n`
+      : `gen_random_uuid(), nextval('outbox.queue_seq'), ${values} FROM generate_series(1, ${count})`
+  return query(
+    `INSERT INTO outbox.queue (event_id, seq, destination, ordering_key, next_at, due_at, skips, bytes) SELECT ${rows}`,
+  )
+}
+
+async function drain(store: OutboxStore = rig.store, maxPerSecond?: number) {
+  const publisher = Object.assign(new ScriptedPublisher(), { pace: { maxPerSecond } })
+  const { claims } = await relayPass({
+    store,
+    publishers: new Map([['q', publisher]]),
+    settings: { ...quickSettings, claimRows: 20 },
+    clock: systemClock,
+    random: systemRandom,
+    telemetry: new RecordingTelemetry(),
+    relay: randomUUID(),
+    deadline: deadlineAfter(systemClock, 60_000),
+    hardDeadline: deadlineAfter(systemClock, 70_000),
+  })
+  return { claims, delivered: publisher.acceptedIds() }
+}
+
+test.each([
+  ['first attempts', 12_500, 1100, null],
+  ['retries', 400, 400, 'UPDATE outbox.queue SET priority = -1, tries = 2'],
+  ['events that an operator has sent', 100, 100, 'UPDATE outbox.queue SET priority = 1'],
+  ['candidates for a probe', 400, 400, `UPDATE outbox.destinations SET failures = 1 WHERE name = 'q'`],
+])('a drain finds a healthy event among more blocked %s than two claims examine', async (_, before, after, change) => {
+  await addBlocked(before)
+  const healthy = await write('A', 'healthy')
+  await addBlocked(after)
+  if (change !== null) await query(change)
+
+  expect((await drain()).delivered).toEqual(healthy)
+})
+
+test.each([
+  ['nothing else is due', undefined, () => query(`UPDATE outbox.queue SET next_at = ${inAnHour} WHERE failed_at IS NULL`)],
+  ['another relay holds the rest', undefined, () => claim('q', { leaseMs: 600_000 })],
+  ['the rate is used up', 1000, () => query(`UPDATE outbox.destinations SET rate_used_until = ${inAnHour}`)],
+  [
+    'another relay holds the retries',
+    undefined,
+    async () => {
+      await query('UPDATE outbox.queue SET priority = -1, tries = 2')
+      await claim('q', { leaseMs: 600_000 })
+    },
+  ],
+  [
+    'the retries are delayed',
+    undefined,
+    async () => {
+      await query('UPDATE outbox.queue SET priority = -1, tries = 2')
+      await query(`UPDATE outbox.destinations SET retries_paused_until = ${inAnHour}`)
+    },
+  ],
+])('a drain ends while a service keeps writing to a blocked key, and %s', async (_, maxPerSecond, holdTheRest) => {
+  await write('A', null, 3)
+  await holdTheRest()
+  const claimAfterWrites: OutboxStore['claim'] = async (request) => {
+    await addBlocked(50)
+    return rig.store.claim(request)
+  }
+
+  expect(await drain({ ...rig.store, claim: claimAfterWrites }, maxPerSecond)).toEqual({ claims: 2, delivered: [] })
+})
+
+test('a relay that does not ask, as those of earlier releases, gets no row from an unfinished claim', async () => {
+  await addBlocked(100)
+  await query('UPDATE outbox.queue SET priority = 1')
+  const claimWith = (limits: object) =>
+    rig.store.claim({
+      ...{ lease: { token: randomUUID(), sendBy: deadlineAfter(systemClock, 30_000) }, leaseMs: 30_000, relay: 'test' },
+      ...{ limits: new Map([['q', limits]]), suspects: 'all', maxRows: 10, maxBytes: 700_000, waitMs: 0 },
+    })
+
+  expect(await claimWith({})).toEqual([])
+  expect(await claimWith({ wantsUnfinished: true })).toMatchObject([{ destination: 'q', events: [] }])
+})
