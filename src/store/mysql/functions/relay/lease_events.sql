@@ -10,6 +10,9 @@
 -- p_may_park is the number of events that the whole claim may still park. Once it is used up, a queue gets only two short rounds.
 -- p_is_unfinished is true if nothing was leased, but the next claim will reach due events that this one has not examined.
 --
+-- Priority: queue.priority is 1 if an operator has retried a pending event, and -1 if the event was rejected or has failed twice.
+-- All other events have 0, and count as first attempts. Only those make up the front of the queue.
+--
 -- Poison events: if p_max_crashes is above 0, only suspects with at most that many crashes are taken. They come in small groups
 -- after one crash and alone after two, which isolates the event that causes the crashes.
 --
