@@ -34,12 +34,13 @@ export function asChart(results: readonly Result[]): string {
   ].join('\n')
 }
 
+/** The label is rounded, because the rounds of a benchmark can differ by a third. */
 function drawBar({ name, value }: Bar, largest: number, y: number): readonly string[] {
   const width = Math.round((LONGEST_BAR * value) / largest)
   return [
     `<text x="${BARS_X - 8}" y="${y + 13}" text-anchor="end">${escapeXml(name)}</text>`,
     `<rect x="${BARS_X}" y="${y}" width="${width}" height="16" fill="${name === OURS ? '#2563eb' : '#94a3b8'}"/>`,
-    `<text x="${BARS_X + width + 6}" y="${y + 13}">${formatNumber(value)}</text>`,
+    `<text x="${BARS_X + width + 6}" y="${y + 13}">about ${formatNumber(Number(value.toPrecision(2)))}</text>`,
   ]
 }
 
