@@ -3,6 +3,7 @@
 import type postgres from 'postgres'
 import { expectTypeOf, vi } from 'vitest'
 import type { DataApiDatabase, DataApiTransaction, SqlResult, SqlRow } from '../../src/client/drivers/data-api.js'
+import * as onPrisma from '../../src/client/drivers/prisma.js'
 import * as onSql from '../../src/client/drivers/sql.js'
 
 declare const database: DataApiDatabase
@@ -60,3 +61,19 @@ expectTypeOf<ReturnType<typeof tx.execute<Order>>>().toEqualTypeOf<Promise<SqlRe
 
 // An inbox gives its handlers the transactions of the library.
 expectTypeOf(onSql.createInbox({ database: sql })).toEqualTypeOf<onSql.PrunableInbox<postgres.TransactionSql>>()
+
+// A service derives the type of its transaction from the writer, with either version of Prisma.
+const prismaOutbox = onPrisma.createOutbox()
+type DerivedTransaction = Parameters<typeof prismaOutbox.write>[0]
+declare const prisma8: onPrisma.Prisma8Transaction
+accept<DerivedTransaction['$queryRaw']>(() => Promise.resolve([]))
+accept<DerivedTransaction>(prisma8)
+accept<onPrisma.Outbox<onPrisma.PrismaTransaction>>(prismaOutbox)
+accept<typeof prismaOutbox>({ write: (_, events) => Promise.resolve(events.map(({ eventType }) => eventType)) })
+accept<typeof prismaOutbox>({ write: (given, events) => prismaOutbox.write(given, events) })
+log((plain: onPrisma.Outbox<onPrisma.PrismaTransaction>) => accept<typeof prismaOutbox>(plain))
+vi.spyOn(prismaOutbox, 'write').mockResolvedValue([])
+log(<Tx extends onPrisma.PrismaTransaction>(given: Tx) => prismaOutbox.write(given, []))
+log(prismaOutbox.write.bind(prismaOutbox)(prisma8, []))
+// @ts-expect-error this is no transaction of Prisma
+log(prismaOutbox.write(tx, []))
