@@ -1,0 +1,61 @@
+// Runs the service and the consumer of docs/guide/other-libraries.md, each with its own login and the page's grants.
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { build } from 'esbuild'
+import { expect, onTestFinished, test } from 'vitest'
+import { ended } from '../support/commands/packed-package.js'
+import { readSections } from '../support/procedures/manual.js'
+
+const section = readSections().get('guide/other-libraries.md#Drizzle on the Data API')!
+const statements = /```sql\n([^`]*)/.exec(section)![1]!.split(';').slice(0, -1)
+
+const program = `
+  import { createDataApiDatabase } from 'aurora-outbox-relay/data-api'
+  import { startLocalStack } from 'aurora-outbox-relay/local'
+
+  const stack = await startLocalStack({ port: 0, relays: 0, inbox: 'off' })
+  try {
+    Object.assign(process.env, stack.environment)
+    const master = createDataApiDatabase()
+    const run = (sql) => master.execute({ sql, repeatable: false })
+    process.env.OUTBOX_SECRET_ARN = await stack.createUser({ role: 'shop_orders' })
+    const orders = await import('./orders.js')
+    process.env.OUTBOX_SECRET_ARN = await stack.createUser({ role: 'shop_stock', inbox: 'on' })
+    const stock = await import('./stock.js')
+    for (const sql of ${JSON.stringify(statements)}) await run(sql)
+    await run("INSERT INTO stock VALUES ('book', 0)")
+
+    for (const id of [42, 42]) await orders.handler({ id, sku: 'book' })
+    await stack.invoke('relay')
+    const batch = await stack.receive('bus')
+    const failures = [await stock.handler(batch), await stock.handler(batch)].flatMap((one) => one.batchItemFailures)
+    const { rows } = await run('SELECT reserved FROM stock')
+    console.log(JSON.stringify({ messages: batch.Records.length, failures, reserved: Number(rows[0].reserved) }))
+  } finally {
+    await stack.stop()
+  }
+`
+
+test(
+  'with Drizzle on the Data API, a repeated request and a repeated message take effect once',
+  { timeout: 120_000 },
+  async () => {
+    const folder = mkdtempSync(path.join(tmpdir(), 'outbox-drizzle-'))
+    onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
+    mkdirSync(path.join(folder, 'node_modules'))
+    symlinkSync(process.cwd(), path.join(folder, 'node_modules/aurora-outbox-relay'))
+    symlinkSync(path.resolve('node_modules/drizzle-orm'), path.join(folder, 'node_modules/drizzle-orm'))
+    writeFileSync(path.join(folder, 'package.json'), '{ "type": "module" }')
+    writeFileSync(path.join(folder, 'main.js'), program)
+    for (const [, name = '', code = ''] of section.matchAll(/```ts\n\/\/ (\S+)\n([^]*?)```/g))
+      writeFileSync(path.join(folder, name), code)
+    const entryPoints = ['orders.ts', 'stock.ts']
+    await build({ absWorkingDir: folder, entryPoints, outdir: '.', bundle: true, packages: 'external', format: 'esm' })
+
+    const { out, err } = await ended(process.execPath, ['main.js'], { cwd: folder })
+
+    expect(out, err).toBe('{"messages":1,"failures":[],"reserved":1}\n')
+    expect(err).not.toContain('DataApiRetryWarning')
+  },
+)
