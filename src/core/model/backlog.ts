@@ -26,16 +26,25 @@ export interface Backlog {
   /** The URL, ARN or name of the queue, topic or bus. It is null if no deployment has recorded it. */
   readonly target: string | null
   /** Set while relays skip the destination, because it is down or an operator has paused it. */
-  readonly paused: { readonly seconds: number; readonly errorCode: string; readonly error: string } | null
+  readonly paused: {
+    /** The time until relays try it again. */
+    readonly seconds: number
+    /** The code of the last error, or `PausedByOperator`. */
+    readonly errorCode: string
+    /** Says why it is paused. */
+    readonly error: string
+  } | null
   /** Age of the oldest event that is due, neither failed nor acknowledged; 0 if there is none. */
   readonly ageSeconds: number
   /** Counts the events that are due and neither failed nor acknowledged. */
   readonly due: number
+  /** Counts the events that are not due yet. */
   readonly scheduled: number
   /** Counts the events that were rejected at least once and will be retried. */
   readonly retrying: number
   /** Counts unacknowledged suspected poison events: those that were in flight in three or more consecutive crashes. */
   readonly suspected: number
+  /** Counts the events that an operator has acknowledged. */
   readonly acknowledged: number
   /** Counts the failed events that have not been acknowledged. */
   readonly failed: number

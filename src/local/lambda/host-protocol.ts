@@ -6,6 +6,7 @@ export interface InvokeMessage {
   readonly timeoutMs: number
 }
 
+/** What a function has thrown. */
 export interface FunctionError {
   /** The error's name. */
   readonly name: string

@@ -1,0 +1,71 @@
+// Puts the manual's TypeScript into a project with the compiler options of `cdk init`.
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import path from 'node:path'
+import ts from 'typescript'
+
+const TEMPLATE = 'node_modules/aws-cdk/lib/init-templates/app/typescript/tsconfig.json'
+/** An excerpt or a copy of a file has more words in its fence. The tutorial's files are compiled whole instead. */
+const BLOCK = /^ *```(?:ts|typescript)\n([^]*?)^ *```$/gm
+const DRIVERS = ['data-api', 'drizzle', 'kysely', 'mysql2', 'pg', 'prisma', 'sql']
+
+/** Returns the README, the ten pages and the page on other libraries. */
+export function compiledPages(): readonly string[] {
+  const tenPages = [...readFileSync('docs/README.md', 'utf8').matchAll(/^\d+\. \[.*?\]\((.*?)\)/gm)]
+  return ['README.md', ...tenPages.map(([, page]) => `docs/${page}`), 'docs/guide/other-libraries.md']
+}
+
+/** Writes a module for each block, named after its page and line, and returns how many there are. */
+export function writeCdkProject(folder: string): number {
+  const write = (file: string, text: string): void => {
+    mkdirSync(path.dirname(path.join(folder, file)), { recursive: true })
+    writeFileSync(path.join(folder, file), text)
+  }
+  cpSync(TEMPLATE, path.join(folder, 'tsconfig.json'))
+  // The template asks for these types, which no block uses.
+  write('node_modules/@types/jest/index.d.ts', '')
+  cpSync('test/support/manual/assumed.d.txt', path.join(folder, 'assumed.d.ts'))
+  for (const name of ['package.json', 'dev.ts', 'bin', 'lib', 'src', 'test'])
+    cpSync(`examples/serverless/${name}`, path.join(folder, 'tutorial', name), { recursive: true })
+  for (const driver of DRIVERS) write(`drivers/${driver}.ts`, resultsOf(driver))
+
+  let blocks = 0
+  for (const page of compiledPages()) {
+    const text = readFileSync(page, 'utf8')
+    for (const { 1: code = '', index } of text.matchAll(BLOCK)) {
+      const [, name = `line-${text.slice(0, index).split('\n').length}.ts`] = /^ *\/\/ (\S+\.ts)\n/.exec(code) ?? []
+      write(`${page}/${name}`, asModule(code))
+      blocks += 1
+    }
+  }
+  return blocks
+}
+
+const resultsOf = (driver: string): string => `
+  import { createInbox, createOutbox, eventHandler, sqsHandler, sqsRecordHandler } from 'aurora-outbox-relay/${driver}'
+  export const outbox = createOutbox()
+  export const inbox = createInbox({ database: undefined as never })
+  export const handlers = [sqsHandler(inbox, {}), sqsRecordHandler(inbox, {}), eventHandler(inbox, {})] as const
+`
+
+/** Exports a block's values, because only then must the compiler name their types. */
+function asModule(code: string): string {
+  if (code.trimStart().startsWith('{')) return `export const route: Route = ${code}`
+  const source = ts.createSourceFile('block.ts', `${code}\nexport {}`, ts.ScriptTarget.Latest, true)
+  const exported = (statement: ts.Statement): boolean =>
+    (ts.isVariableStatement(statement) || ts.isFunctionDeclaration(statement)) && !statement.getText().startsWith('export')
+  return source.statements.map((one) => `${exported(one) ? 'export ' : ''}${atTopLevel(one)};`).join('\n')
+}
+
+/** A reader puts a block into a constructor or an async function. The template's modules allow neither `this` nor `await`. */
+function atTopLevel(node: ts.Node): string {
+  if (node.kind === ts.SyntaxKind.ThisKeyword) return 'scope'
+  if (ts.isAwaitExpression(node)) return `awaited(${atTopLevel(node.expression)})`
+  if (ts.isFunctionLike(node) || ts.isClassLike(node)) return node.getText()
+  const { text } = node.getSourceFile()
+  let [result, position] = ['', node.getStart()]
+  node.forEachChild((child) => {
+    result += text.slice(position, child.getStart()) + atTopLevel(child)
+    position = child.end
+  })
+  return result + text.slice(position, node.end)
+}
