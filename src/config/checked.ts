@@ -40,6 +40,7 @@ function adviceOnUnknown({ code, keys, inst }: z.core.$ZodRawIssue, listedIn?: s
   const key = String((keys as readonly string[])[0])
   const isDestination = known.includes('format') && known.includes('maxBytes')
   if (isDestination && ONLY_SOME_KINDS.has(key)) return ONLY_SOME_KINDS.get(key)
+  if (key === 'fifo' && known.includes('order')) return 'For FIFO, set order to "fifo"'
   const meant = nearest(key, known)
   if (meant !== undefined) return `Did you mean ${meant}?`
   return `Remove it; ${listedIn === undefined ? `the valid ones are ${known.join(', ')}` : `${listedIn} lists the valid ones`}`

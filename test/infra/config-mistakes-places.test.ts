@@ -178,7 +178,7 @@ const mistakes: readonly Mistake[] = [
   [
     'a queue that is half FIFO',
     { destinations: { bus: { type: 'sqs', create: { fifo: true } } }, routes: [] },
-    'destinations.bus.create.fifo is not a property here. Remove it; docs/reference/configuration.md lists the valid ones',
+    'destinations.bus.create.fifo is not a property here. For FIFO, set order to "fifo"',
   ],
   [
     'a queue that forgets a message before it is received',
