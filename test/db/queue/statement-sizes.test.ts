@@ -339,7 +339,9 @@ test('beyond the counted events, the backlog still has the ages and each event t
     await rig.query(`UPDATE outbox.queue SET ${change} WHERE event_id = '${id}'`)
     await rig.query(`UPDATE outbox.queue SET due_at = ${ago(9_000_000)}, acknowledged = TRUE WHERE event_id = '${acknowledged}'`)
   }
-  const lowered = sourceOf('backlog').replace(`LIMIT ${maxCountedEvents}`, 'LIMIT 3')
+  const lowered = sourceOf('backlog')
+    .replace(`LIMIT ${maxCountedEvents}`, 'LIMIT 3')
+    .replace(`OFFSET ${maxCountedEvents - 1}`, 'OFFSET 2')
   await rig.query(rig.engine === 'mysql' ? lowered : `SET LOCAL search_path = outbox; ${lowered}`)
 
   const minutes = (seconds: number) => Math.floor(seconds / 60)

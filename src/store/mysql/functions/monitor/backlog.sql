@@ -11,9 +11,20 @@ WITH counts AS (
     COUNT(IF(q.failed_at IS NULL AND q.due_at > UTC_TIMESTAMP(3), 1, NULL)) AS scheduled,
     COUNT(IF(q.failed_at IS NULL AND q.tries > 0, 1, NULL)) AS retrying,
     COUNT(IF(q.acknowledged, 1, NULL)) AS acknowledged,
-    COUNT(IF(q.acknowledged, NULL, q.failed_at)) AS failed,
-    COUNT(DISTINCT IF(q.failed_at IS NULL, NULL, q.ordering_key)) AS blocked_keys
-  FROM (SELECT destination, due_at, failed_at, ordering_key, tries, acknowledged FROM outbox.queue LIMIT 2000000) q
+    COUNT(IF(q.acknowledged, NULL, q.failed_at)) AS failed
+  -- A derived table with a LIMIT would be copied to disk.
+  FROM outbox.queue q FORCE INDEX (PRIMARY)
+  WHERE q.seq <= COALESCE(
+    (SELECT seq FROM outbox.queue FORCE INDEX (PRIMARY) ORDER BY seq LIMIT 1 OFFSET 1999999),
+    (SELECT MAX(seq) FROM outbox.queue)
+  )
+  GROUP BY q.destination
+),
+-- Among the counts above, a DISTINCT would sort every queued event on disk.
+blocked AS (
+  SELECT q.destination, COUNT(DISTINCT q.ordering_key) AS blocked_keys
+  FROM (SELECT destination, ordering_key FROM outbox.queue FORCE INDEX (queue_failed) WHERE failed_at IS NOT NULL LIMIT 2000000) q
+  WHERE q.ordering_key IS NOT NULL
   GROUP BY q.destination
 ),
 -- Each of these two is a loose index scan, with one lookup for each destination.
@@ -52,7 +63,7 @@ SELECT
   COALESCE(counts.acknowledged, 0) AS acknowledged,
   GREATEST(COALESCE(counts.failed, 0), oldest_failed.failed_at IS NOT NULL) AS failed,
   TIMESTAMPDIFF(MICROSECOND, oldest_failed.failed_at, UTC_TIMESTAMP(3)) DIV 1000 AS oldest_failed_ms,
-  COALESCE(counts.blocked_keys, 0) AS blocked_keys
+  COALESCE(blocked.blocked_keys, 0) AS blocked_keys
 -- MySQL has no FULL JOIN.
 FROM (
   SELECT name FROM outbox.destinations
@@ -69,6 +80,7 @@ LEFT JOIN (
   FROM outbox.destinations
 ) d ON d.name = known.name
 LEFT JOIN counts ON counts.destination = known.name
+LEFT JOIN blocked ON blocked.destination = known.name
 LEFT JOIN oldest_waiting oldest_due ON oldest_due.destination = known.name AND oldest_due.due_at <= UTC_TIMESTAMP(3)
 LEFT JOIN oldest_failed ON oldest_failed.destination = known.name
 WHERE d.configured OR counts.destination IS NOT NULL OR oldest_failed.destination IS NOT NULL

@@ -62,7 +62,11 @@ BEGIN
     p_actor,
     p_action,
     p_reason,
-    CAST(p_filter AS json),
+    -- With a part, the ids are one batch of the operator's filter, and event_ids has them already.
+    CASE
+      WHEN CAST(p_filter AS json) -> 'part' IS NULL THEN CAST(p_filter AS json)
+      ELSE CAST(CAST(p_filter AS jsonb) - 'ids' - 'part' AS json)
+    END,
     p_request,
     v_ids,
     CASE WHEN v_target IS NULL THEN v_destinations ELSE array_fill(v_target, ARRAY[cardinality(v_ids)]) END
