@@ -1,8 +1,16 @@
 // A list's filters may fit several indexes, and nobody knows in advance which is the most selective. So this reads one page of
 // each index in turn, and stops as soon as one has the whole answer. A list costs a small multiple of what its best index costs.
 import type { SqlParameter, SqlRow } from '../../core/ports/index.js'
-import { type AccessPath, accessPathsTo, type IndexRange, isTimed, type ListContext, type ListedTable } from './list-searches.js'
-import { endOfPage, matchesInPage, type RangePage } from './list-sql.js'
+import {
+  type AccessPath,
+  accessPathsTo,
+  ALL_ROWS,
+  type IndexRange,
+  isTimed,
+  type ListContext,
+  type ListedTable,
+} from './list-searches.js'
+import { endOfPage, endsOfSlices, exceedsRows, matchesInPage, type RangePage } from './list-sql.js'
 import { integer, integerOrNull, text } from '../shared/row.js'
 
 /** The first page has at least this many entries, and each further one is `GROWTH` times as large, up to the maximum. */
@@ -43,6 +51,22 @@ export async function searchInPages(
     return endMs !== undefined && endMs === after ? endMs + sign : endMs
   }
 
+  /** One transaction can give millions of events the same time, so a list of all matches divides such a page by their ids. */
+  async function* slicesOf(range: IndexRange, page: RangePage): AsyncGenerator<RangePage, void, void> {
+    const ends =
+      search.limit === ALL_ROWS && range.table === 'events' ? await read(endsOfSlices(reader, range, page, pageRows)) : []
+    if (ends.length === 0) yield page
+    let first: string | undefined
+    for (const end of ends) {
+      const last = text(end, 'id')
+      if (first !== undefined) {
+        const isDense = (await read(exceedsRows(reader, { first, last }, integer(end, 'total')))).length === 0
+        yield { ...page, slice: { first, last, isDense } }
+      }
+      first = last
+    }
+  }
+
   async function* scanRange(range: IndexRange): Scan {
     if (range.order === undefined) {
       while ((await findEnd(range, undefined)) !== undefined) yield
@@ -51,7 +75,10 @@ export async function searchInPages(
     const found: SqlRow[] = []
     for (let after: RangePage['after']; ;) {
       const through = await findEnd(range, after)
-      found.push(...(await readPage(range, { after, through }, search.limit - found.length)))
+      for await (const page of slicesOf(range, { after, through })) {
+        for (const row of await readPage(range, page, search.limit - found.length)) found.push(row)
+        if (page.slice !== undefined) yield
+      }
       if (through === undefined || found.length >= search.limit) return found
       after = through
       yield

@@ -18,6 +18,15 @@ type Parameters = Record<string, SqlParameter>
 export interface RangePage {
   readonly after?: string | number | undefined
   readonly through?: string | number | undefined
+  readonly slice?: PageSlice
+}
+
+/** The events of a page that have the ids from `first` through `last`. */
+export interface PageSlice {
+  readonly first: string
+  readonly last: string
+  /** True if the primary key has fewer entries between these ids than the whole page has. */
+  readonly isDense?: boolean
 }
 
 export const directionOf = ({ order }: EventSearch): string => (order === 'oldest' ? 'ASC' : 'DESC')
@@ -73,6 +82,38 @@ export function endOfPage(context: ListContext, range: IndexRange, after: RangeP
   return { sql, parameters, repeatable: true }
 }
 
+/** Selects the `id` at both ends of each slice of `rows` events, and their `total`, if a page of `events` has over two slices. */
+export function endsOfSlices(context: ListContext, range: IndexRange, page: RangePage, rows: number): SqlStatement {
+  const parameters: Parameters = {}
+  const sql = `SELECT ${context.dialect.asText('n.id')} AS id, n.total
+    FROM (
+      SELECT ${hintOf(range)} e.id, ROW_NUMBER() OVER (ORDER BY e.id) AS nth, COUNT(*) OVER () AS total
+      FROM ${context.outbox}.events e
+      WHERE ${inPage(context, range, page, parameters)}
+    ) n
+    WHERE n.total > ${2 * rows}
+      AND (MOD(n.nth - 1, ${rows}) = 0 OR n.nth = n.total)
+    ORDER BY n.nth`
+  return { sql, parameters, repeatable: true }
+}
+
+/** Selects a row if more than `rows` events of any page have their ids within a slice. */
+export function exceedsRows(context: ListContext, slice: PageSlice, rows: number): SqlStatement {
+  const parameters: Parameters = {}
+  const sql = `SELECT 1 AS found
+    FROM ${context.outbox}.events e
+    WHERE ${inSlice(context, slice, parameters)}
+    ORDER BY e.id
+    LIMIT 1 ${context.dialect.offset(rows)}`
+  return { sql, parameters, repeatable: true }
+}
+
+function inSlice({ dialect }: ListContext, slice: PageSlice | undefined, parameters: Parameters): string {
+  if (slice === undefined) return 'true'
+  Object.assign(parameters, { first_id: slice.first, last_id: slice.last })
+  return `e.id BETWEEN ${dialect.eventId(':first_id')} AND ${dialect.eventId(':last_id')}`
+}
+
 /** Returns the query for the first matches in one page of a range. */
 export function matchesInPage(
   table: ListedTable,
@@ -89,8 +130,10 @@ export function matchesInPage(
     const lacksReceipt = dialect.notExists(`${outbox}.receipts s WHERE s.event_id = e.id AND ${hasOutcome(search)}`)
     const isNotQueued = dialect.notExists(`${outbox}.queue q WHERE q.event_id = e.id`)
     const hasRow = table === 'events' ? `NOT (${lacksReceipt} AND ${isNotQueued})` : 'true'
-    const condition = `${isInPage} AND CASE WHEN ${all(ofEvent)} THEN ${hasRow} END`
-    return matchesOfEvents(table, context, parameters, condition, limit, hintOf(range))
+    const isInSlice = inSlice(context, page.slice, parameters)
+    const [index, indexed, other] = page.slice?.isDense ? ['PRIMARY', isInSlice, isInPage] : [range.index, isInPage, isInSlice]
+    const condition = `${indexed} AND CASE WHEN ${all([other, ...ofEvent])} THEN ${hasRow} END`
+    return matchesOfEvents(table, context, parameters, condition, limit, hintOf({ ...range, index }))
   }
   // The row's copy of the type saves most lookups of the event.
   const ofType = search.eventType === undefined ? [] : ['COALESCE(s.event_type = :eventtype, true)']
@@ -159,7 +202,7 @@ function inPage({ dialect, search }: ListContext, range: IndexRange, page: Range
   if (order === undefined) return condition
 
   const { position } = order
-  const compare = (operator: string, bound: keyof RangePage): readonly string[] => {
+  const compare = (operator: string, bound: 'after' | 'through'): readonly string[] => {
     const limit = page[bound]
     if (limit === undefined) return []
     parameters[bound] = limit

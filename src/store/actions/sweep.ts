@@ -1,0 +1,146 @@
+// A sweep reads the queue once, and hands out an action's events in batches. A search for the oldest events would read the whole
+// queue for each batch, because PostgreSQL has no index by `seq`.
+import type { SqlExecutor, SqlParameter, SqlRow } from '../../core/ports/index.js'
+import { engineOf } from '../engine.js'
+import { readHighestSeq } from '../paging/keyset-pages.js'
+import type { SqlDialect } from '../shared/dialect.js'
+import type { ActionName, OperatorAction } from '../shared/engine-port.js'
+import { text } from '../shared/row.js'
+import { conditionsFor } from '../shared/search.js'
+import { countQueued } from './actions.js'
+
+/** One statement merges the queues of all sources, and the Data API limits its length. */
+export const MAX_SWEPT_SOURCES = 100
+const END_OF_KEY = '9223372036854775807'
+
+type Batch = Pick<OperatorAction, 'action' | 'filter' | 'maxRows'>
+type Parameters = Record<string, SqlParameter>
+
+interface Sweep extends Batch {
+  readonly queue: string
+  readonly dialect: SqlDialect
+  /** The condition that a row `s` matches the filter. */
+  readonly matches: string
+  readonly read: (sql: string, parameters: Parameters) => Promise<readonly SqlRow[]>
+}
+
+/** The rows that each action takes in the order of their ids. The action checks its exact conditions under its locks. */
+const takenById: Readonly<Record<Exclude<ActionName, 'replay'>, string>> = {
+  discard: 's.ordering_key IS NULL',
+  reroute: 's.ordering_key IS NULL',
+  redrive: 's.failed_at IS NOT NULL',
+  release: 's.failed_at IS NOT NULL AND s.ordering_key IS NOT NULL',
+  acknowledge: 'NOT s.acknowledged',
+  send: 's.next_at IS NOT NULL',
+}
+
+/** Yields the batches of an action. The caller must apply each before it asks for the next. */
+export async function* sweepQueue(
+  executor: SqlExecutor,
+  schema: string,
+  batch: Batch & { readonly action: keyof typeof takenById },
+): AsyncGenerator<Batch, void, void> {
+  const { action, filter } = batch
+  const { quoted, dialect } = await engineOf(executor)
+  const values: Parameters = filter.to === undefined ? {} : { to: filter.to }
+  const matchesFilter = conditionsFor({ ...filter, part: {} }, values, dialect).ofQueue(quoted(schema))
+  const sweep: Sweep = {
+    ...batch,
+    queue: `${quoted(schema)}.queue`,
+    dialect,
+    matches: filter.to === undefined ? matchesFilter : `s.destination <> :to AND ${matchesFilter}`,
+    read: async (sql, own) => (await executor.execute({ sql, parameters: { ...values, ...own }, repeatable: true })).rows,
+  }
+  // A discard keeps the order of a key too, so that it can be taken back one period at a time. The keys come first, because an
+  // event can leave its key, but never joins one.
+  if (action === 'reroute' || action === 'discard') {
+    if (filter.destination !== undefined) yield* byKey(sweep, [filter.destination])
+    else {
+      // A newer event could follow one of its key at a destination that is not among these sources.
+      const matches = `${sweep.matches} AND s.seq <= ${(await readHighestSeq(executor, schema)) ?? 0}`
+      const sources = (await countQueued(executor, schema, filter)).map(({ destination }) => destination)
+      yield* byKey({ ...sweep, matches }, sources)
+    }
+  }
+  yield* byId({ ...sweep, matches: `${sweep.matches} AND ${takenById[action]}` })
+}
+
+/** Takes one key after another, each in its order across all sources. Only the key at the end of a page spans two batches. */
+async function* byKey(sweep: Sweep, destinations: readonly string[]): AsyncGenerator<Batch, void, void> {
+  const sources = destinations.filter((name) => name !== sweep.filter.to)
+  if (sources.length === 0) return
+  const names = Object.fromEntries(sources.map((name, nth) => [`source_${nth}`, name]))
+  const atSources = (condition: string, order = 's.ordering_key, s.seq'): string =>
+    Object.keys(names)
+      .map((name) => firstRows(sweep, 'queue_key', `s.destination = :${name} AND ${condition}`, order))
+      .join(' UNION ALL ')
+  const seq = `CAST(:seq AS ${sweep.dialect.bigintType})`
+  const ahead = `${atSources(`s.ordering_key = :key AND s.seq >= ${seq}`)} UNION ALL ${atSources('s.ordering_key > :key')}`
+  const leftBehind = `SELECT 1 AS found
+    FROM (${atSources(`s.ordering_key = :key AND s.seq < ${seq}`, 's.seq DESC')}) s
+    WHERE ${sweep.matches}
+    LIMIT 1`
+  for (let from = { ...names, key: '', seq: END_OF_KEY }; ;) {
+    const { ids, next } = await readPage(sweep, ahead, ['ordering_key', 'seq'], from)
+    // The previous batch has skipped an event of this key that was in flight, so the rest must wait for the next sweep.
+    if (sweep.action === 'reroute' && from.seq !== END_OF_KEY && (await sweep.read(leftBehind, from)).length > 0) {
+      from = { ...from, seq: END_OF_KEY }
+      continue
+    }
+    // On MySQL, the last event's rows at the other sources may be in the next page. They move with it.
+    if (ids.length > 0) yield batchOf({ ...sweep, maxRows: sweep.maxRows + sources.length - 1 }, ids)
+    if (next === undefined) return
+    from = { ...names, key: text(next, 'k'), seq: text(next, 'seq') }
+  }
+}
+
+async function* byId(sweep: Sweep): AsyncGenerator<Batch, void, void> {
+  for (let from: Parameters = {}; ;) {
+    const condition = 'id' in from ? `s.event_id >= ${sweep.dialect.eventId(':id')}` : 'TRUE'
+    const { ids, next } = await readPage(sweep, firstRows(sweep, 'queue_event', condition, 's.event_id'), ['event_id'], from)
+    if (ids.length > 0) yield batchOf(sweep, ids)
+    if (next === undefined) return
+    from = { id: text(next, 'id') }
+  }
+}
+
+/** `part` keeps the ids out of the filter in the audit log, which has them as the entry's events. */
+function batchOf({ action, filter, maxRows }: Batch, ids: readonly string[]): Batch {
+  return { action, filter: { ...filter, ids, part: {} }, maxRows }
+}
+
+/** Selects a page of an index's range, and one more row. The hint keeps MySQL on that index, and the offset PostgreSQL. */
+function firstRows({ queue, dialect, maxRows }: Sweep, index: string, condition: string, order: string): string {
+  return `(SELECT /*+ INDEX(s ${index}) */ s.* FROM ${queue} s
+    WHERE ${condition}
+    ORDER BY ${order} LIMIT ${maxRows + 1} ${dialect.offset(0)})`
+}
+
+/** Returns the matching events of a page, and the row at which the next page begins. Rows at the same position stay together. */
+async function readPage(
+  { dialect, matches, maxRows, read }: Sweep,
+  ranges: string,
+  position: readonly string[],
+  from: Parameters,
+): Promise<{ readonly ids: readonly string[]; readonly next: SqlRow | undefined }> {
+  // The names of the columns are short, because the Data API repeats them in each row of its limited response.
+  const sql = `WITH page AS (
+      SELECT s.event_id, s.ordering_key, s.seq, (${matches}) AS is_match
+      FROM (${ranges}) s
+      ORDER BY ${position.join(', ')}
+      LIMIT ${maxRows + 1}
+    ),
+    next_row AS (
+      SELECT * FROM page ORDER BY ${position.join(', ')} LIMIT 1 OFFSET ${maxRows}
+    )
+    SELECT ${dialect.asText('n.event_id')} AS id, n.ordering_key AS k, ${dialect.asText('n.seq')} AS seq
+    FROM next_row n
+    UNION ALL
+    SELECT ${dialect.asText('p.event_id')}, NULL, NULL
+    FROM page p
+    WHERE p.is_match
+      AND ((${position.map((column) => `p.${column}`).join(', ')}) = (SELECT ${position.join(', ')} FROM next_row)) IS NOT TRUE`
+  const rows = await read(sql, from)
+  const next = rows.find((row) => row['seq'] !== null)
+  return { ids: [...new Set(rows.filter((row) => row !== next).map((row) => text(row, 'id')))], next }
+}
