@@ -3,7 +3,7 @@ import type { DestinationState } from '../../operations/format/destination-state
 import { shortTarget } from '../../operations/format/text.js'
 import type { Overview } from '../contract.js'
 import { eventsAddress } from './shared/address.js'
-import { numberText, destinationLabel, shortAge } from './shared/format.js'
+import { numberText, destinationLabel, queuedText, shortAge } from './shared/format.js'
 import { useOutbox } from './shared/outbox.js'
 
 /** Shows each destination with its state, its backlog and its deliveries in the last hour. */
@@ -79,8 +79,10 @@ export function Destinations({ now }: { readonly now: Overview }) {
   )
 }
 
-const Amount = ({ count, address }: { readonly count: number; readonly address: string }) =>
-  count === 0 ? <>–</> : <a href={address}>{numberText(count)}</a>
+function Amount({ count, address }: { readonly count: number; readonly address: string }) {
+  const all = useOutbox().now?.destinations ?? []
+  return count === 0 ? <>–</> : <a href={address}>{queuedText(count, all)}</a>
+}
 
 interface ConditionProps {
   readonly backlog: Backlog
@@ -90,12 +92,13 @@ interface ConditionProps {
 
 function Condition({ backlog, state: { tone, text }, isPaused }: ConditionProps) {
   const { paused, retrying, suspected, acknowledged, scheduled } = backlog
+  const all = useOutbox().now?.destinations ?? []
   const notes = [
     paused === null || isPaused ? '' : `next attempt ${paused.seconds < 1 ? 'now' : `in ${shortAge(paused.seconds)}`}`,
-    paused === null && retrying > 0 ? `${numberText(retrying)} retrying` : '',
-    suspected > 0 ? `${numberText(suspected)} suspected` : '',
-    acknowledged > 0 ? `${numberText(acknowledged)} acknowledged` : '',
-    scheduled > 0 ? `${numberText(scheduled)} scheduled` : '',
+    paused === null && retrying > 0 ? `${queuedText(retrying, all)} retrying` : '',
+    suspected > 0 ? `${queuedText(suspected, all)} suspected` : '',
+    acknowledged > 0 ? `${queuedText(acknowledged, all)} acknowledged` : '',
+    scheduled > 0 ? `${queuedText(scheduled, all)} scheduled` : '',
   ].filter((note) => note !== '')
   return (
     <>

@@ -1,3 +1,5 @@
+import { areCountsLimited } from '../../core/model/backlog.js'
+import { atLeast } from '../../operations/format/text.js'
 import type { Overview } from '../contract.js'
 import { countText, shortAge } from './shared/format.js'
 
@@ -29,9 +31,10 @@ export function headlineOf(now: Overview | null, error: string | null): Headline
   // The console cannot see a consumer's queue, so good news must say how far it reaches.
   const more = `${heartbeat} Consumers' queues and dead letters are not checked here.`.trim()
   const known = now.destinations.reduce((sum, one) => sum + one.acknowledged, 0)
+  const bound = atLeast({ isPartial: areCountsLimited(now.destinations) })
   return known === 0
     ? { tone: 'good', text, more }
-    : { tone: 'warn', text: `${text} but ${countText(known, 'acknowledged event')}`, more }
+    : { tone: 'warn', text: `${text} but ${bound}${countText(known, 'acknowledged event')}`, more }
 }
 
 /** Says when the last relay pass ended. A relay that has a problem gets a card instead. */

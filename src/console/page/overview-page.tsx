@@ -1,3 +1,4 @@
+import { areCountsLimited, maxCountedEvents } from '../../core/model/backlog.js'
 import type { Overview } from '../contract.js'
 import { Destinations } from './destinations.js'
 import { headlineOf } from './headline.js'
@@ -5,7 +6,7 @@ import { Busiest, Totals } from './totals.js'
 import { Loading, ErrorBanner } from './shared/components.js'
 import { Problem } from './problem.js'
 import type { QueryResult } from './shared/use-query.js'
-import { capitalized } from './shared/format.js'
+import { capitalized, numberText } from './shared/format.js'
 
 export function OverviewPage({ answer = null, error }: QueryResult<'now'>) {
   const { tone, text, more } = headlineOf(answer, error)
@@ -38,8 +39,11 @@ function Sections({ now }: { readonly now: Overview }) {
       )}
       <Totals now={now} />
       <Destinations now={now} />
+      {areCountsLimited(now.destinations) && (
+        <p class="none">Counting stops at {numberText(maxCountedEvents)} queued events, so each count may be higher.</p>
+      )}
       {now.traffic.estimated && (
-        <p class="none">The rates and the last hour are estimates, because there are too many deliveries to count.</p>
+        <p class="none">The rates and the last hour are estimates, because there are too many events to count.</p>
       )}
       <Busiest busiest={now.traffic.busiest} />
       {fine.length > 0 && (

@@ -2,7 +2,7 @@ import { slowestOf } from '../../operations/diagnostics/throughput.js'
 import { timeLeft } from '../../operations/format/text.js'
 import type { Overview } from '../contract.js'
 import { eventsAddress } from './shared/address.js'
-import { countText, numberText, shortAge } from './shared/format.js'
+import { countText, numberText, queuedText, shortAge } from './shared/format.js'
 
 /** Shows the totals of all destinations. */
 export function Totals({ now: { destinations, throughputs } }: { readonly now: Overview }) {
@@ -17,9 +17,13 @@ export function Totals({ now: { destinations, throughputs } }: { readonly now: O
   const period = 'Over the last five minutes, or the last ten seconds at a destination with a backlog'
   const timeToDrain = timeLeft(slowestOf(rates)).replace('-', '–')
   const numbers = [
-    ['Waiting', numberText(due), 'Events that are due, neither failed nor acknowledged'],
+    ['Waiting', queuedText(due, destinations), 'Events that are due, neither failed nor acknowledged'],
     ['Oldest', due === 0 ? '–' : shortAge(oldest), 'How long the oldest of them has been due'],
-    ['Failed', numberText(total(destinations.map((one) => one.failed))), 'Events that have failed, and are not acknowledged'],
+    [
+      'Failed',
+      queuedText(total(destinations.map((one) => one.failed)), destinations),
+      'Events that have failed, and are not acknowledged',
+    ],
     ['Written per minute', numberText(total(rates.map((one) => one.written))), period],
     ['Delivered per minute', numberText(total(rates.map((one) => one.delivered))), period],
     ['Time to drain', timeToDrain, 'Estimated time until the last backlog is empty, without the events behind failed ones'],

@@ -1,4 +1,4 @@
-import type { Backlog } from '../../core/model/backlog.js'
+import { areCountsLimited, type Backlog } from '../../core/model/backlog.js'
 import type { DestinationTraffic } from '../../store/monitor/traffic.js'
 import type { DeliveryState } from './delivery-state.js'
 
@@ -10,6 +10,8 @@ export interface Throughput {
   readonly secondsLeft: number | null
   /** This is present if events wait behind a failed one. They never drain by themselves, so `secondsLeft` leaves them out. */
   readonly isBlocked?: true
+  /** This is present if the backlog was too large to count, so that `secondsLeft` is a lower bound. */
+  readonly isPartial?: true
 }
 
 export interface DestinationThroughput extends Throughput {
@@ -37,17 +39,18 @@ export function throughputOf(traffic: DestinationTraffic, { due, ageSeconds }: P
 
 /** Returns the throughput of each destination that is configured or has had traffic. */
 export function throughputsOf({ traffic, destinations, causes, nowMs }: DeliveryState): readonly DestinationThroughput[] {
+  const partial = areCountsLimited(destinations) && ({ isPartial: true } as const)
   return traffic.destinations.map((rates) => {
     const { destination } = rates
     const own = causes.filter((cause) => cause.destination === destination)
     if (!own.some(({ failed, behind }) => failed && behind > 0)) {
       const backlog = destinations.find((one) => one.destination === destination)
-      return { destination, ...throughputOf(rates, backlog ?? { due: 0, ageSeconds: 0 }) }
+      return { destination, ...throughputOf(rates, backlog ?? { due: 0, ageSeconds: 0 }), ...partial }
     }
     const free = own.filter(({ failed }) => !failed)
     const due = free.reduce((sum, { events, behind }) => sum + events + behind, 0)
     const ageSeconds = Math.max(0, ...free.map(({ oldestMs }) => (nowMs - oldestMs) / 1000))
-    return { destination, ...throughputOf(rates, { due, ageSeconds }), isBlocked: true }
+    return { destination, ...throughputOf(rates, { due, ageSeconds }), isBlocked: true, ...partial }
   })
 }
 

@@ -2,7 +2,7 @@ import { RETRY_AFTER } from '../../core/model/outcome.js'
 import type { Contrast, Trait } from '../diagnostics/contrast.js'
 import type { BlockingEvents, DeliveryError, Diagnostic, RejectedEvents } from '../diagnostics/diagnostic.js'
 import { describeBottleneck, throttlingFix } from './bottleneck-text.js'
-import { countOf, type Explanation, formatAge, quotedUnlessPlain, shortened } from './text.js'
+import { atLeast, countOf, type Explanation, formatAge, quotedUnlessPlain, shortened } from './text.js'
 
 type DiagnosticOf<Cause> = Extract<Diagnostic, { readonly cause: Cause }>
 
@@ -27,7 +27,7 @@ export function explainOutage(diagnostic: DiagnosticOf<'destination-down'>): Exp
   const state = error.kind === 'throttling' ? 'it throttles' : contrast === null ? symptom : 'it has rejected all recent requests'
   const evidence = [
     `${state}, so the relays back off; the next attempt is ${retryInSeconds < 1 ? 'now' : `in ${formatAge(retryInSeconds)}`}`,
-    ...(failed === 0 ? [] : [`${failed} of the events ${failed === 1 ? 'has' : 'have'} failed`]),
+    ...(failed === 0 ? [] : [`${atLeast(diagnostic)}${failed} of the events ${failed === 1 ? 'has' : 'have'} failed`]),
     ...(contrast === null ? [] : [describeContrast(contrast)]),
     ...describeLoss(error),
   ]
@@ -41,14 +41,14 @@ export function explainOutage(diagnostic: DiagnosticOf<'destination-down'>): Exp
 export function explainRetrying(diagnostic: DiagnosticOf<'events-retrying'>, age: string): Explanation {
   const { error, count, eventId, heals } = diagnostic
   const verb = error.kind === 'throttling' ? 'throttled' : 'rejected repeatedly'
-  const what = count <= 1 ? `event ${eventId} is ${verb},` : `${count} events are ${verb}, the oldest`
+  const what = count <= 1 ? `event ${eventId} is ${verb},` : `${atLeast(diagnostic)}${count} events are ${verb}, the oldest`
   const { evidence, advice } = explainRejections(diagnostic, `${what} for ${age}`)
   return { evidence, advice: heals ? 'the relays keep retrying' : advice }
 }
 
 export function explainFailed(diagnostic: DiagnosticOf<'events-failed'>, age: string): Explanation {
   const { count, retrying, actions } = diagnostic
-  const more = retrying === 0 ? '' : `, and ${retrying} more ${retrying === 1 ? 'is' : 'are'} still retried`
+  const more = retrying === 0 ? '' : `, and ${atLeast(diagnostic)}${retrying} more ${retrying === 1 ? 'is' : 'are'} still retried`
   const { evidence, advice } = explainRejections(diagnostic, describeFailed(diagnostic, age) + more)
   const [first] = actions
   const one = first !== undefined && 'ids' in first.filter ? `event ${diagnostic.eventId}` : null
@@ -65,7 +65,9 @@ function explainRejections(diagnostic: Diagnostic & RejectedEvents, what: string
     what + describeBlocked(diagnostic),
     ...describeAcceptance(diagnostic),
     ...describeLoss(error),
-    ...(delayed === 0 ? [] : [`${countOf(delayed, 'other event')} ${delayed === 1 ? 'is' : 'are'} late because of this`]),
+    ...(delayed === 0
+      ? []
+      : [`${atLeast(diagnostic)}${countOf(delayed, 'other event')} ${delayed === 1 ? 'is' : 'are'} late because of this`]),
     ...(slots?.evidence ?? []),
   ]
   const fix = error.advice ?? (acceptsOthers ? fixesIfOthersAccepted : fixes)[error.kind]
@@ -119,13 +121,15 @@ function describeTrait({ name, value }: Trait): string {
   }[name]
 }
 
-function describeFailed({ count, eventId }: BlockingEvents, age: string): string {
+function describeFailed(diagnostic: Diagnostic & BlockingEvents, age: string): string {
+  const { count, eventId } = diagnostic
   if (count === 0) return `event ${eventId} failed and is acknowledged`
-  return count === 1 ? `event ${eventId} failed ${age} ago` : `${count} events failed, the first ${age} ago`
+  return count === 1 ? `event ${eventId} failed ${age} ago` : `${atLeast(diagnostic)}${count} events failed, the first ${age} ago`
 }
 
-export function describeBlocked({ count, blocked, retrying = 0 }: BlockingEvents & { readonly retrying?: number }): string {
+export function describeBlocked(diagnostic: Diagnostic & BlockingEvents & { readonly retrying?: number }): string {
+  const { count, blocked, retrying = 0 } = diagnostic
   if (blocked === 0) return ''
   const [keys, them] = count + retrying > 1 ? ['their ordering keys', 'them'] : ['its ordering key', 'it']
-  return `, and ${countOf(blocked, 'later event')} of ${keys} ${blocked === 1 ? 'waits' : 'wait'} behind ${them}`
+  return `, and ${atLeast(diagnostic)}${countOf(blocked, 'later event')} of ${keys} ${blocked === 1 ? 'waits' : 'wait'} behind ${them}`
 }

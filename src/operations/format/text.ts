@@ -59,6 +59,11 @@ export function countOf(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`
 }
 
+/** Returns the words that go before a count, if counting has stopped at its limit. */
+export function atLeast({ isPartial }: { readonly isPartial?: boolean }): string {
+  return isPartial === true ? 'at least ' : ''
+}
+
 /** Formats a timestamp in UTC. */
 export function formatTimestamp(epochMs: number): string {
   return new Date(epochMs).toISOString().replace('T', ' ').replace('.000Z', 'Z')
@@ -82,5 +87,5 @@ export function timeLeft(throughput: Throughput | undefined): string {
   const { written, delivered, secondsLeft, isBlocked } = throughput
   if (secondsLeft === 0) return isBlocked ? 'blocked' : '-'
   if (secondsLeft === null) return written > delivered ? 'grows' : '?'
-  return formatAge(secondsLeft)
+  return throughput.isPartial && secondsLeft < 1 ? '?' : atLeast(throughput) + formatAge(secondsLeft)
 }

@@ -69,6 +69,19 @@ export async function readCommonestType(
   return { eventType, percent: Math.floor((100 * integer(row, 'events')) / Number(text(row, 'total'))) }
 }
 
+/** Lists the types of the oldest events at a destination, the most frequent first. */
+export async function readOldestTypes(executor: SqlExecutor, schema: string, destination: string): Promise<readonly string[]> {
+  const { quoted, dialect } = await engineOf(executor)
+  const sql = `SELECT o.event_type
+    FROM (${oldestQueued(quoted(schema), 'q.event_type', SAMPLED_EVENTS, dialect)}) o
+    WHERE o.event_type IS NOT NULL
+    GROUP BY o.event_type
+    ORDER BY COUNT(*) DESC
+    LIMIT ${MAX_GROUPS}`
+  const { rows } = await executor.execute({ sql, parameters: { destination }, repeatable: true })
+  return rows.map((row) => text(row, 'event_type'))
+}
+
 function addGroups(first: QueuedGroup, second: QueuedGroup): QueuedGroup {
   const older = (second.oldestMs ?? Infinity) < (first.oldestMs ?? Infinity) ? second : first
   return { ...older, events: first.events + second.events }

@@ -207,6 +207,28 @@ describe("the console's refresh", () => {
     await expect.poll(() => field.inputValue()).toBe('')
   })
 
+  test('the page rests after a slow refresh, and while its tab is hidden', async () => {
+    const page = await (await browser.newContext()).newPage()
+    await page.clock.install()
+    let calls = 0
+    await page.route('**/api/now', async (route) => {
+      if (++calls === 1) await page.clock.runFor(8000)
+      const response = await route.fetch()
+      await route.fulfill({ response, body: (await response.text()).replace(/"due":\d+/, '"due":2000000') })
+    })
+    const callsAfter = async (ms: number, isHidden: boolean) => {
+      await page.evaluate(`Object.defineProperty(document, 'hidden', { value: ${isHidden}, configurable: true }).hidden`)
+      await page.clock.runFor(ms)
+      await page.waitForTimeout(200)
+      return calls
+    }
+    await page.goto(console)
+    await expectVisible(page, /^at least 2.000.000$/)
+    expect([await callsAfter(60_000, false), await callsAfter(300_000, true)]).toEqual([1, 1])
+    await callsAfter(10_000, false)
+    await expect.poll(() => calls).toBeGreaterThan(1)
+  })
+
   test('the page polls while it is in use, and stops after 15 minutes', async () => {
     const context = await browser.newContext()
     const page = await context.newPage()

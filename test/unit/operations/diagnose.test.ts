@@ -184,6 +184,31 @@ It recovers automatically: the backlog will clear in about 10 minutes`,
   ])
 })
 
+describe('beyond the counted events', () => {
+  const deep = { ...up, due: 2_000_000, ageSeconds: 10_800 }
+  const sample = { ...cause, events: 50_000, behind: 7000 }
+  const rejected = { ...sample, errorCode: 'AccessDenied' }
+
+  test('the time to drain is a lower bound, from all that was counted', () => {
+    const state = { nowMs, destinations: [deep], causes: [sample], traffic: traffic(0, 3000), alarmAgeSeconds: 86_400 }
+    expect(problems(state).join()).toContain('the backlog is shrinking, and needs at least 11 hours to clear')
+    expect(timeLeft(slowestOf(throughputsOf(state as unknown as DeliveryState)))).toBe('at least 11 hours')
+  })
+
+  test.each<[string, Partial<DeliveryState>]>([
+    ['late events', { causes: [sample] }],
+    ['a stopped relay', { causes: [sample], life: { relay: pass(hour), cleanup: pass(0) } }],
+    ['rejections that delay others', { causes: [sample, rejected], traffic: traffic(0, 0) }],
+    ['failures', { causes: [rejected, { ...rejected, failed: true }] }],
+    ['an outage', { causes: [{ ...rejected, failed: true }], destinations: [{ ...deep, paused: accessDenied }] }],
+    ['a poison event', { causes: [{ ...sample, suspected: true }] }],
+  ])('each count of %s is a lower bound', (_, state) => {
+    const text = problems({ destinations: [deep], ...state }).join()
+    expect(text).toMatch(/at least \d+000 /)
+    expect(text).not.toMatch(/(?<!at least) \d+000 /)
+  })
+})
+
 test.each([
   ['nothing else waits', [], traffic(1200, 800), 'blocked'],
   ['the others are ordinary traffic', [{ ...cause, events: 3, oldestMs: nowMs }], traffic(800, 1200), 'blocked'],

@@ -1,3 +1,6 @@
+import { areCountsLimited, type Backlog } from '../../../core/model/backlog.js'
+import { atLeast } from '../../../operations/format/text.js'
+
 /** Formats a number, such as `1,204`. */
 export const numberText = (value: number) => value.toLocaleString('en', { maximumFractionDigits: value < 10 ? 1 : 0 })
 
@@ -31,3 +34,8 @@ export const utcText = (atMs: number) => `${new Date(atMs).toISOString().slice(0
 export const destinationLabel = (destination: string) => (destination === '' ? 'no route' : destination)
 
 export const capitalized = (text: string) => text.charAt(0).toUpperCase() + text.slice(1)
+
+/** Formats one of the counts of these backlogs. */
+export function queuedText(count: number, backlogs: readonly Backlog[]): string {
+  return atLeast({ isPartial: count > 0 && areCountsLimited(backlogs) }) + numberText(count)
+}

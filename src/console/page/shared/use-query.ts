@@ -10,6 +10,11 @@ export interface QueryResult<Name extends CallName> {
   readonly error: string | null
 }
 
+/** A slow call is followed by a rest of this many times its duration, so that an open page burdens a slow database little. */
+const restFactor = 10
+const slowMs = 2000
+const maxRestMs = 5 * 60_000
+
 /** Polls an API call while the page is in use. A null request disables it. */
 export function useQuery<Name extends CallName>(
   name: Name,
@@ -26,10 +31,12 @@ export function useQuery<Name extends CallName>(
     // A call that began before a refresh was requested may return data from before the user's action.
     let isOutdated = false
     let isCancelled = false
+    let restsUntilMs = 0
     const refresh = async (): Promise<void> => {
       isOutdated = isLoading
       if (isLoading) return
       isLoading = true
+      const beganMs = Date.now()
       try {
         const { answer } = await call(name, request)
         if (isCancelled) return
@@ -39,12 +46,14 @@ export function useQuery<Name extends CallName>(
         if (!isCancelled) setFailure({ key, error: messageOf(error) })
       } finally {
         isLoading = false
+        const tookMs = Date.now() - beganMs
+        restsUntilMs = tookMs < slowMs ? 0 : Date.now() + Math.min(restFactor * tookMs, maxRestMs)
         if (isOutdated && !isCancelled) void refresh()
       }
     }
     void refresh()
     const timer = setInterval(() => {
-      if (shouldPoll() && !isLoading) void refresh()
+      if (shouldPoll() && !isLoading && Date.now() >= restsUntilMs) void refresh()
     }, everySeconds * 1000)
     const forget = onRefresh(() => void refresh())
     return () => {
