@@ -109,11 +109,12 @@ function batchOf({ action, filter, maxRows }: Batch, ids: readonly string[]): Ba
   return { action, filter: { ...filter, ids, part: {} }, maxRows }
 }
 
-/** Selects a page of an index's range, and one more row. The hint keeps MySQL on that index, and the offset PostgreSQL. */
+/** Selects a page of an index's range, and one more row. To PostgreSQL, the hint is a comment. */
 function firstRows({ queue, dialect, maxRows }: Sweep, index: string, condition: string, order: string): string {
-  return `(SELECT /*+ INDEX(s ${index}) */ s.* FROM ${queue} s
-    WHERE ${condition}
-    ORDER BY ${order} LIMIT ${maxRows + 1} ${dialect.offset(0)})`
+  return dialect.firstRows(
+    `SELECT /*+ INDEX(s ${index}) */ s.* FROM ${queue} s WHERE ${condition} ORDER BY ${order}`,
+    maxRows + 1,
+  )
 }
 
 /** Returns the matching events of a page, and the row at which the next page begins. Rows at the same position stay together. */

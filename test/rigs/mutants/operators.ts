@@ -199,6 +199,14 @@ export const mutantsOfOperators: readonly Mutant[] = [
     killers: [{ file: 'test/db/queue/statement-sizes.test.ts', test: 'reroutes no event past an earlier one of its key' }],
   },
   {
+    name: 'sweep-passes-a-skipped-event',
+    breaks: 'a reroute with --limit all moves events past an earlier one of their key that was in flight',
+    file: 'src/store/actions/sweep.ts',
+    find: "sweep.action === 'reroute' &&",
+    replace: 'false &&',
+    killers: [{ file: 'test/db/queue/limit-all.test.ts', test: 'moves nothing past an event that is in flight' }],
+  },
+  {
     name: 'replay-counts-receipts',
     breaks: 'a replay of events with several receipts stops before its limit',
     file: CHOOSE,

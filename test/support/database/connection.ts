@@ -55,7 +55,7 @@ export function executorOn(pool: Pick<pg.Pool, 'query'>): SqlExecutor {
     serverVersion: () => Promise.resolve('PostgreSQL'),
     async execute({ sql, parameters = {} }) {
       const names: string[] = []
-      const text = sql.replace(/(?<!:):([a-z_]+)/g, (_, name: string) => {
+      const text = sql.replace(/(?<!:):([a-z_][a-z_\d]*)/g, (_, name: string) => {
         if (!names.includes(name)) names.push(name)
         return `$${names.indexOf(name) + 1}`
       })
