@@ -36,7 +36,7 @@ export const mutantsOfTheModel: readonly Mutant[] = [
   again('cleanup-without-the-undelivered-check', 'cleanup removes what is past its retention'),
   again('act-on-what-a-relay-holds', 'an action leaves events in flight alone', {
     file: MYSQL_OPERATIONS,
-    find: 's.seq MEMBER OF (l.events)',
+    find: 'l.seq = s.seq',
     replace: 'FALSE',
     killers: DRY_RUN,
   }),

@@ -21,7 +21,7 @@ export const mutantsOfOperators: readonly Mutant[] = [
     killers: [{ file: EVENT_ACTIONS, test: 'an action skips events in flight' }],
     mysql: {
       file: mysqlFunction('choose_again'),
-      find: 'queued.seq MEMBER OF (lease.events)',
+      find: 'in_flight.seq = queued.seq',
       replace: 'FALSE',
       killers: [{ file: RACES, test: 'skips events that a relay claimed while it waited' }],
     },

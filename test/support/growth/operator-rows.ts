@@ -1,0 +1,215 @@
+import { expect } from 'vitest'
+import { handleCall } from '../../../src/console/handlers.js'
+import { maxCountedEvents } from '../../../src/core/model/backlog.js'
+import { SqlError } from '../../../src/core/model/errors.js'
+import type { SqlDatabase } from '../../../src/core/ports/index.js'
+import { executeInBatches } from '../../../src/operations/actions/batches.js'
+import type { EventIntent } from '../../../src/operations/actions/catalogue.js'
+import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
+import { checkHealth } from '../../../src/operations/diagnostics/health.js'
+import { listEvents } from '../../../src/store/list/events.js'
+import { ALL_ROWS } from '../../../src/store/list/list-searches.js'
+import { readSqlSources } from '../../../src/store/schema-files.js'
+import { mysqlRoutines } from '../../../src/store/shared/generated.js'
+import type { PlanRig } from '../database/plan-rig.js'
+import type { GrowthRow } from './row.js'
+
+/** A batch, a page and every cap have this size here, so that thousands of events stand for millions. */
+const CAP = 50
+
+/** PostgreSQL scans a table of a few pages for each lookup, which would hide any growth. It is also that much faster. */
+const scaleOf = ({ engine }: PlanRig): number => (engine === 'postgres' ? 8 : 1)
+
+/** The values are SQL that may use the number `i`. */
+interface Backlog {
+  readonly type?: string
+  readonly key?: string
+  readonly destination?: string
+  readonly state?: 'due' | 'failed' | 'waiting for a retry'
+  readonly hasGrowingIds?: true
+}
+
+/** Writes events in one statement, three hours ago. */
+async function write({ session: { query }, engine, series, nowPlusMs }: PlanRig, size: number, backlog: Backlog): Promise<void> {
+  const { type = `CONCAT('A', i % 2)`, key = 'NULL', destination = `'q'`, state = 'due', hasGrowingIds } = backlog
+  const digits = hasGrowingIds ? `LPAD(CONCAT(i, ''), 12, '0')` : `LEFT(MD5(CONCAT(i, '')), 12)`
+  const id = `CAST(CONCAT('00000000-0000-4000-8000-', ${digits}) AS ${engine === 'mysql' ? 'CHAR' : 'uuid'})`
+  const earlier = nowPlusMs('-10800000')
+  await query(`INSERT INTO outbox.events (id, event_type, ordering_key, destination, payload, created_at)
+    SELECT ${id}, ${type}, ${key}, ${destination}, '{}', ${earlier} FROM ${series(size)}`)
+  if (state === 'failed') await query(`UPDATE outbox.queue SET next_at = NULL, failed_at = ${earlier}`)
+  if (state === 'waiting for a retry') await query(`UPDATE outbox.queue SET next_at = ${nowPlusMs('3600000')}`)
+}
+
+/** Counts what a command reads. On PostgreSQL, each statement needs its own transaction, or no deleted row would ever be dead. */
+async function readsOf({ session, engine }: PlanRig, command: (database: SqlDatabase) => Promise<unknown>): Promise<number> {
+  if (engine === 'mysql') return (await session.measure(() => command(session.executor as SqlDatabase))).entries
+  let reads = 0
+  let previous: Promise<unknown> = Promise.resolve()
+  const execute: SqlDatabase['execute'] = async (statement) => {
+    const measured = previous.then(() => session.measure(() => session.executor.execute(statement)))
+    previous = measured
+    const { result, entries } = await measured
+    reads += entries
+    return result
+  }
+  await command({ ...session.executor, execute } as SqlDatabase)
+  return reads
+}
+
+const lowerCaps = (sql: string): string =>
+  sql
+    .replaceAll(/\bLIMIT (2000000|50000|10000)\b/g, `LIMIT ${CAP}`)
+    .replace(`OFFSET ${maxCountedEvents - 1}`, `OFFSET ${CAP - 1}`)
+
+/** Lowers the caps in each statement, and scales the backlog's counts up, so that they reach the real cap. */
+const withSmallCaps = (database: SqlDatabase): SqlDatabase => ({
+  ...database,
+  execute: async (statement) => {
+    const parameters = { ...statement.parameters, ...(statement.parameters?.['rows'] !== undefined && { rows: CAP }) }
+    const result = await database.execute({ ...statement, parameters, sql: lowerCaps(statement.sql) })
+    const rows = result.rows.map((row) => ('due' in row ? { ...row, due: (Number(row['due']) * maxCountedEvents) / CAP } : row))
+    return { ...result, rows }
+  },
+})
+
+function installBacklog({ engine, session }: PlanRig, change: (sql: string) => string): Promise<unknown> {
+  const { text } = readSqlSources(engine, mysqlRoutines).functions.find(({ path }) => path === 'functions/backlog.sql')!
+  return session.query(`${engine === 'mysql' ? '' : 'SET LOCAL search_path = outbox;'} ${change(text)}`)
+}
+
+/** Counts the rows that the monitor sorts on MySQL. On PostgreSQL, it fails if the monitor writes a temporary file. */
+async function sortedByMonitor({ engine, session: { query, store, measure } }: PlanRig): Promise<number> {
+  if (engine === 'postgres') {
+    await measure(() => query(`SET LOCAL work_mem = 64; SET LOCAL temp_file_limit = 0`).then(() => store.backlog())).finally(() =>
+      query('ROLLBACK'),
+    )
+    return 0
+  }
+  const soFar = async () => Number((await query(`SHOW SESSION STATUS LIKE 'Sort_rows'`))[0]?.['Value'])
+  const before = await soFar()
+  await store.backlog()
+  return (await soFar()) - before
+}
+
+/** Two thirds of the events are in five keys. */
+const mixedKeys = `CASE WHEN i % 3 > 0 THEN CONCAT('k', i % 5) END`
+
+const actions: readonly (readonly [name: string, intent: EventIntent, backlog: Backlog])[] = [
+  ['discard', { action: 'discard', filter: {} }, { key: mixedKeys, destination: `CASE i % 2 WHEN 0 THEN 'q' ELSE 'other' END` }],
+  ['reroute', { action: 'reroute', filter: { destination: 'q', to: 'other' } }, { key: mixedKeys }],
+  ['reroute of half a key', { action: 'reroute', filter: { destination: 'q', eventType: 'A0', to: 'other' } }, { key: `'k'` }],
+  ['retry of failed events', { action: 'redrive', filter: {} }, { state: 'failed' }],
+  ['retry of pending events', { action: 'send', filter: { status: 'pending' } }, { state: 'waiting for a retry' }],
+  ['release', { action: 'release', filter: {} }, { state: 'failed', key: `CONCAT('k', i)` }],
+  ['acknowledge', { action: 'acknowledge', filter: { destination: 'q' } }, {}],
+]
+
+const runAll = (rig: PlanRig, intent: EventIntent, events: number): Promise<number> =>
+  readsOf(rig, async (database) => {
+    const options = { batchEvents: CAP * scaleOf(rig), onBatch: () => undefined }
+    const report = await executeInBatches(database, 'outbox', intent, { actor: 'test', reason: 'test' }, options)
+    expect(report).toMatchObject({ isUnfinished: false, result: { events } })
+  })
+
+const rows: readonly (Omit<GrowthRow, 'size'> & Partial<GrowthRow>)[] = [
+  ...actions.map(([name, intent, backlog]) => ({
+    name: `${name} with --limit all`,
+    play: async (rig: PlanRig, size: number) => {
+      await write(rig, size, backlog)
+      // A reroute looks up its receipts, so that table needs more than a few pages too.
+      await rig.session.query(`INSERT INTO outbox.receipts (event_id, destination, at, outcome, attempts)
+        SELECT ${rig.uuid}, 'q', ${rig.nowPlusMs('0')}, 'delivered', 1 FROM ${rig.series(100 * scaleOf(rig))}`)
+      const reads = await runAll(rig, intent, intent.filter.eventType === undefined ? size : size / 2)
+      return { bounded: { 'the command, for each event': reads / size } }
+    },
+  })),
+  {
+    name: 'an action beside as many settled leases as events',
+    size: 4,
+    window: { postgres: 200_000, mysql: 0 },
+    play: async (rig, size) => {
+      await write(rig, size, {})
+      await rig.session.query(`INSERT INTO outbox.leases (token, destination, relay, taken_at, until, events)
+        SELECT ${rig.uuid}, 'q', 'test', ${rig.nowPlusMs('0')}, ${rig.nowPlusMs('3600000')}, '${rig.engine === 'mysql' ? '[]' : '{}'}'
+        FROM ${rig.series(25 * size)}`)
+      return { linear: { 'the command': await runAll(rig, { action: 'discard', filter: {} }, size) } }
+    },
+  },
+  {
+    name: 'the monitor',
+    size: 30,
+    play: async (rig, size) => {
+      await write(rig, size, {})
+      return { bounded: { 'its sorts': await sortedByMonitor(rig) } }
+    },
+  },
+  {
+    name: 'a look at a backlog beyond the caps',
+    window: { postgres: 0, mysql: 500 },
+    play: async (rig, size) => {
+      await write(rig, size, { key: mixedKeys })
+      await rig.session.query(`UPDATE outbox.queue SET destination = '' WHERE event_type = 'A0'`)
+      await rig.analyze()
+      const look = (command: (database: SqlDatabase) => Promise<unknown>) => readsOf(rig, (real) => command(withSmallCaps(real)))
+      const outbox = { databaseName: 'test', schema: 'outbox', actor: 'test', mayWrite: false }
+      const search = { status: 'pending', destination: 'q', order: 'newest', limit: 5 } as const
+      await installBacklog(rig, lowerCaps)
+      try {
+        return {
+          bounded: {
+            monitor: (await rig.session.measure(() => rig.session.store.backlog())).entries,
+            status: await look(async (database) =>
+              expect((await readDeliveryState(database, 'outbox')).unroutedTypes).toEqual(['A0']),
+            ),
+            overview: await look((database) => handleCall({ ...outbox, database }, 'now', {})),
+            list: await look((database) => listEvents(database, 'outbox', search, { pageRows: CAP })),
+          },
+          linear: {
+            doctor: await look(async (database) =>
+              expect(await checkHealth(database, { schema: 'outbox', timeoutMs: 60_000 })).not.toHaveProperty('error'),
+            ),
+          },
+        }
+      } finally {
+        await installBacklog(rig, (sql) => sql)
+      }
+    },
+  },
+  {
+    name: 'list with --limit all, through the Data API, of one transaction',
+    size: 110,
+    play: async (rig, size) => {
+      await write(rig, size, { type: `'A0'`, hasGrowingIds: true })
+      const pageRows = CAP * scaleOf(rig)
+      const reads = await readsOf(rig, async (database) => {
+        const execute: SqlDatabase['execute'] = async (statement) => {
+          const result = await database.execute(statement)
+          if (result.rows.length > 2 * pageRows) throw new SqlError('oversize', 'the response is too large', { errorName: 'X' })
+          return result
+        }
+        const search = { eventType: 'A0', order: 'oldest', limit: ALL_ROWS } as const
+        expect(await listEvents({ ...database, execute }, 'outbox', search, { pageRows })).toHaveLength(size)
+      })
+      return { linear: { 'the command': reads } }
+    },
+  },
+  {
+    name: "the cleanup's discard of failed events",
+    size: 60,
+    play: async (rig, size) => {
+      await write(rig, size, { state: 'failed' })
+      const { result, entries } = await rig.session.measure(() => rig.session.store.discardFailed(60, CAP))
+      expect(result).toBe(CAP)
+      return { bounded: { 'one batch': entries } }
+    },
+  },
+]
+
+/** An operator looks at a backlog, or changes all of it. */
+export const operatorRows: readonly GrowthRow[] = rows.map((row) => ({
+  size: 120,
+  inCi: true,
+  ...row,
+  play: (rig, size) => row.play(rig, size * scaleOf(rig)),
+}))
