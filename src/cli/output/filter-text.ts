@@ -32,6 +32,15 @@ export function periodHints(filter: EventFilter): string[] {
   return period === '' ? [] : [`this covers the events ${period}`]
 }
 
+/** Warns of a period of writing that has not ended, which is often a local time that was taken for UTC. */
+export function futureHints({ writtenUntilMs = 0 }: EventFilter, nowMs: number): string[] {
+  if (writtenUntilMs <= nowMs) return []
+  return [
+    `--written-until is ${new Date(writtenUntilMs).toISOString()}, which is in the future, so the events that services write ` +
+      'now match too. A time without a zone is in UTC',
+  ]
+}
+
 /** Returns `at "queue"`, or `without a route` for the empty name. */
 export const describeDestination = (destination: string) =>
   destination === '' ? 'without a route' : `at "${printable(destination)}"`

@@ -23,9 +23,7 @@ export function Timeline({ details: { event, destinations, history } }: { readon
   ].sort((a, b) => a.atMs - b.atMs)
   return (
     <section>
-      <h2>
-        History <small>{zoneText}</small>
-      </h2>
+      <h2>History</h2>
       <ol class="timeline">
         {entries.map(({ atMs, what, tone, details }, index) => (
           <li key={index} class={atMs > nowMs ? 'to-come' : tone}>
@@ -45,9 +43,6 @@ export function Timeline({ details: { event, destinations, history } }: { readon
     </section>
   )
 }
-
-/** The time zone is shown, because colleagues who compare times may be in different ones. */
-const zoneText = `times in ${Intl.DateTimeFormat().resolvedOptions().timeZone}`
 
 const distance = (atMs: number, beforeMs: number) => (atMs - beforeMs < 1000 ? '' : `${shortAge((atMs - beforeMs) / 1000)} later`)
 

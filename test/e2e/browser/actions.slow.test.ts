@@ -87,6 +87,34 @@ test('an action on more than 1,000 events is rate-limited, and can be stopped', 
   await page.getByRole('button', { name: 'Done' }).click()
 })
 
+test('a discard names the matching events of other statuses, and includes them but no later event', async () => {
+  const write = (...delays: string[]) =>
+    incident.query(`INSERT INTO outbox.events (event_type, destination, payload, available_at)
+      SELECT 'PriceChanged', 'nowhere', '{}', now() + unnest('{${delays.join()}}'::interval[]) RETURNING id`)
+  await write('0', '0', '0', '1 day', '1 day')
+  await open('#/events?status=pending&type=PriceChanged&written-until=2999-01-01')
+  await page.getByRole('button', { name: 'Discard' }).click()
+  await page.getByText('2 scheduled events').waitFor()
+  await page.getByText('2999-01-01 00:00:00 UTC, which is in the future').waitFor()
+  await page.getByRole('button', { name: 'Include them' }).click()
+  await page.getByLabel('Type 5 to confirm').fill('5')
+  const correct = await write('0')
+  await page.getByLabel('Reason', { exact: true }).fill('wrong prices')
+  await page.getByRole('button', { name: 'Discard 5 events' }).click()
+  await page.getByRole('button', { name: 'Done' }).click()
+  const left = await incident.query("DELETE FROM outbox.queue WHERE destination = 'nowhere' RETURNING event_id AS id")
+  await incident.query("DELETE FROM outbox.events WHERE destination = 'nowhere'")
+  expect(left).toEqual(correct)
+})
+
+test('a time is shown in UTC, which the filters take, whatever the zone of the browser', async () => {
+  const tab = await browser.newPage({ timezoneId: 'Asia/Kolkata' })
+  onTestFinished(() => tab.close())
+  await open('#/acts', tab)
+  const time = tab.getByRole('row').locator('time').first()
+  expect(await time.innerText()).toContain(`${(await time.getAttribute('datetime'))!.slice(11, 19)} UTC`)
+})
+
 test('the drawer traps the focus, and Escape restores it', async () => {
   await open('#/events?status=delivered')
   const replay = page.getByRole('button', { name: 'Replay' })

@@ -20,12 +20,11 @@ export function shortAge(seconds: number): string {
   return `${Math.max(0, Math.floor(seconds / size))} ${name}`
 }
 
-/** Formats a local time such as `06:20:31`, with the date unless it is today. */
+/** Formats a time such as `06:20:31 UTC`, with the date unless it is today. The filters take UTC too. */
 export function clockText(atMs: number, nowMs: number): string {
-  const at = new Date(atMs)
-  const time = at.toLocaleTimeString('en-GB')
-  if (at.toDateString() === new Date(nowMs).toDateString()) return time
-  return `${at.toLocaleDateString('en-GB', { day: 'numeric', month: 'short' })} ${time}`
+  const time = utcText(atMs).slice(11)
+  if (utcText(atMs).slice(0, 10) === utcText(nowMs).slice(0, 10)) return time
+  return `${new Date(atMs).toLocaleDateString('en-GB', { day: 'numeric', month: 'short', timeZone: 'UTC' })} ${time}`
 }
 
 /** Formats a timestamp as in logs, such as `2026-12-17 06:20:31 UTC`. */

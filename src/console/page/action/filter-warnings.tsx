@@ -1,0 +1,42 @@
+import type { JSX } from 'preact'
+import type { Intent, OtherStatuses } from '../../contract.js'
+import { countText, utcText } from '../shared/format.js'
+import { useNowMs } from '../shared/outbox.js'
+
+/** The page only estimates the database's clock. */
+const CLOCK_MARGIN_MS = 60_000
+
+interface Props {
+  readonly intent: Intent
+  readonly preview: OtherStatuses
+  readonly change: (intent: Intent) => void
+}
+
+/** Says where an action's filter may take fewer or more events than the operator means. */
+export function FilterWarnings({ intent, preview: { otherStatuses, filterForAll }, change }: Props): JSX.Element {
+  const { status: chosen, writtenUntilMs = 0 } = intent.filter
+  const nowMs = useNowMs()
+  return (
+    <>
+      {writtenUntilMs > nowMs + CLOCK_MARGIN_MS && (
+        <p class="error-banner">
+          <strong>“Written until” is {utcText(writtenUntilMs)}, which is in the future.</strong> The filter therefore matches the
+          newest events too. A time without a zone is in UTC.
+        </p>
+      )}
+      {otherStatuses.length > 0 && (
+        <p>
+          This takes only {chosen} events. The filter also matches{' '}
+          <strong>{otherStatuses.map(({ status, events }) => countText(events, `${status} event`)).join(' and ')}</strong>.{' '}
+          {filterForAll === undefined ? (
+            'To include them, retry them from their own tab of the page Events.'
+          ) : (
+            <button type="button" onClick={() => change({ ...intent, filter: filterForAll })}>
+              Include them
+            </button>
+          )}
+        </p>
+      )}
+    </>
+  )
+}
