@@ -1,21 +1,78 @@
-/** The sections whose commands no row plays. Each names the test that covers it, or says why it needs none. */
-export const exemptions: Readonly<Record<string, { readonly test: string } | { readonly reason: string }>> = {
-  // These need CloudFormation or Kafka.
-  'guide/change-destinations.md#Replace a bus or topic': { test: 'test/db/stack-changes.slow.test.ts' },
-  "guide/kafka.md#Replace Debezium's outbox router": { test: 'test/external/debezium-router.test.ts' },
-  'reference/runbook.md#Replication slot lag': { reason: 'It only pauses a Debezium destination.' },
+/** It names the test that covers the section, or says why it needs none. Check that again before you change its commands. */
+type Exemption = { readonly commands: readonly string[] } & ({ readonly test: string } | { readonly reason: string })
 
-  'guide/move-from-another-outbox.md#Adopt your table': { test: 'test/db/adoption/command.test.ts' },
-  'guide/move-from-another-outbox.md#Go back, or go on': { test: 'test/db/adoption/command.test.ts' },
-  'reference/adoption.md#A table that other workers share': { test: 'test/db/adoption/where.slow.test.ts' },
-  'reference/runbook.md#Refused rows': { test: 'test/db/queue/refused-rows.test.ts' },
-  'reference/runbook.md#Lost events': { test: 'test/db/queue/lost-events.test.ts' },
-  'reference/runbook.md#A type has no route': { reason: 'Its command only silences an alarm.' },
-  'reference/runbook.md#Dead letters': { test: 'test/e2e/repair-a-consumer.test.ts' },
-  'reference/runbook.md#A message can never succeed': { test: 'test/e2e/repair-a-consumer.test.ts' },
+/** The sections whose commands no row plays. */
+export const exemptions: Readonly<Record<string, Exemption>> = {
+  // These need CloudFormation or Kafka.
+  'guide/change-destinations.md#Replace a bus or topic': {
+    test: 'test/db/stack-changes.slow.test.ts',
+    commands: ['outbox resume --destination bus --reason "subscribed"'],
+  },
+  "guide/kafka.md#Replace Debezium's outbox router": {
+    test: 'test/external/debezium-router.test.ts',
+    commands: [
+      'outbox adopt --table outbox --map event_type=type --map destination=aggregatetype  --map aggregate_type=aggregatetype --map aggregate_id=aggregateid --map ordering_key=aggregateid',
+    ],
+  },
+  'reference/runbook.md#Replication slot lag': {
+    reason: 'It only pauses a Debezium destination.',
+    commands: ['outbox pause --destination <name> --reason "..."'],
+  },
+
+  'guide/move-from-another-outbox.md#Adopt your table': {
+    test: 'test/db/adoption/command.test.ts',
+    commands: [
+      'outbox adopt --table outbox --map event_type=type --map ordering_key=aggregate_id  --pending "sent_at IS NULL" --mark "sent_at = now()" --dry-run',
+    ],
+  },
+  'guide/move-from-another-outbox.md#Go back, or go on': {
+    test: 'test/db/adoption/command.test.ts',
+    commands: ['outbox adopt --table outbox --undo'],
+  },
+  'reference/adoption.md#A table that other workers share': {
+    test: 'test/db/adoption/where.slow.test.ts',
+    commands: [
+      'outbox adopt --table event_publication --map payload=serialized_event  --where "listener_id = \'broker\'" --pending "completion_date IS NULL" --mark "completion_date = now()"',
+    ],
+  },
+  'reference/runbook.md#Refused rows': {
+    test: 'test/db/queue/refused-rows.test.ts',
+    commands: [
+      'outbox refused send --column payload --unquote --dry-run',
+      'outbox refused discard --row <number> --reason "..."',
+    ],
+  },
+  'reference/runbook.md#Lost events': {
+    test: 'test/db/queue/lost-events.test.ts',
+    commands: ['outbox doctor --repair --reason "..."'],
+  },
+  'reference/runbook.md#A type has no route': {
+    reason: 'Its command only silences an alarm.',
+    commands: ['outbox acknowledge --destination ""'],
+  },
+  'reference/runbook.md#Dead letters': {
+    test: 'test/e2e/repair-a-consumer.test.ts',
+    commands: ['aws sqs start-message-move-task --source-arn "<dead-letter queue ARN>" --destination-arn "<queue ARN>"'],
+  },
+  'reference/runbook.md#A message can never succeed': {
+    test: 'test/e2e/repair-a-consumer.test.ts',
+    commands: ['aws sqs delete-message --queue-url "<dead-letter queue URL>" --receipt-handle "<receipt handle>"'],
+  },
 
   // These show the output of single commands.
-  'guide/personal-data.md#Erase a person': { test: 'scripts/transcripts.ts' },
-  'reference/cli.md#Change events': { test: 'scripts/transcripts.ts' },
-  'reference/cli.md#In scripts': { test: 'scripts/transcripts.ts' },
+  'guide/personal-data.md#Erase a person': {
+    test: 'scripts/transcripts.ts',
+    commands: ['outbox erase --containing c-1042 --dry-run', 'outbox erase --aggregate c-1042 --reason "request 88"'],
+  },
+  'reference/cli.md#Change events': {
+    test: 'scripts/transcripts.ts',
+    commands: [
+      'outbox retry --destination billing --status failed --dry-run',
+      'outbox retry --destination billing --status failed --reason "the queue accepts it now"',
+    ],
+  },
+  'reference/cli.md#In scripts': {
+    test: 'scripts/transcripts.ts',
+    commands: ['outbox pause --destination billing --reason "maintenance" --json'],
+  },
 }

@@ -32,7 +32,7 @@ function sectionsOf(page: string) {
   })
 }
 
-/** Returns the commands of a section in its order. In a sentence or a table, only a command with a flag and a value counts. */
+/** Returns the commands of a section in its order. Outside a block, a command needs `--all`, or a flag with a value. */
 export function commandsOf(section: string): readonly Command[] {
   const inBlocks = [...section.matchAll(BLOCK)].flatMap(({ 1: language, 2: body = '', indices }) => {
     const [start, end] = indices![2]!
@@ -41,7 +41,7 @@ export function commandsOf(section: string): readonly Command[] {
     const lines = language === 'sh' ? /^ *[^#\s](?:.*(?:\\|\||&&)\n)*.*/gm : /(?<=^\$ ).*/gm
     return [...body.matchAll(lines)].map((line) => commandAt(line, language, start))
   })
-  const inText = [...withoutBlocks(section).matchAll(/(?<=`)(?:outbox|xargs) [^`]*--[\w-]+ [^`-][^`]*(?=`)/g)]
+  const inText = [...withoutBlocks(section).matchAll(/(?<=`)(?:outbox|xargs) [^`]*--(?:all|[\w-]+ [^`-])[^`]*(?=`)/g)]
   return [...inBlocks, ...inText.map((match) => commandAt(match, 'sh', 0))].sort((a, b) => a.start - b.start)
 }
 
