@@ -4,7 +4,7 @@ import { pathToFileURL } from 'node:url'
 
 interface Manifest {
   readonly bin: { readonly outbox: string }
-  readonly exports: Readonly<Record<string, { readonly import?: { readonly types: string; readonly default: string } }>>
+  readonly exports: Readonly<Record<string, { readonly import?: { readonly default: string } }>>
 }
 
 /** Reads the package.json of a checkout. */
