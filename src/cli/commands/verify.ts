@@ -2,6 +2,7 @@ import { Command } from 'commander'
 import { relayVersion } from '../../core/model/version.js'
 import { parseDatabaseUrl } from '../../db/direct/url.js'
 import { usingDatabase } from '../../db/open-database.js'
+import { withEmptySearchPath } from '../../db/shared/empty-search-path.js'
 import { systemClock } from '../../db/shared/system-clock.js'
 import type { StepResult } from '../../operations/verify/verify-database.js'
 import { addConnectionOptions, readConnection, type Connection, type ConnectionOptions } from '../options/connection.js'
@@ -47,7 +48,12 @@ export function verifyCommand({ terminal, finish }: CommandContext): Command {
       const probe = (): Promise<void> => requireListener(connection.databaseOptions, process.env)
       const verification = await withProgress(terminal, 'verifying', () =>
         usingDatabase(connection.databaseOptions, (database) =>
-          verifyDatabase(database, { clock: systemClock, timeoutMs, stop, probe }),
+          verifyDatabase(withEmptySearchPath(database, connection.databaseOptions), {
+            clock: systemClock,
+            timeoutMs,
+            stop,
+            probe,
+          }),
         ),
       )
       const { ok, schema } = verification
