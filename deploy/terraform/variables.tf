@@ -24,7 +24,7 @@ variable "master_secret_key_arn" {
 
   validation {
     condition     = var.master_secret_key_arn == null || can(regex(local.arn_patterns.key, var.master_secret_key_arn))
-    error_message = "master_secret_key_arn must be the ARN of a KMS key (arn:aws:kms:<region>:<account>:key/<id>). Seen: ${jsonencode(var.master_secret_key_arn)}."
+    error_message = "master_secret_key_arn must be the ARN of a KMS key (arn:aws:kms:<region>:<account>:key/<id>)."
   }
 }
 

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { ConfigurationError } from '../core/model/errors.js'
 import { nearest } from './nearest.js'
-import { redactUrl, shorten, show, whatItMustBe } from './problem.js'
+import { shorten, showSetting, valueAt, whatItMustBe } from './problem.js'
 
 /**
  * Checks a value that a person wrote.
@@ -17,11 +17,7 @@ export function checked<S extends z.ZodType>(schema: S, value: unknown, name: st
   // what is misspelt is missing, too
   const issue = result.error.issues.find(({ code }) => code === 'unrecognized_keys') ?? result.error.issues[0]
   if (issue === undefined) throw new ConfigurationError(name, `${name} is wrong`)
-  const seen = issue.path.reduce<unknown>(
-    (inner, key) => (typeof inner === 'object' && inner !== null ? (inner as Record<PropertyKey, unknown>)[key] : undefined),
-    value,
-  )
-  throw toError(issue, seen, name)
+  throw toError(issue, valueAt(value, issue.path), name)
 }
 
 /** Explains the properties that only some kinds of destination have. */
@@ -62,10 +58,7 @@ function toError(issue: z.core.$ZodIssue, seen: unknown, name: string): Configur
   }
   const mustBe = whatItMustBe(issue)
   if (seen === undefined) return error(setting, ` is missing. It ${mustBe}`)
-  if (/(^|\.)url$/.test(setting) && typeof seen === 'string') return error(setting, ` ${mustBe}. Seen: ${show(redactUrl(seen))}`)
   // These variables may hold a collector's key.
   if (issue.path[0] === 'openTelemetry') return error(setting, ` ${mustBe}`)
-  // somebody may have written the secret itself
-  const isHidden = /secret(Arn|Env)?$/i.test(setting) && typeof seen === 'string' && !seen.startsWith('arn:')
-  return error(setting, ` ${mustBe}. Seen: ${isHidden ? 'a string' : show(seen)}`)
+  return error(setting, ` ${mustBe}. Seen: ${showSetting(setting, seen)}`)
 }

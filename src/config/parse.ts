@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { ConfigurationError } from '../core/model/errors.js'
-import { redactJson } from './problem.js'
+import { showSetting, valueAt } from './problem.js'
 import type { Setting, Settings, SettingValues } from './settings.js'
 
 /**
@@ -48,9 +48,16 @@ function parseOne(setting: Setting<unknown>, text: string | undefined): unknown 
     const where = issue.path.length === 0 ? '' : `${z.core.toDotPath(issue.path)}: `
     return where + issue.message
   })
-  const redacted = redactJson(text)
-  const shortened = redacted.length > 200 ? `${redacted.slice(0, 200)}...` : redacted
-  // Quotes reveal a trailing space or carriage return. JSON would be hard to read with its own quotes escaped.
-  const seen = /^[[{]/.test(text) ? shortened : JSON.stringify(shortened)
+  const seen =
+    setting.unit === 'JSON' ? showPart(setting.env, text, result.error.issues[0]?.path ?? []) : showSetting(setting.env, text)
   throw new ConfigurationError(setting.env, `${setting.env} is wrong: ${problems.join('; ')}. Seen: ${seen}`)
+}
+
+/** Shows only the part of a variable's JSON that is wrong, because another part may hold a token. */
+function showPart(variable: string, json: string, path: readonly PropertyKey[]): string {
+  try {
+    return showSetting(z.core.toDotPath([variable, ...path]), valueAt(JSON.parse(json), path))
+  } catch {
+    return showSetting(variable, json)
+  }
 }

@@ -31,7 +31,7 @@ export function whatItMustBe(issue: z.core.$ZodIssue): string {
   }
 }
 
-/** A value as a message shows it: JSON, at most 120 characters; of an object with a class of its own that name. */
+/** Formats a value for a message, as at most 120 characters of JSON without what may be a secret, or as the name of its class. */
 export function show(value: unknown): string {
   if (value === undefined) return 'nothing'
   if (typeof value === 'function') return 'a function'
@@ -40,18 +40,49 @@ export function show(value: unknown): string {
     const prototype = Object.getPrototypeOf(value) as object | null
     if (prototype !== null && prototype !== Object.prototype) return `a ${prototype.constructor.name}`
   }
-  return shorten(redactJson(JSON.stringify(value)))
+  return shorten(JSON.stringify(value, withoutSecrets))
+}
+
+/** An object may be the contents of a secret, so only its names are shown. Some strings are credentials wherever they stand. */
+function withoutSecrets(_key: string, value: unknown): unknown {
+  if (typeof value === 'object' && value !== null && !Array.isArray(value))
+    return Object.fromEntries(Object.keys(value).map((name) => [name, '***']))
+  if (typeof value !== 'string') return value
+  if (/\{\s*\\?["']|password\s*=|PRIVATE KEY/i.test(value)) return '***'
+  return /^(?!arn:)[^:]*:.*@/s.test(value) ? redactUrl(value) : value
+}
+
+const URL_SETTING = /(^|\.)url$/
+
+/** People may fill these settings with a secret by mistake. Each has the form in which its value is shown, if there is one. */
+const expectedForms: readonly (readonly [setting: RegExp, form: RegExp | null])[] = [
+  [/(secret([_-]?arn|Env)?|keyArn)($| )|user_?secrets/i, /^\s*(arn:|alias\/)[\w:/+=.@!<>*-]*\s*$/],
+  [URL_SETTING, /^\w+:\/\/|^[a-z\d-]+(\.[a-z\d-]+)+(:\d+)?(\/|$)/],
+  [/(^|\.)auth$/, /^(aws|msk|iam|sasl|scram|sha|plain|oauth|bearer|gssapi|m?tls|ssl|none|256|512|[_/-])+$/i],
+  [/(^|\.)headers($|[.[])(?!.*\.(field|header)$)/, null],
+]
+
+/** Formats the value of a setting, which is a flag, a variable or the path of a property, for an error about it. */
+export function showSetting(setting: string, value: unknown): string {
+  const [, form] = expectedForms.find(([name]) => name.test(setting)) ?? []
+  if (form !== undefined && Array.isArray(value)) return 'an array'
+  if (form === undefined || typeof value !== 'string' || value === '') return show(value)
+  if (form?.test(value) !== true) return 'a string'
+  return show(URL_SETTING.test(setting) ? redactUrl(value) : value)
 }
 
 /** Keeps only the scheme and the host of what may be a URL, because every other part can hold a password or a token. */
-export function redactUrl(text: string): string {
+function redactUrl(text: string): string {
   const [, scheme = '', rest = ''] = /^(\w+:\/\/)?(.*)$/s.exec(text) ?? []
   return scheme + (rest.includes('@') ? '***' : rest.replace(/[/\\?#].+/s, '/***'))
 }
 
-/** Redacts each `url` property, and each URL with a user, in JSON text that need not be valid. */
-export function redactJson(text: string): string {
-  return text.replaceAll(/(?<="url":\s*")[^"]*|(?<=")\w+:\/\/[^"@]*@[^"]*/g, redactUrl)
+/** Returns the part of a value that a zod issue is about. */
+export function valueAt(value: unknown, path: readonly PropertyKey[]): unknown {
+  return path.reduce<unknown>(
+    (inner, key) => (typeof inner === 'object' && inner !== null ? (inner as Record<PropertyKey, unknown>)[key] : undefined),
+    value,
+  )
 }
 
 /** Cuts a user's text to a length that fits into a one-line message. */

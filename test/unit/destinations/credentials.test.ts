@@ -44,7 +44,7 @@ describe('an invalid destination', () => {
   it('is rejected in the environment without quoting a credential', () => {
     const { destinations } = relaySettings
     const environment = { [destinations.env]: JSON.stringify({ partner: { ...webhook, format: 'xml' } }) }
-    expect(() => parseSettings({ destinations }, environment)).toThrow('"url":"https://example.com/***"')
+    expect(() => parseSettings({ destinations }, environment)).toThrow(/^[^/]*Seen: "xml"$/)
   })
 })
 

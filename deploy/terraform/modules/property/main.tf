@@ -44,8 +44,8 @@ locals {
     try(var.value >= local.rule.minimum && var.value <= local.rule.maximum, true),
   ])
 
-  # Somebody may have written a secret in place of its ARN, or into a URL.
-  seen = contains(["secretArn", "url"], var.key) && !can(regex("^\"arn:", local.json)) ? "" : " Seen: ${local.json}."
+  # Somebody may have written a secret in place of its ARN, or into a URL, a header or the kind of authentication.
+  seen = contains(["secretArn", "keyArn", "url", "headers", "auth"], var.key) && !can(regex("^\"arn:", local.json)) ? "" : " Seen: ${local.json}."
 
   advice = lookup({
     create    = "Create the resource beside the module, and give its ARN."
