@@ -10,6 +10,7 @@ import { withoutPasswords } from '../output/failure.js'
 import { addressText, readyText } from '../output/local-text.js'
 import { withProgress } from '../output/progress.js'
 import { writeJson, type Terminal } from '../output/terminal.js'
+import { printableJson } from '../../operations/format/escape.js'
 import { examples, jsonFlag, type CommandContext } from './command.js'
 
 interface LocalOptions {
@@ -69,7 +70,7 @@ async function runLocal(command: readonly string[], options: LocalOptions, termi
   const stop = terminal.stopSignal({ detached: options.detach === true })
   const { startLocalStack } = await import('../../local/index.js')
   const { createActivityReporter } = await import('../output/local-activity.js')
-  const print = (line: string) => terminal.err(`${line}\n`)
+  const print = (line: string) => terminal.err(`${printableJson(line)}\n`)
   const { log, exchange } = options.verbose === true ? { log: print, exchange: undefined } : createActivityReporter(print)
   const stack = await withProgress(terminal, 'starting the database and the services', () =>
     startLocalStack({

@@ -11,6 +11,7 @@ import { countOf } from '../../cli/output/text.js'
 import { ConfigurationError, SqlError } from '../../core/model/errors.js'
 import type { SqlDatabase } from '../../core/ports/index.js'
 import { systemClock } from '../../db/shared/system-clock.js'
+import { printable } from '../../operations/format/escape.js'
 import { resolveFilter } from '../../operations/input/event-ids.js'
 import { databaseNowMs } from '../../store/monitor/doctor.js'
 import { applyAction, previewAction } from '../../store/actions/actions.js'
@@ -107,7 +108,7 @@ function requireYes({ yes }: ActionOptions, because: string): void {
 async function preview({ action, filter, options, database, schema, terminal }: Run): Promise<void> {
   const { events, sample } = await previewAction(database, schema, { action, filter, maxRows: options.limit })
   if (options.json === true) writeJson(terminal, { action, dryRun: true, filter, events, sample })
-  else terminal.out([`${countOf(events, 'event')} would be ${LEGACY_ACTIONS[action]}`, ...sample, ''].join('\n'))
+  else terminal.out([`${countOf(events, 'event')} would be ${LEGACY_ACTIONS[action]}`, ...sample.map(printable), ''].join('\n'))
 }
 
 /** Returns a filter that does not match an event again if it fails or is delivered again while the command runs. */
