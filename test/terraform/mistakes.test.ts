@@ -101,7 +101,7 @@ const mistakes: Readonly<Record<string, readonly [changes: object, ...messages: 
   ],
   drain: [
     {
-      ...only({ type: 'webhook', url: `https://example.com/${'x'.repeat(5000)}` }),
+      ...only({ type: 'webhook', url: `https://example.com/${'x'.repeat(5000)}`, backlogAgeSeconds: 90 }),
       profile: 'drain',
       tick_minutes: 7,
       alarm_backlog_age_seconds: 60,
@@ -109,6 +109,7 @@ const mistakes: Readonly<Record<string, readonly [changes: object, ...messages: 
     },
     'tick_minutes is 7, but in profile "drain" it must be one of 10, 12, 15, 20, 30, 60.',
     'alarm_backlog_age_seconds is 60, but in profile "drain"',
+    '.backlogAgeSeconds is 90, but in profile "drain"',
     'routes[0] must be an object with eventType and to.',
     "the destinations and routes do not fit into a function's environment. Set it to 1.",
   ],

@@ -459,6 +459,19 @@ test.each([
   expect(limitedTo(1000)).toMatch(/run more relays/)
 })
 
+test("a backlog that grows behind maxPerSecond is no problem within the destination's own threshold", () => {
+  const state = { causes: [{ ...cause, events: 4000 }], traffic: traffic(1200, 540), loads: measured({}) }
+  const found = (maxPerSecond: number, seconds: number): readonly string[] =>
+    problems({
+      ...state,
+      paces: [{ destination: 'orders', maxPerSecond, rejectsAll: false }],
+      alarmAges: [{ destination: 'orders', seconds }],
+    })
+  expect(found(10, 86_400)).toEqual([])
+  expect(found(10, 3600)).toEqual([expect.stringContaining('Action required')])
+  expect(found(1000, 86_400)).toEqual([expect.stringContaining('Action required')])
+})
+
 test('events without a route are reported with the warning that their keys overtake them', () => {
   const destinations = [{ ...up, destination: '', configured: false }]
   const unrouted = (keyRange: Cause['keyRange']): string =>

@@ -1,0 +1,62 @@
+import { randomUUID } from 'node:crypto'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { expect, inject, onTestFinished, test } from 'vitest'
+import { runCli } from '../../../src/cli/main.js'
+import { handleCall } from '../../../src/console/handlers.js'
+import { usingDatabase } from '../../../src/db/open-database.js'
+import { fakeTerminal } from '../../support/commands/fake-terminal.js'
+import { freshDatabase } from '../../support/database/postgres.js'
+import { mysqlQueueRig, queueRig } from '../../support/database/queue-rig.js'
+
+const mysqlUrl = inject('mysqlUrl') as string | undefined
+const url = mysqlUrl ?? (await freshDatabase('backlog_threshold')).url()
+const rig = mysqlUrl === undefined ? queueRig(url) : mysqlQueueRig(url)
+const names = ['partner.eu', 'payments']
+const routes = [{ eventType: '*', to: names }]
+await rig.reset(names, routes)
+
+async function outbox(...args: readonly string[]): Promise<string> {
+  const terminal = fakeTerminal({ environment: { OUTBOX_DATABASE_URL: url } })
+  expect(await runCli(args, terminal), `outbox: ${terminal.errText()}`).toBe(0)
+  return terminal.outText()
+}
+
+async function migrate(ofOutbox: number, ofPartner: number | undefined): Promise<void> {
+  const folder = await mkdtemp(path.join(tmpdir(), 'outbox-threshold-'))
+  onTestFinished(() => rm(folder, { recursive: true }))
+  const hook = { type: 'webhook', url: 'https://example.com' }
+  const destinations = { 'partner.eu': { ...hook, backlogAgeSeconds: ofPartner }, payments: hook }
+  const file = path.join(folder, 'outbox.json')
+  await writeFile(file, JSON.stringify({ destinations, routes, alarms: { backlogAgeSeconds: ofOutbox } }))
+  await outbox('migrate', '--config', file)
+}
+
+/** Finds the destinations that need an operator, in the diagnostics of `status` or the console. */
+function needingAction(json: string): readonly string[] {
+  const found = new Set<string>()
+  JSON.parse(json, (_, value: { heals?: boolean; destination?: string } | null) => {
+    if (value?.heals === false && value.destination) found.add(value.destination)
+    return value
+  })
+  return [...found].toSorted()
+}
+
+test('status and the console judge each backlog by the threshold of the last migration', async () => {
+  await rig.write('Made')
+  await rig.query(`UPDATE outbox.queue SET due_at = ${rig.dialect.now} - ${rig.dialect.ms(600_000)}`)
+  for (const [ofOutbox, ofPartner, expected] of [
+    [3600, 300, ['partner.eu']],
+    [60, 3600, ['payments']],
+    [60, undefined, names],
+  ] as const) {
+    await migrate(ofOutbox, ofPartner)
+    const id = randomUUID()
+    for (const totals of [null, {}]) await rig.store.recordPass({ id, kind: 'relay', totals })
+    const { answer } = await usingDatabase({ kind: 'direct', url }, (database) =>
+      handleCall({ database, databaseName: 'shop', schema: 'outbox', actor: 'bob', mayWrite: false }, 'now', {}),
+    )
+    expect([await outbox('status', '--json'), JSON.stringify(answer)].map(needingAction)).toEqual([expected, expected])
+  }
+})
