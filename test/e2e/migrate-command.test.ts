@@ -54,3 +54,15 @@ test('--print --from prints an upgrade, and refuses a version that was never rel
   )
   expect((await run('migrate', '--from', '3')).err).toContain('--print is not set')
 })
+
+test('--config warns of a second name that sends another format to a queue', async () => {
+  const folder = await mkdtemp(path.join(tmpdir(), 'outbox-migrate-'))
+  onTestFinished(() => rm(folder, { recursive: true }))
+  const file = path.join(folder, 'outbox.json')
+  const second = { type: 'sqs', queueArn: 'arn:aws:sqs:us-east-1:000000000000:shipping' }
+  const destinations = { shipping: { ...second, format: 'raw' }, second }
+  await writeFile(file, JSON.stringify({ destinations, routes: [{ eventType: '*', to: 'shipping' }] }))
+  const { code, err } = await run('migrate', '--config', file, '--secret-arn', api.secretArn)
+  expect(code).toBe(0)
+  expect(err).toContain('"second" has the format cloudevents, but "shipping" sends raw to the same target')
+})

@@ -1,0 +1,32 @@
+import { destinationsOf, type Routing } from '../core/model/route.js'
+
+interface Shape {
+  readonly type: string
+  readonly format?: string | undefined
+  readonly url?: string | undefined
+  readonly routingKey?: string | undefined
+}
+
+/**
+ * Returns a warning for each destination without a route that shares its target, but not its format, with another. Such a
+ * destination is usually a second name for replays, whose consumer could not read them.
+ */
+export function findFormatMismatches(destinations: Readonly<Record<string, Shape>>, { routes, targets = {} }: Routing): string[] {
+  const routed = new Set(routes.flatMap(destinationsOf))
+  // A target has neither the path of a webhook nor the routing key of RabbitMQ.
+  const known = Object.entries(destinations)
+    .filter(([name]) => Object.hasOwn(targets, name))
+    .map(([name, { format = 'cloudevents', url, routingKey }]) => ({
+      name,
+      format,
+      place: [targets[name], url, routingKey].join(' '),
+    }))
+  return known.flatMap(({ name, format, place }) => {
+    const other = routed.has(name) ? undefined : known.find((one) => one.place === place && one.format !== format)
+    if (other === undefined) return []
+    return (
+      `"${name}" has the format ${format}, but "${other.name}" sends ${other.format} to the same target. ` +
+      'A destination for replays needs the format and headers of the one whose events it gets'
+    )
+  })
+}
