@@ -52,7 +52,7 @@ async function drain(store: OutboxStore = rig.store, maxPerSecond?: number) {
 test.each([
   ['first attempts', 12_500, 1100, null],
   ['retries', 400, 400, 'UPDATE outbox.queue SET priority = -1, tries = 2'],
-  ['events that an operator has sent', 100, 100, 'UPDATE outbox.queue SET priority = 1'],
+  ['events that an operator has sent', 400, 400, 'UPDATE outbox.queue SET priority = 1'],
   ['candidates for a probe', 400, 400, `UPDATE outbox.destinations SET failures = 1 WHERE name = 'q'`],
 ])('a drain finds a healthy event among more blocked %s than two claims examine', async (_, before, after, change) => {
   await addBlocked(before)
@@ -60,7 +60,9 @@ test.each([
   await addBlocked(after)
   if (change !== null) await query(change)
 
-  expect((await drain()).delivered).toEqual(healthy)
+  const { claims, delivered } = await drain()
+  expect(delivered).toEqual(healthy)
+  expect(claims).toBeLessThan(15)
 })
 
 test.each([
@@ -85,6 +87,7 @@ test.each([
   ],
 ])('a drain ends while a service keeps writing to a blocked key, and %s', async (_, maxPerSecond, holdTheRest) => {
   await write('A', null, 3)
+  await write('A', 'longer than a run', 110)
   await holdTheRest()
   const claimAfterWrites: OutboxStore['claim'] = async (request) => {
     await addBlocked(50)
@@ -95,7 +98,7 @@ test.each([
 })
 
 test('a relay that does not ask, as those of earlier releases, gets no row from an unfinished claim', async () => {
-  await addBlocked(100)
+  await addBlocked(500)
   await query('UPDATE outbox.queue SET priority = 1')
   const claimWith = (limits: object) =>
     rig.store.claim({

@@ -1,4 +1,5 @@
 // Start here to learn the queue. These tests call claim() and settle() as a relay does, and show the rows after each call.
+// The top of PostgreSQL's settle.sql describes the fields of an outcome and of a backoff.
 import { randomUUID } from 'node:crypto'
 import { beforeEach, expect, test } from 'vitest'
 import { engines } from '../../../src/store/engine.js'
@@ -71,6 +72,7 @@ test('a rejected event holds back its key, and nothing else', async () => {
 
   // A minute later, choose_retries_and_probes() prefers the retry. When it is delivered, settle() makes a3 due again.
   await rig.query(`UPDATE outbox.queue SET next_at = ${now} WHERE next_at > ${now}`)
+  // A larger claim would take a3 along in the run of a2, although it is parked.
   const retry = await claim(1)
   expect(retry.events).toBe('a2')
   await settle(retry, { a2: delivered })
@@ -79,7 +81,7 @@ test('a rejected event holds back its key, and nothing else', async () => {
 
 test('an outage opens the circuit, a probe closes it, and a recovery follows', async () => {
   await write('e1 e2 e3 e4 e5 e6 e7 e8 e9')
-  // With "misses", the relay only proposes this backoff. update_circuit() adds up the failures, and decides.
+  // With "misses", the relay only proposes this backoff. update_circuit() adds up the failures, and starts it at three.
   const backoff = { failures: 0, pauseMs: 60_000, missed: true, code: '500', reason: 'Internal error' }
 
   expect(await settle(await claim(2), { e1: rejected, e2: rejected }, { ...backoff, misses: 2 })).toBe('mode up')
@@ -92,7 +94,7 @@ test('an outage opens the circuit, a probe closes it, and a recovery follows', a
   await rig.query(`UPDATE outbox.destinations SET paused_until = ${now} WHERE name = 'q'`)
   expect(await circuit()).toMatchObject({ state: 'half_open' })
 
-  // The claim of probes moves paused_until to the end of its lease, so the circuit is open for all other relays.
+  // A claim of up to ten probes moves paused_until to the end of its lease, so the circuit is open for all other relays.
   const probes = await claim()
   expect(probes.events).toBe('e4 e5 e6 e7 e8 e9')
   expect(await circuit()).toMatchObject({ state: 'open' })

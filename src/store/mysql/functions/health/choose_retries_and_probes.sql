@@ -39,8 +39,8 @@ BEGIN
   ELSE
     SET v_operator_rows = IF(v_is_probe, GREATEST(1, p_rows - c_probes_for_new_events), p_rows);
     CALL choose_heads(
-      p_destination, c_priority_operator, v_operator_rows, v_operator_rows + COALESCE(JSON_LENGTH(p_in_flight), 0),
-      p_in_flight, p_chosen
+      p_destination, c_priority_operator, v_operator_rows,
+      GREATEST(c_narrow_window, v_operator_rows + COALESCE(JSON_LENGTH(p_in_flight), 0)), p_in_flight, p_chosen
     );
     SET v_operator_rows = JSON_LENGTH(p_chosen);
     SET v_retries = LEAST(p_retries, p_rows - v_operator_rows);

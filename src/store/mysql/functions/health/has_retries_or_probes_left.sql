@@ -6,7 +6,7 @@ CREATE FUNCTION outbox.has_retries_or_probes_left(p_destination VARCHAR(255), p_
 RETURNS BOOLEAN
 READS SQL DATA
 BEGIN
-  -- The next call is sure to reach an event among so many, however many of them are in flight.
+  -- This is the smallest window of choose_retries_and_probes(), so its next call reaches any event that is found here.
   DECLARE c_narrow_window INT DEFAULT 100;
 
   DECLARE v_now DATETIME(3) DEFAULT UTC_TIMESTAMP(3);

@@ -6,8 +6,8 @@
 -- claims nothing.
 --
 -- Rounds: if the front of the queue holds only such events, the claim parks them and looks again, at most four times in all.
--- The last round also looks at the newest events, so that other keys need not wait until a long backlog has been parked.
--- p_may_park is the number of events that the whole claim may still park. Once it is used up, a queue gets only two short rounds.
+-- The last round also looks for heads among the newest events, which therefore need not wait until a long backlog is parked.
+-- p_may_park is the claim's allowance of events to park. Once it is used up, a queue gets two rounds and parks only c_min_parked.
 -- p_is_unfinished is true if nothing was leased, but the next claim will reach due events that this one has not examined.
 --
 -- Priority: queue.priority is 1 if an operator has retried a pending event, and -1 if the event was rejected or has failed twice.
@@ -143,7 +143,8 @@ taking: BEGIN
         LEAVE rounds;
       END IF;
 
-      -- Parking costs a healthy key a write for each event, so all keys are parked only if the blocked ones may not be enough.
+      -- Parking costs a write for each event, so it is usually limited to the blocked keys. If a second round has found nothing,
+      -- or the next may be the last, the followers of all keys are parked, which leaves only heads at the front.
       SET v_to_park = LEAST(c_max_parked, GREATEST(c_min_parked, p_may_park));
       CALL park_events(
         p_destination, p_max_crashes, v_from, v_rows + COALESCE(JSON_LENGTH(v_in_flight), 0),
@@ -178,7 +179,7 @@ taking: BEGIN
     SET p_rows_left = p_rows_left - JSON_LENGTH(v_taken);
     SET p_bytes_left = p_bytes_left - v_taken_bytes;
   ELSEIF JSON_CONTAINS(p_limits, '{"wantsUnfinished": true}') THEN
-    -- A round that parked fewer events than it could has reached the end of the queue. What follows was written since.
+    -- If the last search for followers of all keys found fewer than it could park, the blocked events were written since.
     IF v_blocked_keys IS NOT NULL AND v_parked = v_to_park THEN
       SET p_is_unfinished = TRUE;
     ELSEIF NOT v_suspects AND JSON_LENGTH(v_preferred) = 0 THEN

@@ -1,4 +1,4 @@
--- Chooses the events that a claim takes before the first attempts at the front of a queue. Those of `outbox send` come first.
+-- Chooses the events that a claim takes before the first attempts at the front of a queue. Those of `outbox retry` come first.
 -- If the circuit is half-open, probes follow. If it is closed, up to p_retries retries of rejected events follow. Apart from
 -- probes, it chooses at most p_rows events.
 --
@@ -33,7 +33,9 @@ BEGIN
   END IF;
 
   v_operator_rows := CASE WHEN v_is_probe THEN greatest(1, p_rows - c_probes_for_new_events) ELSE p_rows END;
-  v_chosen := choose_heads(p_state, c_priority_operator, v_operator_rows, v_operator_rows + cardinality(p_leased), p_leased);
+  v_chosen := choose_heads(
+    p_state, c_priority_operator, v_operator_rows, greatest(c_narrow_window, v_operator_rows + cardinality(p_leased)), p_leased
+  );
 
   -- What an operator has sent takes the place of most probes, but must not keep new events from being tried.
   IF v_is_probe AND v_chosen <> '{}' THEN

@@ -7,7 +7,7 @@ RETURNS boolean
 LANGUAGE plpgsql
 AS $$
 DECLARE
-  -- The next call is sure to reach an event among so many, however many of them are leased.
+  -- This is the smallest window of choose_retries_and_probes(), so its next call reaches any event that is found here.
   c_narrow_window CONSTANT integer := 100;
   v_priorities    integer[] := CASE
     WHEN circuit_state(p_state, p_now) <> 'closed' THEN ARRAY[1, 0, -1]

@@ -9,13 +9,13 @@ CREATE OR REPLACE FUNCTION front_of_queue(
   p_rows integer
 )
 RETURNS TABLE (
-  event_id uuid, seq bigint, next_at timestamptz, ordering_key text, bytes integer, tries integer, crashes integer
+  event_id uuid, seq bigint, next_at timestamptz, ordering_key text, bytes integer, crashes integer
 )
 LANGUAGE sql
 STABLE
 AS $$
   (
-    SELECT q.event_id, q.seq, q.next_at, q.ordering_key, q.bytes, q.tries, q.crashes
+    SELECT q.event_id, q.seq, q.next_at, q.ordering_key, q.bytes, q.crashes
     FROM queue q
     WHERE p_crashes = 0
       AND q.destination = p_destination
@@ -27,7 +27,7 @@ AS $$
   )
   UNION ALL
   (
-    SELECT q.event_id, q.seq, q.next_at, q.ordering_key, q.bytes, q.tries, q.crashes
+    SELECT q.event_id, q.seq, q.next_at, q.ordering_key, q.bytes, q.crashes
     FROM queue q
     WHERE p_crashes > 0
       AND q.destination = p_destination
