@@ -14,7 +14,18 @@ export const maxCountedEvents = 2_000_000
 
 /** Tells whether the counts have reached their limit, so that each of them is a lower bound. */
 export function areCountsLimited(backlogs: readonly Backlog[]): boolean {
-  return backlogs.reduce((sum, one) => sum + one.due + one.scheduled + one.failed + one.acknowledged, 0) >= maxCountedEvents
+  return countQueuedEvents(backlogs) >= maxCountedEvents
+}
+
+/** The search for the causes of a backlog reads each event several times, so from this many it reads only the oldest. */
+export const minDeepEvents = 500_000
+
+export function isDeep(backlogs: readonly Backlog[]): boolean {
+  return countQueuedEvents(backlogs) >= minDeepEvents
+}
+
+function countQueuedEvents(backlogs: readonly Backlog[]): number {
+  return backlogs.reduce((sum, one) => sum + one.due + one.scheduled + one.failed + one.acknowledged, 0)
 }
 
 /** Describes the undelivered events of one destination. Ages are measured by the database's clock. */

@@ -1,4 +1,4 @@
-import { areCountsLimited, type Backlog } from '../../core/model/backlog.js'
+import { areCountsLimited, type Backlog, isDeep } from '../../core/model/backlog.js'
 import type { DestinationTraffic } from '../../store/monitor/traffic.js'
 import type { DeliveryState } from './delivery-state.js'
 
@@ -50,7 +50,12 @@ export function throughputsOf({ traffic, destinations, causes, nowMs }: Delivery
     const free = own.filter(({ failed }) => !failed)
     const due = free.reduce((sum, { events, behind }) => sum + events + behind, 0)
     const ageSeconds = Math.max(0, ...free.map(({ oldestMs }) => (nowMs - oldestMs) / 1000))
-    return { destination, ...throughputOf(rates, { due, ageSeconds }), isBlocked: true, ...partial }
+    return {
+      destination,
+      ...throughputOf(rates, { due, ageSeconds }),
+      isBlocked: true,
+      ...(isDeep(destinations) && { isPartial: true }),
+    }
   })
 }
 

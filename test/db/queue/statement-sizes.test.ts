@@ -1,7 +1,7 @@
 // What would outlast the Data API's 45 s as one statement is split or bounded. The tests lower the sizes at which that begins.
 import { randomUUID } from 'node:crypto'
 import { beforeEach, describe, expect, inject, onTestFinished, test, vi } from 'vitest'
-import { maxCountedEvents } from '../../../src/core/model/backlog.js'
+import { maxCountedEvents, minDeepEvents } from '../../../src/core/model/backlog.js'
 import type { ErasureSelector } from '../../../src/core/model/erasure.js'
 import type { SqlDatabase, SqlExecutor } from '../../../src/core/ports/index.js'
 import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
@@ -214,9 +214,9 @@ describe('behind a failed event', () => {
   })
 
   test.each([
-    [maxCountedEvents - 2, 3],
-    [maxCountedEvents - 1, 2],
-  ])('status reads only the oldest events if the backlog is too large to count: %i due events', async (due, behind) => {
+    [minDeepEvents - 2, 3],
+    [minDeepEvents - 1, 2],
+  ])('status reads only the oldest events if the backlog is deep: %i due events', async (due, behind) => {
     await block('k', 3)
     const sampling = rewriting('LIMIT 50000', 'LIMIT 2')
     const database: SqlDatabase = {

@@ -196,11 +196,10 @@ const rows: readonly (Omit<GrowthRow, 'size'> & Partial<GrowthRow>)[] = [
   },
   {
     name: "the cleanup's discard of failed events",
-    size: 60,
     play: async (rig, size) => {
       await write(rig, size, { state: 'failed' })
-      const { result, entries } = await rig.session.measure(() => rig.session.store.discardFailed(60, CAP))
-      expect(result).toBe(CAP)
+      const { result, entries } = await rig.session.measure(() => rig.session.store.discardFailed(60, CAP * scaleOf(rig)))
+      expect(result).toBe(CAP * scaleOf(rig))
       return { bounded: { 'one batch': entries } }
     },
   },

@@ -195,6 +195,11 @@ describe('beyond the counted events', () => {
     expect(timeLeft(slowestOf(throughputsOf(state as unknown as DeliveryState)))).toBe('at least 11 hours')
   })
 
+  test('a backlog that was counted has its whole time, although its cause is a sample', () => {
+    const text = problems({ destinations: [{ ...deep, due: 900_000 }], causes: [sample], traffic: traffic(0, 3000) }).join()
+    expect(text).toMatch(/at least 57000 events are waiting.*will clear in about 5 hours/s)
+  })
+
   test.each<[string, Partial<DeliveryState>]>([
     ['late events', { causes: [sample] }],
     ['a stopped relay', { causes: [sample], life: { relay: pass(hour), cleanup: pass(0) } }],
