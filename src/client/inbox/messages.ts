@@ -93,12 +93,13 @@ export function fromAmqp(message: AmqpMessage): ReceivedEvent {
 export function fromVerifiedWebhook(body: string | Uint8Array, headers: object): ReceivedEvent {
   const header = headerReader(headers)
   const webhookId = header('webhook-id') ?? ''
-  // A replay with --again appends its id to the event's.
+  const type = percentDecoded(header('outbox-event-type') ?? '')
+  // A replay with --again appends its id to the event's. Another producer's id can look the same, but has no type beside it.
   const [, id = webhookId, replayId] = /^(.+)-(\w{8}(?:-\w{4}){3}-\w{12})$/.exec(webhookId) ?? []
   return eventIn(body, header('content-type'), {
     id,
-    replayId,
-    type: percentDecoded(header('outbox-event-type') ?? ''),
+    type,
+    replayId: type === '' ? undefined : replayId,
     traceparent: header('traceparent'),
   })
 }

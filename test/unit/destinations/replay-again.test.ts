@@ -92,6 +92,17 @@ test("a Kafka record without the relay's own headers still has the replay id", (
   expect(kinds.kafka(again, { format: 'raw', ownHeaders: false, headers })).toMatchObject({ id: original.id, replayid: replayId })
 })
 
+test('a raw Kafka record that is a CloudEvent needs no other header for its replay id', () => {
+  const own = { specversion: '1.0', id: 'order-42-created', type: 'Own', data: {} }
+  const received = kinds.kafka({ ...again, payload: JSON.stringify(own) }, { format: 'raw', ownHeaders: false })
+  expect(received).toEqual({ ...own, replayid: replayId })
+})
+
+test("another producer's webhook id that ends with a UUID is no replay", () => {
+  const foreign = { specversion: '1.0', id: 'order-42-created', type: 'Foreign', data: {} }
+  expect(fromVerifiedWebhook(JSON.stringify(foreign), { 'webhook-id': `msg-${replayId}` })).toEqual(foreign)
+})
+
 test.each([
   ['raw', again.payload, { code: 'ReplayUnmarked' }],
   ['binary', again.payload, { code: 'ReplayUnmarked' }],
