@@ -144,6 +144,18 @@ test('a replay to a bus says that every subscriber gets it, and one to a queue d
   await page.getByRole('dialog').waitFor({ state: 'detached' })
 })
 
+test('a replay that consumers should handle once more says what raw messages need', async () => {
+  await open('#/events?status=delivered&destination=bus')
+  await page.getByRole('button', { name: 'Replay…' }).click()
+  await page.getByLabel('Reason', { exact: true }).waitFor()
+  const warning = page.getByText('an inbox before 0.9.0 skips these messages')
+  expect(await warning.count()).toBe(0)
+  await page.getByLabel('handle all of them once more').check()
+  await warning.waitFor()
+  await page.keyboard.press('Escape')
+  await page.getByRole('dialog').waitFor({ state: 'detached' })
+})
+
 test('a drawer stays open if it is opened right after a change of page', async () => {
   await open('#/acts')
   await page.getByRole('heading', { name: 'Audit log' }).waitFor()
