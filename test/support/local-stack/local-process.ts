@@ -24,7 +24,7 @@ export interface LocalProcess {
 
 const outbox = fileURLToPath(new URL('../../../dist/esm/bin/outbox.js', import.meta.url))
 
-/** A run with the handlers of a deployment (docs/reference/local.md) means every stack that it starts. */
+/** A run with the handlers of a deployment (docs/contributing/testing.md) means every stack that it starts. */
 const handlers = process.env['OUTBOX_HANDLERS']
 
 const started: { readonly child: ChildProcess; readonly temporary: string }[] = []
