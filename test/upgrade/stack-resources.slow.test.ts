@@ -22,7 +22,11 @@ import { createApp } from '../support/deployment/cdk-app.js'
 /** 0.6.0 is the first release with `ConsumerQueue`. */
 const folder = await buildRelease('b98c5c7c')
 const load = (built: string) => createRequire(import.meta.url)(path.join(built, 'dist/esm/lib/index.js')) as typeof current
-const releases = { '0.6.0': load(folder), '0.7.0': load(await buildRelease('3fe67de8')) }
+const releases = {
+  '0.6.0': load(folder),
+  '0.7.0': load(await buildRelease('3fe67de8')),
+  '0.8.0': load(await buildRelease('ff4c3231')),
+}
 const readJson = (file: string): object => JSON.parse(readFileSync(path.join(folder, file), 'utf8')) as object
 const { context } = readJson('cdk.json') as { context: Record<string, unknown> }
 const scratch = mkdtempSync(path.join(tmpdir(), 'outbox-stack-resources-'))
@@ -155,4 +159,13 @@ it.each<[string, Habit, string[]]>([
   expect(idsOf(after).filter((id) => !id.includes('DroppedEventsAlarm'))).toEqual(idsOf(before))
   expect(warningIdsOf(before)).toEqual([])
   expect([...new Set(warningIdsOf(after))].sort()).toEqual(warnings)
+})
+
+it('an app of 0.8.0 keeps its resources and its alarms, and gets no warning', () => {
+  const habit: Habit = (stack, outbox) => outbox.addLagAlarm('bus', new Queue(stack, 'WithoutDeadLetters'))
+  const [before, after] = [shop(releases['0.8.0'], habit), shop(current, habit)]
+  expect(identitiesOf(after)).toEqual(identitiesOf(before))
+  for (const type of ['AWS::CloudWatch::Alarm', 'AWS::SQS::QueuePolicy', 'AWS::Events::Rule'])
+    expect(Template.fromStack(after).findResources(type)).toEqual(Template.fromStack(before).findResources(type))
+  expect(warningIdsOf(after)).toEqual([])
 })
