@@ -212,7 +212,8 @@ describe("the console's refresh", () => {
     await page.clock.install()
     let calls = 0
     await page.route('**/api/now', async (route) => {
-      if (++calls === 1) await page.clock.runFor(8000)
+      if (++calls > 1) return
+      await page.clock.runFor(8000)
       const response = await route.fetch()
       await route.fulfill({ response, body: (await response.text()).replace(/"due":\d+/, '"due":2000000') })
     })
@@ -239,6 +240,8 @@ describe("the console's refresh", () => {
     await expectVisible(page, 'Destinations')
     const footer = () => page.locator('footer').innerText()
     const afterFirstReply = await footer()
+    // On a busy machine, the first reply is slow, and the page would rest after it.
+    await page.clock.setSystemTime(Date.now() + 360_000)
     await page.clock.runFor(11_000)
     // The footer changes with the reply. Until then, the page would ignore a click on Refresh.
     await expect.poll(footer).not.toBe(afterFirstReply)
