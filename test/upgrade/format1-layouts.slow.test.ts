@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { upgradeConfig } from '../../src/compat/config.js'
+import { withEmptySearchPath } from '../../src/db/shared/empty-search-path.js'
 import { migrateInboxWithTakeover } from '../../src/operations/install/takeover.js'
 import { findFormat1 } from '../../src/store/migrate/takeover/find.js'
 import { deliverable, format1, Format1Rig, format2 } from './format1-rig.js'
@@ -65,6 +66,24 @@ test('tables that only have the names are left alone', async () => {
   expect(await rig.migrate({}, { undecidedBuses: ['bus'] })).toMatchObject({ takenOver: [], warnings: [] })
   expect(await migrateInboxWithTakeover(rig.database, rig.context())).toMatchObject({ takenOver: [], warnings: [] })
   expect(await rig.column('SELECT tableoid::regclass::text FROM outbox')).toEqual(['outbox'])
+})
+
+test("an installed outbox does not read another user's tables, which could call that user's functions", async () => {
+  const rig = await Format1Rig.withOutbox()
+  const master = await rig.createUser('master')
+  await rig.query(`ALTER ROLE ${master} CREATEROLE; ALTER DATABASE ${rig.api.database} OWNER TO ${master};
+    GRANT SELECT ON outbox_meta TO ${master}`)
+  const migrate = (installation: string, takeOverFrom?: string) =>
+    new Format1Rig(rig.api, master).migrate({ schema: 'billing' }, { installation, takeOverFrom })
+  await expect(migrate('orders')).rejects.toThrow('migrate as that user')
+  await migrate('billing')
+  await expect(migrate('billing', 'orders')).rejects.toThrow('migrate as that user')
+
+  await rig.query(`CREATE FUNCTION marker() RETURNS text LANGUAGE plpgsql AS $$ BEGIN RAISE 'called by %', current_user; END $$;
+    DROP TABLE outbox_meta CASCADE;
+    CREATE VIEW outbox_meta AS SELECT marker() AS installation;
+    GRANT SELECT ON outbox_meta TO ${master}`)
+  expect(await migrate('billing')).toMatchObject({ takenOver: [], warnings: [expect.stringContaining('migrate as its owner')] })
 })
 
 test('without routes the events wait, and keep their order until routes are recorded', async () => {
@@ -180,7 +199,10 @@ test('grants and dependent objects survive, with an owner who is no superuser', 
   await rig.query(`GRANT outbox_writer TO ${member}`)
   const asMaster = new Format1Rig(rig.api, master)
 
-  expect(await asMaster.migrate()).toMatchObject({ takenOver: ['public.outbox', 'public.outbox_inbox'], problems: undefined })
+  expect(await asMaster.migrate({ database: withEmptySearchPath(asMaster.database) })).toMatchObject({
+    takenOver: ['public.outbox', 'public.outbox_inbox'],
+    problems: undefined,
+  })
 
   const insertInto = (table: string): string => `INSERT INTO ${table} (event_type, payload) VALUES ('A', '{}') RETURNING id`
   for (const user of [member, direct]) for (const table of ['outbox', 'outbox.events']) await run(user, insertInto(table))

@@ -99,7 +99,7 @@ export async function migrateInboxWithTakeover(
 function describeLeftAlone({ schema, table }: Format1Table): string {
   const cure =
     table === 'outbox'
-      ? `This release does not deliver its events. To take it over, migrate with the installation in ${schema}.outbox_meta`
+      ? `This release does not deliver its events. To take it over, migrate as its owner, with the installation in ${schema}.outbox_meta`
       : `To take it over, run outbox migrate --inbox --schema ${schema === 'public' ? 'outbox' : schema}`
   return `${schema}.${table} is of format 1 and belongs to another schema or installation, so it was left alone. ${cure}`
 }

@@ -26,8 +26,11 @@ export async function chooseOutbox(
       const progress = await readProgress({ context, oldSchema: outbox.schema, table: 'outbox' })
       if (progress?.newSchema === context.schema) return outbox
     }
+    if (outbox.state !== 'untouched') continue
+    // Reading another user's table can call that user's functions, and can only lead to a refusal, which a new installation needs.
+    if (!outbox.isOwned && request.takeOverFrom === undefined && (await isServed(context))) continue
     // An outbox that this user cannot even read is somebody else's.
-    const installation = outbox.state === 'untouched' ? await readInstallation(context, outbox.schema, 'outbox_meta') : undefined
+    const installation = await readInstallation(context, outbox.schema, 'outbox_meta')
     if (installation !== undefined) untouched.push({ ...outbox, installation })
   }
   if (untouched.length === 0) return undefined
@@ -48,6 +51,10 @@ export async function chooseOutbox(
       `To rename it too, set takeOverFrom (--take-over-from) to "${named.installation}". ` +
       'For a separate outbox, choose another schema',
   )
+}
+
+async function isServed(context: MigrationContext): Promise<boolean> {
+  return typeof (await readInstallation(context, context.schema, 'meta')) === 'string'
 }
 
 /** Returns null if no installation is recorded, and undefined if the table cannot be read. */
