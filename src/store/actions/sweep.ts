@@ -5,19 +5,21 @@ import { engineOf } from '../engine.js'
 import { readHighestSeq } from '../paging/keyset-pages.js'
 import type { SqlDialect } from '../shared/dialect.js'
 import type { ActionName, OperatorAction } from '../shared/engine-port.js'
-import { text } from '../shared/row.js'
+import { integer, single, text } from '../shared/row.js'
 import { conditionsFor } from '../shared/search.js'
 import { countQueued } from './actions.js'
 
 /** One statement merges the queues of all sources, and the Data API limits its length. */
 export const MAX_SWEPT_SOURCES = 100
 const END_OF_KEY = '9223372036854775807'
+const WHOLE_KEY = 2_000_000_000
 
 type Batch = Pick<OperatorAction, 'action' | 'filter' | 'maxRows'>
 type Parameters = Record<string, SqlParameter>
 
 interface Sweep extends Batch {
-  readonly queue: string
+  /** The quoted name of the schema. */
+  readonly outbox: string
   readonly dialect: SqlDialect
   /** The condition that a row `s` matches the filter. */
   readonly matches: string
@@ -46,7 +48,7 @@ export async function* sweepQueue(
   const matchesFilter = conditionsFor({ ...filter, part: {} }, values, dialect).ofQueue(quoted(schema))
   const sweep: Sweep = {
     ...batch,
-    queue: `${quoted(schema)}.queue`,
+    outbox: quoted(schema),
     dialect,
     matches: filter.to === undefined ? matchesFilter : `s.destination <> :to AND ${matchesFilter}`,
     read: async (sql, own) => (await executor.execute({ sql, parameters: { ...values, ...own }, repeatable: true })).rows,
@@ -70,20 +72,23 @@ async function* byKey(sweep: Sweep, destinations: readonly string[]): AsyncGener
   const sources = destinations.filter((name) => name !== sweep.filter.to)
   if (sources.length === 0) return
   const names = Object.fromEntries(sources.map((name, nth) => [`source_${nth}`, name]))
-  const atSources = (condition: string, order = 's.ordering_key, s.seq'): string =>
+  const atSources = (condition: string, order = 's.ordering_key, s.seq', maxRows = sweep.maxRows): string =>
     Object.keys(names)
-      .map((name) => firstRows(sweep, 'queue_key', `s.destination = :${name} AND ${condition}`, order))
+      .map((name) => firstRows({ ...sweep, maxRows }, 'queue_key', `s.destination = :${name} AND ${condition}`, order))
       .join(' UNION ALL ')
   const seq = `CAST(:seq AS ${sweep.dialect.bigintType})`
   const ahead = `${atSources(`s.ordering_key = :key AND s.seq >= ${seq}`)} UNION ALL ${atSources('s.ordering_key > :key')}`
-  const leftBehind = `SELECT 1 AS found
-    FROM (${atSources(`s.ordering_key = :key AND s.seq < ${seq}`, 's.seq DESC')}) s
+  const leftBehind = (maxRows: number): string => `SELECT 1 AS found
+    FROM (${atSources(`s.ordering_key = :key AND s.seq < ${seq}`, 's.seq DESC', maxRows)}) s
     WHERE ${sweep.matches}
     LIMIT 1`
+  const mayHaveArrivals = watchArrivals(sweep, sources)
+  const hasLeftBehind = async (from: Parameters & { readonly key: string }): Promise<boolean> =>
+    (await sweep.read(leftBehind((await mayHaveArrivals(from.key)) ? WHOLE_KEY : sweep.maxRows), from)).length > 0
   for (let from = { ...names, key: '', seq: END_OF_KEY }; ;) {
     const { ids, next } = await readPage(sweep, ahead, ['ordering_key', 'seq'], from)
-    // The previous batch has skipped an event of this key that was in flight, so the rest must wait for the next sweep.
-    if (sweep.action === 'reroute' && from.seq !== END_OF_KEY && (await sweep.read(leftBehind, from)).length > 0) {
+    // An earlier event of this key was in flight, or has arrived since, so the rest must wait for the next sweep.
+    if (sweep.action === 'reroute' && from.seq !== END_OF_KEY && (await hasLeftBehind(from))) {
       from = { ...from, seq: END_OF_KEY }
       continue
     }
@@ -91,6 +96,28 @@ async function* byKey(sweep: Sweep, destinations: readonly string[]): AsyncGener
     if (ids.length > 0) yield batchOf({ ...sweep, maxRows: sweep.maxRows + sources.length - 1 }, ids)
     if (next === undefined) return
     from = { ...names, key: text(next, 'k'), seq: text(next, 'seq') }
+  }
+}
+
+/**
+ * Returns a function that tells whether older events of a key may have reached the sources since its previous call. Another
+ * reroute or a new route brings them with their `seq`, so they can lie any distance behind the sweep.
+ */
+function watchArrivals(sweep: Sweep, sources: readonly string[]): (key: string) => Promise<boolean> {
+  const { outbox, dialect, read } = sweep
+  const unrouted = firstRows({ ...sweep, maxRows: 0 }, 'queue_key', `s.destination = '' AND s.ordering_key = :key`, 's.seq')
+  const sql = `SELECT count(*) AS reroutes, (SELECT count(*) FROM ${unrouted} u) AS unrouted
+    FROM ${outbox}.audit a
+    WHERE a.action = 'reroute'
+      AND ${dialect.jsonText('a.filter', 'to')} <> :to`
+  let previous: { readonly key: string; readonly reroutes: number } | undefined
+  return async (key) => {
+    const row = single(await read(sql, { key }))
+    const reroutes = integer(row, 'reroutes')
+    const isUnchanged = previous?.key === key && previous.reroutes === reroutes
+    // The audit log does not show when unrouted events move.
+    previous = integer(row, 'unrouted') > 0 && !sources.includes('') ? undefined : { key, reroutes }
+    return !isUnchanged
   }
 }
 
@@ -110,9 +137,9 @@ function batchOf({ action, filter, maxRows }: Batch, ids: readonly string[]): Ba
 }
 
 /** Selects a page of an index's range, and one more row. To PostgreSQL, the hint is a comment. */
-function firstRows({ queue, dialect, maxRows }: Sweep, index: string, condition: string, order: string): string {
+function firstRows({ outbox, dialect, maxRows }: Sweep, index: string, condition: string, order: string): string {
   return dialect.firstRows(
-    `SELECT /*+ INDEX(s ${index}) */ s.* FROM ${queue} s WHERE ${condition} ORDER BY ${order}`,
+    `SELECT /*+ INDEX(s ${index}) */ s.* FROM ${outbox}.queue s WHERE ${condition} ORDER BY ${order}`,
     maxRows + 1,
   )
 }

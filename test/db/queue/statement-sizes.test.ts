@@ -4,6 +4,8 @@ import { beforeEach, describe, expect, inject, onTestFinished, test, vi } from '
 import { maxCountedEvents, minDeepEvents } from '../../../src/core/model/backlog.js'
 import type { ErasureSelector } from '../../../src/core/model/erasure.js'
 import type { SqlDatabase, SqlExecutor } from '../../../src/core/ports/index.js'
+import { executeInBatches } from '../../../src/operations/actions/batches.js'
+import { MAX_SWEPT_SOURCES } from '../../../src/store/actions/sweep.js'
 import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
 import { previewNotes } from '../../../src/operations/format/erasure-text.js'
 import { readQueueHealth } from '../../../src/store/monitor/doctor.js'
@@ -29,6 +31,24 @@ const sourceOf = (name: string) =>
   readSqlSources(rig.engine, mysqlRoutines).functions.find(({ path }) => path === `functions/${name}.sql`)!.text
 
 beforeEach(() => rig.clear(['a', 'b', 'c'], [{ eventType: 'Routed', to: ['a', 'b'] }]))
+
+test('a sweep of the most sources fits the Data API', async () => {
+  const written: string[] = []
+  for (let n = 0; n < MAX_SWEPT_SOURCES; n++) written.push(...(await rig.write('Routed', 'k', 1, { destination: `from-${n}` })))
+  written.push(...(await rig.write('Routed', null, 2, { destination: 'from-0' })))
+  const batches: number[] = []
+  await executeInBatches(
+    dataApi,
+    'outbox',
+    { action: 'reroute', filter: { to: 'c' } },
+    { actor: 'test', reason: 'test' },
+    { batchEvents: 40, onBatch: ({ events }) => void batches.push(events) },
+  )
+  // Only a sweep takes the events without a key in a batch of their own.
+  expect(batches).toEqual([40, 40, 20, 2])
+  const moved = await rig.query<{ id: string }>(`SELECT event_id AS id FROM outbox.queue WHERE destination = 'c' ORDER BY seq`)
+  expect(moved.map(({ id }) => id)).toEqual(written)
+})
 
 describe('waking unrouted events in batches', () => {
   const asleep = async () => (await rig.query(`SELECT seq FROM outbox.queue WHERE destination = '' AND next_at IS NULL`)).length
