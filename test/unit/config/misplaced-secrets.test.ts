@@ -98,6 +98,20 @@ test.each([
   expect(errors.filter((error) => error.includes(PASSWORD))).toEqual([])
 })
 
+const hook = `https://example.com/hooks/${PASSWORD}`
+test.each([
+  ['OUTBOX_DESTINATIONS', `{one:{type:webhook,url:${hook}}}`],
+  ['OUTBOX_DESTINATIONS', `{one:{type:webhook,headers:{x-api-key:${PASSWORD}}}}`],
+  ['OUTBOX_DESTINATIONS', hook],
+  ['OUTBOX_DESTINATIONS', { one: hook }],
+  ['a destination', hook],
+  ['a destination', [`https://example.com?token=${PASSWORD}`]],
+])("an error about %s does not repeat a webhook's token in %j", async (name, value) => {
+  const error = await errorOf(others[name]!, value)
+  expect(error).toContain('Seen')
+  expect(error).not.toContain(PASSWORD)
+})
+
 test.each([
   ['OUTBOX_SECRET_ARN', clusterArn],
   ['--user-secret', clusterArn],
