@@ -1,25 +1,26 @@
 // A sweep reads the queue once, and hands out an action's events in batches. A search for the oldest events would read the whole
 // queue for each batch, because PostgreSQL has no index by `seq`.
+import { isDeepStrictEqual } from 'node:util'
 import type { SqlExecutor, SqlParameter, SqlRow } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
+import { databaseNowMs } from '../monitor/doctor.js'
 import { readHighestSeq } from '../paging/keyset-pages.js'
+import { readRoutes } from '../routing/recorded-routing.js'
 import type { SqlDialect } from '../shared/dialect.js'
-import type { ActionName, OperatorAction } from '../shared/engine-port.js'
-import { integer, single, text } from '../shared/row.js'
+import type { ActionFilter, ActionName, OperatorAction } from '../shared/engine-port.js'
+import { text } from '../shared/row.js'
 import { conditionsFor } from '../shared/search.js'
 import { countQueued } from './actions.js'
 
 /** One statement merges the queues of all sources, and the Data API limits its length. */
 export const MAX_SWEPT_SOURCES = 100
 const END_OF_KEY = '9223372036854775807'
-const WHOLE_KEY = 2_000_000_000
 
 type Batch = Pick<OperatorAction, 'action' | 'filter' | 'maxRows'>
 type Parameters = Record<string, SqlParameter>
 
 interface Sweep extends Batch {
-  /** The quoted name of the schema. */
-  readonly outbox: string
+  readonly queue: string
   readonly dialect: SqlDialect
   /** The condition that a row `s` matches the filter. */
   readonly matches: string
@@ -48,7 +49,7 @@ export async function* sweepQueue(
   const matchesFilter = conditionsFor({ ...filter, part: {} }, values, dialect).ofQueue(quoted(schema))
   const sweep: Sweep = {
     ...batch,
-    outbox: quoted(schema),
+    queue: `${quoted(schema)}.queue`,
     dialect,
     matches: filter.to === undefined ? matchesFilter : `s.destination <> :to AND ${matchesFilter}`,
     read: async (sql, own) => (await executor.execute({ sql, parameters: { ...values, ...own }, repeatable: true })).rows,
@@ -56,68 +57,82 @@ export async function* sweepQueue(
   // A discard keeps the order of a key too, so that it can be taken back one period at a time. The keys come first, because an
   // event can leave its key, but never joins one.
   if (action === 'reroute' || action === 'discard') {
-    if (filter.destination !== undefined) yield* byKey(sweep, [filter.destination])
-    else {
-      // A newer event could follow one of its key at a destination that is not among these sources.
-      const matches = `${sweep.matches} AND s.seq <= ${(await readHighestSeq(executor, schema)) ?? 0}`
-      const sources = (await countQueued(executor, schema, filter)).map(({ destination }) => destination)
-      yield* byKey({ ...sweep, matches }, sources)
+    const haveMoved = action === 'reroute' ? await watchMoves(executor, schema, filter) : () => Promise.resolve(false)
+    for (let isDone = false; !isDone;) {
+      if (filter.destination !== undefined) isDone = yield* byKey(sweep, [filter.destination], haveMoved)
+      else {
+        // A newer event could follow one of its key at a destination that is not among these sources.
+        const matches = `${sweep.matches} AND s.seq <= ${(await readHighestSeq(executor, schema)) ?? 0}`
+        const sources = (await countQueued(executor, schema, filter)).map(({ destination }) => destination)
+        isDone = yield* byKey({ ...sweep, matches }, sources, haveMoved)
+      }
     }
   }
   yield* byId({ ...sweep, matches: `${sweep.matches} AND ${takenById[action]}` })
 }
 
-/** Takes one key after another, each in its order across all sources. Only the key at the end of a page spans two batches. */
-async function* byKey(sweep: Sweep, destinations: readonly string[]): AsyncGenerator<Batch, void, void> {
+/**
+ * Returns a function that tells whether another reroute or the routes may have moved events since its previous call. Such events
+ * keep their `seq`, so they can then lie far behind a sweep, or outside its sources.
+ */
+async function watchMoves(executor: SqlExecutor, schema: string, filter: ActionFilter): Promise<() => Promise<boolean>> {
+  const { quoted, dialect } = await engineOf(executor)
+  // Relays route the oldest unrouted events first. Those written after the routes were read have no route, and will not move.
+  const nextToRoute = `SELECT /*+ INDEX(s queue_next) */ s.seq
+    FROM ${quoted(schema)}.queue s
+    WHERE s.destination = '' AND s.suspect = FALSE AND s.next_at <= ${dialect.timestamp(':routes_ms')}
+    ORDER BY s.next_at, s.seq`
+  const sql = `SELECT count(*) AS reroutes, ${dialect.firstRows(nextToRoute, 1)} AS next_to_route
+    FROM ${quoted(schema)}.audit a
+    WHERE a.action = 'reroute'
+      AND ${dialect.jsonText('a.filter', 'to')} ${filter.destination === undefined ? '<>' : '='} :name`
+  let seen: { readonly routes: unknown; readonly routesMs: number; readonly rows: unknown } | undefined
+  const haveMoved = async (): Promise<boolean> => {
+    const previous = seen
+    const routes = await readRoutes(executor, schema)
+    const routesMs = previous && isDeepStrictEqual(routes, previous.routes) ? previous.routesMs : await databaseNowMs(executor)
+    const parameters = { name: filter.destination ?? filter.to ?? '', routes_ms: routesMs }
+    seen = { routes, routesMs, rows: (await executor.execute({ sql, parameters, repeatable: true })).rows }
+    return !isDeepStrictEqual(seen, previous)
+  }
+  await haveMoved()
+  return haveMoved
+}
+
+/**
+ * Takes one key after another, each in its order across all sources. Only the key at the end of a page spans two batches.
+ * Returns false if others have moved events, so that it must start again.
+ */
+async function* byKey(
+  sweep: Sweep,
+  destinations: readonly string[],
+  haveMoved: () => Promise<boolean>,
+): AsyncGenerator<Batch, boolean, void> {
   const sources = destinations.filter((name) => name !== sweep.filter.to)
-  if (sources.length === 0) return
+  if (sources.length === 0) return true
   const names = Object.fromEntries(sources.map((name, nth) => [`source_${nth}`, name]))
-  const atSources = (condition: string, order = 's.ordering_key, s.seq', maxRows = sweep.maxRows): string =>
+  const atSources = (condition: string, order = 's.ordering_key, s.seq'): string =>
     Object.keys(names)
-      .map((name) => firstRows({ ...sweep, maxRows }, 'queue_key', `s.destination = :${name} AND ${condition}`, order))
+      .map((name) => firstRows(sweep, 'queue_key', `s.destination = :${name} AND ${condition}`, order))
       .join(' UNION ALL ')
   const seq = `CAST(:seq AS ${sweep.dialect.bigintType})`
   const ahead = `${atSources(`s.ordering_key = :key AND s.seq >= ${seq}`)} UNION ALL ${atSources('s.ordering_key > :key')}`
-  const leftBehind = (maxRows: number): string => `SELECT 1 AS found
-    FROM (${atSources(`s.ordering_key = :key AND s.seq < ${seq}`, 's.seq DESC', maxRows)}) s
+  const leftBehind = `SELECT 1 AS found
+    FROM (${atSources(`s.ordering_key = :key AND s.seq < ${seq}`, 's.seq DESC')}) s
     WHERE ${sweep.matches}
     LIMIT 1`
-  const mayHaveArrivals = watchArrivals(sweep, sources)
-  const hasLeftBehind = async (from: Parameters & { readonly key: string }): Promise<boolean> =>
-    (await sweep.read(leftBehind((await mayHaveArrivals(from.key)) ? WHOLE_KEY : sweep.maxRows), from)).length > 0
   for (let from = { ...names, key: '', seq: END_OF_KEY }; ;) {
     const { ids, next } = await readPage(sweep, ahead, ['ordering_key', 'seq'], from)
-    // An earlier event of this key was in flight, or has arrived since, so the rest must wait for the next sweep.
-    if (sweep.action === 'reroute' && from.seq !== END_OF_KEY && (await hasLeftBehind(from))) {
+    if (await haveMoved()) return false
+    // The previous batch has skipped an event of this key that was in flight, so the rest must wait for the next sweep.
+    if (sweep.action === 'reroute' && from.seq !== END_OF_KEY && (await sweep.read(leftBehind, from)).length > 0) {
       from = { ...from, seq: END_OF_KEY }
       continue
     }
     // On MySQL, the last event's rows at the other sources may be in the next page. They move with it.
     if (ids.length > 0) yield batchOf({ ...sweep, maxRows: sweep.maxRows + sources.length - 1 }, ids)
-    if (next === undefined) return
+    if (next === undefined) return true
     from = { ...names, key: text(next, 'k'), seq: text(next, 'seq') }
-  }
-}
-
-/**
- * Returns a function that tells whether older events of a key may have reached the sources since its previous call. Another
- * reroute or a new route brings them with their `seq`, so they can lie any distance behind the sweep.
- */
-function watchArrivals(sweep: Sweep, sources: readonly string[]): (key: string) => Promise<boolean> {
-  const { outbox, dialect, read } = sweep
-  const unrouted = firstRows({ ...sweep, maxRows: 0 }, 'queue_key', `s.destination = '' AND s.ordering_key = :key`, 's.seq')
-  const sql = `SELECT count(*) AS reroutes, (SELECT count(*) FROM ${unrouted} u) AS unrouted
-    FROM ${outbox}.audit a
-    WHERE a.action = 'reroute'
-      AND ${dialect.jsonText('a.filter', 'to')} <> :to`
-  let previous: { readonly key: string; readonly reroutes: number } | undefined
-  return async (key) => {
-    const row = single(await read(sql, { key }))
-    const reroutes = integer(row, 'reroutes')
-    const isUnchanged = previous?.key === key && previous.reroutes === reroutes
-    // The audit log does not show when unrouted events move.
-    previous = integer(row, 'unrouted') > 0 && !sources.includes('') ? undefined : { key, reroutes }
-    return !isUnchanged
   }
 }
 
@@ -137,9 +152,9 @@ function batchOf({ action, filter, maxRows }: Batch, ids: readonly string[]): Ba
 }
 
 /** Selects a page of an index's range, and one more row. To PostgreSQL, the hint is a comment. */
-function firstRows({ outbox, dialect, maxRows }: Sweep, index: string, condition: string, order: string): string {
+function firstRows({ queue, dialect, maxRows }: Sweep, index: string, condition: string, order: string): string {
   return dialect.firstRows(
-    `SELECT /*+ INDEX(s ${index}) */ s.* FROM ${outbox}.queue s WHERE ${condition} ORDER BY ${order}`,
+    `SELECT /*+ INDEX(s ${index}) */ s.* FROM ${queue} s WHERE ${condition} ORDER BY ${order}`,
     maxRows + 1,
   )
 }

@@ -32,13 +32,19 @@ const sourceOf = (name: string) =>
 
 beforeEach(() => rig.clear(['a', 'b', 'c'], [{ eventType: 'Routed', to: ['a', 'b'] }]))
 
-test('a sweep of the most sources fits the Data API', async () => {
+test('a sweep of the most sources fits the Data API, and needs only the role of an operator', async () => {
+  const user = `operator_${randomUUID().slice(0, 8)}`
+  if (rig.engine === 'postgres') await rig.query(`CREATE ROLE ${user} LOGIN IN ROLE outbox_operator`)
+  else {
+    await rig.query(`CREATE USER ${user} IDENTIFIED BY 'any' DEFAULT ROLE outbox_operator`)
+    await rig.query(`GRANT SELECT ON ${api.database}.* TO ${user}`)
+  }
   const written: string[] = []
   for (let n = 0; n < MAX_SWEPT_SOURCES; n++) written.push(...(await rig.write('Routed', 'k', 1, { destination: `from-${n}` })))
   written.push(...(await rig.write('Routed', null, 2, { destination: 'from-0' })))
   const batches: number[] = []
   await executeInBatches(
-    dataApi,
+    api.databaseAs(user),
     'outbox',
     { action: 'reroute', filter: { to: 'c' } },
     { actor: 'test', reason: 'test' },
