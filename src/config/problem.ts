@@ -60,8 +60,8 @@ const expectedForms: readonly (readonly [setting: RegExp, form: RegExp | null])[
   [URL_SETTING, /^\w+:\/\/|^[a-z\d-]+(\.[a-z\d-]+)+(:\d+)?(\/|$)/],
   [/(^|\.)auth$/, /^(aws|msk|iam|sasl|scram|sha|plain|oauth|bearer|gssapi|m?tls|ssl|none|256|512|[_/-])+$/i],
   [/(^|\.)headers($|[.[])(?!.*\.(field|header)$)/, null],
-  // Text with a colon may be a webhook's URL, or JSON from which a shell has removed the quotes.
-  [/^(OUTBOX_DESTINATIONS|destinations)(\.[^.]+|\[[^\]]+\])?$/, /^arn:|^[^:]*$/],
+  // Text with a colon or slash may be a webhook's URL, or JSON from which a shell has removed the quotes.
+  [/^(OUTBOX_DESTINATIONS|destinations)(\.[^.]+|\[[^\]]+\])?$/, /^arn:|^[^:/]*$/],
 ]
 
 /** Formats the value of a setting, which is a flag, a variable or the path of a property, for an error about it. */

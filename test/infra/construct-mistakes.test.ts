@@ -145,6 +145,11 @@ describe("the construct's props in plain JavaScript", () => {
       'destinations.orders must be a CDK queue, topic or event bus, such as Queue.fromQueueArn(this, "Queue", "<its ARN>"). Seen: "arn:aws:sqs:eu-central-1:111122223333:orders"',
     ],
     [
+      "a webhook's URL, which may have a token, for a destination",
+      { destinations: { partner: 'https://example.com/hooks/token' } },
+      'destinations.partner must be a CDK queue, topic or event bus, such as Queue.fromQueueArn(this, "Queue", "<its ARN>"). Seen: a string',
+    ],
+    [
       'a destination with a space in its name',
       { destinations: { 'my orders': destinations?.bus } },
       'destinations.my orders is not a valid name: it must be 1 to 64 letters, digits, ".", "-" or "_", beginning with a letter or digit',

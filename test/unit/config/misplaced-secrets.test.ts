@@ -105,6 +105,7 @@ test.each([
   ['OUTBOX_DESTINATIONS', hook],
   ['OUTBOX_DESTINATIONS', { one: hook }],
   ['a destination', hook],
+  ['a destination', hook.replace('https://', '')],
   ['a destination', [`https://example.com?token=${PASSWORD}`]],
 ])("an error about %s does not repeat a webhook's token in %j", async (name, value) => {
   const error = await errorOf(others[name]!, value)

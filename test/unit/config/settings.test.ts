@@ -45,7 +45,7 @@ describe('settings', () => {
     ['OUTBOX_LEASE_SECONDS', 'soon', 'must be an integer. Seen: "soon"'],
     ['OUTBOX_PROFILE', 'fast', '"continuous"|"drain"|"on-demand". Seen: "fast"'],
     ['OUTBOX_SOURCE', 'aws.orders', 'must not begin with "aws."'],
-    ['OUTBOX_DESTINATIONS', '{', 'must be JSON. Seen: "{"'],
+    ['OUTBOX_DESTINATIONS', '{', 'must be JSON, with the double quotes that a shell may remove. Seen: "{"'],
     ['OUTBOX_DESTINATIONS', '{}', 'must name at least one destination. Seen: {}'],
     ['OUTBOX_DESTINATIONS', '{"a b":{"type":"sqs","queueUrl":"https://x/1/q"}}', 'a b'],
     ['OUTBOX_DESTINATIONS', '{"q":{"type":"sqs","queueUrl":"https://x/1/q","fifo":true}}', 'q: Unrecognized key: "fifo"'],
