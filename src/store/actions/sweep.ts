@@ -1,19 +1,18 @@
 // A sweep reads the queue once, and hands out an action's events in batches. A search for the oldest events would read the whole
 // queue for each batch, because PostgreSQL has no index by `seq`.
-import { isDeepStrictEqual } from 'node:util'
 import type { SqlExecutor, SqlParameter, SqlRow } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
-import { databaseNowMs } from '../monitor/doctor.js'
 import { readHighestSeq } from '../paging/keyset-pages.js'
-import { readRoutes } from '../routing/recorded-routing.js'
 import type { SqlDialect } from '../shared/dialect.js'
-import type { ActionFilter, ActionName, OperatorAction } from '../shared/engine-port.js'
+import type { ActionName, OperatorAction } from '../shared/engine-port.js'
 import { text } from '../shared/row.js'
 import { conditionsFor } from '../shared/search.js'
 import { countQueued } from './actions.js'
+import { readPossibleTargets, watchArrivals } from './concurrent-moves.js'
 
 /** One statement merges the queues of all sources, and the Data API limits its length. */
 export const MAX_SWEPT_SOURCES = 100
+const HEAD_OF_KEY = '-9223372036854775807'
 const END_OF_KEY = '9223372036854775807'
 
 type Batch = Pick<OperatorAction, 'action' | 'filter' | 'maxRows'>
@@ -25,6 +24,12 @@ interface Sweep extends Batch {
   /** The condition that a row `s` matches the filter. */
   readonly matches: string
   readonly read: (sql: string, parameters: Parameters) => Promise<readonly SqlRow[]>
+}
+
+/** Tells a reroute's sweep about the events that others move meanwhile. */
+interface Moves {
+  readonly hasArrivals?: () => Promise<boolean>
+  readonly readTargets?: () => Promise<readonly string[]>
 }
 
 /** The rows that each action takes in the order of their ids. The action checks its exact conditions under its locks. */
@@ -57,59 +62,62 @@ export async function* sweepQueue(
   // A discard keeps the order of a key too, so that it can be taken back one period at a time. The keys come first, because an
   // event can leave its key, but never joins one.
   if (action === 'reroute' || action === 'discard') {
-    const haveMoved = action === 'reroute' ? await watchMoves(executor, schema, filter) : () => Promise.resolve(false)
-    for (let isDone = false; !isDone;) {
-      if (filter.destination !== undefined) isDone = yield* byKey(sweep, [filter.destination], haveMoved)
-      else {
-        // A newer event could follow one of its key at a destination that is not among these sources.
-        const matches = `${sweep.matches} AND s.seq <= ${(await readHighestSeq(executor, schema)) ?? 0}`
-        const sources = (await countQueued(executor, schema, filter)).map(({ destination }) => destination)
-        isDone = yield* byKey({ ...sweep, matches }, sources, haveMoved)
-      }
+    if (filter.destination !== undefined) {
+      const moves = action === 'reroute' ? { hasArrivals: await watchArrivals(executor, schema, filter.destination) } : {}
+      yield* byKey(sweep, [filter.destination], moves)
+    } else {
+      // A newer event could follow one of its key at a destination that is not among these sources.
+      const matches = `${sweep.matches} AND s.seq <= ${(await readHighestSeq(executor, schema)) ?? 0}`
+      const sources = (await countQueued(executor, schema, filter)).map(({ destination }) => destination)
+      const moves = action === 'reroute' ? { readTargets: () => readPossibleTargets(executor, schema) } : {}
+      yield* byKey({ ...sweep, matches }, sources, moves)
     }
   }
   yield* byId({ ...sweep, matches: `${sweep.matches} AND ${takenById[action]}` })
 }
 
-/**
- * Returns a function that tells whether another reroute or the routes may have moved events since its previous call. Such events
- * keep their `seq`, so they can then lie far behind a sweep, or outside its sources.
- */
-async function watchMoves(executor: SqlExecutor, schema: string, filter: ActionFilter): Promise<() => Promise<boolean>> {
-  const { quoted, dialect } = await engineOf(executor)
-  // Relays route the oldest unrouted events first. Those written after the routes were read have no route, and will not move.
-  const nextToRoute = `SELECT /*+ INDEX(s queue_next) */ s.seq
-    FROM ${quoted(schema)}.queue s
-    WHERE s.destination = '' AND s.suspect = FALSE AND s.next_at <= ${dialect.timestamp(':routes_ms')}
-    ORDER BY s.next_at, s.seq`
-  const sql = `SELECT count(*) AS reroutes, ${dialect.firstRows(nextToRoute, 1)} AS next_to_route
-    FROM ${quoted(schema)}.audit a
-    WHERE a.action = 'reroute'
-      AND ${dialect.jsonText('a.filter', 'to')} ${filter.destination === undefined ? '<>' : '='} :name`
-  let seen: { readonly routes: unknown; readonly routesMs: number; readonly rows: unknown } | undefined
-  const haveMoved = async (): Promise<boolean> => {
-    const previous = seen
-    const routes = await readRoutes(executor, schema)
-    const routesMs = previous && isDeepStrictEqual(routes, previous.routes) ? previous.routesMs : await databaseNowMs(executor)
-    const parameters = { name: filter.destination ?? filter.to ?? '', routes_ms: routesMs }
-    seen = { routes, routesMs, rows: (await executor.execute({ sql, parameters, repeatable: true })).rows }
-    return !isDeepStrictEqual(seen, previous)
+/** Takes one key after another, each in its order across all sources. Only the key at the end of a page spans two batches. */
+async function* byKey(sweep: Sweep, destinations: readonly string[], moves: Moves): AsyncGenerator<Batch, void, void> {
+  const isSource = (name: string): boolean => name !== sweep.filter.to
+  let sources = destinations.filter(isSource)
+  if (sources.length === 0) return
+  let hadArrivals = false
+  for (let from = { key: '', seq: END_OF_KEY }; ;) {
+    const { names, ahead, leftBehind } = rangesOfKeys(sweep, sources)
+    const parameters = { ...names, ...from }
+    const { ids, next } = await readPage(sweep, ahead, ['ordering_key', 'seq'], parameters)
+    const targets = (await moves.readTargets?.()) ?? []
+    const widened = [...new Set([...sources, ...targets.filter(isSource)])].slice(0, MAX_SWEPT_SOURCES)
+    if (widened.length > sources.length) {
+      sources = widened
+      continue
+    }
+    const isWithinKey = from.seq !== HEAD_OF_KEY && from.seq !== END_OF_KEY
+    // The arrivals of the previous check count too, because they may have come after the previous page was read.
+    const hasArrivals = (await moves.hasArrivals?.()) ?? false
+    const mustGoBack = isWithinKey && (hasArrivals || hadArrivals)
+    hadArrivals = hasArrivals
+    if (mustGoBack) {
+      from = { ...from, seq: HEAD_OF_KEY }
+      continue
+    }
+    // The previous batch has skipped an event of this key that was in flight, so the rest must wait for the next sweep.
+    if (sweep.action === 'reroute' && isWithinKey && (await sweep.read(leftBehind, parameters)).length > 0) {
+      from = { ...from, seq: END_OF_KEY }
+      continue
+    }
+    // On MySQL, the last event's rows at the other sources may be in the next page. They move with it.
+    if (ids.length > 0) yield batchOf({ ...sweep, maxRows: sweep.maxRows + sources.length - 1 }, ids)
+    if (next === undefined) return
+    from = { key: text(next, 'k'), seq: text(next, 'seq') }
   }
-  await haveMoved()
-  return haveMoved
 }
 
-/**
- * Takes one key after another, each in its order across all sources. Only the key at the end of a page spans two batches.
- * Returns false if others have moved events, so that it must start again.
- */
-async function* byKey(
+/** Builds the queries for the rows from `:key` and `:seq` on, and for a match in the page before them. */
+function rangesOfKeys(
   sweep: Sweep,
-  destinations: readonly string[],
-  haveMoved: () => Promise<boolean>,
-): AsyncGenerator<Batch, boolean, void> {
-  const sources = destinations.filter((name) => name !== sweep.filter.to)
-  if (sources.length === 0) return true
+  sources: readonly string[],
+): { readonly names: Parameters; readonly ahead: string; readonly leftBehind: string } {
   const names = Object.fromEntries(sources.map((name, nth) => [`source_${nth}`, name]))
   const atSources = (condition: string, order = 's.ordering_key, s.seq'): string =>
     Object.keys(names)
@@ -121,19 +129,7 @@ async function* byKey(
     FROM (${atSources(`s.ordering_key = :key AND s.seq < ${seq}`, 's.seq DESC')}) s
     WHERE ${sweep.matches}
     LIMIT 1`
-  for (let from = { ...names, key: '', seq: END_OF_KEY }; ;) {
-    const { ids, next } = await readPage(sweep, ahead, ['ordering_key', 'seq'], from)
-    if (await haveMoved()) return false
-    // The previous batch has skipped an event of this key that was in flight, so the rest must wait for the next sweep.
-    if (sweep.action === 'reroute' && from.seq !== END_OF_KEY && (await sweep.read(leftBehind, from)).length > 0) {
-      from = { ...from, seq: END_OF_KEY }
-      continue
-    }
-    // On MySQL, the last event's rows at the other sources may be in the next page. They move with it.
-    if (ids.length > 0) yield batchOf({ ...sweep, maxRows: sweep.maxRows + sources.length - 1 }, ids)
-    if (next === undefined) return true
-    from = { ...names, key: text(next, 'k'), seq: text(next, 'seq') }
-  }
+  return { names, ahead, leftBehind }
 }
 
 async function* byId(sweep: Sweep): AsyncGenerator<Batch, void, void> {

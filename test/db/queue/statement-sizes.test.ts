@@ -43,15 +43,16 @@ test('a sweep of the most sources fits the Data API, and needs only the role of 
   for (let n = 0; n < MAX_SWEPT_SOURCES; n++) written.push(...(await rig.write('Routed', 'k', 1, { destination: `from-${n}` })))
   written.push(...(await rig.write('Routed', null, 2, { destination: 'from-0' })))
   const batches: number[] = []
-  await executeInBatches(
-    api.databaseAs(user),
-    'outbox',
-    { action: 'reroute', filter: { to: 'c' } },
-    { actor: 'test', reason: 'test' },
-    { batchEvents: 40, onBatch: ({ events }) => void batches.push(events) },
-  )
+  for (const filter of [{ to: 'b' }, { destination: 'b', to: 'c' }])
+    await executeInBatches(
+      api.databaseAs(user),
+      'outbox',
+      { action: 'reroute', filter },
+      { actor: 'test', reason: 'test' },
+      { batchEvents: 40, onBatch: ({ events }) => void batches.push(events) },
+    )
   // Only a sweep takes the events without a key in a batch of their own.
-  expect(batches).toEqual([40, 40, 20, 2])
+  expect(batches).toEqual([40, 40, 20, 2, 40, 40, 20, 2])
   const moved = await rig.query<{ id: string }>(`SELECT event_id AS id FROM outbox.queue WHERE destination = 'c' ORDER BY seq`)
   expect(moved.map(({ id }) => id)).toEqual(written)
 })

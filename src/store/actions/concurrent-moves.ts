@@ -1,0 +1,41 @@
+// Another reroute or a new route can move events while a reroute sweeps the queue. Such events keep their `seq`, so they can then
+// lie outside the sweep's sources, or far behind its position.
+import { isDeepStrictEqual } from 'node:util'
+import type { SqlExecutor } from '../../core/ports/index.js'
+import { engineOf } from '../engine.js'
+import { databaseNowMs } from '../monitor/doctor.js'
+import { readRoutes } from '../routing/recorded-routing.js'
+import { text } from '../shared/row.js'
+
+/** Lists the destinations to which an event can be moved, with the configured ones first. */
+export async function readPossibleTargets(executor: SqlExecutor, schema: string): Promise<readonly string[]> {
+  const { quoted } = await engineOf(executor)
+  const sql = `SELECT name FROM ${quoted(schema)}.destinations WHERE name <> '' ORDER BY configured DESC, name`
+  return (await executor.execute({ sql, repeatable: true })).rows.map((row) => text(row, 'name'))
+}
+
+/** Returns a function that tells whether events may have been moved to a destination since its previous call. */
+export async function watchArrivals(executor: SqlExecutor, schema: string, destination: string): Promise<() => Promise<boolean>> {
+  if (destination === '') return () => Promise.resolve(false)
+  const { quoted, dialect } = await engineOf(executor)
+  // Relays route the oldest unrouted events first. Those written after the routes were read have no route, and will not move.
+  // MySQL's lease_events.sql explains NO_ICP and the condition on `bytes`.
+  const nextToRoute = `SELECT /*+ INDEX(s queue_next) NO_ICP(s) */ s.seq
+    FROM ${quoted(schema)}.queue s
+    WHERE s.destination = '' AND s.suspect = FALSE AND s.next_at <= ${dialect.timestamp(':routes_ms')} AND s.bytes >= 0
+    ORDER BY s.next_at, s.seq`
+  const sql = `SELECT count(*) AS reroutes, ${dialect.firstRows(nextToRoute, 1)} AS next_to_route
+    FROM ${quoted(schema)}.audit a
+    WHERE a.action = 'reroute' AND ${dialect.jsonText('a.filter', 'to')} = :destination`
+  let seen: { readonly routes: unknown; readonly routesMs: number; readonly rows: unknown } | undefined
+  const hasArrivals = async (): Promise<boolean> => {
+    const previous = seen
+    const routes = await readRoutes(executor, schema)
+    const routesMs = previous && isDeepStrictEqual(routes, previous.routes) ? previous.routesMs : await databaseNowMs(executor)
+    const { rows } = await executor.execute({ sql, parameters: { destination, routes_ms: routesMs }, repeatable: true })
+    seen = { routes, routesMs, rows }
+    return !isDeepStrictEqual(seen, previous)
+  }
+  await hasArrivals()
+  return hasArrivals
+}
