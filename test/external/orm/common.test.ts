@@ -65,7 +65,8 @@ function describePrisma8({ asRoot, connection }: Engine): void {
   const db = connectPrisma8(connection, 10)
   expectTypeOf(onPrisma.createInbox({ database: db })).toEqualTypeOf<onPrisma.PrunableInbox<Prisma8Transaction>>()
   const outbox = onPrisma.createOutbox()
-  expectTypeOf(db).not.toExtend<Parameters<typeof outbox.write>[0]>()
+  // @ts-expect-error The client is no transaction.
+  expectTypeOf(() => outbox.write(db, [])).toBeFunction()
 
   // The contract fails if the rows of a plan without declared columns no longer arrive.
   describeDriver<Prisma8Transaction>('Prisma 8', asRoot, {
