@@ -160,8 +160,11 @@ test('a drawer stays open if it is opened right after a change of page', async (
   await open('#/acts')
   await page.getByRole('heading', { name: 'Audit log' }).waitFor()
   await page.evaluate(`new MutationObserver((_, observer) => {
+    const button = document.querySelector('[aria-label="Actions"] button')
+    // The audit log's entries may arrive before the page changes.
+    if (button === null) return
     observer.disconnect()
-    document.querySelector('[aria-label="Actions"] button').click()
+    button.click()
   }).observe(document.querySelector('main'), { childList: true })
   location.hash = '#/events?status=delivered'`)
   await expect.poll(() => page.getByLabel('Reason', { exact: true }).isVisible()).toBe(true)
