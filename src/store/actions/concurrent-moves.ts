@@ -1,6 +1,5 @@
 // Another reroute or a new route can move events while a reroute sweeps the queue. Such events keep their `seq`, so they can then
 // lie outside the sweep's sources, or far behind its position.
-import { isDeepStrictEqual } from 'node:util'
 import type { SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../engine.js'
 import { databaseNowMs } from '../monitor/doctor.js'
@@ -27,14 +26,14 @@ export async function watchArrivals(executor: SqlExecutor, schema: string, desti
   const sql = `SELECT count(*) AS reroutes, ${dialect.firstRows(nextToRoute, 1)} AS next_to_route
     FROM ${quoted(schema)}.audit a
     WHERE a.action = 'reroute' AND ${dialect.jsonText('a.filter', 'to')} = :destination`
-  let seen: { readonly routes: unknown; readonly routesMs: number; readonly rows: unknown } | undefined
+  let seen: { readonly routes: string; readonly routesMs: number; readonly moves: string } | undefined
   const hasArrivals = async (): Promise<boolean> => {
     const previous = seen
-    const routes = await readRoutes(executor, schema)
-    const routesMs = previous && isDeepStrictEqual(routes, previous.routes) ? previous.routesMs : await databaseNowMs(executor)
+    const routes = JSON.stringify(await readRoutes(executor, schema))
+    const routesMs = routes === previous?.routes ? previous.routesMs : await databaseNowMs(executor)
     const { rows } = await executor.execute({ sql, parameters: { destination, routes_ms: routesMs }, repeatable: true })
-    seen = { routes, routesMs, rows }
-    return !isDeepStrictEqual(seen, previous)
+    seen = { routes, routesMs, moves: rows.flatMap((row) => Object.values(row)).join() }
+    return seen.routes !== previous?.routes || seen.moves !== previous.moves
   }
   await hasArrivals()
   return hasArrivals
