@@ -137,6 +137,44 @@ describe('an operator action', () => {
     expect(ids([...first, ...(await drain(rig, 'b'))])).toEqual(all)
   })
 
+  describe('a reroute without a source', () => {
+    beforeEach(() => rig.configure(['a', 'b', 'c'], [{ eventType: 'Both', to: ['a', 'b'] }]))
+
+    test.each([
+      ['another reroute', 'to a new source'],
+      ['another reroute', 'to one of its sources'],
+      ['a new route', 'to a new source'],
+      ['a new route', 'to one of its sources'],
+    ])('keeps a key in order if %s has moved an event %s while it waited', async (mover, where) => {
+      const origin = mover === 'a new route' ? {} : { destination: 'a' }
+      const all: string[] = []
+      for (const type of ['Stays', 'Moved', 'Stays']) all.push(...(await write(type, 'k', 1, origin)))
+      await write('Moved', null, 1, origin)
+      const unaffected = [all[0], ...(await write('Stays', null, 1, origin)), ...(await write('Stays', 'other', 1, origin))]
+      if (where === 'to one of its sources') await write('Stays', null, 1, { destination: 'b' })
+      await rig.configure(['a', 'b', 'c'], [{ eventType: 'Moved', to: 'b' }])
+      const move = () => (mover === 'a new route' ? a.claim('c') : a.act('reroute', { eventType: 'Moved', to: 'b' }))
+
+      await actAfter(move, 'reroute', { to: 'c' })
+      const first = ids(await drain(rig, 'c'))
+      expect(first).toEqual(expect.arrayContaining(unaffected))
+      await b.act('reroute', { to: 'c' })
+      expect([...first, ...ids(await drain(rig, 'c'))].filter((id) => all.includes(id))).toEqual(all)
+    })
+
+    test('takes the rest of a key whose first event one of its destinations has received meanwhile', async () => {
+      await write('Both', 'k', 2)
+      const deliver = async () => a.settle('a', await a.claim('a', { maxRows: 1 }), delivered)
+      expect(await actAfter(deliver, 'reroute', { to: 'c' })).toBe(3)
+    })
+
+    test('takes a key whose events also wait at a destination where they do not match', async () => {
+      await write('Both', 'k', 2)
+      await rig.settle('a', await rig.claim('a', { maxRows: 1 }), failed)
+      expect(await rig.act('reroute', { status: 'pending', to: 'c' })).toBe(3)
+    })
+  })
+
   test('does not wait for an action on another queue', async () => {
     await write('A', null, 1, { inMs: 60_000 })
     await write('B', null, 1, { inMs: 60_000 })

@@ -48,10 +48,17 @@ BEGIN
   FOR UPDATE;
 
   -- The events are checked again, because they may have changed during the wait for the locks.
+  WITH chosen AS (
+    SELECT *, bool_and(destination = ANY (v_locked)) OVER (PARTITION BY ordering_key ORDER BY ordinality) AS is_key_locked
+    FROM choose(p_action, CAST(CAST(p_filter AS jsonb) || jsonb_build_object('ids', v_ids) AS text), p_max_rows) WITH ORDINALITY
+    ORDER BY ordinality
+  )
   SELECT array_agg(event_id), array_agg(destination), array_agg(ordering_key)
   INTO v_ids, v_destinations, v_keys
-  FROM choose(p_action, CAST(CAST(p_filter AS jsonb) || jsonb_build_object('ids', v_ids) AS text), p_max_rows)
-  WHERE destination = ANY (v_locked);
+  FROM chosen
+  WHERE destination = ANY (v_locked)
+    -- An event that has moved to another queue is left to the next call. The rest of its key must not reach the target before it.
+    AND (p_action <> 'reroute' OR ordering_key IS NULL OR is_key_locked);
 
   IF v_ids IS NULL THEN
     RETURN 0;
