@@ -170,8 +170,24 @@ describe('an operator action', () => {
 
     test('takes a key whose events also wait at a destination where they do not match', async () => {
       await write('Both', 'k', 2)
+      await query(`UPDATE outbox.queue SET due_at = due_at - ${rig.dialect.ms(86_400_000)} WHERE destination = 'a'`)
+      expect(await rig.act('reroute', { untilMs: Date.now() - 3_600_000, to: 'c' })).toBe(2)
+    })
+
+    test('takes the pending events of a key whose first event has failed at one destination and reached another', async () => {
+      await write('Both', 'k', 3)
       await rig.settle('a', await rig.claim('a', { maxRows: 1 }), failed)
-      expect(await rig.act('reroute', { status: 'pending', to: 'c' })).toBe(3)
+      const deliver = async () => a.settle('b', await a.claim('b', { maxRows: 1 }), delivered)
+      expect(await actAfter(deliver, 'reroute', { status: 'pending', to: 'c' })).toBe(4)
+    })
+
+    test('fills each batch although its limit divides the destinations of an event', async () => {
+      await rig.configure(['a', 'b', 'c', 'd', 'e'], [{ eventType: 'All', to: ['a', 'b', 'd', 'e'] }])
+      // The order of rows that share a seq can depend on the events' random ids.
+      for (let round = 0; round < 8; round++) {
+        await write('All', 'k', 6)
+        for (let batch = 0; batch < 8; batch++) expect(await rig.act('reroute', { to: 'c' }, { maxRows: 3 })).toBe(3)
+      }
     })
   })
 

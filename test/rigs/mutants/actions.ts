@@ -33,7 +33,7 @@ export const mutantsOfActions: readonly Mutant[] = [
     find: 'OR is_key_locked',
     replace: 'OR true',
     mysql: { file: mysqlFunction('choose_again'), find: 'AND keys_moved.seq IS NULL', replace: '' },
-    killers: [{ file: 'test/db/races/operators.test.ts', test: 'keeps a key in order if another reroute' }],
+    killers: [{ file: 'test/db/races/operators.test.ts', test: 'has moved an event' }],
   },
   {
     name: 'mysql-reroute-takes-a-delivery-for-a-move',

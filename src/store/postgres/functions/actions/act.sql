@@ -1,5 +1,5 @@
 -- Applies an operator's action to at most p_max_rows queued events, writes the audit log, and returns the number of events.
--- Call it with a new p_request each time until it returns 0. apply_action.sql describes the actions, and choose.sql the filter.
+-- Each batch needs a new p_request. apply_action.sql describes the actions, and choose.sql the filter.
 CREATE OR REPLACE FUNCTION act(p_action text, p_filter text, p_max_rows integer, p_actor text, p_reason text, p_request uuid)
 RETURNS bigint
 LANGUAGE plpgsql
