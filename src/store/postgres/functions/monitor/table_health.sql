@@ -20,6 +20,8 @@ AS $$
       FROM pg_stat_activity
       WHERE datname = current_database()
         AND (backend_xmin IS NOT NULL OR backend_xid IS NOT NULL)
+        -- A vacuum can run for hours, but it doesn't prevent other vacuums from removing rows.
+        AND pid NOT IN (SELECT pid FROM pg_stat_progress_vacuum)
     ) AS oldest_transaction_ms,
     pg_stat_get_dead_tuples(CAST('queue' AS regclass)) AS dead_rows
 $$;

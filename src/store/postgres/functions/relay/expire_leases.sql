@@ -5,24 +5,24 @@ RETURNS void
 LANGUAGE plpgsql
 SET search_path FROM CURRENT
 AS $$
+DECLARE
+  v_lease record;
 BEGIN
-  WITH expired AS (
+  FOR v_lease IN
     DELETE FROM leases
     WHERE destination = p_destination
       AND taken_at >= (SELECT floor_taken_at FROM destinations WHERE name = p_destination)
       AND until <= clock_timestamp()
     RETURNING events, taken_at
-  ),
-  suspects AS (
-    SELECT unnest(events) AS event_id
-    FROM expired
-    -- No event is blamed if the database itself was down.
-    WHERE taken_at > pg_postmaster_start_time()
-  )
-  UPDATE queue
-  SET
-    crashes = crashes + 1,
-    next_at = CASE WHEN next_at IS NOT NULL THEN clock_timestamp() + put_off(crashes + 1) END
-  WHERE event_id = ANY (ARRAY(SELECT event_id FROM suspects))
-    AND destination = p_destination;
+  LOOP
+    -- A settled lease has no events. If the database restarted during the lease, its events aren't to blame.
+    CONTINUE WHEN v_lease.events = '{}' OR v_lease.taken_at <= pg_postmaster_start_time();
+
+    UPDATE queue
+    SET
+      crashes = crashes + 1,
+      next_at = CASE WHEN next_at IS NOT NULL THEN clock_timestamp() + put_off(crashes + 1) END
+    WHERE event_id = ANY (v_lease.events)
+      AND destination = p_destination;
+  END LOOP;
 END $$;

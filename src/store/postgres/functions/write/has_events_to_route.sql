@@ -2,6 +2,8 @@
 CREATE OR REPLACE FUNCTION has_events_to_route(p_now timestamptz)
 RETURNS boolean
 LANGUAGE plpgsql
+-- A stable function shares its caller's snapshot, which reroute_horizon() depends on.
+STABLE
 AS $$
 BEGIN
   PERFORM

@@ -1,0 +1,1 @@
+-- Both engines share their version numbers. This version changes only PostgreSQL.
