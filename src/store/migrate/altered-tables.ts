@@ -7,6 +7,8 @@ export interface SchemaProblem {
   readonly problem: string
   /** The SQL that corrects it. */
   readonly cure: string
+  /** The name of the index, if the problem is that the migration couldn't build it. */
+  readonly unbuiltIndex?: string
 }
 
 /** Compares the existing tables with their definitions. Additional indexes, optional columns and wider text types are allowed. */

@@ -229,7 +229,7 @@ export async function buildIndexes(
       restored.push(`index ${index.name}`)
     } else {
       const cure = engine.migration.indexStatements(context.schema, index, after).join('; ')
-      problems.push({ problem: `index ${index.name} could not be built (${reason})`, cure })
+      problems.push({ problem: `index ${index.name} could not be built (${reason})`, cure, unbuiltIndex: index.name })
     }
   }
   return { restored, problems }
