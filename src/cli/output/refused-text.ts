@@ -1,3 +1,4 @@
+import { PAYLOAD_IS_STRING, PAYLOAD_NOT_JSON } from '../../core/model/stored-texts.js'
 import type { Correction } from '../../operations/actions/refused-rows.js'
 import { printable } from '../../operations/format/escape.js'
 import type { RefusedRow, RefusedValues } from '../../store/adoption/refused-rows.js'
@@ -46,8 +47,8 @@ export function flagsThatCorrect({ column, reason }: RefusedRow, tried: Correcti
   if (column === 'event_id') return '--new-id'
   if (column === 'event_type') return '--set event_type=<text>'
   if (column !== 'payload') return `--set ${column}=<text> or --unset ${column}`
-  const isString = reason.startsWith('payload is a bare JSON string')
+  const isString = reason.startsWith(PAYLOAD_IS_STRING)
   // Any other reason means that no payload was kept.
-  if (!isString && reason !== 'payload is not JSON') return '--payload-file <file>'
+  if (!isString && reason !== PAYLOAD_NOT_JSON) return '--payload-file <file>'
   return `${isString && tried.unquote === undefined ? '--unquote, ' : ''}--wrap <field> or --payload-file <file>`
 }

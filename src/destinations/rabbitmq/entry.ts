@@ -1,5 +1,6 @@
 import type { Options } from 'amqplib'
 import type { OutboundEvent } from '../../core/model/event.js'
+import { SET_ROUTING_KEY } from '../../core/model/stored-texts.js'
 import type { Preparation } from '../../core/ports/index.js'
 import type { HeaderLimits } from '../shared/mapped-headers.js'
 import { outerReplayId, withReplayId } from '../shared/replay-id.js'
@@ -25,7 +26,7 @@ export function encodeEntry(
   const typeBytes = Buffer.byteLength(eventType)
   const typeFits = typeBytes <= SHORT_STRING_BYTES
   if (routingKey === undefined && !typeFits) {
-    const reason = `the event type has ${typeBytes} bytes, and a routing key at most ${SHORT_STRING_BYTES}: set the destination's routingKey`
+    const reason = `the event type has ${typeBytes} bytes, and a routing key at most ${SHORT_STRING_BYTES}${SET_ROUTING_KEY}`
     return { ok: false, code: 'RoutingKeyTooLong', reason }
   }
   return prepareVerbatim(event, options, HEADER_LIMITS, ({ body, contentType, mappedHeaders, traceHeaders }) => ({

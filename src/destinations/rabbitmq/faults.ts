@@ -1,5 +1,6 @@
 import { ConfigurationError } from '../../core/model/errors.js'
 import type { DestinationFault, EntryAnswer } from '../../core/model/outcome.js'
+import { LIMIT_SOURCE } from '../../core/model/stored-texts.js'
 import { describeFailure } from '../shared/classify.js'
 import { isTlsFailure } from '../shared/fault-codes.js'
 import { SecretError, secretFault } from '../shared/secret-reader.js'
@@ -27,7 +28,7 @@ export function blame(error: unknown, { body, routingKey }: RabbitmqEntry): Entr
   const { reason } = describeFailure(error)
   const maxBytes = Number(/message size \d+ is larger than (?:configured )?max size (\d+)/.exec(reason)?.[1] ?? Infinity)
   if (body.length > maxBytes) {
-    const tooLarge = `the message has ${body.length} bytes, the broker takes ${maxBytes} (its setting max_message_size)`
+    const tooLarge = `the message has ${body.length} bytes, the broker takes ${maxBytes} (${LIMIT_SOURCE.broker})`
     return { kind: 'refused', fault: 'event', code: 'TooLarge', reason: tooLarge }
   }
   return reason.includes(`access to topic '${routingKey}' in`) ? refusedRoutingKey('RabbitMQAccessRefused', reason) : undefined

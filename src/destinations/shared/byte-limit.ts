@@ -1,3 +1,4 @@
+import { LIMIT_SOURCE } from '../../core/model/stored-texts.js'
 import type { Publisher } from '../../core/ports/index.js'
 
 /** A size limit and its origin. Error messages name both. */
@@ -9,17 +10,17 @@ export interface ByteLimit {
 
 /** Returns the service's hard limit. */
 export function serviceLimit(service: string, bytes: number): ByteLimit {
-  return { bytes, from: `the limit of ${service}` }
+  return { bytes, from: LIMIT_SOURCE.fixed + service }
 }
 
 /** Returns the limit of the queue or topic itself, if it is known. */
 export function ownLimit(bytes: number | undefined): ByteLimit | undefined {
-  return bytes === undefined ? undefined : { bytes, from: 'its attribute MaximumMessageSize' }
+  return bytes === undefined ? undefined : { bytes, from: LIMIT_SOURCE.attribute }
 }
 
 /** Returns the limit from the `maxBytes` setting, if it is set. */
 export function settingLimit(bytes: number | undefined): ByteLimit | undefined {
-  return bytes === undefined ? undefined : { bytes, from: 'the setting maxBytes of the destination' }
+  return bytes === undefined ? undefined : { bytes, from: LIMIT_SOURCE.setting }
 }
 
 /** The smallest of these limits; of equal ones the first. */
@@ -32,8 +33,8 @@ export function requestLimits(maxEntries: number, limit: ByteLimit): Publisher['
 }
 
 /** Tells whether a publisher's limit is the attribute of its queue or topic, or the default of that attribute. */
-export function isSetAtDestination({ maxBytesFrom = '' }: Publisher['limits']): boolean {
-  return /^(its attribute|the default) /.test(maxBytesFrom)
+export function isSetAtDestination({ maxBytesFrom }: Publisher['limits']): boolean {
+  return maxBytesFrom === LIMIT_SOURCE.attribute || maxBytesFrom === LIMIT_SOURCE.snsDefault
 }
 
 /** Why a message that is too large is refused, and what to do. */

@@ -1,14 +1,17 @@
+import { LIMIT_SOURCE, SET_ROUTING_KEY } from '../../core/model/stored-texts.js'
 import type { ErrorAdvice } from './kind.js'
 
 const OWN_ATTRIBUTE = 'raise the attribute MaximumMessageSize of the queue or topic, up to 1 MiB'
 
+const inParentheses = (phrase: string): RegExp => new RegExp(`\\(${phrase}\\)`)
+
 /** Each pattern matches the code and text of the error of a message that exceeds a limit which somebody can raise. */
 const LIMIT_ADVICE: readonly (readonly [RegExp, string])[] = [
-  [/\(its attribute MaximumMessageSize\)/, OWN_ATTRIBUTE],
-  [/\(the default of SNS\)/, `${OWN_ATTRIBUTE}, and set the destination's maxBytes to the same value`],
-  [/\(the setting maxBytes of the destination\)/, "raise the destination's maxBytes, if its consumers can take more"],
-  [/\(its setting max_message_size\)/, "raise the broker's max_message_size"],
-  [/: set the destination's routingKey$/, "set the destination's routingKey"],
+  [inParentheses(LIMIT_SOURCE.attribute), OWN_ATTRIBUTE],
+  [inParentheses(LIMIT_SOURCE.snsDefault), `${OWN_ATTRIBUTE}, and set the destination's maxBytes to the same value`],
+  [inParentheses(LIMIT_SOURCE.setting), "raise the destination's maxBytes, if its consumers can take more"],
+  [inParentheses(LIMIT_SOURCE.broker), "raise the broker's max_message_size"],
+  [new RegExp(`${SET_ROUTING_KEY}$`), "set the destination's routingKey"],
   // The relay never exceeds the limit of SQS or SNS, so they say this only about a lower one that the relay did not know.
   [/^InvalidParameter\w*: .*Message (must be shorter than|too long)|(BatchRequest|Message)TooLong\w*: /, OWN_ATTRIBUTE],
 ]

@@ -2,13 +2,13 @@ import type { OutboundEvent } from '../../core/model/event.js'
 import type { HeaderMapping } from '../../core/model/header-source.js'
 import type { Preparation } from '../../core/ports/index.js'
 import type { BodyOptions } from './body-options.js'
-import { tooLarge, type ByteLimit } from './byte-limit.js'
+import { serviceLimit, tooLarge, type ByteLimit } from './byte-limit.js'
 import { reduceHeaders } from './cloud-event-headers.js'
 import { type HeaderLimits, mapHeaders, withValues } from './mapped-headers.js'
 import { encodeBody, payloadContentType } from './message-body.js'
 
 /** The limit for a destination that does not announce one. It bounds the relay's memory. */
-export const RELAY_LIMIT: ByteLimit = { bytes: 1_048_576, from: 'the limit of the relay' }
+export const RELAY_LIMIT: ByteLimit = serviceLimit('the relay', 1_048_576)
 
 const TRACEPARENT = /^[\da-f]{2}-[\da-f]{32}-[\da-f]{16}-[\da-f]{2}$/
 

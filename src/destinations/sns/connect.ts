@@ -1,4 +1,5 @@
 import { SNSClient, type SNSClientConfig, GetTopicAttributesCommand, PublishBatchCommand } from '@aws-sdk/client-sns'
+import { LIMIT_SOURCE } from '../../core/model/stored-texts.js'
 import type { Publisher } from '../../core/ports/index.js'
 import { regionOptionOf } from '../shared/arn.js'
 import { answersById, entryId } from '../shared/batch-answers.js'
@@ -100,7 +101,7 @@ export function createSnsPublisher({ client, destination, source, ownMaxBytes }:
   const setting = settingLimit(destination.maxBytes)
   const limit = smallestLimit(
     serviceLimit('SNS', maxBytes),
-    own ?? setting ?? { bytes: defaultBytes, from: 'the default of SNS' },
+    own ?? setting ?? { bytes: defaultBytes, from: LIMIT_SOURCE.snsDefault },
     setting,
   )
   return {

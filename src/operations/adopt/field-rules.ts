@@ -1,4 +1,5 @@
 // A column's name is no proof of its meaning. These rules compare its type, default, indexes and rows with the field of that name.
+import { PAYLOAD_NOT_JSON } from '../../core/model/stored-texts.js'
 import type { AdoptionEngine, EventField, SourceColumn } from '../../store/shared/adoption-port.js'
 import { countOf } from '../format/text.js'
 
@@ -113,7 +114,7 @@ export const fieldRules: readonly FieldRule[] = [
   {
     fields: ['payload'],
     finds: ({ sample }) =>
-      sample.reason === 'payload is not JSON' && `is not JSON in ${some(sample.refused, sample)}, and such a row is refused`,
+      sample.reason === PAYLOAD_NOT_JSON && `is not JSON in ${some(sample.refused, sample)}, and such a row is refused`,
     instead: ({ engine, sql }) => engine.toBytes(sql),
   },
   {

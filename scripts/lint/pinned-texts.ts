@@ -1,0 +1,98 @@
+// Rules for wording that something else depends on: link targets in released messages, and phrases that our code matches.
+import { files, proseOf, read, type Problem, type Rule } from './repository.js'
+
+/** The pages and headings that released alarms, messages and deployment files refer to. Add to this list, but never remove. */
+const LINK_TARGETS: Readonly<Record<string, readonly string[]>> = {
+  'docs/guide/deploy.md': [],
+  'docs/guide/get-started.md': [],
+  'docs/guide/kubernetes.md': [],
+  'docs/guide/on-demand.md': [],
+  'docs/guide/remove.md': [],
+  'docs/guide/repair-a-consumer.md': ['Replay to one consumer'],
+  'docs/reference/cli.md': [],
+  'docs/reference/configuration.md': [],
+  'docs/reference/construct.md': [],
+  'docs/reference/deploy.md': [],
+  'docs/reference/local.md': [],
+  'docs/reference/logs-and-metrics.md': [],
+  'docs/reference/performance.md': [],
+  'docs/reference/process.md': [],
+  'docs/reference/restore.md': [],
+  'docs/reference/runbook.md': [
+    'Backlog age',
+    'Canary missing',
+    'Cleanup overdue',
+    'Consumer lag',
+    'Dead letters',
+    'Debezium log down',
+    'Destinations missing',
+    'Dropped events',
+    'Failed events',
+    'Late delivery',
+    'Lost events',
+    'Monitor errors',
+    'Monitor silent',
+    'Monitor throttled',
+    'Refused rows',
+    'Relay errors',
+    'Relay silent',
+    'Replication slot down',
+    'Replication slot lag',
+    'Suspected events',
+    'Unrouted age',
+    'Wake-ups dropped',
+    'Wake-ups failed',
+    'These events must not go out',
+  ],
+  'docs/reference/security.md': [],
+  'docs/reference/upgrade.md': [],
+  'docs/reference/verified.md': [],
+  'docs/reference/vpc.md': [],
+}
+
+const FAILURE_MESSAGE = 'src/db/shared/failure-message.ts'
+const MISSING_GRANT = 'src/db/data-api/missing-grant.ts'
+const PRIVILEGE_ADVICE = 'src/store/meta/privilege-advice.ts'
+
+/**
+ * Phrases that one module puts in a message and another matches, usually to replace general advice with specific advice.
+ * You can reword a phrase if you change it in all of its files.
+ */
+const MATCHED_PHRASES: Readonly<Record<string, readonly string[]>> = {
+  'the user of ': [FAILURE_MESSAGE, PRIVILEGE_ADVICE],
+  ' lacks a permission': [FAILURE_MESSAGE, PRIVILEGE_ADVICE],
+  'if it belongs to the outbox': [FAILURE_MESSAGE, PRIVILEGE_ADVICE, 'src/store/mysql/migration.ts'],
+  'grant it outbox_': ['src/store/shared/check-schema.ts', PRIVILEGE_ADVICE],
+  'grant USAGE': ['src/store/postgres/migration.ts', PRIVILEGE_ADVICE],
+  'migrate as an': ['src/store/mysql/migration.ts', 'src/store/mysql/privileges.ts', PRIVILEGE_ADVICE],
+  'grant it the outbox role for this operation': [FAILURE_MESSAGE, MISSING_GRANT],
+  'run GRANT ': [MISSING_GRANT, 'src/client/inbox/session.ts'],
+  'timed out': ['src/db/data-api/classify.ts', 'src/db/direct/timeout.ts', 'src/cli/commands/action.ts'],
+  'secretArn or secretEnv': [
+    'src/destinations/kafka/kind.ts',
+    'src/destinations/rabbitmq/kind.ts',
+    'src/destinations/shared/endpoint-url.ts',
+    'lib/construct/external-destinations.ts',
+  ],
+}
+
+function* releasedLinksResolve(): Iterable<Problem> {
+  for (const [file, headings] of Object.entries(LINK_TARGETS)) {
+    if (!files.includes(file)) {
+      yield { file, line: 1, message: 'an earlier release links to this page, so restore it' }
+      continue
+    }
+    for (const heading of headings.filter((text) => !proseOf(file).includes(`# ${text}\n`)))
+      yield { file, line: 1, message: `an earlier release links to the heading "${heading}", so restore it` }
+  }
+}
+
+function* matchedPhrasesAgree(): Iterable<Problem> {
+  const codeOf = (file: string): string => read(file).replace(/^ *(\/\/|\/?\*).*/gm, '')
+  for (const [phrase, sources] of Object.entries(MATCHED_PHRASES)) {
+    const message = `"${phrase}" is missing: restore it, or reword it in ${sources.join(', ')} and scripts/lint/pinned-texts.ts`
+    for (const file of sources.filter((source) => !codeOf(source).includes(phrase))) yield { file, line: 1, message }
+  }
+}
+
+export const pinnedTextRules: readonly Rule[] = [releasedLinksResolve, matchedPhrasesAgree]

@@ -1,0 +1,23 @@
+// Changing a security group's description replaces the group, which breaks the rules that users have added for it.
+import { readFileSync } from 'node:fs'
+import { expect, it } from 'vitest'
+import { exampleTemplate, resourcesOf } from './synthesis.js'
+
+const FUNCTIONS = 'The functions of an outbox'
+const CLUSTER = 'The cluster of an outbox: reached through the RDS Data API alone'
+
+const network = { vpcId: 'vpc-0123456789abcdef0', subnetIds: ['subnet-0123456789abcdef0', 'subnet-0123456789abcdef1'] }
+
+it.each([
+  [FUNCTIONS, { network }],
+  [CLUSTER, { cluster: { create: {}, database: 'orders' } }],
+])('the CDK keeps the released description "%s"', (description, config) => {
+  const groups = Object.values(resourcesOf(exampleTemplate(config), 'AWS::EC2::SecurityGroup'))
+  expect(groups.map(({ Properties }) => Properties.GroupDescription)).toEqual([description])
+})
+
+it('the Terraform module keeps the released description', () => {
+  const source = readFileSync('deploy/terraform/network.tf', 'utf8')
+  const groups = [...source.matchAll(/^resource "aws_security_group" [^]*?description += "(.*)"/gm)]
+  expect(groups.map(([, description]) => description)).toEqual([FUNCTIONS])
+})
