@@ -14,7 +14,7 @@ export function logsAndMetrics(): string {
     '',
     'Each function writes JSON lines to its own log group, and a relay process writes them to standard output. Filter on `logId`, which never changes. The wording of `message` may change between releases.',
     '',
-    '| level | message | `logId` | meaning |',
+    '| Level | Message | `logId` | Description |',
     '| --- | --- | --- | --- |',
     ...Object.entries(logCatalogue).map(
       ([id, { level, text, meaning }]) => `| ${level} | \`${text}\` | \`${id}\` | ${meaning} |`,
@@ -24,7 +24,7 @@ export function logsAndMetrics(): string {
     '',
     `They are in the namespace \`${metricNamespace}\`. The dimension \`service\` is the installation's name. Some also have the dimension \`destination\`. CloudWatch bills a metric for each hour in which it gets a value: those marked "always" get one even when the outbox is idle.`,
     '',
-    '| metric | unit | function | by destination | emitted | meaning |',
+    '| Metric | Unit | Function | Per destination | Emitted | Description |',
     '| --- | --- | --- | --- | --- | --- |',
     ...Object.entries(metricCatalogue).map(
       ([name, { unit, emittedBy, byDestination, whenIdle, meaning }]) =>
@@ -41,7 +41,7 @@ export function logsAndMetrics(): string {
     '',
     '[A relay process](process.md) serves the same gauges, `outbox_destinations_missing`, and these metrics about itself.',
     '',
-    '| metric | type | further label | meaning |',
+    '| Metric | Type | Additional label | Description |',
     '| --- | --- | --- | --- |',
     ...Object.entries(processMetricCatalogue).map(
       ([name, { type, label, help }]) => `| \`${name}\` | ${type} | ${label} | ${help} |`,

@@ -59,7 +59,7 @@ function destinationTables(): Readonly<Record<string, Table>> {
 }
 
 const relayTable = (): Table => [
-  '| property | default | range | unit | meaning |',
+  '| Property | Default | Range | Unit | Description |',
   '| --- | --- | --- | --- | --- |',
   ...tuningNames.map((name) => {
     const setting = relaySettings[name]
@@ -69,7 +69,7 @@ const relayTable = (): Table => [
 ]
 
 const table = (rows: readonly string[]): readonly string[] => [
-  '| property | value | default | meaning |',
+  '| Property | Value | Default | Description |',
   '| --- | --- | --- | --- |',
   ...rows,
 ]

@@ -33,7 +33,7 @@ export async function thirdParty() {
     '',
     'The handlers (`dist/lambdas`), the local stack (`dist/local`), the exporter of spans (`otlp-sdk.js`), the parser of configuration files (`jsonc-package.js`) and the page of the console (`dist/console`) contain code of these packages. Written by `node scripts/third-party.mjs`.',
     '',
-    '| package | version | licence |',
+    '| Package | Version | License |',
     '| --- | --- | --- |',
     ...packages.map(({ name, version, license }) => `| ${name} | ${version} | ${license} |`),
     '',

@@ -106,7 +106,7 @@ try {
   const databases: Database[] = []
   for (const engine of ENGINES) databases.push(await startDatabase(engine))
 
-  console.log('| library | version | PostgreSQL | MySQL |\n| --- | --- | --- | --- |')
+  console.log('| Library | Version | PostgreSQL | MySQL |\n| --- | --- | --- | --- |')
   for (const general of libraries)
     for (const version of await versionsOf(general)) {
       const library = { ...general, ...general.exceptions?.[version] }
