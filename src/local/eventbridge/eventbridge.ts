@@ -9,7 +9,7 @@ import { ServiceError } from './errors.js'
 
 /** EventBridge ("Classic") as far as an outbox needs it: buses, rules, targets, and every check of `PutEvents`. */
 export interface EventBridge extends LocalService {
-  /** Creates a bus with a rule that sends every event to a queue. */
+  /** Creates the bus if it doesn't exist, and adds a rule that sends every event to a queue. */
   createBus(name: string, targetQueueArn: string): void
   /** Creates a rule with one target, on a bus that is there. */
   createRule(bus: string, name: string, eventPattern: object, targetArn: string): void
@@ -61,7 +61,9 @@ export function createEventBridge(sqs: Pick<Sqs, 'deliver'>, invoke: InvokeFunct
     },
     createBus(name, targetQueueArn) {
       if (!buses.has(name)) OPERATIONS['CreateEventBus']?.(buses, { Name: name })
-      createRule(name, 'all', { source: [{ prefix: '' }] }, targetQueueArn)
+      // Multiple destinations can share a bus, and reusing a rule's name would replace the earlier destination's queue.
+      const rules = buses.get(name)?.rules.size ?? 0
+      createRule(name, rules === 0 ? 'all' : `all-${rules + 1}`, { source: [{ prefix: '' }] }, targetQueueArn)
     },
     createRule,
     stop: () => Promise.resolve(),

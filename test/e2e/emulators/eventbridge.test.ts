@@ -26,6 +26,13 @@ const good: PutEventsRequestEntry = { EventBusName: 'orders', Source: 'shop', De
 const put = (...entries: PutEventsRequestEntry[]) => services.eventsClient.send(new PutEventsCommand({ Entries: entries }))
 
 describe('PutEvents', () => {
+  it('delivers to the queue of each destination that shares a bus', async () => {
+    const queues = [await services.bus('shared'), await services.queue('second-target')]
+    services.eventBridge.createBus('shared', 'arn:aws:sqs:us-east-1:000000000000:second-target')
+    await put({ ...good, EventBusName: 'shared' })
+    for (const queue of queues) expect(await bodies(services.sqsClient, queue)).toHaveLength(1)
+  })
+
   it("delivers EventBridge's envelope, with the time truncated to seconds and the detail unchanged", async () => {
     const detail = '{ "big": 9007199254740993, "b": 1, "a": "ß\\u0000" , "a": 2.10 }'
     const time = new Date('2026-11-29T10:00:00.987Z')
