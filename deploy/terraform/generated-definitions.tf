@@ -64,6 +64,7 @@ locals {
     eventbridge = {
       type              = { required = true, type = "string", values = ["eventbridge"], must = "must be one of \"eventbridge\"" }
       eventBusArn       = { required = true, type = "string", pattern = "^arn:[^:]+:events:[^:]+:\\d{12}:event-bus\\/[A-Za-z0-9_./-]+$", must = "must be the ARN of an EventBridge bus (arn:aws:events:<region>:<account>:event-bus/<name>)" }
+      sourceByType      = { type = "object", must = "must be an object" }
       format            = { type = "string", values = ["cloudevents", "raw"], must = "must be one of \"cloudevents\", \"raw\"" }
       maxBytes          = { type = "integer", minimum = 1024, maximum = 1048576, must = "must be a whole number from 1024 to 1048576" }
       requestTimeoutMs  = { type = "integer", minimum = 500, maximum = 30000, must = "must be a whole number from 500 to 30000" }

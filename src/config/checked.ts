@@ -27,6 +27,8 @@ const ONLY_SOME_KINDS: ReadonlyMap<string, string> = new Map([
   ['tombstones', 'Only a destination of type kafka or debezium has tombstones'],
   ['ownHeaders', "Only a destination of type kafka or debezium can leave out the relay's own headers"],
   ['messageGroupId', 'Only a destination of type sqs or sns has message groups'],
+  ['sourceByType', 'Only a destination of type eventbridge (a classic bus) supports sourceByType'],
+  ['source', 'Set source next to destinations. To use multiple sources on a classic bus, set sourceByType on its destination'],
 ])
 
 /** Suggests a fix for an unknown property. */

@@ -1,4 +1,5 @@
 import { Template } from 'aws-cdk-lib/assertions'
+import { EventBus } from 'aws-cdk-lib/aws-events'
 import { Queue } from 'aws-cdk-lib/aws-sqs'
 import { expect, test } from 'vitest'
 import { OutboxDestination } from '../../lib/index.js'
@@ -11,7 +12,7 @@ test('the options of messages reach the relay, and a name with a period has reso
   const destinations = {
     'shop.queue': { type: 'sqs', create: {}, headers, messageGroupId: headers.tenant },
     'shop.topic': { type: 'sns', create: {}, headers },
-    'shop.bus': { type: 'eventbridge', create: {} },
+    'shop.bus': { type: 'eventbridge', create: {}, sourceByType: { constructor: 'shop.billing' } },
     'a.b': webhook,
     'a-b': webhook,
   }
@@ -20,6 +21,7 @@ test('the options of messages reach the relay, and a name with a period has reso
   const settings = JSON.stringify(environmentOf(template, 'OutboxRelay').OUTBOX_DESTINATIONS).replaceAll('\\', '')
   expect(settings.match(/"headers":\{"tenant":\{"header":"Tenant-Id"\}\}/g)).toHaveLength(4)
   expect(settings).toContain('"messageGroupId":{"header":"Tenant-Id"}')
+  expect(settings).toContain('"sourceByType":{"constructor":"shop.billing"}')
   expect(Object.keys(resourcesOf(template, 'AWS::CloudWatch::Alarm')).filter((id) => id.includes('Alarmab'))).toHaveLength(2)
   template.hasOutput('DestinationShopqueueArn', {})
 })
@@ -31,4 +33,14 @@ test('the construct checks the options against the kind of destination', () => {
   expect(() => OutboxDestination.webhook({ url: 'https://example.com', headers: { Host: headers.tenant } })).toThrow(
     'headers.Host',
   )
+})
+
+test('the construct rejects wildcards and tokens in sourceByType, and the option on a Custom Event Bus', () => {
+  const bus = new EventBus(otherStack(), 'Bus')
+  const withSources = (sourceByType: Record<string, string>) => () => OutboxDestination.eventBus(bus, { sourceByType })
+  expect(withSources({ 'A*': 'shop' })).toThrow('must be an exact event type')
+  expect(withSources({ A: `shop.${bus.eventBusName}` })).toThrow('known at synthesis')
+  expect(withSources({ [bus.eventBusName]: 'shop' })).toThrow('known at synthesis')
+  const options = { format: 'raw', sourceByType: { A: 'shop' } } as const
+  expect(() => OutboxDestination.eventBusV2(bus.eventBusArn, options)).toThrow('Only a destination of type eventbridge')
 })

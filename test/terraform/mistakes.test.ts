@@ -52,6 +52,12 @@ const mistakes: Readonly<Record<string, readonly [changes: object, ...messages: 
         // The check of one property does not wait for another.
         unknown: { type: 'sqs', queueArn: '${terraform_data.later.id}', maxBytes: 5, format: 'xml' },
         url: { type: 'sqs', queueArn: 'https://example.com/orders' },
+        bus: {
+          type: 'eventbridge',
+          eventBusArn: arnOf('events', 'event-bus/shop'),
+          sourceByType: { 'Invoice*': 'shop.billing', OutboxCanary: 'shop', a: 'aws.s3', b: '', c: 5, d: null },
+        },
+        queue: { ...orders, sourceByType: { a: 'shop' } },
         far: { type: 'sns', topicArn: 'arn:aws:sns:us-east-1:111122223333:far' },
         hook: { type: 'webhook', url: 'https://me:hunter2@example.com', secretArn: 'hunter2', secretEnv: 'A', allowHttp: 'true' },
       },
@@ -62,6 +68,9 @@ const mistakes: Readonly<Record<string, readonly [changes: object, ...messages: 
     'destinations.unknown.maxBytes must be a whole number from 1024 to 1048576. Seen: 5.',
     'destinations.unknown.format must be one of "cloudevents", "raw"',
     'destinations.url.queueArn must be the ARN of an SQS queue',
+    'Each key in destinations.bus.sourceByType must be an exact event type without wildcards, other than OutboxCanary and __proto__. Seen: ["Invoice*","OutboxCanary"].',
+    `Each source in destinations.bus.sourceByType must be a string of 1 to 256 characters that doesn't begin with "aws.". Seen: ["aws.s3","",5,null].`,
+    'destinations.queue.sourceByType is not a property here. Only a destination of type eventbridge',
     'destinations.far.topicArn is in us-east-1, but the relay is in eu-central-1.',
     'destinations.hook.url must not contain a user or password',
     'destinations.hook.secretArn must be the ARN of a secret',

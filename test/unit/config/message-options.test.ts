@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { ConfigDocument } from '../../../src/config/file/document.js'
 import { parsePartialConfig } from '../../../src/config/file/parse.js'
+import { digestSettings, findDifferentDigests } from '../../../src/config/setting-digests.js'
 import { planResources } from '../../../src/local/config/resources.js'
 
 const kinds = {
@@ -21,6 +22,7 @@ const numbered = (count: number): object => mapping(...Array.from({ length: coun
 describe('the options of a message', () => {
   it.each([
     ['sqs', { ...numbered(7), messageGroupId: { header: 'Tenant-Id' } }],
+    ['eventbridge', { sourceByType: { 'Invoice Sent': 'shop.billing', constructor: 'a', toString: 'b' } }],
     ['kafka', { ...mapping('id', 'content-type'), ownHeaders: false, tombstones: true, format: 'binary' }],
     ['rabbitmq', { ...mapping('x-tenant', 'X-Tenant'), format: 'raw', contentType: 'application/vnd.shop+json; v=2' }],
     ['webhook', { headers: { 'X-Kind': { column: 'aggregate_type' }, 'X-Stage': { value: 'prod' } } }],
@@ -37,6 +39,15 @@ describe('the options of a message', () => {
     ['sqs', { create: { order: 'fifo' }, messageGroupId: { header: 'h' } }, 'messageGroupId applies only to a standard queue'],
     ['sns', { create: { order: 'fifo' }, messageGroupId: { header: 'h' } }, 'messageGroupId applies only to a standard queue'],
     ['eventbridge', mapping('a'), 'This kind of destination has no headers'],
+    ['eventbridge', { sourceByType: { 'Invoice*': 'a' } }, 'sourceByType["Invoice*"]: its name must be an exact event type'],
+    ['eventbridge', { sourceByType: { 'V?': 'a' } }, 'must be an exact event type'],
+    ['eventbridge', { sourceByType: { OutboxCanary: 'a' } }, 'the canary requires the main source'],
+    ['eventbridge', { sourceByType: { ['__proto__']: 'a' } }, 'must not contain the reserved key "__proto__"'],
+    ['eventbridge', { sourceByType: { A: 'aws.s3' } }, 'sourceByType.A must not begin with "aws."'],
+    ['eventbridge', { sourceByType: { A: '' } }, 'sourceByType.A must have at least 1'],
+    ['eventbridge', { sourceByType: null }, 'sourceByType must be an object. Seen: null'],
+    ['eventbridge', { source: 'a' }, 'set sourceByType on its destination'],
+    ['sqs', { sourceByType: { A: 'a' } }, 'Only a destination of type eventbridge'],
     ['webhook', { tombstones: true }, 'Only a destination of type kafka or debezium has tombstones'],
     ['webhook', mapping('X-Tenant', 'x-tenant'), 'must not repeat a name, since HTTP headers ignore case'],
     ['webhook', mapping('Content-Length'), 'controls how the request is transmitted'],
@@ -55,6 +66,12 @@ describe('the options of a message', () => {
     ['kafka', mapping('eventId'), 'which the relay sets itself unless ownHeaders is false'],
   ] as const)('are refused for %s: %j', (kind, options, message) => {
     expect(() => parse(kind, options)).toThrow(message)
+  })
+
+  it('count as drift if only one relay has sourceByType', () => {
+    const digests = (options: object) =>
+      digestSettings({ source: 'shop', destinations: { a: { ...kinds.eventbridge, ...options } } })
+    expect(findDifferentDigests(digests({}), digests({ sourceByType: { A: 'a' } }))).toEqual(['destinations.a.sourceByType'])
   })
 
   it('reach the relay of the local stack', () => {

@@ -39,6 +39,18 @@ async function answersTo(body: unknown) {
 }
 
 describe('an EventBridge entry', () => {
+  it.each([
+    ['Invoice Sent', 'billing'],
+    ['toString', 'strings'],
+    ['invoice sent', 'orders'],
+    ['constructor', 'orders'],
+    ['__proto__', 'orders'],
+  ])('of type %s gets the source %s with sourceByType', (eventType, source) => {
+    const { entry } = prepare(outboundEvent({ eventType }), { sourceByType: { 'Invoice Sent': 'billing', toString: 'strings' } })
+    expect(entry.Source).toBe(source)
+    expect(JSON.parse(entry.Detail!)).toMatchObject({ source })
+  })
+
   it('has the CloudEvent as its detail', () => {
     const event = outboundEvent({ headers: JSON.stringify({ 'X-Amzn-Trace-Id': traceHeader, type: 'clash' }) })
     expect(publisherFor().prepare(event)).toMatchObject({ ok: true, droppedHeaders: 1 })

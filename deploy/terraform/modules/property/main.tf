@@ -48,9 +48,18 @@ locals {
   seen = contains(["secretArn", "keyArn", "url", "headers", "auth"], var.key) && !can(regex("^\"arn:", local.json)) ? "" : " Seen: ${local.json}."
 
   advice = lookup({
-    create    = "Create the resource beside the module, and give its ARN."
-    secretEnv = "Store the credentials in Secrets Manager, and set secretArn."
+    create       = "Create the resource beside the module, and give its ARN."
+    secretEnv    = "Store the credentials in Secrets Manager, and set secretArn."
+    sourceByType = "Only a destination of type eventbridge (a classic bus) supports sourceByType."
   }, var.key, "The valid ones are ${join(", ", keys(var.rules))}.")
+
+  # The generated rules don't cover an object's entries.
+  mapped_types  = var.key == "sourceByType" ? try(keys(var.value), []) : []
+  invalid_types = [for type in local.mapped_types : type if can(regex("[*?]|^(|OutboxCanary|__proto__)$", type))]
+  invalid_sources = [
+    for type in local.mapped_types : var.value[type]
+    if !try(startswith(jsonencode(var.value[type]), "\"") && can(regex("^.{1,256}$", var.value[type])) && !startswith(var.value[type], "aws."), false)
+  ]
 
   must_be_in_region = contains(["eventBusArn", "keyArn", "queueArn", "topicArn"], var.key)
   region            = try(split(":", local.text)[3], var.region)
@@ -73,6 +82,16 @@ output "path" {
   precondition {
     condition     = var.value == null || local.is_valid
     error_message = "${var.path} ${try(local.rule.must, "")}.${local.seen}"
+  }
+
+  precondition {
+    condition     = length(local.invalid_types) == 0
+    error_message = "Each key in ${var.path} must be an exact event type without wildcards, other than OutboxCanary and __proto__. Seen: ${jsonencode(local.invalid_types)}."
+  }
+
+  precondition {
+    condition     = length(local.invalid_sources) == 0
+    error_message = "Each source in ${var.path} must be a string of 1 to 256 characters that doesn't begin with \"aws.\". Seen: ${jsonencode(local.invalid_sources)}."
   }
 
   precondition {

@@ -1,0 +1,33 @@
+import { z } from 'zod'
+import { CANARY_EVENT_TYPE } from '../../core/relay/canary.js'
+import { property } from '../shared/config-property.js'
+import { eventSource } from '../shared/event-source.js'
+import { type CommonOptions, commonOptionsOf } from '../shared/kind.js'
+
+const exactEventType = z
+  .string()
+  .regex(/^[^*?]+$/, 'must be an exact event type, without the wildcards "*" and "?"')
+  .refine((type) => type !== CANARY_EVENT_TYPE, `must not be ${CANARY_EVENT_TYPE}, because the canary requires the main source`)
+
+/** Rejects `__proto__` before zod silently drops it, which would send that type with the main source. */
+function rejectProtoKey(value: unknown, context: z.RefinementCtx): unknown {
+  if (Object.hasOwn(value ?? {}, '__proto__')) context.addIssue('must not contain the reserved key "__proto__"')
+  return value
+}
+
+/** The options that only a classic bus supports. */
+export const busProperties = {
+  sourceByType: property(
+    z.preprocess(rejectProtoKey, z.record(exactEventType, eventSource)),
+    'The [`Source` for specific event types](messages.md#multiple-sources). Other types use `source`',
+    'none',
+    'object that maps exact event types to sources',
+  ),
+}
+
+type BusOptions = CommonOptions & z.output<z.ZodObject<typeof busProperties>>
+
+/** Returns a bus destination's options, without its type and address. */
+export function busOptionsOf({ sourceByType, ...config }: BusOptions): BusOptions {
+  return { ...commonOptionsOf(config), ...(sourceByType !== undefined && { sourceByType }) }
+}
