@@ -38,7 +38,7 @@ const running = new Set<LocalConsumer>()
  * @throws ConfigurationError if an option is wrong, or the variable names no local stack.
  * @example
  * // outbox local -- tsx watch dev.ts
- * await startLocalConsumer({ name: 'stock', from: 'bus', events: [orderPlaced], handler })
+ * void startLocalConsumer({ name: 'stock', from: 'bus', events: [orderPlaced], handler })
  */
 export async function startLocalConsumer(options: LocalConsumerOptions): Promise<LocalConsumer> {
   const endpoint = process.env['AWS_ENDPOINT_URL']

@@ -1,0 +1,176 @@
+// Runs the code blocks of the `sendMessage` and `putEvents` recipes, and of the steps they share.
+import { execFile } from 'node:child_process'
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { promisify } from 'node:util'
+import { compileFunction } from 'node:vm'
+import { Stack } from 'aws-cdk-lib'
+import { Annotations, Match, Template } from 'aws-cdk-lib/assertions'
+import { Vpc } from 'aws-cdk-lib/aws-ec2'
+import { EventBus } from 'aws-cdk-lib/aws-events'
+import { AuroraPostgresEngineVersion, ClusterInstance, DatabaseCluster, DatabaseClusterEngine } from 'aws-cdk-lib/aws-rds'
+import { Queue } from 'aws-cdk-lib/aws-sqs'
+import { afterAll, expect, test } from 'vitest'
+import * as constructs from '../../lib/index.js'
+import { createApp } from '../support/deployment/cdk-app.js'
+import { readSections } from '../support/procedures/manual.js'
+
+const sections = readSections()
+const blocksOf = (section: string) => [...sections.get(section)!.matchAll(/```\w+\n([^]*?)```/g)].map(([, code]) => code)
+const [sendMessage = '', queueStack = '', queueService = '', queueTest = ''] = blocksOf(
+  'guide/sqs-and-sns.md#Replace a `sendMessage`',
+)
+const [putEvents = '', busStack = '', busService = ''] = blocksOf('guide/eventbridge.md#Replace a `putEvents` call')
+const [, busTest = ''] = blocksOf('guide/existing-app.md#Test your EventBridge rules')
+const [grant = ''] = blocksOf('guide/existing-app.md#Keep your database user')
+const [ormService = ''] = blocksOf('guide/existing-app.md#Keep your ORM')
+const [tracedWrite = ''] = blocksOf('guide/tracing.md#Continue an X-Ray trace')
+const [devScript = ''] = blocksOf('reference/local.md#Run your consumer')
+
+const run = promisify(execFile)
+const folder = mkdtempSync(path.join(tmpdir(), 'outbox-dual-write-'))
+afterAll(() => rmSync(folder, { recursive: true, force: true }))
+
+/** Creates a project that has this package installed, and returns its path. */
+function projectWith(files: Record<string, string>): string {
+  const project = mkdtempSync(path.join(folder, 'project-'))
+  for (const name of ['node_modules', 'src']) mkdirSync(path.join(project, name))
+  symlinkSync(process.cwd(), path.join(project, 'node_modules/aurora-outbox-relay'))
+  for (const name of ['@aws-sdk', 'drizzle-orm'])
+    symlinkSync(path.resolve('node_modules', name), path.join(project, 'node_modules', name))
+  for (const [name, text] of Object.entries(files)) writeFileSync(path.join(project, name), text)
+  return project
+}
+
+/** Runs tests as an existing database user with only the manual's grant added, and returns the report. */
+async function runAsService(tests: string, files: Record<string, string>): Promise<string> {
+  const asService = `
+    const owner = createDataApiDatabase(), secretArn = await stack.createUser({ role: 'shop_orders' })
+    for (const sql of ['GRANT INSERT ON orders TO shop_orders', ${JSON.stringify(grant.split(';')[0])}]) await owner.execute({ sql, repeatable: true })
+    process.env.OUTBOX_SECRET_ARN = secretArn
+  `
+  expect(tests).toContain('\nconst { placeOrder }')
+  const cwd = projectWith({
+    ...files,
+    'package.json': '{ "type": "module" }',
+    'orders.test.js': tests.replace('\nconst { placeOrder }', `\n${asService}$&`),
+  })
+  const { stdout } = await run(process.execPath, ['--test', '--test-reporter=tap'], { cwd })
+  return stdout
+}
+
+/** Returns a stack with the service, its queue and its bus, to which `code` has been added. */
+function shopWith(code: string): Stack {
+  const stack = new Stack(createApp(mkdtempSync(path.join(folder, 'assembly-'))), 'Shop')
+  const given = {
+    ...constructs,
+    cluster: new DatabaseCluster(stack, 'Cluster', {
+      engine: DatabaseClusterEngine.auroraPostgres({ version: AuroraPostgresEngineVersion.VER_16_8 }),
+      writer: ClusterInstance.serverlessV2('Writer'),
+      vpc: new Vpc(stack, 'Vpc'),
+      defaultDatabaseName: 'shop',
+      enableDataApi: true,
+    }),
+    queue: new Queue(stack, 'Shipping'),
+    deadLetters: new Queue(stack, 'DeadLetters'),
+    bus: new EventBus(stack, 'Bus'),
+  }
+  compileFunction(code.replace(/^\s*import .*$/m, ''), Object.keys(given)).apply(stack, Object.values(given))
+  return stack
+}
+
+test('the stack keeps its queue and its format, gets no warning, and tells somebody when the consumer stops', () => {
+  const stack = shopWith(queueStack)
+  const template = Template.fromStack(stack)
+
+  expect(template.toJSON().Resources).toMatchObject(Template.fromStack(shopWith('')).findResources('AWS::SQS::Queue'))
+  expect(JSON.stringify(template.findResources('AWS::Lambda::Function'))).toContain(String.raw`\"format\":\"raw\"`)
+  expect(Annotations.fromStack(stack).findWarning('*', Match.anyValue())).toEqual([])
+  const [subscription] = Object.values(template.findResources('AWS::SNS::Subscription', { Properties: { Protocol: 'email' } }))
+  template.hasResourceProperties('AWS::CloudWatch::Alarm', {
+    MetricName: 'ApproximateAgeOfOldestMessage',
+    Dimensions: [{ Name: 'QueueName', Value: { 'Fn::GetAtt': [Match.stringLikeRegexp('^Shipping'), 'QueueName'] } }],
+    AlarmActions: [(subscription!['Properties'] as { TopicArn: unknown }).TopicArn],
+  })
+})
+
+test("the page's test passes with only the page's grants, and the event's body is that of the old message", async () => {
+  const comparison = `
+    test('both ways send the same body', async () => {
+      const { SQSClient, SendMessageCommand } = await import('@aws-sdk/client-sqs')
+      const sqs = new SQSClient(), QueueUrl = process.env.QUEUE_URL_SHIPPING, order = { id: 43, sku: 'Bücher "A" 📚', prices: [19.9] }
+      ${sendMessage}
+      await placeOrder(order)
+      await stack.invoke('relay')
+      const [old, event] = (await stack.receive('shipping')).Records
+      assert.equal(event.body, old.body)
+    })
+  `
+
+  expect(await runAsService(queueTest + comparison, { 'orders.js': queueService })).toMatch(/^# pass 2\n# fail 0$/m)
+})
+
+test('the putEvents stack keeps its bus, passes both sources to the relay and gets no warning', () => {
+  const stack = shopWith(busStack)
+  const template = Template.fromStack(stack)
+
+  template.resourceCountIs('AWS::Events::EventBus', 1)
+  const functions = JSON.stringify(template.findResources('AWS::Lambda::Function')).replaceAll('\\', '')
+  expect(functions).toContain('"format":"raw","sourceByType":{"Invoice Sent":"shop.billing"}')
+  expect(functions).toContain('"OUTBOX_SOURCE":"shop.orders"')
+  expect(Annotations.fromStack(stack).findWarning('*', Match.anyValue())).toEqual([])
+})
+
+test('rules match the same events as with putEvents, and the ORM and X-Ray examples write their events', async () => {
+  const models = `
+    import { drizzle } from 'drizzle-orm/node-postgres'
+    import { integer, pgTable, text } from 'drizzle-orm/pg-core'
+    export const db = drizzle(process.env.DATABASE_URL), orders = pgTable('orders', { id: integer(), sku: text() })
+  `
+  const moreTests = `
+    const received = async () => (await stack.receive('bus')).Records.map(({ body }) => JSON.parse(body))
+      .map((event) => [event.source, event['detail-type'], event.detail]).sort()
+
+    test('both ways send the same events', async () => {
+      const order = { id: 43, sku: 'Bücher "A" 📚' }
+      await received()
+      ${putEvents}
+      const old = await received()
+      await placeOrder(order)
+      await stack.invoke('relay')
+      assert.equal(old.length, 2)
+      assert.deepEqual(await received(), old)
+    })
+
+    test('the ORM writes an event', async () => {
+      const orm = await import('./orm.js')
+      await orm.placeOrder({ id: 44, sku: 'pen' }).finally(() => orm.db.$client.end())
+      await stack.invoke('relay')
+      assert.deepEqual(await received(), [['shop.orders', 'Order Placed', { id: 44, sku: 'pen' }]])
+    })
+
+    test('the trace is stored if there is one', async () => {
+      const outbox = (await import('aurora-outbox-relay/data-api')).createOutbox()
+      const write = () => owner.transaction(async (tx) => { ${tracedWrite} })
+      const root = (process.env._X_AMZN_TRACE_ID = 'Root=1-67891233-abcdef012345678912345678')
+      await write()
+      delete process.env._X_AMZN_TRACE_ID
+      await write()
+      const sql = "SELECT CAST(headers AS json) ->> 'X-Amzn-Trace-Id' AS trace FROM outbox.events WHERE event_type = 'OrderPlaced' ORDER BY 1"
+      assert.deepEqual((await owner.execute({ sql, repeatable: true })).rows.map(({ trace }) => trace), [root, null])
+    })
+  `
+
+  const report = await runAsService(busTest + moreTests, { 'orders.js': busService, 'orm.js': models + ormService })
+
+  expect(report).toMatch(/^# pass 4\n# fail 0$/m)
+})
+
+test('the development script loads in a CommonJS project, and reports a missing local stack', async () => {
+  const cwd = projectWith({ 'package.json': '{}', 'dev.ts': devScript, 'src/stock.ts': 'export const handler = async () => {}' })
+
+  const started = run(path.resolve('node_modules/.bin/tsx'), ['dev.ts'], { cwd, env: { ...process.env, AWS_ENDPOINT_URL: '' } })
+
+  await expect(started).rejects.toThrow('must name a local stack')
+})
