@@ -3,6 +3,7 @@ import { longestRequestTimeoutMs } from '../config/destinations.js'
 import type { SettingValues, relaySettings } from '../config/settings.js'
 import { deadlineAfter, earlier } from '../core/model/deadline.js'
 import type { OutboxStore } from '../core/ports/index.js'
+import type { RelayPassOptions } from '../core/relay/pass-options.js'
 import { relayPass } from '../core/relay/relay-pass.js'
 import type { RelayPassTotals } from '../core/relay/report.js'
 import { systemClock, systemRandom } from '../db/shared/system-clock.js'
@@ -33,6 +34,7 @@ export interface RelayRun extends JobRun {
 export function createRelay(
   context: JobContext<RelaySettings>,
   tracing: RelayTracing,
+  { limitsLargeSends }: Pick<RelayPassOptions, 'limitsLargeSends'> = {},
 ): (run: RelayRun) => Promise<RelayPassTotals> {
   const { settings, telemetry } = context
   const publishers = createPublishers({ ...settings, store: context.store, source: settings.source ?? settings.installation })
@@ -64,6 +66,7 @@ export function createRelay(
       telemetry,
       observer: await tracing.observer(),
       cpuShare: () => performance.eventLoopUtilization(loopAtStart).utilization,
+      limitsLargeSends,
       relay: id,
       deadline: earlier(endOfPass, lastRequest),
       hardDeadline,

@@ -13,6 +13,16 @@ export class KeyedBuffer {
     return this.#ready.length > 0
   }
 
+  get hasSmallReady(): boolean {
+    return this.#ready.some(isSmall)
+  }
+
+  /** The next event, if its payload was too large for the claim. */
+  get largeHead(): ClaimedEvent | undefined {
+    const head = this.#ready[0]
+    return head === undefined || isSmall(head) ? undefined : head
+  }
+
   add(event: ClaimedEvent): void {
     const blocked = event.orderingKey === null ? undefined : this.#blocked.get(event.orderingKey)
     if (blocked !== undefined) {
@@ -30,6 +40,14 @@ export class KeyedBuffer {
   next(limit: number): readonly ClaimedEvent[] {
     const end = this.#ready.findIndex((event, index) => index === limit || goesAlone(event))
     return this.#ready.splice(0, end < 0 ? limit : Math.max(1, end))
+  }
+
+  /** Works like `next`, but skips the large events at the front. Requires `hasSmallReady`. */
+  nextSmall(limit: number): readonly ClaimedEvent[] {
+    const skipped = this.#ready.splice(0, this.#ready.findIndex(isSmall))
+    const events = this.next(limit)
+    this.putBack(skipped)
+    return events
   }
 
   /** Removes the next event of this event's key, if the two may share a request. */
@@ -77,9 +95,13 @@ export class KeyedBuffer {
   }
 }
 
+function isSmall({ payload }: ClaimedEvent): boolean {
+  return payload !== null
+}
+
 /**
  * A retried event goes alone, because it could fail the request for others. So does an event whose payload must be fetched,
- * which keeps large payloads in memory only while they are in flight.
+ * which limits the large payloads in memory.
  */
 function goesAlone({ attempts, payload }: ClaimedEvent): boolean {
   return attempts > 0 || payload === null

@@ -21,6 +21,8 @@ export interface RelayPassOptions {
   readonly observer?: AttemptObserver | undefined
   /** Returns the share of the time since the pass began in which the event loop was working. */
   readonly cpuShare?: (() => number) | undefined
+  /** Whether to limit the bytes of large events being sent, for a host with little CPU time and memory. */
+  readonly limitsLargeSends?: boolean | undefined
   /** Identifies this pass in leases and heartbeats. */
   readonly relay: string
   /** The pass ends with the requests that are in flight at this deadline. */

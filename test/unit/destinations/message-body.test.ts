@@ -54,7 +54,7 @@ describe('the format binary', () => {
   ] as const)('counts the decoded size against the limit of $type', async (destination) => {
     const publisher = openPublisher(await loadConnect(destination.type), { ...destination, format: 'binary', maxBytes: 10_000 })
     const context = {
-      store: { readPayload: () => Promise.resolve(null) },
+      largeEvents: { read: () => Promise.resolve(null) },
       settings: { policy: { maxAttempts: 1, baseMs: 1, capMs: 1 } },
       random: () => 0,
       telemetry: new RecordingTelemetry(),

@@ -1,0 +1,158 @@
+import type { Clock } from '../model/clock.js'
+import type { ClaimedEvent } from '../model/event.js'
+import type { OutboxStore } from '../ports/index.js'
+
+/**
+ * No read starts while this many bytes are being read, and `limitsLargeSends` applies the same limit to requests. Without a limit,
+ * transfers compete for CPU time until none of them finishes within its lease.
+ */
+const MAX_ACTIVE_BYTES = 2_000_000
+/** A request stops counting this long after it was sent so that a hanging destination can't block the others. */
+const COUNTED_MS = 2000
+/** The cache must outlast the reads that one destination can start ahead of the others. */
+const MAX_CACHED_BYTES = 2 * MAX_ACTIVE_BYTES
+
+export interface LargeEventsContext {
+  readonly store: Pick<OutboxStore, 'readPayload'>
+  readonly clock: Clock
+  /** Whether to limit the large events being sent as well as those being read. */
+  readonly limitsLargeSends?: boolean | undefined
+}
+
+/** A destination that takes turns with the others. */
+export interface LargeEventSender {
+  /** Returns the next event if it's large and the destination has room for another request. */
+  next(): ClaimedEvent | undefined
+  /** Starts the request for that event. It must call `read` synchronously so that the next turn sees the read. */
+  start(turn: Turn): void
+}
+
+/** Reports the progress of one large event's request. */
+export interface Turn {
+  onSent(): void
+  onAnswered(): void
+}
+
+interface Destination {
+  readonly sender: LargeEventSender
+  inFlight: number
+  /** Whether a request has exceeded `COUNTED_MS` since the last timely response. */
+  isSlow: boolean
+}
+
+interface Request {
+  readonly destination: Destination
+  readonly bytes: number
+  countsUntilMs: number
+}
+
+interface Candidate {
+  readonly destination: Destination
+  readonly event: ClaimedEvent
+  readonly isCached: boolean
+}
+
+/**
+ * Schedules the events whose payloads are too large for a claim, across all destinations of a relay. Events stay in their
+ * dispatcher's buffer until their turn, so a pause or a deadline releases them like any other event. See decision 61.
+ */
+export class LargeEvents {
+  /** Ordered by each destination's last turn, oldest first. */
+  readonly #destinations = new Set<Destination>()
+  readonly #requests = new Set<Request>()
+  readonly #reads = new Map<string, { readonly bytes: number }>()
+  readonly #cache = new Map<string, { readonly bytes: number; readonly payload: string }>()
+
+  constructor(private readonly context: LargeEventsContext) {}
+
+  register(sender: LargeEventSender): void {
+    this.#destinations.add({ sender, inFlight: 0, isSlow: false })
+  }
+
+  /** Starts as many waiting events as the limits allow. */
+  schedule(): void {
+    for (let next = this.#chooseNext(); next !== undefined; next = this.#chooseNext()) this.#start(next)
+    if (this.#requests.size === 0) this.#cache.clear()
+  }
+
+  /** Returns the event's payload, or null if the event no longer exists. */
+  async read(event: ClaimedEvent): Promise<string | null> {
+    const key = cacheKey(event)
+    const cached = this.#cache.get(key)
+    if (cached !== undefined) return cached.payload
+    this.#reads.set(key, { bytes: event.payloadBytes })
+    try {
+      const payload = await this.context.store.readPayload(event.id, { deadline: event.lease.sendBy })
+      for (const oldest of this.#cache.keys()) {
+        if (totalBytes(this.#cache.values()) < MAX_CACHED_BYTES) break
+        this.#cache.delete(oldest)
+      }
+      if (payload !== null) this.#cache.set(key, { bytes: event.payloadBytes, payload })
+      return payload
+    } finally {
+      this.#reads.delete(key)
+      this.schedule()
+    }
+  }
+
+  /**
+   * Prefers the destination with the fewest large events in flight so that each gets an equal share. Among those, it prefers a
+   * cached payload, which keeps the destinations of an event together.
+   */
+  #chooseNext(): Candidate | undefined {
+    const mayRead = totalBytes(this.#reads.values()) < MAX_ACTIVE_BYTES
+    const sending = this.#countSends()
+    const candidates: Candidate[] = []
+    for (const destination of this.#destinations) {
+      if ((destination.isSlow ? sending.slow : sending.timely) >= MAX_ACTIVE_BYTES) continue
+      const event = destination.sender.next()
+      if (event === undefined) continue
+      const key = cacheKey(event)
+      const isCached = this.#cache.has(key)
+      // If another destination is reading this payload, wait for it to reach the cache.
+      if (isCached || (mayRead && !this.#reads.has(key))) candidates.push({ destination, event, isCached })
+    }
+    return candidates.sort((a, b) => a.destination.inFlight - b.destination.inFlight || +b.isCached - +a.isCached)[0]
+  }
+
+  /** Marks slow destinations and counts their bytes separately. Otherwise, each of their requests would delay the others again. */
+  #countSends(): { readonly timely: number; readonly slow: number } {
+    const sending = { timely: 0, slow: 0 }
+    if (this.context.limitsLargeSends !== true) return sending
+    const nowMs = this.context.clock.nowMs()
+    for (const { destination, bytes, countsUntilMs } of this.#requests) {
+      if (countsUntilMs <= nowMs) destination.isSlow = true
+      else sending[destination.isSlow ? 'slow' : 'timely'] += bytes
+    }
+    return sending
+  }
+
+  #start({ destination, event }: Candidate): void {
+    const { clock } = this.context
+    const request: Request = { destination, bytes: event.payloadBytes, countsUntilMs: Infinity }
+    this.#requests.add(request)
+    this.#destinations.delete(destination)
+    this.#destinations.add(destination)
+    destination.inFlight += 1
+    destination.sender.start({
+      onSent: () => {
+        request.countsUntilMs = clock.nowMs() + COUNTED_MS
+      },
+      onAnswered: () => {
+        this.#requests.delete(request)
+        destination.inFlight -= 1
+        destination.isSlow = request.countsUntilMs <= clock.nowMs()
+        this.schedule()
+      },
+    })
+  }
+}
+
+/** The ID alone isn't enough because a service can reuse it after the event is erased. */
+function cacheKey({ id, createdAtMs, payloadBytes }: ClaimedEvent): string {
+  return `${id} ${createdAtMs} ${payloadBytes}`
+}
+
+function totalBytes(items: Iterable<{ readonly bytes: number }>): number {
+  return [...items].reduce((sum, { bytes }) => sum + bytes, 0)
+}

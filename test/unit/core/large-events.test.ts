@@ -1,0 +1,212 @@
+import { describe, expect, it } from 'vitest'
+import { deadlineAfter } from '../../../src/core/model/deadline.js'
+import { SqlError } from '../../../src/core/model/errors.js'
+import type { ClaimedEvent } from '../../../src/core/model/event.js'
+import type { OutboxStore } from '../../../src/core/ports/index.js'
+import { relayPass } from '../../../src/core/relay/relay-pass.js'
+import { outboundEvent } from '../../support/relay/outbound-event.js'
+import { acceptAll, ScriptedPublisher } from '../../support/relay/scripted-publisher.js'
+import { SteadyClock } from '../../support/relay/test-clock.js'
+import { RecordingTelemetry } from '../../support/telemetry/recording-telemetry.js'
+
+const READ_MS = 40
+const HANGS = 60_000
+
+const times = <Item>(count: number, item: (index: number) => Item): Item[] => Array.from({ length: count }, (_, i) => item(i))
+const small = (count: number, changes: Partial<ClaimedEvent> = {}): ClaimedEvent[] =>
+  times(count, (index) => ({ ...outboundEvent({ id: `small-${index}` }), ...changes }))
+const large = (name: string, count: number, changes: Partial<ClaimedEvent> = {}): ClaimedEvent[] =>
+  times(count, (index) => ({
+    ...outboundEvent({ id: `${name}-${index}`, seq: BigInt(index), payloadBytes: 900_000 }),
+    payload: null,
+    ...changes,
+  }))
+
+interface Queue {
+  readonly events: readonly ClaimedEvent[]
+  readonly requestMs?: number
+  readonly dueAtMs?: number
+}
+
+/** Starts a relay with the default settings. Each payload is its event's ID, and the first read of `lost-0` gets no response. */
+function start(host: 'Lambda' | 'process', queues: readonly Queue[]) {
+  const [clock, stop] = [new SteadyClock(), new AbortController()]
+  const peak = { reads: 0, sends: 0 }
+  const reads: string[] = []
+  const settled: string[] = []
+  let reading = 0
+  const due = queues.map(({ events }) => [...events])
+  const publishers: ScriptedPublisher[] = queues.map(({ requestMs = 40 }) => {
+    const publisher = new ScriptedPublisher()
+    publisher.script = async (events, request) => {
+      const sending = publishers.reduce((sum, { inFlight }) => sum + inFlight, 0)
+      peak.sends = Math.max(peak.sends, sending)
+      await clock.sleep(requestMs)
+      return acceptAll(events, request)
+    }
+    return publisher
+  })
+  const store: Partial<OutboxStore> = {
+    recordPass: () => Promise.resolve(),
+    claim({ lease }) {
+      const claims = queues.map(({ dueAtMs = 0 }, index) => {
+        const events = dueAtMs <= clock.nowMs() ? due[index]!.splice(0) : []
+        return { destination: String(index), openings: 0, events: events.map((event) => ({ ...event, lease })) }
+      })
+      return Promise.resolve(claims.filter(({ events }) => events.length > 0))
+    },
+    settle(reports) {
+      for (const { destination, outcomes } of reports) {
+        settled.push(...outcomes.map(([, { kind }]) => kind))
+        due[Number(destination)]!.push(...outcomes.flatMap(([event, { kind }]) => (kind === 'unsent' ? [event] : [])))
+      }
+      return Promise.resolve({ lost: new Set(), modes: new Map() })
+    },
+    async readPayload(id) {
+      const isLost = id === 'lost-0' && !reads.includes(id)
+      reads.push(id)
+      peak.reads = Math.max(peak.reads, ++reading)
+      await clock.sleep(isLost ? 5000 : READ_MS)
+      reading -= 1
+      if (isLost) throw new SqlError('not-executed', 'timed out', { errorName: 'TimeoutError' })
+      return id
+    },
+  }
+  void relayPass({
+    store: store as OutboxStore,
+    settings: {
+      profile: 'continuous',
+      leaseSeconds: 15,
+      claimRows: 500,
+      claimBytes: 700_000,
+      requestTimeoutMs: 5000,
+      requestsInFlight: 8,
+      policy: { maxAttempts: 10, baseMs: 500, capMs: 60_000 },
+    },
+    limitsLargeSends: host === 'Lambda',
+    publishers: new Map(Object.entries(publishers)),
+    clock,
+    random: { next: () => 0.5, uuid: () => '' },
+    telemetry: new RecordingTelemetry(),
+    relay: 'test',
+    deadline: deadlineAfter(clock, 75_000),
+    hardDeadline: deadlineAfter(clock, 90_000),
+    stop: stop.signal,
+  })
+  /** Advances the clock and returns the number of events that each destination has accepted. */
+  const acceptedAt = async (atMs: number): Promise<number[]> => {
+    await clock.passUntil(atMs)
+    return publishers.map(({ accepted }) => accepted.length)
+  }
+  return { acceptedAt, publishers, peak, reads, settled, stop }
+}
+
+describe.each(['Lambda', 'process'] as const)('large events in a relay (%s)', (host) => {
+  it.each([
+    ['ten queues', 10, 1, {}],
+    ['ten queues with an ordering key', 10, 1, { orderingKey: 'key' }],
+    ['thirty queues at 100 kB', 30, 1, { payloadBytes: 100_000 }],
+    ['eight pairs of queues', 16, 8, {}],
+  ])('are read once for %s', async (_, count, groups, changes) => {
+    const queues = times(count, (index) => ({ events: large(`group${index % groups}`, 10, changes) }))
+    const { acceptedAt, reads, publishers } = start(host, queues)
+    await acceptedAt(6000)
+    expect(reads).toHaveLength(10 * groups)
+    expect(publishers.map(({ accepted }) => accepted.map(({ payload }) => payload).sort())).toEqual(
+      queues.map(({ events }) => events.map(({ id }) => id)),
+    )
+    expect(publishers.flatMap(({ order }) => order.violations)).toEqual([])
+  })
+
+  it('are read about 2 MB at a time, taking turns, if 48 queues have different events', async () => {
+    const queues = times(48, (index) => ({ events: large(`queue${index}`, 5) }))
+    const { acceptedAt, peak } = start(host, queues)
+    expect(Math.min(...(await acceptedAt(1500)))).toBeGreaterThan(0)
+    expect(await acceptedAt(7000)).toEqual(times(48, () => 5))
+    expect(peak.reads).toBe(3)
+  })
+
+  it('wait for a lost read only at the destinations of that event', async () => {
+    const { acceptedAt } = start(host, [...times(4, () => ({ events: large('lost', 1) })), { events: large('other', 10) }])
+    expect(await acceptedAt(1000)).toEqual([0, 0, 0, 0, 10])
+    expect(await acceptedAt(6000)).toEqual([1, 1, 1, 1, 10])
+  })
+
+  it('are released immediately if the relay stops while they wait', async () => {
+    const { acceptedAt, stop, settled, reads } = start(host, [{ events: large('a', 20) }])
+    await acceptedAt(READ_MS / 2)
+    stop.abort()
+    await acceptedAt(400)
+    expect([reads.length, settled]).toEqual([3, times(20, () => 'unsent')])
+  })
+})
+
+describe('the payload cache', () => {
+  it.each([
+    ['newer payloads have replaced it', { events: large('a', 8), requestMs: HANGS }, {}],
+    ['no large event is in flight', { events: large('a', 1) }, {}],
+    ['a new event has the same ID', { events: large('a', 1), requestMs: HANGS }, { createdAtMs: 1 }],
+  ])("doesn't return a payload once %s", async (_, first, changes) => {
+    const { acceptedAt, reads } = start('process', [first, { events: large('a', 1, changes), dueAtMs: 500 }])
+    await acceptedAt(2000)
+    expect(reads.filter((id) => id === 'a-0')).toHaveLength(2)
+  })
+})
+
+describe('the send limit', () => {
+  it.each([
+    ['Lambda', 3],
+    ['process', 80],
+  ] as const)('applies only on Lambda (%s has %i requests in flight)', async (host, sends) => {
+    const queues = times(10, () => ({ events: large('a', 10), requestMs: 1000 }))
+    const { acceptedAt, peak } = start(host, queues)
+    await acceptedAt(3000)
+    expect(peak.sends).toBe(sends)
+  })
+
+  it('lets a hanging destination delay a healthy one by two seconds, and only once', async () => {
+    const { acceptedAt, publishers } = start('Lambda', [
+      { events: large('a', 20), requestMs: HANGS },
+      { events: large('b', 20, { payloadBytes: 200_000 }), requestMs: 1000 },
+    ])
+    await acceptedAt(2200)
+    expect(publishers[1]!.inFlight).toBe(8)
+    expect(await acceptedAt(5400)).toEqual([0, 20])
+    expect(publishers[0]!.inFlight).toBe(8)
+  })
+
+  it('remembers slow destinations between their requests', async () => {
+    const slow = times(9, () => ({ events: large('a', 20, { orderingKey: 'key' }), requestMs: 2500 }))
+    const { acceptedAt } = start('Lambda', [{ events: large('b', 30), dueAtMs: 7000 }, ...slow])
+    expect((await acceptedAt(8500))[0]).toBe(30)
+  })
+
+  it("gives a fast destination its share beside one that's almost slow", async () => {
+    const { acceptedAt } = start('Lambda', [{ events: large('a', 20), requestMs: 1500 }, { events: large('b', 10) }])
+    expect((await acceptedAt(2500))[1]).toBe(10)
+  })
+
+  it("doesn't delay small events, even behind waiting large events", async () => {
+    const { acceptedAt } = start('Lambda', [
+      { events: large('a', 8), requestMs: HANGS },
+      { events: [...large('b', 20), ...small(30)] },
+    ])
+    expect(await acceptedAt(100)).toEqual([0, 30])
+  })
+
+  it("doesn't let a small event overtake a large event with the same key", async () => {
+    const events = [...large('b', 1, { orderingKey: 'key' }), ...small(1, { orderingKey: 'key' })]
+    const { acceptedAt, publishers } = start('Lambda', [{ events: large('a', 8), requestMs: HANGS }, { events }])
+    await acceptedAt(2500)
+    expect(publishers[1]!.acceptedIds()).toEqual(['b-0', 'small-0'])
+  })
+
+  it("doesn't let small events starve a large one", async () => {
+    const { acceptedAt, publishers } = start('Lambda', [
+      { events: large('a', 100) },
+      { events: [...large('b', 1), ...small(400)], requestMs: 300 },
+    ])
+    await acceptedAt(500)
+    expect(publishers[1]!.acceptedIds()).toContain('b-0')
+  })
+})
