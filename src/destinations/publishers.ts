@@ -108,8 +108,8 @@ async function connectAll(settings: PublisherSettings, logger: Pick<Telemetry, '
       return { name, resource: targetOf(destination), connection }
     }),
   )
-  const described = connected.flatMap(({ name, resource, connection: { describe } }) =>
-    describe === undefined ? [] : [[name, { resource, describe }] as const],
+  const described = connected.flatMap(({ name, resource, connection: { describe, losesEventsIfMissing } }) =>
+    describe === undefined ? [] : [[name, { resource, describe, losesEventsIfMissing }] as const],
   )
   const check = new DestinationCheck(new Map(described), systemClock)
   return {

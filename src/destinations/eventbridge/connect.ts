@@ -33,6 +33,7 @@ export const connect: Connect<EventBridgeDestination> = (destination, { source, 
   const publisher = createEventBridgePublisher({ client, destination, source })
   return {
     describe: (signal, ownAccount) => describeBus(client, destination.eventBusName, ownAccount, signal),
+    losesEventsIfMissing: true,
     // PutEvents reports success for a bus that does not exist, so nothing is sent while the bus is missing.
     publisher: (state) => (state?.problem === undefined ? publisher : withheld(publisher, state.problem)),
   }

@@ -22,6 +22,8 @@ export interface Connection {
   preflight?(): Promise<void>
   /** Reads whether the destination exists and how large its messages may be. It is called before a relay pass. */
   readonly describe?: Described['describe']
+  /** Set this if the service reports success for a missing destination, so that `describe` is called first and retried. */
+  readonly losesEventsIfMissing?: boolean
   /** Returns the publisher for one relay pass. `state` is what `describe` has found. */
   publisher(state: DestinationState | undefined): Publisher
   /**

@@ -3,6 +3,7 @@ import type { Telemetry } from '../../core/ports/index.js'
 import { accountIn } from './arn.js'
 import { describeFailure } from './classify.js'
 import { isAccessDenied, isMissing, plainCode } from './fault-codes.js'
+import { withinTimeout } from './timeout.js'
 
 /**
  * Short enough that every relay pass checks again. EventBridge reports success for a deleted bus, so events are lost until the
@@ -12,6 +13,15 @@ export const REFRESH_MS = 30_000
 
 /** A read takes milliseconds. One that hangs must not keep the pass, and so the other destinations, waiting for long. */
 export const READ_TIMEOUT_MS = 1000
+
+/** A 256 MB function can open only about 15 connections within the timeout, so a larger burst of reads would all time out. */
+const CONCURRENT_READS = 6
+
+/** How long that limit applies. Together with a read and its retry, it must fit in `MAX_DELAY_MS`. */
+const QUEUEING_MS = 1500
+
+/** The longest that hanging reads can delay a run. The shortest run lasts five seconds and still needs time to send. */
+const MAX_DELAY_MS = 4000
 
 /** The attributes that a destination reports. */
 export interface Description {
@@ -24,6 +34,8 @@ export interface Description {
 export interface Described {
   /** Its URL, ARN or name, as the configuration has it. */
   readonly resource: string
+  /** Whether the service reports success for events sent to a missing destination. Only the check can prevent that loss. */
+  readonly losesEventsIfMissing?: boolean | undefined
   /** Throws what its client throws. */
   describe(signal: AbortSignal, ownAccount: string | undefined): Promise<Description>
 }
@@ -38,8 +50,8 @@ export interface DestinationState {
 const UNKNOWN: DestinationState = { maxBytes: undefined, problem: undefined }
 
 /**
- * Whether destinations exist, are of the right account, and how many bytes they take: read at most every 30 s, at each
- * call while something is missing, all at once, within a second.
+ * Checks that destinations exist in the expected account, and reads their size limits. A result is cached for 30 seconds unless
+ * the destination is missing. Destinations that would lose events are read first, and retried once.
  *
  * A read that fails changes nothing: what was read before holds. It is logged once, and again only after one that succeeded.
  * One that is refused for lack of permission clears the problem, so that it does not block delivery.
@@ -69,7 +81,9 @@ export class DestinationCheck {
     const isDue = now - this.#checkedAtMs >= REFRESH_MS
     if (isDue) this.#checkedAtMs = now
     const due = [...this.destinations].filter(([name]) => isDue || this.#states.get(name)?.problem !== undefined)
-    await Promise.all(due.map(async ([name, destination]) => this.#checkOne(name, destination, telemetry, ownAccount)))
+    due.sort(([, a], [, b]) => Number(b.losesEventsIfMissing ?? false) - Number(a.losesEventsIfMissing ?? false))
+    const retryByMs = now + MAX_DELAY_MS - READ_TIMEOUT_MS
+    await runStaggered(due, ([name, destination]) => this.#checkOne(name, destination, telemetry, ownAccount, retryByMs))
     const missing = [...this.#states.values()].filter(({ problem }) => problem !== undefined)
     if (missing.length > 0) telemetry.metric('DestinationsMissing', missing.length)
     return this.#states
@@ -82,7 +96,13 @@ export class DestinationCheck {
     return this.#states.get(name)
   }
 
-  async #checkOne(name: string, destination: Described, telemetry: Telemetry, ownAccount: string | undefined): Promise<void> {
+  async #checkOne(
+    name: string,
+    destination: Described,
+    telemetry: Telemetry,
+    ownAccount: string | undefined,
+    retryByMs = -Infinity,
+  ): Promise<void> {
     const { resource } = destination
     const before = this.#states.get(name) ?? UNKNOWN
     const expected = accountIn(resource) ?? ownAccount
@@ -93,7 +113,7 @@ export class DestinationCheck {
       telemetry.log('destination-missing', { destination: name, resource, ...accounts, error: problem })
     }
     try {
-      const { arn, maxBytes } = await destination.describe(AbortSignal.timeout(READ_TIMEOUT_MS), ownAccount)
+      const { arn, maxBytes } = await read(destination, ownAccount)
       const seen = accountIn(arn)
       if (expected !== undefined && seen !== undefined && seen !== expected) {
         missing(maxBytes, `${resource} belongs to account ${seen}, expected is ${expected}`, seen)
@@ -107,10 +127,46 @@ export class DestinationCheck {
         missing(before.maxBytes, `${resource} does not exist (${code}: ${reason})`, null)
         return
       }
+      const mayLoseEvents = destination.losesEventsIfMissing === true && before.problem === undefined
       if (isAccessDenied(plainCode(code))) this.#states.set(name, { ...before, problem: undefined })
+      else if (mayLoseEvents && this.clock.nowMs() < retryByMs) {
+        await this.#checkOne(name, destination, telemetry, ownAccount)
+        return
+      }
       if (this.#unread.has(name)) return
       this.#unread.add(name)
       telemetry.log('destination-unchecked', { destination: name, resource, errorCode: code, error: reason })
     }
   }
+}
+
+/** Enforces the timeout here because the SDK ignores the abort signal while it waits for credentials. */
+async function read(destination: Described, ownAccount: string | undefined): Promise<Description> {
+  const description = await withinTimeout(READ_TIMEOUT_MS, (signal) => destination.describe(signal, ownAccount))
+  if (description === undefined)
+    throw Object.assign(new Error(`no response within ${READ_TIMEOUT_MS} ms`), { name: 'AbortError' })
+  return description
+}
+
+/**
+ * Runs a few checks at a time for `QUEUEING_MS`, and then starts the rest. Those start one per turn of the event loop, so that a
+ * relay that is short of CPU time handles the responses it has before it opens another connection. `check` must not reject.
+ */
+async function runStaggered<Item>(items: readonly Item[], check: (item: Item) => Promise<void>): Promise<void> {
+  const waiting = [...items]
+  const started: Promise<void>[] = []
+  const startNext = (): Promise<void> => {
+    const checking = check(waiting.shift()!)
+    started.push(checking)
+    return checking
+  }
+  const worker = async (signal: AbortSignal): Promise<void> => {
+    while (waiting.length > 0 && !signal.aborted) await startNext()
+  }
+  await withinTimeout(QUEUEING_MS, (signal) => Promise.all(Array.from({ length: CONCURRENT_READS }, () => worker(signal))))
+  while (waiting.length > 0) {
+    void startNext()
+    await new Promise((resolve) => setImmediate(resolve))
+  }
+  await Promise.all(started)
 }

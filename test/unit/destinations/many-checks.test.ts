@@ -1,0 +1,118 @@
+import { DescribeEventBusCommand, EventBridgeClient } from '@aws-sdk/client-eventbridge'
+import { SQSClient } from '@aws-sdk/client-sqs'
+import { afterEach, beforeAll, beforeEach, expect, it, vi } from 'vitest'
+import { relaySettings } from '../../../src/config/settings.js'
+import { createPublishers, loadConnect } from '../../../src/destinations/publishers.js'
+import { REFRESH_MS } from '../../../src/destinations/shared/destination-check.js'
+import { RecordingTelemetry } from '../../support/telemetry/recording-telemetry.js'
+
+type Check = () => Promise<object>
+
+const after = (ms: number) => new Promise<object>((resolve) => setTimeout(resolve, ms, {}))
+const fails = (name: string) => () => Promise.reject(Object.assign(new Error(name), { name }))
+const exists: Check = () => after(10)
+/** Ignores the abort signal, as the SDK does while it waits for credentials. */
+const hangs: Check = () => new Promise(() => {})
+const missing = fails('ResourceNotFoundException')
+const unavailable = fails('InternalException')
+
+beforeAll(() => Promise.all([loadConnect('sqs'), loadConnect('eventbridge')]))
+beforeEach(() => void vi.useFakeTimers())
+afterEach(() => {
+  vi.useRealTimers()
+  vi.restoreAllMocks()
+})
+
+/** Configures `count` other destinations followed by the `orders` bus, which responds to its checks as `script` specifies. */
+function relayWith(script: readonly Check[], { count = 0, type = 'sqs', check = exists } = {}) {
+  const checked: string[] = []
+  const respond = (name: string) => {
+    const next = name === 'orders' ? script[checked.filter((earlier) => earlier === name).length]! : check
+    checked.push(name)
+    return next()
+  }
+  const busResponse = (command: unknown) =>
+    command instanceof DescribeEventBusCommand ? respond(command.input.Name!) : Promise.resolve({ Entries: [] })
+  vi.spyOn(EventBridgeClient.prototype, 'send').mockImplementation(busResponse as never)
+  vi.spyOn(SQSClient.prototype, 'send').mockImplementation((() => respond('queue')) as never)
+  const others = Array.from({ length: count }, (_, i) => [
+    `other${i}`,
+    type === 'sqs' ? { type, queueUrl: `http://127.0.0.1/000000000000/other${i}` } : { type, eventBusName: `other${i}` },
+  ])
+  const destinations = relaySettings.destinations.parse.parse(
+    JSON.stringify({ ...Object.fromEntries(others), orders: { type: 'eventbridge', eventBusName: 'orders' } }),
+  )
+  const publishers = createPublishers({ destinations, source: 'shop', requestTimeoutMs: 5000 })
+  const telemetry = new RecordingTelemetry()
+
+  async function run() {
+    const startedMs = performance.now()
+    const opening = publishers.open(telemetry, undefined).then((opened) => ({ opened, delayMs: performance.now() - startedMs }))
+    await vi.dynamicImportSettled()
+    await vi.advanceTimersByTimeAsync(2 * REFRESH_MS)
+    const { opened, delayMs } = await opening
+    return { delayMs, sends: (await opened.get('orders')!.publish([])).kind === 'answered' }
+  }
+  return { run, checked, telemetry }
+}
+
+it('checks buses first, and at most six responsive destinations at a time', async () => {
+  let running = 0
+  let peak = 0
+  const check = () => {
+    peak = Math.max(peak, ++running)
+    return exists().finally(() => running--)
+  }
+  const { run, checked } = relayWith([missing], { count: 99, check })
+  expect(await run()).toMatchObject({ sends: false })
+  expect([checked[0], checked.length, peak]).toEqual(['orders', 100, 6])
+})
+
+it.each([
+  ['sqs', 'healthy', [exists], true],
+  ['eventbridge', 'missing', [hangs, missing], false],
+  ['eventbridge', 'hanging', [hangs, hangs], true],
+])('99 hanging checks of %s destinations delay a %s bus by at most four seconds', async (type, _, script, expected) => {
+  const { run, telemetry } = relayWith(script, { count: 99, type, check: hangs })
+  const { delayMs, sends } = await run()
+  expect(delayMs).toBeLessThanOrEqual(4000)
+  expect(sends).toBe(expected)
+  expect(telemetry.logged('destination-unchecked')).toHaveLength(script.at(-1) === hangs ? 100 : 99)
+})
+
+it.each([
+  ['is found missing by the retry', [unavailable, missing], [false], 0],
+  ['is found missing although it existed in the previous run', [exists, hangs, missing], [true, false], 0],
+  ['logs no warning if the retry succeeds', [hangs, exists], [true], 0],
+  ['gets its events if the retry fails too', [unavailable, unavailable], [true], 1],
+  ['gets its events without a retry if access is denied', [fails('AccessDeniedException')], [true], 1],
+  ['stays missing without a retry', [missing, hangs], [false, false], 1],
+])('a bus whose first check fails %s', async (_, script, sendsPerRun, warnings) => {
+  const { run, checked, telemetry } = relayWith(script)
+  for (const sends of sendsPerRun) expect(await run()).toMatchObject({ sends })
+  expect(checked).toHaveLength(script.length)
+  expect(telemetry.logged('destination-unchecked')).toHaveLength(warnings)
+})
+
+it('skips a retry that could end more than four seconds into the run', async () => {
+  const blocksTheProcess = () => {
+    vi.advanceTimersByTime(3100)
+    return unavailable()
+  }
+  expect(await relayWith([blocksTheProcess, hangs]).run()).toEqual({ delayMs: 3100, sends: true })
+})
+
+it('lets responses arrive between the checks that it starts late', async () => {
+  let calls = 0
+  let unread = 0
+  let peak = 0
+  const check: Check = async () => {
+    if (++calls <= 12) return hangs()
+    peak = Math.max(peak, ++unread)
+    await new Promise((resolve) => setImmediate(resolve))
+    unread--
+    return {}
+  }
+  await relayWith([exists], { count: 99, check }).run()
+  expect([calls, peak]).toEqual([99, 1])
+})
