@@ -3,11 +3,14 @@ import { startPlanRig } from '../support/database/plan-rig.js'
 import { operatorRows } from '../support/growth/operator-rows.js'
 import { relayRows } from '../support/growth/relay-rows.js'
 import type { GrowthRow, Work } from '../support/growth/row.js'
+import { steadyStateRows } from '../support/growth/steady-state-rows.js'
 
 // Each row makes a backlog at two sizes, and the server counts what it reads. No row asserts a time.
 
 const rig = await startPlanRig('growth')
-const rows = [...relayRows, ...operatorRows].filter(({ inCi }) => inCi === true || process.env['OUTBOX_ALL_SHAPES'] === '1')
+const rows = [...relayRows, ...operatorRows, ...steadyStateRows].filter(
+  ({ inCi }) => inCi === true || process.env['OUTBOX_ALL_SHAPES'] === '1',
+)
 
 /** At ten times the size, quadratic work would be a hundred times as much. */
 const allowedGrowth = { bounded: 1.5, linear: 20 }

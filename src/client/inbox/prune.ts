@@ -12,6 +12,10 @@ const EVENTS_PER_BATCH = BATCH_SIZE / 5
 /** These bound the time that such a batch is given, including its rollback. */
 const MIN_BATCH_MS = 750
 const MAX_BATCH_MS = 2_500
+/** How often a batch searches all expired records, to find any that were locked or restored behind the usual starting point. */
+const BATCHES_PER_FULL_SEARCH = 50
+/** Allows for the delay between reading our clock and running the statement, and for records that were locked briefly. */
+const OVERLAP_SECONDS = 60
 
 /** Says which of the inbox's records to delete. */
 export interface PruneOptions {
@@ -57,6 +61,8 @@ export async function pruneInbox(
 /**
  * Returns a function to call after each commit. Its first call, and every hundredth after it, deletes one batch of old records in a
  * transaction of its own. It never throws, because the event has taken effect.
+ *
+ * Most batches search only the records that have expired since this instance last caught up.
  */
 export function selfPruning<Tx>(
   transactions: Transactions<Tx>,
@@ -65,18 +71,33 @@ export function selfPruning<Tx>(
 ): (context: LambdaContext | undefined) => Promise<void> {
   requireDays('retentionDays', olderThanDays)
   let eventsUntilDue = 0
+  let batchesUntilFullSearch = 0
+  let caughtUpAtMs: number | undefined
   return async (context) => {
     if (--eventsUntilDue > 0) return
     const limit = limitWithin(context)
     if (limit === undefined) return
     eventsUntilDue = EVENTS_PER_BATCH
+    const isFullSearch = --batchesUntilFullSearch <= 0
+    // Reset the count first so that a full search that times out doesn't prevent the cheaper batches.
+    if (isFullSearch) batchesUntilFullSearch = BATCHES_PER_FULL_SEARCH
+    const startedAtMs = Date.now()
+    const lookBackSeconds =
+      isFullSearch || caughtUpAtMs === undefined ? undefined : Math.ceil((startedAtMs - caughtUpAtMs) / 1000) + OVERLAP_SECONDS
     const attempt = new Attempt(transactions)
     // Some libraries cannot interrupt a statement, so a wait for a lock could keep the only connection from the next message.
-    const batch = { olderThanDays, limit: BATCH_SIZE, skipsLocked: true }
-    const pruneOnce = () =>
-      attempt.inTransaction(async (_, { store, run }) => {
-        for (const scope of scopes) await store.prune(run, scope, batch).catch(explainMissingTable(scope, 'SELECT and DELETE'))
+    const batch = { olderThanDays, limit: BATCH_SIZE, skipsLocked: true, lookBackSeconds }
+    const pruneOnce = async (): Promise<void> => {
+      let hasMore = false
+      await attempt.inTransaction(async (_, { store, run }) => {
+        for (const scope of scopes) {
+          const deleted = await store.prune(run, scope, batch).catch(explainMissingTable(scope, 'SELECT and DELETE'))
+          hasMore ||= deleted === BATCH_SIZE
+        }
       })
+      if (!hasMore) caughtUpAtMs = startedAtMs
+      else if (isFullSearch) batchesUntilFullSearch = 0
+    }
     await attempt.run(limit, pruneOnce).catch((error: unknown) => {
       const isSlow = error instanceof OutboxError && error.code === 'HandlerTimedOut'
       process.emitWarning(`the inbox was not pruned: ${isSlow ? 'it took too long' : String(error)}`, 'InboxPruneWarning')

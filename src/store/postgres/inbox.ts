@@ -164,7 +164,9 @@ async function canStoreQueue(run: Run, schema: string): Promise<boolean> {
  */
 const IS_UNLOCKED = 'age(xmax) > age(CAST(pg_snapshot_xmin(pg_current_snapshot()) AS xid))'
 
-async function prune(run: Run, scope: InboxScope, { olderThanDays, limit, skipsLocked }: PruneBatch): Promise<number> {
+async function prune(run: Run, scope: InboxScope, batch: PruneBatch): Promise<number> {
+  const { olderThanDays, limit, skipsLocked, lookBackSeconds } = batch
+  const cutoff = `now() - interval '${olderThanDays} days'`
   const parameters = scopeColumns(scope)
   // An array of row addresses is fetched directly, whereas a join might scan the table.
   const sql = `
@@ -174,7 +176,8 @@ async function prune(run: Run, scope: InboxScope, { olderThanDays, limit, skipsL
         SELECT ctid
         FROM ${tableOf(scope)}
         WHERE ${matchesAll(parameters)}
-          AND handled_at < now() - interval '${olderThanDays} days'
+          AND handled_at < ${cutoff}
+          ${lookBackSeconds === undefined ? '' : `AND handled_at >= ${cutoff} - interval '${lookBackSeconds} seconds'`}
           ${skipsLocked === true ? `AND ${IS_UNLOCKED}` : ''}
         ORDER BY handled_at
         LIMIT ${limit}

@@ -52,6 +52,11 @@ export interface PruneBatch {
   readonly limit: number
   /** Leaves the records that another transaction has locked, instead of waiting for it. */
   readonly skipsLocked?: boolean
+  /**
+   * Allows the store to skip records that expired more than this many seconds ago. PostgreSQL would otherwise read the index
+   * entries of every record pruned since the last vacuum. MySQL purges those entries continuously, so it ignores this.
+   */
+  readonly lookBackSeconds?: number | undefined
 }
 
 /** The inbox's SQL for one database engine. Each `run` executes in the consumer's open transaction. */
