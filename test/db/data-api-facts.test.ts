@@ -23,3 +23,18 @@ test.each(facts.filter((fact) => fact.localDifference !== undefined))(
     expect(await replay(fact, target)).toContain('but got')
   },
 )
+
+test('the local Data API resets a session before reusing it', async () => {
+  const database = api.databaseAs()
+  const sql =
+    engine === 'mysql'
+      ? `SELECT CONNECTION_ID() AS id, CAST(COALESCE(@tenant, '') AS CHAR) AS tenant, @tenant := 'a' AS changed`
+      : `SELECT pg_backend_pid() AS id, COALESCE(current_setting('app.tenant', true), '') AS tenant, set_config('app.tenant', 'a', false)`
+  const sessions = new Set<unknown>()
+  for (let call = 0; call < 20; call++) {
+    const [row] = (await database.execute({ sql, repeatable: true })).rows
+    expect(row?.['tenant']).toBe('')
+    sessions.add(row?.['id'])
+  }
+  expect(sessions.size).toBeLessThan(20)
+})

@@ -115,6 +115,14 @@ describe('statements of the local Data API', () => {
     expect(await value(`SELECT three() + four() /* ; */ WHERE ';' = ';' -- ;`)).toEqual({ longValue: 7 })
   })
 
+  it('no query plan survives a call', async () => {
+    // The planner evaluates immutable functions, so the sequence counts the plans.
+    await api.db.query(`CREATE SEQUENCE plans;
+      CREATE FUNCTION count_plan() RETURNS bigint IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN RETURN nextval('plans'); END $$;
+      CREATE FUNCTION plan_number() RETURNS bigint LANGUAGE plpgsql AS $$ BEGIN RETURN (SELECT count_plan()); END $$`)
+    for (let call = 1; call <= 20; call++) expect(await value('SELECT plan_number()')).toEqual({ longValue: call })
+  })
+
   it('no session state survives a call', async () => {
     await execute(`SET work_mem = '5MB'`)
     await execute('CREATE TEMP TABLE gone (n int)')

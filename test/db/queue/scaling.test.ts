@@ -1,8 +1,9 @@
-import { beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, onTestFinished, test } from 'vitest'
 import { reportedHorizonAge } from '../../../src/core/model/horizon.js'
 import type { SlotRequest, SqlDatabase } from '../../../src/core/ports/index.js'
 import { readDeliveryState } from '../../../src/operations/diagnostics/delivery-state.js'
 import { checkDeliveries } from '../../../src/operations/format/checks.js'
+import { readQueueHealth } from '../../../src/store/monitor/doctor.js'
 import { startQueueRig } from '../../support/database/queue-rig.js'
 
 const rig = await startQueueRig('scaling')
@@ -68,6 +69,24 @@ test('a session that holds a snapshot is named without its query, until it ends'
   expect(await holderNamed(session.backend, reportedHorizonAge)).toBeUndefined()
   await session.query('COMMIT')
   await expect.poll(() => holderNamed(session.backend), polling).toBeUndefined()
+})
+
+test.runIf(isPostgres)("doctor's oldest transaction is an open snapshot, but never a running vacuum", async () => {
+  const oldestSeconds = async () => (await readQueueHealth(rig.executor, 'outbox')).oldestTransactionSeconds
+  await holdSnapshot()
+  await rig.query('SELECT pg_sleep(0.2)')
+  expect(await oldestSeconds()).toBeGreaterThanOrEqual(0.2)
+  await session.query('COMMIT')
+
+  await rig.query(`CREATE TABLE orders WITH (autovacuum_enabled = off) AS SELECT repeat('x', 1000) FROM generate_series(1, 5000)`)
+  await session.query('SET vacuum_cost_delay = 100; SET vacuum_cost_limit = 1')
+  const vacuum = Promise.allSettled([session.query('VACUUM orders')])
+  onTestFinished(async () => void (await Promise.all([rig.query('SELECT pg_cancel_backend($1)', [session.backend]), vacuum])))
+  const running = () => rig.query('SELECT 1 FROM pg_stat_progress_vacuum WHERE pid = $1', [session.backend])
+  await expect.poll(running).toHaveLength(1)
+  await rig.query('SELECT pg_sleep(0.2)')
+  await expect.poll(oldestSeconds).toBeLessThan(0.2)
+  expect(await running()).toHaveLength(1)
 })
 
 test.runIf(isPostgres)('an Aurora reader is named, and a failure to list readers hides no session', async () => {
