@@ -90,7 +90,7 @@ describe('npx cdk synth', () => {
       expect(violations(name)).toEqual([])
 
       const config = parseStackConfig(JSON.parse(readFileSync(file, 'utf8')))
-      expect(stderr.includes('an example with invented ARNs')).toBe(config.cluster.create === undefined)
+      expect(stderr.includes('placeholder ARNs')).toBe(config.cluster.create === undefined)
       const id = `outbox-relay-${config.installation}`
       const template = readFileSync(path.join(folder, name, `${id}.template.json`), 'utf8')
       // a new cluster goes where the command thinks it is, and this is what it thinks without credentials and region
@@ -116,6 +116,12 @@ describe('npx cdk synth', () => {
 })
 
 describe('the app', { timeout: 300_000 }, () => {
+  it('explains the placeholder on stderr, which every cdk command shows', async () => {
+    const { code, stderr } = await app({ config: 'examples/config/existing-cluster.json' })
+    expect(code).toBe(0)
+    expect(stderr).toMatch(/-c config=FILE[^]*trial\.json/)
+  })
+
   it('names the stack after the installation', async () => {
     const file = path.join(folder, 'other.json')
     writeFileSync(file, JSON.stringify({ ...exampleConfig(), installation: 'other_shop' }))

@@ -48,11 +48,12 @@ const configs = readdirSync('examples/config').filter((name) => name.endsWith('.
 const readConfig = (name: string) =>
   JSON.parse(readFileSync(path.join('examples/config', name), 'utf8')) as Readonly<Record<string, unknown>>
 
-it.each(configs)('the stack of examples/config/%s passes cdk-nag', (name) => {
+it.each(configs)('the stack of examples/config/%s has no unexpected cdk-nag findings', (name) => {
   const app = temporaryApp()
   const config = parseStackConfig(readConfig(name))
   new OutboxRelayStack(app, 'outbox-relay', { config })
-  expect(findings(app)).toEqual([])
+  // The trial disables deletion protection. cdk-nag must keep reporting that setting for other users of it.
+  expect(findings(app)).toEqual(name === 'trial.json' ? [expect.stringContaining('AwsSolutions-RDS10')] : [])
 })
 
 it('a stack with an alarm email address passes cdk-nag', () => {
