@@ -6,6 +6,7 @@ import { regionOptionOf } from '../shared/arn.js'
 import { answersByIndex, encodeBusEntry } from '../shared/bus-entry.js'
 import { requestLimits, serviceLimit, settingLimit, smallestLimit } from '../shared/byte-limit.js'
 import { type EventFaults, failedRequest } from '../shared/classify.js'
+import { withBodyDeadline } from '../shared/body-deadline.js'
 import { clientDefaults, type ClientSettings } from '../shared/client-defaults.js'
 import type { Connect } from '../shared/connection.js'
 import { fifoIds } from '../shared/fifo.js'
@@ -79,5 +80,5 @@ async function loadClient(eventBusArn: string, settings: ClientSettings): Promis
   // In a bundle, a lazily loaded CommonJS package has only a default export.
   const sdk = module.default ?? module
   const client = new sdk.EventBridgeV2Client({ ...clientDefaults(settings), ...regionOptionOf(eventBusArn) })
-  return { sdk, client: withoutInvocationTrace(client) }
+  return { sdk, client: withoutInvocationTrace(withBodyDeadline(client, settings)) }
 }

@@ -12,6 +12,7 @@ import {
   smallestLimit,
 } from '../shared/byte-limit.js'
 import { type EventFaults, failedRequest } from '../shared/classify.js'
+import { withBodyDeadline } from '../shared/body-deadline.js'
 import { clientDefaults, type ClientSettings } from '../shared/client-defaults.js'
 import type { Connect } from '../shared/connection.js'
 import type { Description } from '../shared/destination-check.js'
@@ -67,9 +68,8 @@ export function createSqsClient(
   settings: ClientSettings,
   overrides: Pick<SQSClientConfig, 'region' | 'credentials' | 'endpoint'> = {},
 ): SQSClient {
-  return withoutInvocationTrace(
-    new SQSClient({ ...clientDefaults(settings), useQueueUrlAsEndpoint: false, md5: false, ...overrides }),
-  )
+  const client = new SQSClient({ ...clientDefaults(settings), useQueueUrlAsEndpoint: false, md5: false, ...overrides })
+  return withoutInvocationTrace(withBodyDeadline(client, settings))
 }
 
 /** Reads a queue's ARN and maximum message size. Throws the client's errors. */

@@ -1,0 +1,32 @@
+import { IncomingMessage } from 'node:http'
+import type { ClientSettings } from './client-defaults.js'
+
+type Middleware = <Input, Output extends { readonly response: unknown }>(
+  next: (input: Input) => Promise<Output>,
+) => (input: Input) => Promise<Output>
+
+interface SdkClient {
+  readonly middlewareStack: { add(middleware: Middleware, options: { step: 'deserialize'; priority: 'low' }): void }
+}
+
+/**
+ * Extends an SDK client's request timeout to the response body. The SDK's `requestTimeout` ends when the headers arrive. Older
+ * SDKs also cancel a `socketTimeout` of 6 seconds or more at that point, so a stalled body would hang the relay.
+ */
+export function withBodyDeadline<Client extends SdkClient>(client: Client, { requestTimeoutMs }: ClientSettings): Client {
+  const enforceDeadline: Middleware = (next) => async (input) => {
+    const endsAtMs = performance.now() + requestTimeoutMs
+    const output = await next(input)
+    const { body } = output.response as { readonly body?: unknown }
+    if (body instanceof IncomingMessage && !body.complete) {
+      const message = `the response was still incomplete after ${requestTimeoutMs} ms`
+      const abort = (): unknown => body.destroy(Object.assign(new Error(message), { name: 'TimeoutError' }))
+      const timer = setTimeout(abort, Math.max(0, endsAtMs - performance.now()))
+      body.once('close', () => clearTimeout(timer))
+    }
+    return output
+  }
+  // This position is next to the HTTP handler, before the SDK starts reading the body.
+  client.middlewareStack.add(enforceDeadline, { step: 'deserialize', priority: 'low' })
+  return client
+}
