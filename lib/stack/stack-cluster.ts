@@ -1,4 +1,4 @@
-import { Duration } from 'aws-cdk-lib'
+import { Annotations, Duration } from 'aws-cdk-lib'
 import { Key } from 'aws-cdk-lib/aws-kms'
 import { Secret } from 'aws-cdk-lib/aws-secretsmanager'
 import type { Construct } from 'constructs'
@@ -44,5 +44,11 @@ export function clusterOf(
     key: imported('DatabaseKey', chosen.keyArn),
     network,
   })
+  // Use an info message because a new warning would fail `cdk --strict` for existing stacks.
+  if (engine === 'aurora-mysql' && create?.engineVersion === undefined)
+    Annotations.of(created).addInfo(
+      'Support for Aurora MySQL 3.12.0, the default version, ends on February 17, 2027. For a new cluster, set ' +
+        'cluster.create.engineVersion to "8.0.mysql_aurora.3.14.0". Setting it on an existing cluster upgrades the cluster',
+    )
   return { created, cluster: created.cluster }
 }

@@ -144,6 +144,15 @@ describe('a MySQL cluster that the stack creates', () => {
     })
   })
 
+  it.each([
+    [{ engine: 'aurora-mysql' }, 1],
+    [{ engine: 'aurora-mysql', engineVersion: '8.0.mysql_aurora.3.14.0' }, 0],
+    [{ engine: 'aurora-postgresql' }, 0],
+  ])('reports the end of support only for the default MySQL version: %j', (create, count) => {
+    const stack = exampleStack({ cluster: { create, database: 'orders' } })
+    expect(Annotations.fromStack(stack).findInfo('*', Match.stringLikeRegexp('February 17, 2027'))).toHaveLength(count)
+  })
+
   it('lets the migration create triggers, and leaves the binary log off so that it can pause', () => {
     const { Family, Parameters } = resource(mysql(), 'AWS::RDS::DBClusterParameterGroup', 'DatabaseCluster').Properties
     expect(Family).toBe('aurora-mysql8.0')
