@@ -80,13 +80,20 @@ export function createDataApiDatabase(
   const it: DataApiDatabase = {
     serverVersion: (callOptions) => connection.serverVersion(callOptions),
 
-    execute: (statement: SqlStatement, callOptions?: SqlCallOptions) =>
-      connection
+    execute: async (statement: SqlStatement, callOptions?: SqlCallOptions) => {
+      // This is an easy mistake in JavaScript because a transaction's `execute` accepts a string.
+      if (typeof statement === 'string') {
+        const message =
+          "database.execute expects { sql, repeatable } but got a string. Example: { sql: 'SELECT 1', repeatable: true }"
+        throw new SqlError('permanent', message, { errorName: 'InvalidParameter' })
+      }
+      return connection
         .execute(statement, {
           retryOn: statement.repeatable ? transientFailures : failuresWithoutEffect,
           deadline: callOptions?.deadline,
         })
-        .finally(ring !== undefined && writesEvents(statement.sql) ? ring : undefined),
+        .finally(ring !== undefined && writesEvents(statement.sql) ? ring : undefined)
+    },
 
     begin: async (callOptions) => {
       // A retry is safe: a transaction whose id was lost holds no lock, and times out after 3 idle minutes.

@@ -1,16 +1,23 @@
 // A service that lacks a permission is told the statement that grants it.
 import { deadlineAfter } from '../../core/model/deadline.js'
 import { SqlError } from '../../core/model/errors.js'
+import type { SqlRow } from '../../core/ports/index.js'
 import type { ExplainFailure } from './connection.js'
 
 const LOOKUP_MS = 1_000
 const GENERAL_ADVICE = /grant it the outbox role for this operation.*$/
 
-const DENIED_ON_POSTGRES = /permission denied for (table|view|sequence|schema) ([^;]+);/
+const DENIED_ON_POSTGRES = /permission denied for (table|view|sequence|schema|database) ([^;]+);/
 const DENIED_ON_MYSQL = /: (SELECT|INSERT|UPDATE|DELETE|execute)\b[\w ]* command denied .* (table|routine) '([^']+)';/
 
-/** The login of a `DataApiUser` is named after its role, to which the privileges belong. Any other user is its own grantee. */
-const granteeSql = {
+/** Matches the writer's statements and captures the outbox's schema. */
+const WRITES_EVENTS = /(\w+)["`]?\.(?:write_events\(|events \(id, event_type)/
+
+/**
+ * Looks up the grantee, and the details that PostgreSQL's errors omit. The database user of a `DataApiUser` is named after its role,
+ * which holds the privileges. Any other user is its own grantee.
+ */
+const lookupSql = {
   postgres: `
     SELECT quote_ident(COALESCE(min(CAST(rolname AS text)), CAST(current_user AS text))) AS grantee,
       EXISTS (
@@ -19,14 +26,25 @@ const granteeSql = {
           AND :unnamed IN ('schema ' || home.nspname, 'table events')
           AND has_any_column_privilege(writer.oid, events.oid, 'INSERT')
           AND NOT pg_has_role(writer.oid, 'USAGE')
-      ) AS lacks_writer
+      ) AS lacks_writer,
+      EXISTS (
+        SELECT FROM pg_class events, pg_namespace home
+        WHERE events.relname = 'events' AND home.oid = events.relnamespace AND home.nspname = :outbox
+          AND has_any_column_privilege(to_regrole('outbox_writer'), events.oid, 'INSERT') IS NOT TRUE
+      ) AS needs_own_role,
+      (SELECT has_schema_privilege(oid, 'USAGE') FROM pg_namespace WHERE nspname = :name) AS has_usage,
+      (
+        SELECT min(CAST(CAST(oid AS regclass) AS text)) FROM pg_class
+        WHERE relkind = 'S' AND relname = :name AND has_schema_privilege(relnamespace, 'USAGE')
+        HAVING count(*) = 1
+      ) AS only_sequence
     FROM pg_roles
     WHERE pg_has_role(oid, 'MEMBER')
       AND rolname <> current_user
       AND CAST(current_user AS text) = left(rolname, 23) || substring(current_user FROM '_[0-9a-f]{8}$')`,
   mysql: `
     SELECT COALESCE(
-      (SELECT QUOTE(MIN(role_name)) FROM information_schema.enabled_roles
+      (SELECT MIN(QUOTE(role_name)) FROM information_schema.enabled_roles
        WHERE LOCATE(CONCAT(LEFT(role_name, 23), '_'), CURRENT_USER()) = 1),
       CONCAT('''', REPLACE(CURRENT_USER(), '@', '''@'''), '''')
     ) AS grantee`,
@@ -34,23 +52,25 @@ const granteeSql = {
 
 export const addMissingGrant: ExplainFailure = async (error, sql, connection) => {
   if (!(error instanceof SqlError) || !GENERAL_ADVICE.test(error.message) || sql.includes(' AS grantee')) return
-  const guessed = missingGrant(error.message, sql, connection.database)
   // A service's trigger may write the event. On MySQL, it would do so with the privileges of its definer.
   const [, kind, name] = DENIED_ON_POSTGRES.exec(error.message) ?? []
   const unnamed = name === undefined || sql.split(/\W+/).includes(name) ? '' : `${kind} ${name}`
-  if (guessed === undefined && unnamed === '') return
-  const lookUp =
-    error.errorNumber === undefined ? { sql: granteeSql.postgres, parameters: { unnamed } } : { sql: granteeSql.mysql }
+  if (name === undefined && missingGrant(error.message, sql, connection.database) === undefined) return
+  const parameters = { unnamed, name: name ?? '', outbox: WRITES_EVENTS.exec(sql)?.[1] ?? '' }
+  const lookUp = error.errorNumber === undefined ? { sql: lookupSql.postgres, parameters } : { sql: lookupSql.mysql }
   const policy = { retryOn: [], deadline: deadlineAfter(connection.clock, LOOKUP_MS) }
   const found = (await connection.execute({ ...lookUp, repeatable: true }, policy).catch(() => undefined))?.rows[0]
-  const grant = found?.['lacks_writer'] === true ? 'outbox_writer' : guessed
+  const grant = found?.['lacks_writer'] === true ? 'outbox_writer' : missingGrant(error.message, sql, connection.database, found)
   if (grant === undefined) return
-  error.message = error.message.replace(GENERAL_ADVICE, () => `run GRANT ${grant} TO ${found?.['grantee'] ?? '<its role>'}`)
+  const grantee = String(found?.['grantee'] ?? '<its role>')
+  // On MySQL, a role that is granted directly to a user is inactive until it's a default role.
+  const activation = grant === 'outbox_writer' && grantee.includes("'@'") ? `; SET DEFAULT ROLE ALL TO ${grantee}` : ''
+  error.message = error.message.replace(GENERAL_ADVICE, () => `run GRANT ${grant} TO ${grantee}${activation}`)
 }
 
 /** Returns what stands between GRANT and TO, or undefined if the message and the statement do not show it. */
-function missingGrant(message: string, sql: string, database: string): string | undefined {
-  if (/\.(write_events\(|events \(id, event_type)/.test(sql)) return 'outbox_writer'
+function missingGrant(message: string, sql: string, database: string, found: SqlRow = {}): string | undefined {
+  if (WRITES_EVENTS.test(sql)) return found['needs_own_role'] === true ? undefined : 'outbox_writer'
   const [inbox] = /["`]\w+["`]\.inbox(_events)?\b/.exec(sql) ?? []
   // The outbox's other objects are granted through its roles.
   if (inbox === undefined && /\boutbox["`]?\./.test(sql)) return undefined
@@ -58,21 +78,43 @@ function missingGrant(message: string, sql: string, database: string): string | 
   const [, privilege, kindOnMysql, nameOnMysql] = DENIED_ON_MYSQL.exec(message) ?? []
   const [, kind = kindOnMysql, name = nameOnMysql] = DENIED_ON_POSTGRES.exec(message) ?? []
   if (name === undefined || kind === 'routine' || !/^\w+$/.test(name)) return undefined
-  if (kind === 'schema' || kind === 'sequence') return `USAGE ON ${kind.toUpperCase()} "${name}"`
+  if (kind === 'database') return /\bCREATE\s+SCHEMA\b/i.test(sql) ? `CREATE ON DATABASE "${name}"` : undefined
+  if (kind === 'schema') return schemaGrant(name, sql, found)
+  if (kind === 'sequence') return sequenceGrant(sql, found)
   if (inbox !== undefined) return `SELECT, INSERT, DELETE ON ${inbox}`
-  const table = `((?:[\\w"\`]+\\.)?["\`]?\\b${name}\\b["\`]?)`
-  const after = (keywords: string) => new RegExp(`\\b(?:${keywords})\\s+${table}`, 'i').exec(sql)?.[1]
+  const table = `((?:[\\w"\`]+\\.)?["\`]?\\b${name}\\b["\`]?)(?!["\`.])`
+  const allAfter = (keywords: string): readonly (string | undefined)[] =>
+    Array.from(sql.matchAll(new RegExp(`\\b(?:${keywords})\\s+${table}`, 'gi')), (match) => match[1])
+  const after = (keywords: string): string | undefined => allAfter(keywords)[0]
   // A table that the statement does not name is reached through a view or a trigger.
-  const written = after('INTO|UPDATE|FROM|JOIN|USING')
-  if (written === undefined) return undefined
+  const [written, ...others] = allAfter('INTO|UPDATE|FROM|JOIN|USING')
+  // The error omits the schema, so two tables with the same name are ambiguous.
+  if (written === undefined || others.some((other) => other !== written)) return undefined
+  const merges = (action: string): boolean =>
+    after('MERGE\\s+INTO') !== undefined && new RegExp(`\\bTHEN\\s+${action}\\b`, 'i').test(sql)
   const inserts = after('INSERT\\s+(?:IGNORE\\s+)?INTO') !== undefined
   const needed = {
-    SELECT: !inserts || /\b(RETURNING|ON\s+CONFLICT\s*\()/i.test(sql),
-    INSERT: inserts,
-    UPDATE: after('UPDATE') !== undefined || /\b(FOR|DO|KEY)\s+(UPDATE|SHARE)\b/i.test(sql),
-    DELETE: after('DELETE\\s+FROM') !== undefined,
+    SELECT: !inserts || others.length > 0 || /\b(RETURNING|ON\s+CONFLICT\s*(\(|ON\b))/i.test(sql),
+    INSERT: inserts || merges('INSERT'),
+    UPDATE: after('UPDATE') !== undefined || merges('UPDATE') || /\b(FOR|DO|KEY)\s+(UPDATE|SHARE)\b/i.test(sql),
+    DELETE: after('DELETE\\s+FROM') !== undefined || merges('DELETE'),
   }
   const privileges = Object.entries(needed).flatMap(([one, isNeeded]) => (isNeeded || one === privilege ? [one] : []))
   const home = privilege === undefined || written.includes('.') ? '' : `\`${database}\`.`
   return `${privileges.join(', ')} ON ${home}${written}`
+}
+
+/** PostgreSQL reports a missing USAGE and a missing CREATE with the same message. */
+function schemaGrant(name: string, sql: string, found: SqlRow): string | undefined {
+  if (found['has_usage'] === true) return /\b(CREATE|ALTER)\b/i.test(sql) ? `CREATE ON SCHEMA "${name}"` : undefined
+  // Match only the new object's name because a statement such as CREATE VIEW can also read from other schemas.
+  const createsHere = new RegExp(`\\bCREATE\\s+(?:(?!AS\\b)\\w+\\s+)+"?${name}"?\\.`, 'i').test(sql)
+  return `${createsHere ? 'USAGE, CREATE' : 'USAGE'} ON SCHEMA "${name}"`
+}
+
+/** PostgreSQL's message omits the sequence's schema, so this returns undefined if multiple sequences match. */
+function sequenceGrant(sql: string, { only_sequence: sequence }: SqlRow): string | undefined {
+  if (typeof sequence !== 'string') return undefined
+  const select = /\bINSERT\b|\b(next|curr|set)val\b/i.test(sql) ? '' : ', SELECT'
+  return `USAGE${select}${/\bsetval\b/i.test(sql) ? ', UPDATE' : ''} ON SEQUENCE ${sequence}`
 }

@@ -56,9 +56,10 @@ export async function inTransaction<Result>(
     if (error.errorName === 'StatementTimeoutException' && (wasLong || error.kind !== 'rolled-back')) {
       throw directConnectionRequired(tableIsTooLarge, error)
     }
-    if (error.errorNumber !== UNSUPPORTED_PREPARED_STATEMENT) throw error
-    const problem = `the Data API cannot run the statements of outbox adopt (MySQL error ${UNSUPPORTED_PREPARED_STATEMENT})`
-    throw directConnectionRequired(problem, error)
+    const isMultistatement = engine === mysqlAdoption && error.message.includes('Multistatements')
+    if (error.errorNumber !== UNSUPPORTED_PREPARED_STATEMENT && !isMultistatement) throw error
+    const reason = isMultistatement ? "Multistatements aren't supported" : `MySQL error ${UNSUPPORTED_PREPARED_STATEMENT}`
+    throw directConnectionRequired(`the Data API cannot run the statements of outbox adopt (${reason})`, error)
   }
 }
 

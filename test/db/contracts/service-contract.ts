@@ -183,6 +183,67 @@ export function describeDataApiService(
       expect([new Set(ids).size, await write()]).toEqual([events.length, ids])
     })
 
+    test('a string instead of a statement gets an error with the expected shape', async () => {
+      await expect(database.execute('SELECT 1' as never)).rejects.toThrow('expects { sql, repeatable }')
+    })
+
+    test.runIf(!isMysql)('one advised GRANT makes the statement succeed, and an ambiguous error advises none', async () => {
+      const login = `advised_${api.database.slice(-8)}`
+      await owner.query(`
+        CREATE ROLE ${login} LOGIN;
+        CREATE SCHEMA sales CREATE TABLE invoices (id serial) CREATE TABLE sales (id int PRIMARY KEY) CREATE TABLE orders (id int);
+        CREATE SCHEMA closed CREATE TABLE invoices (id serial)`)
+      onTestFinished(async () => {
+        await owner.query(`DROP SCHEMA sales, closed CASCADE; DROP OWNED BY ${login}; DROP ROLE ${login}`)
+      })
+      const own = createDataApiDatabase({ client, ...targetOf(login) })
+      const hasMerge = !/^PostgreSQL 1[34]\./.test(await own.serverVersion())
+      const merge = 'MERGE INTO sales.sales USING (SELECT 5 AS n) s ON id = n WHEN NOT MATCHED THEN INSERT VALUES (n)'
+      const rows: readonly (readonly [string, string?])[] = [
+        ['/* 1 */ CREATE TABLE sales.notes (id int)', 'CREATE ON SCHEMA "sales"'],
+        ['CREATE TABLE IF NOT EXISTS closed.notes (id int)', 'USAGE, CREATE ON SCHEMA "closed"'],
+        ['CREATE TEMP VIEW notes AS SELECT id FROM closed.invoices', 'USAGE ON SCHEMA "closed"'],
+        ['CREATE SCHEMA notes', `CREATE ON DATABASE "${api.database}"`],
+        ['INSERT INTO sales.invoices DEFAULT VALUES', 'USAGE ON SEQUENCE sales.invoices_id_seq'],
+        ["SELECT setval('sales.invoices_id_seq', 5)", 'USAGE, UPDATE ON SEQUENCE sales.invoices_id_seq'],
+        ['SELECT last_value FROM sales.invoices_id_seq', 'USAGE, SELECT ON SEQUENCE sales.invoices_id_seq'],
+        ['INSERT INTO sales.invoices SELECT id FROM sales.sales', 'SELECT ON sales.sales'],
+        ['INSERT INTO sales.sales SELECT id FROM sales.sales', 'SELECT, INSERT ON sales.sales'],
+        ['INSERT INTO sales.sales VALUES (1) ON CONFLICT ON CONSTRAINT sales_pkey DO NOTHING', 'SELECT, INSERT ON sales.sales'],
+        ...(hasMerge ? [[merge, 'SELECT, INSERT ON sales.sales'] as const] : []),
+        ['INSERT INTO sales.orders SELECT id FROM orders'],
+      ]
+      for (const [sql, expected] of rows) {
+        await owner.query(
+          `DROP OWNED BY ${login}; GRANT USAGE ON SCHEMA sales TO ${login}; GRANT INSERT ON sales.invoices TO ${login}`,
+        )
+        const message = await own.execute({ sql, repeatable: false }).then(() => '', String)
+        expect(message, sql).toContain(expected === undefined ? 'grant it the outbox role' : `run GRANT ${expected} TO ${login}`)
+        if (expected === undefined) continue
+        await owner.query(`GRANT ${expected} TO ${login}`)
+        await own.execute({ sql, repeatable: false })
+      }
+
+      // This schema looks like an outbox whose shared roles are disabled.
+      await owner.query('CREATE TABLE closed.events (id uuid)')
+      const write = own.transaction((tx) => createOutbox({ schema: 'closed' }).write(tx, [event]))
+      await expect(write).rejects.toThrow('grant it the outbox role')
+    })
+
+    test.runIf(isMysql)('a user without a role is also told to activate outbox_writer', async () => {
+      const login = `plain_${api.database.slice(-8)}`
+      await owner.query(`CREATE USER ${login} IDENTIFIED BY 'any'`)
+      onTestFinished(async () => {
+        await owner.query(`DROP USER ${login}`)
+      })
+      await owner.query(`GRANT SHOW VIEW ON ${api.database}.* TO ${login}`)
+      const write = () => createDataApiDatabase({ client, ...targetOf(login) }).transaction((tx) => outbox.write(tx, [event]))
+      const [, advice = ''] = /run (GRANT .*)/.exec(await write().then(() => '', String)) ?? []
+      for (const sql of advice.split('; ')) await owner.query(sql)
+      await write()
+      expect(await counts()).toEqual([0, 1])
+    })
+
     test("a missing permission comes with the statement that grants it to the login's role", async () => {
       const role = `role_${api.database.slice(-8)}`
       const login = `${role}_0123abcd`
