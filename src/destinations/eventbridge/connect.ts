@@ -10,6 +10,7 @@ import { regionOptionOf, accountIn } from '../shared/arn.js'
 import { answersByIndex } from '../shared/bus-entry.js'
 import { requestLimits, serviceLimit, settingLimit, smallestLimit } from '../shared/byte-limit.js'
 import { type EventFaults, failedRequest } from '../shared/classify.js'
+import { withBodyDeadline } from '../shared/body-deadline.js'
 import { clientDefaults, type ClientSettings } from '../shared/client-defaults.js'
 import type { Connect } from '../shared/connection.js'
 import type { Description } from '../shared/destination-check.js'
@@ -51,7 +52,8 @@ export function createEventBridgeClient(
   settings: ClientSettings,
   overrides: Pick<EventBridgeClientConfig, 'region' | 'credentials' | 'endpoint'> = {},
 ): EventBridgeClient {
-  return withoutInvocationTrace(new EventBridgeClient({ ...clientDefaults(settings), ...overrides }))
+  const client = new EventBridgeClient({ ...clientDefaults(settings), ...overrides })
+  return withoutInvocationTrace(withBodyDeadline(client, settings))
 }
 
 /**

@@ -13,6 +13,7 @@ import {
   smallestLimit,
 } from '../shared/byte-limit.js'
 import { type EventFaults, failedRequest } from '../shared/classify.js'
+import { withBodyDeadline } from '../shared/body-deadline.js'
 import { clientDefaults, type ClientSettings } from '../shared/client-defaults.js'
 import type { Connect } from '../shared/connection.js'
 import type { Description } from '../shared/destination-check.js'
@@ -63,7 +64,8 @@ export function createSnsClient(
   settings: ClientSettings,
   overrides: Pick<SNSClientConfig, 'region' | 'credentials' | 'endpoint'> = {},
 ): SNSClient {
-  return withoutInvocationTrace(new SNSClient({ ...clientDefaults(settings), ...overrides }))
+  const client = new SNSClient({ ...clientDefaults(settings), ...overrides })
+  return withoutInvocationTrace(withBodyDeadline(client, settings))
 }
 
 /** Reads a topic's ARN and maximum message size. Throws the client's errors. */
