@@ -6,25 +6,26 @@ import { metricCatalogue } from '../../src/telemetry/metrics.js'
 import { isRemovedMetric, OverallBacklogAge, removedMetric, type RemovedMetricName } from './deprecated.js'
 import { destinationMetric, outboxMetric } from './metrics.js'
 
-/** The options of `OutboxRelay.metric`. */
+/** Options for `OutboxRelay.metric`, in addition to the CDK's `MetricOptions`. */
 export interface OutboxMetricOptions extends MetricOptions {
   /**
-   * The destination's name, for a metric that is split by destination: CloudWatch adds nothing up by itself.
+   * The destination name. Required for per-destination metrics because CloudWatch doesn't aggregate across dimensions.
    *
    * @default - none
    */
   readonly destination?: string
 }
 
-/** An installation, as dashboards and alarms of others see it. */
+/** Exposes an installation's metrics for use in your own dashboards and alarms. */
 export abstract class MeasuredOutbox extends Construct {
-  /** The `service` of its metrics. */
+  /** The installation name, which is the `service` dimension of its metrics. */
   abstract readonly installation: string
 
   /**
-   * Returns a metric from docs/reference/logs-and-metrics.md. By default it is summed over 5 minutes.
+   * Returns the named metric for this outbox. For the available metrics, see docs/reference/logs-and-metrics.md.
    *
-   * @throws ConfigurationError if `destination` is missing for a metric with that dimension, or set for one without it.
+   * @default - sum over 5 minutes
+   * @throws ConfigurationError if you omit `destination` for a per-destination metric or specify it for any other metric.
    * @example
    * outbox.metric('Retried', { destination: 'bus', period: Duration.minutes(1) })
    */
@@ -54,8 +55,8 @@ export abstract class MeasuredOutbox extends Construct {
   }
 
   /**
-   * Age of the oldest event that is due at a destination, neither delivered, nor failed, nor acknowledged, in seconds; 0 when there is
-   * none.
+   * The age in seconds of the oldest due event that's waiting for a destination, or 0 if there is none. Excludes failed and
+   * acknowledged events.
    *
    * @default - maximum over 5 minutes
    */
@@ -70,7 +71,7 @@ export abstract class MeasuredOutbox extends Construct {
   }
 
   /**
-   * How many events are due, neither delivered, nor failed, nor acknowledged, at all destinations together.
+   * The number of due events waiting across all destinations. Excludes failed and acknowledged events.
    *
    * @default - maximum over 5 minutes
    */
@@ -79,7 +80,7 @@ export abstract class MeasuredOutbox extends Construct {
   }
 
   /**
-   * How many events failed and wait for an operator.
+   * The number of failed events that require operator action.
    *
    * @default - maximum over 5 minutes
    */
@@ -88,7 +89,7 @@ export abstract class MeasuredOutbox extends Construct {
   }
 
   /**
-   * How many events a destination confirmed.
+   * The number of events that a destination accepted.
    *
    * @default - sample count over 5 minutes
    */
@@ -97,7 +98,7 @@ export abstract class MeasuredOutbox extends Construct {
   }
 
   /**
-   * The time from when an event became due until its destination confirmed it, in milliseconds.
+   * The time in milliseconds between an event becoming due and the destination accepting it.
    *
    * @default - 99th percentile over 5 minutes
    */

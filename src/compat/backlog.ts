@@ -1,7 +1,11 @@
 import type { Backlog } from '../core/model/backlog.js'
 import { isConfiguration, plainCode } from '../destinations/shared/fault-codes.js'
 
-/** The backlog of all destinations together, as the first release reported it. */
+/**
+ * The combined backlog of all destinations, as reported by the first release.
+ *
+ * @hidden
+ */
 export interface TotalBacklog {
   /** The greatest `ageSeconds` of any destination. */
   readonly ageSeconds: number

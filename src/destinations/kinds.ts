@@ -9,7 +9,7 @@ export type DestinationType = keyof typeof registry
 /** A destination as the configuration file describes it. */
 export type DestinationConfig<Type extends DestinationType = DestinationType> = z.output<(typeof registry)[Type]['configSchema']>
 
-/** A destination as the relay receives it. */
+/** The low-level settings that the relay uses for a destination. */
 export type Destination = z.output<(typeof registry)[DestinationType]['settingsSchema']>
 
 /** The relay's destinations, by name. */

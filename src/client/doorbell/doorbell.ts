@@ -1,27 +1,33 @@
 import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda'
 import { serviceRing } from './ring.js'
 
-/** The options of `createDoorbell`. */
+/** Options for `createDoorbell`. */
 export interface DoorbellOptions {
-  /** Name or ARN of the relay's function. Default: the variable `OUTBOX_RELAY_FUNCTION`. */
+  /**
+   * The name or ARN of the relay function.
+   *
+   * @default - the `OUTBOX_RELAY_FUNCTION` environment variable
+   */
   readonly functionName?: string | undefined
 }
 
-/** Wakes the Lambda relay, so that new events do not wait for its next scheduled run. */
+/** Invokes the Lambda relay so that new events don't wait for its next scheduled invocation. */
 export interface Doorbell {
   /**
-   * Wakes the relay. Call it after the commit. It resolves when Lambda has accepted the call, or when the call times out:
-   * after 500 ms, or 2 s for the first one. A ring may first wait for one call that is in flight. If
-   * `OUTBOX_RING_AFTER_COMMIT` is `on`, a ring has 3 s in all, including that wait and one retry.
+   * Invokes the relay. Call this method after you commit.
    *
-   * It never rejects. A failure becomes a process warning, and the events wait for the relay's next scheduled run.
+   * The promise resolves when Lambda accepts the request or the request times out. The timeout is 2 seconds for the first request
+   * and 500 ms after that. A call might first wait for one request that's already in flight. If `OUTBOX_RING_AFTER_COMMIT` is
+   * `on`, the total timeout is 3 seconds, including that wait and one retry.
+   *
+   * The promise never rejects. Failures are emitted as process warnings, and the events wait for the next scheduled invocation.
    */
   ring(): Promise<void>
 }
 
 /**
- * Creates a doorbell, which wakes a relay with the profile `drain` or `on-demand` before its next scheduled run. The region and
- * credentials come from the AWS SDK's default configuration.
+ * Creates a client that invokes the relay ahead of its schedule. Use it with the `drain` or `on-demand` profile. The region and
+ * credentials come from the default AWS SDK configuration.
  *
  * @example
  * const doorbell = createDoorbell()

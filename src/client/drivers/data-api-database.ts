@@ -9,20 +9,24 @@ const variables = { resourceArn: 'OUTBOX_CLUSTER_ARN', secretArn: 'OUTBOX_SECRET
 type WithoutTarget = Omit<DataApiDatabaseOptions, keyof typeof variables> & Partial<Record<keyof typeof variables, never>>
 
 /**
- * Connects through the RDS Data API to the database that `DataApiUser.attachTo` or `outbox local` has named in the variables
- * `OUTBOX_CLUSTER_ARN`, `OUTBOX_SECRET_ARN` and `OUTBOX_DATABASE`. If one is missing, they are read at the first call instead, which
- * then throws `ConfigurationError`. A unit test can therefore import your module without them.
+ * Connects to a database through the RDS Data API using the `OUTBOX_CLUSTER_ARN`, `OUTBOX_SECRET_ARN` and `OUTBOX_DATABASE`
+ * environment variables. `DataApiUser.attachTo` and `outbox local` set them for you. You can pass any of the optional
+ * `DataApiDatabaseOptions`.
  *
- * If `OUTBOX_RING_AFTER_COMMIT` is `on`, a transaction that has written events rings the relay after its commit.
+ * If a variable is missing, the variables are read again on first use, which throws a `ConfigurationError` if one is still
+ * missing. This lets unit tests import your module without setting them.
+ *
+ * If `OUTBOX_RING_AFTER_COMMIT` is `on`, the relay is invoked after you commit a transaction that wrote events.
  *
  * @example
  * const database = createDataApiDatabase()
  */
 export function createDataApiDatabase(options?: WithoutTarget): DataApiDatabase
 /**
- * Connects to a database through the RDS Data API. Calls that are safe to retry (see `SqlFailureKind`) are retried until their
- * deadline, with exponential backoff and jitter. Other failures throw `SqlError`. A client that has the SDK's retries enabled
- * causes a `ConfigurationError`.
+ * To connect without environment variables, specify `resourceArn`, `secretArn` and `database`.
+ *
+ * Calls that are safe to retry (see `SqlFailureKind`) are retried with exponential backoff and jitter until their deadline. Other
+ * failures throw a `SqlError`. Using a client with SDK retries enabled causes a `ConfigurationError`.
  *
  * @example
  * const database = createDataApiDatabase({ resourceArn, secretArn, database: 'orders' })

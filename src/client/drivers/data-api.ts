@@ -59,8 +59,9 @@ const driver: Driver<DataApiTransaction> = {
 }
 
 /**
- * Creates an outbox writer for the RDS Data API. Throws `ConfigurationError` for an invalid schema name.
+ * Creates an outbox writer for the RDS Data API.
  *
+ * @throws ConfigurationError if the schema name is invalid.
  * @example
  * const database = createDataApiDatabase()
  * const outbox = createOutbox()
@@ -72,7 +73,8 @@ const driver: Driver<DataApiTransaction> = {
 export const createOutbox = (options?: OutboxOptions): Outbox<DataApiTransaction> => outboxOf(driver, options)
 
 /**
- * Creates a consumer's record of the events that it has handled. `outbox migrate --inbox` creates its tables.
+ * Creates an inbox, which makes a consumer idempotent by recording the events it has processed. To create the inbox tables, run
+ * `outbox migrate --inbox`.
  *
  * @example
  * const inbox = createInbox({ consumer: 'stock', database: createDataApiDatabase(), retentionDays: 30 })
@@ -90,8 +92,9 @@ export const createInbox = (options: InboxOptions<DataApiDatabase>): PrunableInb
   )
 
 /**
- * Erases events in every state, and every trace of them, and resolves when nothing is left. It takes several transactions of its
- * own. The database user needs only the role `outbox_eraser`. It is safe to call again after an error.
+ * Permanently erases matching events and all traces of them from the outbox, regardless of their status. The erasure runs in
+ * multiple separate transactions, and the promise resolves when it's complete. The database user needs only the `outbox_eraser`
+ * role. You can safely retry after an error.
  *
  * @example
  * await eraseEvents(database, { aggregateId: 'c-1042', actor: 'erasure job', reason: 'request 88' })

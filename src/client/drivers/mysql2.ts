@@ -25,8 +25,9 @@ const driver = taggedDriver<Connection>({
 })
 
 /**
- * Creates an outbox writer for `mysql2/promise`. Throws `ConfigurationError` for an invalid schema name.
+ * Creates an outbox writer for `mysql2/promise`.
  *
+ * @throws ConfigurationError if the schema name is invalid.
  * @example
  * const outbox = createOutbox()
  * await connection.beginTransaction()
@@ -37,7 +38,8 @@ const driver = taggedDriver<Connection>({
 export const createOutbox = (options?: OutboxOptions): Outbox<Connection> => outboxOf({ ...driver, plainInsert }, options)
 
 /**
- * Creates a consumer's record of the events that it has handled. `outbox migrate --inbox` creates its tables.
+ * Creates an inbox, which makes a consumer idempotent by recording the events it has processed. To create the inbox tables, run
+ * `outbox migrate --inbox`.
  *
  * @example
  * const inbox = createInbox({ consumer: 'stock', database: pool })
@@ -47,8 +49,9 @@ export const createInbox = (options: InboxOptions<Pool>): PrunableInbox<Connecti
   inboxOf(driver, options, inTransaction, cutOffConnection)
 
 /**
- * Erases events in every state, and every trace of them, and resolves when nothing is left. It takes several transactions of its
- * own. The database user needs only the role `outbox_eraser`. It is safe to call again after an error.
+ * Permanently erases matching events and all traces of them from the outbox, regardless of their status. The erasure runs in
+ * multiple separate transactions, and the promise resolves when it's complete. The database user needs only the `outbox_eraser`
+ * role. You can safely retry after an error.
  *
  * @example
  * await eraseEvents(pool, { aggregateId: 'c-1042', actor: 'erasure job', reason: 'request 88' })

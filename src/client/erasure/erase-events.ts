@@ -4,18 +4,30 @@ import type { EngineName } from '../../store/shared/engine-name.js'
 import { runErasureStep } from '../../store/erasure/erasure-sql.js'
 import type { Run } from '../../store/shared/writing-port.js'
 
-/** Says which events to erase, and what the audit log records about it. */
+/** Options for `eraseEvents`. Specify exactly one of `ids`, `aggregateId`, `orderingKey` or `containing`. */
 export interface EraseOptions extends ErasureSelector {
-  /** Who erases, such as the name of your job. It has 1 to 255 characters, and is never redacted. */
+  /** The person or job to record in the audit log. Must be 1 to 255 characters long. This value is never redacted. */
   readonly actor: string
-  /** Why, such as the number of a ticket. It has 1 to 500 characters, and is stored without the selector's value. */
+  /**
+   * The reason to record in the audit log, such as a ticket number. Must be 1 to 500 characters long. The value that you select
+   * events by is redacted from it.
+   */
   readonly reason: string
-  /** The outbox's schema. The default is `outbox`. */
+  /**
+   * The schema that contains the outbox.
+   *
+   * @default 'outbox'
+   */
   readonly schema?: string | undefined
-  /** Stops the erasure after the current step, for example `AbortSignal.timeout(50_000)`. The result is then not `done`. */
+  /**
+   * A signal that stops the erasure after the current step, such as `AbortSignal.timeout(50_000)`. If the erasure stops early,
+   * `done` is `false` in the result.
+   *
+   * @default - runs until the erasure is complete
+   */
   readonly signal?:
     | {
-        /** It is read between two steps. */
+        /** Whether to stop. Checked between steps. */
         readonly aborted: boolean
       }
     | undefined

@@ -13,56 +13,76 @@ import { explainMissingTable, sessionOf, type InboxSession, type InNewSession } 
 import { SharedInboxDetector } from './shared-inbox-detector.js'
 import { contextIn, timeLimitOf, type LambdaContext } from './time-limit.js'
 
-/** The result of the inbox. `handled` is false for a duplicate, whose effect did not run. */
+/** The result of processing an event. For a duplicate, `handled` is `false` and the effect doesn't run. */
 export type Handled<Value> =
   | {
       readonly handled: true
-      /** What the effect returned. */
+      /** The effect's return value. */
       readonly value: Value
     }
   | { readonly handled: false }
 
-/** The options of `createInbox`. */
+/** Options for `createInbox`. */
 export interface InboxOptions<Database> {
-  /** The consumer's own database, in which its effects take place. */
+  /** Your database library's pool, client or data source. Use the database that your handlers write to. */
   readonly database: Database
   /**
-   * A permanent name for this consumer: 1 to 100 letters, digits or `_ . : / -`. Each name handles each event once.
-   * Default: the unnamed inbox, which only one consumer of a database can use.
+   * A permanent, case-sensitive name for this consumer. Use 1 to 100 letters, digits or `_ . : / -`. Events are deduplicated per
+   * name, so a new name starts with no records.
+   *
+   * @default - the unnamed inbox, which supports only one consumer per database
    */
   readonly consumer?: string | undefined
   /**
-   * Set this when you name a consumer that has used the unnamed inbox. It then records events there too, so that it repeats
-   * no effect of its earlier version. Only one consumer of a database may set it. Default false.
+   * Whether this consumer previously used the unnamed inbox. If `true`, events are recorded there too, so the consumer doesn't
+   * reprocess events that its earlier version handled. Enable it for only one consumer per database.
+   *
+   * @default false
    */
   readonly ownsUnnamedInbox?: boolean | undefined
-  /** The schema of the inbox's tables. Default `outbox`. */
+  /**
+   * The schema that contains the inbox tables.
+   *
+   * @default 'outbox'
+   */
   readonly schema?: string | undefined
   /**
-   * Makes `handle` delete records of this age now and then, so that you need not schedule `prune`: an integer from 1 to 36,500.
-   * It must exceed the time for which a copy of an event can arrive. Default: records are kept.
+   * How many days to keep inbox records, as an integer from 1 to 36,500. `handle` periodically deletes older records, so you
+   * don't need to schedule `prune`. Must be longer than the period in which duplicates can arrive.
+   *
+   * @default - records are kept indefinitely
    */
   readonly retentionDays?: number | undefined
 }
 
-/** The options of `Inbox.handle`. */
+/** Options for `Inbox.handle`. */
 export interface HandleOptions {
-  /** The queue that delivered the event. It names the span, and lets the unnamed inbox warn when two consumers share it. */
+  /**
+   * The ARN of the queue that delivered the event. It's used to name the tracing span and to warn you if two consumers share the
+   * unnamed inbox.
+   *
+   * @default - none
+   */
   readonly queueArn?: string | undefined
   /**
-   * Lambda's context. Shortly before its time ends, the transaction is rolled back and the call throws `HandlerTimedOut`.
-   * Default: no time limit.
+   * The Lambda context, or any object with `getRemainingTimeInMillis()`. Shortly before the function times out, the transaction
+   * is rolled back and the call throws `HandlerTimedOut`.
+   *
+   * @default - no time limit
    */
   readonly context?: LambdaContext | undefined
   /**
-   * Whether the event may have been delivered before. If so, the call waits one second for another transaction that holds the
-   * event's record, and then throws `RecordLocked`. Default: true if `context` is given.
+   * Whether the event might have been delivered before. If `true` and another transaction has locked the event's inbox record,
+   * the call waits up to one second and then throws `RecordLocked`.
+   *
+   * @default - `true` if you specify `context`, otherwise `false`
    */
   readonly redelivered?: boolean | undefined
 }
 
 /**
- * Makes each event take effect once in a consumer's database, however often it is delivered. `createInbox` returns one.
+ * Makes a consumer idempotent. Each event is applied to the consumer's database once, even if it's delivered multiple times. To
+ * create an inbox, call `createInbox`.
  *
  * @example
  * const inbox = createInbox({ database: pool, consumer: 'billing' })
@@ -70,25 +90,26 @@ export interface HandleOptions {
  */
 export interface Inbox<Tx> {
   /**
-   * Runs `effect` in a new transaction unless the event was already handled, and commits it together with the event's inbox
-   * record. If `effect` throws, both are rolled back and the message must be redelivered.
+   * Runs `effect` in a new transaction unless the event has already been processed. Your changes and the event's inbox record are
+   * committed together. If `effect` throws, both are rolled back and the message must be redelivered.
    *
-   * `effect` must have no side effect that a rollback does not undo.
+   * `effect` must not have side effects outside the transaction.
    */
   handle<Value>(event: HandledEvent, effect: (tx: Tx) => Promise<Value>, options?: HandleOptions): Promise<Handled<Value>>
   /**
-   * Works like `handle`, but in your open transaction. A concurrent call for the same event waits until that transaction ends.
+   * Works like `handle`, but uses a transaction that you've already started. Concurrent calls for the same event wait until that
+   * transaction ends.
    *
-   * If this throws, roll back. A commit would mark the event as handled.
+   * If this method throws, roll back the transaction. Committing it would mark the event as processed.
    */
   once<Value>(tx: Tx, event: HandledEvent, effect: (tx: Tx) => Promise<Value>): Promise<Handled<Value>>
 }
 
-/** The inbox that `createInbox` returns. */
+/** The inbox returned by `createInbox`. */
 export interface PrunableInbox<Tx> extends Inbox<Tx> {
   /**
-   * Deletes this consumer's old records in short transactions that do not block new events. It needs the DELETE permission.
-   * An event whose record is gone takes effect again if it arrives again.
+   * Deletes this consumer's old inbox records using short transactions that don't block new events. Requires the `DELETE`
+   * privilege. If an event is redelivered after its record is deleted, it's processed again.
    */
   prune(options: PruneOptions): Promise<PruneResult>
 }

@@ -1,26 +1,26 @@
 import { REPLAY_ID_HEADER, type ReceivedEvent } from '../../core/model/received-event.js'
 import { fieldsOf, labelled, noEvent, parsed, type Label } from './message-content.js'
 
-/** A record of KafkaJS, `@platformatic/kafka`, Confluent's client, node-rdkafka, or a Lambda event from Kafka. */
+/** A Kafka record from KafkaJS, `@platformatic/kafka`, the Confluent client, node-rdkafka or a Lambda event source. */
 export interface KafkaRecord {
   /** The value, as bytes, text or parsed JSON. */
   readonly value?: unknown
   /** The headers, as an object, a map or a list. */
   readonly headers?: unknown
-  /** Lambda sets this to `CREATE_TIME` or `LOG_APPEND_TIME`, and encodes the value in base64. */
+  /** `CREATE_TIME` or `LOG_APPEND_TIME` in records from Lambda, whose values are base64-encoded. */
   readonly timestampType?: unknown
 }
 
-/** A message of `amqplib`, or of a Lambda event from Amazon MQ for RabbitMQ. */
+/** A RabbitMQ message from `amqplib` or from a Lambda event source for Amazon MQ. */
 export type AmqpMessage =
   | {
       /** The body, from `amqplib`. */
       readonly content: Uint8Array
       /** The message's properties, from `amqplib`. */
       readonly properties: {
-        /** They name the event if the body is a raw payload. */
+        /** The message headers, which identify the event if the body is a raw payload. */
         readonly headers?: unknown
-        /** It says whether the body is JSON or bytes. */
+        /** The content type, which determines whether the body is JSON or binary. */
         readonly contentType?: unknown
       }
     }
@@ -29,18 +29,17 @@ export type AmqpMessage =
       readonly data: string
       /** The message's properties, in a Lambda event. */
       readonly basicProperties: {
-        /** They name the event if the body is a raw payload. */
+        /** The message headers, which identify the event if the body is a raw payload. */
         readonly headers?: unknown
-        /** It says whether the body is JSON or bytes. */
+        /** The content type, which determines whether the body is JSON or binary. */
         readonly contentType?: unknown
       }
     }
 
 /**
- * Extracts the event from a Kafka record that the relay or Debezium has published. The `data` of a tombstone is null.
+ * Extracts the event from a Kafka record published by the relay or Debezium. For a tombstone, `data` is `null`.
  *
- * @throws InvalidEventError if the record holds no event.
- *
+ * @throws InvalidEventError if the record doesn't contain an event.
  * @example
  * await consumer.run({ eachMessage: ({ message }) => handle(fromKafka(message)) })
  */
@@ -61,8 +60,7 @@ export function fromKafka({ value, headers, timestampType }: KafkaRecord): Recei
 /**
  * Extracts the event from a RabbitMQ message.
  *
- * @throws InvalidEventError if the message holds no event.
- *
+ * @throws InvalidEventError if the message doesn't contain an event.
  * @example
  * await handle(fromAmqp(message))
  * channel.ack(message)
@@ -80,12 +78,11 @@ export function fromAmqp(message: AmqpMessage): ReceivedEvent {
 }
 
 /**
- * Extracts the event from a webhook request. It does not check the signature, so verify the body first.
+ * Extracts the event from a webhook request. This function doesn't check the signature, so verify the request first.
  *
- * @param body - the body as it was received, not parsed
- * @param headers - an object or a `Headers`
- * @throws InvalidEventError if the request holds no event.
- *
+ * @param body The raw, unparsed request body.
+ * @param headers The request headers, as a plain object or a `Headers` instance.
+ * @throws InvalidEventError if the request doesn't contain an event.
  * @example
  * new Webhook(secret).verify(body, headers)
  * await handle(fromVerifiedWebhook(body, headers))

@@ -1,9 +1,9 @@
 import { OutboxError } from '../../core/model/errors.js'
 import { fieldsOf } from './message-content.js'
 
-/** The part of Lambda's context that the inbox uses. */
+/** The part of the Lambda context that the inbox uses. */
 export interface LambdaContext {
-  /** Returns the time until Lambda ends the invocation. */
+  /** Returns the number of milliseconds until the function times out. */
   getRemainingTimeInMillis(): number
 }
 

@@ -1,40 +1,67 @@
-/** An event as a service writes it. */
+/** An event to write to the outbox. */
 export interface NewEvent {
-  /** The event type, for example `OrderCreated`. It has 1 to 255 bytes. */
+  /** The event type, such as `OrderCreated`. Must be 1 to 255 bytes long. */
   readonly eventType: string
   /**
-   * A string is taken as JSON text and delivered byte for byte; it must not be a bare JSON string, because that is what a
-   * payload looks like that was encoded twice. A `Uint8Array` or `Buffer` is stored as `{"base64": "..."}`, which a
-   * destination with the format `binary` sends as bytes. Anything else is encoded with `JSON.stringify`. A value that
-   * JSON would lose, such as a `Promise`, a `Map` or `NaN`, is refused.
+   * The event data. A string is treated as JSON text and delivered byte for byte. It can't be a bare JSON string, which usually
+   * indicates double encoding.
+   *
+   * A `Uint8Array` or `Buffer` is stored as `{"base64": "..."}` and sent as bytes to destinations that use the `binary` format.
+   * Other values are serialized with `JSON.stringify`. Values that JSON can't represent, such as a `Promise`, `Map` or `NaN`, are
+   * rejected.
    */
   readonly payload: unknown
-  /** The version of the payload's shape, a 32-bit integer. The default is 1. */
+  /**
+   * The version of the payload schema, as a 32-bit integer.
+   *
+   * @default 1
+   */
   readonly eventVersion?: number | undefined
-  /** The type of the entity that changed, for example `order`. It has at most 255 bytes. */
+  /**
+   * The type of entity that changed, such as `order`. Can be up to 255 bytes long.
+   *
+   * @default - none
+   */
   readonly aggregateType?: string | undefined
-  /** The id of the entity that changed. It has at most 255 bytes. */
+  /**
+   * The ID of the entity that changed. Can be up to 255 bytes long.
+   *
+   * @default - none
+   */
   readonly aggregateId?: string | undefined
   /**
-   * Events with the same key are published in commit order. The key has 1 to 255 bytes. Until the transaction ends, other
-   * writers of the key wait. By default there is no order.
+   * Events with the same ordering key are published in commit order. Other writers that use the key wait until your transaction
+   * ends. Must be 1 to 255 bytes long.
+   *
+   * @default - the event is unordered
    */
   readonly orderingKey?: string | undefined
-  /** The name of a configured destination, of 1 to 255 bytes. By default the routes decide. */
+  /**
+   * The name of a configured destination to send the event to. Must be 1 to 255 bytes long.
+   *
+   * @default - determined by the routes
+   */
   readonly destination?: string | undefined
   /**
-   * Holds metadata such as correlation ids, of at most 8,192 bytes as JSON. Unless it has a `traceparent`, that of the active
-   * OpenTelemetry span is added.
+   * Metadata such as correlation IDs, up to 8,192 bytes as JSON. If you don't include a `traceparent`, it's added from the active
+   * OpenTelemetry span.
+   *
+   * @default - only the trace context, if any
    */
   readonly headers?: Readonly<Record<string, string>> | undefined
   /**
-   * Deduplicates writes, regardless of their content. If an event with this key is still in the outbox, nothing is written, the
-   * existing event's id is returned, and the transaction continues. The key has 1 to 255 bytes.
+   * A key for deduplicating writes, regardless of their content. If an event with this key is still in the outbox, `write`
+   * returns that event's ID instead of adding a new event, and the transaction continues. Must be 1 to 255 bytes long.
+   *
+   * @default - no deduplication
    */
   readonly idempotencyKey?: string | undefined
   /**
-   * Delays delivery until this time. A scheduled event is not ordered within its ordering key. An event with such a key is due at
-   * once, and keeps its order, if the time is at most one second ahead. By default there is no delay.
+   * The earliest time to deliver the event. Scheduled events aren't ordered relative to other events with the same ordering key.
+   * However, if the event has an ordering key and the time is at most one second away, the event is due immediately and stays in
+   * order.
+   *
+   * @default - no delay
    */
   readonly availableAt?: Date | undefined
 }

@@ -8,14 +8,18 @@ import type { NewEvent } from './new-event.js'
 import { withActiveTrace } from './trace-headers.js'
 import { requireEvents, rowOf } from './validate-event.js'
 
-/** The options of `createOutbox`. */
+/** Options for `createOutbox`. */
 export interface OutboxOptions {
-  /** Schema of the outbox. Default `outbox`. */
+  /**
+   * The schema that contains the outbox.
+   *
+   * @default 'outbox'
+   */
   readonly schema?: string | undefined
 }
 
 /**
- * Writes events in the transaction of your business data. `createOutbox` returns one.
+ * Writes events in the same transaction as your business data. To create a writer, call `createOutbox`.
  *
  * @example
  * const outbox = createOutbox()
@@ -23,13 +27,14 @@ export interface OutboxOptions {
  */
 export interface Outbox<Tx> {
   /**
-   * Writes events in your open transaction, in one statement, and returns their ids. They are delivered only if you commit. If
-   * an idempotency key already exists, the id of the existing event is returned.
+   * Writes events in your open transaction using a single statement, and returns their IDs. The events are delivered only if you
+   * commit. If an idempotency key already exists, the existing event's ID is returned.
    *
-   * Write events last, because other writers of the same ordering keys wait until the transaction ends.
+   * Write events at the end of the transaction because other writers that use the same ordering keys wait until it ends. Errors
+   * from your database driver are passed through.
    *
-   * Throws `InvalidEventError` for an event that could never be delivered, and `ConfigurationError` if `tx` is not an open
-   * transaction. Your driver's errors pass through.
+   * @throws InvalidEventError if an event could never be delivered.
+   * @throws ConfigurationError if `tx` isn't an open transaction.
    */
   write(tx: Tx, events: readonly NewEvent[]): Promise<readonly string[]>
 }

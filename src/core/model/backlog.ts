@@ -28,15 +28,15 @@ function countQueuedEvents(backlogs: readonly Backlog[]): number {
   return backlogs.reduce((sum, one) => sum + one.due + one.scheduled + one.failed + one.acknowledged, 0)
 }
 
-/** Describes the undelivered events of one destination. Ages are measured by the database's clock. */
+/** A summary of a destination's undelivered events. Ages are measured using the database clock. */
 export interface Backlog {
-  /** The name is empty for events that have no route. */
+  /** The destination name, or an empty string for unrouted events. */
   readonly destination: string
-  /** False if the deployment does not define this destination, so that no relay delivers its events. */
+  /** Whether the deployment defines this destination. If `false`, its events aren't delivered. */
   readonly configured: boolean
-  /** The URL, ARN or name of the queue, topic or bus. It is null if no deployment has recorded it. */
+  /** The URL, ARN or name of the queue, topic or bus, or `null` if no deployment has recorded it. */
   readonly target: string | null
-  /** Set while relays skip the destination, because it is down or an operator has paused it. */
+  /** Why relays are skipping the destination and for how long. `null` unless the destination is down or paused. */
   readonly paused: {
     /** The time until relays try it again. */
     readonly seconds: number
@@ -45,22 +45,22 @@ export interface Backlog {
     /** Says why it is paused. */
     readonly error: string
   } | null
-  /** Age of the oldest event that is due, neither failed nor acknowledged; 0 if there is none. */
+  /** The age of the oldest due event, or 0 if there is none. Excludes failed and acknowledged events. */
   readonly ageSeconds: number
-  /** Counts the events that are due and neither failed nor acknowledged. */
+  /** The number of due events. Excludes failed and acknowledged events. */
   readonly due: number
-  /** Counts the events that are not due yet. */
+  /** The number of events that aren't due yet. */
   readonly scheduled: number
-  /** Counts the events that were rejected at least once and will be retried. */
+  /** The number of events that were rejected at least once and will be retried. */
   readonly retrying: number
-  /** Counts unacknowledged suspected poison events: those that were in flight in three or more consecutive crashes. */
+  /** The number of unacknowledged suspected poison events, which were in flight during three or more consecutive crashes. */
   readonly suspected: number
-  /** Counts the events that an operator has acknowledged. */
+  /** The number of events that an operator has acknowledged. */
   readonly acknowledged: number
-  /** Counts the failed events that have not been acknowledged. */
+  /** The number of unacknowledged failed events. */
   readonly failed: number
-  /** The time since the oldest of those events failed, or 0 if there is none. */
+  /** The time since the oldest unacknowledged failure, or 0 if there is none. */
   readonly oldestFailedSeconds: number
-  /** Counts the ordering keys that a failed event blocks. */
+  /** The number of ordering keys blocked by a failed event. */
   readonly blockedKeys: number
 }

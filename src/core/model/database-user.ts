@@ -2,6 +2,7 @@ import { SchemaError } from './errors.js'
 
 /** Each of these functions has its own database user. */
 export const userRoles = ['relay', 'cleanup', 'monitor', 'canary'] as const
+/** A function that has its own database user. */
 export type UserRole = (typeof userRoles)[number]
 
 /** Holds the credentials of a function's database user. */

@@ -1,8 +1,8 @@
 import type { Clock } from './clock.js'
 
-/** A deadline is a point in monotonic time after which no new work starts. */
+/** A point in monotonic time after which no new work starts. */
 export interface Deadline {
-  /** Returns the time left, which is negative once the deadline has passed. */
+  /** Returns the remaining time in milliseconds. The value is negative after the deadline. */
   remainingMs(): number
 }
 

@@ -1,28 +1,49 @@
 import { ConfigurationError } from './errors.js'
 
-/** Chooses the events to erase. Give exactly one of `ids`, `aggregateId`, `orderingKey` and `containing`. */
+/** Selects the events to erase. Specify exactly one of `ids`, `aggregateId`, `orderingKey` or `containing`. */
 export interface ErasureSelector {
-  /** The ids of 1 to 100 events. */
+  /**
+   * Selects events by ID. Specify 1 to 100 IDs.
+   *
+   * @default - none
+   */
   readonly ids?: readonly string[] | undefined
-  /** The events of this aggregate, whatever its type is unless `aggregateType` is given. */
+  /**
+   * Selects all events with this aggregate ID.
+   *
+   * @default - none
+   */
   readonly aggregateId?: string | undefined
-  /** Narrows `aggregateId`, because a customer and an order may have the same id. */
+  /**
+   * Restricts `aggregateId` to one aggregate type. Use it if, for example, a customer and an order can have the same ID.
+   *
+   * @default - all aggregate types
+   */
   readonly aggregateType?: string | undefined
-  /** The events of this ordering key. */
+  /**
+   * Selects all events with this ordering key.
+   *
+   * @default - none
+   */
   readonly orderingKey?: string | undefined
-  /** The events that have this text, of at least 6 characters, in their payload, headers or keys. Every event is read. */
+  /**
+   * Selects events that contain this text in their payload, headers or keys. Must be at least 6 characters long. This option
+   * scans every event.
+   *
+   * @default - none
+   */
   readonly containing?: string | undefined
 }
 
-/** Says how far an erasure has come. */
+/** The progress of an erasure. */
 export interface ErasureProgress {
-  /** True once nothing is left. */
+  /** Whether the erasure is complete. */
   readonly done: boolean
-  /** Number of events erased. */
+  /** The number of events erased. */
   readonly erased: number
-  /** How many of those were never delivered to any destination. */
+  /** The number of erased events that were never delivered to any destination. */
   readonly undelivered: number
-  /** Number of events and keys that it waits for, because they are in flight or in an open transaction. */
+  /** The number of events and keys that can't be erased yet because they're in flight or in an open transaction. */
   readonly waiting: number
 }
 

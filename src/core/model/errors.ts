@@ -4,16 +4,16 @@ interface CauseOptions {
 }
 
 /**
- * The base of every error this package throws on purpose.
+ * The base class for this package's errors.
  *
- * `code` is stable across releases: match on it, not on the message. The message says what was wrong, the value seen and
- * the value allowed. What is expected in normal operation (a lost lease, a partly failed request, an event without a
- * route) is a return value, never an exception.
+ * To identify an error, use `code`, which is stable across releases. The message describes the problem, the actual value and the
+ * allowed values, and its wording can change. Expected outcomes, such as a lost lease, a partially failed request or an unrouted
+ * event, are returned instead of thrown.
  */
 export class OutboxError extends Error {
   /** Each class states its name, because a minifier renames classes and errors are recognised by it. */
   static override readonly name: string = 'OutboxError'
-  /** Identifies the kind of error, for example `Configuration` or `InvalidEvent`. */
+  /** The error code, such as `Configuration` or `InvalidEvent`. */
   readonly code: string
 
   constructor(code: string, message: string, options?: CauseOptions) {
@@ -23,11 +23,11 @@ export class OutboxError extends Error {
   }
 }
 
-/** A setting is missing or wrong. `setting` names it as the user wrote it (environment variable, flag or property). */
+/** Thrown when a setting is missing or invalid. */
 export class ConfigurationError extends OutboxError {
   /** The `name` of its instances. */
   static override readonly name: string = 'ConfigurationError'
-  /** The setting's name, for example `relay.passSeconds`. */
+  /** The name of the environment variable, flag or property as you specified it, such as `relay.passSeconds`. */
   readonly setting: string
 
   constructor(setting: string, message: string, options?: CauseOptions) {
@@ -37,14 +37,15 @@ export class ConfigurationError extends OutboxError {
 }
 
 /**
- * Says what is known about a failed statement.
- * - `not-executed`: The database never ran it (resuming, throttled, connection refused). A retry is always safe.
- * - `rolled-back`: It ran and had no effect (serialization failure, deadlock, lock timeout). A retry is safe.
- * - `ambiguous`: It may have run (lost response, timeout, 5xx). Look up its token or id before you assume either.
- * - `oversize`: The response exceeded the Data API's limit (1 MiB, or 64 KB a row). The statement may have run.
- * - `transaction-lost`: The whole transaction was rolled back. Run it again from the start, unless a `permanent` error that you
- *   have caught was the cause.
- * - `permanent`: A retry would fail too (syntax, permission, constraint, wrong ARN or secret).
+ * Indicates whether a failed statement ran and whether you can retry it.
+ *
+ * - `not-executed`: The statement never ran (cluster resuming, throttling, connection refused). It's always safe to retry.
+ * - `rolled-back`: The statement ran but had no effect (serialization failure, deadlock, lock timeout). It's safe to retry.
+ * - `ambiguous`: The statement might have run (lost response, timeout, 5xx). To find out, look up the token or ID it wrote.
+ * - `oversize`: The response exceeded the Data API limit of 1 MiB, or 64 KB per row. The statement might have run.
+ * - `transaction-lost`: The entire transaction was rolled back. Retry it from the start, unless the cause was a `permanent` error
+ * that you caught.
+ * - `permanent`: Retrying won't help (syntax error, missing permission, constraint violation, incorrect ARN or secret).
  */
 export type SqlFailureKind = 'not-executed' | 'rolled-back' | 'ambiguous' | 'oversize' | 'transaction-lost' | 'permanent'
 
@@ -57,17 +58,17 @@ interface SqlErrorDetails extends CauseOptions {
   readonly errorNumber?: number | undefined
 }
 
-/** A statement failed. Never carries parameter values. */
+/** Thrown when a SQL statement fails. The error never includes parameter values. */
 export class SqlError extends OutboxError {
   /** The `name` of its instances. */
   static override readonly name: string = 'SqlError'
-  /** Says whether the statement may have run, and whether a retry can help. */
+  /** Whether the statement might have run and whether you can retry it. */
   readonly kind: SqlFailureKind
-  /** The name of the service's error, e.g. `DatabaseResumingException`. */
+  /** The name of the underlying error, such as `DatabaseResumingException`. */
   readonly errorName: string
   /** The five-character SQLSTATE, if the database reported one. */
   readonly sqlState: string | undefined
-  /** MySQL's error number, which distinguishes errors that share a SQLSTATE. */
+  /** The MySQL error number, which distinguishes errors that share a SQLSTATE. */
   readonly errorNumber: number | undefined
 
   constructor(kind: SqlFailureKind, message: string, details: SqlErrorDetails) {
@@ -79,7 +80,7 @@ export class SqlError extends OutboxError {
   }
 }
 
-/** The database's schema is missing, altered, or of another version than this release can run on. */
+/** Thrown when the database schema is missing, has been altered or has a version that this release doesn't support. */
 export class SchemaError extends OutboxError {
   /** The `name` of its instances. */
   static override readonly name: string = 'SchemaError'
@@ -89,11 +90,11 @@ export class SchemaError extends OutboxError {
   }
 }
 
-/** The caller gave an event that could never be delivered; nothing was written. */
+/** Thrown when an event could never be delivered or a received message isn't a valid event. Nothing is written. */
 export class InvalidEventError extends OutboxError {
   /** The `name` of its instances. */
   static override readonly name: string = 'InvalidEventError'
-  /** The field, e.g. `payload` or `headers.traceparent`. */
+  /** The invalid field, such as `payload` or `headers.traceparent`. */
   readonly field: string
 
   constructor(field: string, message: string, options?: CauseOptions) {

@@ -50,8 +50,11 @@ export interface OutboundEvent extends ClaimedEvent {
   readonly payload: string
 }
 
-/** `cloudevents` wraps the payload in a CloudEvents 1.0 envelope. `raw` sends the payload alone. */
+/** The message format. `cloudevents` wraps the payload in a CloudEvents 1.0 envelope, and `raw` sends only the payload. */
 export type MessageFormat = 'cloudevents' | 'raw'
 
-/** `binary` sends the bytes of a payload `{"base64": "..."}`. Only some kinds of destination can carry them. */
+/**
+ * The message format for destinations that support binary data. `binary` sends the decoded bytes of a `{"base64": "..."}`
+ * payload.
+ */
 export type BodyFormat = MessageFormat | 'binary'

@@ -9,7 +9,10 @@ export const headerColumns = [
   'created_at',
 ] as const
 
-/** Says where the value of a broker's header or message attribute comes from. */
+/**
+ * The source of a message header or attribute: an event header, a column or a constant value. The supported columns are `id`,
+ * `event_type`, `event_version`, `aggregate_type`, `aggregate_id`, `ordering_key` and `created_at`.
+ */
 export type HeaderSource =
   | {
       /** The name of one of the event's headers. */
@@ -24,5 +27,5 @@ export type HeaderSource =
       readonly value: string
     }
 
-/** The headers that a destination adds to its messages, by their names at the broker. */
+/** The headers to add to a destination's messages, keyed by the name that consumers see. */
 export type HeaderMapping = Readonly<Record<string, HeaderSource>>

@@ -2,42 +2,42 @@
 export const REPLAY_ID_HEADER = 'outboxReplayId'
 
 /**
- * A consumer receives each event as a CloudEvent. With the format `raw`, it has only `id`, `type`, `data`, and any `traceparent`
- * and `replayid`.
+ * The CloudEvent that a consumer receives. Event headers appear as extension attributes. With the `raw` format, the event
+ * contains only `id`, `type` and `data`, plus `traceparent` and `replayid` if they're set.
  */
 // oxlint-disable-next-line typescript/no-explicit-any -- as of JSON.parse: who wants more says what it is, or defines the event
 export interface ReceivedEvent<Data = any> {
-  /** The id stays the same on every retry and replay. */
+  /** The event ID, which stays the same across retries and replays. */
   readonly id: string
   /** The event type, for example `OrderCreated`. */
   readonly type: string
-  /** The payload. It is a `Uint8Array` with the format `binary`, and null in a tombstone. */
+  /** The payload. It's a `Uint8Array` with the `binary` format and `null` for a tombstone. */
   readonly data: Data
-  /** The relay's `source`, which by default is the name of its installation. */
+  /** The event source configured for the relay, which defaults to the installation name. */
   readonly source?: string | undefined
-  /** The time at which the event was written, in UTC. */
+  /** When the event was written, in UTC. */
   readonly time?: string | undefined
-  /** The id of the event's aggregate, or else its ordering key. */
+  /** The aggregate ID, or the ordering key if the event has no aggregate ID. */
   readonly subject?: string | undefined
   /** The ordering key. */
   readonly partitionkey?: string | undefined
-  /** The version of the payload's schema. */
+  /** The version of the payload schema. */
   readonly eventversion?: number | undefined
-  /** This is set for a replay that consumers should handle even though they have handled the original. */
+  /** The replay ID. Set only for replays that consumers should process even if they processed the original event. */
   readonly replayid?: string | undefined
   /** Each header is an extension attribute. */
   readonly [header: string]: unknown
 }
 
-/** Handles an event in the open transaction `tx`. It must have no side effect that a rollback does not undo. */
+/** A function that processes an event in the open transaction `tx`. It must not have side effects outside the transaction. */
 // oxlint-disable-next-line typescript/no-explicit-any -- see above
 export type EventHandler<Tx, Data = any> = (event: ReceivedEvent<Data>, tx: Tx) => Promise<unknown>
 
-/** A handler made by an event definition. It knows the type and the version that it was written for. */
+/** A handler for a specific event type and version, created from an event definition. */
 export interface DefinedEventHandler<Tx> {
   (event: ReceivedEvent, tx: Tx): Promise<unknown>
-  /** The event type of the definition. */
+  /** The event type that the handler accepts. */
   readonly eventType: string
-  /** The version of the definition. */
+  /** The event version that the handler accepts. */
   readonly eventVersion: number
 }

@@ -1,48 +1,71 @@
 import type { Deadline } from '../model/deadline.js'
 
-/** A number must be an integer. Pass a UUID, JSON or a timestamp as a string, and cast it in the SQL. */
+/** A parameter value. Numbers must be integers. Pass UUIDs, JSON and timestamps as strings and cast them in your SQL. */
 export type SqlParameter = string | number | bigint | boolean | null
 
-/** int2 and int4 come as number, int8 as bigint, everything else as string, boolean or null. */
+/**
+ * A column value. `int2` and `int4` are returned as numbers and `int8` as a bigint. All other values are strings, booleans or
+ * `null`.
+ */
 export type SqlValue = string | number | bigint | boolean | null
 
-/** One row, by column name. */
+/** A result row, keyed by column name. */
 export type SqlRow = Readonly<Record<string, SqlValue>>
 
-/** One statement with its parameters. */
+/** A SQL statement and its parameters. */
 export interface SqlStatement {
-  /** The text of a single statement, with parameters written as `:name`. */
+  /** A single SQL statement. Use `:name` placeholders for parameters. */
   readonly sql: string
-  /** The values of the parameters, by name. */
+  /**
+   * The parameter values, keyed by name.
+   *
+   * @default - no parameters
+   */
   readonly parameters?: Readonly<Record<string, SqlParameter>> | undefined
   /**
-   * True if the statement is idempotent. It is then retried after an ambiguous failure (lost response, timeout, 5xx) until the
-   * deadline. Otherwise such a failure is thrown immediately.
+   * Whether the statement is idempotent. If `true`, ambiguous failures (lost response, timeout, 5xx) are retried until the
+   * deadline. If `false`, they're thrown immediately.
    */
   readonly repeatable: boolean
-  /** Lets a schema change go on in the database after the Data API has stopped waiting for it. */
+  /**
+   * Whether the statement keeps running after the Data API call times out. Use it for schema changes.
+   *
+   * @default false
+   */
   readonly continueAfterTimeout?: boolean | undefined
-  /** Lets a statement in a transaction on a direct connection run until the deadline, instead of for at most 45 s. */
+  /**
+   * Whether the statement can run until the deadline instead of timing out after 45 seconds. Applies only to transactions on a
+   * direct connection.
+   *
+   * @default false
+   */
   readonly longRunning?: boolean | undefined
   /**
-   * The SQL that restores the session settings which a transaction has changed. It is sent before a rollback through the Data API,
-   * which may reuse the session. A direct connection is closed instead. By default, nothing is sent.
+   * SQL that restores any session settings the transaction changed. It runs before a rollback because the Data API might reuse
+   * the session. Direct connections are closed instead.
+   *
+   * @default - none
    */
   readonly resetBy?: string | undefined
 }
 
-/** The result of one statement. */
+/** The result of a SQL statement. */
 export interface SqlResult<Row = SqlRow> {
-  /** The rows that it returned. */
+  /** The returned rows. */
   readonly rows: readonly Row[]
-  /** The number of rows that an INSERT, UPDATE or DELETE changed. It is 0 for a SELECT. */
+  /** The number of rows affected by an `INSERT`, `UPDATE` or `DELETE`, or 0 for a `SELECT`. */
   readonly updatedRows: number
-  /** True if the statement was retried and an earlier attempt may also have run. */
+  /** Whether the statement was retried after an attempt that might also have run. */
   readonly repeated: boolean
 }
 
+/** Options for a single database call. */
 export interface SqlCallOptions {
-  /** No attempt or wait starts after this deadline. By default, the executor's own timeout applies. */
+  /**
+   * The deadline for the call. No attempts or waits start after it.
+   *
+   * @default - the database client's `defaultDeadlineMs`
+   */
   readonly deadline?: Deadline | undefined
 }
 
@@ -56,9 +79,13 @@ export interface SqlExecutor {
 
 /** Represents an open transaction. Its calls run in sequence, never concurrently. */
 export interface SqlTransaction extends SqlExecutor {
-  /** Throws `SqlError` of kind `ambiguous` if it cannot be known whether the commit happened. */
+  /**
+   * Commits the transaction.
+   *
+   * @throws SqlError if the commit fails. Its `kind` is `ambiguous` if the outcome can't be determined.
+   */
   commit(options?: SqlCallOptions): Promise<void>
-  /** Rolls back. It never throws, because the server also rolls back a transaction that was lost. */
+  /** Rolls back the transaction. This method never throws because the server automatically rolls back abandoned transactions. */
   rollback(): Promise<void>
 }
 

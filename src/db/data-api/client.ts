@@ -5,7 +5,7 @@ import { guardRetries } from './retry-guard.js'
 /** The Data API cancels a statement after 45 s, so a response that takes longer than this is lost. */
 const requestTimeoutMs = 50_000
 
-/** The options of `createRdsDataClient`. By default the AWS SDK reads them from the environment. */
+/** Options for `createRdsDataClient`. By default, the AWS SDK reads these values from the environment. */
 export type RdsDataClientOptions = Pick<RDSDataClientConfig, 'endpoint' | 'region' | 'credentials'>
 
 /**

@@ -12,41 +12,55 @@ import { joinTransaction, type DataApiTransaction } from './transaction.js'
 import { runUnitOfWork, type UnitOfWorkOptions } from './unit-of-work.js'
 import { writesEvents } from './writes-events.js'
 
-/** The options of `createDataApiDatabase`. */
+/** Options for `createDataApiDatabase`. */
 export interface DataApiDatabaseOptions extends CommonDatabaseOptions {
-  /** The default is `createRdsDataClient()`. A client that has the SDK's retries enabled is rejected. */
+  /**
+   * The RDS Data API client to use. SDK retries must be disabled.
+   *
+   * @default createRdsDataClient()
+   */
   readonly client?: RDSDataClient | undefined
-  /** ARN of the Aurora cluster; its Data API must be enabled. */
+  /** The ARN of the Aurora cluster. The Data API must be enabled. */
   readonly resourceArn: string
-  /** ARN of the secret with the database user's name and password. */
+  /** The ARN of the secret that contains the database username and password. */
   readonly secretArn: string
-  /** Name of the database in the cluster. */
+  /** The database name. */
   readonly database: string
-  /** For tests. Default: the system's. */
+  /**
+   * Overrides the clock in tests.
+   *
+   * @default - the system clock
+   */
   readonly clock?: Clock | undefined
-  /** For tests. Default: the system's. */
+  /**
+   * Overrides the random number generator in tests.
+   *
+   * @default - the system generator
+   */
   readonly random?: Random | undefined
 }
 
-/** A database behind Aurora's Data API. `createDataApiDatabase` returns one. */
+/** A database client that uses the RDS Data API. To create one, call `createDataApiDatabase`. */
 export interface DataApiDatabase extends SqlDatabase {
-  /** Runs one statement in a transaction of its own. The type argument describes a row, and is not checked. */
+  /** Runs a single statement in its own transaction. The `Row` type isn't validated at runtime. */
   execute<Row = SqlRow>(statement: SqlStatement, options?: SqlCallOptions): Promise<SqlResult<NoInfer<Row>>>
   // A stub with fixed rows fits only overloads, and gets the types of its parameters only if their type parameters are the same.
   // `ReturnType` reads the last overload, with `unknown` for `Row`.
   execute<Row = SqlRow>(statement: SqlStatement, options?: SqlCallOptions): Promise<SqlResult<unknown extends Row ? SqlRow : Row>>
-  /** Begins a transaction that you must end yourself. `transaction` does that for you, and retries. */
+  /** Starts a transaction that you must commit or roll back yourself. For automatic commits and retries, use `transaction`. */
   begin(options?: SqlCallOptions): Promise<DataApiTransaction>
-  /** Joins a transaction that another client began on the same cluster with `BeginTransaction`. */
+  /** Joins a transaction that another client started on the same cluster using `BeginTransaction`. */
   joinTransaction(transactionId: string): DataApiTransaction
   /**
-   * Runs `work` in a transaction and commits it, or rolls back if `work` throws. It resolves only when the commit is certain. If
-   * the response to the commit is lost, it looks up the events that the transaction wrote or that `inbox.handle` recorded.
+   * Runs `work` in a transaction and commits it. If `work` throws, the transaction is rolled back and the error is rethrown.
    *
-   * After a transient failure (deadlock, serialization failure, lock timeout, lost connection) the transaction is retried, so
-   * `work` must have no side effect that a rollback does not undo.
+   * The promise resolves only after the commit is confirmed. If the commit response is lost, the client determines the outcome by
+   * looking up the events that the transaction wrote or that `inbox.handle` recorded.
    *
-   * Throws the error of `work`, or `SqlError`. Its kind is `ambiguous` only if the outcome of the commit cannot be determined.
+   * The transaction is retried after transient failures (deadlock, serialization failure, lock timeout, lost connection), so
+   * `work` must not have side effects outside the transaction.
+   *
+   * @throws SqlError if a database call fails. Its `kind` is `ambiguous` only if the outcome of the commit can't be determined.
    */
   transaction<Value>(work: (tx: DataApiTransaction) => Promise<Value>, options?: UnitOfWorkOptions): Promise<Value>
 }

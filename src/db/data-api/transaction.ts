@@ -28,23 +28,24 @@ const IN_FAILED_TRANSACTION = '25P02'
 const resent: readonly SqlFailureKind[] = ['not-executed', 'ambiguous']
 
 /**
- * Says how a transaction ended.
- * - `rolled-back`: It certainly had no effect.
- * - `gone`: It has ended, by either a commit or a rollback.
- * - `unknown`: It may still be open.
+ * How a transaction ended.
+ *
+ * - `rolled-back`: The transaction had no effect.
+ * - `gone`: The transaction ended, but it could have either committed or rolled back.
+ * - `unknown`: The transaction might still be open.
  */
 export type TransactionEnd = 'rolled-back' | 'gone' | 'unknown'
 
-/** An open transaction of the Data API. */
+/** An open Data API transaction. */
 export interface DataApiTransaction extends SqlTransaction {
   /**
-   * Another client can use this id to run statements in the transaction. Once it has been read, the commit costs one more call,
-   * which makes sure that none of those statements has aborted the transaction.
+   * The transaction ID, which another client can use to run statements in this transaction. If you read this property, the commit
+   * makes one extra call to verify that those statements didn't abort the transaction.
    */
   readonly transactionId: string
   /**
-   * Runs one statement with `:name` parameters. Strings are sent as text and integers as bigint, so cast other types. The type
-   * argument describes a row, and is not checked.
+   * Runs a single statement with `:name` parameters. Strings are sent as `text` and integers as `bigint`, so cast them if you
+   * need other types. The `Row` type isn't validated at runtime.
    *
    * @example
    * await tx.execute('INSERT INTO orders (id, total) VALUES (CAST(:id AS uuid), :total)', { id, total: 42 })
@@ -53,13 +54,21 @@ export interface DataApiTransaction extends SqlTransaction {
   execute<Row = SqlRow>(statement: SqlStatement, options?: SqlCallOptions): Promise<SqlResult<NoInfer<Row>>>
   // `DataApiDatabase` has the reason for this overload.
   execute<Row = SqlRow>(statement: SqlStatement, options?: SqlCallOptions): Promise<SqlResult<unknown extends Row ? SqlRow : Row>>
-  /** Returns the error that aborted the transaction, if there was one. */
+  /** Returns the error that aborted the transaction, if any. */
   lostBy(): SqlError | undefined
-  /** Rolls back if the transaction is still open, and returns how it ended. It never throws. */
+  /** Rolls back the transaction if it's still open and returns how it ended. This method never throws. */
   end(): Promise<TransactionEnd>
-  /** Registers a way to determine whether the transaction committed, in case the response to the commit is lost. */
+  /**
+   * Registers a query that determines whether the transaction committed if the commit response is lost.
+   *
+   * @hidden
+   */
   provenBy(proof: CommitProof): void
-  /** Returns the query that shows whether the transaction committed, if `provenBy` has registered one. */
+  /**
+   * Returns the query registered with `provenBy`, if any.
+   *
+   * @hidden
+   */
   proof(): SqlStatement | undefined
 }
 

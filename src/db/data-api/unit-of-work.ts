@@ -7,9 +7,13 @@ import type { Connection } from './connection.js'
 import { lookupsOf } from './proofs.js'
 import type { DataApiTransaction } from './transaction.js'
 
-/** The options of `DataApiDatabase.transaction`. */
+/** Options for `DataApiDatabase.transaction`. */
 export interface UnitOfWorkOptions {
-  /** Maximum number of attempts, from 1 to 10. The default is 3, and 1 disables retries. */
+  /**
+   * The maximum number of attempts, from 1 to 10. Specify 1 to disable retries.
+   *
+   * @default 3
+   */
   readonly maxAttempts?: number | undefined
 }
 

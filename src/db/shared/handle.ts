@@ -2,13 +2,25 @@ import type { Clock } from '../../core/model/clock.js'
 import { type Deadline, deadlineAfter, earlier } from '../../core/model/deadline.js'
 import type { SqlDatabase } from '../../core/ports/index.js'
 
-/** Every kind of connection accepts these options. */
+/** Options common to all connection types. */
 export interface CommonDatabaseOptions {
-  /** The timeout of a call that has no deadline of its own, including retries. The default is 60,000. */
+  /**
+   * The timeout in milliseconds, including retries, for calls that don't specify a deadline.
+   *
+   * @default 60000
+   */
   readonly defaultDeadlineMs?: number | undefined
-  /** No call takes longer than this, including retries, even if its own deadline is later. By default there is no such limit. */
+  /**
+   * The maximum duration of any call in milliseconds, including retries. Applies even if the call specifies a later deadline.
+   *
+   * @default - no limit
+   */
   readonly maxCallMs?: number | undefined
-  /** Receives the reason while a call keeps failing or gets no response. It may be called several times a second. */
+  /**
+   * Called with the reason while a call keeps failing or isn't getting a response. It can be called multiple times per second.
+   *
+   * @default - none
+   */
   readonly onStall?: ((reason: string) => void) | undefined
 }
 

@@ -7,19 +7,26 @@ import { recordOf, type SqsEvent, type SqsEventRecord } from '../sqs/lambda-even
 import type { ReceivedMessage } from '../sqs/sqs.js'
 import { subscribe, type ConsumerQueue, type Subscription } from './subscribe.js'
 
-/** The options of `startLocalConsumer`, which follow those of `ConsumerQueue`. */
+/** Options for `startLocalConsumer`. They mirror the props of `ConsumerQueue`. */
 export interface LocalConsumerOptions extends Subscription {
-  /** The Lambda handler, such as the result of `sqsHandler`. It fails messages by returning `batchItemFailures`, or by throwing. */
+  /**
+   * The Lambda handler to run (required), such as one created by `sqsHandler`. It reports failures by returning
+   * `batchItemFailures` or throwing.
+   */
   handler(event: SqsEvent, context: LambdaContext): Promise<unknown>
-  /** The most messages in one invocation, from 1 to 10. The default is 1 on a FIFO queue, and 10 on a standard one. */
+  /**
+   * The maximum number of messages per invocation, from 1 to 10.
+   *
+   * @default - 10, or 1 on a FIFO queue
+   */
   readonly batchSize?: number | undefined
 }
 
 /** A consumer that polls until you stop it. */
 export interface LocalConsumer {
-  /** This queue holds the messages that have failed `maxReceiveCount` times. */
+  /** The URL of the dead-letter queue, which receives messages that failed `maxReceiveCount` times. */
   readonly deadLetterQueueUrl: string
-  /** Stops polling, and waits for the current batch. */
+  /** Stops polling and waits for the current batch to finish. */
   stop(): Promise<void>
 }
 
@@ -32,10 +39,10 @@ const VISIBILITY_SECONDS = 3
 const running = new Set<LocalConsumer>()
 
 /**
- * Runs a Lambda handler in this process, behind a queue of its own in the local stack that `AWS_ENDPOINT_URL` names. A message that
- * fails returns after one second, until it becomes a dead letter.
+ * Runs a Lambda handler in the current process and feeds it from a queue in the local stack at `AWS_ENDPOINT_URL`. Failed
+ * messages are retried after one second until they move to the dead-letter queue.
  *
- * @throws ConfigurationError if an option is wrong, or the variable names no local stack.
+ * @throws ConfigurationError if an option is invalid or `AWS_ENDPOINT_URL` doesn't point to a local stack.
  * @example
  * // outbox local -- tsx watch dev.ts
  * void startLocalConsumer({ name: 'stock', from: 'bus', events: [orderPlaced], handler })

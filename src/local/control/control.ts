@@ -11,9 +11,9 @@ export type HandlerName = (typeof HANDLERS)[number]
 
 /** What `GET /_local/state` returns. */
 export interface LocalState {
-  /** The number of calls by `service.Operation`, including refused ones. */
+  /** The number of calls per `service.Operation`, including rejected calls. */
   readonly calls: Readonly<Record<string, number>>
-  /** There is one entry for each running process. Passes overlap, so a relay may have two. */
+  /** The running relay processes. A relay can have two processes because its runs overlap. */
   readonly relays: readonly {
     /** The relay's name, for `invokeRelay`. */
     readonly name: string

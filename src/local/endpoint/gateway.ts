@@ -14,7 +14,11 @@ export interface Gateway {
   calls(): Readonly<Record<string, number>>
 }
 
-/** A request that carried messages, and how it was answered. */
+/**
+ * A request that contained messages, together with its response.
+ *
+ * @hidden
+ */
 export interface Exchange {
   /** The request, with its service and operation. */
   readonly call: ServiceCall

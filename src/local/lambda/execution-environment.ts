@@ -16,17 +16,17 @@ export interface FunctionDefinition {
   readonly isShortLived?: boolean
 }
 
-/** How one invocation of a function ended. */
+/** The result of a function invocation. */
 export interface InvocationResult {
-  /** The `awsRequestId` that the handler got. */
+  /** The `awsRequestId` passed to the handler. */
   readonly requestId: string
-  /** What the handler returned, as it comes out of JSON; null if it failed. */
+  /** The handler's return value after a JSON round trip, or `null` if the invocation failed. */
   readonly result: unknown
-  /** Why it failed, or null if the handler returned. */
+  /** The error, or `null` if the invocation succeeded. */
   readonly error: FunctionError | null
-  /** What it wrote to stdout and stderr, line by line. */
+  /** The lines written to stdout and stderr. */
   readonly logs: readonly string[]
-  /** How long it took. */
+  /** The duration of the invocation in milliseconds. */
   readonly durationMs: number
 }
 

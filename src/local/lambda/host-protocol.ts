@@ -6,11 +6,11 @@ export interface InvokeMessage {
   readonly timeoutMs: number
 }
 
-/** What a function has thrown. */
+/** An error thrown by a function. */
 export interface FunctionError {
-  /** The error's name. */
+  /** The error name. */
   readonly name: string
-  /** The error's message. */
+  /** The error message. */
   readonly message: string
 }
 

@@ -2,31 +2,31 @@ import { queueArn } from '../config/resources.js'
 import { REGION } from '../protocol/service-call.js'
 import type { ReceivedMessage, Sqs } from './sqs.js'
 
-/** The event with which SQS invokes a Lambda function. It satisfies `SQSEvent` of `@types/aws-lambda`. */
+/** The event that a Lambda function receives from SQS. Compatible with `SQSEvent` from `@types/aws-lambda`. */
 export interface SqsEvent {
-  /** The messages, in the order in which the queue returned them. */
+  /** The messages, in the order they were received. */
   readonly Records: SqsEventRecord[]
 }
 
-/** One message of an `SqsEvent`. */
+/** A message in an `SqsEvent`. */
 export interface SqsEventRecord {
-  /** The id that SQS gave the message. It is not the event's id. */
+  /** The SQS message ID, which is different from the event ID. */
   readonly messageId: string
-  /** It is no longer valid, because the message has been deleted. */
+  /** The receipt handle. It's no longer valid because the message has already been deleted. */
   readonly receiptHandle: string
-  /** The message's text. */
+  /** The message body. */
   readonly body: string
-  /** The checksum of `body`. */
+  /** The MD5 digest of `body`. */
   readonly md5OfBody: string
-  /** What SQS records about the message. The last three are set in a FIFO queue. */
+  /** The SQS system attributes. The optional ones are set for FIFO queues. */
   readonly attributes: Record<
     'ApproximateReceiveCount' | 'ApproximateFirstReceiveTimestamp' | 'SenderId' | 'SentTimestamp',
     string
   > &
     Partial<Record<'MessageGroupId' | 'MessageDeduplicationId' | 'SequenceNumber', string>>
-  /** The attributes that the sender set, by name. */
+  /** The message attributes, keyed by name. */
   readonly messageAttributes: Record<string, Record<'dataType', string> & Partial<Record<'stringValue' | 'binaryValue', string>>>
-  /** It is the same for every queue. */
+  /** The event source, which is the same for all queues. */
   readonly eventSource: 'aws:sqs'
   /** The queue's ARN. */
   readonly eventSourceARN: string

@@ -1,58 +1,90 @@
-/** One log line. Its other fields depend on `logId`, and never contain a payload or a secret. */
+/** A log entry. Additional fields depend on `logId` and never contain payloads or secrets. */
 export interface RelayLogEntry {
   /** The severity. */
   readonly level: 'INFO' | 'WARN' | 'ERROR'
-  /** A sentence for people. */
+  /** A human-readable message. */
   readonly message: string
-  /** Identifies the kind of line. Unlike `message`, it never changes between releases. */
+  /** The type of log entry. Unlike `message`, it's stable across releases. */
   readonly logId: string
-  /** The time in ISO 8601, in UTC. */
+  /** The UTC time in ISO 8601 format. */
   readonly timestamp: string
-  /** The name of the installation. */
+  /** The installation name. */
   readonly service: string
   readonly [field: string]: string | number | boolean | null
 }
 
-/** These options say how a relay runs, whichever outbox it serves. */
+/** Options that control how a relay process runs. */
 export interface ProcessOptions {
-  /** Stops the relay. It completes the requests in flight, and releases its other events. */
+  /**
+   * A signal that stops the relay gracefully. The relay finishes in-flight requests and releases its remaining events.
+   *
+   * @default - none
+   */
   readonly signal?: AbortSignal | undefined
-  /** If true, the relay delivers what is due, cleans up and returns. By default it runs until `signal` aborts. */
+  /**
+   * Whether to deliver due events, run cleanup and then return. If `false`, the relay runs until `signal` aborts.
+   *
+   * @default false
+   */
   readonly once?: boolean | undefined
-  /** The port of `/healthz`, `/readyz` and `/metrics`, from 0 (any free port) to 65,535. By default no port is opened. */
+  /**
+   * The port for `/healthz`, `/readyz` and `/metrics`, from 0 to 65,535. Specify 0 to use any free port.
+   *
+   * @default - no port is opened
+   */
   readonly port?: number | undefined
-  /** The address to bind. The default is `127.0.0.1`. */
+  /**
+   * The address to listen on.
+   *
+   * @default '127.0.0.1'
+   */
   readonly host?: string | undefined
-  /** How long a stopping relay waits for its work in flight, from 1 to 3,600 seconds. The default is 25. */
+  /**
+   * How long to wait for in-flight work during shutdown, from 1 to 3,600 seconds.
+   *
+   * @default 25
+   */
   readonly graceSeconds?: number | undefined
-  /** Receives each log line. By default lines are written to standard output as JSON. */
+  /**
+   * Called with each log entry.
+   *
+   * @default - entries are written to stdout as JSON
+   */
   readonly log?: ((entry: RelayLogEntry) => void) | undefined
 }
 
-/** The options of `runRelay`. Only `config` is required. */
+/** Options for `runRelay`. Only `config` is required. */
 export interface RunRelayOptions extends ProcessOptions {
-  /** The path of the configuration file, or its contents. */
+  /** The configuration, as a file path or an object. */
   readonly config: string | object
-  /** A `postgres://` or `mysql://` URL. By default the relay uses the Data API of the configuration's `cluster`. */
+  /**
+   * A `postgres://` or `mysql://` connection URL.
+   *
+   * @default - connects to the configured `cluster` through the Data API
+   */
   readonly databaseUrl?: string | undefined
-  /** The secret with the database user's name and password. It replaces those of the URL, or `cluster.secretArn`. */
+  /**
+   * The ARN of the secret that contains the database username and password. Overrides any other database credentials.
+   *
+   * @default - the credentials in `databaseUrl`, or `cluster.secretArn`
+   */
   readonly secretArn?: string | undefined
 }
 
-/** An event counts once for each of its destinations. */
+/** The result of `runRelay`. Events are counted once per destination. */
 export interface RunRelayResult {
-  /** Counts the events that were delivered during this run. */
+  /** The number of events delivered during this run. */
   readonly delivered: number
-  /** Counts the events that failed during this run, and need an operator. */
+  /** The number of events that failed during this run and require operator action. */
   readonly failed: number
   /**
-   * Counts the events that waited for a retry, a route or a destination that is down or paused, at the last measurement.
-   * With `once`, it also counts the due events of a destination at which one was left that was due from the start.
+   * The number of events that were waiting for a retry, a route, or a down or paused destination at the last measurement. With
+   * `once`, it also includes all due events for any destination that didn't finish its initial backlog.
    */
   readonly waiting: number
   /**
-   * With `once`, this has a sentence for each other reason why events are not delivered, such as a configuration of which no
-   * destination has been migrated. It is present only if there is one.
+   * Any other reasons why events aren't being delivered, for example that none of the configured destinations has been migrated.
+   * Set only with `once`, and omitted if there are none.
    */
   readonly obstacles?: readonly string[]
 }

@@ -1,6 +1,6 @@
 import type { SqlCallOptions, SqlExecutor } from '../../core/ports/index.js'
 
-/** Names a database engine. */
+/** A supported database engine. */
 export type EngineName = 'postgres' | 'mysql'
 
 /** Identifies the engine from the result of `SELECT version()`. */
