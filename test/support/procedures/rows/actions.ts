@@ -81,6 +81,19 @@ export const actionRows: readonly Row[] = [
       return { values: { ...values, '<destination>': 'invoices' }, intended: moved }
     },
   },
+  {
+    title: 'a healthy event is suspected after a database outage',
+    section: 'reference/runbook.md#Suspected events',
+    async cause(shop) {
+      const { query, dialect } = shop.database
+      const [suspect] = await shop.write({ type: 'InvoiceRequested', key: 'order-1', destination: 'billing' })
+      const id = await shop.idOf(suspect!)
+      await query(
+        `UPDATE outbox.queue SET crashes = 3, next_at = ${dialect.now} + ${dialect.ms(3_600_000)} WHERE event_id = '${id}'`,
+      )
+      return { values: { '<id>': id, '<name>': 'billing' } }
+    },
+  },
   { title: 'a failed event is found and retried', section: retryOrDiscard, cause: failAnInvoice },
   {
     title: 'a failed event is found and discarded',

@@ -4,5 +4,13 @@ import { adoptionRows } from './adoption.js'
 import { consumerRows } from './consumers.js'
 import { destinationRows } from './destinations.js'
 import { replayRows } from './replays.js'
+import { wrongReplayRows } from './wrong-replay.js'
 
-export const rows: readonly Row[] = [...actionRows, ...destinationRows, ...replayRows, ...consumerRows, ...adoptionRows]
+export const rows: readonly Row[] = [
+  ...actionRows,
+  ...destinationRows,
+  ...replayRows,
+  ...wrongReplayRows,
+  ...consumerRows,
+  ...adoptionRows,
+]
