@@ -27,7 +27,7 @@ export function doctorCommand(context: CommandContext): Command {
   const { terminal, finish } = context
   const command = new Command('doctor')
     .description('Run all health checks, and print the fix for each problem.')
-    .option('--repair', 'queue the events that were written while the trigger was disabled')
+    .option('--repair', 'queue lost events, including delivered or discarded events whose receipts were deleted')
     .addOption(reasonOption('required with --repair'))
     .option(...jsonFlag)
   return addConnectionOptions(command, 60)

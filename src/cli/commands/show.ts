@@ -127,7 +127,7 @@ function detailLines({ event, destinations, history, inbox }: EventDetails, nowM
   ]
     .sort((a, b) => a.atMs - b.atMs)
     .map(({ atMs, text }) => [formatTimestamp(atMs), text] as const)
-  const lost = 'neither queued nor recorded as delivered: it was written while the trigger was off; outbox doctor --repair'
+  const lost = 'neither queued nor recorded as delivered: run outbox doctor'
   return [
     ...fieldLines(fields.flatMap(([name, value]) => (value === null ? [] : [[name, value] as const]))),
     '',

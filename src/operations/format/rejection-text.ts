@@ -40,10 +40,13 @@ export function explainOutage(diagnostic: DiagnosticOf<'destination-down'>): Exp
 
 export function explainRetrying(diagnostic: DiagnosticOf<'events-retrying'>, age: string): Explanation {
   const { error, count, eventId, heals } = diagnostic
-  const verb = error.kind === 'throttling' ? 'throttled' : 'rejected repeatedly'
+  const verb = error.kind === 'throttling' ? 'throttled' : 'waiting for a retry'
   const what = count <= 1 ? `event ${eventId} is ${verb},` : `${atLeast(diagnostic)}${count} events are ${verb}, the oldest`
-  const { evidence, advice } = explainRejections(diagnostic, `${what} for ${age}`)
-  return { evidence, advice: heals ? 'the relays keep retrying' : advice }
+  const { evidence, advice } = explainRejections(diagnostic, `${what} due for ${age}`)
+  if (heals) return { evidence, advice: 'the relays keep retrying' }
+  // In a long backlog, events keep their error long after a single failed request.
+  const mayBeOver = error.kind === 'other' && diagnostic.actions[0]?.action === 'send'
+  return { evidence, advice: mayBeOver ? `unless the error was temporary, ${advice}` : advice }
 }
 
 export function explainFailed(diagnostic: DiagnosticOf<'events-failed'>, age: string): Explanation {
@@ -54,7 +57,7 @@ export function explainFailed(diagnostic: DiagnosticOf<'events-failed'>, age: st
   const one = first !== undefined && 'ids' in first.filter ? `event ${diagnostic.eventId}` : null
   const [subject, object] =
     count <= 1 ? ['the event is', 'the event'] : one === null ? ['the events are', 'the events'] : [`${one} is`, 'that event']
-  const discard = `a retry cannot succeed, because ${subject} invalid for this destination. Discard ${object}, and fix the service. A replacement needs a new idempotency key`
+  const discard = `a retry cannot succeed, because ${subject} invalid for this destination. Check whether consumers need a replacement. Then discard ${object} and fix the service. A replacement needs a new idempotency key`
   return { evidence, advice: first?.action === 'discard' ? discard : advice }
 }
 

@@ -28,7 +28,7 @@ export function isWorthWaiting({ backlogs, runSeconds }: Leftovers): boolean {
 
 /** These metrics are about events that are in no backlog. Nobody sees the metrics of a single run, so it reports them itself. */
 const OBSTACLES: readonly (readonly [MetricName, string])[] = [
-  ['LostEvents', 'events are in no queue, because they were written while the trigger was off. See "outbox doctor"'],
+  ['LostEvents', 'events are in no queue and have no record of delivery. See "outbox doctor"'],
   ['RefusedRows', 'rows of an adopted table have not become events. See "outbox status"'],
   ['DebeziumLogDown', 'the records for Debezium do not reach the log of the database. See "outbox status"'],
 ]

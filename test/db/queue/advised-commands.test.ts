@@ -6,8 +6,9 @@ import { handleCall } from '../../../src/console/handlers.js'
 import { usingDatabase } from '../../../src/db/open-database.js'
 import type { CallName } from '../../../src/console/contract.js'
 import { fakeTerminal } from '../../support/commands/fake-terminal.js'
+import { blocksBelow } from '../../support/commands/manual-steps.js'
 import { freshDatabase } from '../../support/database/postgres.js'
-import { failed, mysqlQueueRig, queueRig } from '../../support/database/queue-rig.js'
+import { delivered, failed, ids, mysqlQueueRig, queueRig, retryAfter } from '../../support/database/queue-rig.js'
 
 const mysqlUrl = inject('mysqlUrl') as string | undefined
 const url = mysqlUrl ?? (await freshDatabase('advised_commands')).url()
@@ -20,11 +21,13 @@ beforeEach(async () => {
   for (const totals of [null, {}]) await store.recordPass({ id, kind: 'relay', totals })
 })
 
-async function outbox(...args: readonly string[]): Promise<string> {
+async function run(...args: readonly string[]) {
   const terminal = fakeTerminal({ environment: { OUTBOX_DATABASE_URL: url } })
-  await runCli(args, terminal)
-  return terminal.outText()
+  const code = await runCli(args, terminal)
+  return { code, out: terminal.outText(), err: terminal.errText() }
 }
+
+const outbox = async (...args: readonly string[]): Promise<string> => (await run(...args)).out
 
 const callConsole = <Name extends CallName>(name: Name, request: object) =>
   usingDatabase({ kind: 'direct', url }, async (database) => {
@@ -76,7 +79,9 @@ test('status names the type that makes up a backlog before it advises anything e
   await write('Later', null, 200, { destination: 'queue', inMs: 60_000 })
   await makeLate()
   const status = await outbox('status')
-  expect(status).toMatch(/- 90 % of the oldest waiting events have the type PriceChanged\n[^]*Action required: if a service has/)
+  expect(status).toMatch(
+    /a sample of the oldest waiting events, 90% have the type PriceChanged\.[^]*Action required: if a service has/,
+  )
   expect(status).toMatch(/^bus .* up\nqueue .* delayed$/m)
   expect((await callConsole('now', {})).states).toMatchObject([{ text: 'up' }, { text: 'delayed' }])
 
@@ -94,4 +99,84 @@ test('a second pause says who holds the first, and why', async () => {
   const second = { changed: false, heldBy: { actor: 'bob', reason: 'upkeep' } }
   expect(JSON.parse(await outbox('pause', 'queue', '--reason', 'wrong prices', '--json'))).toMatchObject(second)
   expect(await callConsole('pause', { ...pause, reason: 'wrong prices', request: randomUUID() })).toMatchObject(second)
+})
+
+test('a discard advises a pause only if relays can send its events between batches', async () => {
+  await write('A', 'k', 1, { destination: 'queue' })
+  await settle('queue', await claim('queue'), invalid)
+  await write('A', 'k', 3, { destination: 'queue' })
+  await write('A', null, 2, { destination: 'nowhere' })
+  await write('A', null, 2, { destination: 'bus', inMs: 60_000 })
+  const discard = (flags: string) => run('discard', '--limit', '1', ...flags.split(' '))
+  for (const flags of ['--key k --limit 4', '--destination nowhere', '--status scheduled', '--key other'])
+    expect((await discard(`${flags} --dry-run`)).err, flags).not.toContain('pause')
+  for (const flags of ['--dry-run', '--reason wrong'])
+    expect(await discard(`--key k ${flags}`)).toMatchObject({ code: 0, err: expect.stringContaining('pause "queue" before') })
+
+  await outbox('pause', 'queue', '--reason', 'as advised')
+  expect((await discard('--key k --dry-run')).err).not.toContain('pause')
+})
+
+test('a discard with --limit all advises a pause before its first batch', async () => {
+  await write('A', null, 5001)
+  const { code, err } = await run('discard', '--all', '--limit', 'all', '--reason', 'wrong')
+  expect(code).toBe(0)
+  expect(err).toMatch(/^outbox: pause "bus", "queue" before you continue.*\n.*discarded so far/)
+})
+
+test('doctor and status warn that a repair sends discarded events whose receipts were deleted', async () => {
+  await write('A')
+  await rig.act('discard', {})
+  await query('DELETE FROM outbox.receipts')
+  for (const command of ['doctor', 'status'])
+    expect(await outbox(command)).toMatch(/receipts table.* discarded events[^]*outbox doctor --repair --reason "\.\.\."/)
+})
+
+const lockRow = "UPDATE outbox.destinations SET failures = 1 WHERE name = 'queue'"
+const rebuild = { postgres: 'VACUUM FULL outbox.receipts', mysql: 'ALTER TABLE outbox.receipts FORCE' }[rig.engine]
+
+test.for([
+  { lock: 'row', holds: lockRow, waits: lockRow, commands: [] },
+  { lock: 'table', holds: 'SELECT COUNT(*) FROM outbox.receipts', waits: rebuild, commands: ['status', 'doctor'] },
+])('the runbook finds the session behind a $lock lock, and a timeout points to it', async ({ lock, holds, waits, commands }) => {
+  const heading = 'A database lock blocks the outbox'
+  const [postgres = '', mysql = ''] = blocksBelow('docs/reference/runbook.md', `### ${heading}`, 'sql')
+  const [holder, waiter] = [await rig.openSession(), await rig.openSession()]
+  await holder.query('BEGIN')
+  await holder.query(holds)
+  const waiting = waiter.query(waits)
+  try {
+    const blocker = { id: holder.backend, ...(rig.engine === 'mysql' && { blocks_rows: Number(lock === 'row') }) }
+    const findBlockers = () => query({ postgres, mysql }[rig.engine])
+    await expect.poll(findBlockers, { interval: dialect.lockWaitEveryMs }).toMatchObject([blocker])
+    for (const { code, out, err } of await Promise.all(commands.map((command) => run(command, '--timeout', '2'))))
+      expect([code, out + err]).toEqual([1, expect.stringContaining(heading)])
+  } finally {
+    await holder.query('ROLLBACK')
+    await waiting
+  }
+})
+
+test('after one failed request, the advised retry agrees with its dry run and overtakes the backlog in key order', async () => {
+  const ofKey = await write('A', 'k', 3, { destination: 'queue' })
+  const [other] = await write('A', null, 1, { destination: 'queue' })
+  const request = await claim('queue')
+  ofKey.push(...(await write('A', 'k', 1, { destination: 'queue' })))
+  await write('Backlog', null, 200, { destination: 'queue' })
+  await settle('queue', request, retryAfter(0))
+  await query(`UPDATE outbox.queue SET due_at = ${dialect.now} - ${dialect.ms(3_600_000)}`)
+  const deliver = async () => {
+    const events = await claim('queue', { maxRows: 2 })
+    await settle('queue', events, delivered)
+    return ids(events)
+  }
+  expect(await deliver()).not.toContain(other)
+  expect(await outbox('status')).toMatch(/2 events are waiting for a retry[^]*unless the error was temporary/)
+
+  const retry = await advised('retry')
+  expect(await outbox(...retry, '--dry-run')).toMatch(/^4 events would be queued/)
+  expect(await outbox(...retry)).toMatch(/^4 events queued/)
+  const sent = [...(await deliver()), ...(await deliver()), ...(await deliver()), ...(await deliver())]
+  expect(sent).toContain(other)
+  expect(sent.filter((id) => ofKey.includes(id)).slice(0, 3)).toEqual(ofKey.slice(0, 3))
 })

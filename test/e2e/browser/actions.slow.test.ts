@@ -1,5 +1,8 @@
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { runCli } from '../../../src/cli/main.js'
+import { fakeTerminal } from '../../support/commands/fake-terminal.js'
+import { wordsOf } from '../../support/commands/manual-steps.js'
 import { copyWith, startBrowser } from '../../support/console/browser.js'
 import { startIncident, type Incident } from '../../support/console/incident.js'
 
@@ -292,4 +295,58 @@ test('an erasure shows a preview, asks for the count, and keeps the value out of
 
   await open('#/acts')
   await page.getByRole('row').filter({ hasText: 'request 88' }).getByText('by containing, 2 never delivered').waitFor()
+})
+
+test('a replay shows its command from the start, which finishes it without repeating an event', async () => {
+  await incident.query(`INSERT INTO outbox.events (event_type, destination, payload)
+    SELECT 'BonusEarned', 'bus', '{}' FROM generate_series(1, 1001)`)
+  const drained = () =>
+    expect
+      .poll(() => incident.query("SELECT 1 FROM outbox.queue WHERE event_type = 'BonusEarned' LIMIT 1"), { timeout: 60_000 })
+      .toEqual([])
+  await drained()
+  const tab = await browser.newPage({ permissions: ['clipboard-read', 'clipboard-write'] })
+  onTestFinished(() => tab.close())
+  await open('#/events?status=delivered&type=BonusEarned', tab)
+  await tab.getByRole('button', { name: 'Replay…' }).click()
+  await tab.getByLabel('handle all of them once more').check()
+  await tab.getByText('an inbox before 0.9.0').waitFor()
+  await tab.getByLabel('Reason', { exact: true }).fill('uncredited')
+  await tab.getByLabel('Type 1001 to confirm').fill('1001')
+  let release = (): void => undefined
+  const released = new Promise<void>((resolve) => (release = resolve))
+  await tab.route('**/api/act', (route) => released.then(() => route.continue()))
+  await tab.getByRole('button', { name: 'Replay 1,001 events' }).click()
+  await tab.getByText('0 of 1,001 events').waitFor()
+  const command = await copyWith(tab, 'Copy')
+  await tab.getByRole('button', { name: 'Stop', exact: true }).click()
+  release()
+  await tab.getByText('751 events were left alone').waitFor()
+  expect(await tab.getByRole('dialog').innerText()).toContain(command)
+  await drained()
+
+  const terminal = fakeTerminal({ environment: { OUTBOX_DATABASE_URL: incident.stack.description.databaseUrl } })
+  expect(await runCli(wordsOf(command).slice(1), terminal)).toBe(0)
+  await drained()
+  const replays = await incident.query(`SELECT replay_id, count(*)::int AS copies, count(DISTINCT event_id)::int AS events
+    FROM outbox.receipts WHERE event_type = 'BonusEarned' AND replay_id IS NOT NULL GROUP BY replay_id`)
+  expect(replays).toMatchObject([{ copies: 1001, events: 1001 }])
+  await open('#/acts', tab)
+  await tab
+    .getByText(`once more, replay ID ${String(replays[0]?.['replay_id'])}`)
+    .nth(1)
+    .waitFor()
+})
+
+test('the preview of a discard advises a pause if it can unblock events that match', async () => {
+  await incident.query(`INSERT INTO outbox.events (event_type, destination, ordering_key, payload)
+    SELECT 'Blocked', 'bus', 'tenant-1', '{}' FROM generate_series(1, 1001);
+    UPDATE outbox.queue SET next_at = NULL, failed_at = due_at
+    WHERE seq = (SELECT min(seq) FROM outbox.queue WHERE event_type = 'Blocked')`)
+  await open('#/events?status=failed&type=Blocked')
+  await page.getByRole('button', { name: 'Discard' }).click()
+  await page.getByText('include them or pause the destination first').waitFor()
+  await page.getByRole('button', { name: 'Include them' }).click()
+  await page.getByLabel('Type 1001 to confirm').waitFor()
+  expect(await page.getByRole('dialog').innerText()).toContain('Pause "bus" before you continue')
 })

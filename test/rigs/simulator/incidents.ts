@@ -189,7 +189,7 @@ const rejections: readonly Incident[] = [
     lookAfter: 1,
     cause: 'events-failed',
     evidence: /event \S+ failed/,
-    advice: /Discard the event.*\noutbox discard --id/,
+    advice: /Check whether .* discard the event.*\noutbox discard --id/,
   },
   {
     name: 'an event type that is too long, and no other traffic',
@@ -198,7 +198,7 @@ const rejections: readonly Incident[] = [
     lookAfter: 1,
     cause: 'events-failed',
     evidence: /event \S+ failed/,
-    advice: /Discard the event.*\noutbox discard --id/,
+    advice: /Check whether .* discard the event.*\noutbox discard --id/,
     excluded: /as a whole/,
   },
   {
@@ -218,7 +218,7 @@ const rejections: readonly Incident[] = [
     lookAfter: 52,
     cause: 'poison-event',
     evidence: /3 relays in a row crashed/,
-    advice: /give the relay more memory. Only if it still crashes, discard the event\noutbox discard --id/,
+    advice: /database lock .* Discard the event only if .*\noutbox discard --id/,
   },
 ]
 

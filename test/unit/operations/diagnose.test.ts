@@ -142,7 +142,7 @@ test('a rejection at a destination that is up is reported at once, not after the
   const refused = { ...cause, errorCode: 'AccessDenied', error: 'no', oldestMs: nowMs - 120_000 }
   expect(problems({ causes: [refused] })).toEqual([
     `overdue problem: AccessDenied at "orders"
-- event ${id} is rejected repeatedly, for 2 minutes
+- event ${id} is waiting for a retry, due for 2 minutes
 - the last error: no
 Action required: grant the permission that the error names, in the relay's role or in the destination's policy. Then retry the events
 outbox retry --id ${id} --destination orders --status pending --reason "..."`,

@@ -1,5 +1,5 @@
 import { type ActionCounts, addCounts } from '../../../store/actions/action-counts.js'
-import type { Intent } from '../../contract.js'
+import { type Intent, maxBatchSize } from '../../contract.js'
 import { call, NoReplyError } from '../shared/call.js'
 
 export interface Plan {
@@ -19,7 +19,6 @@ export interface Progress {
   readonly counts?: ActionCounts
 }
 
-const maxBatchSize = 1000
 /** A send changes little in each row, and has no rate limit. */
 const maxSendSize = 10_000
 

@@ -37,6 +37,12 @@ export function FilterWarnings({ intent, preview: { otherStatuses, filterForAll 
           )}
         </p>
       )}
+      {intent.action === 'discard' && chosen === 'failed' && otherStatuses.some(({ status }) => status === 'pending') && (
+        <p>
+          Discarding a failed event unblocks its ordering key. To discard the pending events too, include them or pause the
+          destination first.
+        </p>
+      )}
     </>
   )
 }
