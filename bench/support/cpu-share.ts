@@ -1,3 +1,5 @@
+import type { ChildProcess } from 'node:child_process'
+import { readFileSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import { stackSettings } from '../../src/config/stack-settings.js'
 import type { BenchTools } from './run.js'
@@ -5,6 +7,8 @@ import type { BenchTools } from './run.js'
 /** Lambda gives a function one vCPU at 1,769 MB, which is what a helper has. */
 const RELAY_CPU_SHARE = stackSettings.relayMemory.default / 1769
 const RUN_MS = 10
+/** Linux reports CPU time in units of 10 ms. */
+const TICK_MS = 10
 
 /** Each stop is in proportion to the time that the processes really ran, because timers are late on a busy machine. */
 export function holdToCpuShare(tools: BenchTools, signalAll: (signal: 'SIGSTOP' | 'SIGCONT') => void): void {
@@ -22,5 +26,30 @@ export function holdToCpuShare(tools: BenchTools, signalAll: (signal: 'SIGSTOP' 
   tools.atEnd(() => {
     ended.abort()
     return holding
+  })
+}
+
+/**
+ * Stops a process whenever it has used more than the relay's CPU share, like a cgroup quota. It counts the CPU time of all
+ * threads instead of elapsed time, so other work on the machine has little effect.
+ */
+export function limitCpuTime(tools: BenchTools, child: ChildProcess): void {
+  const usedMs = (): number => {
+    const fields = readFileSync(`/proc/${child.pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? []
+    const [user, system] = fields.slice(11)
+    return TICK_MS * (Number(user) + Number(system))
+  }
+  let last = { atMs: performance.now(), usedMs: usedMs() }
+  let creditMs = 0
+  const timer = setInterval(() => {
+    const now = { atMs: performance.now(), usedMs: usedMs() }
+    creditMs = Math.min(2 * TICK_MS, creditMs + (now.atMs - last.atMs) * RELAY_CPU_SHARE - (now.usedMs - last.usedMs))
+    last = now
+    child.kill(creditMs < 0 ? 'SIGSTOP' : 'SIGCONT')
+  }, RUN_MS)
+  child.once('exit', () => clearInterval(timer))
+  tools.atEnd(() => {
+    clearInterval(timer)
+    return Promise.resolve(child.kill('SIGCONT'))
   })
 }

@@ -1,10 +1,11 @@
-import { fork } from 'node:child_process'
+import { fork, type ChildProcess } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { json } from 'node:stream/consumers'
 import { setTimeout as pause } from 'node:timers/promises'
 import { lambdaEnvironment } from '../../src/local/lambda/environment.js'
+import type { LocalStack } from '../../src/local/stack.js'
 import { root } from '../../scripts/build.mjs'
 import { buildRelease } from '../../test/rigs/releases/build-release.js'
 import { DESTINATION, install, openOutboxes, RELEASE, type Outboxes, type Schema } from './outboxes.js'
@@ -14,7 +15,7 @@ import { startBenchStack } from './stack.js'
 /** These delays approximate AWS. */
 export const CALL_MS = 15
 export const REQUEST_MS = 20
-const NEVER = 86_400
+export const NEVER = 86_400
 
 export interface Usage {
   readonly delivered: number
@@ -37,7 +38,7 @@ export interface Handlers extends Outboxes {
 /** Starts the local Data API and an SQS endpoint, which the built handlers reach with the real AWS SDK. */
 export async function startHandlers(tools: BenchTools): Promise<Handlers> {
   const { stack, query } = await startBenchStack(tools, { relays: 0, periods: { monitor: NEVER, cleanup: NEVER } })
-  const { endpoint, resourceArn, secretArn, database, databaseUrl } = stack.description
+  const { databaseUrl } = stack.description
   await query('DROP SCHEMA outbox CASCADE')
   for (const schema of ['outbox', 'released'] as const) await install('postgres', databaseUrl, schema)
   stack.faults.set({ rules: [{ service: 'rds-data', fault: { kind: 'latency', ms: CALL_MS } }] })
@@ -48,33 +49,48 @@ export async function startHandlers(tools: BenchTools): Promise<Handlers> {
     countCalls: async () => requests + ((await stack.state()).calls['rds-data.ExecuteStatement'] ?? 0),
     async startRelay(schema, environment, commit = schema === 'outbox' ? undefined : RELEASE.commit) {
       const folder = commit === undefined ? root : await buildRelease(commit)
-      const child = fork(new URL('handler-process.mjs', import.meta.url), [`${folder}/dist/lambdas/relay/index.mjs`], {
-        // A function of 256 MB has a small heap. Without a limit, V8 would size it for this machine.
-        execArgv: ['--max-semi-space-size=12', '--max-old-space-size=230'],
-        stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-        env: {
-          ...lambdaEnvironment('relay', endpoint),
-          AWS_ENDPOINT_URL_SQS: sqs,
-          OUTBOX_CLUSTER_ARN: resourceArn,
-          OUTBOX_SECRET_ARN: secretArn,
-          OUTBOX_DATABASE: database,
-          OUTBOX_SCHEMA: schema,
-          OUTBOX_INSTALLATION: 'bench',
-          OUTBOX_PROFILE: 'drain',
-          OUTBOX_DESTINATIONS: JSON.stringify({ [DESTINATION]: { type: 'sqs', queueUrl: `${sqs}/000000000000/bench` } }),
-          ...environment,
-        },
+      const relay = await forkRelay(tools, folder, stack, {
+        AWS_ENDPOINT_URL_SQS: sqs,
+        OUTBOX_SCHEMA: schema,
+        OUTBOX_DESTINATIONS: JSON.stringify({ [DESTINATION]: { type: 'sqs', queueUrl: `${sqs}/000000000000/bench` } }),
+        ...environment,
       })
-      const exited = new AbortController()
-      child.once('exit', () => exited.abort())
-      tools.atEnd(() => Promise.resolve(child.kill()))
-      await once(child, 'message', { signal: exited.signal })
-      return async () => {
-        child.send('invoke')
-        return (await once(child, 'message', { signal: exited.signal }))[0] as Usage
-      }
+      return relay.invoke
     },
   }
+}
+
+/** Loads the relay that's built in `folder` into a new process. Each call to `invoke` drains the queue. */
+export async function forkRelay(
+  tools: BenchTools,
+  folder: string,
+  stack: LocalStack,
+  environment: Readonly<Record<string, string>>,
+): Promise<{ readonly child: ChildProcess; readonly invoke: () => Promise<Usage> }> {
+  const { endpoint, resourceArn, secretArn, database } = stack.description
+  const child = fork(new URL('handler-process.mjs', import.meta.url), [`${folder}/dist/lambdas/relay/index.mjs`], {
+    // A function of 256 MB has a small heap. Without a limit, V8 would size it for this machine.
+    execArgv: ['--max-semi-space-size=12', '--max-old-space-size=230'],
+    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+    env: {
+      ...lambdaEnvironment('relay', endpoint),
+      OUTBOX_CLUSTER_ARN: resourceArn,
+      OUTBOX_SECRET_ARN: secretArn,
+      OUTBOX_DATABASE: database,
+      OUTBOX_INSTALLATION: 'bench',
+      OUTBOX_PROFILE: 'drain',
+      ...environment,
+    },
+  })
+  const exited = new AbortController()
+  child.once('exit', () => exited.abort())
+  tools.atEnd(() => Promise.resolve(child.kill()))
+  await once(child, 'message', { signal: exited.signal })
+  const invoke = async (): Promise<Usage> => {
+    child.send('invoke')
+    return (await once(child, 'message', { signal: exited.signal }))[0] as Usage
+  }
+  return { child, invoke }
 }
 
 /** Accepts every message and stores none, so that it takes little CPU from the relay. */
