@@ -90,7 +90,7 @@ function publisherOf(
   }
 }
 
-/** Each destination gets its own client, so that one which hangs cannot exhaust the sockets of the others. */
+/** Creates a client per destination because each can have its own region and timeout. */
 async function connectAll(settings: PublisherSettings, logger: Pick<Telemetry, 'log'>): Promise<Publishers> {
   const { destinations, source, requestTimeoutMs, store } = settings
   const connected = await Promise.all(

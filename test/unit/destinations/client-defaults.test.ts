@@ -1,0 +1,33 @@
+import { once } from 'node:events'
+import { createServer } from 'node:https'
+import type { AddressInfo } from 'node:net'
+import { GetQueueAttributesCommand, SQSClient } from '@aws-sdk/client-sqs'
+import { expect, it, onTestFinished } from 'vitest'
+import { clientDefaults } from '../../../src/destinations/shared/client-defaults.js'
+import { createCertificateAuthority } from '../../support/network/certificate-authority.js'
+
+it('destinations with the same endpoint share a connection', async () => {
+  const authority = await createCertificateAuthority()
+  const ports = new Set<number | undefined>()
+  const server = createServer(await authority.issue(), (request, response) => {
+    ports.add(request.socket.remotePort)
+    response.end('{}')
+  })
+  onTestFinished(() => {
+    server.close().closeAllConnections()
+    return authority.remove()
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const endpoint = `https://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const credentials = { accessKeyId: 'local', secretAccessKey: 'local' }
+
+  for (const name of ['orders', 'invoices']) {
+    const defaults = clientDefaults({ requestTimeoutMs: 5000 })
+    const { options } = defaults.requestHandler.httpsAgent
+    options.ca = authority.cert
+    onTestFinished(() => void delete options.ca)
+    const client = new SQSClient({ ...defaults, endpoint, credentials, region: 'us-east-1' })
+    await client.send(new GetQueueAttributesCommand({ QueueUrl: `${endpoint}/000000000000/${name}` }))
+  }
+  expect(ports.size).toBe(1)
+})
