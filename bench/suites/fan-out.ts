@@ -83,7 +83,11 @@ function measure({ stack, query }: BenchStack, load: Load, passSeconds: number):
     await query('TRUNCATE outbox.events, outbox.queue, outbox.receipts, outbox.leases')
     await query('SELECT outbox.configure($1, $2)', [JSON.stringify(names.map((name) => ({ name }))), JSON.stringify(routes)])
     const { environment, received } = await startMockQueues(tools, names)
-    const { child, invoke } = await forkRelay(tools, root, stack, { ...environment, OUTBOX_INSTALLATION: 'local', OUTBOX_PASS_SECONDS: String(passSeconds) })
+    const { child, invoke } = await forkRelay(tools, root, stack, {
+      ...environment,
+      OUTBOX_INSTALLATION: 'local',
+      OUTBOX_PASS_SECONDS: String(passSeconds),
+    })
     if (load.warmUp !== undefined) {
       await write(load.warmUp)
       await invoke()
