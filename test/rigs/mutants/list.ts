@@ -7,6 +7,7 @@ import { mutantsOfDebezium } from './debezium.js'
 import { mutantsOfErasure } from './erasure.js'
 import { mutantsOfKafka } from './kafka.js'
 import { mutantsOfKeyBatches } from './key-batches.js'
+import { mutantsOfLargeEvents } from './large-events.js'
 import { mutantsOfTheModel } from './model.js'
 import { mutantsOfMysqlFloors } from './mysql-floors.js'
 import { mutantsOfMysql } from './mysql.js'
@@ -37,6 +38,7 @@ export const mutants: readonly Mutant[] = [
   ...mutantsOfRelays,
   ...mutantsOfWaiting,
   ...mutantsOfKeyBatches,
+  ...mutantsOfLargeEvents,
   ...mutantsOfKafka,
   ...mutantsOfWebhooks,
   ...mutantsOfBuses,

@@ -1,0 +1,65 @@
+import type { Mutant } from './mutant.js'
+
+const SCHEDULER = 'src/core/relay/large-events.ts'
+const DISPATCHER = 'src/core/relay/dispatcher.ts'
+const killedBy = (test: string): Mutant['killers'] => [{ file: 'test/unit/core/large-events.test.ts', test }]
+
+/** These mutants break how destinations share and limit the transfers of large payloads. */
+export const mutantsOfLargeEvents: readonly Mutant[] = [
+  {
+    name: 'unshared-payloads',
+    breaks: 'each destination reads its own copy of a payload',
+    file: SCHEDULER,
+    find: 'if (cached !== undefined) return cached.payload',
+    replace: '',
+    killers: killedBy('are read once for'),
+  },
+  {
+    name: 'unlimited-reads',
+    breaks: 'all destinations read their payloads at the same time',
+    file: SCHEDULER,
+    find: 'mayRead && ',
+    replace: '',
+    killers: killedBy('are read about 2 MB at a time'),
+  },
+  {
+    name: 'send-limit-in-a-process',
+    breaks: 'a relay process sends only 2 MB at a time',
+    file: SCHEDULER,
+    find: 'this.context.limitsLargeSends !== true',
+    replace: 'false',
+    killers: killedBy('applies only on Lambda'),
+  },
+  {
+    name: 'count-hanging-requests',
+    breaks: 'a hanging request blocks other destinations until it times out',
+    file: SCHEDULER,
+    find: 'COUNTED_MS = 2000',
+    replace: 'COUNTED_MS = Infinity',
+    killers: killedBy('lets a hanging destination delay a healthy one'),
+  },
+  {
+    name: 'forget-slow-destinations',
+    breaks: 'each request to a slow destination delays the others again',
+    file: SCHEDULER,
+    find: 'request.countsUntilMs <= clock.nowMs()',
+    replace: 'false',
+    killers: killedBy('remembers slow destinations'),
+  },
+  {
+    name: 'small-events-wait-for-large',
+    breaks: 'small events wait for the send limit',
+    file: DISPATCHER,
+    find: 'undefined ? 0 : 1',
+    replace: 'undefined ? 0 : Infinity',
+    killers: killedBy('delay small events, even behind'),
+  },
+  {
+    name: 'small-events-starve-large',
+    breaks: 'small events take every request while a large event waits',
+    file: DISPATCHER,
+    find: 'undefined ? 0 : 1',
+    replace: 'undefined ? 0 : 0',
+    killers: killedBy('let small events starve a large one'),
+  },
+]
