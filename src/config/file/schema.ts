@@ -83,6 +83,10 @@ export type StackConfig = z.infer<typeof stackConfigSchema>
 export const partialConfigSchema = stackConfigSchema.partial({ installation: true, cluster: true, destinations: true })
 
 export type PartialConfig = Omit<z.infer<typeof partialConfigSchema>, 'routes'> & {
-  /** Maps event types to destinations. The first matching route applies. */
+  /**
+   * Rules that map event types to destinations. The first matching route is used.
+   *
+   * @default - see docs/reference/configuration.md
+   */
   readonly routes?: readonly Route[] | undefined
 }
