@@ -22,6 +22,7 @@ const monthlyPrices = {
   'AWS::SecretsManager::Secret': 0.4,
 }
 const ACU_MINUTE_PRICE = 0.12 / 60
+const ACUS_PER_CORE = 4
 const MINUTES_PER_MONTH = 43_800
 
 /** In a month of development, events arrive at random in the working hours, and each one rings. */
@@ -138,14 +139,26 @@ describe('an installation with two destinations', () => {
   })
 })
 
+/** Returns a number from a table on the performance page. Column 0 follows the row's title. */
+function publishedFigure(title: string, column: number): number {
+  const rows = readFileSync('docs/reference/performance.md', 'utf8').split('\n')
+  return Number(rows.find((row) => row.startsWith(`| ${title} |`))?.split('|')[column + 2])
+}
+const countAt100 = (title: string) => publishedFigure(`${title} per second`, 2)
+
+it('the documented cost of database CPU follows from the published calls and CPU times', () => {
+  const cpuMs = (title: string) => publishedFigure(title, 0)
+  const relayMs = (countAt100('Data API calls') / 2) * (cpuMs('Claim four events') + cpuMs('Settle four events'))
+  const cores = (relayMs + 100 * cpuMs('Write one event')) / 1000
+  const dollars = 5 * Math.round((cores * ACUS_PER_CORE * ACU_MINUTE_PRICE * MINUTES_PER_MONTH) / 5)
+  expect(readFileSync('docs/reference/cost.md', 'utf8')).toContain(
+    `${cores.toFixed(2)} of a PostgreSQL core, or roughly ${dollars} USD`,
+  )
+  expect(readFileSync('README.md', 'utf8')).toContain(`${dollars} USD for database CPU`)
+})
+
 it('a steady stream has the documented cost, by the calls that the simulator counts', () => {
-  const countAt100 = (row: string) =>
-    Number(
-      new RegExp(`^\\| ${row} a second \\| \\d+ \\| \\d+ \\| (\\d+)`, 'm').exec(
-        readFileSync('docs/reference/performance.md', 'utf8'),
-      )?.[1],
-    )
-  const perSecond = { dataApi: countAt100('Data API calls') * prices.dataApiCall, sqs: countAt100('requests to SQS') * 0.4e-6 }
+  const perSecond = { dataApi: countAt100('Data API calls') * prices.dataApiCall, sqs: countAt100('SQS requests') * 0.4e-6 }
   const perMillion = (dollars: number) => ((dollars / 100) * 1e6).toFixed(2)
   const perMonth = (dollars: number) => (dollars * 60 * MINUTES_PER_MONTH).toFixed(0)
   const page = readFileSync('docs/reference/cost.md', 'utf8')
