@@ -64,7 +64,10 @@ export const addMissingGrant: ExplainFailure = async (error, sql, connection) =>
   if (grant === undefined) return
   const grantee = String(found?.['grantee'] ?? '<its role>')
   // On MySQL, a role that is granted directly to a user is inactive until it's a default role.
-  const activation = grant === 'outbox_writer' && grantee.includes("'@'") ? `; SET DEFAULT ROLE ALL TO ${grantee}` : ''
+  const activation =
+    grant === 'outbox_writer' && grantee.includes("'@'")
+      ? `; SET DEFAULT ROLE ALL TO ${grantee} /* applies to new sessions only */`
+      : ''
   error.message = error.message.replace(GENERAL_ADVICE, () => `run GRANT ${grant} TO ${grantee}${activation}`)
 }
 

@@ -240,6 +240,9 @@ export function describeDataApiService(
       const write = () => createDataApiDatabase({ client, ...targetOf(login) }).transaction((tx) => outbox.write(tx, [event]))
       const [, advice = ''] = /run (GRANT .*)/.exec(await write().then(() => '', String)) ?? []
       for (const sql of advice.split('; ')) await owner.query(sql)
+      expect(advice).toContain('new sessions')
+      for (const { id } of await owner.query(`SELECT id AS id FROM information_schema.processlist WHERE user = '${login}'`))
+        await owner.query(`KILL ${String(id)}`)
       await write()
       expect(await counts()).toEqual([0, 1])
     })
