@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { fromAmqp, fromKafka, fromVerifiedWebhook, InvalidEventError } from '../../../src/client/drivers/exports.js'
+import { REPLAY_ID_HEADER } from '../../../src/core/model/received-event.js'
 
 const id = '0197f3a2-5b1c-7d3e-8f00-0123456789ab'
 const type = 'Größe geändert'
@@ -82,3 +83,29 @@ it.each(
   expect(read).toThrow(InvalidEventError)
   expect(read).not.toThrow('private')
 })
+
+it.each([undefined, '0197f3a2-5b1c-7d3e-8f00-000000000001'])(
+  'a parsed CloudEvent keeps its class with replay ID %s',
+  (replayId) => {
+    class Parsed {
+      readonly specversion = '1.0'
+      readonly id = id
+      readonly type = type
+      readonly #data = data
+      get data() {
+        return this.#data
+      }
+      customer() {
+        return this.#data.customer
+      }
+    }
+    const value = Object.freeze(new Parsed())
+    const event = fromKafka({ value, headers: { [REPLAY_ID_HEADER]: replayId } })
+
+    expect(event).toBeInstanceOf(Parsed)
+    expect(event === value).toBe(replayId === undefined)
+    expect([event.data, (event as Parsed).customer()]).toEqual([data, data.customer])
+    // A typed handler receives a copy like this one.
+    expect({ ...event }).toEqual({ specversion: '1.0', id, type, replayid: replayId })
+  },
+)
