@@ -149,6 +149,20 @@ test.runIf(isMysql).for(named('mysql2', 'Drizzle'))(
   },
 )
 
+test.runIf(isMysql).for(named('mysql2', 'Drizzle'))(
+  "no statement commits after Aurora's transaction timeout, with $name",
+  async (driver) => {
+    const id = ++lastId
+    const handled = driver.inbox.handle(`message/${id}`, async (tx) => {
+      // Only Aurora has this timeout, so imitate its rollback and its error.
+      await driver.send(tx, 'ROLLBACK')
+      await driver.send(tx, "SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 63952").catch(() => driver.send(tx, insertRow(id)))
+    })
+    await expect(handled).rejects.toMatchObject({ code: 'TransactionOver' })
+    expect(await database.storedBy(id)).toEqual([])
+  },
+)
+
 test.runIf(isMysql)('no statement commits after a deadlock in a version of mysql2 that keeps no serverStatus', async () => {
   const id = ++lastId
   const pool = mysql.createPool(database.url)

@@ -4,6 +4,8 @@ import type { Connection, ResultSetHeader } from 'mysql2/promise'
 export const IN_TRANSACTION = 1
 const AUTOCOMMIT = 2
 const DEADLOCK = 1213
+/** Aurora's transaction timeout is handled as a deadlock because it also rolls back the transaction and keeps the connection. */
+const TRANSACTION_TIMEOUT = 63952
 
 /** These members of mysql2's inner connection are not documented, and older versions lack `serverStatus`. */
 interface InnerConnection {
@@ -101,4 +103,6 @@ function countErrors(inner: InnerConnection): ErrorCount {
 
 /** An error's number follows the byte that marks its packet. mysql2's own method would consume the packet. */
 const isDeadlock = (packet: Packet | undefined): boolean =>
-  packet?.isError?.() === true && packet.offset !== undefined && packet.buffer?.readUInt16LE(packet.offset + 1) === DEADLOCK
+  packet?.isError?.() === true &&
+  packet.offset !== undefined &&
+  [DEADLOCK, TRANSACTION_TIMEOUT].includes(packet.buffer?.readUInt16LE(packet.offset + 1) ?? 0)

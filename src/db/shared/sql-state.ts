@@ -37,6 +37,7 @@ const kindByNumber: Readonly<Record<number, SqlFailureKind>> = {
   1305: 'rolled-back', // no such function: a migration may be about to create it
   3024: 'rolled-back', // max_execution_time
   3572: 'rolled-back', // NOWAIT
+  63952: 'rolled-back', // aurora_transaction_timeout
 }
 
 const ROUTINE_ACCESS_DENIED = 1370

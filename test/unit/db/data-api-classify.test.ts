@@ -158,6 +158,7 @@ describe('classification by SQLSTATE', () => {
     expect(judged(thrown('DatabaseErrorException', 'Deadlock found; Error code: 1213; SQLState: 40001'))).toBe(
       'rolled-back, backoff',
     )
+    expect(judged(thrown('BadRequestException', 'Database error code: 63952. Message: timeout'))).toBe('rolled-back, backoff')
     expect(judged(thrown('DatabaseErrorException', 'Something; Error code: 1105; SQLState: HY000'))).toBe('permanent, never')
   })
 })
