@@ -1,5 +1,6 @@
 import { OutboxError } from '../../core/model/errors.js'
 import type { SqlExecutor } from '../../core/ports/index.js'
+import { errorLine } from '../../operations/format/error-line.js'
 import { readSessionUser } from '../../store/meta/server.js'
 import { regionOf, type Connection } from '../options/connection.js'
 
@@ -12,7 +13,7 @@ export async function readActor({ databaseOptions }: Connection, database: SqlEx
 /**
  * Returns the caller's ARN from STS. The client is loaded lazily, because read-only commands do not need it.
  *
- * @throws OutboxError if STS returns no ARN
+ * @throws OutboxError if STS fails or returns no ARN
  */
 async function callerArn(region: string): Promise<string> {
   const { GetCallerIdentityCommand, STSClient } = await import('@aws-sdk/client-sts')
@@ -21,7 +22,11 @@ async function callerArn(region: string): Promise<string> {
     requestHandler: { connectionTimeout: 3_000, requestTimeout: 5_000, throwOnRequestTimeout: true },
   })
   try {
-    const { Arn } = await client.send(new GetCallerIdentityCommand({}))
+    const { Arn } = await client.send(new GetCallerIdentityCommand({})).catch((cause: unknown) => {
+      throw new OutboxError('NoIdentity', `could not get your identity from AWS STS for the audit log: ${errorLine(cause)}`, {
+        cause,
+      })
+    })
     if (Arn === undefined) throw new OutboxError('NoIdentity', 'STS returned no caller identity, which the audit log requires')
     return Arn
   } finally {

@@ -1,23 +1,33 @@
 import { SqlError } from '../../core/model/errors.js'
 import { printable } from './escape.js'
 
+const undefinedSchemaCodes: readonly unknown[] = ['3F000', 1049, 1044]
 /** The codes of both databases for an undefined table, function or schema. */
-const undefinedObjectCodes: readonly unknown[] = ['42P01', '42883', '3F000', 1146, 1305, 1049, 1044]
+const undefinedObjectCodes: readonly unknown[] = ['42P01', '42883', 1146, 1305, ...undefinedSchemaCodes]
 
 /** Advice for errors of the AWS SDK that the user can fix at once. */
 const hints: Readonly<Record<string, string>> = {
   CredentialsProviderError: '(set AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY)',
 }
 
-/** Tells whether a statement failed because the outbox has not been migrated. */
+/** Returns whether a statement failed because a table, function or schema doesn't exist. */
 export function isMissingSchema(error: unknown): boolean {
   return error instanceof SqlError && undefinedObjectCodes.includes(error.errorNumber ?? error.sqlState)
+}
+
+/** Returns whether the schema or its `meta` table is missing. Any other missing object may be one that a user's trigger needs. */
+function hasNoOutbox(error: SqlError): boolean {
+  return (
+    undefinedSchemaCodes.includes(error.errorNumber ?? error.sqlState) ||
+    (isMissingSchema(error) && /\.meta\b/.test(error.message))
+  )
 }
 
 /** Describes an error in one line, without a stack trace. */
 export function errorLine(error: unknown): string {
   if (!(error instanceof Error)) return oneLine(String(error))
-  if (isMissingSchema(error)) return `there is no outbox here, run "outbox migrate": ${oneLine(error.message)}`
+  if (error instanceof SqlError && hasNoOutbox(error))
+    return `there is no outbox here, run "outbox migrate": ${oneLine(error.message)}`
   return oneLine(`${error.message} ${hints[error.name] ?? ''}`)
 }
 

@@ -23,6 +23,17 @@ describe("a command's failure", () => {
     }
   })
 
+  it.each([
+    [{ sqlState: '42P01' }, 'relation "ddl_log" does not exist'],
+    [{ sqlState: '42P01' }, 'relation "public.meta_changes" does not exist'],
+    [{ sqlState: '42883' }, 'function log_change() does not exist'],
+    [{ errorNumber: 1146 }, "Table 'shop.changes' doesn't exist"],
+    [{ errorNumber: 1305 }, 'PROCEDURE shop.log_change does not exist'],
+  ])('does not report a missing outbox when a trigger fails with %j: %s', (codes, message) => {
+    const error = new SqlError('permanent', message, { errorName: 'DatabaseError', ...codes })
+    expect(describeFailure(error)).toEqual({ line: message, code: exitCode.schema })
+  })
+
   it('is a plain failure otherwise', () => {
     expect(describeFailure(sqlError('42501', 'permission denied'))).toEqual({ line: 'permission denied', code: exitCode.failed })
     expect(describeFailure(sqlError(undefined, 'no such secret')).code).toBe(exitCode.failed)
