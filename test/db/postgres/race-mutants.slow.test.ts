@@ -1,8 +1,10 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { mutantsOfActions } from '../../rigs/mutants/actions.js'
 import { mutated } from '../../rigs/mutants/mutant.js'
 import { rulesOfTheQueue } from '../../rigs/mutants/queue.js'
 import { startPostgres, type LocalPostgres } from '../../../src/local/postgres/server.js'
 import { queueRig } from '../../support/database/queue-rig.js'
+import { REROUTE_TARGET } from '../races/race-ledger.js'
 import { runRace } from '../races/race.js'
 
 // These tests check the race itself: it must notice each broken rule. One engine is enough for that, and PostgreSQL is faster.
@@ -27,8 +29,16 @@ const symptoms: Record<(typeof rulesOfTheQueue)[number]['name'], RegExp> = {
   'wake-nobody': /^is parked, though it is the head of its key/,
 }
 
-test.each(rulesOfTheQueue)('the race reports the expected violation for the mutant $name', { timeout: 300_000 }, async (rule) => {
-  const symptom = symptoms[rule.name]
+const rules = [
+  ...rulesOfTheQueue.map((rule) => ({ ...rule, symptom: symptoms[rule.name] })),
+  ...['reroute-past-a-moved-event', 'reroute-past-an-event-in-flight'].map((name) => ({
+    ...mutantsOfActions.find((mutant) => mutant.name === name)!,
+    symptom: new RegExp(`^out of order: .* at ${REROUTE_TARGET} arrived`),
+  })),
+]
+
+test.each(rules)('the race reports the expected violation for the mutant $name', { timeout: 300_000 }, async (rule) => {
+  const { symptom } = rule
   const rig = queueRig(postgres.url(), (schema) => mutated(rule, schema))
   const found: string[] = []
   // A busy machine gets little done in 2 s, so a race that misses the symptom is followed by one that is twice as long.

@@ -5,11 +5,19 @@ export const ROUTES = [
   { eventType: 'One', to: 'a' },
   { eventType: 'Two', to: ['b', 'c'], onFailure: 'skip' },
   { eventType: 'All', to: ['a', 'b', 'c'] },
+  { eventType: 'Stranded', to: 'idle' },
 ] as const
 export type EventType = (typeof ROUTES)[number]['eventType'] | 'Late'
 /** Events of type `Late` have no route at first. */
 export const LATE_ROUTE = { eventType: 'Late', to: 'a' } as const
-export const DESTINATIONS = ['a', 'b', 'c'] as const
+/** Only whole-key reroutes send events here, so it has no events of its own for them to overtake. */
+export const REROUTE_TARGET = 'd'
+/** Reroutes of a single event go to one of these destinations. */
+export const ROUTED_DESTINATIONS: readonly string[] = ['a', 'b', 'c']
+/** The destinations that relays deliver to. */
+export const DESTINATIONS = [...ROUTED_DESTINATIONS, REROUTE_TARGET]
+/** No relay serves the last two, so their events wait for a reroute. */
+export const CONFIGURED = [...DESTINATIONS, 'idle', 'aside']
 
 /** What services were told, and what destinations saw. */
 export class RaceLedger {
@@ -42,18 +50,25 @@ export class RaceLedger {
     )
     const released = await query<{ id: string }>(`SELECT x.id FROM (${dialect.acted}) x WHERE x.action = 'release'`)
     const free = new Set(released.map(({ id }) => id))
-    for (const { id, outcome } of receipts) if (outcome === 'discarded' || outcome === 'rerouted') free.add(id)
+    for (const { id, outcome } of receipts) if (outcome === 'discarded') free.add(id)
+    const reroutes = receipts.filter(({ outcome, replay_id: replayId }) => outcome === 'rerouted' && replayId === null)
+    // At the source, the key continues without a rerouted event. The event's other destinations must still keep the order.
+    const vacated = new Set(reroutes.map(({ id, destination }) => entryName(id, destination)))
+    // A reroute by ID separates an event from its key. All other events must reach the target in order, even across batches.
+    const movedWithKey = new Set(reroutes.filter(({ sent_to: to }) => to === REROUTE_TARGET).map(({ id }) => id))
+    for (const { id, sent_to: to } of reroutes) if (ROUTED_DESTINATIONS.includes(to ?? '')) movedWithKey.delete(id)
     const byId = new Map(events.map((event) => [event.id, event]))
     const exitOf = exitsOf(receipts)
     // The poison events were written before the race, and have no key.
     const inOrder = [...new Set([...this.commits, ...byId.keys()])].flatMap((id) => byId.get(id) ?? [])
     const entries = inOrder.flatMap(({ id, type, key }) => {
       const { to } = [...ROUTES, LATE_ROUTE].find(({ eventType }) => eventType === type) ?? LATE_ROUTE
-      return [to].flat().map((destination): LedgerEntry => {
+      return [to, movedWithKey.has(id) ? REROUTE_TARGET : []].flat().map((destination): LedgerEntry => {
+        const place = entryName(id, destination)
         // An operator may have taken the event from the queue of unrouted ones before it got its route.
         const exit = exitOf(id, destination) ?? (exitOf(id, '') === undefined ? undefined : 'removed')
         // No order is promised for what operators let others pass, what got its route late, and what failed on a route that skips.
-        const isUnordered = free.has(id) || type === 'Late' || (type === 'Two' && this.failed.has(entryName(id, destination)))
+        const isUnordered = free.has(id) || vacated.has(place) || type === 'Late' || (type === 'Two' && this.failed.has(place))
         const arrival = exit === undefined ? undefined : this.#arrivals.of(id, destination)
         return { id, destination, key: isUnordered ? null : key, arrival, isRemoved: exit === 'removed' }
       })

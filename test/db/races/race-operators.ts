@@ -1,4 +1,4 @@
-import { DESTINATIONS, LATE_ROUTE, ROUTES } from './race-ledger.js'
+import { CONFIGURED, LATE_ROUTE, ROUTED_DESTINATIONS, ROUTES } from './race-ledger.js'
 import type { Race } from './race.js'
 
 /** What an operator, a deployment and a cleanup do beside the relays, one thing at a time. */
@@ -13,7 +13,7 @@ export async function operate(race: Race): Promise<void> {
   await act(race, 'release', { ids: failed.slice(6, 8) })
   await act(race, 'discard', { ids: failed.slice(8) })
   const waiting = await idsOf(race, `SELECT event_id AS id FROM outbox.queue ORDER BY ${random} LIMIT 3`)
-  await act(race, 'reroute', { ids: waiting.slice(0, 1), to: DESTINATIONS[Math.floor(race.random() * 3)] }, 0.3)
+  await act(race, 'reroute', { ids: waiting.slice(0, 1), to: ROUTED_DESTINATIONS[Math.floor(race.random() * 3)] }, 0.3)
   await act(race, 'discard', { ids: waiting.slice(1, 2) }, 0.3)
   await act(race, 'acknowledge', { ids: waiting.slice(2) }, 0.3)
   await act(race, 'send', {}, 0.3)
@@ -23,7 +23,7 @@ export async function operate(race: Race): Promise<void> {
   }
   if (race.injects(0.1)) {
     const routes = race.random() < 0.5 ? ROUTES : [...ROUTES, LATE_ROUTE]
-    await settled(race, race.rig.configure(DESTINATIONS, routes))
+    await settled(race, race.rig.configure(CONFIGURED, routes))
     race.count('deployments')
   }
 }
@@ -52,7 +52,7 @@ export async function idsOf(race: Race, sql: string): Promise<readonly string[]>
 }
 
 /** What it returns; undefined if the server is down. */
-async function settled<Value>(race: Race, call: Promise<Value>): Promise<Value | undefined> {
+export async function settled<Value>(race: Race, call: Promise<Value>): Promise<Value | undefined> {
   try {
     return await call
   } catch (error) {

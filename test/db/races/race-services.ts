@@ -7,12 +7,23 @@ import type { Race } from './race.js'
 const KEYS = 1000
 const TYPES: readonly EventType[] = ['One', 'Two', 'All', 'One', 'Two', 'All', 'Late']
 
+/** Chooses the event type and the ordering keys for one INSERT. */
+export type Workload = (random: () => number) => { readonly type: EventType; readonly keys: readonly (string | null)[] }
+
+const mixedWorkload: Workload = (random) => ({
+  type: TYPES[Math.floor(random() * TYPES.length)]!,
+  // Some keys are busier than others.
+  keys: Array.from({ length: 1 + Math.floor(random() * 8) }, () =>
+    random() < 0.1 ? null : `k${Math.floor(random() ** 3 * KEYS)}`,
+  ),
+})
+
 /** A service: one transaction after the other, until the load ends. */
-export async function write(race: Race): Promise<void> {
+export async function write(race: Race, workload = mixedWorkload): Promise<void> {
   while (race.isUnderLoad) {
     const client = await race.rig.connect().catch(() => undefined)
     let error: unknown
-    if (client !== undefined) error = await transaction(race, client).catch((cause: unknown) => cause)
+    if (client !== undefined) error = await transaction(race, client, workload).catch((cause: unknown) => cause)
     client?.end(error !== undefined) // an open transaction ends with its connection
     // two keys in opposite order
     const isDeadlock = ['40P01', 'ER_LOCK_DEADLOCK'].includes(String((error as { readonly code?: string } | undefined)?.code))
@@ -23,16 +34,14 @@ export async function write(race: Race): Promise<void> {
   }
 }
 
-async function transaction(race: Race, client: ServiceConnection): Promise<undefined> {
+async function transaction(race: Race, client: ServiceConnection, workload: Workload): Promise<undefined> {
   const { ledger, random } = race
   const ids: string[] = []
   await client.query('BEGIN')
   for (let statement = 0; statement < (random() < 0.2 ? 3 : 1); statement++) {
-    const type = TYPES[Math.floor(random() * TYPES.length)]
-    // some keys are busier than others
-    const keys = Array.from({ length: 1 + Math.floor(random() * 8) }, () => `k${Math.floor(random() ** 3 * KEYS)}`)
-    const rows = keys.map((key) => ({ id: nextEventId(), key: random() < 0.1 ? null : key }))
-    const values = rows.map(({ id, key }) => `('${id}', '${type ?? ''}', ${key === null ? 'NULL' : `'${key}'`}, '{}')`)
+    const { type, keys } = workload(random)
+    const rows = keys.map((key) => ({ id: nextEventId(), key }))
+    const values = rows.map(({ id, key }) => `('${id}', '${type}', ${key === null ? 'NULL' : `'${key}'`}, '{}')`)
     await client.query(`INSERT INTO outbox.events (id, event_type, ordering_key, payload) VALUES ${values.join(', ')}`)
     ids.push(...rows.map(({ id }) => id))
     if (random() < 0.05) await pause(random() * 50)

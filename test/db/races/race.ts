@@ -4,9 +4,10 @@ import type { SqlError } from '../../../src/core/model/errors.js'
 import type { SqlExecutor } from '../../../src/core/ports/index.js'
 import { seededRandom } from '../../../src/local/faults/faults.js'
 import type { QueueRig } from '../../support/database/queue-rig.js'
-import { DESTINATIONS, LATE_ROUTE, RaceLedger, ROUTES } from './race-ledger.js'
+import { CONFIGURED, LATE_ROUTE, RaceLedger, ROUTES } from './race-ledger.js'
 import { idsOf, operate, sendAll } from './race-operators.js'
 import { relay } from './race-relays.js'
+import { reroutedWorkload, rerouteKeys } from './race-reroutes.js'
 import { write } from './race-services.js'
 
 export interface RaceOptions {
@@ -94,12 +95,13 @@ const OVERTIME_MS = 60_000
 /** Runs services, relays, operators and deployments concurrently, with injected faults, and checks the invariants. */
 export async function runRace(options: RaceOptions): Promise<RaceResult> {
   const { rig, server, seconds, stopAt = /./ } = options
-  await rig.reset(DESTINATIONS, ROUTES)
+  await rig.reset(CONFIGURED, ROUTES)
   const race = new Race(rig, seededRandom(options.seed))
   for (const id of await rig.write('One', null, options.poison)) race.poison.add(id)
 
   const relays = Array.from({ length: options.relays }, () => relay(race))
-  const writers = Array.from({ length: 8 }, () => write(race))
+  const writers = [...Array.from({ length: 8 }, () => write(race)), write(race, reroutedWorkload)]
+  const rerouting = rerouteKeys(race)
   const endMs = performance.now() + seconds * 1000
   const { committed, messages } = race.ledger
   const isOver = () => performance.now() > endMs + (Math.min(committed.size, messages.size) < MIN_EVENTS ? OVERTIME_MS : 0)
@@ -118,10 +120,10 @@ export async function runRace(options: RaceOptions): Promise<RaceResult> {
   }
   race.isUnderLoad = false
   await Promise.all(writers)
-  await race.rig.configure(DESTINATIONS, [...ROUTES, LATE_ROUTE])
+  await race.rig.configure(CONFIGURED, [...ROUTES, LATE_ROUTE])
   const isDrained = await drain(race, hasFailed)
   race.end.abort()
-  await Promise.all([...relays, ...race.lateRepeats])
+  await Promise.all([...relays, rerouting, ...race.lateRepeats])
   const violations = [...race.violations, ...(isDrained ? await race.ledger.judge(rig) : [])]
   const counts = { committed: committed.size, messages: messages.size, ...race.counts }
   return { violations, errors: [...race.errors], counts }
