@@ -86,7 +86,7 @@ export async function readInstalledMeta(
 
 export async function findMissingState({ context, engine }: MigrationTarget): Promise<readonly RequiredState[]> {
   const { database, schema } = context
-  const required = await engine.migration.requiredState(schema, () => readHighestSeq(database, schema, context))
+  const required = await engine.migration.requiredState(context, () => readHighestSeq(database, schema, context))
   const sql = `SELECT ${required.map(({ isMissing }, index) => `(${isMissing}) IS TRUE AS missing_${index}`).join(', ')}`
   const row = single((await database.execute({ sql, repeatable: true }, context)).rows)
   return required.filter((_, index) => boolean(row, `missing_${index}`))

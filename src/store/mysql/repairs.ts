@@ -1,15 +1,16 @@
 import type { MigrationEngine } from '../schema/port.js'
 import { columnSql } from '../schema/statements.js'
+import { queueCounter } from './queue-counter.js'
 import { quotedSchema } from './sql-name.js'
 
 export const indexStatements: MigrationEngine['indexStatements'] = (schema, { table, name, isUnique, definition }) => [
   `ALTER TABLE ${quotedSchema(schema)}.${table} ADD ${isUnique ? 'UNIQUE ' : ''}KEY ${name} ${definition}, LOCK=NONE`,
 ]
 
-/** InnoDB keeps AUTO_INCREMENT above the highest value by itself, so there are only rows to restore. */
-export const requiredState: MigrationEngine['requiredState'] = (schema) => {
-  const outbox = quotedSchema(schema)
+export const requiredState: MigrationEngine['requiredState'] = async (context) => {
+  const outbox = quotedSchema(context.schema)
   return [
+    await queueCounter(context),
     {
       name: 'the queue of events without a route',
       isMissing: `NOT EXISTS (SELECT 1 FROM ${outbox}.destinations WHERE name = '')`,

@@ -49,7 +49,7 @@ async function waitForBuilds({ database, schema, clock, deadline }: MigrationCon
 /** The highest `seq` of all receipts is looked for among this many of the newest, which an index finds. */
 const RECENT_RECEIPTS = 10_000
 
-export const requiredState: MigrationEngine['requiredState'] = async (schema, readHighestSeq) => {
+export const requiredState: MigrationEngine['requiredState'] = async ({ schema }, readHighestSeq) => {
   const outbox = quotedSchema(schema)
   // Logical replication copies rows but not sequences. New events would then overtake older ones of their key.
   const sequence = (name: string, highestUsed: string): RequiredState => {
