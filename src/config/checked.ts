@@ -32,10 +32,12 @@ const ONLY_SOME_KINDS: ReadonlyMap<string, string> = new Map([
 ])
 
 /** Suggests a fix for an unknown property. */
-function adviceOnUnknown({ code, keys, inst }: z.core.$ZodRawIssue, listedIn?: string): string | undefined {
-  if (code !== 'unrecognized_keys') return undefined
+function adviceOnUnknown({ code, keys, input, inst }: z.core.$ZodRawIssue, listedIn?: string): string | undefined {
   const known = namesIn(inst)
-  const key = String((keys as readonly string[])[0])
+  // Zod 4.3 reports an unknown key in a partial record as an invalid key.
+  const isRecordKey = code === 'invalid_key' && known.length > 0
+  if (code !== 'unrecognized_keys' && !isRecordKey) return undefined
+  const key = String(isRecordKey ? input : (keys as readonly string[])[0])
   const isDestination = known.includes('format') && known.includes('maxBytes')
   if (isDestination && ONLY_SOME_KINDS.has(key)) return ONLY_SOME_KINDS.get(key)
   if (key === 'fifo' && known.includes('order')) return 'For FIFO, set order to "fifo"'
@@ -56,6 +58,7 @@ function toError(issue: z.core.$ZodIssue, seen: unknown, name: string): Configur
   const setting = issue.path.length === 0 ? name : z.core.toDotPath(issue.path)
   if (issue.code === 'invalid_key') {
     const [inner] = issue.issues
+    if (inner?.code === 'invalid_value') return error(setting, ` is not a property here. ${issue.message}`)
     return error(setting, `: its name ${inner === undefined ? issue.message : whatItMustBe(inner)}`)
   }
   const mustBe = whatItMustBe(issue)
