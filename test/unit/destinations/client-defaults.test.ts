@@ -25,7 +25,9 @@ it('destinations with the same endpoint share a connection', async () => {
     const defaults = clientDefaults({ requestTimeoutMs: 5000 })
     const { options } = defaults.requestHandler.httpsAgent
     options.ca = authority.cert
-    onTestFinished(() => void delete options.ca)
+    onTestFinished(() => {
+      delete options.ca
+    })
     const client = new SQSClient({ ...defaults, endpoint, credentials, region: 'us-east-1' })
     await client.send(new GetQueueAttributesCommand({ QueueUrl: `${endpoint}/000000000000/${name}` }))
   }
