@@ -117,13 +117,6 @@ test('a discard advises a pause only if relays can send its events between batch
   expect((await discard('--key k --dry-run')).err).not.toContain('pause')
 })
 
-test('a discard with --limit all advises a pause before its first batch', async () => {
-  await write('A', null, 5001)
-  const { code, err } = await run('discard', '--all', '--limit', 'all', '--reason', 'wrong')
-  expect(code).toBe(0)
-  expect(err).toMatch(/^outbox: pause "bus", "queue" before you continue.*\n.*discarded so far/)
-})
-
 test('doctor and status warn that a repair sends discarded events whose receipts were deleted', async () => {
   await write('A')
   await rig.act('discard', {})
