@@ -4,6 +4,7 @@ import { printable } from './escape.js'
 const undefinedSchemaCodes: readonly unknown[] = ['3F000', 1049, 1044]
 /** The codes of both databases for an undefined table, function or schema. */
 const undefinedObjectCodes: readonly unknown[] = ['42P01', '42883', 1146, 1305, ...undefinedSchemaCodes]
+const CENTRAL_TABLE = /\.(meta|events|queue|receipts|destinations)\b/
 
 /** Advice for errors of the AWS SDK that the user can fix at once. */
 const hints: Readonly<Record<string, string>> = {
@@ -15,11 +16,11 @@ export function isMissingSchema(error: unknown): boolean {
   return error instanceof SqlError && undefinedObjectCodes.includes(error.errorNumber ?? error.sqlState)
 }
 
-/** Returns whether the schema or its `meta` table is missing. Any other missing object may be one that a user's trigger needs. */
+/** Returns whether the schema or a central table is missing. Any other missing object may be one that a user's trigger needs. */
 function hasNoOutbox(error: SqlError): boolean {
   return (
     undefinedSchemaCodes.includes(error.errorNumber ?? error.sqlState) ||
-    (isMissingSchema(error) && /\.meta\b/.test(error.message))
+    (isMissingSchema(error) && CENTRAL_TABLE.test(error.message))
   )
 }
 
