@@ -12,6 +12,7 @@ import {
 } from './installed-schema.js'
 import { isMissing, missingIndexes, orderFunctions, planFile } from '../schema/plan.js'
 import type { Catalogue, PlanFile, PlanStatements, RequiredState, SchemaDefinition, SchemaFile } from '../schema/port.js'
+import type { IndexDefinition } from '../schema/statements.js'
 
 export interface Convergence {
   /** The files of which this call ran statements or wrote the record, in order. */
@@ -29,7 +30,7 @@ export interface Convergence {
  * 2. New indexes, routines and their grants come before the replacements that use them.
  * 3. A new `events` accepts rows only once its triggers exist.
  * 4. `schema_version` rises after them, so this release's relays refuse to run on an unfinished upgrade.
- * 5. Indexes that were lost are built last, because that can use up the time.
+ * 5. Indexes that were lost are built last, because that can use up the time, unless a view can't be created without them.
  */
 export async function converge(
   target: MigrationTarget,
@@ -42,8 +43,10 @@ export async function converge(
   let { catalogue } = found
   const isRecorded = (file: SchemaFile): boolean =>
     found.recorded.some(({ name, checksum }) => name === file.name && checksum === file.checksum)
+  const isPending = (file: SchemaFile): boolean =>
+    !isRecorded(file) || planFile(migration.describe(file), catalogue, true).length > 0
   const applyFiles = async (files: readonly SchemaFile[], mode: 'together' | 'one by one' = 'one by one'): Promise<void> => {
-    const pending = files.filter((file) => !isRecorded(file) || planFile(migration.describe(file), catalogue, true).length > 0)
+    const pending = files.filter(isPending)
     if (pending.length === 0) return
     const batches = mode === 'together' ? [pending] : pending.map((file) => [file])
     for (const batch of batches) applied.push(...(await applyBatch(target, batch, catalogue)))
@@ -59,7 +62,9 @@ export async function converge(
   if (![...catalogue.keys()].some((key) => key.startsWith('trigger '))) await migration.completeFirstInstallation?.(context)
   const state = await restoreState(target, catalogue)
 
-  catalogue = await buildNewIndexes(target, definition, catalogue)
+  const forced = findForcedIndexes(target, definition.functions.filter(isPending), catalogue)
+  catalogue = await buildRequiredIndexes(target, forced, catalogue)
+  catalogue = await buildRequiredIndexes(target, await findNewIndexes(target, definition, catalogue), catalogue)
 
   const { additions, replacements } = orderFunctions(migration, definition.functions, catalogue)
   // New routines lock nothing that is in use, so they can share a transaction.
@@ -94,7 +99,7 @@ export async function converge(
   const indexes = await buildIndexes(target, catalogue)
   return {
     applied,
-    restored: [...state, ...lastState, ...indexes.restored],
+    restored: [...state, ...lastState, ...forced.map(({ name }) => `index ${name}`), ...indexes.restored],
     problems: [...findAlteredTables(engine, context.schema, target.statements, catalogue), ...indexes.problems],
   }
 }
@@ -138,14 +143,38 @@ export async function addOwnRoutines(
   return files.map(({ name }) => name)
 }
 
-/** Without their indexes, the new functions would read the whole backlog in each claim. So the upgrade ends if a build fails. */
-async function buildNewIndexes(target: MigrationTarget, definition: SchemaDefinition, catalogue: Catalogue): Promise<Catalogue> {
+/** Returns the missing indexes that the views in these files force. MySQL can't create such a view without them. */
+function findForcedIndexes(
+  target: MigrationTarget,
+  files: readonly SchemaFile[],
+  catalogue: Catalogue,
+): readonly IndexDefinition[] {
+  const views = files.flatMap(({ statements }) => statements).filter(({ kind }) => kind === 'view')
+  return missingIndexes(target.statements, catalogue).filter(({ name }) =>
+    views.some(({ sql }) => sql.includes(`FORCE INDEX (${name})`)),
+  )
+}
+
+/** Without their indexes, the new functions would read the whole backlog in each claim. */
+async function findNewIndexes(
+  target: MigrationTarget,
+  definition: SchemaDefinition,
+  catalogue: Catalogue,
+): Promise<readonly IndexDefinition[]> {
   const installedVersion = (await readInstalledMeta(target, catalogue))?.schemaVersion ?? 0
   const statements = definition.migrations.slice(installedVersion).flatMap((file) => target.engine.migration.describe(file))
-  const indexes = missingIndexes(
+  return missingIndexes(
     statements.filter(({ isConcurrent }) => isConcurrent === true),
     catalogue,
   )
+}
+
+/** Stops the upgrade if a build fails. Returns the updated catalogue. */
+async function buildRequiredIndexes(
+  target: MigrationTarget,
+  indexes: readonly IndexDefinition[],
+  catalogue: Catalogue,
+): Promise<Catalogue> {
   if (indexes.length === 0) return catalogue
   const [failure] = (await buildIndexes(target, catalogue, indexes)).problems
   if (failure === undefined) return readCatalogue(target)
