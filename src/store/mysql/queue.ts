@@ -65,10 +65,11 @@ export const queue: Engine['queue'] = {
   // Settings are not checked here, because refusing to settle would publish the events again. On a read-only
   // server, settling is of no use, because the next writer would never see it.
   settle: (schema, reports) => ({
-    sql: `SELECT lost.destination, lost.id
+    sql: `SELECT lost.destination, lost.id, lost.kind
       FROM JSON_TABLE(${onWriter(schema, `${routine(schema, 'settle')}(:reports)`)}, '$[*]' COLUMNS (
         destination VARCHAR(255) ${UTF8} PATH '$.destination',
-        id VARCHAR(36) ${UTF8} PATH '$.id'
+        id VARCHAR(36) ${UTF8} PATH '$.id',
+        kind VARCHAR(10) ${UTF8} PATH '$.kind'
       )) lost`,
     parameters: { reports },
     repeatable: true,

@@ -14,7 +14,8 @@
 --   "rejecting"       in addition, if the destination responds, which only the status reports
 --   "misses"          the relay's consecutive failures, if update_circuit() is to decide whether the circuit opens
 --
--- Returns the events whose lease was lost, as a JSON array of {"destination", "id"}. Nothing is recorded for them.
+-- Returns the events whose lease was lost, as a JSON array of {"destination", "id", "kind": "event"}. Nothing is
+-- recorded for them. "kind" is needed because an event's ID can look like a mode.
 -- For each report, the array also has its destination's mode in place of an id, such as 'mode paused'.
 CREATE FUNCTION outbox.settle(p_reports LONGTEXT)
 RETURNS JSON

@@ -184,7 +184,7 @@ BEGIN
   IF v_lease_until IS NULL THEN
     SELECT JSON_MERGE_PRESERVE(
       p_results,
-      COALESCE(JSON_ARRAYAGG(JSON_OBJECT('destination', v_destination, 'id', reported.id)), JSON_ARRAY())
+      COALESCE(JSON_ARRAYAGG(JSON_OBJECT('destination', v_destination, 'id', reported.id, 'kind', 'event')), JSON_ARRAY())
     )
     INTO p_results
     FROM JSON_TABLE(p_report, '$.outcomes[*]' COLUMNS (
