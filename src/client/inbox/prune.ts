@@ -17,24 +17,28 @@ const BATCHES_PER_FULL_SEARCH = 50
 /** Allows for the delay between reading our clock and running the statement, and for records that were locked briefly. */
 const OVERLAP_SECONDS = 60
 
-/** Says which of the inbox's records to delete. */
+/** Options for `inbox.prune`. */
 export interface PruneOptions {
-  /** Deletes the records of events that were handled more than this many days ago: an integer from 1 to 36,500. */
+  /** Deletes the records of events processed more than this many days ago. Must be an integer from 1 to 36,500. */
   readonly olderThanDays: number
-  /** Stops pruning after the current batch, for example `AbortSignal.timeout(50_000)`. */
+  /**
+   * A signal that stops pruning after the current batch, such as `AbortSignal.timeout(50_000)`.
+   *
+   * @default - runs until all old records are deleted
+   */
   readonly signal?:
     | {
-        /** It is read between two batches. */
+        /** Whether to stop. Checked between batches. */
         readonly aborted: boolean
       }
     | undefined
 }
 
-/** Says how far the pruning got. */
+/** The result of `inbox.prune`. */
 export interface PruneResult {
-  /** Number of records deleted. */
+  /** The number of records deleted. */
   readonly deleted: number
-  /** True if `signal` stopped the pruning, so that old records may remain. */
+  /** Whether old records might remain because `signal` stopped the pruning. */
   readonly more: boolean
 }
 
