@@ -92,12 +92,13 @@ export function selfPruning<Tx>(
     // Some libraries cannot interrupt a statement, so a wait for a lock could keep the only connection from the next message.
     const batch = { olderThanDays, limit: BATCH_SIZE, skipsLocked: true, lookBackSeconds }
     const pruneOnce = async (): Promise<void> => {
-      let hasMore = false
-      await attempt.inTransaction(async (_, { store, run }) => {
+      const hasMore = await attempt.inTransaction(async (_, { store, run }) => {
+        let isAnyFull = false
         for (const scope of scopes) {
           const deleted = await store.prune(run, scope, batch).catch(explainMissingTable(scope, 'SELECT and DELETE'))
-          hasMore ||= deleted === BATCH_SIZE
+          isAnyFull ||= deleted === BATCH_SIZE
         }
+        return isAnyFull
       })
       if (!hasMore) caughtUpAtMs = startedAtMs
       else if (isFullSearch) batchesUntilFullSearch = 0

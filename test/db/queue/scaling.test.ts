@@ -81,7 +81,10 @@ test.runIf(isPostgres)("doctor's oldest transaction is an open snapshot, but nev
   await rig.query(`CREATE TABLE orders WITH (autovacuum_enabled = off) AS SELECT repeat('x', 1000) FROM generate_series(1, 5000)`)
   await session.query('SET vacuum_cost_delay = 100; SET vacuum_cost_limit = 1')
   const vacuum = Promise.allSettled([session.query('VACUUM orders')])
-  onTestFinished(async () => void (await Promise.all([rig.query('SELECT pg_cancel_backend($1)', [session.backend]), vacuum])))
+  onTestFinished(async () => {
+    await rig.query('SELECT pg_cancel_backend($1)', [session.backend])
+    await vacuum
+  })
   const running = () => rig.query('SELECT 1 FROM pg_stat_progress_vacuum WHERE pid = $1', [session.backend])
   await expect.poll(running).toHaveLength(1)
   await rig.query('SELECT pg_sleep(0.2)')
