@@ -111,7 +111,10 @@ test('a discard advises a pause only if relays can send its events between batch
   for (const flags of ['--key k --limit 4', '--destination nowhere', '--status scheduled', '--key other'])
     expect((await discard(`${flags} --dry-run`)).err, flags).not.toContain('pause')
   for (const flags of ['--dry-run', '--reason wrong'])
-    expect(await discard(`--key k ${flags}`)).toMatchObject({ code: 0, err: expect.stringContaining('pause "queue" before') })
+    expect(await discard(`--key k ${flags}`)).toMatchObject({
+      code: 0,
+      err: expect.stringContaining('pause "queue" before') as string,
+    })
 
   await outbox('pause', 'queue', '--reason', 'as advised')
   expect((await discard('--key k --dry-run')).err).not.toContain('pause')
