@@ -24,7 +24,9 @@ describe("the queue's counter", () => {
 
   test.each(['TRADITIONAL', 'ANSI'])('is raised once after a restore has reset it, in SQL mode %s', async (mode) => {
     const [original] = await rig.query<{ mode: string }>('SELECT @@GLOBAL.sql_mode AS mode')
-    onTestFinished(async () => void (await rig.query('SET GLOBAL sql_mode = $1', [original!.mode])))
+    onTestFinished(async () => {
+      await rig.query('SET GLOBAL sql_mode = $1', [original!.mode])
+    })
     await rig.query('SET GLOBAL sql_mode = $1', [mode])
     const before = await deliverOne()
     await cacheCounter()
