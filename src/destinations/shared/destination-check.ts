@@ -156,7 +156,7 @@ async function runStaggered<Item>(items: readonly Item[], check: (item: Item) =>
   const waiting = [...items]
   const started: Promise<void>[] = []
   const startNext = (): Promise<void> => {
-    const checking = check(waiting.shift()!)
+    const checking = check(waiting.shift() as Item)
     started.push(checking)
     return checking
   }
