@@ -75,15 +75,22 @@ export const queue: Engine['queue'] = {
     repeatable: true,
   }),
 
+  // LIMIT materializes the slice, so the payload is read and counted once per call instead of once per chunk.
   payloadChunks: (schema, { id, first, count, chars }) => ({
     sql: `SELECT
         n.i + :first - 1 AS chunk,
-        (CHAR_LENGTH(e.payload) + :chars - 1) DIV :chars AS chunks,
-        SUBSTR(e.payload, (n.i + :first - 1) * :chars + 1, :chars) AS part
-      FROM ${quotedSchema(schema)}.events e
+        slice.chunks,
+        SUBSTR(slice.content, (n.i - 1) * :chars + 1, :chars) AS part
+      FROM (
+        SELECT
+          (CHAR_LENGTH(e.payload) + :chars - 1) DIV :chars AS chunks,
+          SUBSTR(e.payload, :first * :chars + 1, :count * :chars) AS content
+        FROM ${quotedSchema(schema)}.events e
+        WHERE e.id = :id
+        LIMIT 1
+      ) slice
       JOIN JSON_TABLE(CONCAT('[0', REPEAT(',0', :count - 1), ']'), '$[*]' COLUMNS (i FOR ORDINALITY)) n
-      WHERE e.id = :id
-        AND (n.i + :first - 1) * :chars < CHAR_LENGTH(e.payload)
+      WHERE n.i + :first - 1 < slice.chunks
       ORDER BY 1`,
     parameters: { id, first, count, chars },
     repeatable: true,
