@@ -78,7 +78,12 @@ function turnsOn({ engine, serverMicroseconds }: Service, client: Client, releas
     maxBytes: 800_000,
     waitMs: 0,
   } as const
-  const claimAll = () => store.claim({ ...request, lease: { token: randomUUID() }, limits: new Map([[DESTINATION, {}]]) })
+  const claimAll = () =>
+    store.claim({
+      ...request,
+      lease: { token: randomUUID(), sendBy: { remainingMs: () => request.leaseMs } },
+      limits: new Map([[DESTINATION, {}]]),
+    })
 
   return async () => {
     let write = 0
@@ -104,7 +109,11 @@ function executorOf(engine: EngineName, client: Client): SqlExecutor {
       return engine === 'mysql' ? '?' : `$${values.length}`
     })
     const result = await client.query(text, values)
-    return { rows: engine === 'mysql' ? (result as [SqlResult['rows']])[0] : (result as SqlResult).rows, updatedRows: 0 }
+    return {
+      rows: engine === 'mysql' ? (result as [SqlResult['rows']])[0] : (result as SqlResult).rows,
+      updatedRows: 0,
+      repeated: false,
+    }
   }
   return {
     execute,
