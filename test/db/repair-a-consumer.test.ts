@@ -11,7 +11,7 @@ import { mysqlConnection } from '../support/database/mysql-connection.js'
 import { freshDatabase } from '../support/database/postgres.js'
 import { delivered, mysqlQueueRig, queueRig } from '../support/database/queue-rig.js'
 
-const [query = ''] = blocksBelow('docs/guide/repair-a-consumer.md', '### Find all events that a consumer lacks', 'sql')
+const [query = ''] = blocksBelow('docs/guide/repair-a-consumer.md', '### Find all events that a consumer missed', 'sql')
 const [letGo = '', takeBack = ''] = blocksBelow('docs/reference/runbook.md', '### A message can never succeed', 'sql')
 
 const mysqlUrl = inject('mysqlUrl') as string | undefined

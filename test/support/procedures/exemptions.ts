@@ -25,7 +25,7 @@ export const exemptions: Readonly<Record<string, Exemption>> = {
       'outbox adopt --table outbox --map event_type=type --map ordering_key=aggregate_id  --pending "sent_at IS NULL" --mark "sent_at = now()" --dry-run',
     ],
   },
-  'guide/move-from-another-outbox.md#Go back, or go on': {
+  'guide/move-from-another-outbox.md#Roll back or finish the migration': {
     test: 'test/db/adoption/command.test.ts',
     commands: ['outbox adopt --table outbox --undo'],
   },
@@ -60,7 +60,7 @@ export const exemptions: Readonly<Record<string, Exemption>> = {
   },
 
   // These show the output of single commands.
-  'guide/personal-data.md#Erase a person': {
+  "guide/personal-data.md#Erase a person's events": {
     test: 'scripts/transcripts.ts',
     commands: ['outbox erase --containing c-1042 --dry-run', 'outbox erase --aggregate c-1042 --reason "request 88"'],
   },

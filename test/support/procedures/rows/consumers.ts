@@ -35,7 +35,7 @@ const addSecondName = (shop: Shop, text: string) =>
 export const consumerRows: readonly Row[] = [
   {
     title: "a consumer's rule missed an event",
-    section: [`${page}#An event never arrived`, `${page}#Find all events that a consumer lacks`],
+    section: [`${page}#An event never arrived`, `${page}#Find all events that a consumer missed`],
     async cause(shop) {
       await shop.targets.disableRule('stock', 'bus')
       const [missed] = await shop.write({ type: 'OrderPlaced' }, { type: 'OrderCancelled' })

@@ -66,7 +66,7 @@ export const destinationRows: readonly Row[] = [
     section: 'guide/fan-out.md#Remove a consumer',
     cause: (shop) => ({
       prose: [
-        [/Take it out of the routes/, () => shop.replaceInRoutes('orders', [])],
+        [/Remove the consumer from the routes/, () => shop.replaceInRoutes('orders', [])],
         [/Wait until/, ({ text }) => text.includes('`SCHEDULED`') && shop.passADay()],
         [/Remove the destination/, () => shop.deploy({ orders: undefined })],
       ],
@@ -107,7 +107,8 @@ export const destinationRows: readonly Row[] = [
             /Add a destination/,
             async ({ text }) => {
               const first = shop.ledger.length
-              isOwed = (n, destination) => n >= first && (destination === undefined || !text.includes('names its `destination`'))
+              isOwed = (n, destination) =>
+                n >= first && (destination === undefined || !text.includes('specifies its `destination`'))
               await shop.deploy({ s3: await shop.targets.fifoQueue('s3') })
               await shop.replaceInRoutes('archive', ['archive', 's3'])
             },
@@ -119,7 +120,7 @@ export const destinationRows: readonly Row[] = [
   },
   {
     title: 'the outbox is removed while a consumer lags',
-    section: ['1. Stop writing, and wait for the backlog', '2. Stop the relay', '3. Drop the schema and its roles'].map(
+    section: ['1. Stop writing and wait for the backlog', '2. Stop the relay', '3. Drop the schema and its roles'].map(
       (heading) => `guide/remove.md#${heading}`,
     ),
     // test/db/queue/removal.test.ts runs the SQL of each engine.
