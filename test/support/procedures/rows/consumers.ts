@@ -20,7 +20,7 @@ function droppedEvents(shop: Shop, source: string, consumer: string, start: stri
   }
   const prose = [
     [/aws sqs get-queue-attributes/, nothing],
-    [/Let the bus or topic reach/, repair],
+    [/Allow the bus or topic to send/, repair],
     [/Make the consumer's queue a destination/, addDestination(shop, consumer)],
   ] as const
   return { values, prose }
