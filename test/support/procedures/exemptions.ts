@@ -46,7 +46,7 @@ export const exemptions: Readonly<Record<string, Exemption>> = {
     test: 'test/db/queue/lost-events.test.ts',
     commands: ['outbox doctor --repair --reason "..."'],
   },
-  'reference/runbook.md#A type has no route': {
+  'reference/runbook.md#An event type has no route': {
     reason: 'Its command only silences an alarm.',
     commands: ['outbox acknowledge --destination ""'],
   },
