@@ -21,7 +21,7 @@ const textBelow = (document: string, heading: string) =>
   readFileSync(document, 'utf8').split(`\n${heading}\n`)[1]!.split('\n## ')[0]!
 
 test("a discarded event's replacement arrives with a new idempotency key, and only at the destination that it names", async () => {
-  expect(textBelow('docs/reference/runbook.md', '## Failed events')).toMatch(/new idempotency key[^]*column `destination`/)
+  expect(textBelow('docs/reference/runbook.md', '## Failed events')).toMatch(/new idempotency key[^]*`destination` column/)
   const write = (fields: object) =>
     api.databaseAs().transaction((tx) => createOutbox().write(tx, [{ eventType: 'InvoiceIssued', payload: {}, ...fields }]))
   const original = await write({ idempotencyKey: 'invoice-7' })
