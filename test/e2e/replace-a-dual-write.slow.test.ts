@@ -19,7 +19,7 @@ import { readSections } from '../support/procedures/manual.js'
 const sections = readSections()
 const blocksOf = (section: string) => [...sections.get(section)!.matchAll(/```\w+\n([^]*?)```/g)].map(([, code]) => code)
 const [sendMessage = '', queueStack = '', queueService = '', queueTest = ''] = blocksOf(
-  'guide/sqs-and-sns.md#Replace a `sendMessage`',
+  'guide/sqs-and-sns.md#Replace a `sendMessage` call',
 )
 const [putEvents = '', busStack = '', busService = ''] = blocksOf('guide/eventbridge.md#Replace a `putEvents` call')
 const [, busTest = ''] = blocksOf('guide/existing-app.md#Test your EventBridge rules')
