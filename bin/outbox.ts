@@ -4,7 +4,7 @@ import { exitCode } from '../src/cli/output/exit-code.js'
 import type { Terminal } from '../src/cli/output/terminal.js'
 import { keepHeapSmall } from '../src/cli/small-heap.js'
 
-// On Node.js 20, the SDK would add a warning of seven lines to the output of every command.
+// On Node.js 20, the SDK would add a seven-line warning to every command's output.
 process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true'
 
 let stop: AbortController | undefined
@@ -15,11 +15,11 @@ let afterCommand: (() => void) | undefined
 const stopSignal: Terminal['stopSignal'] = ({ detached = false, service = false, endsByItself = false } = {}) => {
   const controller = (stop ??= new AbortController())
   goesOnAlone = detached || (service && !process.stdout.isTTY)
-  // A request that the service has given up on must not keep the process alive beyond its grace period.
+  // Don't let an abandoned request keep the process alive past its grace period.
   if (service) afterCommand = () => void setTimeout(() => process.exit(), 200).unref()
-  // `on`, not `once`: a second Ctrl-C must not cut off the tidying up that the first one began
+  // Use `on` instead of `once` so that a second Ctrl-C doesn't interrupt the cleanup.
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => controller.abort(signal))
-  // Node.js undoes what `nohup` has done about SIGHUP, so output that goes elsewhere than a terminal stands for it.
+  // Node.js resets the SIGHUP disposition that `nohup` sets, so treat redirected output as a sign of `nohup`.
   const ignoresHangup = goesOnAlone || (endsByItself && !process.stdout.isTTY)
   process.on('SIGHUP', () => ignoresHangup || controller.abort('SIGHUP'))
   if (!detached && !service && !endsByItself) void stopWithParent(controller)
@@ -34,11 +34,11 @@ async function stopWithParent(controller: AbortController): Promise<void> {
   controller.abort()
 }
 
-/** A command that runs until it is stopped ends with its output. Any other finishes its work, and keeps its exit code. */
+/** On an output error, commands with a stop signal stop unless they run in the background. Other commands finish their work. */
 function onOutputError(stream: NodeJS.WriteStream, { code }: NodeJS.ErrnoException): void {
   if (goesOnAlone) return
   stop?.abort('EPIPE')
-  // A reader that has seen enough, as in `outbox list | head`, is no error.
+  // It's normal for the reader to close the pipe early, as in `outbox list | head`.
   const hasReaderLeft = code === 'EPIPE' || code === 'ECONNRESET' || stream.isTTY
   if (hasReaderLeft || stream !== process.stdout || hasLostOutput) return
   hasLostOutput = true
@@ -50,7 +50,7 @@ process.on('exit', (code) => {
   if (hasLostOutput && code === exitCode.ok) process.exitCode = exitCode.failed
 })
 
-/** Node.js's stream for a file does not notice a write that a full disk cuts short. */
+/** Bypasses the stdout stream, which doesn't report a partial write when the disk is full. */
 function writeToFile(text: string): void {
   try {
     writeFileSync(process.stdout.fd, text)

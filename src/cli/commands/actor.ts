@@ -4,7 +4,7 @@ import { errorLine } from '../../operations/format/error-line.js'
 import { readSessionUser } from '../../store/meta/server.js'
 import { regionOf, type Connection } from '../options/connection.js'
 
-/** Returns whom the audit log names: the AWS caller through the Data API, and the database user on a direct connection. */
+/** Returns the actor for the audit log: the AWS caller with the Data API, or the database user on a direct connection. */
 export async function readActor({ databaseOptions }: Connection, database: SqlExecutor): Promise<string> {
   if (databaseOptions.kind === 'data-api') return callerArn(regionOf(databaseOptions.resourceArn))
   return `database user ${await readSessionUser(database)}`

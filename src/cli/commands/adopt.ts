@@ -24,7 +24,7 @@ interface AdoptOptions extends ConnectionOptions, AdoptRequest {
   readonly json?: true
 }
 
-/** Text for people, or an object for --json. */
+/** Human-readable text, or an object for --json. */
 type Output = string | object
 
 const toText = (lines: readonly string[]): string => `${lines.join('\n')}\n`
@@ -80,7 +80,7 @@ export function adoptCommand({ terminal, willChange }: CommandContext): Command 
         } catch (error) {
           if (!(error instanceof SqlError) || !isPermissionDenied(error)) throw error
           const [denial] = error.message.split('; ')
-          // With the cause, the error would also advise a role of the outbox, which does not help here.
+          // Omit the cause. Otherwise the error would also suggest granting an outbox role, which doesn't help here.
           if (error.message.includes('row-level security'))
             throw new OutboxError('MissingPrivilege', `${denial}; ${SEE_ALL_ROWS}`)
           throw new OutboxError('MissingPrivilege', `${denial}; adopt needs ${engine.requiredPrivileges}`, { cause: error })
@@ -110,7 +110,7 @@ async function adopt(context: AdoptionContext, options: AdoptOptions, terminal: 
   return { ...facts, changed, moved: sent, refused, skipped: duplicate + gone, unmarked }
 }
 
-/** Returns a function that prints a line now and then. A backfill can take many minutes, so a log gets these lines too. */
+/** Returns a throttled print function. It prints even without a terminal because a backfill can take many minutes. */
 function occasionally(terminal: Terminal): (line: string) => void {
   let shownAtMs = systemClock.nowMs()
   return (line) => {

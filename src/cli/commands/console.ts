@@ -65,7 +65,7 @@ function page(text: string): string {
   return new URL(text, 'http://console').hash
 }
 
-/** Opens the default browser. A failure is ignored, because the URL has been printed. */
+/** Opens the default browser. Failures are ignored because the URL was already printed. */
 function openBrowser(address: string): void {
   const [program, ...args] =
     process.platform === 'darwin'

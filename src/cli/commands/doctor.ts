@@ -78,7 +78,7 @@ async function collectChecks(options: DoctorOptions, { terminal, willChange }: C
   return [{ name: 'settings', ok: true, text: `${schemaText(schema, connection.database)} on ${address}` }, ...checks]
 }
 
-/** Finds an outbox of format 1 that belongs to this schema and was not taken over. */
+/** Reports a legacy (format 1) outbox that belongs to this schema and hasn't been taken over. */
 async function checkFormat1(database: SqlDatabase, schema: string): Promise<readonly Check[]> {
   return (await findFormat1(database))
     .filter((found) => found.table === 'outbox' && (found.schema === 'public' ? 'outbox' : found.schema) === schema)

@@ -36,7 +36,7 @@ const flags: SelectorNames = {
   containing: '--containing',
 }
 
-/** Creates `outbox erase`. Only a dry run repeats the value, because the output of a job is logged. */
+/** Creates `outbox erase`. Only a dry run prints the search value because job output often ends up in logs. */
 export function eraseCommand(context: CommandContext): Command {
   const command = new Command('erase')
     .description('Remove events in every state from this outbox, for good. For personal data.')

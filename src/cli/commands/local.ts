@@ -87,7 +87,7 @@ async function runLocal(command: readonly string[], options: LocalOptions, termi
       secretsEndpoint: options.secretsEndpoint,
     }),
   ).catch((error: unknown) => {
-    // Ctrl-C also reaches the child processes, which makes the start fail.
+    // Ctrl-C also reaches the child processes, which causes startup to fail.
     if (stop.aborted) return undefined
     throw error
   })
@@ -96,7 +96,7 @@ async function runLocal(command: readonly string[], options: LocalOptions, termi
     const { description } = stack
     if (stop.aborted) return interrupted
     if (hasCommand) {
-      // This often ends up in the log of a CI job, and the password of somebody's own server may be a secret.
+      // Mask the password of a user-supplied server because this output often ends up in CI logs.
       terminal.err(withoutPasswords(addressText(description), options.mysqlUrl === undefined ? [] : [description.databaseUrl]))
       return await runCommand(command, withStack(terminal, stack), stop)
     }
@@ -110,7 +110,7 @@ async function runLocal(command: readonly string[], options: LocalOptions, termi
 }
 
 function withStack(terminal: Terminal, stack: LocalStack): Terminal {
-  // A profile would take precedence over the stack's credentials, and a URL over its cluster.
+  // Unset the variables that would override the local stack's credentials or cluster.
   const inherited = {
     ...terminal.environment,
     AWS_PROFILE: undefined,
@@ -128,14 +128,14 @@ const aborted = (signal: AbortSignal): Promise<void> =>
 
 /** The time between asking the command to stop and killing it. */
 const graceMs = 10_000
-/** Without a terminal, SIGINT may or may not have reached the whole process group. If it has, the command gets this long to end. */
+/** How long to wait before forwarding SIGINT. Without a terminal, we can't tell whether the command already received it. */
 const interruptDelayMs = 2_000
 
 /**
- * Runs a command on the same stdin, stdout and stderr, and tells it to end when `stop` aborts.
+ * Runs a command with inherited stdio and signals it to stop when `stop` aborts.
  *
- * @returns its exit code; if a signal ended it 128 and the signal's number, as a shell counts
- * @throws ConfigurationError if it cannot be started
+ * @returns the exit code, or 128 plus the signal number if a signal terminated the command
+ * @throws ConfigurationError if the command can't be started
  */
 export function runCommand(
   [program = '', ...args]: readonly string[],
@@ -145,7 +145,7 @@ export function runCommand(
   return new Promise((resolve, reject) => {
     const child = spawn(program, args, { stdio: 'inherit', env: environment })
     const end = () => {
-      // The terminal has sent Ctrl-C to the command too, and a second one would interrupt its cleanup.
+      // The terminal already sent Ctrl-C to the command, and a second signal would interrupt its cleanup.
       if (watched && stop.reason === 'SIGINT') return
       if (stop.reason === 'SIGINT') setTimeout(() => child.kill('SIGINT'), interruptDelayMs).unref()
       else child.kill('SIGTERM')

@@ -59,7 +59,7 @@ export function metricsCommand({ terminal }: CommandContext): Command {
     })
 }
 
-/** Results are cached for this long, so that several scrapers share one database query. */
+/** How long to cache results so that multiple scrapers can share one database query. */
 const freshMs = 15_000
 
 export interface MetricsServer {

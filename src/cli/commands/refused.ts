@@ -46,14 +46,14 @@ const flagsOf = {
 } as const satisfies Record<string, readonly (keyof RefusedOptions)[]>
 type Action = keyof typeof flagsOf
 
-/** What an action works with, once its rows are selected. */
+/** The selected rows and the context needed to act on them. */
 interface Selection extends CommandContext {
   readonly database: SqlDatabase
   readonly connection: Connection
   readonly options: RefusedOptions
   readonly filter: RefusedRowFilter
   readonly rows: readonly RefusedRow[]
-  /** Whether the limit has left matching rows out. */
+  /** Whether more rows match than the limit allows. */
   readonly more: boolean
 }
 
@@ -138,7 +138,7 @@ async function show({ terminal, finish, database, connection, options, filter, r
     return
   }
 
-  // A file or pipe that gets the payload gets nothing else.
+  // When the payload is redirected, print the details to stderr so that stdout contains only the payload.
   const isTerminal = terminal.stdoutIsTerminal === true
   const printDetails = column === undefined || isTerminal ? terminal.out : terminal.err
   printDetails(`${refusedDetailLines(row, values).join('\n')}\n`)

@@ -13,8 +13,8 @@ const READ_TIMEOUT_MS = 5_000
 const RING_TIMEOUT_MS = 10_000
 
 /**
- * Returns what follows each change by an operator. It rings the relay in profile `on-demand`, or says why it could not, and never
- * rejects. A change that makes no event due rings too, because an alarm keeps its state until the monitor runs again.
+ * Returns a function to call after each operator change. With the `on-demand` profile, it invokes the relay, printing a warning
+ * instead of rejecting on failure. This is needed even if no events became due because alarms only update when the monitor runs.
  */
 export function createRingRelay(connection: Connection, terminal: Terminal): () => Promise<void> {
   const { databaseOptions, schema } = connection
@@ -28,13 +28,13 @@ export function createRingRelay(connection: Connection, terminal: Terminal): () 
     const deadline = deadlineAfter(systemClock, Math.min(READ_TIMEOUT_MS, 1000 * connection.timeoutSeconds))
     const read = withDatabase(connection, (database) => readSchedule(database, schema, { deadline }), [])
     const schedule = await read.catch(() => null)
-    // No profile may be recorded, and the role outbox_eraser may not read it. A needless ring does no harm, so then the
-    // function's name decides.
+    // The profile is unknown if it wasn't recorded or the user only has the `outbox_eraser` role. An extra invocation is
+    // harmless, so in that case invoke the function if its name is configured.
     if (schedule === null ? functionName === '' : schedule.profile !== 'on-demand') return
 
     ring ??= createRing(loadLambdaSdk(), arn && regionOf(arn))
     const reason = await ring(functionName, RING_TIMEOUT_MS)
-    // The console rings after each batch.
+    // Don't repeat the same warning, since the console invokes the relay after every batch.
     if (reason !== null && reason !== lastReason) {
       const limit = schedule ? `, for up to ${formatAge(schedule.tickSeconds)}` : ''
       terminal.err(

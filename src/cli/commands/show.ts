@@ -70,7 +70,7 @@ export function showCommand({ terminal, finish }: CommandContext): Command {
           else writeJson(terminal, { nowMs, ...details, payload })
           return
         }
-        // A file or pipe that gets the payload gets nothing else.
+        // When the payload is redirected, print the details to stderr so that stdout contains only the payload.
         const printDetails = reading === undefined || terminal.stdoutIsTerminal === true ? terminal.out : terminal.err
         printDetails(`${detailLines(details, nowMs).join('\n')}\n`)
         if (reading === undefined) return
@@ -81,8 +81,8 @@ export function showCommand({ terminal, finish }: CommandContext): Command {
 }
 
 /**
- * Prints each part as it arrives. A file or pipe gets every byte; a terminal gets the beginning, with hidden characters escaped.
- * Returns false if the event has just been deleted.
+ * Streams the payload to stdout. Redirected output is exact, while terminal output is truncated and has hidden characters
+ * escaped. Returns false if the event was just deleted.
  */
 async function printPayload(
   terminal: Terminal,
@@ -135,13 +135,13 @@ function detailLines({ event, destinations, history, inbox }: EventDetails, nowM
     '',
     ...fieldLines([[formatTimestamp(event.createdAtMs), 'written'], ...steps]),
     '',
-    // These are apart from the history, because a consumer's record is often older than the relay's receipt.
+    // List inbox records separately from the history because they often predate the relay's receipt.
     ...fieldLines(inbox.handled.map((one) => [formatTimestamp(one.atMs), handlingText(one)])),
     printable(inboxNote(inbox)),
   ]
 }
 
-/** Returns the history entry for the last attempt of a queued event. It has no receipt until the event leaves its queue. */
+/** Builds a history entry for a queued event's last attempt, since there's no receipt until the event leaves the queue. */
 function lastAttempt(place: EventStatus): readonly { readonly atMs: number; readonly text: string }[] {
   const { destination, status, sinceMs, triedAtMs, attempts, lastErrorCode, lastError } = place
   const atMs = status === 'failed' ? sinceMs : triedAtMs

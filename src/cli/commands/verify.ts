@@ -30,7 +30,7 @@ export function verifyCommand({ terminal, finish }: CommandContext): Command {
     .description('Check that the outbox works on your database, in a scratch schema that is removed afterwards.')
     .option(...jsonFlag)
   addConnectionOptions(command, 300)
-  // The flag has no effect here, but a script may give the same connection flags to every command.
+  // --schema has no effect here, but accept it because scripts may pass the same connection flags to every command.
   command.options.find(({ long }) => long === '--schema')?.hideHelp()
   return command
     .addHelpText(
@@ -70,18 +70,18 @@ export function verifyCommand({ terminal, finish }: CommandContext): Command {
     })
 }
 
-/** An error may also name other hosts: those of a certificate, the client's own, or a custom AWS endpoint. */
+/** Errors can also reveal other hosts, such as certificate names, the client address or a custom AWS endpoint. */
 const maskedPatterns: readonly (readonly [RegExp, string])[] = [
   [/arn:aws[^\s;,)"']+/g, '<ARN>'],
   [/https?:\/\/[^\s;,)"']+/g, '<URL>'],
   [/(?<=\b(?:DNS:|IP Address:|cert's CN: ))[^\s;,]+/g, '<host>'],
   [/(?<='@'|\bHost ')[^']+/g, '<host>'],
   [/\b\d{1,3}(\.\d{1,3}){3}\b/g, '<host>'],
-  // An IPv6 address has "::" or eight groups, unlike a time of day. A port that follows it is masked too.
+  // Require "::" or eight groups to distinguish an IPv6 address from a time. This also masks a trailing port.
   [/(?<!\w)(?=[\da-f:]*::|(?:[\da-f]+:){7})[\da-f:]{3,}(?!\w)/gi, '<host>'],
 ]
 
-/** Masks what identifies an account or a server, because the report is meant for a public bug report. */
+/** Masks account and server identifiers so that the output can be pasted into a public bug report. */
 export function withoutAddresses(
   text: string,
   { databaseOptions, address }: Pick<Connection, 'databaseOptions' | 'address'>,

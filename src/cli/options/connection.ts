@@ -15,7 +15,7 @@ export interface Connection {
   readonly address: string
   readonly database: string
   readonly schema: string
-  /** How long to wait for a cluster that is resuming. */
+  /** The timeout for database calls, including the wait for a resuming cluster. */
   readonly timeoutSeconds: number
 }
 
@@ -38,7 +38,7 @@ const flags = {
   schema: { name: 'schema', flag: '--schema' },
 } as const satisfies Record<string, { name: keyof ConnectionOptions; flag: string }>
 
-/** Adds the flags that every command on a database has; `timeoutSeconds` is the default of `--timeout`. */
+/** Adds the flags shared by all database commands. `timeoutSeconds` is the default for `--timeout`. */
 export function addConnectionOptions(command: Command, timeoutSeconds: number): Command {
   return command
     .addOption(
@@ -73,7 +73,10 @@ interface GivenUrl {
   readonly source: string
 }
 
-/** Returns the URL of a direct connection, or undefined for the Data API. A flag decides before a variable, and a URL before an ARN. */
+/**
+ * Returns the direct connection URL, or undefined for the Data API. Flags take precedence over environment variables. If both
+ * variables are set, the URL wins over the ARN.
+ */
 export function readDatabaseUrl(
   { databaseUrl, clusterArn }: Pick<ConnectionOptions, 'databaseUrl' | 'clusterArn'>,
   terminal: Terminal,
@@ -83,7 +86,7 @@ export function readDatabaseUrl(
   return url && clusterArn === undefined ? { url, source: urlVariable } : undefined
 }
 
-/** Names the URL's parameters that have no effect. An invalid URL is left to the command, which reports it in its own way. */
+/** Warns about URL parameters that have no effect. Invalid URLs are ignored here because each command reports them. */
 export function warnOfIgnoredParameters(options: ConnectionOptions, terminal: Terminal): void {
   const direct = readDatabaseUrl(options, terminal)
   try {
@@ -103,7 +106,7 @@ function readDirectConnection({ url, source }: GivenUrl, options: ConnectionOpti
       `--database is "${options.database}", but ${source} names the database "${database}". Change the URL, and omit --database`,
     )
   }
-  // A secret that was exported beside a cluster's ARN belongs to that cluster, and must not be sent to another server.
+  // A secret exported along with a cluster ARN belongs to that cluster, so don't send it to a different server.
   const { [databaseSettings.resourceArn.env]: clusterVariable, [databaseSettings.secretArn.env]: secretVariable } =
     terminal.environment
   const inheritsSecret = Boolean(secretVariable) && !clusterVariable && password() === undefined && auth !== 'iam'
@@ -144,12 +147,11 @@ function readDataApiConnection(options: ConnectionOptions, terminal: Terminal): 
   }
 }
 
-/** Returns the region of an ARN. */
 export function regionOf(arn: string): string {
   return arn.split(':')[3] ?? ''
 }
 
-/** Reads only the schema, for commands that need no connection. */
+/** Reads only the schema, for commands that don't connect. */
 export function readSchema(options: ConnectionOptions, terminal: Terminal): string {
   return parseSettings({ schema: named(databaseSettings.schema, flags.schema, options) }, given(options, terminal)).schema
 }
@@ -168,7 +170,7 @@ function given(options: ConnectionOptions, terminal: Terminal): Readonly<Record<
   )
 }
 
-/** Refuses a URL in the wrong setting before any message can repeat its password. */
+/** Rejects a URL passed to the wrong setting before another error can echo its password. */
 function refuseUrl(source: string, value: string | undefined): void {
   if (value?.includes('://') !== true) return
   throw new ConfigurationError(source, `${source} is a URL. Give a URL as --database-url or ${urlVariable}`)

@@ -18,7 +18,7 @@ export interface CorrectionOptions {
 
 export const correctionFlags = ['set', 'unset', 'payloadFile', 'unquote', 'wrap', 'newId'] as const
 
-/** Adds the flags with which `outbox refused send` corrects a row. */
+/** Adds the flags that `outbox refused send` uses to correct a row. */
 export function addCorrectionOptions(command: Command): Command {
   return command
     .addOption(new Option('--set <column=text...>', 'send: give a column this value').argParser(addAssignment))

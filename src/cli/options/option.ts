@@ -12,7 +12,7 @@ export function integerBetween(min: number, max: number): (text: string) => numb
   }
 }
 
-/** Reads a `--limit` that is an integer up to `max`, or `all`, for which it returns Infinity. */
+/** Parses `--limit` as an integer up to `max`. The value `all` becomes Infinity. */
 export function limitUpTo(max: number): (text: string) => number {
   return (text) => {
     if (text.trim().toLowerCase() === 'all') return Infinity
@@ -24,7 +24,7 @@ export function limitUpTo(max: number): (text: string) => number {
   }
 }
 
-/** Creates an option that takes one of some lower-case words, typed in any case. */
+/** Creates an option with case-insensitive choices. `choices` must be lowercase. */
 export function choiceOption(flags: string, description: string, choices: readonly string[]): Option {
   return new Option(flags, description).choices(choices).argParser((text) => {
     const choice = text.trim().toLowerCase()
@@ -33,12 +33,11 @@ export function choiceOption(flags: string, description: string, choices: readon
   })
 }
 
-/** Creates the `--engine` option. */
 export function engineOption(description: string): Option {
   return choiceOption('--engine <name>', description, Object.keys(engines))
 }
 
-/** Reads an option that must be the id of an event. `resolveEventIds` completes the check, once the engine is known. */
+/** Parses an event ID. `resolveEventIds` finishes validating it once the engine is known. */
 export function eventId(text: string): string {
   const id = parseUuid(text) ?? text.trim()
   if (isEventId(id)) return id
@@ -76,8 +75,8 @@ export function readReason(reason: string | undefined): string {
 }
 
 /**
- * Refuses an option that takes one value and is given twice: commander would use the last one and say nothing. Those that take
- * several are variadic (`--id <id...>`).
+ * Rejects repeated single-value options because Commander would silently use the last value. Variadic options such as `--id
+ * <id...>` can be repeated.
  */
 export function refuseRepeatedOptions(command: Command): void {
   for (const option of command.options) {

@@ -1,4 +1,4 @@
-// What `outbox adopt` prints for people.
+// Human-readable output for `outbox adopt`.
 import type { AdoptResult } from '../../operations/adopt/adopt.js'
 import type { Change } from '../../operations/adopt/change.js'
 import type { DryRun } from '../../operations/adopt/dry-run.js'
@@ -15,14 +15,14 @@ export function mappingLines({ table, fields }: Adoption): readonly string[] {
   return [printable(`Each row of ${sourceOf(table)} becomes an event with these fields:`), ...indented(lines)]
 }
 
-/** Only a UUID stays the event's id, and the type does not always tell whether a value is one. */
+/** Only UUIDs are used unchanged as event IDs, and the column type doesn't always show whether a value is a UUID. */
 function describeSource(table: SourceTable, { field, kind, sql, columns, isExpression }: MappedField): string {
   const source = isExpression ? sql : columns.join()
   if (field !== 'id' || (!isExpression && table.columns.find(({ name }) => name === source)?.type === 'uuid')) return source
   return kind === 'integer' ? `a UUID derived from ${source}` : `${source}, or a UUID derived from it if it is not one`
 }
 
-/** Says what follows from the options that were given, and from those that were not. */
+/** Explains the consequences of the options that were specified or omitted. */
 export function notesOf(adoption: Adoption, change: Change): readonly string[] {
   const { table, fields, where, mark, markConstraints, markFlaw, pending } = adoption
   const isMapped = (name: string): boolean => fields.some(({ field }) => field === name)
@@ -30,7 +30,7 @@ export function notesOf(adoption: Adoption, change: Change): readonly string[] {
   const suggestions = eventFields.flatMap((field) => {
     const isOpen = !isMapped(field) || (field === 'id' && hasIdFromKey)
     const column = !isOpen || field === 'ordering_key' ? undefined : suggestColumn(table, field)
-    // A column with the field's own name was left out on purpose.
+    // If an unmapped column has the same name as the field, it was excluded on purpose.
     if (column === undefined || column.toLowerCase() === field) return []
     return fields.some(({ columns }) => columns.includes(column)) ? [] : [`--map ${field}=${column}`]
   })

@@ -1,7 +1,7 @@
 /** Defines the exit codes of the process. */
 export const exitCode = {
   ok: 0,
-  /** The database or a service refused or did not answer; the demo's ledger does not balance; `doctor` found a problem. */
+  /** A request failed or timed out, the command didn't finish its work, or a check found a problem. */
   failed: 1,
   /** A flag, an argument, a setting or a file is missing or wrong. */
   usage: 2,

@@ -17,12 +17,12 @@ export function describeFailure(error: unknown): Failure {
   return { line, code: exitCode.failed }
 }
 
-/** Masks the password of any URL among the arguments, because an error repeats an argument that is misspelled or misplaced. */
+/** Masks passwords from URL arguments because errors echo misspelled or misplaced arguments. */
 export function withoutPasswords(line: string, args: readonly string[]): string {
   return args.reduce((masked, argument) => {
     const [, inAuthority] = /:\/\/[^:/]*(:.+@)/s.exec(argument) ?? []
     const [, inQuery] = /:\/\/.*?[?&](password=.+)/is.exec(argument) ?? []
-    // `errorLine` has changed the line's white space, so it must change the password's in the same way.
+    // `errorLine` normalized the whitespace in the line, so normalize the password the same way before matching.
     const rest = inQuery === undefined ? masked : masked.replaceAll(errorLine(inQuery), 'password=***')
     return inAuthority === undefined ? rest : rest.replaceAll(errorLine(inAuthority), ':***@')
   }, line)

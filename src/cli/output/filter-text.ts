@@ -26,13 +26,13 @@ function describePeriod({ fromMs, untilMs, writtenFromMs, writtenUntilMs }: Even
   return [...bound('since', fromMs), ...bound('before', untilMs), ...written].join(' and ')
 }
 
-/** Says how the times were understood, if any was given. */
+/** Shows how the time flags were interpreted, if any were specified. */
 export function periodHints(filter: EventFilter): string[] {
   const period = describePeriod(filter)
   return period === '' ? [] : [`this covers the events ${period}`]
 }
 
-/** Warns of a period of writing that has not ended, which is often a local time that was taken for UTC. */
+/** Warns if --written-until is in the future, which often means that a local time was interpreted as UTC. */
 export function futureHints({ writtenUntilMs = 0 }: EventFilter, nowMs: number): string[] {
   if (writtenUntilMs <= nowMs) return []
   return [

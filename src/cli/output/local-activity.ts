@@ -3,14 +3,14 @@ import { entriesOf } from '../../local/protocol/entries.js'
 import { printable } from '../../operations/format/escape.js'
 import { countOf } from './text.js'
 
-/** Messages that arrive within this time share one line for each destination, so that they do not drown out errors. */
+/** Messages within this interval are summarized in one line per destination to avoid drowning out errors. */
 const flushIntervalMs = 500
 
 /** Reports the deliveries, warnings and errors of a running stack, one line each. */
 export interface ActivityReporter {
   /** Receives each log line of the stack. Metrics and INFO lines are dropped. */
   readonly log: (line: string) => void
-  /** Takes each request that carried messages. */
+  /** Receives each request that contained messages. */
   readonly exchange: (exchange: Exchange) => void
 }
 
@@ -51,14 +51,14 @@ function summarizeLogLine(line: string): string | undefined {
 
 const commonFields = new Set(['timestamp', 'service', 'sampling_rate', 'handler', 'logId', 'installation'])
 
-/** Returns the entries of a request that succeeded completely. The relay logs any other request itself. */
+/** Returns the entries from a fully successful request. The relay already logs failed requests. */
 function acceptedEntries({ call, answer, answered }: Exchange) {
   const refusal = /"FailedEntryCount":[1-9]|"Failed":\[\{|<Failed><member>/
   if (!answered || answer?.status !== 200 || refusal.test(answer.body.toString())) return []
   return entriesOf(call)
 }
 
-/** Extracts the event type, which leads an EventBridge entry and is a field of a CloudEvent. */
+/** Extracts the event type from the start of an EventBridge entry or from a CloudEvent's `type` field. */
 function typeOf(message: string, service: string): string {
   if (service === 'events') return message.slice(0, message.indexOf(' '))
   return (message.startsWith('{"specversion"') ? /"type":"([^"]+)"/.exec(message)?.[1] : undefined) ?? 'a message'

@@ -1,7 +1,7 @@
 import { consoleAddress } from '../../local/console/place.js'
 import type { LocalStack, LocalStackDescription } from '../../local/stack.js'
 
-/** Formats the addresses that somebody in a second terminal needs, while the stack runs a command. */
+/** Formats the addresses for connecting from a second terminal while the stack runs a command. */
 export const addressText = (stack: LocalStackDescription): string =>
   `outbox: the local stack is ready at ${stack.endpoint}\n  console   ${consoleAddress(stack)}\n  database  ${stack.databaseUrl}\n`
 

@@ -20,7 +20,7 @@ export function refusedRowLines(rows: readonly RefusedRow[], nowMs: number): str
   )
 }
 
-/** Formats everything about a refused row but its payload. Values are quoted, because an empty one may be the fault. */
+/** Formats a refused row without its payload. Values are quoted to reveal empty strings, which may be the problem. */
 export function refusedDetailLines(row: RefusedRow, { values, payloadBytes, hasSourceRow }: RefusedValues): string[] {
   const given = Object.entries(values).filter(([column, value]) => value !== null || column === row.column)
   return fieldLines([
@@ -42,7 +42,7 @@ export function sampleLines(rows: readonly RefusedRow[], describe: (row: Refused
   return [...rows.slice(0, SAMPLE_ROWS).map((row) => printable(describe(row))), ...others]
 }
 
-/** Names the flags that could correct a row which `tried` has not corrected. */
+/** Suggests flags to fix a row that's still refused after applying `tried`. */
 export function flagsThatCorrect({ column, reason }: RefusedRow, tried: Correction): string {
   if (column === 'event_id') return '--new-id'
   if (column === 'event_type') return '--set event_type=<text>'

@@ -1,20 +1,23 @@
 import { printableJson } from '../../operations/format/escape.js'
 
-/** Abstracts the input and output of the process, so that tests can replace them. */
+/** Abstracts process input and output so that tests can replace them. */
 export interface Terminal {
   readonly environment: Readonly<Record<string, string | undefined>>
-  /** Writes results to stdout. Nothing else goes there, because scripts parse it. */
+  /** Writes to stdout. Use it only for results because scripts parse this output. */
   readonly out: (text: string) => void
   /** Writes errors, progress and logs to stderr. */
   readonly err: (text: string) => void
   /** Whether stderr is a terminal. Progress is shown only if it is. */
   readonly watched: boolean
-  /** Whether stdout is a terminal, and not a file or a pipe. */
+  /** Whether stdout is a terminal rather than a file or pipe. */
   readonly stdoutIsTerminal?: boolean
   /**
-   * Returns a signal that Ctrl-C and SIGTERM abort, instead of ending the process. Unless `detached` is set, the exit of the
-   * parent process aborts it too. A `service` outlives its parent but not its terminal, and exits as soon as its command returns.
-   * A command that `endsByItself` outlives its parent too, because it cannot be left running by accident.
+   * Returns a signal that aborts on Ctrl-C or SIGTERM, which no longer terminate the process. By default, it also aborts when the
+   * parent process exits. Each option disables that:
+   *
+   * - `detached`: the command outlives both its parent and its terminal.
+   * - `service`: the command still stops with its terminal, and the process exits as soon as the command returns.
+   * - `endsByItself`: the command finishes on its own, so it can't be left running by accident.
    */
   readonly stopSignal: (options?: {
     readonly detached?: boolean

@@ -11,7 +11,7 @@ export interface Column<Row> {
 }
 
 /**
- * Lines of an aligned table, its title line first. Control characters are escaped, so that no value can break the
+ * Formats an aligned table with a header row. Control characters are escaped so that values cannot corrupt the
  * table or the terminal.
  *
  * @example
@@ -40,7 +40,7 @@ export function fieldLines(fields: readonly (readonly [name: string, value: stri
   return fields.map(([name, value]) => `${printable(name).padEnd(width)}  ${printable(value)}`.trimEnd())
 }
 
-/** Names a schema with its database. A MySQL URL may have none, because a schema is a database there. */
+/** Formats a schema and its database. The database may be empty on MySQL, where a schema is a database. */
 export function schemaText(schema: string, database: string): string {
   return database === '' ? `schema "${schema}"` : `schema "${schema}" of database "${database}"`
 }

@@ -21,16 +21,16 @@ export async function requireTarget(
   if (!names.includes(to)) throw unknown('--to', to, names, 'which is not configured', advice)
 }
 
-/** @throws ConfigurationError unless the outbox has this destination, or had it once */
+/** @throws ConfigurationError if the destination was never configured in this outbox */
 export async function requireDestination(executor: SqlExecutor, schema: string, destination: string): Promise<void> {
   const names = (await readDestinations(executor, schema)).map(({ name }) => name)
   if (!names.includes(destination)) throw unknown('--destination', destination, names, 'which is not configured')
 }
 
 /**
- * Detects a misspelt destination after a filter found nothing. A removed destination, or one that holds events, is valid.
+ * Checks for a misspelled destination after an empty result. Removed destinations and names with queued events are valid.
  *
- * @throws ConfigurationError with the name that was meant
+ * @throws ConfigurationError with a suggested name, if one is similar
  */
 export async function requireKnown(executor: SqlExecutor, schema: string, destination: string | undefined): Promise<void> {
   if (destination === undefined || destination === '') return

@@ -8,11 +8,11 @@ import { isPermissionDenied } from '../../store/shared/check-schema.js'
 import { resolveEventIds } from '../input/event-ids.js'
 
 /**
- * Checks a selector, and returns it with the ids as the database stores them. Resolve it once for all steps of an erasure,
- * because the result depends on which events exist.
+ * Validates a selector and converts its IDs to their stored form. Call this only once per erasure because the result depends on
+ * which events exist.
  *
- * @throws ConfigurationError naming the field, but not its value
- * @throws SchemaError if the outbox lacks this release's routines
+ * @throws ConfigurationError with the field name but not its value
+ * @throws SchemaError if the outbox is missing this release's routines
  */
 export async function resolveSelector(
   executor: SqlExecutor,
@@ -30,12 +30,12 @@ export async function resolveSelector(
   try {
     return { ids: await resolveEventIds(executor, schema, selector.ids, field) }
   } catch (error) {
-    // What is no id may be an address that was given to the wrong flag.
+    // Don't echo an invalid ID, which could be personal data passed to the wrong flag.
     throw error instanceof ConfigurationError ? new ConfigurationError(field, `${field} must be a UUID`) : error
   }
 }
 
-/** A stored value may itself be padded, so this refuses only a value that matches nothing until it is trimmed. */
+/** Rejects a padded value only if it has no matches but the trimmed value does, since stored values can be padded too. */
 async function refuseMisleadingPadding(
   executor: SqlExecutor,
   schema: string,
@@ -51,12 +51,12 @@ async function refuseMisleadingPadding(
   throw new ConfigurationError(padding.field, `${padding.problem}. ${readings}`)
 }
 
-/** Names the tables that keep rows of their own after an erasure. */
+/** Lists the adopted tables, which an erasure doesn't change. */
 export async function findAdoptedTables(executor: SqlExecutor, schema: string): Promise<readonly string[]> {
   return (await unlessDenied(readAdoptedTables(executor, schema))) ?? []
 }
 
-/** Returns undefined to a user who may only erase, and can read no table. */
+/** Returns undefined if permission is denied, since an erase-only user can't read any tables. */
 export async function unlessDenied<Result>(reading: Promise<Result>): Promise<Result | undefined> {
   try {
     return await reading

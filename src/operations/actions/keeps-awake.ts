@@ -4,13 +4,13 @@ import { readSchedule } from '../../store/meta/schedule.js'
 import { nullIfUnreadable } from '../../store/shared/check-schema.js'
 import type { EventIntent } from './catalogue.js'
 
-/** Warns that an acknowledgement ends an event's alarm, but not the wake-ups for its retries. */
+/** Warns that acknowledging an event silences its alarm but doesn't stop the wake-ups for its retries. */
 export interface AwakeWarning {
-  /** The destinations at which matching events are still retried. It is present only in profile `on-demand`, if there are any. */
+  /** The destinations still retrying matching events, if any. Only set with the `on-demand` profile. */
   readonly keepsClusterAwake?: readonly string[]
 }
 
-/** Returns an empty object for any other action or profile. */
+/** Returns an empty object unless the action acknowledges pending events with the `on-demand` profile. */
 export async function findAwakeWarning(
   executor: SqlExecutor,
   schema: string,

@@ -5,12 +5,12 @@ import type { Repair } from '../../store/shared/engine-port.js'
 
 const rowsPerPage = 10_000
 
-/** Counts the events that have neither a queue row nor a receipt, because they were written while the trigger was disabled. */
+/** Counts events without a queue row or receipt, such as events written while the trigger was disabled. */
 export function countLostEvents(database: SqlDatabase, schema: string): Promise<number> {
   return scanEvents(database, schema, null)
 }
 
-/** Queues those events, records that in the audit log, and returns their number. */
+/** Queues lost events, records the repair in the audit log and returns the number queued. */
 export function queueLostEvents(database: SqlDatabase, schema: string, audit: Omit<Repair, 'request'>): Promise<number> {
   return scanEvents(database, schema, audit)
 }

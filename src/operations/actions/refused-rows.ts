@@ -1,4 +1,4 @@
-// An operator corrects and sends, discards or reads the rows of adopted tables that `events` refused.
+// Operator actions on refused rows from adopted tables: correct and send, discard, and read.
 import { randomUUID } from 'node:crypto'
 import type { SqlExecutor } from '../../core/ports/index.js'
 import { engineOf } from '../../store/engine.js'
@@ -14,7 +14,7 @@ import { ALSO_FAILED } from '../../store/shared/adoption-port.js'
 import { integer, single, text } from '../../store/shared/row.js'
 import { explainLostReply } from './execute.js'
 
-/** Says how the event differs from its refused row. */
+/** The changes to apply when converting a refused row to an event. */
 export interface Correction {
   /** The new values of these columns. */
   readonly values: Readonly<Partial<Record<ValueColumn, string | null>>>
@@ -22,11 +22,10 @@ export interface Correction {
   readonly newId?: true | undefined
   /** Replaces a payload that is a JSON string with the text in that string. */
   readonly unquote?: true | undefined
-  /** Makes the payload the only field, with this name, of an object. A text that is not JSON becomes a string. */
+  /** Wraps the payload in an object under this field name. Non-JSON text becomes a string. */
   readonly wrap?: string | undefined
 }
 
-/** Says who acts, and why. */
 export interface Audit {
   readonly actor: string
   readonly reason: string
@@ -34,11 +33,11 @@ export interface Audit {
 
 export interface SendReport {
   readonly sent: readonly RefusedRow[]
-  /** These are unchanged. Each has the reason that applies after the correction. */
+  /** The rows left unchanged, each with the reason it's still refused after the correction. */
   readonly stillRefused: readonly RefusedRow[]
 }
 
-/** Sends each row in a transaction of its own, in the given order. If `audit` is null, it is a dry run. */
+/** Sends the rows in order, each in a separate transaction. Performs a dry run if `audit` is null. */
 export async function sendRefusedRows(
   executor: SqlExecutor,
   schema: string,
@@ -67,8 +66,8 @@ export async function sendRefusedRows(
 const columnsAtFault = ({ column, reason }: RefusedRow): readonly string[] => [column, ...reason.split(ALSO_FAILED).slice(1)]
 
 /**
- * Tells whether a correction leaves a column at fault as it is. No check of the values can replace this: a column whose
- * expression failed is null, so the event would be valid, but would lack its destination or ordering key.
+ * Returns whether a correction leaves a faulty column unchanged. Validating the values isn't enough because a failed expression
+ * is stored as null, which would produce a valid event without its destination or ordering key.
  */
 function leavesFault({ values, newId, unquote, wrap }: Correction, column: string): boolean {
   if (column === 'event_id') return newId === undefined
@@ -76,7 +75,7 @@ function leavesFault({ values, newId, unquote, wrap }: Correction, column: strin
   return valueColumns.some((known) => known === column && values[known] === undefined)
 }
 
-/** Deletes the rows that `filter` has selected, and returns how many of them still existed. */
+/** Deletes the given rows and returns how many still existed. `filter` describes how they were selected. */
 export async function discardRefusedRows(
   executor: SqlExecutor,
   schema: string,
@@ -90,7 +89,7 @@ export async function discardRefusedRows(
   return integer(single((await explainLostReply(request, executeReadCommitted(executor, statement))).rows), 'discarded')
 }
 
-/** Reads a row's payload or original columns, after it has recorded the access in the audit log. */
+/** Records the access in the audit log, then reads a row's payload or original columns. */
 export async function openRefusedRow(
   executor: SqlExecutor,
   schema: string,

@@ -1,17 +1,17 @@
 import type { QueuedEvents } from '../../store/actions/actions.js'
 import { eventActions, type EventIntent } from './catalogue.js'
 
-/** Returns the queues in which an action must leave events alone, because they are in flight. */
+/** Returns the queues with in-flight events that the action must skip. */
 export function queuesInFlight({ action, filter }: EventIntent, queued: readonly QueuedEvents[]): readonly QueuedEvents[] {
   if (!eventActions[action].statuses.includes('pending')) return []
   return queued.filter((one) => one.held > 0 && one.destination !== filter.to)
 }
 
 /**
- * Counts the events that match an action's filter and are not in flight, but that it skips for the reason in its `except`.
+ * Counts the matching events that an action skips for the reason in its `except` text, as opposed to being in flight.
  *
  * @param queued the events that matched before the action
- * @param changed the number of events that it changes if no limit stops it
+ * @param changed the number of events that the action changes without a limit
  */
 export function countSkipped({ action, filter }: EventIntent, queued: readonly QueuedEvents[], changed: number): number {
   const sum = (count: (one: QueuedEvents) => number): number => queued.reduce((total, one) => total + count(one), 0)
@@ -23,7 +23,7 @@ export function countSkipped({ action, filter }: EventIntent, queued: readonly Q
     case 'reroute':
       return atTarget
     case 'replay':
-      // A replay that continues would count the events of its own earlier batches.
+      // A continued replay would otherwise count the events queued by its earlier batches.
       return filter.replayId === undefined ? atTarget : 0
     case 'release':
       return Math.max(0, sum((one) => one.failed) - changed)

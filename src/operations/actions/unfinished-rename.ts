@@ -6,9 +6,9 @@ import { readDestinations } from '../../store/meta/destinations.js'
 import type { PauseChange } from '../../store/shared/engine-port.js'
 
 /**
- * Checks a pause or resume against the renames that a migration has not finished.
+ * Rejects a pause or resume that conflicts with an unfinished rename.
  *
- * @throws ConfigurationError if a resume would let events overtake the backlog, or a pause would not outlast the migration
+ * @throws ConfigurationError if resuming would deliver events out of order, or the migration would lose the pause
  */
 export async function refuseDuringRename(
   executor: SqlExecutor,

@@ -1,4 +1,5 @@
-// Adopts a table, or undoes that. Every step can be interrupted and repeated: docs/adr/0039-adopt-a-table-with-a-trigger.md.
+// Adopts a table or undoes an adoption. Every step is safe to interrupt and rerun. See
+// docs/adr/0039-adopt-a-table-with-a-trigger.md.
 import { ConfigurationError, OutboxError, SqlError } from '../../core/model/errors.js'
 import {
   directConnectionRequired,
@@ -38,7 +39,7 @@ export interface AdoptResult {
   readonly totals?: BackfillTotals
 }
 
-/** Decides what would change, without a lock. */
+/** Determines what would change without taking a lock. */
 export async function previewChange(context: AdoptionContext, adoption: Adoption): Promise<Change> {
   const { engine, database, schema } = context
   const [records, installed] = [await readRecords(context), await engine.readTriggers(database)]
@@ -55,9 +56,9 @@ export async function previewChange(context: AdoptionContext, adoption: Adoption
 }
 
 /**
- * Triggers stay on a table that is renamed.
+ * Finds a table's adoption record from its triggers, which survive a table rename.
  *
- * @throws ConfigurationError if they are copies, because undoing their adoption would stop the events of the original table
+ * @throws ConfigurationError if the triggers are copies, since undoing their adoption would stop forwarding the original table
  */
 function adoptionOfTriggers(
   schema: string,
@@ -84,7 +85,7 @@ export async function adoptTable(context: AdoptionContext, adoption: Adoption, o
   const { table, pending } = adoption
   await requirePrivileges(context, table)
   const preview = await previewChange(context, adoption)
-  // A condition that fails for some row must show before the trigger holds anything back.
+  // Detect failing conditions before the trigger starts holding back new rows.
   if (pending !== undefined && preview.startsBackfill) {
     const startedMs = context.clock.nowMs()
     const rows = await checkPendingRows(context, adoption, pending)
@@ -108,8 +109,8 @@ const MAX_LISTED_ROWS = 1_000_000
 const MAX_CHECK_MS = 15_000
 
 /**
- * One statement lists the pending rows. It reads what their check has read, and writes a row for each. If it timed out, the
- * trigger would already be holding new rows back.
+ * Fails early if listing the pending rows is likely to time out, since the trigger would be holding back new rows by then. The
+ * listing is a single statement that reads the same rows as the check and inserts an entry for each.
  */
 export function requireTimeToList(context: Pick<AdoptionContext, 'hasStatementLimit'>, rows: number, checkMs: number): void {
   if (context.hasStatementLimit !== true || (rows <= MAX_LISTED_ROWS && checkMs <= MAX_CHECK_MS)) return
@@ -142,7 +143,7 @@ function install(context: AdoptionContext, adoption: Adoption): Promise<Change> 
 
 const UNTRUSTED_CREATOR = 1419
 
-/** MySQL commits before each such statement, which would release the lock of the caller's transaction. */
+/** Runs DDL in a separate session because MySQL's implicit commit would release the caller's lock. */
 async function defineApart(context: AdoptionContext, statements: readonly string[]): Promise<void> {
   try {
     if (statements.length > 0) await inTransaction(context, [], (run) => runAll(run, statements))
@@ -166,17 +167,17 @@ function dropStaleTriggers(context: AdoptionContext, table: TableName): Promise<
   )
 }
 
-/** What --undo has to do. */
+/** The plan for --undo. */
 export interface Undoing {
   readonly record: AdoptionRecord
   readonly triggers: readonly InstalledTrigger[]
-  /** The tables whose writers must wait. */
+  /** The tables to lock against writes. */
   readonly locks: readonly TableName[]
-  /** They run in one transaction, while the writers wait. */
+  /** The statements to run in one transaction while writers are blocked. */
   readonly statements: readonly string[]
 }
 
-/** The table may have been dropped or renamed, so it is also looked for in the records. */
+/** Plans an undo. Also searches the adoption records because the table may have been dropped or renamed. */
 export async function planUndo(context: AdoptionContext, given: string): Promise<Undoing | undefined> {
   const { engine, database, schema } = context
   await requireVersion(database, schema, 'outbox adopt')
@@ -206,7 +207,7 @@ export async function planUndo(context: AdoptionContext, given: string): Promise
   }
 }
 
-/** Stops forwarding. Rows that wait for a backfill are sent, because they may be marked or deleted. The pending rows stay. */
+/** Stops forwarding. Held rows are sent because their source rows may already be marked or deleted. Pending rows aren't sent. */
 export async function undoAdoption(context: AdoptionContext, { record, locks, statements }: Undoing): Promise<void> {
   const { engine, schema } = context
   const { table } = record.definition

@@ -30,13 +30,13 @@ import { columnsIn } from './sql-text.js'
 export interface BackfillTotals {
   sent: number
   refused: number
-  /** Their events exist already. */
+  /** Rows that already have an event. */
   duplicate: number
-  /** They were inserted after the trigger, which sends them. */
+  /** Rows inserted after the trigger was installed. The trigger sends these. */
   new: number
-  /** Somebody else sent or deleted them after they were listed. */
+  /** Rows that another process sent or deleted after they were listed. */
   gone: number
-  /** The mark failed for them, or left them pending. Each is also in one of the other counts. */
+  /** Rows that couldn't be marked or still look pending. These are also included in one of the other counts. */
   unmarked: number
 }
 
@@ -53,7 +53,9 @@ class RowFailure extends Error {
   }
 }
 
-/** One statement lists all rows. If --where fails for a row that was written since the check, the batches test it instead. */
+/**
+ * The statement that lists all rows failed. If --where fails on a row written since the check, it's evaluated per batch instead.
+ */
 class ListingFailure extends Error {
   constructor(override readonly cause: SqlError) {
     super(cause.message)
@@ -91,7 +93,7 @@ export async function backfillPendingRows(
 
     const batch = { after: moved, size: Math.min(size, listed - moved) }
     const failed = broken?.after === moved && batch.size === 1 ? broken.values : []
-    // A row whose condition fails is refused and stays unmarked, as it does in the trigger.
+    // Match the trigger's behavior: if the condition raises an error, refuse the row and leave it unmarked.
     const isUndecided = failed.includes(WHERE)
     await run(engine.limitIdleTime)
     const excluded = isUndecided ? 0 : await countExcluded(run, backfill, batch)
@@ -185,7 +187,7 @@ async function evaluate(run: RunSql, backfill: Backfill, batch: Batch, fields: r
   }
 }
 
-/** Returns how many rows stay pending. A row that cannot be marked must not stop the backfill, behind which new rows wait. */
+/** Returns how many rows remain pending. An unmarkable row must not stop the backfill because new rows are waiting for it. */
 async function markRows(run: RunSql, backfill: Backfill, batch: Batch): Promise<number> {
   if (backfill.adoption.mark.length === 0) return 0
   try {
@@ -196,7 +198,7 @@ async function markRows(run: RunSql, backfill: Backfill, batch: Batch): Promise<
   }
 }
 
-/** A rule or trigger may cancel the mark without an error. Only a condition that reads a marked column shows that. */
+/** Detects marks that a rule or trigger silently canceled. This only works if the condition reads a marked column. */
 async function countStillPending(run: RunSql, backfill: Backfill, batch: Batch): Promise<number> {
   const { table, mark, generated, where } = backfill.adoption
   const read = columnsIn(backfill.engine.name, table.columns, pendingSql(backfill.pending.condition, where?.sql))

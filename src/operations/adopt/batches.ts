@@ -1,4 +1,4 @@
-// What the batches of pending rows and of held rows have in common.
+// Batching logic shared by pending rows and held rows.
 import { OutboxError, SqlError } from '../../core/model/errors.js'
 import { runAll, type AdoptionContext } from '../../store/adoption/context.js'
 import type { AdoptionRecord, LockedAdoption } from '../../store/adoption/records.js'
@@ -6,16 +6,16 @@ import { sourceOf, type RunSql } from '../../store/shared/adoption-port.js'
 
 export const FIRST_BATCH_ROWS = 100
 const MAX_BATCH_ROWS = 1000
-/** A batch holds the locks of its rows and ordering keys, so its size adapts to about this duration. */
+/** The target duration for a batch. It's short because a batch locks its rows and ordering keys. */
 const BATCH_MS = 300
 
-/** A slow connection makes every batch slow, so time alone never shrinks one below 50 rows. */
+/** Adapts the batch size to the last duration. Stops shrinking at 50 rows because a slow connection makes every batch slow. */
 export function nextSize(size: number, durationMs: number): number {
   if (durationMs < BATCH_MS) return Math.min(2 * size, MAX_BATCH_ROWS)
   return Math.max(Math.min(2 * size, 50), Math.floor((size * BATCH_MS) / durationMs))
 }
 
-/** A batch has met a lock of a service, and is rolled back so that the two cannot deadlock. */
+/** A batch ran into a service's lock and is rolled back to avoid a deadlock. */
 class GaveWay extends Error {
   constructor(readonly nextSize: number) {
     super('a batch gave way to an open transaction')
@@ -23,8 +23,8 @@ class GaveWay extends Error {
 }
 
 /**
- * Runs the part of a batch that holds keys and rows, and therefore waits for no lock. If a single row cannot be sent, the error is
- * left to `retrying`, which pauses.
+ * Runs the part of a batch that locks keys and rows, failing instead of waiting for a lock to avoid deadlocks. For a single-row
+ * batch, the error propagates to `retrying`, which backs off.
  */
 export async function withoutWaiting<Result>(
   { engine }: AdoptionContext,
@@ -40,7 +40,7 @@ export async function withoutWaiting<Result>(
   }
 }
 
-/** Repeats a batch at once with half its rows, for as long as it meets a lock of a service. */
+/** Immediately retries a batch at half the size each time it runs into a service's lock. */
 export async function halving<Result>(size: number, batch: (size: number) => Promise<Result>): Promise<Result> {
   try {
     return await batch(size)

@@ -1,4 +1,4 @@
-// Decides what `outbox adopt` changes, from what is recorded and installed. It does no I/O.
+// Determines what `outbox adopt` must change based on the adoption record and installed triggers. Performs no I/O.
 import { ConfigurationError } from '../../core/model/errors.js'
 import type { AdoptionRecord, StoredDefinition } from '../../store/adoption/records.js'
 import {
@@ -14,10 +14,10 @@ import { triggerOptions } from './options.js'
 
 export interface Change {
   readonly record: AdoptionRecord
-  /** False if the triggers and the record are already as they should be. */
+  /** False if the triggers and record are already up to date. */
   readonly installs: boolean
   readonly startsBackfill: boolean
-  /** True if the backfill may meet rows that were forwarded earlier and not marked. */
+  /** True if the backfill may include rows that were already forwarded but not marked. */
   readonly mayRepeatRows: boolean
   /** The options in use that this command omits or changes. */
   readonly replacedOptions: readonly string[]
@@ -52,7 +52,7 @@ export function decideChange(
     installed.some((one) => one.name === name && one.isEnabled && sourceOf(one.table) === sourceOf(table))
   const isIntact = earlier?.state !== 'undone' && before?.triggers.every(isInPlace) === true
   const wasAlwaysMarked = before?.wasAlwaysMarked ?? true
-  // Rows that were sent without a mark still look pending, so only a first backfill or --undo may list them.
+  // Rows sent without a mark still look pending, so only list them in the first backfill or after --undo.
   const isBackfillDue =
     earlier?.state !== 'forwarding' || before?.pending === undefined || (wasAlwaysMarked && !(isSameBackfill && isIntact))
   const startsBackfill = pending !== undefined && earlier?.state !== 'moving' && isBackfillDue
@@ -102,12 +102,12 @@ export function decideChange(
 const storedMark = ({ mark }: Adoption): StoredDefinition['mark'] =>
   Object.fromEntries(mark.map(({ target, sql }) => [target.name, sql]))
 
-/** Tells whether a record, which may be undone, has this table and this mark. */
+/** Returns whether a record has the same table and mark, even if its adoption was undone. */
 export const isSameMark = (adoption: Adoption, { definition }: AdoptionRecord): boolean =>
   sourceOf(definition.table) === sourceOf(adoption.table) &&
   JSON.stringify(definition.mark) === JSON.stringify(storedMark(adoption))
 
-/** Earlier releases accepted such a mark. Where one is installed, its command can still be repeated. */
+/** Rejects a mark that could break inserts. Older releases allowed these marks, so one that's already installed is accepted. */
 function refuseBreakingMark(adoption: Adoption, earlier: AdoptionRecord | undefined): void {
   const isInstalled = earlier !== undefined && earlier.state !== 'undone' && isSameMark(adoption, earlier)
   if (adoption.markFlaw !== undefined && !isInstalled) throw new ConfigurationError('--mark', adoption.markFlaw)

@@ -1,4 +1,4 @@
-// Counts what would become of the existing rows of a table, and changes nothing.
+// Previews what would happen to a table's existing rows without changing anything.
 import { ConfigurationError } from '../../core/model/errors.js'
 import type { SqlRow } from '../../core/ports/index.js'
 import type { AdoptionContext } from '../../store/adoption/context.js'
@@ -13,7 +13,7 @@ import { probe } from './probe.js'
 
 export interface RowProblem {
   readonly reason: string
-  /** It is null if an expression fails for too many rows to count them, because the database stops at the first. */
+  /** Null if an expression fails on too many rows to count. Counting is slow because each query stops at the first error. */
   readonly rows: number | null
   readonly exampleId: string | null
 }
@@ -21,33 +21,33 @@ export interface RowProblem {
 export interface DryRun {
   /** The number of pending rows, or null without --pending. */
   readonly pending: number | null
-  /** True if no row would be backfilled, so that existing rows stand in for the rows to come. */
+  /** True if there's nothing to backfill, in which case existing rows serve as a sample of future rows. */
   readonly isSample: boolean
-  /** Each of these rows would be sent, skipped or refused. */
+  /** The number of rows that would be sent, skipped or refused. */
   readonly checked: number
-  /** The rows that --where leaves out. */
+  /** The number of rows excluded by --where. */
   readonly excluded: number
-  /** This and `refused` are null if the rows of a problem could not be counted. */
+  /** `sent` and `refused` are null if the failing rows couldn't be counted. */
   readonly sent: number | null
   /** The sent rows that would wait for their `available_at`. */
   readonly scheduled: number
   /** The scheduled rows that would lose their ordering key. */
   readonly withoutKey: number
-  /** The rows that are the same as a stored event, a refused row or an earlier row. */
+  /** The number of rows that duplicate a stored event, a refused row or an earlier row. */
   readonly skipped: number
   readonly refused: number | null
   readonly problems: readonly RowProblem[]
-  /** Destinations that some rows name and the outbox does not have. */
+  /** Destinations that rows refer to but that aren't configured. */
   readonly unknownDestinations: readonly string[]
-  /** The event of the first row that fits, with long values cut off. */
+  /** The event for the first valid row, with long values truncated. */
   readonly example: Readonly<Record<string, string>> | null
 }
 
 const EXAMPLE_CHARACTERS = 500
 
-/** The rows of a dry run. They are numbered, so that a statement can leave out those for which an expression fails. */
+/** The rows to check. They're numbered so that queries can exclude rows that cause an expression to fail. */
 interface Rows {
-  /** What follows FROM. */
+  /** The body of the FROM clause. */
   readonly from: string
   readonly place: string
   readonly total: number
@@ -75,7 +75,7 @@ export async function dryRun(context: AdoptionContext, adoption: Adoption, chang
     `(SELECT ${columns} FROM ${from} WHERE ${condition} ORDER BY 1 ${limit}) AS mapped`
 
   const losesKey = `is_keyed AND ahead > ${DUE_WITHIN_SECONDS}`
-  // Reasons that differ only in a size are one problem.
+  // Group reasons that differ only by a number, such as a size.
   const groups = await query(`SELECT MIN(verdict) AS reason, COUNT(*) AS total, MIN(LEFT(source_id, 100)) AS example_id,
       COUNT(CASE WHEN ${losesKey} OR (NOT is_keyed AND ahead > 0) THEN 1 END) AS scheduled,
       COUNT(CASE WHEN ${losesKey} THEN 1 END) AS without_key
@@ -125,7 +125,7 @@ export async function dryRun(context: AdoptionContext, adoption: Adoption, chang
 
 const rowsOf = (problems: readonly RowProblem[]): number => problems.reduce((sum, { rows }) => sum + (rows ?? 0), 0)
 
-/** Returns the pending rows before --where, or else the sample. */
+/** Returns SQL that numbers the pending rows, or the sample if there's no backfill. --where isn't applied yet. */
 function numberedRows({ engine }: AdoptionContext, adoption: Adoption, place: string): string {
   const { table, pending } = adoption
   const [order, rows] =
@@ -137,9 +137,9 @@ function numberedRows({ engine }: AdoptionContext, adoption: Adoption, place: st
 }
 
 interface Failures {
-  /** It selects the rows that --where chooses, and for which no counted expression fails. */
+  /** Selects the rows that match --where, excluding rows known to cause an expression to fail. */
   readonly condition: string
-  /** These fail for too many rows to count, so the rows are checked without them. */
+  /** Fields that fail on too many rows to count. The remaining checks omit them. */
   readonly failedFields: readonly EventField[]
   readonly failures: readonly RowProblem[]
 }
@@ -167,10 +167,10 @@ async function leaveOutFailures(context: AdoptionContext, adoption: Adoption, ro
   return { condition, failedFields, failures }
 }
 
-/** Each attempt reads the rows again, so the search for those of one expression ends after this time. */
+/** The time limit for finding one expression's failing rows, since every attempt rereads the rows. */
 const MAX_SEARCH_MS = 10_000
 
-/** Halves each range of rows for which an expression fails. It returns undefined if the expression fails for none. */
+/** Finds the rows that cause an expression to fail by bisecting. Returns undefined if there are none. */
 async function findFailingRows(
   context: AdoptionContext,
   { table }: Adoption,

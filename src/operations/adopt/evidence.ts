@@ -1,4 +1,4 @@
-// Gathers the evidence on each column that would map by its name alone, and decides by `field-rules.ts` whether it does.
+// Inspects each column that matches a field by name and applies `field-rules.ts` to decide whether to map it.
 import { ConfigurationError, SqlError } from '../../core/model/errors.js'
 import type { AdoptionContext } from '../../store/adoption/context.js'
 import { mappedColumns, tableSql } from '../../store/adoption/backfill-sql.js'
@@ -24,10 +24,10 @@ import { columnsIn, findColumn } from './sql-text.js'
 
 export const SAMPLE_ROWS = 1000
 
-/** A keyed event that is at most this far ahead is due at once. */
+/** An event with an ordering key is due immediately if it's scheduled no more than this far ahead. */
 export const DUE_WITHIN_SECONDS = 1
 
-/** `adoption` maps each field that is not in `given` to the column of its name. */
+/** Reviews the automatic mappings in `adoption`, which are the fields that aren't in `given`. */
 export async function weighEvidence(
   context: AdoptionContext,
   adoption: Adoption,
@@ -86,8 +86,8 @@ function judge(field: EventField, evidence: Evidence): Finding | undefined {
 }
 
 /**
- * Tells whether the record maps a field to this column or does without it. It is undefined if the record says neither. After
- * --undo only the id counts, because rows that are backfilled again must get the event ids that they had.
+ * Returns true if the record maps the field to this column, false if it uses the fallback or omits the field, and otherwise
+ * undefined. After --undo, only the ID mapping is preserved so that rows keep their event IDs in another backfill.
  */
 function wasMapped(
   earlier: AdoptionRecord | undefined,
@@ -117,10 +117,10 @@ function advise(field: EventField, column: SourceColumn, instead: string | undef
   return `Give ${choices.slice(0, -1).join(', ')}, or ${choices.at(-1)}.`
 }
 
-/** SQL has many single quotes, so it is easier to read between double ones. */
+/** Prefer double quotes for readability because SQL often contains single quotes. */
 const quoteForShell = (value: string): string => (/^[\w '(),:=+/-]+$/.test(value) ? `"${value}"` : shellQuote(value))
 
-/** Whatever gives the payload, no option can make a trigger see a later UPDATE. */
+/** Warns about placeholder payloads even with an explicit mapping because the trigger never sees a later UPDATE. */
 function findPlaceholders({ rows, odd }: ColumnSample): readonly string[] {
   if (odd === 0 || 2 * odd < rows) return []
   return [
@@ -129,7 +129,7 @@ function findPlaceholders({ rows, odd }: ColumnSample): readonly string[] {
   ]
 }
 
-/** An index that only one partition has, or that leaves out some values, does not keep a value from repeating. */
+/** Ignores single-partition indexes and partial indexes that exclude non-null values because they don't guarantee uniqueness. */
 function uniqueKeysOf(
   engine: AdoptionEngine,
   table: SourceTable,
@@ -149,14 +149,17 @@ function uniqueKeysOf(
     .map((names) => table.columns.filter((other) => other !== column && names.includes(other.name)))
 }
 
-/** MySQL copies each column of a subquery, so it gets only those that are read. On PostgreSQL, an expression may read the whole row. */
+/**
+ * Selects only the required columns on MySQL, which materializes subqueries. PostgreSQL gets all columns because an expression
+ * can reference the whole row.
+ */
 export function columnsSql(engine: AdoptionEngine, { table, fields, where }: Adoption): string {
   const read = [...table.key, ...[...fields, ...(where ? [where] : [])].flatMap(({ columns }) => columns)]
   const columns = table.columns.filter(({ name }, index) => engine.name === 'postgres' || index === 0 || read.includes(name))
   return columns.map(({ name }) => engine.quoteName(name)).join(', ')
 }
 
-/** Returns what follows FROM to read the sample. Only a key of one column is sure to give the newest rows without a sort. */
+/** Returns the FROM clause for the sample. It prefers the newest rows only with a single-column key, which avoids a sort. */
 export function sampleSql(engine: AdoptionEngine, adoption: Adoption): string {
   const { table } = adoption
   const order = table.key.length === 1 ? `ORDER BY ${table.key.map(engine.quoteName).join()} DESC` : ''
@@ -164,7 +167,7 @@ export function sampleSql(engine: AdoptionEngine, adoption: Adoption): string {
   return `(SELECT ${columns} FROM ${tableSql(engine, table)} ${order} LIMIT ${SAMPLE_ROWS}) AS ${engine.quoteName(table.name)}`
 }
 
-/** Returns the condition that a destination has no configuration. */
+/** Returns a SQL condition that matches unconfigured destinations. */
 export const isUnknownDestination = ({ engine, schema }: AdoptionContext): string => `destination <> '' AND NOT EXISTS (
   SELECT 1 FROM ${engine.ownTable(schema, 'destinations')} AS known WHERE known.name = destination AND known.configured
 )`
@@ -179,7 +182,7 @@ const noRows: ColumnSample = { rows: 0, filled: 0, distinct: 0, refused: 0, reas
 
 const constant = (field: EventField, sql: string): MappedField => ({ field, sql, kind: 'text', columns: [], isExpression: true })
 
-/** Checks one field, with valid constants for the others. Rows that cannot be read are no evidence. */
+/** Validates one field, substituting valid constants for the others. Returns undefined if the rows can't be read. */
 async function readSample(context: AdoptionContext, adoption: Adoption, mapped: MappedField): Promise<ColumnSample | undefined> {
   const { engine, schema } = context
   const { table, where } = adoption

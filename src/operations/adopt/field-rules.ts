@@ -1,20 +1,20 @@
-// A column's name is no proof of its meaning. These rules compare its type, default, indexes and rows with the field of that name.
+// A column can share a field's name but mean something else. These rules check its type, default, indexes and values.
 import { PAYLOAD_NOT_JSON } from '../../core/model/stored-texts.js'
 import type { AdoptionEngine, EventField, SourceColumn } from '../../store/shared/adoption-port.js'
 import { countOf } from '../format/text.js'
 
-/** What a column holds in a sample of rows. Each number counts rows. */
+/** Statistics for a column in a sample of rows. */
 export interface ColumnSample {
   readonly rows: number
-  /** The value is not null. */
+  /** The number of non-null values. */
   readonly filled: number
-  /** The number of different values, without the empty text. */
+  /** The number of distinct values, excluding the empty string. */
   readonly distinct: number
-  /** `events` would refuse the value. */
+  /** The number of values that the `events` table would reject. */
   readonly refused: number
-  /** The reason of one of those rows. */
+  /** An example reason for a rejected value. */
   readonly reason: string | null
-  /** The value does not mean what the field does: a time in the future, an unknown destination or an empty payload. */
+  /** The number of valid but suspicious values: future times, unknown destinations or empty payloads. */
   readonly odd: number
 }
 
@@ -23,9 +23,9 @@ export interface Evidence {
   readonly column: SourceColumn
   /** The column's name in an expression. */
   readonly sql: string
-  /** For each unique key that has this column, its other columns. */
+  /** The other columns in each unique key that includes this column. */
   readonly uniqueWith: readonly (readonly SourceColumn[])[]
-  /** Whether the table has a key that is not this column alone. */
+  /** Whether the table has a key other than just this column. */
   readonly hasOtherKey: boolean
   readonly timeZone: string
   readonly sample: ColumnSample
@@ -33,11 +33,11 @@ export interface Evidence {
 
 export interface FieldRule {
   readonly fields: readonly EventField[]
-  /** True if the mapping would lose events or refuse all of them, so that it is not made. */
+  /** True if the mapping would lose events or refuse every row. This prevents mapping an optional field automatically. */
   readonly loses?: true
   /** Completes the sentence "The column …" if the evidence disagrees with the field. */
   readonly finds: (evidence: Evidence) => string | false
-  /** Returns the expression that is likely to be right. */
+  /** Suggests an expression to use instead. */
   readonly instead?: (evidence: Evidence) => string
 }
 
@@ -46,14 +46,14 @@ const allButId: readonly EventField[] = [...textFields, 'event_version', 'header
 
 const isTime = ({ kind }: SourceColumn): boolean => kind === 'instant' || kind === 'time'
 const isUnique = ({ uniqueWith }: Pick<Evidence, 'uniqueWith'>): boolean => uniqueWith.some((others) => others.length === 0)
-/** A partitioned table adds a time to each of its keys. */
+/** Ignores time columns in unique keys because time-partitioned tables must include one in every key. */
 const isUniqueId = ({ column, uniqueWith }: Evidence): boolean =>
   column.isSerial || /uuid/i.test(column.defaultSql ?? '') || uniqueWith.some((others) => others.every(isTime))
 const partnersOf = ({ uniqueWith }: Evidence): string => (uniqueWith[0] ?? []).map(({ name }) => name).join(' and ')
 const some = (count: number, { rows }: ColumnSample): string => `${count} of ${countOf(rows, 'row')} checked`
 const UTC = /^(?:Etc\/)?(?:UTC|UCT|GMT|Zulu|Universal|[-+]00:00)$/i
 
-/** The first rule that finds something decides, so those that lose events come first. */
+/** The first matching rule wins, so rules that detect event loss come first. */
 export const fieldRules: readonly FieldRule[] = [
   {
     fields: ['id'],

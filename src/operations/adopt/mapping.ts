@@ -13,7 +13,7 @@ import {
 } from '../../store/shared/adoption-port.js'
 import { columnsIn, findColumn, splitSql } from './sql-text.js'
 
-/** The names that tutorials, frameworks and Debezium's router give these columns, without case and underscores. */
+/** Column names used by tutorials, frameworks and Debezium's router, in lowercase and without underscores. */
 const usualNames: Readonly<Partial<Record<EventField, readonly string[]>>> = {
   id: ['eventid', 'messageid', 'uuid'],
   event_type: ['type', 'messagetype', 'eventname', 'event', 'name', 'topic', 'tipo'],
@@ -35,7 +35,7 @@ const candidatesFor = ({ columns }: SourceTable, field: EventField): readonly st
 
 export const suggestColumn = (table: SourceTable, field: EventField): string | undefined => candidatesFor(table, field)[0]
 
-/** Only the values tell which of several columns is meant. Brighter's `MessageType`, for one, says only "command" or "event". */
+/** Lists all candidates because names can mislead. For example, Brighter's `MessageType` only contains "command" or "event". */
 function askForColumn(table: SourceTable, field: EventField): string {
   const names = candidatesFor(table, field)
   return `--map ${field}=${names.length === 1 ? names.join() : `<${names.join(' or ') || 'column'}>`}`
@@ -52,7 +52,7 @@ export function unknownColumn(table: SourceTable, flag: string, name: string): C
   return new ConfigurationError(flag, `${flag}: ${sourceOf(table)} has no column ${JSON.stringify(name)}. ${advice}`)
 }
 
-/** Returns the text after `field=` of each --map. */
+/** Parses each `--map field=value` entry. */
 export function parseMap(entries: readonly string[]): ReadonlyMap<EventField, string> {
   const given = new Map<EventField, string>()
   for (const entry of entries) {
@@ -80,7 +80,7 @@ const fromColumn = (engine: AdoptionEngine, field: EventField, { name, kind }: S
   isExpression: false,
 })
 
-/** A table without a column `id` is identified by its key. */
+/** Derives the ID from the table's key, for tables without a usable `id` column. */
 export function fromKey(engine: AdoptionEngine, table: SourceTable): readonly MappedField[] {
   const parts = table.key
     .flatMap((name) => findColumn(table.columns, name) ?? [])
@@ -90,7 +90,9 @@ export function fromKey(engine: AdoptionEngine, table: SourceTable): readonly Ma
   return [{ field: 'id', kind: 'text', sql, columns: table.key, isExpression: true }]
 }
 
-/** A field that is not given gets the column of its name. The kind of an expression is `other` until the database is asked. */
+/**
+ * Unspecified fields map to the column with the same name. Expressions have kind `other` until the database resolves their type.
+ */
 export function mapFields(
   engine: AdoptionEngine,
   table: SourceTable,
@@ -126,7 +128,7 @@ export function mapFields(
   )
 }
 
-/** Hibernate stores a `@Lob` in this way on PostgreSQL. The column holds a number, which would pass for a JSON payload. */
+/** Rejects large object columns, which Hibernate uses for `@Lob` on PostgreSQL. The OID would be accepted as a JSON number. */
 function refuseLargeObject(table: SourceTable, fields: readonly MappedField[]): void {
   const payload = fields.find(({ field, isExpression }) => field === 'payload' && !isExpression)
   const column = table.columns.find(({ name }) => name === payload?.columns[0])

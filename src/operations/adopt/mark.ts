@@ -1,4 +1,4 @@
-// Finds the constraints that a mark touches, and how the trigger keeps each of them, so that no mark fails an INSERT.
+// Finds the constraints that a mark affects and plans trigger guards for them so that marking a row can't fail an INSERT.
 import { ConfigurationError, SqlError } from '../../core/model/errors.js'
 import { tableSql } from '../../store/adoption/backfill-sql.js'
 import type {
@@ -17,15 +17,15 @@ import { boolean, single } from '../../store/shared/row.js'
 import { findRowFlaw, readsColumn } from './probe.js'
 import { columnsIn, findColumn } from './sql-text.js'
 
-/** A table's rules, as they bear on some marked columns. */
+/** A table's constraints and generated columns, along with the columns that a mark changes. */
 export interface Marking extends TableRules {
   readonly engine: AdoptionEngine
   readonly table: SourceTable
-  /** The marked columns, and the generated ones that follow them. */
+  /** The marked columns and the generated columns that depend on them. */
   readonly changed: ReadonlySet<string>
 }
 
-/** SQL that is not false for a row that keeps a constraint, whatever other rows the table has. */
+/** A SQL condition on one row. If it's true or null, the row satisfies the constraint regardless of the table's other rows. */
 interface Proof {
   readonly sql: string
   readonly columns: readonly string[]
@@ -52,14 +52,14 @@ export async function readMarking(
   return { ...rules, engine, table, changed }
 }
 
-/** The condition of a foreign key also names the columns of another table. */
+/** Ignores a foreign key's condition because it also references columns in another table. */
 const columnsOfConstraint = (marking: Marking, { kind, parts, condition }: TableConstraint): readonly string[] =>
   columnsOf(marking, ...parts, kind === 'foreign key' ? '' : (condition ?? ''))
 
 export const touchedConstraints = (marking: Marking): readonly TableConstraint[] =>
   marking.constraints.filter((constraint) => columnsOfConstraint(marking, constraint).some((name) => marking.changed.has(name)))
 
-/** A statement may fail, so `run` must give each a transaction of its own, and throw a ConfigurationError for invalid SQL. */
+/** Probes can fail, so `run` must use a separate transaction per statement and throw ConfigurationError for invalid SQL. */
 export async function planMark(
   marking: Marking,
   run: RunSql,
@@ -83,7 +83,9 @@ export async function planMark(
   return { markConstraints, generated, markFlaw: await findMarkFlaw(marking, run, mark) }
 }
 
-/** MySQL numbers a row, and chooses its partition, after the last trigger that may change it. */
+/**
+ * Finds marks that a trigger can't safely apply. MySQL assigns the AUTO_INCREMENT value and partition after BEFORE triggers run.
+ */
 async function findMarkFlaw(marking: Marking, run: RunSql, mark: readonly MarkAssignment[]): Promise<string | undefined> {
   const partitionKey = marking.table.columns.find(({ name, isPartitionKey }) => isPartitionKey && marking.changed.has(name))
   if (partitionKey !== undefined) {
@@ -104,7 +106,9 @@ async function findMarkFlaw(marking: Marking, run: RunSql, mark: readonly MarkAs
   return undefined
 }
 
-/** A proof that reads only constants of the mark is the same for every row, so the database decides it now. */
+/**
+ * Plans the guard for a constraint. Proofs that only read the mark's constants are the same for every row and are evaluated now.
+ */
 async function protect(
   marking: Marking,
   run: RunSql,
@@ -129,15 +133,15 @@ async function protect(
   if (open.length === 0 && entry.length === 0) return { isBreakable: true }
   const columns = [...new Set([...open.flatMap((proof) => proof.columns), ...columnsOf(marking, ...entry)])]
   const guard = { sql: open.map(({ sql }) => sql).join(' OR ') || 'false', columns, entry }
-  // A trigger that may not read the other table would mark no row.
+  // Check access to the referenced table. Without it, the trigger couldn't mark any rows.
   if (constraint.kind === 'foreign key')
     await run(`SELECT ${guard.sql} AS holds FROM ${tableSql(marking.engine, marking.table)} LIMIT 0`)
   return { isBreakable: false, guard }
 }
 
 /**
- * Returns the expressions by which the mark could change a row's entry in an index, if it may also leave them as they are. On
- * PostgreSQL, the unmarked row has no values for its generated columns yet.
+ * Returns the expressions to compare to detect whether the mark changes a row's index entry. The list is empty if the mark fully
+ * determines one of them, or if they depend on generated columns, which PostgreSQL hasn't computed yet for the unmarked row.
  */
 function entryOf(marking: Marking, { kind, parts, condition }: TableConstraint): readonly string[] {
   if (kind !== 'unique key' && kind !== 'exclusion constraint') return []
@@ -150,7 +154,7 @@ function entryOf(marking: Marking, { kind, parts, condition }: TableConstraint):
   return values.some(isSetByMark) || columnsOf(marking, ...entry).some((name) => marking.generated.has(name)) ? [] : entry
 }
 
-/** Returns the constants of the mark that a proof reads, also through a generated column, or undefined if it reads more. */
+/** Returns the mark's constants that a proof reads, directly or via generated columns, or undefined if it reads anything else. */
 function constantsOf(marking: Marking, mark: readonly MarkAssignment[], proof: Proof): readonly MarkAssignment[] | undefined {
   const sources = new Set(
     proof.columns.flatMap((name) => {
@@ -162,7 +166,7 @@ function constantsOf(marking: Marking, mark: readonly MarkAssignment[], proof: P
   return constants.length > 0 && constants.length === sources.size ? constants : undefined
 }
 
-/** Two rows that collide in such a key collide without the mark too, if the unmarked key covers both. */
+/** Returns whether a unique key that the mark doesn't affect already implies this one, so marking can't cause new conflicts. */
 function hasUnmarkedKey(marking: Marking, { kind, parts, skipsNulls, lineage = [] }: TableConstraint): boolean {
   const touched = touchedConstraints(marking)
   const isCompared = (part: string): boolean =>
@@ -177,7 +181,7 @@ function proofsOf(marking: Marking, mark: readonly MarkAssignment[], constraint:
   const proof = (sql: string): Proof => ({ sql, columns: columnsOf(marking, sql) })
   const nulls = (of: readonly string[]): readonly Proof[] => (skipsNulls ? of.map((part) => proof(`(${part}) IS NULL`)) : [])
   if (kind === 'foreign key') return [...nulls(parts), { sql: condition ?? '', columns: columnsOf(marking, ...parts) }]
-  // A key counts only if the mark itself takes rows out of it. Otherwise hardly any row would be marked.
+  // Only use proofs where the mark itself excludes the row from the key. Otherwise almost no rows would be marked.
   const isCopied = (part: string): boolean =>
     mark.some(({ target, columns }) => columns.length > 0 && target === findColumn(marking.table.columns, part))
   return [...nulls(parts.filter((part) => !isCopied(part))), ...(condition === null ? [] : [proof(condition)])].filter(

@@ -1,4 +1,4 @@
-// Reads the table, and has the database check every option before anything is installed.
+// Reads the table definition and validates every option against the database before installing anything.
 import { ConfigurationError } from '../../core/model/errors.js'
 import { runAll, type AdoptionContext } from '../../store/adoption/context.js'
 import { fieldSql, pendingSql, tableSql } from '../../store/adoption/backfill-sql.js'
@@ -34,13 +34,15 @@ export interface AdoptRequest {
   readonly mark?: string | undefined
 }
 
-/** Forwarding a row of these tables would insert another. */
+/** Adopting these tables would cause a loop because forwarding inserts into them. */
 const ownTables: readonly string[] = ['events', 'queue', 'held_rows', 'refused_rows']
 
-/** These rows are locked until the trial of the mark is rolled back. */
+/** How many rows to test the mark on. They're locked until the test rolls back. */
 const MARK_SAMPLE_ROWS = 1000
 
-/** Returns what `given` may mean, the likeliest first. A name may have a period in it, as CAP's `cap.published` has on MySQL. */
+/**
+ * Returns the possible interpretations of a name, most likely first. Names can contain dots, like CAP's `cap.published` on MySQL.
+ */
 export function tableNamesOf(given: string): readonly { readonly schema: string | undefined; readonly name: string }[] {
   const quoted = '"(?:[^"]|"")+"|`(?:[^`]|``)+`'
   const [whole = '', schema, name] = new RegExp(`^(?:(${quoted}|[^."\`]+)\\.)?(${quoted}|[^"\`]+)$`).exec(given.trim()) ?? []
@@ -51,7 +53,7 @@ export function tableNamesOf(given: string): readonly { readonly schema: string 
   return schema === undefined ? [split] : [split, { schema: undefined, name: whole }]
 }
 
-/** A shell removes quotes, so a name is first taken as it stands, and then in lower case. */
+/** Tries the exact name first and then lowercase because the shell may have stripped SQL quotes. */
 export async function findTable({ engine, database }: AdoptionContext, given: string): Promise<SourceTable | undefined> {
   for (const { schema, name } of [...tableNamesOf(given), ...tableNamesOf(given.toLowerCase())]) {
     const table = await engine.readTable(database, schema, name)
@@ -89,7 +91,7 @@ export async function planAdoption(context: AdoptionContext, request: AdoptReque
     pending: undefined,
   }
   const { chosenRow, warning } = await tryWhere(context, bare)
-  // Other rows are better evidence than none. A condition such as `sent_at IS NULL` leaves out all rows of a healthy table.
+  // If --where doesn't match any rows, sample without it. For example, `sent_at IS NULL` excludes every row in a healthy table.
   const evidence = await weighEvidence(context, { ...bare, where: chosenRow === undefined ? undefined : where }, given, earlier)
   const { fields } = evidence
   const lateValues = (await findLateValues(context, table, where?.sql)).map((late) => `${late}.`)
@@ -105,7 +107,7 @@ export async function planAdoption(context: AdoptionContext, request: AdoptReque
     await probe(context, table, '--order-by', (run) => run(ordered))
   }
   if (mark.length === 0) return adoption
-  // After an earlier command, the row may be one that the trigger rightly left unmarked.
+  // If this mark was installed before, don't test it on a row that the trigger may have intentionally left unmarked.
   const triedRow = chosenRow === undefined || (await hadThisMark(context, adoption)) ? 'false' : chosenRow
   const statements = [...engine.probeMark(adoption), engine.markSomeRows(adoption, triedRow, 1)]
   await probe(context, table, '--mark', (run) => runAll(run, statements))
@@ -114,7 +116,7 @@ export async function planAdoption(context: AdoptionContext, request: AdoptReque
   return { ...adoption, ...(await planMark(await readMarking(engine, runApart, table, marked), runApart, mark)) }
 }
 
-/** --where and --mark need a BEFORE INSERT trigger, which would change what the service stores in these columns. */
+/** --where and --mark require a BEFORE INSERT trigger, which makes MySQL miscompute defaults that read other columns. */
 function refuseDependentDefaults({ defaults = {}, columns }: SourceTable, flag: string): void {
   const spoiled = findDependentDefaults(
     defaults,
@@ -177,7 +179,7 @@ function planPending(
   return { condition, key, orderBy: terms.join(', ') }
 }
 
-/** A number that grows is exact, and a time is the next best. A UUID says nothing about order. */
+/** Chooses the backfill order, preferring a sequential number and then a timestamp. UUIDs don't indicate order. */
 function findOrder(
   quoteName: (name: string) => string,
   table: SourceTable,
@@ -197,8 +199,8 @@ function findOrder(
 }
 
 /**
- * Counts the rows of a backfill, and tries a new mark on some, because a constraint may refuse it for these alone. A mark that is
- * or was installed has left just such rows pending.
+ * Counts the rows to backfill and tests a new mark on a sample, since it may violate a constraint only for pending rows. A
+ * previously installed mark isn't tested because it left exactly those rows pending.
  */
 export async function checkPendingRows(context: AdoptionContext, adoption: Adoption, pending: PendingRows): Promise<number> {
   await checkWhere(context, adoption, pending)
@@ -210,7 +212,7 @@ export async function checkPendingRows(context: AdoptionContext, adoption: Adopt
   return total
 }
 
-/** A condition that fails for an existing row is a mistake that can still be corrected. The backfill would refuse the row. */
+/** Reports a condition that fails on an existing row while the user can still fix it. The backfill would refuse that row. */
 async function checkWhere(context: AdoptionContext, { table, where }: Adoption, pending: PendingRows): Promise<void> {
   if (where === undefined) return
   const { engine } = context
@@ -221,14 +223,14 @@ async function checkWhere(context: AdoptionContext, { table, where }: Adoption, 
   })
 }
 
-/** Counts the pending rows. A backfill tells them from new rows by their ids, so each must have one of its own. */
+/** Counts the pending rows and requires unique IDs, which the backfill uses to distinguish them from new rows. */
 async function countPending(context: AdoptionContext, adoption: Adoption, pending: PendingRows): Promise<number> {
   const { engine } = context
   const { table, fields } = adoption
   const id = fields.find(({ field }) => field === 'id')
   const isKey = id?.isExpression === false && table.key.length === 1 && table.key[0] === id.columns[0]
   const ids = isKey ? 'COUNT(*)' : `COUNT(DISTINCT ${fieldSql(engine, adoption, 'id')})`
-  // Without a key, a row is found again by the columns of its id, and a null equals nothing.
+  // Without a key, rows are looked up by their ID columns, so those columns can't be null.
   const hasKey = pending.key.map(({ name }) => `${engine.quoteName(name)} IS NOT NULL`).join(' AND ')
   const sql = `SELECT COUNT(*) AS total, LEAST(${ids}, COUNT(CASE WHEN ${hasKey} THEN 1 END)) AS ids
     FROM ${tableSql(engine, table)}

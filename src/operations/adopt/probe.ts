@@ -1,4 +1,4 @@
-// Tries the SQL of an option on the database, and explains an error in the terms of that option.
+// Tests an option's SQL against the database and attributes any error to that option.
 import { ConfigurationError, SqlError } from '../../core/model/errors.js'
 import { inTransaction, retrying, type AdoptionContext } from '../../store/adoption/context.js'
 import { tableSql } from '../../store/adoption/backfill-sql.js'
@@ -14,7 +14,7 @@ import { isPermissionDenied } from '../../store/shared/check-schema.js'
 import { unknownColumn } from './mapping.js'
 import { findColumn } from './sql-text.js'
 
-/** Runs `work` and rolls it back. An error of the database is reported as a mistake in the option. */
+/** Runs `work` and rolls it back. SQL errors are reported as a ConfigurationError for `flag`. */
 export async function probe<Result>(
   context: AdoptionContext,
   table: SourceTable,
@@ -43,7 +43,10 @@ interface Source {
   readonly table: SourceTable
 }
 
-/** A trigger reads its row as a derived table. `run` must probe each statement by itself, and `sql` must be valid on the table. */
+/**
+ * Returns whether `sql` works on a derived table, which is how the trigger reads a row. `run` must probe each statement
+ * separately, and `sql` must be valid on the table itself.
+ */
 async function isValidOnRow({ engine, table }: Source, run: RunSql, sql: string, without?: SourceColumn): Promise<boolean> {
   const columns = table.columns.filter((column) => column !== without).map(({ name }) => engine.quoteName(name))
   const row = `(SELECT ${columns.join(', ')} FROM ${tableSql(engine, table)}) AS ${engine.quoteName(table.name)}`
@@ -56,12 +59,12 @@ async function isValidOnRow({ engine, table }: Source, run: RunSql, sql: string,
   }
 }
 
-/** Says why a trigger cannot compute an expression, if it cannot. The text follows the option's name. */
+/** Returns the reason a trigger can't evaluate an expression, if any. Callers prefix it with the option name. */
 export async function findRowFlaw(source: Source, run: RunSql, sql: string): Promise<string | undefined> {
   if (await isValidOnRow(source, run, sql)) return undefined
   return `has ${JSON.stringify(sql)}, which a trigger cannot compute. Name each column without its schema, and use no system column`
 }
 
-/** In a subquery, the name may mean a column of another table. So the database tries the expression without the column. */
+/** Tests the expression without the column because a matching name in a subquery could belong to another table. */
 export const readsColumn = async (source: Source, run: RunSql, value: MappedValue, column: SourceColumn): Promise<boolean> =>
   value.columns.includes(column.name) && !(await isValidOnRow(source, run, value.sql, column))

@@ -1,4 +1,4 @@
-// Sends the rows that were held during a backfill, and ends the backfill.
+// Sends the rows held during a backfill and completes the backfill.
 import { inTransaction, retrying, runAll, type AdoptionContext } from '../../store/adoption/context.js'
 import {
   lockHeldKeysStatements,
@@ -13,32 +13,32 @@ import { integer, integerOrNull, single } from '../../store/shared/row.js'
 import { FIRST_BATCH_ROWS, halving, isStillBackfilling, nextSize, withoutWaiting } from './batches.js'
 
 export interface LastStep {
-  /** The tables whose writers must wait. */
+  /** The tables to lock against writes. */
   readonly locks: readonly TableName[]
   readonly searchPath: readonly string[]
-  /** They run once no row is held, in the same transaction. */
+  /** The statements to run in the transaction that releases the last held rows. */
   readonly statements: readonly string[]
 }
 
 interface Released {
   readonly maxRows: number
   readonly rows: number
-  /** The position of the newest held row, which tells how many arrive. */
+  /** The position of the newest held row, used to measure the arrival rate. */
   readonly newest: number | null
 }
 
-/** If more new rows than this arrive for each one that is sent, the backfill would take too long or never end. */
+/** Above this ratio of new rows to sent rows, the backfill would take too long or never finish. */
 const MAX_ARRIVALS_PER_ROW = 0.8
 
 /**
- * The last batch is sent while the writers wait, so that no new row can be held behind it. Many writers can be faster than one
- * connection. They then wait for more and more of the batches, until the held rows become fewer.
+ * Blocks writers during the last batch so that no rows are left behind. If the writers outpace this connection, they're blocked
+ * for an increasing share of the batches until the number of held rows starts to fall.
  */
 export async function releaseHeldRows(context: AdoptionContext, record: AdoptionRecord, last: LastStep): Promise<void> {
   const { clock } = context
   let total = 0
 
-  // After a lock timeout this begins again without a lock, so a long transaction does not stop the rows that are held.
+  // After a lock timeout, restart without blocking writers so that a long-running transaction doesn't stall the held rows.
   await retrying(context, async (onProgress) => {
     let size = FIRST_BATCH_ROWS
     let lockedBatches = 0
@@ -47,7 +47,7 @@ export async function releaseHeldRows(context: AdoptionContext, record: Adoption
       const startedMs = clock.nowMs()
       const free = await halving(size, (maxRows) => releaseBatch(context, record, last, maxRows, 'go on'))
       if (free === 'finished') return
-      // If no row was held before the batch, it has caught up, even if enough arrived just in time to fill it.
+      // If no rows were held before this batch, we've caught up, even if enough new rows arrived to fill it.
       const isLast = free.rows < free.maxRows || free.newest === null
       if (!isLast) onProgress()
       size = nextSize(free.maxRows, clock.nowMs() - startedMs)
@@ -78,7 +78,7 @@ function releaseBatch(
 ): Promise<Released | 'finished'> {
   const { engine, schema } = context
   const { table } = record.definition
-  // A batch waits only for its first lock. A writer that waits for the table may hold a key.
+  // Only wait for the first lock. A writer blocked on the table may hold a key lock, which could cause a deadlock.
   const firstLock =
     writers === 'wait'
       ? locks.flatMap((one) => engine.lockWriters(schema, one))

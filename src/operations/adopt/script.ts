@@ -1,4 +1,4 @@
-// Gives the SQL of an adoption as a script, for a person or a migration tool to run.
+// Renders an adoption as a SQL script to run manually or with a migration tool.
 import type { AdoptionContext } from '../../store/adoption/context.js'
 import {
   clearListStatement,
@@ -15,7 +15,7 @@ import { previewChange, type Undoing } from './adopt.js'
 import { staleTriggers } from './change.js'
 import { checkPendingRows } from './plan.js'
 
-/** A script cannot loop, so it takes all rows at once. */
+/** A script can't loop, so it processes all rows in one batch. */
 const ALL_ROWS = 2 ** 31 - 1
 
 const nothingToDo = '-- Nothing needs to change.\n'

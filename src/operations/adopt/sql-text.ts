@@ -1,4 +1,4 @@
-// Reads the SQL that a user gives in an option, as far as it takes to split it and to find its columns.
+// Parses user-supplied SQL just enough to split it and find the columns it references.
 import { ConfigurationError } from '../../core/model/errors.js'
 import type { SourceColumn } from '../../store/shared/adoption-port.js'
 import type { EngineName } from '../../store/shared/engine-name.js'
@@ -14,7 +14,7 @@ const tokensOf = (engine: EngineName, sql: string): readonly string[] => sql.mat
 /**
  * Splits SQL at each separator outside of brackets and quotes.
  *
- * @throws ConfigurationError if the text would not stay in its place in a larger statement
+ * @throws ConfigurationError if the text can't be safely embedded in a larger statement
  */
 export function splitSql(engine: EngineName, flag: string, sql: string, separator?: string): readonly string[] {
   const refuse = (problem: string): never => {
@@ -42,7 +42,7 @@ export function unquoted(name: string): string {
   return quote === undefined ? name : name.slice(1, -1).replaceAll(quote + quote, quote)
 }
 
-/** Finds a column by its name, with or without quotes. Case matters only if it tells two columns apart. */
+/** Finds a column by quoted or unquoted name, preferring an exact match over a case-insensitive one. */
 export function findColumn(columns: readonly SourceColumn[], given: string): SourceColumn | undefined {
   const name = unquoted(given.trim())
   return (
@@ -50,7 +50,7 @@ export function findColumn(columns: readonly SourceColumn[], given: string): Sou
   )
 }
 
-/** Returns the columns that an expression may read. A word before a bracket is a function. */
+/** Returns the columns that an expression may read. A word followed by a parenthesis is treated as a function name. */
 export function columnsIn(engine: EngineName, columns: readonly SourceColumn[], sql: string): readonly string[] {
   const tokens = tokensOf(engine, sql).filter((token) => token.trim() !== '')
   const names = tokens.filter((token, index) => tokens[index + 1] !== '(' && !(engine === 'mysql' && token.startsWith('"')))

@@ -11,7 +11,9 @@ import { sampleSql } from './evidence.js'
 import { findRowFlaw, probe, readsColumn } from './probe.js'
 import { columnsIn, findColumn, splitSql } from './sql-text.js'
 
-/** An omitted --where is refused, because the rows of other workers would be sent and marked, which cannot be undone. */
+/**
+ * Validates --where. Omitting an installed condition is an error because it would irreversibly send and mark other workers' rows.
+ */
 export async function planWhere(
   context: AdoptionContext,
   table: SourceTable,
@@ -46,8 +48,8 @@ export async function planWhere(
 }
 
 /**
- * Warns of each trigger of the service that may fill a column after --where has read it. Only running a trigger would show what
- * it sets, so this looks in its code for the column's name, or for an assignment to the whole row.
+ * Warns about service triggers that may set a column after --where reads it. This is a heuristic that searches the trigger's
+ * source for the column name or an assignment to the whole row.
  */
 export async function findLateValues(
   { database, engine, schema }: Pick<AdoptionContext, 'database' | 'engine' | 'schema'>,
@@ -70,7 +72,7 @@ export async function findLateValues(
 }
 
 interface WhereTrial {
-  /** A condition whose first row is one that --where chooses. It is absent if the sample shows no such row. */
+  /** A condition for finding a row that matches --where. Absent if the sample has no matches. */
   readonly chosenRow?: string
   readonly warning?: string
 }
@@ -90,7 +92,7 @@ export async function tryWhere(context: AdoptionContext, adoption: Adoption): Pr
       return single(rows)
     })
     if (integer(row, 'chosen') > 0) {
-      // With the key, no statement has to search a large table. Without one, the sample is the beginning of the table.
+      // Use the key to avoid scanning a large table. Without a key, the sample is the first rows, so a scan stops early.
       return { chosenRow: key.length > 0 ? engine.matchesKey(key, engine.quoteText(text(row, 'row_key'))) : where.sql }
     }
     const total = integer(row, 'total')

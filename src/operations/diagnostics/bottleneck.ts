@@ -3,7 +3,7 @@ import type { Cause } from '../../store/monitor/causes.js'
 import type { DeliveryState } from './delivery-state.js'
 import type { Throughput } from './throughput.js'
 
-/** What limits the delivery rate. It is unknown until a relay pass has measured its requests during the backlog. */
+/** What limits the delivery rate. Unknown until a relay run has measured its requests during the backlog. */
 export type Bottleneck =
   | { readonly kind: 'hot-key'; readonly orderingKey: string }
   | { readonly kind: 'rate-limit'; readonly maxPerSecond: number }
@@ -11,21 +11,21 @@ export type Bottleneck =
   | ({ readonly kind: 'destination' | 'relay' | 'database' | 'throttled' } & RequestLoad)
   | { readonly kind: 'unknown' }
   | { readonly kind: 'stalled' }
-  /** Relay passes end, but none of them sends a request to this destination. */
+  /** Relay runs are completing without sending any requests to this destination. */
   | { readonly kind: 'unserved' }
 
-/** Slots also stand idle between two claims, so they count as full from this share of their time on. */
+/** The utilization that counts as full. It's below 100% because slots are also idle between claims. */
 const FULL_SLOTS_PERCENT = 70
 const FULL_CPU_PERCENT = 85
-/** Fewer throttled requests cause no backoff, so they do not explain a backlog. */
+/** Fewer throttled requests than this don't trigger a backoff, so they can't explain a backlog. */
 const MIN_THROTTLED_REQUESTS = 4
-/** The gaps between relay passes keep the rate below `maxPerSecond`, so this share of it counts as reaching it. */
+/** The fraction of `maxPerSecond` that counts as reaching the limit, allowing for gaps between relay runs. */
 const SHARE_OF_RATE_LIMIT = 0.5
 
-/** Finds out what limits the rate at which the events of a cause are delivered. */
+/** Determines what limits the delivery rate for a cause's events. */
 export function findBottleneck(cause: Cause, throughput: Throughput, { life, loads, paces }: DeliveryState): Bottleneck {
   const { destination, oldestMs, events, behind, keysBehind, orderingKey } = cause
-  // Idle slots prove nothing if they were measured before the backlog began.
+  // Ignore idle slots that were measured before the backlog started.
   const isCurrent = (pass?: { readonly atMs: number } | null): boolean =>
     (pass?.atMs ?? 0) >= oldestMs + 1000 * LOAD_WINDOW_SECONDS
   const measured = loads?.find((one) => one.destination === destination)
@@ -41,7 +41,8 @@ export function findBottleneck(cause: Cause, throughput: Throughput, { life, loa
   const isAtLimit = throughput.delivered >= SHARE_OF_RATE_LIMIT * maxPerMinute || throughput.written > maxPerMinute
   if (rateLimit !== null && isAtLimit && !areSlotsFull) return rateLimit
 
-  // Only the first event of each key can be sent, and `events` counts those. Slots that are idle can take the short keys.
+  // `events` counts the first event per key, which is the only one that can be sent. If slots are idle, they can handle
+  // single-event keys, so count only the keys with a backlog.
   const hasFewKeys = (areSlotsFull ? events : keysBehind) <= (load?.keysInFlight ?? 1)
   if (behind > events && hasFewKeys && orderingKey !== null) return { kind: 'hot-key', orderingKey }
 
@@ -51,7 +52,7 @@ export function findBottleneck(cause: Cause, throughput: Throughput, { life, loa
   return { kind: areSlotsFull ? 'destination' : 'database', ...load }
 }
 
-/** Tells whether most of the time in requests goes to those that fail. They then fill the slots, or cause backoffs. */
+/** Returns whether failing requests account for most of the request time, in which case they fill slots or cause backoffs. */
 export function doMostRequestsFail(bottleneck: Bottleneck): boolean {
   return 'failingPercent' in bottleneck && bottleneck.failingPercent > bottleneck.busyPercent / 2
 }

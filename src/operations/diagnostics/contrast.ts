@@ -9,28 +9,28 @@ export interface Trait {
   readonly value: string | number
 }
 
-/** Compares the events that a destination rejects with one error code and those that it has accepted meanwhile. */
+/** Compares events rejected with one error code against events that the destination accepted during the same period. */
 export interface Contrast {
   readonly destination: string
   readonly errorCode: string
   /** The number of accepted events that were compared, and the time of the last one. */
   readonly accepted: number
   readonly lastAcceptedMs: number | null
-  /** True if it accepted that event between two rejections, which it does not do in an outage. */
+  /** True if an event was accepted between two rejections, which rules out an outage. */
   readonly isInterleaved: boolean
-  /** Together, these set the rejected events apart. The list is empty if nothing does. */
+  /** The combination of traits that distinguishes the rejected events, or an empty list if there isn't one. */
   readonly traits: readonly Trait[]
   /** The number of accepted events that have all of these traits too. */
   readonly alike: number
 }
 
-/** Each comparison takes two queries, for up to 200 events of each kind, so only the largest incidents get one. */
+/** Only the largest incidents are compared because each comparison runs two queries for up to 200 events each. */
 const MAX_CONTRASTS = 5
-/** Traits set events apart if at most this share of the accepted events has them all. */
+/** Traits are distinguishing if at most this fraction of accepted events has all of them. */
 const RARE_SHARE = 0.1
-/** An invalid event fails at its first attempt, so it is also compared with the events that were accepted this soon after. */
+/** Extends the comparison window after a failure because an invalid event fails on its first attempt. */
 const AFTER_FAILURE_MS = 60_000
-/** Requests that were in flight when an outage began may still be accepted this long after its first rejection. */
+/** How long after an outage's first rejection requests already in flight may still succeed. */
 const IN_FLIGHT_MS = 1000
 
 export async function readContrasts(
@@ -46,7 +46,7 @@ export async function readContrasts(
     const rejected = await sampleRejected(executor, schema, { destination, errorCode })
     if (rejected.length === 0) continue
 
-    // What was accepted before an outage or after it says nothing about the events that it hit.
+    // Only compare with events accepted during the incident. Successes before or after an outage would be misleading.
     const fromMs = Math.min(...rejected.map(({ dueMs }) => dueMs))
     const lastTriedMs = Math.max(...rejected.map(({ triedMs }) => triedMs ?? 0))
     const untilMs = lastTriedMs + (incident.some(({ failed }) => failed) ? AFTER_FAILURE_MS : 0)
@@ -59,7 +59,7 @@ export async function readContrasts(
   return contrasts
 }
 
-/** The type and the key are known for all rejected events, and the other traits for the sample. */
+/** Finds common traits. The type and key are checked for all rejected events, and other traits only for the sample. */
 function commonTraits(shared: SharedTraits | null, rejected: readonly EventTraits[]): readonly Trait[] {
   const sampled = (name: keyof EventTraits): Trait['value'] | null => {
     const [value = null, ...others] = new Set(rejected.map((event) => event[name]))
@@ -70,7 +70,7 @@ function commonTraits(shared: SharedTraits | null, rejected: readonly EventTrait
     { name: 'eventVersion', value: sampled('eventVersion') },
     { name: 'aggregateType', value: sampled('aggregateType') },
   ] as const
-  // A single event always differs from others in these.
+  // These traits are only meaningful for multiple events, since they'd distinguish any single event.
   const ofEntity = [
     { name: 'aggregateId', value: sampled('aggregateId') },
     { name: 'orderingKey', value: shared?.orderingKey },
@@ -81,7 +81,7 @@ function commonTraits(shared: SharedTraits | null, rejected: readonly EventTrait
   )
 }
 
-/** A trait that nearly all accepted events have too explains nothing. Two can explain together what neither does alone. */
+/** Drops traits that nearly all accepted events share, then tests the rest in combination because one alone may not be enough. */
 function setApart(common: readonly Trait[], accepted: readonly EventTraits[]): Pick<Contrast, 'traits' | 'alike'> {
   const countWith = (traits: readonly Trait[]): number =>
     accepted.filter((event) => traits.every((trait) => has(event, trait))).length

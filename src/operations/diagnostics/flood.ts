@@ -2,7 +2,7 @@ import type { SqlExecutor } from '../../core/ports/index.js'
 import { readCommonestType } from '../../store/list/queued-groups.js'
 import type { Cause } from '../../store/monitor/causes.js'
 
-/** One type makes up most of a large backlog. More capacity would do harm if a service has written those events by mistake. */
+/** A large backlog dominated by one event type. Adding capacity would be harmful if those events were written by mistake. */
 export interface Flood {
   readonly destination: string
   readonly eventType: string

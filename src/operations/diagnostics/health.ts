@@ -17,11 +17,11 @@ export interface HealthRequest {
   readonly timeoutMs: number
   /** The installation that should serve the outbox. If absent, any installation passes. */
   readonly installation?: string | undefined
-  /** Queues lost events and returns their number. It runs just before they are counted. */
+  /** Queues lost events and returns how many. Runs just before the `lost` check. */
   readonly repair?: (() => Promise<number>) | undefined
 }
 
-/** The measurements and the verdict of one check. The names are part of the JSON of `outbox doctor`. */
+/** The measurements and outcome of one check. The names appear in `outbox doctor --json` output. */
 export type HealthResult = { readonly ok: boolean } & (
   | { readonly name: 'database'; readonly latencyMs: number }
   | ({ readonly name: 'schema' } & SchemaDiagnosis)
@@ -31,7 +31,7 @@ export type HealthResult = { readonly ok: boolean } & (
   | { readonly name: 'trigger'; readonly fix: string }
   | { readonly name: 'orphans'; readonly events: number }
   | { readonly name: 'vacuum'; readonly oldestTransactionSeconds: number; readonly deadRows: number }
-  /** `events` is null if a MySQL outbox lacks this release's routine that counts and queues them. */
+  /** `events` is null if a MySQL outbox is missing this release's routine for counting and queuing lost events. */
   | { readonly name: 'lost'; readonly events: number | null; readonly repaired: number }
 )
 
@@ -47,7 +47,7 @@ const maxSkewMs = 10_000
 /** `runChecks` yields its results in this order, so an error belongs to the first check without a result. */
 const checkOrder = ['database', 'schema', 'installation', 'rights', 'clock', 'trigger', 'orphans', 'vacuum', 'lost'] as const
 
-/** Runs the checks of `outbox doctor`. An error becomes part of the report, so that the earlier results are kept. */
+/** Runs the `outbox doctor` checks. Errors are included in the report to preserve earlier results. */
 export async function checkHealth(database: SqlDatabase, request: HealthRequest): Promise<HealthReport> {
   const results: HealthResult[] = []
   try {

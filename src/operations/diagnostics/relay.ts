@@ -4,40 +4,40 @@ import type { DeliveryState } from './delivery-state.js'
 import type { Diagnostic } from './diagnostic.js'
 
 const MIN_TICK_SECONDS = 60
-/** The longest pass that the settings allow ends within this time. */
+/** An upper bound on the duration of a run with any valid settings. */
 const MAX_PASS_MS = 900_000
-/** A pass may start this late, because Scheduler is precise to a minute and a paused cluster has to resume. */
+/** How late a run may start. Scheduler has one-minute precision, and a paused cluster needs time to resume. */
 const START_DELAY_MS = 60_000
-/** In profile `on-demand`, the monitor rings the relay at least this often while events are due. */
+/** With the `on-demand` profile, the monitor invokes the relay at least this often while events are due. */
 const WAKE_UP_INTERVAL_MS = 120_000
-/** The alarms of that profile let a tick come this late, because Scheduler and Lambda retry it. */
+/** How late the `on-demand` alarms allow a scheduled invocation to be, to account for Scheduler and Lambda retries. */
 const TICK_DELAY_MS = 2 * 3_600_000
 
-/** Returns the recorded schedule, or else an estimate from the last passes, which the doorbell or an outage can distort. */
+/** Returns the recorded schedule. Falls back to an estimate from recent runs, which doorbell calls or outages can skew. */
 export function scheduleOf({ schedule, life }: DeliveryState): RelaySchedule {
   const tickSeconds = Math.max(MIN_TICK_SECONDS, life.relay.everySeconds ?? 0)
   return schedule ?? { profile: tickSeconds < 300 ? 'continuous' : 'drain', tickSeconds }
 }
 
-/** Returns how long the relay and the cleanup may rest in profile `on-demand`, or undefined in any other. */
+/** Returns the longest expected gap between relay or cleanup runs with the `on-demand` profile. Otherwise returns undefined. */
 export function longestRestMs({ schedule }: DeliveryState): number | undefined {
   return schedule?.profile === 'on-demand' ? 1000 * schedule.tickSeconds + TICK_DELAY_MS : undefined
 }
 
 /**
- * Finds out from the relay's heartbeats whether its passes start and finish. Returns null if they do.
+ * Uses heartbeats to check that relay runs are starting and finishing. Returns null if they are.
  *
- * One missed pass is a problem only if events are late, so that `status` names the relay before the backlog alarms fire.
+ * If events are late, even one missed run is reported so that `status` points to the relay before the backlog alarms fire.
  */
 export function diagnoseRelay(state: DeliveryState, { areEventsLate }: { readonly areEventsLate: boolean }): Diagnostic | null {
   const { ended, lastBeganMs, lastUnfinishedMs, longestMs } = state.life.relay
   const since = (atMs: number | null | undefined): number => state.nowMs - (atMs ?? -Infinity)
-  // A long pass leaves no heartbeat between its start and its end.
+  // Heartbeats are only written at the start and end of a run, so look for other signs that a long run is active.
   if (lastBeganMs !== ended?.beganMs && since(lastBeganMs) <= MAX_PASS_MS && isAtWork(state)) return null
 
   const restMs = longestRestMs(state)
   const plannedMs = restMs === undefined ? 1000 * scheduleOf(state).tickSeconds : WAKE_UP_INTERVAL_MS
-  // A process starts its next pass when the last one ends, however long that takes. A restart cuts the last one short.
+  // A relay process runs back to back, so allow for long runs. Use the longest because a restart may have cut the latest short.
   const intervalMs = Math.max(plannedMs, Math.min(longestMs ?? 0, MAX_PASS_MS))
   const silenceLimitMs = 3 * intervalMs + 2 * START_DELAY_MS
   const common = { lastEndedMs: ended?.atMs ?? null, heals: false, affected: null, actions: [] }
@@ -46,14 +46,14 @@ export function diagnoseRelay(state: DeliveryState, { areEventsLate }: { readonl
   if (areEventsLate && since(lastBeganMs) > intervalMs + START_DELAY_MS) {
     return { cause: 'relay-not-running', ...common, ...(restMs !== undefined && { needsRing: true }) }
   }
-  // A pass that was killed before a long stop says nothing about the relay that has started since.
+  // Ignore a run that was killed before a long downtime because it doesn't reflect on the current relay.
   const isRecentPassUnfinished = since(lastUnfinishedMs) <= silenceLimitMs
   const sinceEndMs = since(ended?.atMs ?? state.life.relay.firstBeganMs)
   const endLimitMs = ended === null ? silenceLimitMs : (areEventsLate ? 1 : 2) * intervalMs + START_DELAY_MS
   return isRecentPassUnfinished && sinceEndMs > endLimitMs ? { cause: 'relay-failing', ...common } : null
 }
 
-/** Tells whether a relay holds events, or has delivered some in the last minute. Debezium gets its events without a relay. */
+/** Returns whether a relay has a lease or delivered events in the last minute. Ignores Debezium, which doesn't use a relay. */
 function isAtWork({ hasLiveLease, traffic, destinations }: DeliveryState): boolean {
   const relayed = destinations.filter((one) => !usesDebezium(one)).map(({ destination }) => destination)
   const delivering = traffic.destinations.filter(({ deliveredByMinute }) => (deliveredByMinute.at(-1) ?? 0) > 0)

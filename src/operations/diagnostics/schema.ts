@@ -14,7 +14,7 @@ export interface SchemaDiagnosis {
   readonly help?: string
 }
 
-/** After a restore without grants there are dozens of differences, all with the same cure. */
+/** Limits the list because a restore without grants causes dozens of differences that all have the same fix. */
 const MAX_LISTED = 3
 
 /** Checks the schema's version, the server's settings, and then the tables, routines and grants. */
@@ -53,7 +53,7 @@ export async function diagnoseSchema(context: MigrationContext, meta: OutboxMeta
   }
 }
 
-/** An operator may inspect the outbox of any database. */
+/** Downgrades a placement error to a warning because operators can inspect any database's outbox. */
 function asWarning(error: unknown): readonly string[] {
   if (error instanceof SchemaError) return [error.message]
   throw error

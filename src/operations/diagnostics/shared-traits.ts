@@ -1,17 +1,17 @@
 import type { Cause } from '../../store/monitor/causes.js'
 
-/** What all rejected events of a problem have in common. A field is null if they differ in it. */
+/** The traits shared by all rejected events in an incident. A field is null if its value varies. */
 export interface SharedTraits {
   /** The number of rejected events. */
   readonly events: number
   readonly eventType: string | null
   readonly orderingKey: string | null
-  /** The beginning of their ordering keys, such as `tenant-7/`, if the keys are not all the same. */
+  /** The common ordering key prefix, such as `tenant-7/`, if the keys aren't identical. */
   readonly keyPrefix: string | null
   readonly errorCode: string | null
 }
 
-/** Compares the events of these causes that were rejected. Returns null if there is none. */
+/** Finds what the rejected events in these causes have in common. Returns null if none were rejected. */
 export function sharedTraitsOf(causes: readonly Cause[]): SharedTraits | null {
   const rejected = causes.filter(({ errorCode }) => errorCode !== null)
   if (rejected.length === 0) return null

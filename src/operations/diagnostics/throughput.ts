@@ -2,15 +2,15 @@ import { areCountsLimited, type Backlog, isDeep } from '../../core/model/backlog
 import type { DestinationTraffic } from '../../store/monitor/traffic.js'
 import type { DeliveryState } from './delivery-state.js'
 
-/** The events a minute that are written for a destination and delivered to it. */
+/** A destination's write and delivery rates, in events per minute. */
 export interface Throughput {
   readonly written: number
   readonly delivered: number
-  /** The time until the backlog has drained. It is 0 without a backlog, and null if the backlog does not shrink. */
+  /** The estimated time to drain. It's 0 if there's no backlog, or null if the backlog isn't shrinking. */
   readonly secondsLeft: number | null
-  /** This is present if events wait behind a failed one. They never drain by themselves, so `secondsLeft` leaves them out. */
+  /** Set if events are blocked by a failed event. They won't drain automatically, so `secondsLeft` excludes them. */
   readonly isBlocked?: true
-  /** This is present if the backlog was too large to count, so that `secondsLeft` is a lower bound. */
+  /** Set if the backlog was too large to count, which makes `secondsLeft` a lower bound. */
   readonly isPartial?: true
 }
 
@@ -18,9 +18,9 @@ export interface DestinationThroughput extends Throughput {
   readonly destination: string
 }
 
-/** Fewer events a minute are no load, so a backlog of them has another cause. */
+/** Below this rate, load is too light to be the cause of a backlog. */
 const minLoadPerMinute = 60
-/** Events that have waited for less than this are ordinary traffic, and too young for the current rates to predict. */
+/** Shorter waits are normal traffic and too brief to estimate a drain time from the current rates. */
 const minBacklogSeconds = 10
 
 /** Returns the current rates if there is a backlog, and otherwise the averages of the last five minutes. */
@@ -28,9 +28,9 @@ export function throughputOf(traffic: DestinationTraffic, { due, ageSeconds }: P
   if (due === 0 || ageSeconds < minBacklogSeconds) {
     return { written: rounded(traffic.writtenPerMinute), delivered: rounded(traffic.deliveredPerMinute), secondsLeft: 0 }
   }
-  // An average over minutes would still count the burst that made the backlog, and the outage before it began to drain.
+  // Use the current rate because a longer average would include the burst or outage that caused the backlog.
   const written = traffic.current.writtenPerMinute
-  // A slow destination may not have completed a request in the last seconds.
+  // Fall back to the last minute because a slow destination may not have completed a request in the last few seconds.
   const lastMinute = traffic.deliveredByMinute.at(-1) ?? 0
   const delivered = traffic.current.deliveredPerMinute > 0 ? traffic.current.deliveredPerMinute : lastMinute
   const gained = delivered - written
@@ -59,7 +59,7 @@ export function throughputsOf({ traffic, destinations, causes, nowMs }: Delivery
   })
 }
 
-/** Returns the throughput of the queue that drains last. Queues drain side by side, so their rates cannot be added up. */
+/** Returns the throughput of the queue that will drain last. Queues drain independently, so their rates can't be summed. */
 export function slowestOf(throughputs: readonly Throughput[]): Throughput | undefined {
   const rank = ({ secondsLeft, written, delivered, isBlocked }: Throughput): number => {
     if (secondsLeft === null) return written > delivered ? Infinity : Number.MAX_VALUE
@@ -71,7 +71,7 @@ export function slowestOf(throughputs: readonly Throughput[]): Throughput | unde
   )
 }
 
-/** Tells whether events are written faster than they are delivered. */
+/** Returns whether events are being written faster than they're delivered. */
 export function isGrowing({ written, delivered, secondsLeft }: Throughput): boolean {
   return secondsLeft === null && written > delivered && written >= minLoadPerMinute
 }

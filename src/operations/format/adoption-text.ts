@@ -1,4 +1,4 @@
-// Says how to fix a broken adoption, for `status`, the console and `doctor`.
+// Advice for fixing a broken adoption, shared by `status`, `doctor` and the console.
 import type { BrokenAdoption } from '../../core/ports/index.js'
 
 export function adviseOnAdoption({ fault, wasAlwaysMarked, seenBy }: BrokenAdoption): string {
@@ -24,11 +24,11 @@ export function adviseOnAdoption({ fault, wasAlwaysMarked, seenBy }: BrokenAdopt
   }
 }
 
-/** No row is forwarded between the two commands, and without a mark the rows that were sent still look pending. */
+/** The service must stop because rows aren't forwarded between the two commands. Without a mark, sent rows still look pending. */
 export const adviseOnRename = (undo: string): string =>
   `stop the service that writes to it, run ${undo}, and adopt the table under its new name. ` +
   'Omit --pending unless the table always had a --mark, or its rows are sent again with new ids'
 
-/** Neither privilege reads a row. */
+/** Neither privilege allows selecting rows. */
 export const adviseOnPrivileges = (account = 'the user who migrated'): string =>
   `grant REFERENCES and TRIGGER on it to ${account}, as whom the monitor reads the catalogue`

@@ -7,7 +7,7 @@ import type { Check } from './checks.js'
 export interface DestinationState {
   readonly destination: string
   readonly text: string
-  /** The status of an event whose colour the console uses for it. */
+  /** The event status that determines this state's color in the console. */
   readonly tone: 'delivered' | 'pending' | 'failed'
 }
 
@@ -21,7 +21,7 @@ export function stateOf(backlog: Backlog, { causes, paces, pauses }: DeliverySta
   if (paused !== null) return state('failed', `${rejectsAll ? 'rejecting' : 'down'}: ${paused.errorCode}`)
   const rejection = causes.find((cause) => cause.destination === destination && !cause.failed && cause.errorCode !== null)
   if (rejection !== undefined) return state('pending', `retrying: ${rejection.errorCode}`)
-  // The problem of a relay or a transaction has no destination in its filter, and delays all of them.
+  // Relay and transaction problems have no destination in their filter because they delay every destination.
   const isDelayed = due > 0 && checks.some(({ filter }) => filter && (filter.destination ?? destination) === destination)
   return isDelayed ? state('pending', 'delayed') : state('delivered', usesDebezium(backlog) ? handedToDebezium : 'up')
 }

@@ -2,13 +2,13 @@ import { findPadding, type ErasureSelector, type SelectorNames } from '../../cor
 import type { ErasurePreview } from '../../store/erasure/erasure.js'
 import { countOf, quotedUnlessPlain } from './text.js'
 
-/** Says why a group of events matches, such as `customerId: c-10421`. */
+/** Describes why a group of events matches, such as `customerId: c-10421`. */
 export function describeMatch({ field, value }: ErasurePreview['matches'][number]): string {
   const shown = value ?? '(not shown: open the example)'
   return field === null ? shown : `${field}: ${shown}`
 }
 
-/** Returns what the list of a dry run's matches does not show. */
+/** Returns dry run notes about unlisted matches and events that would be unblocked. */
 export function previewNotes({ events, matches, unblocked, unblockedIsLowerBound }: ErasurePreview): readonly string[] {
   const unlisted = events - matches.reduce((sum, match) => sum + match.events, 0)
   const others = `${unblockedIsLowerBound ? 'at least ' : ''}${countOf(unblocked, 'other event')}`
@@ -20,7 +20,7 @@ export function previewNotes({ events, matches, unblocked, unblockedIsLowerBound
   ]
 }
 
-/** Warns of what an erasure does not reach. */
+/** Warns about data that the erasure won't remove. */
 export function erasureNotes(
   selector: ErasureSelector,
   adoptedTables: readonly string[],
@@ -36,10 +36,10 @@ export function erasureNotes(
   ]
 }
 
-/** Concludes a finished erasure. */
+/** Returns the closing sentence for a completed erasure. */
 export const describeEnd = (erased: number): string => (erased === 0 ? 'No event matched' : 'Nothing is left')
 
-/** Says that a selector has found no event, and what to try instead. */
+/** Reports that no events matched and suggests what to try instead. */
 export function describeNoMatch({ aggregateId, orderingKey }: ErasureSelector): string {
   if (aggregateId === undefined && orderingKey === undefined) return 'no event matches'
   return 'no event matches. An aggregate id or ordering key must match exactly, but a search for a text ignores letter case'

@@ -2,11 +2,11 @@ import { SqlError } from '../../core/model/errors.js'
 import { printable } from './escape.js'
 
 const undefinedSchemaCodes: readonly unknown[] = ['3F000', 1049, 1044]
-/** The codes of both databases for an undefined table, function or schema. */
+/** PostgreSQL and MySQL error codes for an undefined table, function or schema. */
 const undefinedObjectCodes: readonly unknown[] = ['42P01', '42883', 1146, 1305, ...undefinedSchemaCodes]
 const CENTRAL_TABLE = /\.(meta|events|queue|receipts|destinations)\b/
 
-/** Advice for errors of the AWS SDK that the user can fix at once. */
+/** Hints for AWS SDK errors that are easy to fix. */
 const hints: Readonly<Record<string, string>> = {
   CredentialsProviderError: '(set AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY)',
 }

@@ -1,24 +1,24 @@
-/** Control, bidirectional and invisible characters. The two joiners stay, because emoji and several scripts are spelt with them. */
+/** Control, bidirectional and invisible characters, except the two joiners that emoji and some writing systems require. */
 const hidden = /(?!\p{Join_Control})[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu
 const whitespaceEscapes: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' }
 
-/** Escapes the characters that could move the cursor, reorder the text or hide in it, in the notation of JSON. */
+/** Applies JSON-style escapes to characters that are invisible or could move the cursor or reorder text. */
 export function printable(text: string): string {
   return text.replace(hidden, (character) => whitespaceEscapes[character] ?? unicodeEscape(character))
 }
 
-/** Does the same for JSON text, whose value and layout stay the same. */
+/** Like `printable`, but preserves the value and layout of JSON text. */
 export function printableJson(json: string): string {
   return json
     .replace(/\r\n?/g, '\n')
     .replace(hidden, (character) => (character in whitespaceEscapes ? character : unicodeEscape(character)))
 }
 
-/** Quotes a value as one argument of a shell command. Hidden characters take the `$'\x1b'` form of bash and zsh. */
+/** Quotes a value as a single shell argument. Hidden characters use the `$'\x1b'` syntax from bash and zsh. */
 export function shellQuote(value: string): string {
   if (value === '') return '""'
   if (/^[\w.:/@%+-]+$/.test(value)) return value
-  // Backslashes stand outside the quotes, because fish interprets them inside.
+  // Keep backslashes outside the quotes because fish treats them as escapes even in single quotes.
   const inner = value
     .replace(/['\\]/g, (character) => `'\\${character}'`)
     .replace(hidden, (character) => `'$'${byteEscapes(character)}''`)

@@ -1,11 +1,11 @@
 /** Deeper levels stay on one line, because indentation grows with the square of the depth. */
 const maxDepth = 16
-/** Text that would need more lines is left as it is, because a browser needs memory for each line. */
+/** Text that would exceed this many lines isn't indented, to limit browser memory use. */
 const maxLines = 20_000
 
 const tokens = /"(?:[^"\\]|\\.)*"?|[{[]\s*[}\]]|[{}[\],:]|\s+/g
 
-/** Indents JSON text, which may be cut off anywhere. It is not parsed, so numbers keep all of their digits. */
+/** Indents JSON text that may be truncated. Avoids parsing so that numbers keep their precision. */
 export function indentJson(json: string): string {
   let depth = 0
   let lines = 1

@@ -2,13 +2,13 @@ import { deploymentActor } from '../../core/model/backlog.js'
 import type { OperatorPause } from '../../store/actions/pause.js'
 import { formatAge } from './text.js'
 
-/** Says who has paused a destination, when and why. */
+/** Describes who paused a destination, when and why. */
 export function pausedByText({ actor, atMs, reason }: OperatorPause, nowMs: number): string {
   const who = actor === deploymentActor ? 'a deployment' : (actor ?? 'an operator')
   return `paused by ${who}${atMs === null ? '' : ` ${formatAge((nowMs - atMs) / 1000)} ago`}: ${JSON.stringify(reason)}`
 }
 
-/** Answers a second pause. A destination has only one, so its holder may lift it without knowing of the second reason. */
+/** Warns that pauses don't stack, so the first operator could resume without knowing about the second reason. */
 export function alreadyPausedText(pause: OperatorPause, nowMs: number): string {
   return (
     `was already ${pausedByText(pause, nowMs)}. ` +

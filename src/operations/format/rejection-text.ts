@@ -6,7 +6,7 @@ import { atLeast, countOf, type Explanation, formatAge, quotedUnlessPlain, short
 
 type DiagnosticOf<Cause> = Extract<Diagnostic, { readonly cause: Cause }>
 
-/** These apply if the kind of destination has no advice of its own. */
+/** Fallbacks for when the destination type doesn't provide specific advice. */
 const fixes: Readonly<Record<DeliveryError['kind'], string>> = {
   permission: "grant the permission that the error names, in the relay's role or in the destination's policy",
   'not-found': 'create it again, or correct its name in the configuration',
@@ -83,7 +83,7 @@ function thenRetry(fix: string, { actions: [first] }: Diagnostic): string {
   return first === undefined ? fix : `${fix}. Then retry the ${first.action === 'redrive' ? 'failed ' : ''}events`
 }
 
-/** A webhook's 404 comes from a server that exists, and has lost nothing. */
+/** Excludes webhooks because a 404 means that the server still exists and hasn't lost any events. */
 function isMissing({ kind, code }: DeliveryError): boolean {
   return kind === 'not-found' && !code.startsWith('Webhook')
 }
@@ -95,7 +95,7 @@ function describeLoss(error: DeliveryError): readonly string[] {
   ]
 }
 
-/** Throttling hits any event, so a comparison would only find a coincidence. */
+/** Skips the comparison for throttling, which can affect any event, so any pattern would be a coincidence. */
 function describeAcceptance(diagnostic: Diagnostic & RejectedEvents): readonly string[] {
   const { error, acceptsOthers, contrast } = diagnostic
   if (error.kind === 'throttling') return []

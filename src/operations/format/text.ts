@@ -1,10 +1,10 @@
 import type { Throughput } from '../diagnostics/throughput.js'
 
-/** Says what helps with a problem, and why. */
+/** Advice for a problem, with supporting evidence. */
 export interface Explanation {
-  /** The facts from which the advice follows. Each is a sentence without its capital and its period. */
+  /** The supporting facts. Each is a sentence that starts in lowercase and has no final period. */
   readonly evidence?: readonly string[] | undefined
-  /** The one thing to do, or what will happen without anybody. */
+  /** The recommended action, or what will happen automatically. */
   readonly advice: string
 }
 
@@ -14,18 +14,18 @@ export function shortened(text: string, length: number): string {
   return characters.length <= length ? text : `${characters.slice(0, length - 1).join('')}…`
 }
 
-/** Shortens a destination's error in its middle, because AWS names the cause at the end. Its longest denials stay whole. */
+/** Truncates an error in the middle because AWS puts the cause at the end. The limit fits AWS's longest access denied errors. */
 export function shortenedError(message: string): string {
   const characters = Array.from(message)
   return characters.length <= 800 ? message : `${characters.slice(0, 500).join('')}…${characters.slice(-299).join('')}`
 }
 
-/** Quotes a name that is not a plain word, so that it cannot pass for a part of the sentence around it. */
+/** Quotes a name unless it's a plain word so that it can't be mistaken for part of the surrounding sentence. */
 export function quotedUnlessPlain(name: string): string {
   return /^[\w.:/-]+$/.test(name) ? name : JSON.stringify(shortened(name, 100))
 }
 
-/** Returns the part of a destination's target that people know it by: a queue, topic, bus or exchange, or a webhook's host. */
+/** Returns the recognizable part of a target: the queue, topic, bus or exchange name, or the webhook host. */
 export function shortTarget(target: string): string {
   if (!/^\w+:\/\//.test(target)) return target.split(/[:/]/).at(-1) ?? target
   const parts = target.split(/[/#]/).filter((part) => part !== '')
@@ -40,7 +40,7 @@ const units = [
 ] as const
 
 /**
- * Formats an age in the largest unit of which there are at least two.
+ * Formats an age using the largest unit that gives a value of at least 2.
  *
  * @example
  * formatAge(0.4) // 'less than a second'
@@ -59,7 +59,7 @@ export function countOf(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`
 }
 
-/** Returns the words that go before a count, if counting has stopped at its limit. */
+/** Returns the prefix that marks a capped count as a lower bound. */
 export function atLeast({ isPartial }: { readonly isPartial?: boolean }): string {
   return isPartial === true ? 'at least ' : ''
 }
@@ -81,7 +81,7 @@ export function eventsWait(events: number, sinceMs: number, nowMs: number): stri
   return events === 1 ? `1 event has been waiting for ${age}` : `${events} events are waiting, the oldest for ${age}`
 }
 
-/** Says when a backlog will have drained: `5 minutes`, `grows`, or `blocked` if all of it waits behind failed events. */
+/** Formats the time to drain: a duration, `grows`, or `blocked` if the entire backlog is behind failed events. */
 export function timeLeft(throughput: Throughput | undefined): string {
   if (throughput === undefined) return '-'
   const { written, delivered, secondsLeft, isBlocked } = throughput

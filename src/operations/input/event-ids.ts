@@ -6,11 +6,11 @@ import type { EventFilter } from '../../store/shared/engine-port.js'
 import { isEventId, parseUuid } from './uuid.js'
 
 /**
- * Returns the ids as the database stores them. On MySQL, an id is whatever text its service wrote, such as `17` or a UUID in
- * upper case. An id that no event has is returned as it is.
+ * Converts IDs to their stored form. MySQL stores the exact text that the service wrote, such as `17` or an uppercase UUID. IDs
+ * that don't match an event are still returned.
  *
- * @param field what an error calls the ids
- * @throws ConfigurationError if an id is not a UUID, on an engine that stores only those
+ * @param field the field name to use in errors
+ * @throws ConfigurationError if an ID isn't a UUID and the engine requires UUIDs
  */
 export async function resolveEventIds(
   executor: SqlExecutor,
@@ -29,13 +29,13 @@ export async function resolveEventIds(
   throw new ConfigurationError(field, `${field} must be a UUID. Seen: ${JSON.stringify(invalid)}`)
 }
 
-/** Does the same for one id. */
+/** Like `resolveEventIds`, but for a single ID. */
 export async function resolveEventId(executor: SqlExecutor, schema: string, typed: string, field: string): Promise<string> {
   const [id = typed] = await resolveEventIds(executor, schema, [typed], field)
   return id
 }
 
-/** Does the same for the ids of a filter. */
+/** Applies `resolveEventIds` to a filter's IDs. */
 export async function resolveFilter<Filter extends EventFilter>(
   executor: SqlExecutor,
   schema: string,
@@ -45,7 +45,7 @@ export async function resolveFilter<Filter extends EventFilter>(
   return filter.ids === undefined ? filter : { ...filter, ids: await resolveEventIds(executor, schema, filter.ids, field) }
 }
 
-/** Returns the id of the event that a text names, or null if there is none. Any text may be given. */
+/** Looks up arbitrary text as an event ID. Returns the stored ID, or null if no event matches. */
 export async function findEventId(executor: SqlExecutor, schema: string, text: string): Promise<string | null> {
   const mayBeId = (await engineOf(executor)).dialect.hasTextIds ? isEventId(text) : parseUuid(text) !== null
   if (!mayBeId) return null

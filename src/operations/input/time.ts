@@ -11,7 +11,7 @@ const timestamp = /^(\d{4}-\d\d-\d\d)(?:[t ](\d\d:\d\d(?::\d\d(?:\.\d{1,9})?)?) 
 /** Grafana, Elasticsearch and ISO 8601 write months as `M`. After a larger unit, or before seconds, it can only mean minutes. */
 const monthsOrMinutes = /^(\d+) ?M(?! ?\d+ ?[sS])/
 
-/** The ways to write a date and time as 12 or 14 digits, each with the replacement that gives a timestamp. */
+/** The 12- and 14-digit date formats, each with a replacement pattern that converts it to a timestamp. */
 const compactTimestamps: readonly (readonly [RegExp, string])[] = [
   [/^(20\d\d)(\d\d)(\d\d)(\d\d)(\d\d)$/, '$1-$2-$3t$4:$5'],
   [/^(20\d\d)(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)$/, '$1-$2-$3t$4:$5:$6'],
@@ -21,8 +21,8 @@ const compactTimestamps: readonly (readonly [RegExp, string])[] = [
 ]
 
 /**
- * Reads a time as people type or paste it, and returns milliseconds since 1970, or null if the text is no time or has two
- * readings. A time without a zone is in UTC, a day means its beginning, and a duration means that long before `nowMs`.
+ * Parses a user-entered time into epoch milliseconds. Returns null if it's invalid or ambiguous. The time zone defaults to UTC, a
+ * date means the start of that day, and a duration is subtracted from `nowMs`.
  */
 export function parseTime(typed: string, nowMs: number): number | null {
   if (findAmbiguity(typed.trim()) !== undefined) return null
@@ -35,7 +35,7 @@ export function parseTime(typed: string, nowMs: number): number | null {
   return duration.test(text) ? Math.max(0, nowMs - durationMs(text)) : parseTimestamp(text)
 }
 
-/** Says why `parseTime` has refused a text, and what to write instead. */
+/** Explains why `parseTime` rejected the input and what to enter instead. */
 export const explainRefusedTime = (typed: string): string => findAmbiguity(typed.trim()) ?? allowedTimes
 
 function findAmbiguity(text: string): string | undefined {
@@ -60,6 +60,6 @@ function parseTimestamp(text: string): number | null {
   const [, date, time = '00:00', zoneHours = '+00', zoneMinutes = '00'] = timestamp.exec(text) ?? []
   if (date === undefined) return null
   const epochMs = Date.parse(`${date}T${time}${zoneHours}:${zoneMinutes}`)
-  // JavaScript takes 31 February for a day in March.
+  // Check the date because JavaScript rolls February 31 over into March.
   return !Number.isNaN(epochMs) && new Date(date).toISOString().startsWith(date) ? epochMs : null
 }

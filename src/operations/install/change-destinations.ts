@@ -14,18 +14,17 @@ import { type DestinationChange, findRenames, findUnfinishedRenames, named, type
 
 export interface DestinationsReport {
   readonly stranded: readonly StrandedEvents[]
-  /** Has a sentence for each destination that the migration has left paused, with the step that ends the pause. */
+  /** One message per destination that the migration left paused, explaining how to resume it. */
   readonly paused: readonly string[]
 }
 
 /**
- * Stores the destinations and routes of a deployment, so that the change neither loses nor reorders events. The backlog of a
- * renamed destination moves to its new name, and a new bus or topic without subscribers starts paused.
+ * Stores a deployment's destinations and routes without losing or reordering events. A renamed destination's backlog moves to the
+ * new name, and a replacement bus or topic without subscribers starts paused.
  *
- * Every step follows from what the database holds. So it is safe to repeat after a failure at any point, and a rollback is
- * just another change.
+ * Every step is derived from the database state, so it's safe to rerun after any failure. A rollback is just another change.
  *
- * @throws ConfigurationError before it changes anything, if destinations exchange their names.
+ * @throws ConfigurationError before making any changes if destinations swap names.
  */
 export async function changeDestinations(context: BacklogContext, routing: Routing): Promise<DestinationsReport> {
   const { database, schema, fenced = database } = context
@@ -39,18 +38,18 @@ export async function changeDestinations(context: BacklogContext, routing: Routi
     await recordEarlierRenames(fenced, schema, currentNames(await readDestinations(database, schema, context)), context)
   }
 
-  // The pauses come first, because the new routes and targets replace the evidence for them.
+  // Pause first because storing the new routes and targets overwrites the state that shows a pause is needed.
   for (const { name, lasting } of plans) {
     const reason = lasting ?? (moves.some(({ to }) => to.name === name) ? MOVING : null)
     const current = pauses.find(({ destination }) => destination === name)?.reason
     if (reason === null || reason === current) continue
     if (!named(change.recorded, name)) await addDestinationRow(fenced, schema, name, context)
     if (current !== undefined) await lift(context, name)
-    // A renamed destination may only have taken an earlier deployment's pause along.
+    // Don't attribute the pause to this construct if a renamed destination inherited it from an earlier deployment.
     const creation = pauses.some((one) => one.reason === reason) ? undefined : routing.creation
     await pause(context, name, reason, creation && requestOfPause(creation, name))
   }
-  // A former name stays paused, or a relay that is still deployed could deliver a late event ahead of the moved ones.
+  // Keep the former name paused. Otherwise the old relay could deliver a late event ahead of the moved ones.
   for (const { from } of moves) await pause(context, from.name, MOVING)
 
   const unfinished: Rename[] = []
@@ -93,7 +92,7 @@ async function readChange(context: BacklogContext, routing: Routing): Promise<De
     name,
     target: targets.get(name) ?? named(recorded, name)?.target ?? null,
     eventTypes: eventTypesOf(routing.routes, name),
-    // A bus or topic to which a rollback returns still has its subscribers.
+    // On rollback, the previous bus or topic still has its subscribers.
     isUnsubscribed: !isInEffect && routing.unsubscribed?.includes(name) === true,
   }))
   return { recorded, wanted, isInEffect }
@@ -103,7 +102,7 @@ function eventTypesOf(routes: readonly Route[], destination: string): readonly s
   return routes.filter((route) => destinationsOf(route).includes(destination)).map(({ eventType }) => eventType)
 }
 
-/** Keeps the former names of `moves` configured, which tells the next migration that their backlogs have yet to be moved. */
+/** Keeps the former names in `moves` configured so that the next migration knows their backlogs still need to be moved. */
 function withFormerNames({ destinations, routes }: Routing, { wanted }: DestinationChange, moves: readonly Rename[]): Routing {
   const targets = [
     ...wanted.flatMap(({ name, target }) => (target === null ? [] : [[name, target] as const])),
@@ -112,7 +111,7 @@ function withFormerNames({ destinations, routes }: Routing, { wanted }: Destinat
   return { destinations: [...destinations, ...moves.map(({ from }) => from.name)], routes, targets: Object.fromEntries(targets) }
 }
 
-/** Leaves a destination that is paused already as it is. */
+/** Has no effect if the destination is already paused. */
 async function pause(
   context: BacklogContext,
   destination: string,
@@ -123,7 +122,7 @@ async function pause(
   await setPaused(context.fenced ?? context.database, context.schema, change, context)
 }
 
-/** Ends a migration's pause. It reads the pause again, because an operator may have replaced it during a long move. */
+/** Lifts a pause set by a migration. Rereads it first because an operator may have replaced it during a long move. */
 export async function lift(context: BacklogContext, destination: string): Promise<void> {
   const { database, schema, fenced = database } = context
   const pauses = await readOperatorPauses(database, schema, context)

@@ -1,5 +1,5 @@
-// The rollback of a new construct never calls the migration of the construct that it was to replace. So the new construct ends
-// the pauses that it has begun itself, when it is deleted.
+// When a replacement construct is rolled back, the original construct's migration doesn't run. The replacement must therefore
+// lift its own pauses when it's deleted.
 import { deadlineAfter } from '../../core/model/deadline.js'
 import type { Routing } from '../../core/model/route.js'
 import { readSettingDigests } from '../../store/routing/recorded-routing.js'
@@ -9,28 +9,32 @@ import { readOperatorPauses, wasRequested } from '../../store/actions/pause.js'
 import { changeDestinations, lift } from './change-destinations.js'
 import { replacedTargetOf, requestOfPause } from './destination-pauses.js'
 
-/** The deleted relay's last invocation may still send to the new target. This outlasts its default timeout, and its permissions. */
+/**
+ * How long to wait for the deleted relay to stop sending to the new target. By then, its default timeout has passed and its
+ * permissions are gone.
+ */
 const DELETED_RELAY_MS = 95_000
 
-/** The deletion of a stack waits this long for a database that may be gone. */
+/** How long stack deletion waits for a database that may no longer exist. */
 const READ_MS = 35_000
 
-/** Records that a construct's first migration is the latest one. Any later migration replaces the digests, and so this record. */
+/** Records that a construct's first migration is the latest one. Later migrations clear this by replacing the digests. */
 export async function recordCreation(context: BacklogContext, creation: string): Promise<void> {
   const { database, schema, fenced = database } = context
   await recordSettingDigests(fenced, schema, { ...(await readSettingDigests(database, schema, context)), creation }, context)
 }
 
 /**
- * Gives each destination that a construct's first migration has paused its earlier target back, and resumes it. It does nothing
- * if another migration has run since, because that one's relay may have the new target.
+ * Restores the previous target and resumes each destination that a construct's first migration paused. Does nothing if another
+ * migration has run since, because its relay may be using the new target.
  *
- * @param routing is the construct's own. `creation` identifies its first migration.
+ * @param routing the deleted construct's routing
+ * @param creation identifies the construct's first migration
  */
 export async function endPausesOfCreation(context: BacklogContext, routing: Routing, creation: string): Promise<void> {
   const { database, schema, clock, fenced = database } = context
   if ((await readSettingDigests(database, schema, { deadline: deadlineAfter(clock, READ_MS) }))['creation'] !== creation) return
-  // The first migration may have been cancelled and still be running. Any statement through the fence stops it.
+  // A canceled first migration may still be running. Executing any fenced statement stops it.
   await readSettingDigests(fenced, schema, context)
   if ((await findEarlierTargets(context, creation)).length === 0) return
   await clock.sleep(DELETED_RELAY_MS)

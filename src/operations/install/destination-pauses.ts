@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import type { OperatorPause } from '../../store/actions/pause.js'
 import { type DestinationChange, findReplacedTarget, type Rename, type WantedDestination } from './destination-renames.js'
 
-// A migration recognizes the pauses of earlier ones by their reasons, so a later release must still recognize these two texts.
+// Migrations identify earlier pauses by their reason text, so future releases must still recognize MOVING and UNSUBSCRIBED.
 
 /** Both names of a renamed destination are paused for this reason while the backlog moves. */
 export const MOVING = 'The destination has been renamed, and its backlog is being moved. If no migration is running, run it again'
@@ -12,15 +12,15 @@ const UNSUBSCRIBED =
 
 const RETURNING = 'It goes back to its earlier target. An update of the same construct resumes it once the relay has changed'
 
-/** The pauses that a deployment needs at one of its destinations. Each is given by its reason. */
+/** The reasons that a deployment must keep a destination paused. */
 export interface PausePlan {
-  /** This pause outlasts the migration, and only an operator or a rollback ends it. */
+  /** The reason for a pause that continues after the migration, until an operator or rollback lifts it. */
   readonly lasting: string | null
-  /** Says what the destination's target waits for, even where an operator has paused it for another reason. */
+  /** Explains what the target is waiting for, even if an operator paused the destination for another reason. */
   readonly notice: string | null
 }
 
-/** Decides why a destination must stay paused. A renamed destination takes its pause along. */
+/** Determines why a destination must remain paused. A renamed destination inherits the pause from its former name. */
 export function planPause(
   destination: WantedDestination,
   change: DestinationChange,
@@ -35,23 +35,23 @@ export function planPause(
   const backToEarlierTarget = UNSUBSCRIBED + (destination.target ?? '')
   const replaced = reasons.includes(backToEarlierTarget) ? null : findReplacedTarget(destination, change)
   const candidates = [...reasons, ...(replaced === null ? [] : [UNSUBSCRIBED + replaced])]
-  // Until the relay has changed, it would send the backlog to the target that has no subscribers.
+  // Keep the pause until the relay is updated, or it would send the backlog to the target without subscribers.
   const holding = candidates.filter((reason) => reason !== MOVING && !(reason === backToEarlierTarget && change.isInEffect))
   const unsubscribed = holding.find((reason) => reason.startsWith(UNSUBSCRIBED)) ?? null
   return { lasting: holding[0] ?? null, notice: unsubscribed === backToEarlierTarget ? RETURNING : unsubscribed }
 }
 
-/** Tells whether a migration may end a pause. It never ends that of an operator. */
+/** Returns whether a migration can lift a pause. Migrations never lift an operator's pause. */
 export function mayLift(reason: string): boolean {
   return reason === MOVING || reason.startsWith(UNSUBSCRIBED)
 }
 
-/** Returns the target that a bus or topic without subscribers has replaced, or null for a pause with another reason. */
+/** Extracts the previous target from an UNSUBSCRIBED reason. Returns null for other reasons. */
 export function replacedTargetOf(reason: string): string | null {
   return reason.startsWith(UNSUBSCRIBED) ? reason.slice(UNSUBSCRIBED.length) : null
 }
 
-/** Returns the request id under which a construct's first migration begins a pause, and by which it recognizes that pause. */
+/** Derives a deterministic request ID so that a construct can recognize the pauses set by its first migration. */
 export function requestOfPause(creation: string, destination: string): string {
   const digest = createHash('sha256').update(`${creation} ${destination}`).digest('hex')
   return digest.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, '$1-$2-$3-$4-$5')

@@ -4,13 +4,13 @@ import { ConfigurationError } from '../../core/model/errors.js'
 export interface WantedDestination {
   readonly name: string
   readonly target: string | null
-  /** The patterns of the routes that lead to it. */
+  /** The event type patterns routed to this destination. */
   readonly eventTypes: readonly string[]
-  /** Whether the deployment creates this bus or topic, so that a new one may have no subscribers yet. */
+  /** Whether the deployment creates this bus or topic, in which case it may not have subscribers yet. */
   readonly isUnsubscribed: boolean
 }
 
-/** A destination as the database has it before the deployment. */
+/** A destination as recorded in the database before the deployment. */
 export interface RecordedDestination extends Omit<WantedDestination, 'isUnsubscribed'> {
   /** A former name stays configured until its backlog has been moved. */
   readonly configured: boolean
@@ -20,7 +20,7 @@ export interface RecordedDestination extends Omit<WantedDestination, 'isUnsubscr
 export interface DestinationChange {
   readonly recorded: readonly RecordedDestination[]
   readonly wanted: readonly WantedDestination[]
-  /** Whether the relay has the wanted destinations already. */
+  /** Whether the relay is already using the `wanted` destinations. */
   readonly isInEffect: boolean
 }
 
@@ -29,13 +29,13 @@ export interface Rename {
   readonly to: WantedDestination
 }
 
-/** Different consumers may share these targets, because a webhook's lacks the path, and RabbitMQ's lacks the routing key. */
+/** Targets that don't uniquely identify a consumer. Webhook targets omit the path, and RabbitMQ targets omit the routing key. */
 const PARTIAL_TARGET = /^(https?:\/\/[^/]+$|amqps?:)/
 
 /**
- * Finds the destinations that a deployment gives another name. A pair counts only if neither of its names fits a second one.
+ * Finds the destinations that a deployment renames. Only unambiguous pairs of old and new names count.
  *
- * @throws ConfigurationError if one of the two names stands for another target before or after the deployment.
+ * @throws ConfigurationError if either name refers to a different target before or after the deployment.
  */
 export function findRenames(change: DestinationChange): readonly Rename[] {
   const { recorded, wanted } = change
@@ -47,7 +47,7 @@ export function findRenames(change: DestinationChange): readonly Rename[] {
     (pair) => isNameReplaced(pair) && takesBack(pair, named(recorded, pair.to.name)),
     (pair) => isSameTarget(pair) && sharesRoute(pair),
     (pair) => isNameReplaced(pair) && isSameTarget(pair) && !PARTIAL_TARGET.test(pair.from.target ?? ''),
-    // The stack names a bus or topic after its destination, so there a new name brings a new target.
+    // The stack names a bus or topic after its destination, so renaming the destination also changes the target.
     (pair) => isNameReplaced(pair) && isNewAndUnsubscribed(pair.to, change) && isSameService(pair) && takesPlace(pair),
   ]
   const leaving = inUse.filter(({ name, target }) => target !== null && named(wanted, name)?.target !== target)
@@ -63,7 +63,7 @@ export function findRenames(change: DestinationChange): readonly Rename[] {
   return renames
 }
 
-/** Finds the renames whose backlog an earlier migration has not finished moving. `renames` are those of this one. */
+/** Finds renames that an earlier migration didn't finish. `renames` contains the current migration's renames. */
 export function findUnfinishedRenames({ recorded, wanted }: DestinationChange, renames: readonly Rename[]): readonly Rename[] {
   return recorded.flatMap((from) => {
     if (!from.configured || from.renamedTo === undefined || named(wanted, from.name)) return []
@@ -72,7 +72,7 @@ export function findUnfinishedRenames({ recorded, wanted }: DestinationChange, r
   })
 }
 
-/** Returns the earlier target that a new bus or topic without subscribers replaces, or null if the destination is no such case. */
+/** If the destination is a new bus or topic without subscribers, returns the target it replaces. Otherwise returns null. */
 export function findReplacedTarget(to: WantedDestination, change: DestinationChange): string | null {
   if (!isNewAndUnsubscribed(to, change)) return null
   const removed = change.recorded.filter((one) => isInUse(one) && !named(change.wanted, one.name))
@@ -93,7 +93,7 @@ function isNewAndUnsubscribed({ isUnsubscribed, target }: WantedDestination, { r
   return isUnsubscribed && !recorded.some((one) => one.target === target)
 }
 
-/** Recognizes the rollback of a rename, in which a former name returns with the target that it had. */
+/** Returns whether this rolls back a rename by restoring the former name with its original target. */
 function takesBack({ from, to }: Rename, former: RecordedDestination | undefined): boolean {
   return former?.renamedTo === from.name && former.target === to.target
 }
@@ -107,7 +107,7 @@ function sharesRoute({ from, to }: Rename): boolean {
   return from.eventTypes.some((eventType) => to.eventTypes.includes(eventType))
 }
 
-/** Destinations without any route get their events from rows that name them. */
+/** Two destinations without routes also match, since events can specify a destination directly. */
 function takesPlace(pair: Rename): boolean {
   return sharesRoute(pair) || pair.from.eventTypes.length + pair.to.eventTypes.length === 0
 }
@@ -116,7 +116,7 @@ function overlap(one: Rename, other: Rename): boolean {
   return one.from === other.from || one.to === other.to
 }
 
-/** The migration runs before the relay is updated, and until then the relay sends a name's events to that name's old target. */
+/** Reusing a name is unsafe because the migration runs before the relay is updated, while it still uses the name's old target. */
 function refuseReusedName({ from, to }: Rename, name: string): never {
   throw new ConfigurationError(
     `destinations.${to.name}`,

@@ -14,19 +14,19 @@ import { recordCreation } from './creation-pauses.js'
 import { checkUserClaims, type UserClaim } from './user-claims.js'
 
 export interface InstallRequest extends UserClaim {
-  /** The destinations and routes to record. If absent, those in the database stay as they are. */
+  /** The destinations and routes to record. If omitted, the existing ones are kept. */
   readonly routing?: Routing | undefined
-  /** The threshold of the backlog age alarm. It is recorded with the routes, and is the default if absent. */
+  /** The backlog age alarm threshold, which is recorded with the routes. If omitted, the default applies. */
   readonly backlogAgeSeconds?: number | undefined
   /** The relay's schedule, if the caller knows it. It is recorded with the routes. */
   readonly schedule?: RelaySchedule | undefined
-  /** True if the caller's file sets no profile. A deployment may set one elsewhere, so a recorded one then stays. */
+  /** True if the configuration file omits the profile. A recorded non-default profile is kept because it may be set elsewhere. */
   readonly lacksProfile?: boolean | undefined
-  /** These are recorded with the routes too, so that a relay process can tell whether its file is the migrated one. */
+  /** Recorded with the routes so that a relay process can detect whether its configuration differs from the migrated one. */
   readonly settingDigests?: SettingDigests | undefined
-  /** Reads the credentials of the functions' database users. It is called more than once, because they may rotate meanwhile. */
+  /** Reads the functions' database credentials. Called more than once because they may be rotated during the migration. */
   readonly readUsers: () => Promise<readonly DatabaseUser[]>
-  /** Makes those users and returns them, for a caller that may change their secrets. By default they are made as they are. */
+  /** Overrides user creation for callers that can update the secrets. By default, users are created from `readUsers`. */
   readonly makeUsers?: (() => Promise<InstallReport['users']>) | undefined
 }
 
@@ -34,7 +34,7 @@ export interface InstallReport extends MigrationReport {
   readonly users: readonly Pick<DatabaseUser, 'role' | 'name'>[]
   readonly roles: RoleNames
   readonly stranded: readonly StrandedEvents[]
-  /** The warnings about destinations that the migration has left paused. This is present only if there are any. */
+  /** Warnings about destinations that the migration left paused. Omitted if empty. */
   readonly paused?: readonly string[]
   readonly warnings: readonly string[]
 }
@@ -77,11 +77,11 @@ export async function installOutbox(context: MigrationContext, request: InstallR
   }
 }
 
-/** Records the schedule, or returns a warning that the recorded one stays. */
+/** Records the schedule, or returns a warning if the existing schedule is kept. */
 async function updateSchedule(context: MigrationContext, { schedule, lacksProfile }: InstallRequest): Promise<readonly string[]> {
   const { database, schema, fenced = database } = context
   const recorded = lacksProfile === true ? await readSchedule(database, schema, context) : null
-  // The default profile need not stay, and its tick would be wrong for a process that cron starts.
+  // There's no need to preserve the default profile, and its schedule interval would be wrong for a process started by cron.
   if (recorded !== null && recorded.profile !== 'continuous')
     return [
       `the recorded profile "${recorded.profile}" and its tick stay, because the file sets no profile. To change them, set profile`,

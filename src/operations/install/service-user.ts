@@ -1,4 +1,4 @@
-// A service's privileges belong to a role with a permanent name. Its password belongs to a login that lives as long as one secret.
+// A service's privileges are granted to a role with a stable name. Each secret gets a separate database user with that role.
 import { createHash } from 'node:crypto'
 import { MAX_NAME_BYTES, type ServiceLogin } from '../../core/model/database-user.js'
 import { engineOf } from '../../store/engine.js'
@@ -6,17 +6,17 @@ import { explainRefusedMigration } from '../../store/meta/privilege-advice.js'
 import { migrateInbox } from '../../store/migrate/migrator.js'
 import type { MigrationContext } from '../../store/schema/port.js'
 
-/** No two secrets share a login, so a new secret never changes the password of a function that is deployed. */
+/** Derives a unique user name per secret so that a new secret never changes a deployed function's password. */
 export function loginName(role: string, secretArn: string): string {
   const ending = `_${createHash('sha256').update(secretArn).digest('hex').slice(0, 8)}`
   return role.slice(0, MAX_NAME_BYTES - ending.length) + ending
 }
 
 /**
- * Creates whatever is missing of a service's role, its login and its inbox, and takes nothing away. Returns warnings: what it could
- * not repair in an existing inbox, and which earlier logins keep their objects.
+ * Creates a service's role, database user and inbox as needed, without removing anything. Returns warnings about inbox problems
+ * that couldn't be repaired and previous users that still own objects.
  *
- * @throws SchemaError if the database's user lacks a privilege. The message has the statement that grants it.
+ * @throws SchemaError if the migrating user is missing a privilege. The message includes the statement to grant it.
  */
 export async function installServiceUser(context: MigrationContext, login: ServiceLogin): Promise<readonly string[]> {
   const { database } = context
@@ -27,7 +27,7 @@ export async function installServiceUser(context: MigrationContext, login: Servi
   return [...(inbox?.problems ?? []).map(({ problem, cure }) => `${problem} (${cure})`), ...warnings]
 }
 
-/** Removes a login, and leaves its role, the role's privileges and every row. Returns warnings. */
+/** Drops a database user but keeps its role, the role's privileges and all data. Returns warnings. */
 export async function dropServiceLogin(
   context: MigrationContext,
   login: Pick<ServiceLogin, 'role' | 'name'>,

@@ -18,19 +18,19 @@ import {
 } from '../../store/migrate/takeover/outbox.js'
 import type { Takeover } from '../../store/migrate/takeover/sql-files.js'
 
-/** Only the relay is told the source, so every takeover gives this warning. */
+/** Shown on every takeover because only the relay knows the configured source. */
 const SOURCE_WARNING =
   'the default source of messages is now the name of the installation. If source is not set, and consumers or EventBridge ' +
   'rules match on it, set source to "outbox-relay" and replay the events that they have missed'
 
 export interface TakeoverRequest extends InstallRequest {
-  /** The destinations whose bus the deployment would replace although nobody chose that. If there are any, it refuses. */
+  /** Destinations where the deployment would replace the bus without an explicit choice. The takeover fails if there are any. */
   readonly undecidedBuses?: readonly string[] | undefined
 }
 
 /**
- * Installs the outbox as `installOutbox` does, and takes over an outbox of format 1 with its inbox, if the database has one.
- * It is safe to repeat after a failure at any point. Decision 0018 describes the steps.
+ * Runs `installOutbox` and takes over a legacy (format 1) outbox and its inbox, if present. It's safe to rerun after any failure.
+ * ADR 0018 describes the steps.
  */
 export async function installWithTakeover(
   context: MigrationContext,
@@ -71,7 +71,7 @@ export async function installWithTakeover(
   await syncViewGrants(takeover)
 
   const { installation } = await readMeta(database, schema, context)
-  // Recording the routes again finds moved events whose destination is not configured.
+  // Record the routes again to detect moved events with an unconfigured destination.
   const stranded = request.routing === undefined ? [] : await configure(fenced, schema, request.routing, context)
   const problems = [...(report.problems ?? []), ...(await buildSearchIndexes(context))]
   return {
@@ -84,7 +84,7 @@ export async function installWithTakeover(
   }
 }
 
-/** Installs the inbox as `migrateInbox` does, and links it with the `outbox_inbox` of format 1, if the database has one. */
+/** Runs `migrateInbox` and links the inbox to a legacy (format 1) `outbox_inbox` table, if present. */
 export async function migrateInboxWithTakeover(
   database: SqlDatabase,
   options: Omit<MigrationContext, 'database'>,

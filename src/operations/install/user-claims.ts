@@ -1,4 +1,4 @@
-// Database users belong to the whole server, and a password that one deployment sets locks out every other that has the same user.
+// Database users are server-wide, so setting a password in one deployment locks out other deployments that share the user.
 import { randomBytes } from 'node:crypto'
 import { distinctUserName, type DatabaseUser, type UserRole } from '../../core/model/database-user.js'
 import { SchemaError } from '../../core/model/errors.js'
@@ -11,14 +11,14 @@ type NamedUser = Pick<DatabaseUser, 'role' | 'name'>
 export type NamedClaim = InstallationClaim & { readonly installation: string }
 
 export interface UserClaim extends InstallationClaim {
-  /** The users' secrets are known to be those that last set their passwords, as in an update of a stack. */
+  /** Whether the users' current passwords are known to come from these secrets, as in a stack update. */
   readonly hasOwnSecrets?: boolean | undefined
 }
 
 /**
- * Checks that a migration may set the passwords of these users, and returns a warning for each that another outbox has too.
+ * Checks that a migration can safely set these users' passwords. Returns a warning for each user shared with another outbox.
  *
- * @throws SchemaError if a user belongs to another outbox alone, and nothing shows that this installation has moved from there.
+ * @throws SchemaError if a user belongs only to another outbox and there's no sign that this installation moved from there.
  */
 export async function checkUserClaims(
   context: MigrationContext,
@@ -41,8 +41,8 @@ export async function checkUserClaims(
 }
 
 /**
- * Chooses the user of a secret that was just generated. Functions that are still deployed may log in as the user that it names,
- * with the password of an earlier secret, so it gets another one if that user exists.
+ * Chooses the user name for a newly generated secret. If the user already exists, picks a different name because deployed
+ * functions may still be logging in with the previous password.
  *
  * @throws SchemaError if the user belongs to another outbox.
  */
@@ -52,7 +52,7 @@ export async function nameOfNewUser(context: MigrationContext, claim: NamedClaim
   return owners.isTaken ? unusedName(claim.installation, role) : name
 }
 
-/** Chooses the user of a rotation, which leaves a user alone that another outbox has too. */
+/** Chooses the user name for a rotation, switching to a new name if another outbox shares the current user. */
 export async function nameOfNextUser(
   context: MigrationContext,
   installation: string,
@@ -65,7 +65,7 @@ function unusedName(installation: string, role: UserRole): string {
   return distinctUserName(installation, role, randomBytes(3).toString('hex'))
 }
 
-/** Returns if this outbox has the user already, or if the installation names itself in `takeOverFrom`. */
+/** Throws unless the user already belongs to this outbox or `takeOverFrom` is the installation's own name. */
 function refuseForeignUser({ installation, takeOverFrom }: InstallationClaim, name: string, owners: UserOwners): void {
   if (owners.isOwn || (installation !== undefined && takeOverFrom === installation)) return
   const current = installation === undefined ? 'the present name' : `"${installation}"`

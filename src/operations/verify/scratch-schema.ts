@@ -14,12 +14,12 @@ import { errorLine } from '../format/error-line.js'
 /** Removes a scratch schema and the roles that its migration created. Its error lists the statements that failed. */
 export type RemoveScratchSchema = (deadline: Deadline) => Promise<void>
 
-/** Returns a random name, so that no existing schema has it. */
+/** Returns a random name to avoid colliding with an existing schema. */
 export function scratchSchemaName(): string {
   return `outbox_verify_${randomBytes(8).toString('hex')}`
 }
 
-/** Notes which roles exist before the migration, and returns the function that undoes it. It changes nothing itself. */
+/** Reads the existing roles without changing anything and returns a function that undoes the upcoming migration. */
 export async function prepareRemoval(before: MigrationContext): Promise<RemoveScratchSchema> {
   const { database, schema } = before
   const engine = await nameOfEngine(database, before)
@@ -34,10 +34,10 @@ export async function prepareRemoval(before: MigrationContext): Promise<RemoveSc
     const context = { ...before, deadline }
     const sql = 'SELECT 1 AS present FROM information_schema.schemata WHERE schema_name = :schema'
     const { rows } = await database.execute({ sql, parameters: { schema }, repeatable: true }, context)
-    // A migration creates its schema first. Without one there is nothing to remove, and perhaps no permission to try.
+    // Migrations create the schema first. If it's missing, there's nothing to remove, and we may not have permission to try.
     if (rows.length === 0) return
     await executeAll(context, await removal.planRemoval(context, grants))
-    // A shared role that has privileges now belongs to an outbox that was installed meanwhile.
+    // Keep shared roles that still have privileges because a concurrently installed outbox is using them.
     const createdRoles = (await removal.readSharedRoles(context, 'unused')).filter((role) => !existingRoles.includes(role))
     await executeAll(
       context,
@@ -46,7 +46,7 @@ export async function prepareRemoval(before: MigrationContext): Promise<RemoveSc
   }
 }
 
-/** Goes on after a failure, so that as little as possible is left. */
+/** Continues after failures to remove as much as possible. */
 async function executeAll(context: MigrationContext, statements: readonly string[]): Promise<void> {
   const failures: { readonly sql: string; readonly error: unknown }[] = []
   for (const sql of statements) {

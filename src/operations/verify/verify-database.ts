@@ -8,11 +8,11 @@ import { stepsOf, type Step } from './steps.js'
 
 export interface VerifyOptions {
   readonly clock: Clock
-  /** The time for all checks. Removing the scratch schema has its own. */
+  /** The total timeout for the checks. Removing the scratch schema has a separate timeout. */
   readonly timeoutMs: number
-  /** Ends the checks after the statement in flight. The scratch schema is still removed. */
+  /** Stops the checks after the current statement. The scratch schema is still removed. */
   readonly stop: AbortSignal
-  /** Runs first in the connection check, and throws if waiting for the database is pointless. */
+  /** Runs before connecting and throws if there's no point in waiting for the database. */
   readonly probe?: () => Promise<void>
 }
 
@@ -29,18 +29,18 @@ export interface Verification {
   readonly checks: readonly StepResult[]
 }
 
-/** This is enough for a paused Aurora cluster to resume, and reports dropped packets within a minute. */
+/** Long enough for a paused Aurora cluster to resume, while still reporting an unreachable host within a minute. */
 const connectionTimeoutMs = 50_000
 const minRemovalTimeoutMs = 60_000
 
-/** Tries the outbox in a scratch schema, and removes that schema whatever happens. A failure is a result, and is never thrown. */
+/** Tests the outbox in a scratch schema and always tries to remove it. Failures are returned instead of thrown. */
 export async function verifyDatabase(
   database: SqlDatabase,
   { clock, timeoutMs, stop, probe }: VerifyOptions,
 ): Promise<Verification> {
   const schema = scratchSchemaName()
   const timeout = deadlineAfter(clock, timeoutMs)
-  // The statement in flight is awaited, because an abandoned one could create something after the removal.
+  // Let the current statement finish. If abandoned, it could create objects after the schema is removed.
   const deadline: Deadline = { remainingMs: () => (stop.aborted ? 0 : timeout.remainingMs()) }
   const context = { database, schema, clock, deadline }
   let remove: RemoveScratchSchema | undefined
