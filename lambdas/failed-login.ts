@@ -11,10 +11,10 @@ export interface FunctionLogin {
   readonly readSecret: (arn: string) => Promise<string>
 }
 
-/** Adds the user and the cure to the message of an error that is a refused login, and leaves any other error as it is. */
+/** Adds the username and a suggested fix to an authentication error's message. Other errors are left unchanged. */
 export async function explainFailedLogin(error: Error, { role, secretArn, schema, readSecret }: FunctionLogin): Promise<void> {
   if (!(error instanceof SqlError) || !(isAuthenticationFailure(error) || error.errorName === 'InvalidSecretException')) return
-  // The Data API does not always name the user. If the secret cannot be read either, the first error is the one that matters.
+  // Data API errors don't always include the username. If reading the secret also fails, keep the original error.
   const login = await readSecret(secretArn).then(parseLogin, () => undefined)
   const user = login === undefined ? 'its database user' : `database user "${login.username}"`
   const command = inSchema(`npx --no-install aurora-outbox-relay migrate --user-secret ${role}=${secretArn}`, schema)

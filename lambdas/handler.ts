@@ -13,20 +13,20 @@ import { createPowertoolsTelemetry } from '../src/telemetry/powertools-telemetry
 import { explainFailedLogin } from './failed-login.js'
 import { createEnvironmentLoader, type Environment } from './stored-settings.js'
 
-/** This much of the invocation's time is reserved for flushing metrics and returning. */
+/** The time reserved at the end of an invocation for flushing metrics and returning. */
 const MARGIN_MS = 2_000
 
-/** A ring relies on a check of the schema that is this recent. A continuous pass relies on its own for longer. */
+/** How long doorbell invocations reuse a schema check. A continuous run already relies on a single check for longer. */
 const SCHEMA_CHECK_LASTS_MS = 30_000
 
-/** Most invocations read no secret, and never load this client. */
+/** Loads the client lazily because most invocations don't read a secret. */
 const readSecret = async (arn: string): Promise<string> => (await import('../src/secrets/client.js')).readSecret(arn)
 
 export interface HandlerContext<S extends Settings> extends JobContext<JobSettings<S>> {
   readonly database: SqlDatabase
 }
 
-/** An invocation is a run whose id is Lambda's request id. */
+/** A job run that uses the Lambda request ID as its ID. */
 export interface Invocation extends JobRun {
   readonly functionArn: string
   readonly event: unknown
@@ -38,7 +38,7 @@ export interface HandlerDefinition<S extends Settings, Result> {
   readonly settings: S
   /** If true, an invocation fails when the schema is missing, incompatible or owned by another installation. */
   readonly requiresSchema: boolean
-  /** Creates the job. It is called at the first invocation, and again when a setting changes. */
+  /** Creates the job. Called on the first invocation and whenever a setting changes. */
   create(context: HandlerContext<S>): (invocation: Invocation) => Promise<Result>
 }
 
@@ -49,16 +49,16 @@ interface Wiring<Result> {
 }
 
 /**
- * Adapts a job to Lambda: the settings come from the environment, and the deadline from the invocation.
+ * Wraps a job as a Lambda handler, reading its settings from the environment and its deadline from the invocation.
  *
- * Any error fails the invocation. An `OutboxError` is logged in one line and loses its stack trace, which says nothing about an
- * invalid setting or a database that is down.
+ * Any error fails the invocation. An `OutboxError` is logged on one line because a stack trace doesn't help diagnose an invalid
+ * setting or a database outage.
  */
 export function createHandler<S extends Settings & typeof databaseSettings, Result>(
   definition: HandlerDefinition<S, Result>,
 ): (event: unknown, context: Context) => Promise<Result> {
   const { name: handler } = definition
-  // The logger comes before the settings are read, so that an invalid setting is logged too.
+  // Create the logger before reading the settings so that invalid settings can be logged.
   const telemetry = createPowertoolsTelemetry({ installation: process.env.OUTBOX_INSTALLATION ?? 'unknown', handler })
   const loadEnvironment = createEnvironmentLoader({
     environment: process.env,
@@ -110,25 +110,25 @@ export function createHandler<S extends Settings & typeof databaseSettings, Resu
       throw error
     } finally {
       telemetry.flush()
-      // The sessions of a frozen function would hold connection slots, and keep Aurora from pausing.
+      // Otherwise, a frozen function's sessions would hold connection slots and prevent Aurora from pausing.
       await wiring?.outbox.database.disconnect?.()
     }
   }
 }
 
-/** The settings of a job, without those that only the Data API needs. */
+/** A job's settings, excluding the Data API settings. */
 export type JobSettings<S extends Settings> = SettingValues<Omit<S, 'resourceArn' | 'database'>>
 
-/** @throws ConfigurationError naming the first variable that is missing or wrong. */
+/** @throws ConfigurationError for the first missing or invalid variable. */
 function readJobSettings<S extends Settings & typeof databaseSettings>(settings: S, environment: Environment): JobSettings<S> {
   const { resourceArn: _cluster, database: _database, ...others } = settings
   return parseSettings(others as Settings, environment) as JobSettings<S>
 }
 
 /**
- * Reads how a function reaches its database: directly if it has a URL, and otherwise through the Data API.
+ * Reads the connection options. The function connects directly if a URL is set and uses the Data API otherwise.
  *
- * @throws ConfigurationError naming the first variable that is missing or wrong.
+ * @throws ConfigurationError for the first missing or invalid variable.
  */
 function readDatabaseOptions(environment: Environment): DatabaseOptions {
   const { resourceArn, secretArn, database } = databaseSettings

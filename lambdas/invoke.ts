@@ -1,16 +1,16 @@
 import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda'
 import type { Deadline } from '../src/core/model/deadline.js'
 
-/** A subnet may have no route to Lambda, and then a call never returns. */
+/** Without a timeout, the call would hang in a subnet that has no route to Lambda. */
 const TIMEOUT_MS = 10_000
 
 export type Invoke = (functionName: string, event: unknown, deadline: Deadline) => Promise<void>
 
 let client: LambdaClient | undefined
 
-/** Starts an asynchronous invocation. It rejects if Lambda has not accepted it within 10 s, or by the deadline. */
+/** Starts an asynchronous invocation. Rejects if Lambda doesn't accept it within 10 seconds or before the deadline. */
 export const invoke: Invoke = async (functionName, event, deadline) => {
-  // A retry after a lost response would start a second invocation, and the next tick makes up for a missing one.
+  // Retrying after a lost response would invoke the function twice. The next scheduled run covers a missed invocation.
   client ??= new LambdaClient({ maxAttempts: 1 })
   const abortSignal = AbortSignal.timeout(Math.floor(Math.max(0, Math.min(TIMEOUT_MS, deadline.remainingMs()))))
   const payload = Buffer.from(JSON.stringify(event))

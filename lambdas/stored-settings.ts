@@ -12,21 +12,21 @@ const RETRY_MS = 1_000
 export interface EnvironmentLoaderOptions {
   readonly environment: Environment
   /**
-   * `deployed` waits for the revision that was deployed with the function, so that a migration never records stale routes.
-   * `latest` takes any complete revision and falls back to the last one read, so that a relay keeps delivering.
+   * `deployed` waits for the revision that was deployed with the function so that a migration never records stale routes.
+   * `latest` accepts any complete revision and falls back to cached settings so that the relay keeps delivering.
    */
   readonly revision: 'deployed' | 'latest'
   readonly readSecret: (arn: string) => Promise<string>
   readonly clock: Clock
-  /** Receives the reason why the last settings that were read are still in use. */
+  /** Called when a read fails and the cached settings are used instead. */
   readonly onStale: (error: ConfigurationError) => void
 }
 
 /**
- * Returns a function that completes the environment with the stored settings, if there are any. It returns the same object for as
- * long as they do not change.
+ * Returns a function that merges any stored settings into the environment. The result is the same object until they change.
  *
- * They are read at every invocation, because CloudFormation updates only the secret when it replaces a queue, topic or bus.
+ * The settings are read on every invocation because CloudFormation only updates the secret when it replaces a queue, topic or
+ * bus.
  */
 export function createEnvironmentLoader(options: EnvironmentLoaderOptions): (deadline: Deadline) => Promise<Environment> {
   const { environment, revision, readSecret, clock, onStale } = options

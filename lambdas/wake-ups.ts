@@ -10,10 +10,10 @@ import { type Book, createBooker, type WakeUpScheduler } from '../src/core/relay
 import { systemClock } from '../src/db/shared/system-clock.js'
 import { createPowertoolsTelemetry, type InvocationTelemetry } from '../src/telemetry/powertools-telemetry.js'
 
-/** A subnet may have no route to Scheduler, and then a call never returns. */
+/** Without a timeout, the call would hang in a subnet that has no route to Scheduler. */
 export const BOOKING_TIMEOUT_MS = 5_000
 
-/** The relay's settings name the monitor, so CloudFormation cannot also give the monitor the relay's name. The wake-up has it. */
+/** The event carries the relay's ARN because putting it in the monitor's environment would create a circular dependency. */
 const wakeUpEvent = z.object({ wakeUp: z.object({ relayArn: z.string() }) })
 
 /** Returns undefined for any event that is not a wake-up. */
@@ -28,8 +28,8 @@ let booker: Booker | undefined
 let client: SchedulerClient | undefined
 
 /**
- * Returns the function's booker, or undefined unless the profile is `on-demand`. It needs neither the database nor the stored
- * settings, and a warm function books each minute only once.
+ * Returns the wake-up scheduler, or undefined if the profile isn't `on-demand`. It works without the database or stored settings
+ * and is cached so that a warm function schedules each minute only once.
  */
 export function bookerOf(handler: 'relay' | 'monitor', relayArn: string, context: Context): Booker | undefined {
   const { wakeUps } = parseSettings(wakeUpSettings, process.env)
@@ -58,12 +58,12 @@ export function bookerOf(handler: 'relay' | 'monitor', relayArn: string, context
   return (booker = { book: createBooker(schedule, systemClock, telemetry), telemetry })
 }
 
-/** Returns the time by which the last attempt at a booking must begin. */
+/** Returns the deadline for starting the last attempt to schedule a wake-up. */
 export function bookingDeadline(context: Context): Deadline {
   return deadlineAfter(systemClock, context.getRemainingTimeInMillis() - BOOKING_TIMEOUT_MS - 500)
 }
 
-/** Rings the relay, if the function knows it. It never rejects. */
+/** Invokes the relay if one is configured. Never rejects. */
 export async function ringRelay(relay: string | null, deadline: Deadline, telemetry: Telemetry): Promise<void> {
   if (relay === null) return
   const { invoke } = await import('./invoke.js')

@@ -1,9 +1,9 @@
-# Creates or upgrades the schema, and stores the routes of the image's outbox.json. Run it before each rollout.
-# It is not an init container, where an old pod that restarts would put its old routes back.
+# Creates or upgrades the schema and stores the routes from the image's outbox.json. Run it before each rollout.
+# Don't use an init container because restarting an old pod would restore its outdated routes.
 apiVersion: batch/v1
 kind: Job
 metadata:
-  # A Job cannot be changed, so delete the previous one first.
+  # Jobs are immutable, so delete the previous one first.
   name: outbox-migrate
   labels:
     app.kubernetes.io/name: outbox-migrate
@@ -29,7 +29,7 @@ spec:
         - name: migrate
           image: RELAY_IMAGE
           args: [migrate, --config, outbox.json]
-          # This secret has the OUTBOX_DATABASE_URL of the schema's owner, which the relay never sees.
+          # This secret contains OUTBOX_DATABASE_URL for the schema owner. The relay doesn't have access to it.
           envFrom:
             - secretRef:
                 name: outbox-migrate

@@ -1,8 +1,8 @@
-# Runs `outbox run`. docs/guide/kubernetes.md has the steps.
+# Runs `outbox run`. For instructions, see docs/guide/kubernetes.md.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  # For destinations on AWS, give this account a role.
+  # For AWS destinations, associate an IAM role with this service account.
   name: outbox-relay
 automountServiceAccountToken: false
 ---
@@ -33,7 +33,7 @@ spec:
       serviceAccountName: outbox-relay
       # Services would otherwise add variables that begin with OUTBOX_.
       enableServiceLinks: false
-      # This exceeds --grace-seconds, which exceeds the longest possible requestTimeoutMs.
+      # Must exceed --grace-seconds, which must exceed the longest requestTimeoutMs.
       terminationGracePeriodSeconds: 45
       securityContext:
         runAsNonRoot: true
@@ -52,7 +52,7 @@ spec:
         - name: relay
           image: RELAY_IMAGE
           args: [run, --config, outbox.json, --host, 0.0.0.0, --port, '9464', --grace-seconds, '35']
-          # This secret has OUTBOX_DATABASE_URL, and each variable that a destination names as its secretEnv.
+          # This secret contains OUTBOX_DATABASE_URL and any variables referenced by a destination's secretEnv.
           envFrom:
             - secretRef:
                 name: outbox-relay
@@ -64,7 +64,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 60
-          # A database outage fails only readiness, so it restarts no pod.
+          # A database outage only fails the readiness probe, so pods aren't restarted.
           livenessProbe:
             httpGet: { path: /healthz, port: metrics }
             timeoutSeconds: 5
@@ -86,13 +86,13 @@ metadata:
   name: outbox-relay
 spec:
   maxUnavailable: 1
-  # During a database outage no pod is ready, which must not block the drain of a node.
+  # Allow nodes to drain during a database outage, when no pods are ready.
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: outbox-relay
 ---
-# This serves only to find the pods' metrics, as a ServiceMonitor does.
+# Only used for metrics discovery, for example by a ServiceMonitor.
 apiVersion: v1
 kind: Service
 metadata:
@@ -101,7 +101,7 @@ metadata:
     app.kubernetes.io/name: outbox-relay
 spec:
   clusterIP: None
-  # The alerts need the metrics most while no pod is ready.
+  # Keep scraping pods that aren't ready because the alerts depend on their metrics.
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: outbox-relay

@@ -1,10 +1,10 @@
-# Sends every alert of outbox.rules.yml to Slack, and the critical ones also to PagerDuty. It needs Alertmanager 0.25 or later.
+# Sends all alerts from outbox.rules.yml to Slack and critical alerts to PagerDuty. Requires Alertmanager 0.25 or later.
 route:
   receiver: default
   routes:
     - matchers: ['alertname =~ "Outbox.+"']
       receiver: outbox-slack
-      # Each group is one incident, so that one destination's outage hides no other.
+      # Create one incident per group so that one destination's outage doesn't hide another.
       group_by: [alertname, installation, destination]
       group_wait: 30s
       group_interval: 1m
@@ -15,13 +15,13 @@ route:
         - receiver: outbox-slack
 
 receivers:
-  # This stands for the receiver of your other alerts.
+  # Replace this with the receiver for your other alerts.
   - name: default
 
   - name: outbox-slack
     slack_configs:
       - api_url_file: /etc/alertmanager/secrets/slack-webhook-url
-        # Slack gets no recovery message by default.
+        # Recovery notifications are disabled for Slack by default.
         send_resolved: true
         title: '[{{ .Status | toUpper }}] {{ .CommonLabels.alertname }}'
         title_link: '{{ .CommonAnnotations.runbook_url }}'
@@ -29,7 +29,7 @@ receivers:
 
   - name: outbox-pagerduty
     pagerduty_configs:
-      # This is the key of an Events API v2 integration.
+      # Use an Events API v2 integration key.
       - routing_key_file: /etc/alertmanager/secrets/pagerduty-routing-key
         send_resolved: true
         severity: critical

@@ -1,4 +1,4 @@
-# Optional: put in the URL of your copy of the runbook, and load this file beside outbox.rules.yml.
+# Optional: set the URL of your copy of the runbook and load this file together with outbox.rules.yml.
 groups:
   - name: outbox-runbook
     rules:

@@ -5,7 +5,7 @@ locals {
   schema_option    = var.schema == local.default_schema ? "" : " --schema ${var.schema}"
 }
 
-# It has no key, because CloudWatch may not use the one that SNS manages. Alarms carry nothing of an event.
+# The topic is unencrypted because CloudWatch can't use the AWS managed key. Alarms don't contain event data.
 resource "aws_sns_topic" "alarms" {
   count = length(var.alarm_topic_arns) == 0 ? 1 : 0
 

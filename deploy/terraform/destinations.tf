@@ -1,5 +1,5 @@
-# Each property is checked by itself, so that a value which is unknown until the apply delays no other check. The migration checks
-# the rest with the parser of the configuration file, before anything else changes.
+# Validate each property separately so that a value that's unknown until apply doesn't delay the other checks. The migration
+# validates the rest using the configuration file parser before anything else changes.
 module "property" {
   source = "./modules/property"
   for_each = merge([
@@ -18,18 +18,18 @@ module "property" {
 }
 
 locals {
-  # The reference to the checks keeps other expressions from failing on an invalid destination, with a less helpful message.
+  # Depend on the checks so that an invalid destination doesn't fail elsewhere with a less helpful message.
   destinations = [var.destinations, module.property][0]
 
   has_debezium = contains([for destination in local.destinations : destination.type], "debezium")
 
-  # A property that is null counts as absent.
+  # Treat null properties as omitted.
   configured_destinations = {
     for name, destination in local.destinations : name => { for key, value in destination : key => value if value != null }
   }
   routes = [for route in try(concat(var.routes, []), []) : try({ for key, value in route : key => value if value != null }, {})]
 
-  # The functions get every property as it is, except those that only a deployment needs and two addresses that have another form.
+  # Pass all properties to the functions except deployment-only ones, and convert queue and bus ARNs to the relay's format.
   destination_settings = {
     for name, destination in local.configured_destinations : name => merge(
       { for key, value in destination : key => value if !contains(["keyArn", "securityGroupId", "queueArn", "eventBusArn"], key) },

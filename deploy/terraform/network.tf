@@ -5,7 +5,7 @@ locals {
   given_security_group_ids = var.network == null ? [] : var.network.security_group_ids
   security_group_ids       = concat(aws_security_group.functions[*].id, local.given_security_group_ids)
 
-  # Several destinations may share a broker, and EC2 refuses a repeated rule. So these values must be known when planning.
+  # Destinations can share a broker, and EC2 rejects duplicate rules. To deduplicate them, these values must be known at plan time.
   brokers = distinct(flatten([
     for destination in local.destinations : [
       for port in(
@@ -36,7 +36,7 @@ locals {
     "ec2:UnassignPrivateIpAddresses",
   ]
 
-  # Lambda needs these for all resources. The function's own code, whose calls carry its ARN, is denied them.
+  # Lambda requires these actions on all resources. Deny them to the function's code.
   network_policy = jsonencode({
     Version = "2012-10-17"
     Statement = [
@@ -59,8 +59,8 @@ resource "aws_iam_role_policy" "network" {
   policy = local.network_policy
 }
 
-# With create_before_destroy, a group or rule that is no longer needed stays until the functions have changed. So the relay keeps
-# its way to the database if a migration fails.
+# With create_before_destroy, an obsolete group or rule is kept until the functions are updated. This ensures that the relay can
+# still reach the database if a migration fails.
 resource "aws_security_group" "functions" {
   count = var.network == null ? 0 : 1
 
@@ -73,7 +73,7 @@ resource "aws_security_group" "functions" {
     create_before_destroy = true
   }
 
-  # Lambda removes a deleted function's network interfaces later, with its role. Destroying the group waits for that.
+  # Lambda uses the role to delete network interfaces asynchronously, so keep the policy until the group is destroyed.
   depends_on = [aws_iam_role_policy.network]
 }
 
@@ -107,7 +107,7 @@ resource "aws_vpc_security_group_egress_rule" "server" {
   }
 }
 
-# Every rule names the module's own group, so none can be one that a service depends on.
+# Every rule references the module's own group, so it can't duplicate a rule that a service depends on.
 resource "aws_vpc_security_group_ingress_rule" "server" {
   for_each = { for key, server in local.servers : key => server if var.network != null }
 

@@ -11,7 +11,7 @@ locals {
     for handler in local.handlers : handler => concat(
       [
         { Action = ["logs:CreateLogStream", "logs:PutLogEvents"], Resource = ["${aws_cloudwatch_log_group.function[handler].arn}:*"] },
-        # The Data API reads the secret in the caller's name.
+        # The Data API reads the secret using the caller's permissions.
         { Action = ["secretsmanager:GetSecretValue"], Resource = concat([local.login_secret_arns[handler]], try(local.stored_arns[handler], [])) },
       ],
       local.uses_data_api[handler] ? [
@@ -48,7 +48,7 @@ locals {
       [
         for key, arn in destination : {
           Action = ["secretsmanager:GetSecretValue"]
-          # An ARN may lack the secret's random suffix.
+          # The ARN may not include the secret's random suffix.
           Resource = can(regex("-[A-Za-z0-9]{6}$", arn)) ? [arn] : [arn, "${arn}-??????"]
         } if key == "secretArn"
       ],
@@ -111,7 +111,7 @@ locals {
 resource "aws_iam_role" "function" {
   for_each = local.handlers
 
-  # Roles are global, and an installation of the same name may exist in another region.
+  # Use a prefix because roles are global, and another region may have an installation with the same name.
   name_prefix          = "${substr(local.name, 0, 29)}-${each.key}-"
   description          = "Outbox ${var.installation}: the ${each.key} function"
   permissions_boundary = var.permissions_boundary_arn

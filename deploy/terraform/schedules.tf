@@ -1,5 +1,5 @@
 locals {
-  # In profile "drain", all schedules are aligned to the clock, so that the cluster resumes once for all of them.
+  # With the "drain" profile, align all schedules to the clock so that the cluster only resumes once per interval.
   hourly = var.profile == "drain" ? "cron(0 * * * ? *)" : "rate(1 hour)"
   every_tick = (
     local.tick_minutes == 60 ? local.hourly :
@@ -7,7 +7,7 @@ locals {
     "rate(${local.tick_minutes} ${local.tick_minutes == 1 ? "minute" : "minutes"})"
   )
 
-  # Lambda takes the network interface from a function that has been idle for 14 days, and fails its next invocation.
+  # If a function is idle for 14 days, Lambda reclaims its network interface and the next invocation fails.
   idle_functions = [for function, handler in { helper = "relay", migrate = "migrate" } : function if contains(local.handlers_in_vpc, handler)]
 
   schedules = merge(
@@ -77,7 +77,7 @@ resource "aws_scheduler_schedule" "tick" {
     role_arn = aws_iam_role.schedule[each.value.function].arn
     input    = try(each.value.input, null)
 
-    # Scheduler's defaults would store up the ticks of an outage, and send them all when it is over.
+    # Scheduler's defaults would queue invocations during an outage and send them all afterward.
     retry_policy {
       maximum_retry_attempts       = 0
       maximum_event_age_in_seconds = 60

@@ -2,7 +2,7 @@ locals {
   engine        = try(var.endpoint.engine, "postgres")
   database_port = try(coalesce(var.endpoint.port), local.default_ports[local.engine])
 
-  # The migration bypasses a proxy, which then need not know the master's secret. A proxy listens on the engine's default port.
+  # The migration bypasses the proxy so that the proxy doesn't need the master user's secret. Proxies use the engine's default port.
   database_address = "${try(var.endpoint.host, "")}:${local.database_port}"
   user_address     = var.proxy == null ? local.database_address : "${var.proxy.host}:${local.default_ports[local.engine]}"
   database_path    = replace(urlencode(var.database), "+", "%20")
@@ -40,7 +40,7 @@ locals {
       OUTBOX_PROFILE             = var.profile
       OUTBOX_TICK_SECONDS        = local.tick_seconds
       OUTBOX_MIGRATE_SECONDS     = local.migrate_seconds
-      # RDS Proxy does not support users that take turns in one secret.
+      # RDS Proxy doesn't support the alternating users rotation strategy.
       OUTBOX_ROTATION_STRATEGY = var.proxy == null ? "alternating-users" : "single-user"
     }
   }
@@ -66,7 +66,7 @@ locals {
     }
   }
 
-  # The number of resources must be known when planning, and the size of a destination often is not. So a variable decides.
+  # The secret count is a variable because it must be known at plan time, when the size of the destinations is often unknown.
   storing_handlers = var.settings_secrets == 0 ? [] : concat(
     ["migrate", "relay"],
     length(jsonencode(keys(local.destinations))) > 2048 ? ["monitor"] : [],

@@ -2,7 +2,7 @@
 resource "aws_secretsmanager_secret" "user" {
   for_each = local.users
 
-  # A deleted secret keeps its name for weeks, so a fixed one would fail the first apply after a destroy.
+  # A deleted secret's name stays reserved for weeks, so a fixed name would fail the first apply after a destroy.
   name_prefix = "${local.name}-${each.key}-"
   description = "Outbox ${var.installation}: database user of the ${each.key} function"
   kms_key_id  = var.user_secrets_key_arn

@@ -1,4 +1,4 @@
-# The settings that the configuration file has too are in generated-variables.tf.
+# Settings shared with the configuration file are in generated-variables.tf.
 
 variable "database" {
   description = "The name of the database in which your service writes events."

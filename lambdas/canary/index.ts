@@ -8,9 +8,9 @@ import { createHandler, type HandlerContext, type Invocation } from '../handler.
 import { ringRelay } from '../wake-ups.js'
 
 /**
- * Writes canary events on schedule, as a service would, and measures those that an EventBridge rule routes back.
+ * Writes canary events on a schedule, like a service would, and measures their latency when an EventBridge rule routes them back.
  *
- * It skips the schema check, because its database user has only the permission to insert.
+ * Skips the schema check because the canary's database user only has permission to insert.
  */
 export const handler = createHandler({
   name: 'canary',

@@ -5,7 +5,7 @@ import { invoke } from '../invoke.js'
 import { ringRelay } from '../wake-ups.js'
 import { continueCleanup } from './continuation.js'
 
-/** Deletes the events that are past retention. It starts on schedule, and invokes itself again until none is left. */
+/** Deletes events after the retention period. Runs on a schedule and reinvokes itself if it runs out of time. */
 export const handler = createHandler({
   name: 'cleanup',
   settings: cleanupSettings,
@@ -14,7 +14,7 @@ export const handler = createHandler({
     const cleanup = createCleanup(context)
     return async (invocation) => {
       const totals = await cleanup(invocation)
-      // A discard unblocks its ordering key, and changes what the monitor reports.
+      // Discarding an event unblocks its ordering key and changes the monitor's metrics.
       if ((totals.discarded ?? 0) > 0) await ringRelay(context.settings.relayFunction, invocation.deadline, context.telemetry)
       await continueCleanup(totals, invocation, context.telemetry, invoke)
       return totals

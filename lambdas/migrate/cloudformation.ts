@@ -24,31 +24,31 @@ interface Properties {
 }
 
 interface ResourceHooks<Result> {
-  /** Tells whether a migration with the settings in a request records something else than the function's own. */
+  /** Returns whether a request's settings would store different values in the database than the function's current settings. */
   readonly recordsOtherSettings: (settings: Environment) => Promise<boolean>
-  /** Handles a delete that needs no migration. */
+  /** Handles a delete request that doesn't require a migration. */
   readonly remove?: (event: DeploymentRequest, context: Context) => Promise<void>
-  /** Returns the attributes of the resource, which the stack's outputs may show. */
+  /** Returns the resource attributes for use in stack outputs. */
   readonly attributesOf?: (result: Result | undefined) => Readonly<Record<string, string>>
 }
 
-/** CloudFormation limits a response to 4,096 bytes. The rest is for the ids and the log's location. */
+/** CloudFormation limits responses to 4,096 bytes. This leaves room for the IDs and the log location. */
 const MAX_REASON_BYTES = 2_400
-/** The pauses between the attempts to send a response. Without one, CloudFormation waits until the resource times out. */
+/** Retry delays for sending the response. If no response arrives, CloudFormation waits until the resource times out. */
 const SEND_PAUSES_MS = [0, 500, 3_000]
 const SEND_TIMEOUT_MS = 5_000
 
 /**
- * Wraps a handler as a custom resource. An error fails the deployment and appears in the stack's events. Other kinds of event
- * are passed through.
+ * Wraps a handler as a custom resource. An error fails the deployment and appears in the stack events. Events that aren't from
+ * CloudFormation are passed through.
  *
- * The physical id identifies the release and settings of the last migration, so a rollback arrives in one of two forms:
+ * The physical ID identifies the release and settings of the last migration, so a rollback arrives in one of two forms:
  *
- * - If the migration itself failed, it is an update to the values that the id already stands for.
- * - If a later resource failed, it is a delete of the new id, after the function has got its previous settings back.
+ * - If the migration failed, CloudFormation sends an update with the values that the ID already represents.
+ * - If a later resource failed, CloudFormation restores the function's previous settings and then deletes the new ID.
  *
- * Both restore the installation, its users and its routes if they can. They always report success, so that a deployment can roll
- * back while the database is unreachable. A delete with the function's own settings runs no migration.
+ * Both forms try to restore the installation, its users and its routes. They always report success so that a deployment can roll
+ * back while the database is unreachable. A delete request with the function's current settings doesn't run a migration.
  */
 export function answeringCloudFormation<Result>(
   run: (event: unknown, context: Context) => Promise<Result>,
@@ -62,12 +62,12 @@ export function answeringCloudFormation<Result>(
     if (RequestType === 'Delete') {
       const settings = event.ResourceProperties?.Settings
       try {
-        // The cleanup after a successful update looks the same. There the migration finds nothing to change.
+        // The cleanup after a successful update looks like a rollback. In that case, the migration is a no-op.
         if (settings !== undefined && (await recordsOtherSettings(settings))) return await run(event, context)
         await remove?.(event, context)
         return undefined
       } finally {
-        // An error still fails the invocation, which leaves it in the log and in the queue of failed invocations.
+        // An error still fails the invocation, so it's recorded in the log and the failed invocations queue.
         await succeed(before ?? physicalId)
       }
     }
@@ -95,17 +95,17 @@ export function isDeploymentRequest(event: unknown): event is DeploymentRequest 
   return typeof event === 'object' && event !== null && 'RequestType' in event && 'ResponseURL' in event
 }
 
-/** Tells whether a request is the update that follows a failed one, and goes back to the last values that were migrated. */
+/** Returns whether a request rolls a failed update back to the last successfully migrated values. */
 export function isRollback({ RequestType, PhysicalResourceId, ResourceProperties }: DeploymentRequest): boolean {
   return RequestType === 'Update' && PhysicalResourceId === idOf(ResourceProperties)
 }
 
-/** Tells whether an event is either form of a rollback. The cleanup after an update counts too, because it looks the same. */
+/** Returns whether an event is either form of rollback. Also true for the cleanup after an update, which looks the same. */
 export function restoresSettings(event: unknown): boolean {
   return isDeploymentRequest(event) && (event.RequestType === 'Delete' || isRollback(event))
 }
 
-/** Identifies a resource by the values that it was created with. Its delete has the same, unless it was updated meanwhile. */
+/** Identifies a resource by its properties. Create and delete requests have the same ID unless there was an update in between. */
 export function creationOf({ StackId, LogicalResourceId, ResourceProperties }: DeploymentRequest): string {
   return idOf({ ...ResourceProperties, StackId, LogicalResourceId })
 }
@@ -142,7 +142,7 @@ export async function answer(
   }
 }
 
-/** The migration records these in the database. The revision stands for the destinations and routes that are stored. */
+/** The variables that the migration records in the database. The revision covers destinations and routes stored in secrets. */
 const recordedVariables: readonly string[] = [
   storedSettingsVariables.revision,
   migrateSettings.installation.env,
@@ -156,10 +156,10 @@ const recordedVariables: readonly string[] = [
 ]
 
 /**
- * Tells whether a migration with the settings in a request of CloudFormation records something else than the function's own.
+ * Returns whether a request's settings would store different values in the database than the function's current settings.
  *
- * @param environment is the function's environment, without its stored settings.
- * @param loadStored completes that environment. A request repeats a stored setting only if it refers to other resources.
+ * @param environment The function's environment, excluding stored settings.
+ * @param loadStored Adds the stored settings. A request includes a stored setting only if it references other resources.
  */
 export async function recordsOtherSettings(
   requested: Environment,

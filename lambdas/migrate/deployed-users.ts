@@ -1,4 +1,4 @@
-// Keeps the database users of a deployment in step with their secrets, without locking out the functions that are still deployed.
+// Keeps a deployment's database users in sync with their secrets without locking out the running functions.
 import { userName, type UserRole } from '../../src/core/model/database-user.js'
 import type { Telemetry } from '../../src/core/ports/index.js'
 import type { InstallRequest } from '../../src/operations/install/install-outbox.js'
@@ -15,7 +15,7 @@ export interface DeployedUsers {
   readonly telemetry: Pick<Telemetry, 'log'>
 }
 
-/** Gives a user and a password to each secret that Terraform has just created. */
+/** Writes a username and password to each empty secret that Terraform created. */
 export function fillTerraformSecrets({ context, claim, rotation }: DeployedUsers): Promise<void> {
   return fillEmptySecrets(rotation.client, rotation.secrets, (role) =>
     nameOfNewUser(context, claim, { role, name: userName(claim.installation, role) }),
@@ -23,10 +23,10 @@ export function fillTerraformSecrets({ context, claim, rotation }: DeployedUsers
 }
 
 /**
- * Chooses a user for each secret that CloudFormation has just generated, and returns how the migration reads and makes the users.
- * It changes nothing. Call it only once, because the users that the migration then makes would count as taken.
+ * Chooses a username for each newly generated secret and returns callbacks for reading and creating the users. Planning has no
+ * side effects, but call it only once: after the migration creates the users, their names would appear to be taken.
  *
- * @param change is undefined if the request is not from CloudFormation.
+ * @param change Undefined if the request isn't from CloudFormation.
  */
 export async function planUsers(
   { context, claim, rotation, telemetry }: DeployedUsers,

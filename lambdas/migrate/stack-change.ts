@@ -5,33 +5,34 @@ import type { MigrationContext } from '../../src/store/schema/port.js'
 import type { Environment } from '../stored-settings.js'
 import { type DeploymentRequest, isRollback } from './cloudformation.js'
 
-/** What a request of CloudFormation shows of the change to the stack, beyond the function's own settings. */
+/** The stack changes that can be inferred from a CloudFormation request. */
 export interface StackChange {
-  /** Tells whether CloudFormation has just generated the value of this secret, so that no database user has its password yet. */
+  /** Returns whether CloudFormation just generated this secret's value, in which case no database user has that password yet. */
   readonly isGenerated: (secretArn: string) => boolean
-  /** Whether this update gives the installation another name, and keeps its secrets. */
+  /** Whether this update renames the installation while keeping its secrets. */
   readonly isRenamed: boolean
   /** The installation that took the outbox over in the deployment that is being rolled back. */
   readonly takenOverBy?: string | undefined
-  /** The installation that has served another cluster, database or schema until this update. */
+  /** The previous installation name, if this update changes the cluster, database or schema. */
   readonly movedInstallation?: string | undefined
 }
 
 const { installation, takeOverFrom, userSecrets, resourceArn, database, schema } = migrateSettings
 const placeVariables: readonly string[] = [resourceArn.env, database.env, schema.env, directSettings.databaseUrl.env]
 
-/** @param ownInstallation is the installation in the function's settings. */
+/** @param ownInstallation The installation name in the function's settings. */
 export function stackChangeOf(request: DeploymentRequest, ownInstallation: string): StackChange {
   const { RequestType, ResourceProperties, OldResourceProperties } = request
   if (RequestType === 'Create') return { isGenerated: () => true, isRenamed: false }
 
-  // These are the settings that the stack is leaving, in an update as in a rollback. The first release sent none.
+  // The settings being replaced by this update or rollback. The first release didn't send any.
   const left: Environment = (RequestType === 'Delete' ? ResourceProperties : OldResourceProperties)?.Settings ?? {}
   const leftInstallation = left[installation.env]
-  // A secret's template names the installation, and CloudFormation generates a new value whenever the template changes.
+  // The secret template includes the installation name, and CloudFormation regenerates the value when the template changes.
   const hasOtherName = leftInstallation !== undefined && leftInstallation !== ownInstallation
   const takenOverBy = hasOtherName && left[takeOverFrom.env] === ownInstallation ? leftInstallation : undefined
-  // A delete also follows a successful update. Only in a rollback did the settings that it names take over from the function's own.
+  // Successful updates also end with a delete request. Treat it as a rollback only if the deleted settings took over the outbox
+  // from the function's current installation.
   if (RequestType === 'Delete') return { isGenerated: () => takenOverBy !== undefined, isRenamed: false, takenOverBy }
   if (isRollback(request)) return { isGenerated: () => hasOtherName, isRenamed: false, takenOverBy }
 
@@ -44,8 +45,8 @@ export function stackChangeOf(request: DeploymentRequest, ownInstallation: strin
 }
 
 /**
- * Refuses an update that would point the functions at an empty place. No relay would deliver the events of the previous outbox,
- * and no alarm would measure them.
+ * Rejects an update that points the functions at a schema without an outbox. Events in the previous outbox would no longer be
+ * delivered or monitored.
  */
 export async function refuseAbandonedOutbox(
   context: MigrationContext,

@@ -2,10 +2,10 @@ import { z } from 'zod'
 import { checked } from '../../src/config/checked.js'
 import { type DestinationConfig, destinationConfigSchema, kindOf } from '../../src/destinations/kinds.js'
 
-/** The Terraform module invokes the migration with this event, and waits for the result. */
+/** The event that the Terraform module sends when it invokes the migration synchronously. */
 interface TerraformRequest {
   readonly terraform: {
-    /** The destinations as the user wrote them, in the form of the configuration file. */
+    /** The user's destinations, in the configuration file format. */
     readonly destinations?: unknown
   }
 }
@@ -17,9 +17,9 @@ export function isTerraformRequest(event: unknown): event is TerraformRequest {
 }
 
 /**
- * Checks what the module cannot: rules that span several properties, and values that were unknown when it was planned.
+ * Runs the checks that Terraform can't: rules that span multiple properties and values that were unknown at plan time.
  *
- * @throws ConfigurationError with the message that the same mistake gets in the configuration file.
+ * @throws ConfigurationError with the same message as for a configuration file.
  */
 export function checkDestinations({ terraform }: TerraformRequest): void {
   const destinations: Readonly<Record<string, DestinationConfig>> = checked(requestSchema, terraform, 'terraform').destinations

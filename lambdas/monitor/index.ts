@@ -20,19 +20,19 @@ const handleWakeUp = createHandler({
       const { event, deadline } = run
       const ring = (): Promise<void> => ringRelay(relayArnIn(event) ?? null, deadline, telemetry)
       const nextMs = await watch({ store, measure: () => monitor(run), ring, alarmAgeMs, clock, deadline })
-      // In this profile a gap keeps an alarm's state, so only a value can clear it. The alarm reads the maximum.
+      // With `on-demand`, the alarm ignores missing data, so emit 0 to clear it. It uses the maximum, so a real count still wins.
       telemetry.metric('RefusedRows', 0)
       return nextMs
     }
   },
 })
 
-/** Measures the backlog at each tick or wake-up. It is a separate function, so that a relay that is down cannot hide its backlog. */
+/** Measures the backlog on a schedule or wake-up. It's a separate function so that metrics continue when the relay is down. */
 export function handler(event: unknown, context: Context): Promise<unknown> {
   const relayArn = relayArnIn(event)
   const booker = relayArn === undefined ? undefined : bookerOf('monitor', relayArn, context)
   if (booker === undefined) return handleTick(event, context)
-  // A database that is down uses up all the time that it is given, and the booking comes after it.
+  // Reserve time to schedule the next wake-up because a database outage would use up the whole invocation.
   const shortened = { ...context, getRemainingTimeInMillis: () => context.getRemainingTimeInMillis() - BOOKING_TIMEOUT_MS }
   const work = (): Promise<number | null> => handleWakeUp(event, shortened)
   return withNextWakeUp(booker, bookingDeadline(context), work).finally(() => booker.telemetry.flush())

@@ -23,20 +23,20 @@ export function parseFailureRecord(event: unknown): FailureRecord | undefined {
   return failureRecord.safeParse(event).data
 }
 
-/** Tells whether a new invocation could succeed where this one failed. */
+/** Returns whether a new invocation could succeed where this one failed. */
 export function isWorthRestarting({ requestContext, requestPayload, responsePayload: { errorType } }: FailureRecord): boolean {
-  // A pass that fails after the maximum event age can be reported as EventAgeExceeded, like an invocation that was throttled.
+  // A run that fails after the maximum event age can be reported as EventAgeExceeded, just like a throttled invocation.
   const hasRun = requestContext.condition === 'RetriesExhausted' || requestContext.approximateInvokeCount > 0
   if (!hasRun) return false
   if (errorType === ConfigurationError.name || errorType === SchemaError.name) return false
-  // One more try for each tick bridges a failover. During an outage every ring fails, and those are left to the schedule.
+  // One retry per scheduled invocation covers a failover. Don't retry doorbell invocations, which all fail during an outage.
   return errorType !== SqlError.name || !(requestPayload.restarted === true || isRing(requestPayload))
 }
 
 /**
- * Invokes the relay again, unless it has been restarted too often.
+ * Invokes the relay again unless the restart limit has been reached.
  *
- * @throws SqlError if the database is unavailable. Nothing is invoked then.
+ * @throws SqlError without invoking the relay if the database is unavailable.
  */
 export async function restartRelay(
   { requestContext, requestPayload, responsePayload: { errorType } }: FailureRecord,

@@ -15,7 +15,7 @@ export function checkDestinationName(name: string): void {
   if (issue !== undefined) refuse(`destinations.${name}`, `is not a valid name: it ${whatItMustBe(issue)}`)
 }
 
-/** @throws ConfigurationError if a destination is in another region than the relay. */
+/** @throws ConfigurationError if the destination and the relay are in different regions. */
 export function checkDestinationRegion(scope: Construct, name: string, destination: OutboxDestination): void {
   const { region } = Stack.of(scope)
   if (Token.isUnresolved(region) || Token.isUnresolved(destination.region) || destination.region === region) return
@@ -27,7 +27,7 @@ export function checkDestinationRegion(scope: Construct, name: string, destinati
   )
 }
 
-/** @throws ConfigurationError if the topic is in another region than its alarms, which CloudWatch would refuse to create. */
+/** @throws ConfigurationError if the topic and its alarms are in different regions, which CloudWatch doesn't support. */
 export function checkAlarmTopicRegion(scope: Construct, prop: string, topic: ITopic | undefined): void {
   const { region } = Stack.of(scope)
   if (topic === undefined || Token.compareStrings(topic.env.region, region) !== TokenComparison.DIFFERENT) return
@@ -35,7 +35,7 @@ export function checkAlarmTopicRegion(scope: Construct, prop: string, topic: ITo
   refuse(prop, `is in ${topic.env.region}, but must be in ${region}, because an alarm can notify only a topic of its own region`)
 }
 
-/** @throws ConfigurationError if there is no destination, a route names an unknown one, or several destinations have no routes. */
+/** @throws ConfigurationError if there are no destinations, a route is invalid, or multiple destinations have no routes. */
 export function checkRouting(destinations: readonly string[], routes: readonly Route[] | undefined): void {
   const [first, second] = destinations
   if (first === undefined) refuse('destinations', 'is empty. Add at least one')
@@ -48,7 +48,7 @@ export function checkRouting(destinations: readonly string[], routes: readonly R
   routing(destinations, routes ?? [])
 }
 
-/** @throws ConfigurationError if a destination takes its credentials from the environment, which a template would show. */
+/** @throws ConfigurationError if a destination reads credentials from the environment, which is visible in the template. */
 export function refuseSecretEnv(name: string, destination: object): void {
   if (!('secretEnv' in destination) || destination.secretEnv === undefined) return
   refuse(
@@ -58,7 +58,7 @@ export function refuseSecretEnv(name: string, destination: object): void {
   )
 }
 
-/** @throws ConfigurationError if the profile is `on-demand`, whose purpose the setting defeats. */
+/** Rejects a setting that the `on-demand` profile doesn't support. */
 export function refuseOnDemand(profile: Profile | undefined, setting: string, reason: string): void {
   if (profile === 'on-demand')
     refuse(setting, `cannot be used in profile "on-demand": ${reason}. Remove it, or set profile to "drain"`)

@@ -10,14 +10,14 @@ import { afterAspects } from '../shared/final-state.js'
 import { isAwsManaged } from '../shared/key-permissions.js'
 import { atSynthesis, extendPolicy, isCrossAccount } from '../shared/resource-policy.js'
 
-/** The tag by which a policy recognizes the relay where it cannot name it. Its value is the installation. */
+/** Identifies the relay in policies that can't reference its ARN. The tag's value is the installation name. */
 export const RELAY_TAG = 'aurora-outbox-relay:relay'
 
 /**
- * Admits the relay in the resource policy and the key policy of a destination that the app creates in another account.
+ * Grants the relay access in the resource policy and key policy of a destination that the app creates in another account.
  *
- * The policies recognise the relay's role by its account and a tag. They cannot name the role: the destination is deployed first,
- * and AWS rejects a policy whose principal does not exist yet.
+ * The policies match the relay's role by account and tag. They can't use the role's ARN because the destination is deployed
+ * first, and AWS rejects principals that don't exist yet.
  */
 export function admitRelay(
   scope: Construct,
@@ -50,7 +50,7 @@ export function admitRelay(
   }
   const statement = new PolicyStatement({ ...forRelay, actions, resources: [arn] })
   if ('eventBusArn' in resource) {
-    // Each statement of a bus is a resource of its own, which is named after its id. Two destinations may share a bus.
+    // Each bus policy statement is a separate resource named after its SID. Avoid a duplicate if two destinations share a bus.
     const sid = `OutboxRelay${scope.node.addr}`
     if (!resource.node.children.some(({ node }) => node.id.endsWith(sid)))
       (resource as EventBus).addToResourcePolicy(statement.copy({ sid }))

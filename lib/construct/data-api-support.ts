@@ -4,19 +4,19 @@ import type { Construct } from 'constructs'
 import { refuse } from '../../src/config/problem.js'
 import { warn } from '../shared/warnings.js'
 
-/** Ends each error about a database on which the Data API cannot work. */
+/** The fix to suggest when a database doesn't support the Data API. */
 export const directAdvice = 'set connection to "direct" (docs/reference/vpc.md)'
 
-/** The first release with the Data API, for each major version that began without it. Earlier major versions never got it. */
+/** The minimum version for the Data API, per major version. Older major versions don't support it, and newer ones always do. */
 const firstVersions: Readonly<Record<string, readonly [string, ...string[]]>> = {
   'aurora-postgresql': ['13.11', '14.8', '15.3', '16.1', '17.4'],
   'aurora-mysql': ['8.0.mysql_aurora.3.07.0'],
 }
 
 /**
- * Checks the engine version and the instance classes of a cluster, as far as the app knows them.
+ * Validates a cluster's engine version and instance classes, if they're known.
  *
- * @throws ConfigurationError if the app creates a cluster on which the Data API cannot work.
+ * @throws ConfigurationError if the app creates a cluster that doesn't support the Data API.
  */
 export function checkDataApiSupport(scope: Construct, cluster: IDatabaseCluster, otherwise: string): void {
   // The CDK creates the writer before the readers. An imported cluster has neither.
@@ -50,7 +50,7 @@ function isBurstable({ dbInstanceClass = '' }: CfnDBInstance): boolean {
 function versionProblem({ engine, node }: IDatabaseCluster, otherwise: string): string | undefined {
   const version = engine?.engineVersion?.fullVersion
   const supported = firstVersions[engine?.engineType ?? '']
-  // For a major version alone, RDS chooses a current minor one.
+  // If only a major version is specified, RDS selects a current minor version.
   if (version === undefined || supported === undefined || Token.isUnresolved(version) || /^(\d+|8\.0)$/.test(version))
     return undefined
   const first = supported.find((one) => Number.parseInt(one) === Number.parseInt(version)) ?? supported[0]

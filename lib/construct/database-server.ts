@@ -23,7 +23,7 @@ const engines: Readonly<Record<string, OutboxEndpoint['engine']>> = {
   postgres: 'postgres',
 }
 
-/** Returns the engine, if the app knows it and it is one that can hold an outbox. */
+/** Returns the engine, or undefined if it's unknown or unsupported. */
 export function engineOf({ engine }: RdsDatabase): OutboxEndpoint['engine'] | undefined {
   return engines[engine?.engineType ?? '']
 }

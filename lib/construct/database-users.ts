@@ -96,7 +96,7 @@ export class DatabaseUsers extends Construct {
       return
     }
     for (const [role, secret] of this.#secrets) {
-      // the construct's own schedule would give the function GetRandomPassword on "*"
+      // Use the L1 construct because the L2 rotation schedule grants GetRandomPassword on "*".
       const schedule = new CfnRotationSchedule(this, `${capitalized(role)}Rotation`, {
         secretId: secret.secretArn,
         rotationLambdaArn: rotator.functionArn,
@@ -110,7 +110,7 @@ export class DatabaseUsers extends Construct {
     }
   }
 
-  /** Tells cdk-nag, which asks for a rotation schedule, why there is none. */
+  /** Suppresses the cdk-nag rule that requires a rotation schedule. */
   keepPasswords(reason: string): void {
     for (const secret of this.#secrets.values()) acknowledge(secret, 'AwsSolutions-SMG4', reason)
   }

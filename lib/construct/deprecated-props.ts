@@ -3,7 +3,7 @@ import { isSettings, SettingsUpgrade, type Upgraded } from '../../src/compat/set
 import type { OutboxRelayBaseProps } from './outbox-relay-props.js'
 
 interface UpgradedProps extends Upgraded<OutboxRelayBaseProps> {
-  /** What the migration must wait for. */
+  /** An additional dependency for the migration. */
   readonly waitFor?: IDependable
 }
 

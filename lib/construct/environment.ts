@@ -23,7 +23,7 @@ export interface Variable {
   readonly isCollection: boolean
 }
 
-/** The longest values that the pseudo parameters have in public regions. */
+/** The longest pseudo parameter values in public regions. */
 const pseudoParameters = [
   [Aws.PARTITION, 'aws-us-gov'],
   [Aws.REGION, 'ap-southeast-10'],
@@ -34,7 +34,7 @@ const pseudoParameters = [
 const arnOf = (service: string, prefix: string, nameLength: number): string =>
   `arn:aws-us-gov:${service}:ap-southeast-10:000000000000:${prefix}${'x'.repeat(nameLength)}`
 
-/** Each has the longest name that its service allows, except for secrets, whose generated names are far shorter than that. */
+/** Placeholders use each service's maximum name length, except for secrets, which have much shorter generated names. */
 const placeholders = {
   cluster: arnOf('rds', 'cluster:', 63),
   secret: arnOf('secretsmanager', 'secret:', 128),
@@ -42,13 +42,13 @@ const placeholders = {
   other: arnOf('events', 'event-bus/', 256),
 }
 
-/** The size to assume for a token of which nothing is known. */
+/** The assumed size of an arbitrary token. */
 export const MAX_TOKEN_BYTES = placeholders.other.length
 
 /**
- * Returns the environment variables of a handler. Values that are known only at deployment are validated by their placeholders.
+ * Returns a handler's environment variables. Deploy-time values are replaced with placeholders for validation.
  *
- * @throws ConfigurationError if the handler would refuse a value.
+ * @throws ConfigurationError if the handler would reject a value.
  */
 export function handlerEnvironment<S extends Settings>(own: S, given: Partial<SettingValues<S>>): readonly Variable[] {
   const settings: Settings = { ...directSettings, ...own }
@@ -71,7 +71,7 @@ export function handlerEnvironment<S extends Settings>(own: S, given: Partial<Se
   })
 }
 
-/** Returns variables that are no settings of ours, and are passed on as they are. */
+/** Returns environment variables that are passed through without validation. */
 export function plainEnvironment(values: Readonly<Record<string, string>> = {}): readonly Variable[] {
   return Object.entries(values).map(([name, value]) => ({
     name,

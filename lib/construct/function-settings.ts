@@ -31,7 +31,7 @@ export class FunctionSettings extends Construct {
     super(scope, id)
   }
 
-  /** Values that change at deployment whenever a setting does. The revision stands for the stored settings without references. */
+  /** Values that change whenever a setting changes. The revision covers stored settings that don't contain references. */
   get fingerprint(): Readonly<Record<string, string>> {
     return { ...this.#environment, ...this.#storedReferences }
   }
@@ -41,7 +41,7 @@ export class FunctionSettings extends Construct {
     return this.#secrets.length > 0
   }
 
-  /** Replaces the settings. Each call must have at least the destinations of the previous one. */
+  /** Replaces the settings. Subsequent calls can add destinations but must not remove any. */
   set(variables: readonly Variable[]): void {
     const estimate = JSON.stringify(Object.fromEntries(variables.map((one) => [one.name, one.estimate])))
     const stored = Buffer.byteLength(estimate) <= MAX_ENVIRONMENT_BYTES ? [] : variables.filter((one) => one.isCollection)
@@ -51,14 +51,14 @@ export class FunctionSettings extends Construct {
       ...(stored.length > 0 && this.#store(stored)),
     }
     this.#storedReferences = valuesOf(stored.filter(({ value }) => Token.isUnresolved(value)))
-    // The CDK cannot remove a variable, but it leaves out one that resolves to nothing.
+    // The CDK can't remove an environment variable, but it omits variables that resolve to undefined.
     for (const name of Object.keys({ ...previous, ...this.#environment }))
       this.target.addEnvironment(name, this.#environment[name] ?? Lazy.string({ produce: () => undefined }))
   }
 
-  /** Stores variables, and returns those through which the function finds them. */
+  /** Stores variables in secrets and returns the environment variables that point to those secrets. */
   #store(variables: readonly Variable[]): Readonly<Record<string, string>> {
-    // The text of a token differs between two syntheses, so the estimates are hashed.
+    // Hash the estimates because token strings aren't stable across synthesis runs.
     const revision = createHash('sha256')
       .update(variables.map(({ estimate }) => estimate).join('\n'))
       .digest('hex')
@@ -88,7 +88,7 @@ function valuesOf(variables: readonly Variable[]): Readonly<Record<string, strin
   return Object.fromEntries(variables.map(({ name, value }) => [name, value]))
 }
 
-/** A piece of the settings holds at most one ARN or URL, however many tokens make it up. */
+/** Estimates the resolved size. Each piece contains at most one ARN or URL, even if it has multiple tokens. */
 function deployedBytes(piece: string): number {
   if (!Token.isUnresolved(piece)) return Buffer.byteLength(piece)
   const literal = Tokenization.reverseString(piece)

@@ -16,21 +16,21 @@ export interface WrittenOutbox {
   readonly installation: string
   readonly clusterArn: string | undefined
   readonly relay: IFunction
-  /** If true, an event waits for up to a day unless its service rings. */
+  /** If true, events can wait up to a day unless the service invokes the relay. */
   readonly needsRing: boolean
-  /** Returns the resources of the app that the outbox refers to so far. */
+  /** Returns the app's resources that the outbox currently references. */
   readonly resources: () => readonly IConstruct[]
 }
 
 const actions = ['lambda:InvokeFunction']
 
-/** The relay that each function rings after its commits. */
+/** The relay that each function invokes after a commit. */
 const rungRelays = new WeakMap<IGrantable, IFunction>()
 
 /** The outboxes on which `grantWrite` was called. */
 const outboxesWithWriters = new WeakSet<IConstruct>()
 
-/** Warns at synthesis unless `grantWrite` has been called, which has a warning of its own for a writer that cannot ring. */
+/** Warns during synthesis if `grantWrite` was never called. `grantWrite` itself warns if a writer can't invoke the relay. */
 export function expectRingingWriter(outbox: IConstruct): void {
   atSynthesis(outbox, () => {
     if (outboxesWithWriters.has(outbox)) return
@@ -45,9 +45,9 @@ export function expectRingingWriter(outbox: IConstruct): void {
 }
 
 /**
- * Lets a service use the database and invoke the relay, wherever in the app the service is.
+ * Grants a service in any stack permission to use the database and invoke the relay.
  *
- * @throws ConfigurationError if the cluster or the secret is in another stage than the service.
+ * @throws ConfigurationError if the cluster or secret is in a different stage from the service.
  */
 export function grantWrite(outbox: WrittenOutbox, grantee: IGrantable, userSecret: ISecret): Grant {
   const { construct, clusterArn } = outbox
@@ -75,7 +75,7 @@ export function grantWrite(outbox: WrittenOutbox, grantee: IGrantable, userSecre
     checkStages('grantee', principal, resourcesIn([clusterArn, userSecret.secretArn]))
     return invokeByTag(outbox, grantee).combine(database)
   }
-  // This waits for synthesis, because the app may still add a destination from the service's stack.
+  // Defer until synthesis because the app may still add a destination from the service's stack.
   atSynthesis(construct, () => {
     const invoke = comesBefore(serviceStack, construct, outbox.resources()) ? invokeByTag : invokeByArn
     invoke(outbox, grantee)
@@ -89,7 +89,7 @@ function invokeByArn(outbox: WrittenOutbox, grantee: IGrantable): Grant {
   return Grant.addToPrincipal({ grantee, actions, resourceArns: [outbox.relay.functionArn] })
 }
 
-/** A function imports the name only in `on-demand`, but CloudFormation refuses a change of profile that drops an export in use. */
+/** Only `on-demand` imports the name. Always export it so that changing the profile doesn't remove an export that's in use. */
 function exportRelayName({ relay }: WrittenOutbox, grantee: IGrantable): void {
   if (!('addEnvironment' in grantee) || !Construct.isConstruct(grantee)) return
   const [from, to] = [relay, grantee].map((one) => stacksAround(one).at(-1))
@@ -122,11 +122,11 @@ function warnOfMissedRings({ construct, needsRing }: WrittenOutbox, grantee: IGr
   )
 }
 
-/** Recognizes the relay by a tag, for a service whose stack cannot refer to the relay's. */
+/** Grants access by tag for a service that can't reference the relay's stack. */
 function invokeByTag(outbox: WrittenOutbox, grantee: IGrantable): Grant {
   const { relay, installation } = outbox
   warnOfMissedRings(outbox, grantee, "is in a stack that cannot refer to the relay's name")
-  // Tags.of adds an aspect, for which it is too late at synthesis.
+  // Tags.of uses an aspect, and it's too late to add one during synthesis.
   const resource = relay.node.defaultChild as CfnFunction
   resource.tags.setTag(RELAY_TAG, installation)
   const functions = { service: 'lambda', resource: 'function', resourceName: '*', arnFormat: ArnFormat.COLON_RESOURCE_NAME }

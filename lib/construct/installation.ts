@@ -19,7 +19,7 @@ const DIGEST_CHARACTERS = 8
 export function installationNameOf({ node }: Construct): string {
   const name = plainName(node.path)
   if (name.length <= MAX_INSTALLATION_CHARACTERS) return name
-  // a digest of the path
+  // `addr` is a hash of the construct path.
   const digest = node.addr.slice(-DIGEST_CHARACTERS)
   return `${name.slice(0, MAX_INSTALLATION_CHARACTERS - DIGEST_CHARACTERS - 1)}_${digest}`
 }
@@ -34,14 +34,14 @@ export function checkInstallationName(scope: Construct, installation: string, en
   if (engine === undefined && installation.length > mysql) warn(scope, 'installationTooLongForMysql', `installation ${problem}`)
 }
 
-/** Matches the words with which teams name their stages. */
+/** Matches common stage names. */
 const STAGE_WORD = /^(dev|development|test|qa|uat|sandbox|preview|stage|staging|stg|preprod|prd|prod|production)\d*$/
 
 /**
- * Warns if the stack's name tells stages apart in a way that the installation's name does not. The stages are then synthesised
- * separately, so neighbours.ts cannot see them together.
+ * Warns if the stack name appears to vary by stage but the installation name doesn't. These stages are synthesized separately, so
+ * neighbours.ts can't detect the conflict.
  *
- * @param given is the `installation` prop.
+ * @param given The `installation` prop.
  */
 export function warnOfSharedName(scope: Construct, installation: string, given: string | undefined): void {
   let stack = Stack.of(scope)

@@ -1,5 +1,5 @@
-// The keys that an aspect or an escape hatch gives to what the functions send to. It is too late to grant them. These are info
-// messages, because the app may grant a key in a way that cannot be seen here, and no event is lost.
+// Reports KMS keys that an aspect or escape hatch adds to a queue, topic or bus, when it's too late to grant access. These are
+// info messages because the app may grant access in a way we can't detect, and no events are lost.
 import { Annotations } from 'aws-cdk-lib'
 import type { IQueue } from 'aws-cdk-lib/aws-sqs'
 import type { Construct } from 'constructs'

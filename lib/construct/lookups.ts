@@ -1,17 +1,17 @@
-// The CDK synthesises an app with dummy values to learn what it must look up, and then again with the real ones. That first
-// synthesis is never deployed, but if it throws, nothing is looked up.
+// The CDK first synthesizes an app with dummy values to discover its lookups, then again with the real values. The first result
+// is never deployed, but it must not throw or the lookups won't run.
 import { createHash } from 'node:crypto'
 import { Stack } from 'aws-cdk-lib'
 import type { IConstruct } from 'constructs'
 import { z } from 'zod'
 import { type StackSettings, stackSettings } from '../../src/config/stack-settings.js'
 
-/** Recognizes a text that contains the dummy value of `StringParameter.valueFromLookup`. */
+/** Returns whether a string contains a dummy value from `StringParameter.valueFromLookup`. */
 export function isDummy(value: unknown): value is string {
   return typeof value === 'string' && value.includes('dummy-value-for-')
 }
 
-/** Tells whether the CDK has yet to look up a parameter or a database. The dummy values of other lookups are valid. */
+/** Returns whether a parameter or database lookup is pending. Other lookups return dummy values that pass validation. */
 export function isLookupPending({ node }: IConstruct): boolean {
   const stacks = node.root.node.findAll().filter((one) => Stack.isStack(one))
   // The CDK has no public way to read this before synthesis.
@@ -19,7 +19,7 @@ export function isLookupPending({ node }: IConstruct): boolean {
   return missing.some(({ provider }) => provider === 'ssm' || provider === 'cc-api-provider')
 }
 
-/** Returns props in which valid values stand in for those of pending lookups. Without such a lookup, nothing changes. */
+/** Replaces dummy values from pending lookups with valid placeholders. Returns the props unchanged if no lookup is pending. */
 export function withoutDummies<Props>(scope: IConstruct, props: Props): Props {
   return isLookupPending(scope) ? (replaceDummies('', props) as Props) : props
 }
@@ -34,7 +34,7 @@ function replaceDummies(key: string, value: unknown): unknown {
   return Object.fromEntries(entries.filter(([, item]) => item !== undefined))
 }
 
-/** Returns a value that the prop accepts, or undefined where its default will do. */
+/** Returns a valid placeholder for the prop, or undefined to use its default. */
 function standIn(key: string, dummy: string): string | undefined {
   if (key === 'clusterArn') return `arn:aws:rds:::cluster:${nameOf(dummy)}`
   const isChoice = (stackSettings as StackSettings)[key]?.schema instanceof z.ZodEnum

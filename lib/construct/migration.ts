@@ -15,12 +15,12 @@ export interface MigrationProps {
 }
 
 /**
- * Runs the migration at each deployment that changes it or one of its settings, such as a route. Only then may the other functions
- * change: a migration that fails fails the deployment with its reason, and leaves the running relay as it is. A rollback
- * restores the previous routes. Removing the stack removes no event.
+ * Runs the migration whenever a deployment changes its code or settings, such as a route. The other functions are updated
+ * afterward, so a failed migration fails the deployment without affecting the running relay. A rollback restores the previous
+ * routes. Deleting the stack doesn't delete any events.
  *
- * CloudFormation invokes the function directly, and the function responds (lambdas/migrate/cloudformation.ts). There is no CDK
- * provider between them, which would need a runtime, a log and permissions of its own.
+ * The function responds to CloudFormation directly (lambdas/migrate/cloudformation.ts). The CDK provider framework would require
+ * an additional function, log group and permissions.
  */
 export function migrateAtDeploy(scope: Construct, id: string, props: MigrationProps): CustomResource {
   const { timeout = Duration.minutes(15) } = props.function.function
@@ -31,7 +31,7 @@ export function migrateAtDeploy(scope: Construct, id: string, props: MigrationPr
     serviceTimeout: timeout.plus(Duration.seconds(90)),
     properties: {
       Release: FileSystem.fingerprint(handlerFolder('migrate')),
-      // This is read at synthesis, because destinations may be added until then.
+      // Resolve lazily because destinations can be added until synthesis.
       Settings: Lazy.any({ produce: () => props.function.settings.fingerprint }),
     },
   })
@@ -41,7 +41,7 @@ export function migrateAtDeploy(scope: Construct, id: string, props: MigrationPr
   return migration
 }
 
-/** @throws ConfigurationError if a property asks for something that only the migrate function does, and there is none. */
+/** Rejects props that require the migrate function. Call this when the schema is managed elsewhere. */
 export function refuseMigrationProps(props: OutboxRelayBaseProps, installation: string, schema: string): void {
   const { takeOverFrom, passwordRotation, connection } = props
   if (connection === 'direct-migration')

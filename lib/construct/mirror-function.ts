@@ -2,7 +2,7 @@ import { Aspects, Token } from 'aws-cdk-lib'
 import type { CfnFunction } from 'aws-cdk-lib/aws-lambda'
 import { capitalized } from './database-users.js'
 
-/** These decide what a function runs, and what it can reach. */
+/** The properties that determine what a function runs and what it can access. */
 const mirrored = [
   'architectures',
   'code',
@@ -38,8 +38,8 @@ export function mirrorFunction(original: CfnFunction, copy: CfnFunction, exceptV
     }
     copy.addPropertyDeletionOverride(`Environment.Variables.${exceptVariable}`)
   }
-  // The CDK refuses an app's aspect on a node that one with a higher number has visited. So this one comes first, and serves
-  // aspects that inspect the copy. Validations run after all aspects, and pick up what those have changed.
+  // The CDK throws if an aspect runs after one with a higher priority number. Run first so that the app's aspects can inspect the
+  // copy. Then copy again during validation to pick up their changes.
   Aspects.of(original).add({ visit }, { priority: 0 })
   copy.node.addValidation({
     validate() {
@@ -49,7 +49,7 @@ export function mirrorFunction(original: CfnFunction, copy: CfnFunction, exceptV
   })
 }
 
-/** Copies each value by itself, so that the two functions share no object that a later override would change. */
+/** Copies leaf values individually so that the functions don't share an object that a later override could mutate. */
 function copyOverride(copy: CfnFunction, path: string, value: unknown): void {
   if (typeof value === 'object' && value !== null && !Array.isArray(value) && !Token.isUnresolved(value)) {
     for (const [key, child] of Object.entries(value)) copyOverride(copy, `${path}.${key}`, child)

@@ -5,20 +5,21 @@ import type { OutboxPlace } from './cluster.js'
 import { installationNameOf } from './installation.js'
 import { warn } from '../shared/warnings.js'
 
-/** The properties in which one outbox of an app can conflict with another. */
+/** The properties that can conflict between outboxes in the same app. */
 export interface Neighbour {
   readonly construct: Construct
   readonly installation: string
   readonly place: OutboxPlace
 }
 
-/** The outboxes that each app has so far. */
+/** The registered outboxes, by app. */
 const outboxes = new WeakMap<IConstruct, Neighbour[]>()
 
 /**
- * Adds an outbox to those of its app.
+ * Registers an outbox with its app.
  *
- * @throws ConfigurationError if another one has its name, and with it its metrics and database users, or its tables.
+ * @throws ConfigurationError if another outbox uses the same tables or the same name, which determines metrics and database
+ * users.
  */
 export function joinNeighbours(outbox: Neighbour): void {
   const { root, path } = outbox.construct.node
@@ -50,7 +51,7 @@ function checkSchemaCollision({ construct, place }: Neighbour, other: Neighbour)
   if (engine === undefined) warn(construct, 'schemaMayCollide', `schema ${problem('if the cluster runs MySQL')}`)
 }
 
-/** Stages of one app often have the same names, each in an account or a region of its own. */
+/** Stages often reuse names, which is safe if they're in different accounts or regions. */
 function mayShareAccount(one: Neighbour, other: Neighbour): boolean {
   const [first, second] = [Stack.of(one.construct), Stack.of(other.construct)]
   return (['account', 'region'] as const).every(

@@ -18,7 +18,7 @@ import type { OutboxRelayBaseProps } from './outbox-relay-props.js'
 import type { HandlerName } from './relay-function.js'
 
 const DESCRIPTION = 'The functions of an outbox'
-/** Lambda allows no more for one function. */
+/** Lambda's limit per function. */
 const MAX_SECURITY_GROUPS = 5
 
 type NetworkProps = Pick<OutboxRelayBaseProps, 'connection' | 'vpcSubnets' | 'securityGroups'>
@@ -27,9 +27,9 @@ type NetworkProps = Pick<OutboxRelayBaseProps, 'connection' | 'vpcSubnets' | 'se
 export class OutboxNetwork extends Construct {
   readonly subnets: readonly ISubnet[]
   readonly connections: Connections
-  /** Whether the subnets are placeholders, because the CDK has yet to look the VPC up. */
+  /** Whether the subnets are placeholders from a pending VPC lookup. */
   readonly isPendingLookup: boolean
-  /** The rules and VPC endpoints that must exist before the migration runs, and until it has answered its deletion. */
+  /** The rules and VPC endpoints that the migration depends on, including for its response to a delete request. */
   readonly ready = new DependencyGroup()
 
   constructor(
@@ -50,12 +50,12 @@ export class OutboxNetwork extends Construct {
     this.connections = new Connections({ securityGroups: [...this.#securityGroups()] })
   }
 
-  /** Tells whether the functions with this handler run in the VPC. */
+  /** Returns whether the functions with this handler run in the VPC. */
   contains(handler: HandlerName): boolean {
     return handler === 'migrate' || this.props.connection !== 'direct-migration'
   }
 
-  /** Opens a server's security groups for the functions. Between two stacks, the CDK puts the rule into that of the functions. */
+  /** Allows the functions to connect to a server. If the server is in another stack, the rule goes in the functions' stack. */
   allowTo(server: Connections | undefined, port: number): void {
     if (server === undefined) return
     for (const source of this.connections.securityGroups) {
@@ -64,7 +64,7 @@ export class OutboxNetwork extends Construct {
       // The CDK warns of an outbound rule in a group that already allows everything.
       if (!source.allowAllOutbound) source.connections.allowTo(server, Port.tcp(port), DESCRIPTION)
       else for (const group of server.securityGroups) group.addIngressRule(source, Port.tcp(port), DESCRIPTION, true)
-      // Only the new rules count. Others may refer to constructs that in turn depend on the outbox.
+      // Depend only on the new rules. Existing rules may reference constructs that depend on the outbox.
       const rules = groups.flatMap(({ node }) => node.children.filter((rule) => !before.has(rule)))
       this.ready.add(...rules.filter((rule) => Stack.of(rule) === Stack.of(this)))
       if (this.#isShared(source)) this.#retain(rules, server)
@@ -72,8 +72,8 @@ export class OutboxNetwork extends Construct {
   }
 
   /**
-   * Returns the groups that the app has given, and one of our own if it has given none or shares one. Whoever else uses a shared
-   * group may revoke its rules, but not those of our own.
+   * Returns the app's security groups, plus a dedicated group if none were specified or any are shared. Other users of a shared
+   * group might revoke its rules, but that doesn't affect the dedicated group.
    */
   #securityGroups(): readonly ISecurityGroup[] {
     const { securityGroups: given } = this.props
@@ -81,21 +81,21 @@ export class OutboxNetwork extends Construct {
       new SecurityGroup(this, 'SecurityGroup', { vpc: this.vpc, description: DESCRIPTION, allowAllOutbound })
     if (given === undefined) return [create(true)]
     const needsOwn = given.length < MAX_SECURITY_GROUPS && given.some((group) => this.#isShared(group))
-    // The given groups decide what else the functions may reach.
+    // Leave all other outbound access to the app's groups.
     return needsOwn ? [...given, create(false)] : given
   }
 
-  /** Tells whether a group outlives this stack. */
+  /** Returns whether a group outlives this stack. */
   #isShared(group: ISecurityGroup): boolean {
     return !CfnSecurityGroup.isCfnSecurityGroup(group.node.defaultChild) || Stack.of(group) !== Stack.of(this)
   }
 
   /**
-   * Keeps the rules of a shared group when they leave the stack. CloudFormation accepts a rule that exists already, and deleting
-   * ours would then revoke the one that a service depends on.
+   * Retains a shared group's rules when they're removed from the stack. CloudFormation silently accepts a duplicate rule, so
+   * deleting ours could revoke an existing rule that a service depends on.
    */
   #retain(rules: readonly IConstruct[], server: Connections): void {
-    // An outbound rule that remained would keep CloudFormation from deleting the group that it points to.
+    // A retained outbound rule would prevent CloudFormation from deleting its target group.
     const isServerShared = server.securityGroups.every((group) => this.#isShared(group))
     for (const rule of rules) {
       if (CfnResource.isCfnResource(rule) && (isServerShared || CfnSecurityGroupIngress.isCfnSecurityGroupIngress(rule)))

@@ -8,13 +8,13 @@ export function resourcesIn(value: unknown): readonly IConstruct[] {
   return tokens.filter((token) => Reference.isReference(token)).map(({ target }) => target)
 }
 
-/** Returns the stack of a construct, followed by those in which it is nested. */
+/** Returns a construct's stack followed by its parent stacks. */
 export function stacksAround(construct: IConstruct): readonly Stack[] {
   const stack = Stack.of(construct)
   return [stack, ...(stack.nestedStackParent === undefined ? [] : stacksAround(stack.nestedStackParent))]
 }
 
-/** Tells whether a stack must be deployed before a construct, because it has one of the resources or was declared a dependency. */
+/** Returns whether a stack must deploy before a construct because it contains one of the resources or is a dependency. */
 export function comesBefore(stack: Stack, construct: IConstruct, resources: readonly IConstruct[]): boolean {
   const earlier = new Set([construct, ...resources].flatMap(stacksAround))
   for (const one of earlier) for (const dependency of one.dependencies) earlier.add(dependency)

@@ -5,7 +5,7 @@ import type { IQueue } from 'aws-cdk-lib/aws-sqs'
 import type { Construct } from 'constructs'
 import { keyPermissions } from '../shared/key-permissions.js'
 
-/** The calls of a transaction. */
+/** The Data API actions required to run a transaction. */
 export const transactionCalls = [
   'rds-data:BeginTransaction',
   'rds-data:ExecuteStatement',
@@ -13,7 +13,7 @@ export const transactionCalls = [
   'rds-data:RollbackTransaction',
 ]
 
-/** Returns the minimum permissions for logging in with one secret: through the Data API of a cluster, or else directly. */
+/** Returns the minimum permissions to connect using a secret. Omit `clusterArn` for a direct connection. */
 export function databasePermissions(
   clusterArn: string | undefined,
   secret: ISecret,
@@ -21,7 +21,7 @@ export function databasePermissions(
 ): readonly PolicyStatement[] {
   return [
     ...(clusterArn === undefined ? [] : [new PolicyStatement({ actions: [...actions], resources: [clusterArn] })]),
-    // the Data API reads the secret in the caller's name
+    // The Data API reads the secret using the caller's permissions.
     ...secretPermissions(secret, ['secretsmanager:GetSecretValue'], ['kms:Decrypt']),
   ]
 }
@@ -32,7 +32,7 @@ export function secretPermissions(
   actions: readonly string[],
   keyActions: readonly string[],
 ): readonly PolicyStatement[] {
-  // The ARN of a secret that was imported by its name lacks the random suffix.
+  // If a secret is imported by name, its ARN doesn't include the random suffix.
   const resources = [secret.secretArn, ...(secret.secretFullArn === undefined ? [`${secret.secretArn}-??????`] : [])]
   return [
     new PolicyStatement({ actions: [...actions], resources }),
@@ -40,7 +40,7 @@ export function secretPermissions(
   ]
 }
 
-/** Lets Lambda send failed invocations to a queue, which has a key only if a property injector has given it one. */
+/** Allows Lambda to send failed invocations to a queue. The queue only has a KMS key if a property injector added one. */
 export function deadLetterPermissions({ queueArn, encryptionMasterKey, env }: IQueue): readonly PolicyStatement[] {
   return [
     new PolicyStatement({ actions: ['sqs:SendMessage'], resources: [queueArn] }),
@@ -57,7 +57,7 @@ const actions = [
   'ec2:UnassignPrivateIpAddresses',
 ]
 
-/** Lets Lambda attach a function to a VPC. The function's own code, whose calls carry its ARN, is denied the same actions. */
+/** Allows Lambda to attach a function to a VPC, but denies the same actions to the function's code. */
 export function networkPermissions(): readonly PolicyStatement[] {
   const conditions = { ArnLike: { 'lambda:SourceFunctionArn': 'arn:*:lambda:*:*:function:*' } }
   return [
@@ -66,17 +66,17 @@ export function networkPermissions(): readonly PolicyStatement[] {
   ]
 }
 
-/** Tells whether `Role.customizeRoles` applies, with which a role's statements go into a report instead of the template. */
+/** Returns whether `Role.customizeRoles` is in effect, which writes policies to a report instead of the template. */
 export function isCustomized({ node }: IRole): boolean {
   return node.tryGetContext('@aws-cdk/iam:customizeRoles') !== undefined
 }
 
-/** Lets a role invoke functions that run with it. They depend on its default policy, so a statement there would be a cycle. */
+/** Allows a role to invoke functions. Uses a separate policy because functions depend on their role's default policy. */
 export function createInvokePolicy(scope: Construct, role: IRole, functions: readonly IFunction[]): Policy {
   const resources = functions.map(({ functionArn }) => functionArn)
   const statements = [new PolicyStatement({ actions: ['lambda:InvokeFunction'], resources })]
   const policy = new Policy(scope, 'InvokePolicy', { statements })
-  // With `Role.customizeRoles`, only this way of attaching it reports the statement, and keeps the policy out of the template.
+  // `Role.customizeRoles` only moves the policy from the template to its report if it's attached this way.
   role.attachInlinePolicy(policy)
   return policy
 }

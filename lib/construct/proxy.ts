@@ -10,10 +10,10 @@ import { secretPermissions } from './permissions.js'
 import type { OutboxProxy } from './outbox-relay-props.js'
 
 /**
- * Adds the secrets of the functions' users to an RDS Proxy, and lets its role read them. If the proxy belongs to another stack, a
- * reference to the secrets would make the two stacks depend on each other, so the app gets a warning instead.
+ * Adds the functions' database secrets to an RDS Proxy and grants its role read access. If the proxy is in another stack, this
+ * would create a circular dependency, so the app gets a warning instead.
  *
- * @throws ConfigurationError if the proxy does not log in to the database with secrets.
+ * @throws ConfigurationError if the proxy doesn't use secrets to connect to the database.
  */
 export function registerSecrets(scope: Construct, proxy: OutboxProxy, secrets: readonly ISecret[]): void {
   const resource = resourceOf(proxy)
@@ -36,19 +36,19 @@ export function registerSecrets(scope: Construct, proxy: OutboxProxy, secrets: r
   const role = roleOf(resource)
   const statements = secrets.flatMap((secret) => secretPermissions(secret, ['secretsmanager:GetSecretValue'], ['kms:Decrypt']))
   for (const statement of statements) role?.addToPrincipalPolicy(statement)
-  // A role that is imported as immutable accepts statements, and drops them.
+  // An immutable imported role silently ignores new statements.
   if (role === undefined || !(Role.isRole(role) || role.node.children.some((child) => child instanceof Policy)))
     warn(scope, 'proxyNeedsSecrets', `Let the proxy's role read the secrets of the functions' users. ${advice}`)
 }
 
-/** Tells whether the proxy takes an IAM token from its clients instead of a password. */
+/** Returns whether the proxy requires IAM authentication. */
 export function requiresIam(proxy: OutboxProxy | undefined): boolean {
   return entriesOf(resourceOf(proxy))[0]?.iamAuth === 'REQUIRED'
 }
 
 /**
- * Returns the permissions to log in to a proxy, under each name that the migration may give the user. A secret that was rotated
- * before there was a proxy may name the alternate user.
+ * Returns permissions to connect to a proxy with any username that the migration might choose. This includes the alternate user
+ * because the secret may have been rotated before the proxy was added.
  */
 export function proxyPermissions(
   proxy: OutboxProxy | undefined,
@@ -76,7 +76,7 @@ function entriesOf(resource: CfnDBProxy | undefined): readonly CfnDBProxy.AuthFo
   return (resource?.auth ?? []) as readonly CfnDBProxy.AuthFormatProperty[]
 }
 
-/** `DatabaseProxy` does not expose its role, so the stack is searched for it. An immutable role comes after the one that it wraps. */
+/** `DatabaseProxy` doesn't expose its role, so search the stack. Use the last match to find an immutable wrapper, if any. */
 function roleOf(resource: CfnDBProxy): IRole | undefined {
   return Stack.of(resource)
     .node.findAll()

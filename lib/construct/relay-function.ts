@@ -15,13 +15,12 @@ import { FunctionSettings } from './function-settings.js'
 import type { Variable } from './environment.js'
 import { deadLetterPermissions, networkPermissions } from './permissions.js'
 
-/** The CDK splits large policies on the assumption that an ARN has 150 characters. That of a created bus or topic can be longer. */
+/** The CDK assumes 150 characters per ARN when splitting large policies, but generated bus and topic ARNs can be longer. */
 const ARN_SIZE_KEY = '@aws-cdk/aws-iam.arnSizeEstimate'
 const ARN_SIZE = 180
 
 export type HandlerName = 'relay' | 'cleanup' | 'monitor' | 'migrate' | 'canary'
 
-/** One of the functions. */
 export interface RelayFunctionProps {
   readonly handler: HandlerName
   /** The export of the bundle that Lambda calls. The default is `handler`. */
@@ -40,20 +39,20 @@ export interface RelayFunctionProps {
   /**
    * The queue that receives failed and dropped invocations.
    *
-   * @default - nowhere: the next tick makes up for it
+   * @default - none, because the next scheduled invocation picks up the work
    */
   readonly onFailure?: IQueue
   /** @default Tracing.DISABLED */
   readonly tracing?: Tracing
   /**
-   * The reserved concurrency, which is both guaranteed to this function and its limit.
+   * The reserved concurrency, which is both a guarantee and a limit.
    *
-   * @default - the account's
+   * @default - the account's unreserved concurrency
    */
   readonly reservedConcurrency?: number
 }
 
-/** A handler with a role and a log group of its own. */
+/** A Lambda function with a dedicated role and log group. */
 export class RelayFunction extends Construct {
   readonly handler: HandlerName
   readonly function: LambdaFunction
@@ -61,7 +60,7 @@ export class RelayFunction extends Construct {
   readonly role: Role
   readonly settings: FunctionSettings
   readonly #policy: IConstruct
-  /** The actions that the function's own code is allowed, once for each statement. */
+  /** The actions granted to the function's code. An action appears once per statement. */
   readonly #actions: string[] = []
 
   constructor(scope: Construct, id: string, props: RelayFunctionProps) {
@@ -77,7 +76,7 @@ export class RelayFunction extends Construct {
       new PolicyStatement({ actions: ['logs:CreateLogStream', 'logs:PutLogEvents'], resources: [this.logGroup.logGroupArn] }),
       ...props.statements,
     ])
-    // Lambda itself uses these.
+    // These permissions are for the Lambda service, so don't add them to `#actions`.
     if (onFailure !== undefined) for (const statement of deadLetterPermissions(onFailure)) this.role.addToPolicy(statement)
     if (network !== undefined) for (const statement of networkPermissions()) this.role.addToPolicy(statement)
     // With `Role.customizeRoles`, a role has no policy.
@@ -101,11 +100,11 @@ export class RelayFunction extends Construct {
         securityGroups: network.connections.securityGroups,
       }),
       reservedConcurrentExecutions: props.reservedConcurrency,
-      // An event that leads to a new row, which leads to an event, is legitimate and may go on for long: Lambda would stop
-      // such a chain after about 16 turns, in the middle of a business process.
+      // Consumers can write further events, so long invocation chains are legitimate. Lambda's loop detection would interrupt a
+      // business process after about 16 invocations.
       ...(props.handler === 'relay' ? { recursiveLoop: RecursiveLoop.ALLOW } : {}),
-      // Scheduler and CloudFormation invoke asynchronously, and both ask again by themselves: an invocation that could not run
-      // at once is dropped, never stored up and replayed.
+      // Scheduler and CloudFormation invoke asynchronously, and both invoke again automatically. Drop an invocation that can't
+      // run promptly instead of replaying it later.
       retryAttempts: 0,
       maxEventAge: Duration.minutes(1),
       // SqsDestination is not used, because it also grants permission to inspect the queue.
@@ -131,7 +130,7 @@ export class RelayFunction extends Construct {
   /**
    * Adds permissions to the function's role.
    *
-   * @param busService - the endpoint that serves the actions of EventBridge, whose two kinds of bus share one IAM prefix
+   * @param busService The endpoint for EventBridge actions. It can't be inferred because both bus types share an IAM prefix.
    */
   allow(statements: readonly PolicyStatement[], busService: 'events' | 'eventsv2' = 'events'): void {
     for (const statement of statements) this.role.addToPolicy(statement)
@@ -140,7 +139,7 @@ export class RelayFunction extends Construct {
     )
   }
 
-  /** Tells whether the function's code calls an AWS service, given by the name of its endpoint. */
+  /** Returns whether the function's code calls the AWS service with this endpoint name. */
   calls(service: string): boolean {
     // CloudFormation's reply URL is presigned, and the permission to invoke functions is in a separate policy.
     if (service === 's3') return this.handler === 'migrate'

@@ -13,13 +13,13 @@ export interface TickProps {
   readonly target: IFunction
   /** @default - Scheduler's own event */
   readonly input?: ScheduleTargetInput
-  /** @default - a tick may be lost */
+  /** @default - failed invocations aren't retried */
   readonly profile?: Profile
 }
 
 /**
- * A schedule whose every tick may be lost. Scheduler's defaults (185 retries within 24 hours) would store up the ticks of an
- * outage and send them all when it is over. Only in profile `on-demand` is the next tick too far away to make up for one.
+ * Creates a schedule without retries. Scheduler's defaults (185 retries over 24 hours) would queue invocations during an outage
+ * and send them all afterward. Only the `on-demand` profile retries because its next invocation may be hours away.
  */
 export function tick(scope: Construct, id: string, props: TickProps): Schedule {
   const { functionArn } = props.target
@@ -53,8 +53,8 @@ export function schedulerPrincipal(scope: Construct): ServicePrincipal {
 }
 
 /**
- * Invokes a function every day with an event that it ignores. Lambda takes the network interface from a function in a VPC that has
- * been idle for 14 days, and fails its next invocation.
+ * Invokes a function daily with a no-op event. If a function in a VPC is idle for 14 days, Lambda reclaims its network interface
+ * and the next invocation fails.
  */
 export function keepActive(scope: Construct, installation: string, target: IFunction): Schedule {
   return tick(scope, 'KeepActive', {
@@ -65,7 +65,7 @@ export function keepActive(scope: Construct, installation: string, target: IFunc
   })
 }
 
-/** Unless the profile is `continuous`, all schedules are aligned to the clock, so that the cluster resumes once for all of them. */
+/** Unless the profile is `continuous`, all schedules are aligned to the clock so that the cluster resumes once for all of them. */
 export function tickExpression(profile: Profile, period: Duration): ScheduleExpression {
   if (profile === 'continuous') return ScheduleExpression.rate(period)
   const minutes = period.toMinutes()

@@ -15,7 +15,7 @@ import type { OutboxDestination } from './destination.js'
 import type { OutboxNetwork } from './network.js'
 import { RelayFunction } from './relay-function.js'
 
-/** What the functions use each AWS service for. Logs, metrics and traces leave through Lambda itself, and KMS is never called. */
+/** Why the functions call each AWS service. Lambda delivers logs, metrics and traces, and KMS is never called directly. */
 const purposes = {
   events: 'event buses',
   eventsv2: 'Custom Event Buses',
@@ -40,7 +40,7 @@ function neededServices(outbox: Construct, network: OutboxNetwork): readonly Ser
   return (Object.keys(purposes) as Service[]).filter((service) => inside.some((one) => one.calls(service)))
 }
 
-/** Creates the endpoints that the functions need, and opens them for the functions only. */
+/** Creates the required VPC endpoints and allows only the functions to connect to them. */
 export function createEndpoints(outbox: Construct, network: OutboxNetwork): void {
   const { vpc } = network
   const subnets = { subnets: [...network.subnets] }
@@ -56,8 +56,8 @@ export function createEndpoints(outbox: Construct, network: OutboxNetwork): void
 }
 
 /**
- * Reports what the subnets lack if they have no NAT, and makes the migration wait for the endpoints that it uses. It runs at
- * synthesis, when the app has declared all of its routes and endpoints.
+ * Reports missing endpoints and routes for subnets without NAT, and makes the migration depend on the endpoints it uses. Runs
+ * during synthesis, after the app has declared all routes and endpoints.
  */
 export function checkEndpoints(
   outbox: Construct,
@@ -91,7 +91,7 @@ export function checkEndpoints(
   else Annotations.of(outbox).addInfo(`If the functions' subnets have no NAT gateway, ${advice}`)
 }
 
-/** Tells whether a destination is neither an AWS service nor known to be in the VPC. */
+/** Returns whether a destination is neither an AWS service nor known to be in the VPC. */
 function isRemote({ settings, network }: OutboxDestination): boolean {
   return network === undefined && ('url' in settings || 'bootstrapServers' in settings)
 }
@@ -100,7 +100,7 @@ function isDefaultRoute(route: CfnRoute, subnet: ISubnet): boolean {
   return route.destinationCidrBlock === '0.0.0.0/0' && route.routeTableId === subnet.routeTable.routeTableId
 }
 
-/** The service's name usually contains a token for the region, or is one. */
+/** Resolves the service name because it's usually a token or contains a region token. */
 function isEndpointOf(endpoint: CfnVPCEndpoint, service: Service): boolean {
   return JSON.stringify(Stack.of(endpoint).resolve(endpoint.serviceName ?? '')).includes(`.${service}"`)
 }

@@ -12,7 +12,7 @@ import { createInvokePolicy } from './permissions.js'
 import type { RelayFunction } from './relay-function.js'
 import { schedulerPrincipal } from './schedules.js'
 
-/** This holds a group's name, two ARNs and their keys, even if the role has a path. */
+/** Enough for the JSON with a group name and two ARNs, even if the role has a path. */
 const MAX_SETTING_LENGTH = 500
 
 interface WakeUpsProps {
@@ -22,9 +22,9 @@ interface WakeUpsProps {
   readonly monitor: RelayFunction
 }
 
-/** Starts the functions in profile `on-demand`: the monitor at the wake-ups that are booked, and the others after a deployment. */
+/** Triggers for the `on-demand` profile. Wake-ups invoke the monitor, and deployments invoke the other functions. */
 export class WakeUps extends Construct {
-  /** Deleting the group deletes the wake-ups that are pending. */
+  /** Deleting the group also deletes pending wake-ups. */
   readonly group: ScheduleGroup
   readonly relayVariable: Variable
   readonly monitorVariable: Variable
@@ -37,7 +37,7 @@ export class WakeUps extends Construct {
     this.#relay = relay.function
     this.group = new ScheduleGroup(this, 'Group', { removalPolicy: RemovalPolicy.DESTROY })
     const role = new Role(this, 'Role', { assumedBy: schedulerPrincipal(this) })
-    // Scheduler checks this permission only when a wake-up fires, so it must exist before the relay books one.
+    // Scheduler only checks this permission when a wake-up fires, so it must exist before the relay schedules one.
     relay.function.node.defaultChild?.node.addDependency(createInvokePolicy(this, role, [monitor.function]))
     createInvokePolicy(monitor, monitor.role, [relay.function])
 
@@ -67,10 +67,10 @@ export class WakeUps extends Construct {
     this.relayVariable = variable({ monitorArn: monitor.function.functionArn })
     this.monitorVariable = variable({})
     keepInvocations(monitor.function, 2)
-    // The helper books for the invocations that Lambda has dropped, so it must outlast the throttling that dropped them.
+    // The helper schedules wake-ups for relay invocations that Lambda dropped, so its events must stay queued during throttling.
     keepInvocations(helper, 0)
 
-    // A migration can make events due, and the alarms on silence need a first run before the first tick.
+    // A migration can make events due, and the missing-data alarms need a data point before the first scheduled invocation.
     this.#deployed = new Rule(this, 'Deployed', {
       description: `Outbox ${installation}: starts the functions after a deployment`,
       eventPattern: {
@@ -85,7 +85,7 @@ export class WakeUps extends Construct {
     })
   }
 
-  /** Sets up the cleanup or the canary, which run at each tick and can make events due. */
+  /** Sets up the cleanup or canary function. Both run on a schedule and can make events due. */
   addJob(job: RelayFunction): void {
     keepInvocations(job.function, 2)
     this.#deployed.addTarget(new LambdaFunction(job.function))
@@ -94,7 +94,7 @@ export class WakeUps extends Construct {
   }
 }
 
-/** Scheduler does not retry a function's error, and no tick makes up for a lost invocation soon enough. */
+/** Configures Lambda's retries. Scheduler doesn't retry function errors, and the next scheduled invocation may be hours away. */
 function keepInvocations(target: IFunction, retries: number): void {
   const config = target.node.findChild('EventInvokeConfig').node.defaultChild as CfnEventInvokeConfig
   config.maximumRetryAttempts = retries

@@ -5,10 +5,10 @@ import type { Construct } from 'constructs'
 export const DESTINATIONS_PER_STACK = 50
 
 /**
- * Decides in which stack each destination's alarms are created.
+ * Selects the stack for each destination's alarms.
  *
- * A stack holds 500 resources, and a queue with its dead-letter queue, their policies and their alarms takes six. Alarms hold no
- * data, so they are what moves into nested stacks when there are many destinations.
+ * A stack is limited to 500 resources, and each queue uses six, including its dead-letter queue, policies and alarms. Alarms are
+ * stateless, so they can safely move to nested stacks when there are many destinations.
  */
 export class AlarmScopes {
   readonly #scopes = new Map<string, Construct>()

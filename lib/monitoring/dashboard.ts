@@ -99,11 +99,11 @@ export class OutboxDashboard {
     this.#alarms.push(alarm)
   }
 
-  /** Shows a destination. The order of calls is the order of colours. */
+  /** Adds a destination to the graphs. Colors are assigned in call order. */
   addDestination(name: string, backlogAlarm: Alarm): void {
     this.addAlarm(backlogAlarm)
     const { tick } = this.#props
-    // A metric's id in an expression must begin with a lower-case letter, whereas a name may have other characters too.
+    // Generate an ID because destination names aren't always valid identifiers in a metric math expression.
     const symbol = `delivered${++this.#destinations}`
     this.#delivered.addLeftMetric(
       new MathExpression({

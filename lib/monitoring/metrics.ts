@@ -2,7 +2,7 @@ import { Metric, type MetricOptions } from 'aws-cdk-lib/aws-cloudwatch'
 import type { MetricName } from '../../src/core/ports/index.js'
 import { metricNamespace } from '../../src/telemetry/metrics.js'
 
-/** A metric of the catalogue, as an installation's handlers emit it. */
+/** Returns a catalog metric with the namespace and dimensions that the handlers use. */
 export function outboxMetric(name: MetricName, installation: string, options: MetricOptions = {}): Metric {
   return new Metric({
     namespace: metricNamespace,

@@ -1,4 +1,4 @@
-// The key of a ConsumerQueue. A bus or topic that may not use it drops each event, and the dead-letter queue gets none either.
+// KMS keys for a ConsumerQueue. If the bus or topic can't use the key, events reach neither the queue nor its dead-letter queue.
 import { Annotations } from 'aws-cdk-lib'
 import type { IEventBus } from 'aws-cdk-lib/aws-events'
 import { type IKey, Key } from 'aws-cdk-lib/aws-kms'
@@ -19,22 +19,22 @@ interface Consumer {
 
 const CURE = 'Pass that key to the ConsumerQueue as encryptionKey'
 
-/** A rule is in the handler's account. That of its bus may come from a parameter, which a key of an earlier stack cannot name. */
+/** For a rule, use the handler's account. The bus's account may come from a parameter that the key's stack can't reference. */
 function senderOf({ from, handler }: Consumer): Sender {
   return 'topicArn' in from
     ? { service: 'sns.amazonaws.com', account: from.env.account, arn: from.topicArn }
     : { service: 'events.amazonaws.com', account: handler.env.account }
 }
 
-/** Lets the bus or topic use a key, and returns the key to give to the queues. */
+/** Grants the bus or topic access to a key and returns the key to use for the queues. */
 export function prepareKey(scope: Construct, { from, handler }: Consumer, keyOrAlias: IKey): IKey {
   const key = resolveAlias(keyOrAlias)
   const sender = senderOf({ from, handler })
   if (isAwsManaged(key))
     refuse('encryptionKey', `is ${aliasNameOf(key)}, which ${sender.service} may not use. It must be a customer managed key`)
   admitToKey(key, sender)
-  // Given the key itself, the CDK would name the topic in its policy. That is a cycle if the key is in an earlier stack, or also
-  // encrypts the topic.
+  // Import the key so that the CDK doesn't add the topic to its policy. That would create a cycle if the key is in an earlier
+  // stack or also encrypts the topic.
   if (aliasNameOf(key) === undefined) return Key.fromKeyArn(scope, 'Key', key.keyArn)
   // The CDK's own grant on an alias does nothing.
   for (const statement of keyPermissions(key, ['kms:Decrypt'], `sqs.${handler.env.region}.amazonaws.com`))

@@ -7,24 +7,26 @@ import type { Construct } from 'constructs'
 const SNS_METRIC = 'NumberOfNotificationsFailedToRedriveToDlq'
 
 /**
- * Returns the metric of the events that not even the dead-letter queue took, unless an alarm of this stack cannot see it.
+ * Returns the metric for events that couldn't be sent to the dead-letter queue, or undefined if it's in another account or
+ * region.
  *
- * @param filter the rule or the subscription
+ * @param filter The rule or subscription.
  */
 export function droppedMetricOf(scope: Construct, from: IEventBus | ITopic, filter: Construct): Metric | undefined {
   const options = { statistic: Stats.SUM, period: Duration.minutes(5) }
   if (!('topicArn' in from)) {
-    // `ruleName` is "<bus>|<rule>" on a custom bus, and "<rule>" on the default one. Doubled, its second part is the rule in both.
+    // `ruleName` is "<bus>|<rule>" on a custom bus and "<rule>" on the default bus. Repeating it puts the rule at index 1 in
+    // both.
     const { ruleName } = filter as Rule
     const RuleName = Fn.select(1, Fn.split('|', `${ruleName}|${ruleName}`))
     const dimensionsMap = { RuleName, ...(from.eventBusName !== 'default' && { EventBusName: from.eventBusName }) }
     return new Metric({ namespace: 'AWS/Events', metricName: 'InvocationsFailedToBeSentToDlq', dimensionsMap, ...options })
   }
-  // SNS counts for a whole topic, in that topic's account and region.
+  // SNS reports the metric per topic, in the topic's account and region.
   const part = (['account', 'region'] as const).find(
     (one) => Token.compareStrings(from.env[one], Stack.of(scope)[one]) === TokenComparison.DIFFERENT,
   )
-  // The subscription has the ARN already, whereas `topicName` would need a further export from the topic's stack.
+  // Parse the ARN, which the subscription already imports. Using `topicName` would require another export.
   const TopicName = Arn.split(from.topicArn, ArnFormat.NO_RESOURCE_NAME).resource
   if (part === undefined)
     return new Metric({ namespace: 'AWS/SNS', metricName: SNS_METRIC, dimensionsMap: { TopicName }, ...options })

@@ -1,7 +1,7 @@
 import { PolicyStatement } from 'aws-cdk-lib/aws-iam'
 import type { IAlias, IKey } from 'aws-cdk-lib/aws-kms'
 
-/** Returns the key behind an alias if the app knows it, and otherwise the argument. */
+/** Returns an alias's target key if it's known. Otherwise, returns `key` unchanged. */
 export function resolveAlias(key: IKey): IKey {
   try {
     return 'aliasTargetKey' in key ? resolveAlias((key as IAlias).aliasTargetKey) : key
@@ -16,7 +16,7 @@ export function aliasNameOf(key: IKey): string | undefined {
   return 'aliasName' in key ? (key as IAlias).aliasName : /:(alias\/.+)$/.exec(key.keyArn)?.[1]
 }
 
-/** The policy of a key such as `alias/aws/sns` admits the principals of its account, and cannot be changed. */
+/** AWS managed keys, such as `alias/aws/sns`, have a fixed policy that allows principals in the same account. */
 export function isAwsManaged(key: IKey): boolean {
   return aliasNameOf(key)?.startsWith('alias/aws/') === true
 }

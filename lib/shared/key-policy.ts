@@ -1,9 +1,9 @@
-// Admits an AWS service to a key, and reads whether a key's policy does so.
+// Grants and checks an AWS service's access in a KMS key policy.
 import { PolicyStatement, ServicePrincipal } from 'aws-cdk-lib/aws-iam'
 import type { CfnKey, IKey } from 'aws-cdk-lib/aws-kms'
 import { finalProperty, templateText } from './final-state.js'
 
-/** What a service needs in order to send to an encrypted queue or topic. */
+/** The actions a service needs to send to an encrypted queue or topic. */
 export const SERVICE_KEY_ACTIONS = ['kms:Decrypt', 'kms:GenerateDataKey*'] as const
 
 /** An AWS service that sends on behalf of a resource. */
@@ -14,7 +14,7 @@ export interface Sender {
   readonly arn?: string | undefined
 }
 
-/** Adds the service to the policy of a key, and tells whether that was possible. */
+/** Adds the service to a key policy and returns whether it succeeded. */
 export function admitToKey(key: IKey, { service, account }: Sender): boolean {
   const statement = new PolicyStatement({
     principals: [new ServicePrincipal(service)],
@@ -33,7 +33,7 @@ interface Statement {
   readonly Condition?: Readonly<Record<string, object>>
 }
 
-/** Reads the statements that allow something. Whatever it does not understand is `unknown`, because `no` stops `cdk --strict`. */
+/** Evaluates a key policy's Allow statements. Returns `unknown` if in doubt because `no` fails `cdk --strict`. */
 export function admits(key: CfnKey, { service, account, arn }: Sender): 'yes' | 'no' | 'unknown' {
   // An override may replace the policy or add to it.
   const policies = key.stack.resolve([key.keyPolicy, finalProperty(key, 'KeyPolicy')]) as {

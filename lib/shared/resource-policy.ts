@@ -7,7 +7,7 @@ import type { IConstruct } from 'constructs'
 // A queue or topic has a single policy. A second policy resource silently replaces the first, and the first replaces a topic's
 // default policy.
 
-/** What the default policy of a topic allows on behalf of its own account. */
+/** The actions that a topic's default policy allows for the owning account. */
 const defaultTopicActions = [
   'sns:GetTopicAttributes',
   'sns:SetTopicAttributes',
@@ -31,7 +31,7 @@ export function atSynthesis(scope: IConstruct, action: () => void): void {
   })
 }
 
-/** Tells whether two accounts are known to differ. */
+/** Returns whether two accounts are known to differ. */
 export function isCrossAccount(one: string, other: string): boolean {
   return Token.compareStrings(one, other) === TokenComparison.DIFFERENT
 }
@@ -47,7 +47,7 @@ export function policiesOf(resource: IQueue | ITopic): readonly IConstruct[] {
     )
 }
 
-/** Adds a statement to the policy of a queue or topic without displacing anything, and tells whether that was possible. */
+/** Adds a statement to a queue or topic policy while preserving existing access. Returns whether it succeeded. */
 export function extendPolicy(resource: IQueue | ITopic, statement: PolicyStatement): boolean {
   const policies = policiesOf(resource).map(({ node }) => node.scope)
   if (policies.length > 0) {

@@ -19,7 +19,7 @@ export const engineProps: Readonly<Record<ClusterEngine, (version: string) => En
     port: 5432,
     masterName: 'postgres',
     parameters: {
-      // The detail of a log message quotes rows, including their payloads.
+      // The DETAIL field in log messages can include row data, such as payloads.
       log_error_verbosity: 'terse',
       'rds.force_ssl': '1',
     },
@@ -31,8 +31,8 @@ export const engineProps: Readonly<Record<ClusterEngine, (version: string) => En
     port: 3306,
     masterName: 'admin',
     parameters: {
-      // The migration makes triggers, which MySQL refuses without this once somebody turns the binary log on. It is off by default, and
-      // any value of binlog_format would turn it on: the cluster could no longer pause.
+      // MySQL requires this for the migration's triggers if binary logging is ever enabled. Don't set binlog_format here because
+      // that enables binary logging, which prevents the cluster from pausing.
       log_bin_trust_function_creators: '1',
       require_secure_transport: 'ON',
     },

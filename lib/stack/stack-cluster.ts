@@ -9,7 +9,7 @@ import { clusterDefaults } from '../../src/config/file/cluster.js'
 import { defaultVersions } from '../../src/config/file/engine.js'
 import type { StackConfig } from '../../src/config/file/schema.js'
 
-/** The cluster of the configuration: imported, or made in the scope. */
+/** Imports or creates the configured cluster. */
 export function clusterOf(
   scope: Construct,
   { clusterArn, endpoint, secretArn, secretKeyArn, create, database }: StackConfig['cluster'],

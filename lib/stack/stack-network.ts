@@ -18,7 +18,7 @@ export function networkProps(
   }
 }
 
-/** Imports a VPC without a lookup, so that synthesis needs no credentials. */
+/** Imports a VPC without a lookup so that synthesis needs no credentials. */
 export function importVpc(
   scope: Construct,
   { vpcId, subnetIds }: { readonly vpcId: string; readonly subnetIds: readonly string[] },
@@ -26,7 +26,7 @@ export function importVpc(
   const vpc = Vpc.fromVpcAttributes(scope, 'Vpc', {
     vpcId,
     privateSubnetIds: [...subnetIds],
-    // The CDK wants as many zones as there are subnets. Nothing here uses them, or the route tables.
+    // The CDK requires a zone per subnet. Placeholders are safe because zones and route tables aren't used here.
     availabilityZones: subnetIds.map((subnetId) => `of ${subnetId}`),
   })
   Annotations.of(vpc).acknowledgeWarning('@aws-cdk/aws-ec2:noSubnetRouteTableId')
@@ -38,13 +38,13 @@ export function connectionsOf(scope: Construct, securityGroupId: string | undefi
   return securityGroupId === undefined ? undefined : importSecurityGroup(scope, securityGroupId).connections
 }
 
-/** Adds endpoints if the functions run in the isolated VPC that the stack creates, to which nobody else can add them in time. */
+/** Adds endpoints if the functions run in a VPC created by this stack. Users can't add them before the first migration. */
 export function completeCreatedVpc(outbox: Construct): void {
   const network = outbox.node.children.find((child) => child instanceof OutboxNetwork)
   if (network?.vpc instanceof Vpc) createEndpoints(outbox, network)
 }
 
-/** Each group is imported once, so that the CDK drops a repeated rule, which CloudFormation would refuse. */
+/** Imports each group only once so that the CDK removes duplicate rules, which CloudFormation would reject. */
 function importSecurityGroup(scope: Construct, securityGroupId: string): ISecurityGroup {
   const id = `SecurityGroup-${securityGroupId}`
   return (

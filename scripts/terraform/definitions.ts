@@ -1,4 +1,4 @@
-// Derives the module's constants, and the rules of destinations, from the code that defines them for the CDK.
+// Generates the module's constants and destination validation rules from the definitions that the CDK uses.
 import { Duration } from 'aws-cdk-lib'
 import type { z } from 'zod'
 import { defaultPorts } from '../../lib/construct/database-server.js'
@@ -16,7 +16,7 @@ import type { PropertyDoc } from '../../src/destinations/shared/config-property.
 import { type Attributes, block, Expression, oneLine, snakeCase } from './hcl.js'
 import { ruleOf } from './rules.js'
 
-/** The module creates no destination, and puts no credentials into the state. */
+/** The module doesn't create destinations or store credentials in the state. */
 const REFUSED_PROPERTIES = new Set(['create', 'secretEnv'])
 
 export function definitionsBlock(): string {
@@ -65,7 +65,7 @@ function isDrainTick(minutes: number): boolean {
   }
 }
 
-/** Returns one line for each property of a kind of destination. */
+/** Returns a validation rule for each property of a destination type. */
 function rulesOf(type: DestinationType): Attributes {
   const { shape } = kindOf({ type }).configSchema as unknown as z.ZodObject<Record<string, z.ZodType>>
   const rules = Object.entries(shape)

@@ -7,7 +7,7 @@ export class Expression {
 
 export type Value = string | number | boolean | null | Expression | readonly Value[] | Attributes
 
-/** An attribute that is undefined is left out. */
+/** Undefined attributes are omitted. */
 export interface Attributes {
   readonly [name: string]: Value | undefined
 }
@@ -34,7 +34,7 @@ export const tallList = (sources: readonly string[]): string => `[\n${indent(sou
 const isList = (value: Value): value is readonly Value[] => Array.isArray(value)
 const indent = (text: string): string => text.replaceAll(/^(?=.)/gm, '  ')
 
-/** Aligns the equals signs of consecutive attributes. One that takes several lines stands by itself. */
+/** Aligns the equals signs of consecutive attributes. A multiline attribute isn't aligned with its neighbors. */
 function printAttributes(attributes: Attributes): string {
   const runs: { readonly name: string; readonly text: string }[][] = [[]]
   for (const [name, value] of Object.entries(attributes)) {

@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { whatItMustBe } from '../../src/config/problem.js'
 
 export interface Rule {
-  /** The type, as JSON Schema names it. It is undefined for a union. */
+  /** The JSON Schema type, or undefined for a union. */
   readonly type: string | undefined
   readonly pattern?: string | undefined
   readonly values?: readonly (string | number)[]
@@ -24,7 +24,7 @@ const TYPE_WORDS: Readonly<Record<string, string>> = {
 
 /** Terraform's regular expressions cannot look ahead or behind. */
 const LOOKAROUND = /\(\?<?[=!]/
-/** These stand in for formats whose own patterns Terraform cannot read. */
+/** Simplified patterns for formats that use regular expressions Terraform can't parse. */
 const FORMAT_PATTERNS: Readonly<Record<string, string>> = { email: '^[^@\\s]+@[^@\\s]+$', uri: '^\\w+://\\S+$' }
 
 export function ruleOf(schema: z.ZodType): Rule {

@@ -16,10 +16,10 @@ export interface Variable extends Pick<StackSetting, 'schema' | 'doc' | 'default
   readonly isRequired?: boolean
 }
 
-/** The module has no canary and no dashboard, always migrates, and takes a list of alarm topics. `relay` becomes one variable each. */
+/** The module has no canary or dashboard, always migrates, and takes a list of alarm topics. `relay` is split into variables. */
 const LEFT_OUT = new Set(['schemaManagement', 'canary', 'canaryMinutes', 'dashboard', 'relay', 'alarms.topicArn'])
 
-/** The module does not have the profile `on-demand`, nor its longer ticks. */
+/** The module doesn't support the `on-demand` profile or its longer schedule intervals. */
 const NARROWED: Readonly<Record<string, z.ZodType>> = {
   profile: stackSettings.profile.schema.exclude(['on-demand']),
   tickMinutes: stackSettings.tick.schema.max(60),
@@ -107,7 +107,7 @@ function scalarBlock(variable: Variable): string {
   }
   const condition = conditionOf(`var.${name}`, rule)
   if (condition === undefined) return block(`variable "${name}"`, attributes)
-  // The profile `on-demand` has a message of its own, and must not get this one too.
+  // The `on-demand` profile has a dedicated error message, so exclude it from this one.
   const accepted = name === 'profile' ? `var.profile == "on-demand" || ${condition}` : condition
   const validation = block('validation', {
     condition: new Expression(isNullable ? `var.${name} == null ? true : ${accepted}` : accepted),

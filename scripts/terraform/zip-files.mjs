@@ -12,8 +12,8 @@ export async function writeZipFiles() {
 }
 
 /**
- * Every entry has the same time and mode, and fflate compresses in plain JavaScript. So equal handlers give equal bytes on any
- * machine, and a plan shows no change of code.
+ * Creates a reproducible zip file so that plans don't show spurious code changes. All entries have the same time and mode, and
+ * fflate's pure JavaScript compression produces the same bytes on every machine.
  */
 export async function zipHandler(handler) {
   const folder = path.join(root, 'dist/lambdas', handler)
@@ -22,6 +22,6 @@ export async function zipHandler(handler) {
     .map((entry) => path.relative(folder, path.join(entry.parentPath, entry.name)).replaceAll(path.sep, '/'))
     .sort()
   const entries = await Promise.all(names.map(async (name) => [name, await readFile(path.join(folder, name))]))
-  // A zip file stores local time, so this date is not in UTC. Lambda needs files that everybody may read.
+  // Zip files store local time, so this date isn't in UTC. Lambda requires world-readable files.
   return zipSync(Object.fromEntries(entries), { mtime: new Date(2000, 0, 1, 12), os: 3, attrs: 0o100644 << 16 })
 }

@@ -4,23 +4,23 @@ import { nearest } from './nearest.js'
 import { shorten, showSetting, valueAt, whatItMustBe } from './problem.js'
 
 /**
- * Checks a value that a person wrote.
+ * Validates user input against a schema.
  *
- * @param name what the value is called where a message is about all of it
- * @param listedIn the document that lists its properties; by default the message lists them
- * @throws ConfigurationError naming the first property that is wrong, the value seen and the value allowed, in one line.
+ * @param name The name to use in errors about the whole value.
+ * @param listedIn The document that lists the valid properties. By default, the error lists them.
+ * @throws ConfigurationError with a one-line message containing the first invalid property, its value and the allowed values.
  */
 export function checked<S extends z.ZodType>(schema: S, value: unknown, name: string, listedIn?: string): z.output<S> {
   const error = (issue: z.core.$ZodRawIssue) => adviceOnUnknown(issue, listedIn)
   const result = schema.safeParse(value, { error })
   if (result.success) return result.data
-  // what is misspelt is missing, too
+  // Report unknown keys first because a typo also causes a missing property error.
   const issue = result.error.issues.find(({ code }) => code === 'unrecognized_keys') ?? result.error.issues[0]
   if (issue === undefined) throw new ConfigurationError(name, `${name} is wrong`)
   throw toError(issue, valueAt(value, issue.path), name)
 }
 
-/** Explains the properties that only some kinds of destination have. */
+/** Hints for properties that only some destination types support. */
 const ONLY_SOME_KINDS: ReadonlyMap<string, string> = new Map([
   ['headers', "This kind of destination has no headers. The format cloudevents carries the event's headers in the body"],
   ['contentType', 'Only a destination of type kafka, debezium, rabbitmq or webhook has a content type'],
@@ -63,7 +63,7 @@ function toError(issue: z.core.$ZodIssue, seen: unknown, name: string): Configur
   }
   const mustBe = whatItMustBe(issue)
   if (seen === undefined) return error(setting, ` is missing. It ${mustBe}`)
-  // These variables may hold a collector's key.
+  // Omit the value because it may contain the collector's API key.
   if (issue.path[0] === 'openTelemetry') return error(setting, ` ${mustBe}`)
   return error(setting, ` ${mustBe}. Seen: ${showSetting(setting, seen)}`)
 }

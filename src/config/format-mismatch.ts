@@ -8,12 +8,12 @@ interface Shape {
 }
 
 /**
- * Returns a warning for each destination without a route that shares its target, but not its format, with another. Such a
- * destination is usually a second name for replays, whose consumer could not read them.
+ * Returns a warning for each destination without a route that uses the same target as another destination but a different format.
+ * This is usually an alias for replays, and the consumer wouldn't be able to parse the replayed messages.
  */
 export function findFormatMismatches(destinations: Readonly<Record<string, Shape>>, { routes, targets = {} }: Routing): string[] {
   const routed = new Set(routes.flatMap(destinationsOf))
-  // A target has neither the path of a webhook nor the routing key of RabbitMQ.
+  // Targets don't include the webhook path or RabbitMQ routing key, so compare those as well.
   const known = Object.entries(destinations)
     .filter(([name]) => Object.hasOwn(targets, name))
     .map(([name, { format = 'cloudevents', url, routingKey }]) => ({

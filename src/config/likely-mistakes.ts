@@ -3,7 +3,7 @@ import { show } from './problem.js'
 
 /** A value that is accepted, but probably does not do what its author meant. */
 export interface LikelyMistake {
-  /** A stable name, by which a CDK app can acknowledge the warning. */
+  /** A stable ID for acknowledging the warning in a CDK app. */
   readonly id: 'paddedPattern' | 'repeatedPattern' | 'sourceNotUri' | 'takeoverChangesSource'
   readonly setting: string
   readonly message: string
@@ -66,7 +66,7 @@ export function findLikelyMistakes(config: unknown): readonly LikelyMistake[] {
 
 type Names = { readonly [Name in 'installation' | 'takeOverFrom' | 'source']?: string | null | undefined }
 
-/** Returns a warning if a takeover would give the messages another source, on which consumers' rules no longer match. */
+/** Returns a warning if a takeover would change the message source, which could break consumers' rules. */
 export function findSourceChange({ installation, takeOverFrom, source }: Names): string | undefined {
   const isTakeover = typeof takeOverFrom === 'string' && typeof installation === 'string' && takeOverFrom !== installation
   if (!isTakeover || typeof source === 'string') return undefined

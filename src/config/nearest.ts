@@ -3,7 +3,7 @@ import { distance } from 'fastest-levenshtein'
 /** Returns the closest known name, if its edit distance is at most a third of the length. */
 export function nearest(name: string, known: readonly string[]): string | undefined {
   const [best] = known
-    // A much longer name cannot be near, and comparing it would be slow.
+    // Skip the slow comparison if the input is too long to be a close match.
     .filter((one) => name.length <= 2 * one.length)
     .map((one) => ({ one, changes: distance(name.toLowerCase(), one.toLowerCase()) }))
     .filter((candidate) => candidate.changes <= Math.max(name.length, candidate.one.length) / 3)

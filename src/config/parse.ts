@@ -19,9 +19,9 @@ export function parseSettings<S extends Settings>(
 }
 
 /**
- * The reverse: environment variables for the values given. What equals its default is left out.
+ * The inverse of `parseSettings`. Converts values to environment variables and omits defaults.
  *
- * @throws ConfigurationError if a value would not be read back.
+ * @throws ConfigurationError if `parseSettings` would reject a value.
  */
 export function toEnvironment<S extends Settings>(settings: S, values: Partial<SettingValues<S>>): Record<string, string> {
   const environment: Record<string, string> = {}
@@ -53,7 +53,7 @@ function parseOne(setting: Setting<unknown>, text: string | undefined): unknown 
   throw new ConfigurationError(setting.env, `${setting.env} is wrong: ${problems.join('; ')}. Seen: ${seen}`)
 }
 
-/** Shows only the part of a variable's JSON that is wrong, because another part may hold a token. */
+/** Shows only the invalid part of a JSON variable because other parts may contain a token. */
 function showPart(variable: string, json: string, path: readonly PropertyKey[]): string {
   try {
     return showSetting(z.core.toDotPath([variable, ...path]), valueAt(JSON.parse(json), path))

@@ -2,7 +2,7 @@ import type { z } from 'zod'
 import { ConfigurationError } from '../core/model/errors.js'
 import { databaseSettings } from './settings.js'
 
-/** @throws ConfigurationError saying, after the property's name, what is wrong with it and what to write. */
+/** Throws a `ConfigurationError` with the property name followed by `problem`, which should include the fix. */
 export function refuse(property: string, problem: string): never {
   throw new ConfigurationError(property, `${property} ${problem}`)
 }
@@ -31,7 +31,7 @@ export function whatItMustBe(issue: z.core.$ZodIssue): string {
   }
 }
 
-/** Formats a value for a message, as at most 120 characters of JSON without what may be a secret, or as the name of its class. */
+/** Formats a value as JSON, redacting possible secrets and truncating at 120 characters. Class instances show only the class. */
 export function show(value: unknown): string {
   if (value === undefined) return 'nothing'
   if (typeof value === 'function') return 'a function'
@@ -43,7 +43,7 @@ export function show(value: unknown): string {
   return shorten(JSON.stringify(value, withoutSecrets))
 }
 
-/** An object may be the contents of a secret, so only its names are shown. Some strings are credentials wherever they stand. */
+/** Redacts all object values because the object may be a secret's contents. Also redacts strings that look like credentials. */
 function withoutSecrets(_key: string, value: unknown): unknown {
   if (typeof value === 'object' && value !== null && !Array.isArray(value))
     return Object.fromEntries(Object.keys(value).map((name) => [name, '***']))
@@ -54,17 +54,19 @@ function withoutSecrets(_key: string, value: unknown): unknown {
 
 const URL_SETTING = /(^|\.)url$/
 
-/** People may fill these settings with a secret by mistake. Each has the form in which its value is shown, if there is one. */
+/**
+ * Settings that users might accidentally set to a secret. A value is shown only if it matches `form`, and never if that's null.
+ */
 const expectedForms: readonly (readonly [setting: RegExp, form: RegExp | null])[] = [
   [/(secret([_-]?arn|Env)?|keyArn)($| )|user_?secrets/i, /^\s*(arn:|alias\/)[\w:/+=.@!<>*-]*\s*$/],
   [URL_SETTING, /^\w+:\/\/|^[a-z\d-]+(\.[a-z\d-]+)+(:\d+)?(\/|$)/],
   [/(^|\.)auth$/, /^(aws|msk|iam|sasl|scram|sha|plain|oauth|bearer|gssapi|m?tls|ssl|none|256|512|[_/-])+$/i],
   [/(^|\.)headers($|[.[])(?!.*\.(field|header)$)/, null],
-  // Text with a colon or slash may be a webhook's URL, or JSON from which a shell has removed the quotes.
+  // A string with a colon or slash may be a webhook URL or JSON with its quotes stripped by a shell.
   [/^(OUTBOX_DESTINATIONS|destinations)(\.[^.]+|\[[^\]]+\])?$/, /^arn:|^[^:/]*$/],
 ]
 
-/** Formats the value of a setting, which is a flag, a variable or the path of a property, for an error about it. */
+/** Formats a setting's value for an error message. `setting` is a flag, environment variable or property path. */
 export function showSetting(setting: string, value: unknown): string {
   const [, form] = expectedForms.find(([name]) => name.test(setting)) ?? []
   if (form !== undefined && Array.isArray(value)) return 'an array'
@@ -73,7 +75,7 @@ export function showSetting(setting: string, value: unknown): string {
   return show(URL_SETTING.test(setting) ? redactUrl(value) : value)
 }
 
-/** Keeps only the scheme and the host of what may be a URL, because every other part can hold a password or a token. */
+/** Keeps at most a URL's scheme and host because any other part can contain a password or token. */
 function redactUrl(text: string): string {
   const [, scheme = '', rest = ''] = /^(\w+:\/\/)?(.*)$/s.exec(text) ?? []
   return scheme + (rest.includes('@') ? '***' : rest.replace(/[/\\?#].+/s, '/***'))
@@ -87,7 +89,7 @@ export function valueAt(value: unknown, path: readonly PropertyKey[]): unknown {
   )
 }
 
-/** Cuts a user's text to a length that fits into a one-line message. */
+/** Truncates user input to fit in a one-line message. */
 export function shorten(text: string): string {
   return text.length > 120 ? `${text.slice(0, 120)}...` : text
 }

@@ -22,10 +22,10 @@ type TuningName = (typeof tuningNames)[number]
 /** The comments in `relaySettings` are the TSDoc of these props. */
 export type RelayTuning = Partial<Pick<SettingValues<typeof relaySettings>, TuningName>>
 
-/** Every number, the defaults filled in. */
+/** The tuning settings with defaults applied. */
 export type ResolvedTuning = Readonly<Record<TuningName, number>>
 
-/** @throws ConfigurationError naming the first that is outside its range, or does not fit the others. */
+/** @throws ConfigurationError for the first setting that's out of range or conflicts with another. */
 export function resolveTuning(tuning: RelayTuning): ResolvedTuning {
   const entries = tuningNames.map((name) => {
     const setting = relaySettings[name]
@@ -43,7 +43,7 @@ export function resolveTuning(tuning: RelayTuning): ResolvedTuning {
   return resolved
 }
 
-/** Returns the timeout of the relay function. A pass ends by itself, its last requests return, and 10 s remain for settling. */
+/** Returns the relay function's timeout: the run duration, plus the longest request timeout, plus 10 seconds for settling. */
 export function relayTimeoutSeconds(tuning: ResolvedTuning, destinations: Destinations): number {
   return tuning.passSeconds + Math.ceil(longestRequestTimeoutMs({ ...tuning, destinations }) / 1000) + 10
 }
@@ -51,14 +51,14 @@ export function relayTimeoutSeconds(tuning: ResolvedTuning, destinations: Destin
 type Timing = Pick<SettingValues<typeof relaySettings>, 'requestTimeoutMs' | 'leaseSeconds' | 'retryBaseMs' | 'retryCapMs'>
 
 /**
- * Checks what no single setting can know: that a request fits into a lease, and the first retry comes before the longest wait.
+ * Validates related settings. A request must fit within a lease, and the initial backoff must not exceed the maximum.
  *
- * @param nameOf - how the reader knows a setting; by default its environment variable
- * @throws ConfigurationError naming the setting, its value and what is allowed.
+ * @param nameOf Returns a setting's name for error messages. Defaults to its environment variable.
+ * @throws ConfigurationError with the setting, its value and the allowed values.
  */
 export function checkRelaySettings(values: Timing, nameOf = (setting: keyof Timing): string => relaySettings[setting].env): void {
   const { requestTimeoutMs, leaseSeconds, retryBaseMs, retryCapMs } = values
-  // two seconds are for settling, and a third of the lease is there to begin requests in
+  // Reserve a third of the lease for starting requests and two seconds for settling.
   const allowedMs = Math.floor((leaseSeconds * 1000 * 2) / 3) - 2000
   if (requestTimeoutMs >= allowedMs)
     refuse(

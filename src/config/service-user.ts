@@ -15,7 +15,7 @@ export const SERVICE_USER_VARIABLE = 'OUTBOX_SERVICE_USER'
 
 export const DEFAULT_TIMEOUT_SECONDS = 30
 
-/** A role's name needs no escaping on either engine, and fits into the 32 characters that MySQL allows. */
+/** Role names must be valid without escaping on both engines and fit MySQL's 32-character limit. */
 export const serviceUserOptions = z.strictObject({
   role: z
     .string()

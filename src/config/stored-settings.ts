@@ -1,9 +1,9 @@
 import { OutboxError } from '../core/model/errors.js'
 
-// Settings that do not fit into Lambda's environment are stored in one or more secrets, called parts. Each part begins with a
-// header line. What follows the headers, joined in order, is one NAME=value line for each environment variable.
+// Settings that don't fit in the Lambda environment are stored in one or more secrets, called parts. Each part starts with a
+// header line. Concatenating the bodies produces one NAME=value line per environment variable.
 
-/** The environment variables through which a function finds its stored settings. */
+/** The environment variables that point a function to its stored settings. */
 export const storedSettingsVariables = {
   /** The ARNs of the parts, separated by spaces. */
   parts: 'OUTBOX_SETTINGS_SECRETS',
@@ -38,7 +38,7 @@ export function splitSettings(
     .join('\n')
   const parts: string[] = []
   let current = { text: '', bytes: 0 }
-  // A cut after a comma never falls inside a character or a CDK token.
+  // Splitting after a comma never breaks a character or a CDK token.
   for (const piece of text.split(/(?<=,)/)) {
     const bytes = deployedBytes(piece)
     if (current.bytes + bytes > MAX_PART_BYTES) {
@@ -51,7 +51,7 @@ export function splitSettings(
   return parts.map((part, index) => header(revision, index, parts.length) + part)
 }
 
-/** @throws OutboxError if the parts do not belong together, as while a deployment is updating them. */
+/** @throws OutboxError if the parts are inconsistent, such as during a deployment. */
 export function joinSettings(parts: readonly string[]): StoredSettings {
   const revision = /^\w+/.exec(parts[0] ?? '')?.[0] ?? ''
   const bodies = parts.map((part, index) => {

@@ -1,6 +1,6 @@
 import type { MetricName } from '../core/ports/index.js'
 
-/** CloudWatch namespace of every metric. The dimension `service` is the installation's name. */
+/** The CloudWatch namespace for all metrics. The `service` dimension is the installation name. */
 export const metricNamespace = 'OutboxRelay'
 
 export type MetricUnit = 'Count' | 'Seconds' | 'Milliseconds' | 'Bytes'
@@ -9,7 +9,7 @@ export interface MetricDefinition {
   readonly unit: MetricUnit
   /** Which function emits it. */
   readonly emittedBy: 'relay' | 'cleanup' | 'monitor' | 'canary'
-  /** Whether it also has the dimension `destination`. */
+  /** Whether the metric also has a `destination` dimension. */
   readonly byDestination: boolean
   /** Whether it is also emitted when idle. CloudWatch bills a metric for each hour in which it gets a value. */
   readonly whenIdle: boolean
@@ -155,7 +155,7 @@ export const metricCatalogue: Readonly<Record<MetricName, MetricDefinition>> = {
   },
 }
 
-/** An outbox without Debezium has no value for these, not even a zero. */
+/** Metrics that are omitted entirely unless the outbox uses Debezium. */
 export const debeziumMetrics: readonly string[] = [
   'DebeziumLogDown',
   'ReplicationSlotDown',

@@ -13,15 +13,15 @@ const units = { Count: 'Count', Seconds: 'Seconds', Milliseconds: 'Milliseconds'
 const KEEP_MS = 1000
 
 export interface InvocationTelemetry extends Telemetry {
-  /** Writes out what is kept. Lambda freezes the process after an invocation, so each must end with it. */
+  /** Writes buffered metrics. Call this at the end of every invocation, before Lambda freezes the process. */
   flush(): void
 }
 
 /**
- * Telemetry as JSON log lines and EMF metrics on stdout: no permission but the log group's is needed.
+ * Writes JSON logs and EMF metrics to stdout, which only requires permissions for the log group.
  *
- * Metrics cost one line a second at most, and one more for each destination. Counts are added up for it; latencies keep their single
- * values, which CloudWatch needs for percentiles.
+ * Metrics are flushed once per second, separately for each destination. Counts are summed, but latencies are kept as individual
+ * values because CloudWatch needs them for percentiles.
  */
 export function createPowertoolsTelemetry(options: {
   readonly installation: string

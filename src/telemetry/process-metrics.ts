@@ -1,6 +1,6 @@
 import { familyText, type Series } from './prometheus.js'
 
-/** Defines the Prometheus metrics that describe one relay process. Each also has the label `installation`. */
+/** The Prometheus metrics for a relay process. All of them also have an `installation` label. */
 export const processMetricCatalogue = {
   outbox_relay_ready: { type: 'gauge', label: '', help: '1 if the process is ready, otherwise 0' },
   outbox_delivered_total: { type: 'counter', label: 'destination', help: 'Events that were delivered' },
@@ -22,9 +22,9 @@ type ProcessMetric = keyof typeof processMetricCatalogue
 const LATENCY_BOUNDS_SECONDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 15, 60, 300, 3600, Infinity]
 const names = Object.keys(processMetricCatalogue) as readonly ProcessMetric[]
 
-/** Counts the work of one process. Every series starts at 0, so that Prometheus sees its first increase. */
+/** Counts the work of one process. Every series starts at 0 so that Prometheus sees its first increase. */
 export class ProcessMetrics {
-  /** Holds each metric's values by the value of its label. The value of a histogram is its sum. */
+  /** Each metric's values, keyed by label value. For a histogram, this is the sum. */
   readonly #values: Readonly<Record<ProcessMetric, Map<string, number>>>
   readonly #buckets: ReadonlyMap<string, readonly { readonly bound: number; count: number }[]>
 

@@ -7,7 +7,7 @@ export interface Sample {
   readonly destination?: string | undefined
 }
 
-/** Lists the metrics that can be read from the database. Only the functions know the others. */
+/** The metrics that can be read from the database. The others are only available from the running functions. */
 export const prometheusMetrics = [
   ...(Object.keys(metricCatalogue) as MetricName[]).filter((name) => metricCatalogue[name].emittedBy === 'monitor'),
   'CleanupBehind',
@@ -52,7 +52,7 @@ export function prometheusText(samples: readonly Sample[], installation: string)
 }
 
 export interface Series {
-  /** Names the part of a histogram, such as `_sum`. */
+  /** The suffix for a histogram series, such as `_sum`. */
   readonly suffix?: string
   readonly labels: Readonly<Record<string, string>>
   readonly value: number

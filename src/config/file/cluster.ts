@@ -15,7 +15,7 @@ export const clusterDefaults = {
   backupRetentionDays: 7,
 } as const
 
-/** Aurora counts capacity in halves. */
+/** Aurora capacity is set in increments of 0.5 ACU. */
 const capacity = (min: number) =>
   z
     .number()

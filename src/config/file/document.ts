@@ -28,10 +28,10 @@ const syntaxProblems: Partial<Record<ReturnType<typeof printParseErrorCode>, str
   InvalidCharacter: 'the string has a control character; write a tab as \\t',
 }
 
-/** A JSON file that may have comments and trailing commas, and that knows where each of its properties is written. */
+/** A parsed JSON file that tracks property locations. Comments and trailing commas are allowed. */
 export class ConfigDocument {
   readonly value: unknown
-  /** The keys that an object has more than once. The last value wins, as with `JSON.parse`. */
+  /** Duplicate object keys. The last value wins, as with `JSON.parse`. */
   readonly repeatedKeys: { readonly key: string; readonly offset: number }[] = []
   readonly #root: Node | undefined
 
@@ -48,12 +48,12 @@ export class ConfigDocument {
   /** Returns the offset of a setting such as `routes[2].to`, or of its nearest parent if the file does not have it. */
   offsetOf(setting: string): number {
     const leadsToSetting = (path: readonly (string | number)[]): boolean =>
-      // Messages write a name such as my-queue either in brackets or after a dot.
+      // A name such as my-queue can appear in either bracket or dot notation.
       [z.core.toDotPath(path), path.join('.')].some(
         (name) => setting.startsWith(name) && /^($|[.[])/.test(setting.slice(name.length)),
       )
     const search = (node: Node | undefined, path: readonly (string | number)[], offset: number): number => {
-      // Both "a" and "a.b" lead to destinations.a.b.url, and the longer name is meant.
+      // Both "a" and "a.b" match destinations.a.b.url, so prefer the longer name.
       const member = membersOf(node)
         .filter(({ key }) => leadsToSetting([...path, key]))
         .toSorted((one, other) => String(one.key).length - String(other.key).length)
@@ -69,7 +69,7 @@ export class ConfigDocument {
     return `${this.file}:${lines.length}:${(lines.at(-1) ?? '').length + 1}`
   }
 
-  /** Runs before a tree is built, so that deep nesting cannot overflow the stack. */
+  /** Runs before a tree is built so that deep nesting cannot overflow the stack. */
   #checkSyntax(): void {
     const { text, hasInvalidBytes } = this.source
     const refuseAt = (offset: number, problem: string): never => {
@@ -139,7 +139,7 @@ function membersOf(node: Node | undefined): readonly Member[] {
   )
 }
 
-/** Names one character only, because the text after it could be a secret. */
+/** Reports only one character because the following text could be a secret. */
 function describeUnexpected(codePoint: number): string {
   const character = String.fromCodePoint(codePoint)
   const name = /[!-~]/.test(character) ? show(character) : `U+${codePoint.toString(16).toUpperCase().padStart(4, '0')}`

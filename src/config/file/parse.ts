@@ -12,9 +12,9 @@ export type { PartialConfig, StackConfig }
 const document = 'docs/reference/configuration.md'
 
 /**
- * Checks a configuration that is to be deployed. For a file, use `readStackConfig`, which accepts a BOM and comments.
+ * Validates a configuration for deployment. To load a file, use `readStackConfig`, which accepts a BOM and comments.
  *
- * @throws ConfigurationError naming the first property that is wrong, the value seen and the value allowed, in one line.
+ * @throws ConfigurationError with a one-line message containing the first invalid property, its value and the allowed values.
  */
 export function parseStackConfig(value: unknown): StackConfig {
   const config = checked(stackConfigSchema, value, 'config', document)
@@ -23,7 +23,7 @@ export function parseStackConfig(value: unknown): StackConfig {
   return config
 }
 
-/** Checks the same configuration where nothing is deployed: then it need not be complete. @throws ConfigurationError, likewise */
+/** Like `parseStackConfig`, but allows omitting the properties that a deployment requires. */
 export function parsePartialConfig(value: unknown): PartialConfig {
   const config = checked(partialConfigSchema, value, 'config', document)
   delete config.$schema
@@ -31,7 +31,7 @@ export function parsePartialConfig(value: unknown): PartialConfig {
   return config
 }
 
-/** Every way of running a relay uses these properties. */
+/** The properties that apply regardless of where the relay runs. */
 const relayProperties = [
   'installation',
   'schema',
@@ -43,7 +43,7 @@ const relayProperties = [
   'failedRetentionDays',
 ]
 
-/** Names the properties of a configuration that describe a deployment on AWS. */
+/** Returns the names of the configured properties that only apply to an AWS deployment. */
 export function findStackProperties(config: PartialConfig): readonly string[] {
   const given = Object.entries(config).flatMap(([name, value]) => (value === undefined ? [] : [name]))
   const helpers = config.relay?.maxHelpers === undefined ? [] : ['relay.maxHelpers']
@@ -61,7 +61,7 @@ export function destinationOutput(name: string): string {
   return `Destination${letters.charAt(0).toUpperCase()}${letters.slice(1)}Arn`
 }
 
-/** Checks the rules that span several properties. The construct checks those that need the CDK. */
+/** Validates rules that span multiple properties. Rules that require the CDK are validated by the construct. */
 function checkWhatBelongsTogether(config: PartialConfig): void {
   const { cluster, destinations = {}, profile } = config
   if (cluster !== undefined) {
@@ -84,7 +84,7 @@ function checkWhatBelongsTogether(config: PartialConfig): void {
   }
 }
 
-/** Returns the schedule that a file sets. A file that sets none may be for a process, which cron can start at any interval. */
+/** Returns the schedule only if the file sets one. Otherwise, the file may be for a process that cron runs at any interval. */
 export function scheduleIn({
   profile,
   tickMinutes,
@@ -144,7 +144,7 @@ function checkNetwork({ create }: StackConfig['cluster'], { network, connection 
   )
 }
 
-/** An existing cluster decides where the stack is. The destinations themselves are looked at by the construct (checks.ts). */
+/** An existing cluster determines the stack's region. The construct validates destination regions in checks.ts. */
 function checkRegion(cluster: StackConfig['cluster'], { destinations = {}, userSecretsKeyArn, alarms }: PartialConfig): void {
   const region = regionOf(cluster.clusterArn ?? cluster.secretArn)
   if (region === undefined) return
@@ -170,10 +170,10 @@ function checkRegion(cluster: StackConfig['cluster'], { destinations = {}, userS
 const regionOf = (arn: string | undefined): string | undefined => arn?.split(':')[3]
 
 /**
- * Returns the destinations whose bus the stack creates without an explicit `create.naming`.
+ * Returns the destinations that create a bus without an explicit `create.naming`.
  *
- * A format 1 stack gave its buses other names, so the default would replace them and leave consumers' rules behind. The takeover
- * of a format 1 outbox is refused while this list is not empty.
+ * Format 1 stacks named their buses differently, so the default would replace them and orphan consumers' rules. A format 1 outbox
+ * can only be taken over if this list is empty.
  */
 export function undecidedBuses({ destinations = {} }: Pick<PartialConfig, 'destinations'>): readonly string[] {
   return Object.entries(destinations)

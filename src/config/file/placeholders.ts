@@ -1,9 +1,9 @@
 import { z } from 'zod'
 
-/** Matches `${NAME}`, also with a default or a message after the name, as Compose and shells write them. */
+/** Matches shell and Compose placeholders, such as `${NAME}`, `${NAME:-default}` and `${NAME:?message}`. */
 const PLACEHOLDER = /\$\{([A-Za-z_]\w{0,99})(?:\}|:?[-?])/
 
-/** Returns a warning for each string that seems to expect a variable. It does not repeat the string, which can hold a secret. */
+/** Returns a warning for each string with a variable placeholder. Warnings omit the string because it may contain a secret. */
 export function findPlaceholders(
   value: unknown,
   path: readonly (string | number)[] = [],

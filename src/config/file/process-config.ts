@@ -13,11 +13,11 @@ export interface ProcessSettings extends ResolvedTuning {
   readonly schema: string
   readonly source: string | null
   readonly destinations: Destinations
-  /** The process only compares these with the database's. */
+  /** Only used to detect drift from the routes stored in the database. */
   readonly routes: readonly Route[]
-  /** The process only compares this with the database's too. It is null if the file leaves it out. */
+  /** Only used to detect drift. Null if the file omits it. */
   readonly backlogAgeSeconds: number | null
-  /** The properties that the file has and the process does not use. `cluster` is among them, although it may connect to that. */
+  /** The file's stack-only properties. Includes `cluster`, even though the process can use it to connect. */
   readonly stackProperties: readonly string[]
   readonly profile: 'continuous'
   readonly retentionSeconds: number
@@ -31,9 +31,9 @@ export interface ProcessConfig {
 }
 
 /**
- * Checks a configuration for a relay process. Properties that only a stack uses are allowed, so that one file serves both.
+ * Validates a relay process's configuration. Stack-only properties are allowed so that a stack and a process can share a file.
  *
- * @throws ConfigurationError naming the first property that is wrong.
+ * @throws ConfigurationError for the first invalid property.
  */
 export function parseProcessConfig(value: unknown): ProcessConfig {
   const config = parsePartialConfig(value)

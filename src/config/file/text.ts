@@ -29,7 +29,7 @@ export function readText(file: string): FileText {
   }
 }
 
-/** Reads up to a limit instead of asking for the size, which a pipe does not have. */
+/** Reads up to a limit instead of checking the file size, which isn't available for pipes. */
 function readAtMost(file: string, maxBytes: number): Buffer {
   let descriptor: number | undefined
   try {

@@ -1,14 +1,14 @@
-// Reaches the application's OpenTelemetry without importing a package, so that no bundler looks for the optional peer (decision 45).
+// Accesses the application's OpenTelemetry without an import so that bundlers don't require the optional peer (decision 45).
 import type { Context, ContextManager, SpanContext, Span, TextMapPropagator, TracerProvider } from '@opentelemetry/api'
 
-/** The parts of an SDK that tracing uses. Each is registered by itself, so any may be missing. */
+/** The SDK components used for tracing. They're registered independently, so any of them may be missing. */
 export interface OpenTelemetry {
   readonly trace?: Pick<TracerProvider, 'getTracer'>
   readonly context?: Pick<ContextManager, 'active' | 'with'>
   readonly propagation?: Pick<TextMapPropagator, 'extract'>
 }
 
-/** All copies of `@opentelemetry/api` 1.x in a process find each other, and the span of a context, through these symbols. */
+/** The global symbols that all copies of `@opentelemetry/api` 1.x use to share their registry and context values. */
 const REGISTRY = Symbol.for('opentelemetry.js.api.1')
 const SPAN = Symbol.for('OpenTelemetry Context Key SPAN')
 const SUPPRESSED = Symbol.for('OpenTelemetry SDK Context Key SUPPRESS_TRACING')
@@ -18,7 +18,7 @@ export function registeredOpenTelemetry(): OpenTelemetry | undefined {
   return (globalThis as { readonly [REGISTRY]?: OpenTelemetry })[REGISTRY]
 }
 
-/** Returns the identity of a context's span. It is undefined if there is none, or if tracing is suppressed. */
+/** Returns the span context, or undefined if there's no span or tracing is suppressed. */
 export function spanContextIn(context: Context | undefined): SpanContext | undefined {
   if (context === undefined || context.getValue(SUPPRESSED) === true) return undefined
   return (context.getValue(SPAN) as Span | undefined)?.spanContext()
@@ -29,8 +29,8 @@ export function withSpan(context: Context, span: Pick<Span, 'spanContext' | 'isR
 }
 
 /**
- * Hides `work` from the application's automatic instrumentation. That would record every poll, add it to whichever trace started
- * the relay, and replace the `traceparent` of each event with that of its request.
+ * Suppresses the application's automatic instrumentation during `work`. Otherwise, it would add every poll to the trace that
+ * started the relay and overwrite each event's `traceparent` with the request's.
  */
 export function withoutInstrumentation<Value>(work: () => Value): Value {
   const manager = registeredOpenTelemetry()?.context

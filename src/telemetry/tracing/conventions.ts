@@ -1,4 +1,4 @@
-// What the spans of the relay and the inbox share, following OpenTelemetry's semantic conventions for messaging.
+// Span helpers shared by the relay and the inbox. They follow OpenTelemetry's semantic conventions for messaging.
 import type { Attributes, Span, SpanKind, SpanStatusCode } from '@opentelemetry/api'
 
 /** The name of the instrumentation scope. */
@@ -29,7 +29,7 @@ export function attributesOf({ type, system, destination }: Operation): Attribut
   }
 }
 
-/** Marks a span as failed by the error's code or class alone, because any longer text may quote the payload. */
+/** Marks a span as failed. Records only the error code or class because messages may contain the payload. */
 export function markFailed(span: Span, errorType: unknown): void {
   span.setAttribute('error.type', typeof errorType === 'string' && /^[\w.:-]{1,100}$/.test(errorType) ? errorType : '_OTHER')
   span.setStatus({ code: ERROR })

@@ -1,4 +1,4 @@
-// The only module that loads OpenTelemetry's SDK. The build bundles the SDK into it, so it may import only types of ours.
+// The only module that loads the OpenTelemetry SDK. It's bundled with the SDK, so imports from this project must be type-only.
 import { setMaxListeners } from 'node:events'
 import { ExportResultCode, W3CTraceContextPropagator } from '@opentelemetry/core'
 import { OTLPTraceExporter as JsonExporter } from '@opentelemetry/exporter-trace-otlp-http'
@@ -8,13 +8,13 @@ import { BatchSpanProcessor, type ReadableSpan, type SpanExporter, TracerProvide
 import type { OpenTelemetry } from './api.js'
 import type { OnIgnored, OtlpSettings } from './otlp-settings.js'
 
-/** These bound the memory: this many spans wait, and this many requests of 512 spans are in flight. */
+/** Limits on queued spans and concurrent requests (512 spans each) that bound memory usage. */
 const MAX_QUEUED_SPANS = 4096
 const MAX_REQUESTS = 10
 const EXPORT_DELAY_MS = 1000
 
 export interface OtlpSdkOptions extends OtlpSettings {
-  /** The variables override these attributes of the resource. */
+  /** Default resource attributes, which environment variables can override. */
   readonly resource: Readonly<Record<string, string>>
   readonly onIgnored: OnIgnored
   readonly onExported: () => void
@@ -23,18 +23,18 @@ export interface OtlpSdkOptions extends OtlpSettings {
 }
 
 export interface OtlpSdk extends Required<Pick<OpenTelemetry, 'trace' | 'propagation'>> {
-  /** Exports the spans that wait, and resolves when no request is in flight. It never rejects. */
+  /** Exports queued spans and waits for all in-flight requests. Never rejects. */
   flush(): Promise<void>
-  /** Ends all requests, and refuses new ones. */
+  /** Aborts in-flight requests and rejects new ones. */
   abort(): void
 }
 
-/** Creates an SDK that registers nothing globally, so that an application which embeds the relay is not affected. */
+/** Creates an SDK without registering it globally so that it doesn't affect an application that embeds the relay. */
 export function createOtlpSdk(options: OtlpSdkOptions): OtlpSdk {
   const { url, protocol, tls, onExported, onLost } = options
   const aborted = new AbortController()
   setMaxListeners(0, aborted.signal)
-  // Connections are not reused, because they do not survive while Lambda freezes the process.
+  // Don't reuse connections because they can drop while Lambda freezes the process.
   const httpAgentOptions = { ...tls, keepAlive: false, signal: aborted.signal }
   const Exporter = protocol === 'http/json' ? JsonExporter : ProtobufExporter
   const otlp = new Exporter({ url, httpAgentOptions, concurrencyLimit: MAX_REQUESTS })
@@ -84,7 +84,7 @@ function resourceOf({ resource, onIgnored }: OtlpSdkOptions): Resource {
   return defaultResource().merge(resourceFromAttributes(resource)).merge(detected)
 }
 
-/** Uses only the error's code, because a collector's response or Node.js's message may repeat a header with a key. */
+/** Uses only the error code because a collector response or Node.js error message may include an API key header. */
 function reasonOf(error: Error | undefined): string {
   const { code } = (error ?? {}) as { readonly code?: unknown }
   if (typeof code === 'number') return `the collector responded with HTTP ${code}`

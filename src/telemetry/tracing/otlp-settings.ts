@@ -1,16 +1,16 @@
-// Decides from OpenTelemetry's standard variables whether the relay exports spans, and names those that it cannot follow.
+// Reads span export settings from the standard OpenTelemetry environment variables and reports unsupported ones.
 import { readFileSync } from 'node:fs'
 
 export type Environment = Readonly<Record<string, string | undefined>>
 
-/** The exporter reads its headers, timeout and compression, and the resource's attributes, from the environment itself. */
+/** The SDK reads headers, timeout, compression and resource attributes directly from the environment. */
 export interface OtlpSettings {
   readonly url: string
   readonly protocol: 'http/protobuf' | 'http/json'
   readonly tls: { readonly ca?: Buffer; readonly cert?: Buffer; readonly key?: Buffer }
 }
 
-/** Receives a variable's name, and what happens instead. The text never repeats a value that may be secret. */
+/** Called with an ignored variable's name and an explanation, which never includes potentially secret values. */
 export type OnIgnored = (variable: string, reason: string) => void
 
 interface Variable {
@@ -23,7 +23,7 @@ const TLS_FILES = { ca: 'CERTIFICATE', cert: 'CLIENT_CERTIFICATE', key: 'CLIENT_
 const NOT_SUPPORTED = /^OTEL_(BSP_.+|(SPAN_|LINK_)?ATTRIBUTE_.+_LIMIT|(EXPERIMENTAL_)?CONFIG_FILE)$/
 const NO_EXPORT = 'No spans are exported'
 
-/** Returns undefined if the variables ask for no export, or for one that the relay cannot do. */
+/** Returns undefined if exporting is disabled or its configuration isn't supported. */
 export function readOtlpSettings(environment: Environment, onIgnored: OnIgnored): OtlpSettings | undefined {
   const read = (name: string): Variable | undefined => {
     const value = environment[name]?.trim() ?? ''
@@ -61,7 +61,7 @@ function includesOtlp({ name, value }: Variable, onIgnored: OnIgnored): boolean 
   return exporters.includes('otlp') && !exporters.includes('none')
 }
 
-/** The endpoint for traces is used as it is. The general one is a base URL. */
+/** The trace-specific endpoint is used as is. The general endpoint is a base URL. */
 function urlOf(endpoint: Variable | undefined, onIgnored: OnIgnored): string | undefined {
   if (endpoint === undefined) return `${DEFAULT_ENDPOINT}/v1/traces`
   if (!/^https?:\/\//i.test(endpoint.value) || !URL.canParse(endpoint.value)) {

@@ -9,9 +9,9 @@ import { SendSpans } from './send-spans.js'
 
 /** A flush waits at most this long. It is half of the time that a Lambda invocation reserves for returning. */
 export const FLUSH_TIMEOUT_MS = 1000
-/** After a collector has failed, no flush waits for it for this long. */
+/** After a flush times out, later flushes skip waiting for the collector for this long. */
 export const NO_WAIT_MS = 60_000
-/** Lost spans are logged again only if exports have worked for this long in between. */
+/** How long exports must succeed before another loss is logged. */
 export const RECOVERED_MS = 600_000
 
 export interface RelayTracingSettings {
@@ -22,7 +22,7 @@ export interface RelayTracingSettings {
 /** Chooses where a relay's spans go: to the application's SDK, to the endpoint in the `OTEL_*` variables, or nowhere. */
 export class RelayTracing {
   #ownSdk: Promise<OtlpSdk | undefined> | undefined
-  /** The origin of the collector's URL. Any other part may hold a key. */
+  /** Only the origin of the collector URL, because other parts may contain an API key. */
   #collector: string | null = null
   #lostAtMs = -Infinity
   #hasLoggedLoss = false
@@ -34,7 +34,7 @@ export class RelayTracing {
     private readonly clock: Clock,
   ) {}
 
-  /** Returns the observer for one pass, or undefined if tracing is off. An application may register its SDK between passes. */
+  /** Returns the observer for one run, or undefined if tracing is disabled. An application may register its SDK between runs. */
   async observer(): Promise<AttemptObserver | undefined> {
     const onError = (error: unknown): void => this.#onLost(`the SDK threw ${error instanceof Error ? error.name : 'a value'}`)
     try {
@@ -48,7 +48,7 @@ export class RelayTracing {
     }
   }
 
-  /** Exports the spans that wait, before Lambda freezes the process. An application flushes its own SDK. */
+  /** Exports queued spans before Lambda freezes the process. Applications must flush their own SDK. */
   async flush(): Promise<void> {
     const sdk = await this.#ownSdk?.catch(() => undefined)
     if (sdk === undefined) return
@@ -63,7 +63,7 @@ export class RelayTracing {
     this.#onLost(`the collector could not be reached, or did not respond, within ${FLUSH_TIMEOUT_MS} ms`)
   }
 
-  /** Flushes, and then gives up on the spans that are left. */
+  /** Flushes queued spans and drops any that remain. */
   async close(): Promise<void> {
     await this.flush()
     const sdk = await this.#ownSdk?.catch(() => undefined)

@@ -10,7 +10,7 @@ import { newContext, type OpenTelemetry } from './api.js'
 import { attributesOf, CLIENT, markFailed, type Operation, spanNameOf, TRACER_NAME } from './conventions.js'
 import { continueTrace, isSampled, parseTraceparent } from './trace-context.js'
 
-/** These kinds of destination are named as the conventions name AWS's services. Any other goes by its type. */
+/** The `messaging.system` values for AWS services. Other destinations use their type. */
 const SYSTEMS: Readonly<Record<string, string>> = {
   sqs: 'aws_sqs',
   sns: 'aws.sns',
@@ -66,7 +66,7 @@ export class SendSpans implements AttemptObserver {
     const writer = parseTraceparent(headers.get('traceparent'))
     if (writer === undefined || !isSampled(writer)) return
     const carrier = { traceparent: headers.get('traceparent'), tracestate: headers.get('tracestate') }
-    // An event that can never be sent was in no request.
+    // An event that failed before sending has no request times.
     const nowMs = this.clock.epochMs()
     const { startMs, endMs } = this.#requests.get(event) ?? { startMs: nowMs, endMs: nowMs }
     const attributes = {
@@ -89,12 +89,12 @@ export class SendSpans implements AttemptObserver {
   }
 }
 
-/** A webhook and RabbitMQ's default exchange have no name of their own, and go by the destination's. */
+/** Falls back to the destination name for webhooks and RabbitMQ's default exchange, which have no resource name. */
 function operationOf(name: string, settings: Destination): Operation {
   return { type: 'send', system: SYSTEMS[settings.type] ?? settings.type, destination: resourceNameOf(settings) || name }
 }
 
-/** Returns the name of the queue, topic, exchange or bus, with which a destination's URL or ARN ends. */
+/** Returns the queue, topic, exchange or bus name, which is usually the last part of the URL or ARN. */
 function resourceNameOf(settings: Destination): string {
   if (settings.type === 'webhook') return ''
   // This ARN has an id after the name.

@@ -12,7 +12,7 @@ export interface TraceHeaders {
   readonly tracestate?: string
 }
 
-/** Holds an event's headers by their names in lower case. Their values are not yet validated. */
+/** An event's unvalidated trace headers, keyed by lowercase name. */
 export interface Carrier {
   readonly traceparent?: unknown
   readonly tracestate?: unknown
@@ -56,7 +56,7 @@ export function continueTrace({ propagation }: OpenTelemetry, base: Context, car
     const value = carrier[name]
     if (typeof value === 'string') headers.set(name, value)
   }
-  // The SDK's propagator restores the trace state and the baggage. One for another format, such as X-Ray's, finds nothing.
+  // The SDK's propagator restores trace state and baggage. A propagator for another format, such as X-Ray, won't find them.
   const extracted = propagation?.extract(base, headers, { keys: () => [...headers.keys()], get: (_, name) => headers.get(name) })
   if (extracted !== undefined && spanContextIn(extracted)?.spanId === writer.spanId) return extracted
   return withSpan(extracted ?? base, { spanContext: () => writer, isRecording: () => false })

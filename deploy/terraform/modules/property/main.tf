@@ -1,4 +1,4 @@
-# Checks one property of a destination against its rule in generated-definitions.tf. It creates nothing.
+# Validates one destination property against its rule in generated-definitions.tf. Doesn't create any resources.
 
 terraform {
   required_version = ">= 1.9"
@@ -36,7 +36,7 @@ locals {
 
   json_patterns = { string = "^\"", integer = "^-?\\d+$", number = "^-?\\d", boolean = "^(true|false)$", object = "^\\{", array = "^\\[" }
 
-  # A rule has only the parts that apply to it.
+  # Each constraint is optional, so a missing constraint passes.
   is_valid = alltrue([
     try(length(regexall(local.json_patterns[local.rule.type], local.json)) > 0, true),
     try(length(regexall(local.rule.pattern, var.value)) > 0, true),
@@ -44,7 +44,7 @@ locals {
     try(var.value >= local.rule.minimum && var.value <= local.rule.maximum, true),
   ])
 
-  # Somebody may have written a secret in place of its ARN, or into a URL, a header or the kind of authentication.
+  # Hide the value of properties that might accidentally contain a secret.
   seen = contains(["secretArn", "keyArn", "url", "headers", "auth"], var.key) && !can(regex("^\"arn:", local.json)) ? "" : " Seen: ${local.json}."
 
   advice = lookup({
